@@ -125,6 +125,13 @@ u32 kbr_cluster_level(const struct kbr_broker *broker)
 }
 KBR_EXPORT_IF_KUNIT(kbr_cluster_level);
 
+u8 kbr_cluster_tls(const struct kbr_broker *broker)
+{
+	struct kbr_cluster *cluster = kbr_cluster_of(broker);
+
+	return cluster ? READ_ONCE(cluster->tls) : KBROKER_CLUSTER_TLS_OFF;
+}
+
 void kbr_cluster_rack(struct kbr_broker *broker, char rack[KBROKER_RACK_MAX + 1])
 {
 	struct kbr_cluster *cluster = kbr_cluster_of(broker);
@@ -189,12 +196,17 @@ void kbr_cluster_listen(struct kbr_broker *broker, s64 now_ms)
 }
 KBR_EXPORT_IF_KUNIT(kbr_cluster_listen);
 
-bool kbr_cluster_is_deserted(const struct kbr_broker *broker, s64 now_ms)
+s64 kbr_cluster_alone_ms(const struct kbr_broker *broker, s64 now_ms)
 {
 	struct kbr_cluster *cluster = kbr_cluster_of(broker);
 	s64 since = cluster ? READ_ONCE(cluster->unheard_ms) : 0;
 
-	return since && now_ms - since > KBR_CLUSTER_DESERTED_MS;
+	return since ? now_ms - since : 0;
+}
+
+bool kbr_cluster_is_deserted(const struct kbr_broker *broker, s64 now_ms)
+{
+	return kbr_cluster_alone_ms(broker, now_ms) > KBR_CLUSTER_DESERTED_MS;
 }
 KBR_EXPORT_IF_KUNIT(kbr_cluster_is_deserted);
 
@@ -240,6 +252,8 @@ int kbr_cluster_apply(struct kbr_broker *broker, const struct kbr_cluster_change
 	other = kbr_cluster_is_other(cluster, change);
 	/* How far the metadata goes is no news. */
 	news = other || (change->has_controller && change->controller != cluster->controller);
+	if (change->has_tls)
+		WRITE_ONCE(cluster->tls, change->tls);
 	if (change->secret_len) {
 		memset(cluster->secret, 0, sizeof(cluster->secret));
 		memcpy(cluster->secret, change->secret, change->secret_len);
@@ -265,8 +279,8 @@ int kbr_cluster_apply(struct kbr_broker *broker, const struct kbr_cluster_change
 		atomic64_set_release(&cluster->epoch, change->epoch);
 unlock:
 	spin_unlock(&cluster->lock);
-	/* With another secret or epoch it proves itself anew. */
-	if ((other || change->secret_len) && kbr_fetcher())
+	/* With another secret, epoch or encryption it connects again. */
+	if ((other || change->secret_len || change->has_tls) && kbr_fetcher())
 		kbr_fetcher()->peer_changed(broker, READ_ONCE(broker->id));
 	if (news)
 		kbr_event_raise(broker->knet, &event);

@@ -92,6 +92,8 @@ struct kbr_cluster_info {
  * @metadata_offset: how far the broker has been told of the metadata
  * @rack: NULL: not changed
  * @level: that all nodes have agreed on, 0: not changed
+ * @has_tls: @tls counts
+ * @tls: KBROKER_CLUSTER_TLS_*
  */
 struct kbr_cluster_change {
 	bool has_id;
@@ -109,6 +111,8 @@ struct kbr_cluster_change {
 	u64 metadata_offset;
 	const char *rack;
 	u32 level;
+	bool has_tls;
+	u8 tls;
 };
 
 /**
@@ -160,6 +164,8 @@ static inline bool kbr_cluster_is_member(const struct kbr_broker *broker)
 
 /** kbr_cluster_listen() - note whether a daemon hears what a member asks for; @now_ms: monotonic; upkeep */
 void kbr_cluster_listen(struct kbr_broker *broker, s64 now_ms);
+/** kbr_cluster_alone_ms() - for how long no daemon has been there, 0: one is. Any context */
+s64 kbr_cluster_alone_ms(const struct kbr_broker *broker, s64 now_ms);
 /** kbr_cluster_is_deserted() - has no daemon been there for longer than a restart takes? Any context */
 bool kbr_cluster_is_deserted(const struct kbr_broker *broker, s64 now_ms);
 /** kbr_cluster_epoch() - its broker epoch, -1 none: then it leads and acknowledges nothing */
@@ -168,6 +174,8 @@ s64 kbr_cluster_epoch(const struct kbr_broker *broker);
 bool kbr_cluster_is_waiting(const struct kbr_broker *broker);
 /** kbr_cluster_level() - that all nodes have agreed on; 0 it was not told since it started, or is standalone */
 u32 kbr_cluster_level(const struct kbr_broker *broker);
+/** kbr_cluster_tls() - are connections between brokers encrypted? KBROKER_CLUSTER_TLS_* */
+u8 kbr_cluster_tls(const struct kbr_broker *broker);
 /** kbr_cluster_id() - UUID of its cluster; false: standalone */
 bool kbr_cluster_id(const struct kbr_broker *broker, u8 id[16]);
 /** kbr_cluster_describe() - all of it; a standalone broker's too */

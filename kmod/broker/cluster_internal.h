@@ -59,6 +59,7 @@ struct kbr_requests {
  * @peers_count: entries of @peers
  * @requests: what is asked of the controller
  * @level: that all nodes have agreed on, 0 not told (READ_ONCE)
+ * @tls: KBROKER_CLUSTER_TLS_* (READ_ONCE)
  * @unheard_ms: monotonic time since which no daemon listens, 0 one does (READ_ONCE; upkeep's)
  */
 struct kbr_cluster {
@@ -78,6 +79,7 @@ struct kbr_cluster {
 	unsigned int peers_count;
 	struct kbr_requests requests;
 	u32 level;
+	u8 tls;
 	s64 unheard_ms;
 };
 

@@ -113,10 +113,12 @@ struct kbr_listener_info {
  * struct kbr_tls_client - what the TLS daemon knows of a client
  * @cipher: version of TLS and cipher
  * @subject: of its certificate, or ""
+ * @node: the cluster's daemon has accepted it for the broker with this node.id; -1: a client
  */
 struct kbr_tls_client {
 	const char *cipher;
 	const char *subject;
+	s32 node;
 };
 
 /* Characters of a client id, software name and version that are kept */
@@ -142,6 +144,7 @@ struct kbr_tls_client {
  * @cipher: version of TLS and cipher, or "": it is not encrypted
  * @subject: of the client's certificate, which was verified, or ""
  * @user: user that the client has proved to be, or ""
+ * @node: node.id of the other broker, if the daemons of the cluster have made it; else -1
  */
 struct kbr_connection_info {
 	u64 id;
@@ -162,6 +165,7 @@ struct kbr_connection_info {
 	char cipher[KBR_CIPHER_MAX + 1];
 	char subject[KBR_SUBJECT_MAX + 1];
 	char user[KBR_USER_NAME_MAX + 1];
+	s32 node;
 };
 
 /**
@@ -178,7 +182,7 @@ struct kbr_connection_info {
  * @listener_next: the listener with the smallest id above @after; false: none
  * @connection_next: likewise
  * @connection_add: serve the socket of a TLS daemon's client, whose reference is
- *	taken over on success; 0 and *@id, or -errno and @why
+ *	taken over on success (@listener does not count for another node); 0 and *@id, or -errno and @why
  * @connection_close: close one; -ENOENT
  * @user_del: close the connections that have authenticated as user @name with one of @mechanisms
  */

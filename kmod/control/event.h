@@ -12,6 +12,7 @@
 struct kbr_broker;
 struct kbr_cluster_request;
 struct kbr_group;
+struct kbr_link_wish;
 struct kbr_listener_info;
 struct kbr_peer;
 struct kbr_topic;
@@ -37,6 +38,7 @@ enum kbr_event_kind {
 	KBR_EVENT_PEER_NEW,
 	KBR_EVENT_PEER_SET,
 	KBR_EVENT_PEER_DEL,
+	KBR_EVENT_LINK,		/* the daemon is to connect to a peer */
 	KBR_EVENT_REQUEST_NEW,
 	KBR_EVENT_REQUEST_DEL,	/* it is not open any more */
 	KBR_EVENT_REFUSED,	/* ACLs have refused something to clients */
@@ -58,6 +60,7 @@ struct kbr_event {
 	const struct kbr_listener_info *listener;
 	struct kbr_group *group;
 	const struct kbr_peer *peer;
+	const struct kbr_link_wish *link;
 	struct kbr_cluster_request *request;
 	const struct kbr_refused *refused;
 };
@@ -69,6 +72,7 @@ typedef void (*kbr_event_listener)(const struct kbr_event *event);
 void kbr_event_set_listener(kbr_event_listener listener);
 enum kbr_daemon {
 	KBR_DAEMON_CONTROLLER,	/* kbrokerd */
+	KBR_DAEMON_LINKS,	/* kbrokerd, ready to make encrypted connections */
 	KBR_DAEMON_TLS,		/* kbroker-tlsd */
 };
 

@@ -12,6 +12,18 @@
 
 struct kbr_broker;
 struct kbr_partition;
+struct kbr_refusal;
+struct socket;
+
+/**
+ * struct kbr_link_wish - an encrypted connection that the fetcher asks the daemon for
+ * @id: names this attempt in the answer; never 0
+ * @peer: node.id of the other broker
+ */
+struct kbr_link_wish {
+	u64 id;
+	s32 peer;
+};
 
 /**
  * struct kbr_fetcher_ops - what the fetcher provides
@@ -26,11 +38,13 @@ struct kbr_partition;
  * @call: a request waits for @peer (forward/call.h)
  * @txn: something about transactions waits for @peer, to be sent with API @key (txn/txn_post.h)
  * @peer_changed: peer @id has another address or epoch, or was removed
+ * @connected: the daemon answers wish @id with @sock, whose reference is taken over on
+ *	success, or with NULL if it could not connect; 0, or -errno and @why
  * @abort: the namespace ends: close all sockets at once; waits for no disk
  * @stop: the broker stops: nothing is touched after it returns
  *
  * Context: @follow, @unfollow, @stop: operations of the broker; @forward,
- * @devgroup, @remote, @call, @txn: process.
+ * @devgroup, @remote, @call, @txn, @connected: process.
  */
 struct kbr_fetcher_ops {
 	void (*follow)(struct kbr_partition *part, s32 leader);
@@ -42,6 +56,8 @@ struct kbr_fetcher_ops {
 	void (*call)(struct kbr_broker *broker, s32 peer);
 	void (*txn)(struct kbr_broker *broker, s32 peer, s16 key);
 	void (*peer_changed)(struct kbr_broker *broker, s32 id);
+	int (*connected)(struct kbr_broker *broker, u64 id, struct socket *sock,
+			 struct kbr_refusal *why);
 	void (*abort)(struct kbr_broker *broker);
 	void (*stop)(struct kbr_broker *broker);
 };

@@ -8,6 +8,7 @@
 #include <linux/rculist.h>
 #include <linux/slab.h>
 
+#include "base/ktls.h"
 #include "codec/proto.h"
 #include "control/fetcher_ops.h"
 #include "fetcher/fetcher.h"
@@ -204,6 +205,29 @@ static void kbr_fetcher_peer_changed(struct kbr_broker *broker, s32 id)
 	kbr_fetcher_put(fetcher);
 }
 
+static int kbr_fetcher_connected(struct kbr_broker *broker, u64 id, struct socket *sock,
+				 struct kbr_refusal *why)
+{
+	struct kbr_fetcher *fetcher = kbr_fetcher_get(broker, false);
+	struct kbr_link *link;
+	bool taken = false;
+	int err;
+
+	if (!fetcher)
+		goto unwanted;
+	mutex_lock(&fetcher->lock);
+	err = sock ? kbr_tls_check(sock, why) : 0;
+	list_for_each_entry(link, &fetcher->links, node)
+		if (!err && id && READ_ONCE(link->wish) == id)
+			taken = kbr_link_take_socket(link, id, sock);
+	mutex_unlock(&fetcher->lock);
+	kbr_fetcher_put(fetcher);
+	if (err || taken)
+		return err;
+unwanted:
+	return kbr_refuse(why, -ENOENT, 0, "the broker does not wait for connection %llu", id);
+}
+
 /* Any context but interrupts. */
 static void kbr_fetcher_synced(struct kbr_partition *part)
 {
@@ -295,6 +319,7 @@ static const struct kbr_fetcher_ops kbr_fetcher_functions = {
 	.call = kbr_fetcher_call,
 	.txn = kbr_fetcher_txn,
 	.peer_changed = kbr_fetcher_peer_changed,
+	.connected = kbr_fetcher_connected,
 	.synced = kbr_fetcher_synced,
 	.abort = kbr_fetcher_abort,
 	.stop = kbr_fetcher_stop,

@@ -181,6 +181,10 @@ enum kbr_link_state {
  *	inside but the socket's locks
  * @sock: the socket; NULL: none (@sock_lock)
  * @closed: no socket is made any more (@sock_lock)
+ * @wish: id under which the daemon is asked for an encrypted socket; 0: it is not, or has
+ *	answered (READ_ONCE; written under @sock_lock)
+ * @tls: this connection is the daemon's; changes only while there is no socket
+ * @plain_next: the daemon could not connect: try once without it, if that is allowed
  * @data_ready: the socket's own callback
  * @state_change: likewise
  * @write_space: likewise
@@ -230,6 +234,9 @@ struct kbr_link {
 	struct mutex sock_lock;
 	struct socket *sock;
 	bool closed;
+	u64 wish;
+	bool tls;
+	bool plain_next;
 	void (*data_ready)(struct sock *sk);
 	void (*state_change)(struct sock *sk);
 	void (*write_space)(struct sock *sk);
@@ -267,6 +274,8 @@ struct kbr_link *kbr_link_create(struct kbr_fetcher *fetcher, const struct kbr_l
 				 s32 peer);
 /** kbr_link_kick() - have its work look what there is to do; any context */
 void kbr_link_kick(struct kbr_link *link);
+/** kbr_link_take_socket() - the daemon's answer to wish @id, NULL: it cannot connect; false: too late */
+bool kbr_link_take_socket(struct kbr_link *link, u64 id, struct socket *sock);
 /** kbr_link_abort() - close its socket now and for good; waits for nothing else */
 void kbr_link_abort(struct kbr_link *link);
 /** kbr_link_free() - end and free it; may sleep */

@@ -9,6 +9,10 @@
  * States: IDLE, CONNECTING, HANDSHAKE, HELLO, PROVING, READY. An error closes
  * the socket; the link connects again after a delay that grows with each
  * failure in a row.
+ *
+ * With TLS the link does not connect itself. While it is CONNECTING, the
+ * cluster's daemon connects to the daemon of the other node, and both hand the
+ * encrypted socket to their kernels. The rest is the same.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
@@ -22,7 +26,11 @@
 #include <net/sock.h>
 #include <net/tcp_states.h>
 
+#include "base/clock.h"
+#include "base/ktls.h"
 #include "base/kunit.h"
+#include "control/event.h"
+#include "control/fetcher_ops.h"
 #include "fetcher/fetcher.h"
 #include "kbr_socket.h"
 
@@ -56,6 +64,19 @@ static void kbr_link_socket_news(struct sock *sk)
 
 	read_lock_bh(&sk->sk_callback_lock);
 	link = sk->sk_user_data;
+	if (link && link->tls)
+		link->data_ready(sk);
+	if (link)
+		kbr_link_kick(link);
+	read_unlock_bh(&sk->sk_callback_lock);
+}
+
+static void kbr_link_state_change(struct sock *sk)
+{
+	struct kbr_link *link;
+
+	read_lock_bh(&sk->sk_callback_lock);
+	link = sk->sk_user_data;
 	if (link)
 		kbr_link_kick(link);
 	read_unlock_bh(&sk->sk_callback_lock);
@@ -67,6 +88,8 @@ static void kbr_link_write_space(struct sock *sk)
 
 	read_lock_bh(&sk->sk_callback_lock);
 	link = sk->sk_user_data;
+	if (link && link->tls)
+		link->write_space(sk);
 	if (link && sk_stream_is_writeable(sk)) {
 		clear_bit(SOCK_NOSPACE, &sk->sk_socket->flags);
 		kbr_link_kick(link);
@@ -84,7 +107,7 @@ static void kbr_link_take_callbacks(struct kbr_link *link)
 	link->write_space = sk->sk_write_space;
 	sk->sk_user_data = link;
 	sk->sk_data_ready = kbr_link_socket_news;
-	sk->sk_state_change = kbr_link_socket_news;
+	sk->sk_state_change = kbr_link_state_change;
 	sk->sk_write_space = kbr_link_write_space;
 	write_unlock_bh(&sk->sk_callback_lock);
 }
@@ -95,6 +118,7 @@ static void kbr_link_release_socket(struct kbr_link *link, bool closed)
 
 	mutex_lock(&link->sock_lock);
 	link->closed = link->closed || closed;
+	WRITE_ONCE(link->wish, 0);
 	if (link->sock) {
 		sk = link->sock->sk;
 		write_lock_bh(&sk->sk_callback_lock);
@@ -105,7 +129,7 @@ static void kbr_link_release_socket(struct kbr_link *link, bool closed)
 		write_unlock_bh(&sk->sk_callback_lock);
 		/* Nothing that it has to say is worth waiting for. */
 		sock_no_linger(sk);
-		sock_release(link->sock);
+		kbr_socket_put(link->sock);
 		link->sock = NULL;
 	}
 	mutex_unlock(&link->sock_lock);
@@ -140,6 +164,7 @@ static void kbr_link_close(struct kbr_link *link, int err)
 	u32 ms;
 
 	kbr_link_release_socket(link, false);
+	link->plain_next = err && link->tls && link->state == KBR_LINK_CONNECTING;
 	kbr_link_drop_frame(link);
 	link->out.len = 0;
 	link->out.err = 0;
@@ -189,6 +214,62 @@ static int kbr_link_make_socket(struct kbr_link *link, const struct kbr_peer *pe
 	return err == -EINPROGRESS ? 0 : err;
 }
 
+/* The answer comes to kbr_link_take_socket(). */
+static int kbr_link_ask_daemon(struct kbr_link *link)
+{
+	static atomic64_t last = ATOMIC64_INIT(0);
+	struct kbr_link_wish wish = { .id = atomic64_inc_return(&last), .peer = link->peer };
+	struct kbr_broker *broker = link->fetcher->broker;
+	struct kbr_event event = { .kind = KBR_EVENT_LINK, .broker = broker, .link = &wish };
+	bool closed;
+
+	mutex_lock(&link->sock_lock);
+	closed = link->closed;
+	if (!closed)
+		WRITE_ONCE(link->wish, wish.id);
+	mutex_unlock(&link->sock_lock);
+	if (closed)
+		return -ESHUTDOWN;
+	kbr_event_raise(broker->knet, &event);
+	return 0;
+}
+
+bool kbr_link_take_socket(struct kbr_link *link, u64 id, struct socket *sock)
+{
+	bool waits;
+
+	mutex_lock(&link->sock_lock);
+	waits = link->wish == id;
+	if (waits) {
+		WRITE_ONCE(link->wish, 0);
+		link->sock = sock;
+		if (sock)
+			kbr_link_take_callbacks(link);
+		kbr_link_kick(link);
+	}
+	mutex_unlock(&link->sock_lock);
+	return waits;
+}
+
+static int kbr_link_open(struct kbr_link *link, const struct kbr_peer *peer)
+{
+	struct kbr_broker *broker = link->fetcher->broker;
+	u8 mode = kbr_cluster_tls(broker);
+	bool required = mode == KBROKER_CLUSTER_TLS_REQUIRED;
+	int err;
+
+	link->tls = (required || (mode == KBROKER_CLUSTER_TLS_OPTIONAL && !link->plain_next)) &&
+		    kbr_event_has_daemon(broker->knet, KBR_DAEMON_LINKS);
+	if (link->tls)
+		return kbr_link_ask_daemon(link);
+	if (required)
+		return -ENOKEY;
+	mutex_lock(&link->sock_lock);
+	err = kbr_link_make_socket(link, peer);
+	mutex_unlock(&link->sock_lock);
+	return err;
+}
+
 static int kbr_link_connect(struct kbr_link *link)
 {
 	struct kbr_broker *broker = link->fetcher->broker;
@@ -199,12 +280,7 @@ static int kbr_link_connect(struct kbr_link *link)
 	link->epoch = kbr_cluster_epoch(broker);
 	if (link->epoch < 0)
 		return -EAGAIN;
-	err = kbr_cluster_peer(broker, link->peer, &peer);
-	if (err)
-		return err;
-	mutex_lock(&link->sock_lock);
-	err = kbr_link_make_socket(link, &peer);
-	mutex_unlock(&link->sock_lock);
+	err = kbr_cluster_peer(broker, link->peer, &peer) ?: kbr_link_open(link, &peer);
 	if (err)
 		return err;
 	link->state = KBR_LINK_CONNECTING;
@@ -218,7 +294,9 @@ static int kbr_link_connected(struct kbr_link *link)
 	int ret = -ENOTCONN;
 
 	mutex_lock(&link->sock_lock);
-	if (link->sock) {
+	if (link->wish) {
+		ret = 0;
+	} else if (link->sock) {
 		ret = sock_error(link->sock->sk);
 		if (!ret)
 			switch (READ_ONCE(link->sock->sk->sk_state)) {
@@ -273,7 +351,9 @@ static int kbr_link_recv(struct kbr_link *link, void *buf, size_t len)
 	int ret = -ENOTCONN;
 
 	mutex_lock(&link->sock_lock);
-	if (link->sock)
+	if (link->sock && link->tls)
+		ret = kbr_tls_recv(link->sock, buf, len);
+	else if (link->sock)
 		ret = kernel_recvmsg(link->sock, &msg, &vec, 1, len, MSG_DONTWAIT);
 	mutex_unlock(&link->sock_lock);
 	/* The leader closes only with an error, or when it stops. */
@@ -458,6 +538,7 @@ static void kbr_link_work(struct work_struct *work)
 	}
 	if (test_and_clear_bit(KBR_LINK_ANEW, &link->flags)) {
 		link->backoff.waits = false;
+		link->plain_next = false;
 		if (link->state != KBR_LINK_IDLE)
 			kbr_link_close(link, 0);
 	}
@@ -467,6 +548,9 @@ static void kbr_link_work(struct work_struct *work)
 	if (link->state != KBR_LINK_IDLE && (link->state != KBR_LINK_READY || link->in_flight) &&
 	    kbr_link_patience(link) <= 0)
 		ret = -ETIMEDOUT;
+	if (link->state != KBR_LINK_IDLE && link->tls &&
+	    kbr_cluster_alone_ms(link->fetcher->broker, kbr_clock_mono_ms()) > KBR_TLS_AWAY_MS)
+		ret = -ENOKEY;
 	while (!ret && turns--) {
 		ret = kbr_link_step(link);
 		if (ret <= 0)

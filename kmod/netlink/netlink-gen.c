@@ -13,6 +13,10 @@ static struct netlink_range_validation kbroker_a_peer_id_range = {
 	.max = KBROKER_ID_MAX,
 };
 
+static struct netlink_range_validation kbroker_a_connection_node_range = {
+	.max = KBROKER_ID_MAX,
+};
+
 static const struct nla_policy kbroker_broker_new_nl_policy[KBROKER_A_BROKER_LISTENER + 1] = {
 	[KBROKER_A_BROKER_NAME] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 	[KBROKER_A_BROKER_ID] = NLA_POLICY_FULL_RANGE(NLA_BE32, &kbroker_a_broker_id_range),
@@ -179,7 +183,7 @@ static const struct nla_policy kbroker_cluster_get_nl_policy[KBROKER_A_CLUSTER_B
 	[KBROKER_A_CLUSTER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 };
 
-static const struct nla_policy kbroker_cluster_set_nl_policy[KBROKER_A_CLUSTER_AGREED_LEVEL + 1] = {
+static const struct nla_policy kbroker_cluster_set_nl_policy[KBROKER_A_CLUSTER_TLS + 1] = {
 	[KBROKER_A_CLUSTER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 	[KBROKER_A_CLUSTER_CLUSTER_ID] = NLA_POLICY_EXACT_LEN(KBROKER_UUID_SIZE),
 	[KBROKER_A_CLUSTER_SECRET] = NLA_POLICY_RANGE(NLA_BINARY, KBROKER_SECRET_MIN, KBROKER_SECRET_MAX),
@@ -190,6 +194,7 @@ static const struct nla_policy kbroker_cluster_set_nl_policy[KBROKER_A_CLUSTER_A
 	[KBROKER_A_CLUSTER_METADATA_OFFSET] = { .type = NLA_U64, },
 	[KBROKER_A_CLUSTER_RACK] = { .type = NLA_NUL_STRING, .len = KBROKER_RACK_MAX, },
 	[KBROKER_A_CLUSTER_AGREED_LEVEL] = { .type = NLA_BE32, },
+	[KBROKER_A_CLUSTER_TLS] = NLA_POLICY_MAX(NLA_U8, 2),
 };
 
 static const struct nla_policy kbroker_peer_new_nl_policy[KBROKER_A_PEER_RACK + 1] = {
@@ -268,12 +273,13 @@ static const struct nla_policy kbroker_listener_set_nl_policy[KBROKER_A_LISTENER
 	[KBROKER_A_LISTENER_VALID_UNTIL_MS] = { .type = NLA_U64, },
 };
 
-static const struct nla_policy kbroker_connection_new_nl_policy[KBROKER_A_CONNECTION_SUBJECT + 1] = {
+static const struct nla_policy kbroker_connection_new_nl_policy[KBROKER_A_CONNECTION_NODE + 1] = {
 	[KBROKER_A_CONNECTION_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 	[KBROKER_A_CONNECTION_LISTENER] = { .type = NLA_BE32, },
 	[KBROKER_A_CONNECTION_FD] = { .type = NLA_BE32, },
 	[KBROKER_A_CONNECTION_TLS] = { .type = NLA_NUL_STRING, .len = KBROKER_CONFIG_NAME_MAX, },
 	[KBROKER_A_CONNECTION_SUBJECT] = { .type = NLA_NUL_STRING, .len = KBROKER_SUBJECT_MAX, },
+	[KBROKER_A_CONNECTION_NODE] = NLA_POLICY_FULL_RANGE(NLA_BE32, &kbroker_a_connection_node_range),
 };
 
 static const struct nla_policy kbroker_transaction_get_nl_policy[KBROKER_A_TRANSACTION_ID + 1] = {
@@ -351,7 +357,13 @@ static const struct nla_policy kbroker_acl_del_nl_policy[KBROKER_A_ACL_PERMISSIO
 	[KBROKER_A_ACL_PERMISSION] = NLA_POLICY_RANGE(NLA_U8, 2, 3),
 };
 
-const struct genl_ops kbroker_nl_ops[51] = {
+static const struct nla_policy kbroker_link_set_nl_policy[KBROKER_A_LINK_FD + 1] = {
+	[KBROKER_A_LINK_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
+	[KBROKER_A_LINK_ID] = { .type = NLA_U64, },
+	[KBROKER_A_LINK_FD] = { .type = NLA_BE32, },
+};
+
+const struct genl_ops kbroker_nl_ops[52] = {
 	{
 		.cmd = KBROKER_CMD_MODULE_GET,
 		.doit = kbroker_nl_module_get_doit,
@@ -558,7 +570,7 @@ const struct genl_ops kbroker_nl_ops[51] = {
 		.cmd = KBROKER_CMD_CLUSTER_SET,
 		.doit = kbroker_nl_cluster_set_doit,
 		.policy = kbroker_cluster_set_nl_policy,
-		.maxattr = KBROKER_A_CLUSTER_AGREED_LEVEL,
+		.maxattr = KBROKER_A_CLUSTER_TLS,
 		.flags = GENL_ADMIN_PERM,
 	},
 	{
@@ -657,7 +669,7 @@ const struct genl_ops kbroker_nl_ops[51] = {
 		.cmd = KBROKER_CMD_CONNECTION_NEW,
 		.doit = kbroker_nl_connection_new_doit,
 		.policy = kbroker_connection_new_nl_policy,
-		.maxattr = KBROKER_A_CONNECTION_SUBJECT,
+		.maxattr = KBROKER_A_CONNECTION_NODE,
 		.flags = GENL_ADMIN_PERM,
 	},
 	{
@@ -744,6 +756,13 @@ const struct genl_ops kbroker_nl_ops[51] = {
 		.doit = kbroker_nl_acl_del_doit,
 		.policy = kbroker_acl_del_nl_policy,
 		.maxattr = KBROKER_A_ACL_PERMISSION,
+		.flags = GENL_ADMIN_PERM,
+	},
+	{
+		.cmd = KBROKER_CMD_LINK_SET,
+		.doit = kbroker_nl_link_set_doit,
+		.policy = kbroker_link_set_nl_policy,
+		.maxattr = KBROKER_A_LINK_FD,
 		.flags = GENL_ADMIN_PERM,
 	},
 };

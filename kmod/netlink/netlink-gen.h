@@ -9,7 +9,7 @@
 #include <net/genetlink.h>
 #include "base/policy-gen.h"
 
-extern const struct genl_ops kbroker_nl_ops[51];
+extern const struct genl_ops kbroker_nl_ops[52];
 
 int kbroker_nl_module_get_doit(struct sk_buff *skb, struct genl_info *info);
 int kbroker_nl_broker_new_doit(struct sk_buff *skb, struct genl_info *info);
@@ -80,12 +80,14 @@ int kbroker_nl_entry_set_doit(struct sk_buff *skb, struct genl_info *info);
 int kbroker_nl_acl_set_doit(struct sk_buff *skb, struct genl_info *info);
 int kbroker_nl_acl_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb);
 int kbroker_nl_acl_del_doit(struct sk_buff *skb, struct genl_info *info);
+int kbroker_nl_link_set_doit(struct sk_buff *skb, struct genl_info *info);
 
 enum {
 	KBROKER_NLGRP_EVENTS,
 	KBROKER_NLGRP_DAEMON,
 	KBROKER_NLGRP_TLS,
 	KBROKER_NLGRP_AUDIT,
+	KBROKER_NLGRP_LINKS,
 };
 
 #endif /* _KBR_NETLINK_GEN_H */

@@ -437,6 +437,10 @@ static const struct genl_multicast_group kbr_nl_groups[] = {
 		.name = KBROKER_MCGRP_TLS,
 		.flags = GENL_MCAST_CAP_NET_ADMIN,
 	},
+	[KBROKER_NLGRP_LINKS] = {
+		.name = KBROKER_MCGRP_LINKS,
+		.flags = GENL_MCAST_CAP_NET_ADMIN,
+	},
 };
 
 struct genl_family kbr_nl_family __ro_after_init = {

@@ -230,6 +230,10 @@ struct kbr_nl_peer {
 	struct kbr_peer peer;
 };
 
+/* nl_connection.c, nl_link.c */
+struct socket *kbr_nl_get_socket(struct genl_info *info, const struct nlattr *fd);
+void kbr_nl_link_send(const struct kbr_event *event);
+
 /* nl_cluster.c, nl_request.c */
 int kbr_nl_cluster_fill(struct sk_buff *skb, void *obj);
 int kbr_nl_peer_fill(struct sk_buff *skb, void *obj);

@@ -87,7 +87,8 @@ static int kbr_nl_cluster_fill_get(struct sk_buff *skb, void *obj)
 	       nla_put_u8(skb, KBROKER_A_CLUSTER_DISK_FULL, READ_ONCE(broker->disk_full)) ?:
 	       nla_put_u8(skb, KBROKER_A_CLUSTER_CONTROLLER_LOST, info.controller_lost) ?:
 	       kbr_nl_put_u32(skb, KBROKER_A_CLUSTER_AGREED_LEVEL, kbr_cluster_level(broker)) ?:
-	       kbr_nl_put_u64(skb, KBROKER_A_CLUSTER_ENTRIES, kbr_entries_index(broker));
+	       kbr_nl_put_u64(skb, KBROKER_A_CLUSTER_ENTRIES, kbr_entries_index(broker)) ?:
+	       nla_put_u8(skb, KBROKER_A_CLUSTER_TLS, kbr_cluster_tls(broker));
 }
 
 /** kbroker_nl_cluster_get_doit() - show how the broker stands to its cluster */
@@ -147,11 +148,14 @@ static int kbr_nl_cluster_get_change(struct genl_info *info, struct kbr_cluster_
 		change->rack = nla_data(attrs[KBROKER_A_CLUSTER_RACK]);
 	if (attrs[KBROKER_A_CLUSTER_AGREED_LEVEL])
 		change->level = kbr_nl_get_u32(attrs[KBROKER_A_CLUSTER_AGREED_LEVEL]);
+	change->has_tls = attrs[KBROKER_A_CLUSTER_TLS];
+	if (change->has_tls)
+		change->tls = nla_get_u8(attrs[KBROKER_A_CLUSTER_TLS]);
 	if (!change->has_id && !secret && !epoch && !change->has_fenced &&
 	    !change->has_controller && !change->has_metadata_offset && !change->rack &&
-	    !change->level)
+	    !change->level && !change->has_tls)
 		return kbr_nl_refuse(info->extack, NULL, -EINVAL,
-				     "the request changes nothing: give cluster-id, secret, broker-epoch, fenced, controller, metadata-offset, rack or agreed-level");
+				     "the request changes nothing: give cluster-id, secret, broker-epoch, fenced, controller, metadata-offset, rack, agreed-level or tls");
 	return 0;
 }
 

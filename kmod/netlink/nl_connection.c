@@ -104,6 +104,7 @@ static int kbr_nl_connection_fill(struct sk_buff *skb, void *obj)
 	    kbr_nl_connection_put_text(skb, KBROKER_A_CONNECTION_TLS, info->cipher) ||
 	    (info->subject[0] &&
 	     nla_put_string(skb, KBROKER_A_CONNECTION_SUBJECT, info->subject)) ||
+	    (info->node >= 0 && kbr_nl_put_u32(skb, KBROKER_A_CONNECTION_NODE, info->node)) ||
 	    kbr_nl_connection_put_principal(skb, info))
 		return -EMSGSIZE;
 	return 0;
@@ -163,13 +164,15 @@ int kbroker_nl_connection_del_doit(struct sk_buff *skb, struct genl_info *info)
 	return kbr_nl_reply(info, kbr_nl_connection_fill_id, &conn);
 }
 
-/*
- * The socket behind a file descriptor of the process that has sent the request:
- * handlers run in its system call.
+/**
+ * kbr_nl_get_socket() - the socket behind a file descriptor of the process that has sent a request
+ * @info: request, whose handler runs in that process' system call
+ * @fd: attribute with the descriptor
+ *
+ * Return: the socket, for sockfd_put(), or an error pointer.
  */
-static struct socket *kbr_nl_connection_get_socket(struct genl_info *info)
+struct socket *kbr_nl_get_socket(struct genl_info *info, const struct nlattr *fd)
 {
-	const struct nlattr *fd = info->attrs[KBROKER_A_CONNECTION_FD];
 	struct socket *sock;
 	int err;
 
@@ -183,35 +186,40 @@ static struct socket *kbr_nl_connection_get_socket(struct genl_info *info)
 				     "the socket belongs to another network namespace"));
 }
 
-/** kbroker_nl_connection_new_doit() - serve a client that the TLS daemon has accepted */
+/** kbroker_nl_connection_new_doit() - serve a client or a broker that a daemon has accepted */
 int kbroker_nl_connection_new_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct kbr_nl_connection conn = { .broker = kbr_nl_broker(info) };
 	const struct nlattr *listener = info->attrs[KBROKER_A_CONNECTION_LISTENER];
 	const struct nlattr *subject = info->attrs[KBROKER_A_CONNECTION_SUBJECT];
 	const struct nlattr *cipher = info->attrs[KBROKER_A_CONNECTION_TLS];
-	struct kbr_tls_client client = { .cipher = "TLS", .subject = "" };
+	const struct nlattr *node = info->attrs[KBROKER_A_CONNECTION_NODE];
+	struct kbr_tls_client client = { .cipher = "TLS", .subject = "", .node = -1 };
 	struct kbr_refusal why = {};
 	struct socket *sock;
 	int err;
 
-	err = kbr_nl_require(info, KBROKER_A_CONNECTION_LISTENER,
-			     "the request needs the listener's id") ?:
+	if (node && listener)
+		return kbr_nl_refuse(info->extack, node, -EINVAL, "give listener or node, not both");
+	err = (node ? 0 : kbr_nl_require(info, KBROKER_A_CONNECTION_LISTENER,
+					 "the request needs the listener's id")) ?:
 	      kbr_nl_check_filled(subject, info->extack) ?:
 	      kbr_nl_check_filled(cipher, info->extack);
 	if (err)
 		return err;
+	if (node)
+		client.node = kbr_nl_get_u32(node);
 	if (subject)
 		client.subject = nla_data(subject);
 	if (cipher)
 		client.cipher = nla_data(cipher);
-	sock = kbr_nl_connection_get_socket(info);
+	sock = kbr_nl_get_socket(info, info->attrs[KBROKER_A_CONNECTION_FD]);
 	if (IS_ERR(sock))
 		return PTR_ERR(sock);
 	/* The daemon hears of the listeners before the broker runs. */
 	err = kbr_broker_check_running(conn.broker, &why) ?:
-	      kbr_server()->connection_add(conn.broker, kbr_nl_get_u32(listener), sock, &client,
-					   &conn.info.id, &why);
+	      kbr_server()->connection_add(conn.broker, node ? 0 : kbr_nl_get_u32(listener), sock,
+					   &client, &conn.info.id, &why);
 	if (!err)
 		return kbr_nl_reply(info, kbr_nl_connection_fill_id, &conn);
 	sockfd_put(sock);

@@ -118,6 +118,7 @@ static const struct kbr_nl_event_form *kbr_nl_event_form(const struct kbr_event 
 	case KBR_EVENT_REQUEST_DEL:
 		*reason = KBROKER_REASON_DELETED;
 		return &kbr_nl_event_request;
+	case KBR_EVENT_LINK:
 	case KBR_EVENT_REFUSED:
 		break;
 	}
@@ -176,6 +177,7 @@ static int kbr_nl_event_fill(struct sk_buff *skb, const struct kbr_event *event)
 	case KBR_EVENT_REQUEST_NEW:
 	case KBR_EVENT_REQUEST_DEL:
 		return kbr_nl_request_fill_hint(skb, event->request);
+	case KBR_EVENT_LINK:
 	case KBR_EVENT_REFUSED:
 		break;
 	}
@@ -194,9 +196,13 @@ static int kbr_nl_event_fill(struct sk_buff *skb, const struct kbr_event *event)
  */
 bool kbr_nl_has_daemon(struct net *net, enum kbr_daemon daemon)
 {
-	unsigned int group = daemon == KBR_DAEMON_TLS ? KBROKER_NLGRP_TLS : KBROKER_NLGRP_DAEMON;
+	static const u8 groups[] = {
+		[KBR_DAEMON_CONTROLLER] = KBROKER_NLGRP_DAEMON,
+		[KBR_DAEMON_LINKS] = KBROKER_NLGRP_LINKS,
+		[KBR_DAEMON_TLS] = KBROKER_NLGRP_TLS,
+	};
 
-	return genl_set_err(&kbr_nl_family, net, 0, group, -ENOBUFS) > 0;
+	return genl_set_err(&kbr_nl_family, net, 0, groups[daemon], -ENOBUFS) > 0;
 }
 KBR_EXPORT_IF_KUNIT(kbr_nl_has_daemon);
 
@@ -215,6 +221,10 @@ void kbr_nl_event(const struct kbr_event *event)
 
 	if (event->kind == KBR_EVENT_REFUSED) {
 		kbr_nl_refused_send(net, event->broker, event->refused);
+		return;
+	}
+	if (event->kind == KBR_EVENT_LINK) {
+		kbr_nl_link_send(event);
 		return;
 	}
 	form = kbr_nl_event_form(event, &reason);

@@ -160,6 +160,11 @@ static const struct kbr_nl_target kbr_nl_targets[KBROKER_CMD_MAX + 1] = {
 	},
 	[KBROKER_CMD_CLUSTER_GET] = { .broker = KBROKER_A_CLUSTER_BROKER },
 	[KBROKER_CMD_CLUSTER_SET] = { .broker = KBROKER_A_CLUSTER_BROKER },
+	[KBROKER_CMD_LINK_SET] = {
+		.broker = KBROKER_A_LINK_BROKER,
+		.needed = KBROKER_A_LINK_ID,
+		.missing = "the request needs the id of link-ntf",
+	},
 	[KBROKER_CMD_PEER_NEW] = {
 		.broker = KBROKER_A_PEER_BROKER,
 		.needed = KBROKER_A_PEER_ID,

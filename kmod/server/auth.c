@@ -14,6 +14,7 @@
 #include "base/base64.h"
 #include "base/host.h"
 #include "base/kunit.h"
+#include "broker/cluster.h"
 #include "codec/kafka_error.h"
 #include "ops/entry_ops.h"
 #include "server/server.h"
@@ -39,6 +40,9 @@ KBR_EXPORT_IF_KUNIT(kbr_conn_is_user);
 
 const char *kbr_conn_check_allowed(const struct kbr_conn *conn, s16 key)
 {
+	if (conn->proof_state != KBR_CONN_PROVES_NOTHING && !kbr_conn_is_of_node(conn) &&
+	    kbr_cluster_tls(conn->server->broker) == KBROKER_CLUSTER_TLS_REQUIRED)
+		return "this broker requires TLS from other brokers";
 	if (key == KBR_API_API_VERSIONS || key == KBR_API_SASL_HANDSHAKE ||
 	    key == KBR_API_SASL_AUTHENTICATE)
 		return NULL;

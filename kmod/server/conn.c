@@ -834,17 +834,6 @@ static bool kbr_conn_has_lingered(struct kbr_conn *conn)
 	return done;
 }
 
-/* The TLS daemon may still have it open, and then only this ends the connection. */
-static void kbr_conn_put_socket(struct socket *sock)
-{
-	if (sock->file) {
-		kernel_sock_shutdown(sock, SHUT_RDWR);
-		sockfd_put(sock);
-	} else {
-		sock_release(sock);
-	}
-}
-
 /* Close the socket, if it still is open. */
 static void kbr_conn_release_socket(struct kbr_conn *conn, bool reset)
 {
@@ -853,7 +842,7 @@ static void kbr_conn_release_socket(struct kbr_conn *conn, bool reset)
 		kbr_conn_give_callbacks(conn);
 		if (reset)
 			sock_no_linger(conn->sock->sk);
-		kbr_conn_put_socket(conn->sock);
+		kbr_socket_put(conn->sock);
 		conn->sock = NULL;
 	}
 	mutex_unlock(&conn->sock_lock);
@@ -1100,6 +1089,7 @@ void kbr_conn_get_info(struct kbr_conn *conn, struct kbr_connection_info *info)
 	info->buffered_bytes = READ_ONCE(conn->bytes);
 	info->age_ms = jiffies_to_msecs(jiffies - conn->created);
 	info->idle_ms = jiffies_to_msecs(jiffies - READ_ONCE(conn->active));
+	info->node = conn->tls ? conn->tls->node : -1;
 	if (conn->tls) {
 		strscpy(info->cipher, conn->tls->cipher, sizeof(info->cipher));
 		strscpy(info->subject, conn->tls->subject, sizeof(info->subject));

@@ -108,6 +108,16 @@ static bool kbr_listener_same_host(const struct sockaddr_storage *a,
 			       &((const struct sockaddr_in6 *)b)->sin6_addr);
 }
 
+bool kbr_listener_is_at(const struct kbr_listener *listener, const struct sockaddr_storage *address)
+{
+	const struct sockaddr_storage *own = &listener->params.address;
+	struct sockaddr_storage any = { .ss_family = address->ss_family };
+
+	/* The port is in the same place in both kinds of addresses. */
+	return ((const struct sockaddr_in *)own)->sin_port == ((const struct sockaddr_in *)address)->sin_port &&
+	       (kbr_listener_same_host(own, address) || kbr_listener_same_host(own, &any));
+}
+
 /* Connections of the host at @sock's other end. */
 static unsigned int kbr_listener_count_host(struct kbr_server *server, struct socket *sock)
 {

@@ -11,6 +11,7 @@
 #include "base/host.h"
 #include "base/kunit.h"
 #include "broker/topic.h"
+#include "broker/cluster.h"
 #include "server/server.h"
 
 /* Slices that there is room for at first */
@@ -201,11 +202,21 @@ void kbr_request_address(const struct kbr_request *req, struct kbr_address *addr
 		address->port = params->advertised_port;
 }
 
+/* Has the client connected to the listener at which the cluster knows the broker? */
+static noinline bool kbr_request_is_at_member(const struct kbr_request *req)
+{
+	struct kbr_broker *broker = kbr_request_broker(req);
+	struct kbr_peer self;
+
+	return !kbr_cluster_peer(broker, READ_ONCE(broker->id), &self) &&
+	       kbr_listener_is_at(req->conn->listener, &self.address);
+}
+
 u16 kbr_request_tls_port(const struct kbr_request *req)
 {
 	struct kbr_address address;
 
-	if (!req->conn->tls)
+	if (!req->conn->tls || kbr_request_is_at_member(req))
 		return 0;
 	kbr_request_address(req, &address);
 	return address.port;

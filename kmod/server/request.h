@@ -174,7 +174,7 @@ struct kbr_address {
 bool kbr_request_is_futile(const struct kbr_request *req);
 /** kbr_request_address() - advertised address of the listener, or the one this client connected to */
 void kbr_request_address(const struct kbr_request *req, struct kbr_address *address);
-/** kbr_request_tls_port() - the port of that address, if the client's connection is encrypted; else 0 */
+/** kbr_request_tls_port() - the port of that address at a TLS listener that the cluster does not know; else 0 */
 u16 kbr_request_tls_port(const struct kbr_request *req);
 /** kbr_request_fetch_max() - most bytes of records that a response may have for the client's quota (quota.c) */
 s64 kbr_request_fetch_max(struct kbr_request *req);

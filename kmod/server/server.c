@@ -11,7 +11,9 @@
 #include <linux/slab.h>
 #include <net/sock.h>
 
+#include "base/clock.h"
 #include "base/kunit.h"
+#include "broker/cluster.h"
 #include "control/event.h"
 #include "kbr_workqueue.h"
 #include "ops/entry_ops.h"
@@ -26,11 +28,6 @@
 #define KBR_STALL_SWEEP_MS	1000
 /* With listeners that have TLS, or whose clients authenticate, likewise */
 #define KBR_TLS_SWEEP_MS	10000
-/*
- * So long a TLS daemon may be away before its connections are closed. Their sockets hold
- * the network namespace: a container whose processes have ended could not end.
- */
-#define KBR_TLS_AWAY_MS		60000
 
 /* Guards kbr_broker.server; innermost, held over nothing. */
 static DEFINE_SPINLOCK(kbr_servers_lock);
@@ -183,6 +180,7 @@ static void kbr_server_sweep(struct work_struct *work)
 	struct kbr_server *server = container_of(to_delayed_work(work), struct kbr_server, sweep);
 	bool starved = atomic_read(&server->starved);
 	bool misses_tls = kbr_server_misses_tls(server);
+	bool misses_daemon = kbr_cluster_alone_ms(server->broker, kbr_clock_mono_ms()) > KBR_TLS_AWAY_MS;
 	s64 idle_ms = kbr_server_idle_ms(server);
 	unsigned int deserted = 0;
 	struct kbr_conn *conn;
@@ -191,13 +189,13 @@ static void kbr_server_sweep(struct work_struct *work)
 	xa_lock(&server->conns);
 	xa_for_each(&server->conns, id, conn) {
 		bool hoards = starved && kbr_conn_hoards(conn);
-		bool is_deserted = misses_tls && conn->tls;
+		bool is_deserted = kbr_conn_is_of_node(conn) ? misses_daemon : misses_tls && conn->tls;
 		bool is_late = kbr_conn_is_stranger(conn) &&
 			       time_after(jiffies, conn->created + msecs_to_jiffies(KBR_AUTH_MS_MAX));
 
 		if (!hoards && !is_deserted && !is_late && !kbr_conn_is_still(conn, idle_ms))
 			continue;
-		deserted += is_deserted;
+		deserted += is_deserted && !kbr_conn_is_of_node(conn);
 		if (is_deserted || is_late || !kbr_conn_waits_for_us(conn))
 			set_bit(KBR_CONN_CLOSE, &conn->flags);
 		else if (!hoards)
@@ -500,26 +498,50 @@ static bool kbr_server_connection_next(struct kbr_broker *broker, u64 after,
 	return conn;
 }
 
+/* The listener at which the cluster knows the broker; behind a translated address, the first one. */
+static struct kbr_listener *kbr_server_find_members_listener(struct kbr_server *server)
+{
+	struct kbr_listener *listener;
+	struct kbr_peer self;
+
+	lockdep_assert_held(&server->lock);
+	if (kbr_cluster_peer(server->broker, READ_ONCE(server->broker->id), &self))
+		return NULL;
+	list_for_each_entry(listener, &server->listeners, node)
+		if (kbr_listener_is_at(listener, &self.address))
+			return listener;
+	return list_first_entry_or_null(&server->listeners, struct kbr_listener, node);
+}
+
+static int kbr_server_lacks_listener(u32 id, const struct kbr_tls_client *client, struct kbr_refusal *why)
+{
+	if (client->node >= 0)
+		return kbr_refuse(why, -ENOENT, 0, "the broker does not listen for other brokers yet");
+	return kbr_refuse(why, -ENOENT, 0, "listener %u does not exist", id);
+}
+
 /* Under the server's lock, which a stop takes before it closes all sockets. */
 static int kbr_server_connection_add_locked(struct kbr_server *server, u32 id, struct socket *sock,
 					    const struct kbr_tls_client *client, u64 *conn_id,
 					    struct kbr_refusal *why)
 {
-	struct kbr_listener *listener = kbr_server_find_listener(server, id);
+	struct kbr_listener *listener = client->node >= 0 ? kbr_server_find_members_listener(server) :
+							    kbr_server_find_listener(server, id);
+	int err = kbr_tls_check(sock, why);
 
+	if (err)
+		return err;
 	if (!listener)
-		return kbr_refuse(why, -ENOENT, 0, "listener %u does not exist", id);
-	if (!listener->params.tls)
+		return kbr_server_lacks_listener(id, client, why);
+	if (!listener->params.tls && client->node < 0)
 		return kbr_refuse(why, -EINVAL, 0, "listener %u does not use TLS", id);
 	if (server->draining || server->dead)
 		return kbr_refuse(why, -ENODEV, 0, "broker %s is stopping", server->broker->name);
-	/* It may be a connection of ours already. */
-	if (READ_ONCE(sock->sk->sk_user_data))
-		return kbr_refuse(why, -EBUSY, 0, "the socket is already in use by the kernel");
 	if (kbr_listener_is_full(listener, sock)) {
 		atomic64_inc(&listener->refused);
 		return kbr_refuse(why, -EUSERS, 0, "too many connections");
 	}
+	WRITE_ONCE(server->tls, true);
 	*conn_id = kbr_conn_create(listener, sock, client);
 	return *conn_id ? 0 : -ENOMEM;
 }
@@ -528,15 +550,11 @@ static int kbr_server_connection_add(struct kbr_broker *broker, u32 id, struct s
 				     const struct kbr_tls_client *client, u64 *conn_id,
 				     struct kbr_refusal *why)
 {
-	struct kbr_server *server;
+	struct kbr_server *server = kbr_server_get(broker);
 	int err;
 
-	if (!sk_is_inet(sock->sk) || !sk_is_tcp(sock->sk) || !kbr_tls_is_on(sock->sk))
-		return kbr_refuse(why, -EINVAL, 0,
-				  "the socket is no TCP connection that the kernel encrypts and decrypts");
-	server = kbr_server_get(broker);
 	if (!server)
-		return kbr_refuse(why, -ENOENT, 0, "listener %u does not exist", id);
+		return kbr_tls_check(sock, why) ?: kbr_server_lacks_listener(id, client, why);
 	mutex_lock(&server->lock);
 	err = kbr_server_connection_add_locked(server, id, sock, client, conn_id, why);
 	mutex_unlock(&server->lock);

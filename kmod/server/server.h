@@ -22,6 +22,7 @@
 
 #include "auth/quota.h"
 #include "auth/scram.h"
+#include "base/ktls.h"
 #include "broker/broker.h"
 #include "broker/server_ops.h"
 #include "codec/proof.h"
@@ -56,7 +57,7 @@
  * @bytes: what frames and replies hold
  * @starved: connections that @bytes keeps from receiving
  * @tls_at: jiffies when its TLS daemon was last there (@sweep)
- * @tls: it has, or had, a listener with TLS (READ_ONCE; written under @lock)
+ * @tls: it has, or had, a listener or a connection with TLS (READ_ONCE; written under @lock)
  * @sasl: likewise, one whose clients must authenticate
  */
 struct kbr_server {
@@ -149,11 +150,13 @@ enum kbr_conn_auth {
 /**
  * struct kbr_conn_tls - what an encrypted connection has besides
  * @cipher: see struct kbr_connection_info
+ * @node: see struct kbr_connection_info
  * @said_goodbye: the client was told that nothing follows
  * @subject: see struct kbr_connection_info
  */
 struct kbr_conn_tls {
 	char cipher[KBR_CIPHER_MAX + 1];
+	s32 node;
 	bool said_goodbye;
 	char subject[];
 };
@@ -286,6 +289,12 @@ struct kbr_conn {
 	char software_version[KBR_CLIENT_NAME_MAX + 1];
 };
 
+/** kbr_conn_is_of_node() - have the daemons of the cluster made it, for another broker? */
+static inline bool kbr_conn_is_of_node(const struct kbr_conn *conn)
+{
+	return conn->tls && conn->tls->node >= 0;
+}
+
 /* server.c */
 /** kbr_server_starve() - one more connection waits for memory */
 void kbr_server_starve(struct kbr_server *server);
@@ -308,6 +317,8 @@ struct kbr_listener *kbr_listener_create(struct kbr_server *server,
 					 struct kbr_refusal *why);
 /** kbr_listener_is_full() - is there no room for the client of @sock? */
 bool kbr_listener_is_full(struct kbr_listener *listener, struct socket *sock);
+/** kbr_listener_is_at() - does it get what is sent to @address? */
+bool kbr_listener_is_at(const struct kbr_listener *listener, const struct sockaddr_storage *address);
 /** kbr_listener_open() - accept what waits, once the broker runs */
 void kbr_listener_open(struct kbr_listener *listener);
 /** kbr_listener_close() - close its socket; no connection comes any more. Context: @server->lock */
@@ -394,10 +405,6 @@ void kbr_request_find_quotas(struct kbr_request *req);
 void kbr_request_charge(struct kbr_request *req, bool answered);
 
 /* tls.c */
-/** kbr_tls_is_on() - does the kernel encrypt and decrypt all that @sk sends and receives? */
-bool kbr_tls_is_on(struct sock *sk);
-/** kbr_tls_recv() - as kernel_recvmsg(), without waiting; -EKEYEXPIRED: the client wants new keys */
-int kbr_tls_recv(struct socket *sock, void *buf, size_t len);
 /** kbr_tls_say_goodbye() - announce the end; -EAGAIN: there is no room for it yet */
 int kbr_tls_say_goodbye(struct socket *sock);
 /** kbr_tls_has_said_goodbye() - has the socket taken all that was encrypted? */

@@ -2,8 +2,8 @@
 /*
  * What is different on connections that the kernel encrypts. The TLS daemon has made
  * the handshake and has given the keys to the socket; here requests and responses are
- * read and written as on any other socket. Left are the records of TLS that are no
- * data: alerts, of which one ends the connection, and messages of the handshake.
+ * read and written as on any other socket (base/ktls.h). Left is the alert that
+ * ends the connection.
  */
 #include <linux/slab.h>
 #include <net/sock.h>
@@ -11,47 +11,9 @@
 
 #include "server/server.h"
 
-/* Types of records, and the alert "close notify" */
-#define KBR_TLS_ALERT		21
-#define KBR_TLS_DATA		23
+/* The alert "close notify" */
 #define KBR_TLS_WARNING		1
 #define KBR_TLS_CLOSE_NOTIFY	0
-
-bool kbr_tls_is_on(struct sock *sk)
-{
-	const struct tls_context *ctx;
-	bool on = false;
-
-	lock_sock(sk);
-	if (inet_csk_has_ulp(sk) && !strcmp(inet_csk(sk)->icsk_ulp_ops->name, "tls")) {
-		ctx = tls_get_ctx(sk);
-		on = ctx && (ctx->tx_conf == TLS_SW || ctx->tx_conf == TLS_HW) &&
-		     (ctx->rx_conf == TLS_SW || ctx->rx_conf == TLS_HW);
-	}
-	release_sock(sk);
-	return on;
-}
-
-int kbr_tls_recv(struct socket *sock, void *buf, size_t len)
-{
-	u8 control[CMSG_SPACE(sizeof(u8))] __aligned(__alignof__(struct cmsghdr)) = {};
-	struct msghdr msg = { .msg_control = control, .msg_controllen = sizeof(control) };
-	const struct cmsghdr *cmsg = (const struct cmsghdr *)control;
-	struct kvec vec = { .iov_base = buf, .iov_len = len };
-	int ret = kernel_recvmsg(sock, &msg, &vec, 1, len, MSG_DONTWAIT);
-
-	if (ret <= 0 || cmsg->cmsg_level != SOL_TLS || cmsg->cmsg_type != TLS_GET_RECORD_TYPE)
-		return ret;
-	switch (*(const u8 *)CMSG_DATA(cmsg)) {
-	case KBR_TLS_DATA:
-		return ret;
-	case KBR_TLS_ALERT:
-		return 0;
-	default:
-		/* It wants new keys, which the socket cannot take. */
-		return -EKEYEXPIRED;
-	}
-}
 
 /* Have records been encrypted that the socket had no room for? */
 static bool kbr_tls_has_unsent(struct sock *sk)
@@ -102,6 +64,7 @@ struct kbr_conn_tls *kbr_conn_tls_alloc(const struct kbr_tls_client *client)
 	if (!tls)
 		return NULL;
 	strscpy(tls->cipher, client->cipher, sizeof(tls->cipher));
+	tls->node = client->node;
 	memcpy(tls->subject, client->subject, subject_len);
 	return tls;
 }

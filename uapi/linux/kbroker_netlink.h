@@ -324,6 +324,22 @@ enum kbroker_client_auth {
 };
 
 /**
+ * enum kbroker_cluster_tls - whether the connections between the brokers of a
+ *   cluster are encrypted
+ * @KBROKER_CLUSTER_TLS_OFF: the broker connects to the listeners of other
+ *   brokers itself
+ * @KBROKER_CLUSTER_TLS_OPTIONAL: it asks its daemon for an encrypted
+ *   connection first
+ * @KBROKER_CLUSTER_TLS_REQUIRED: it uses and serves only encrypted connections
+ *   that its daemon has made
+ */
+enum kbroker_cluster_tls {
+	KBROKER_CLUSTER_TLS_OFF,
+	KBROKER_CLUSTER_TLS_OPTIONAL,
+	KBROKER_CLUSTER_TLS_REQUIRED,
+};
+
+/**
  * enum kbroker_listener_state - state of a listener
  * @KBROKER_LISTENER_STATE_OPEN: accepts clients
  * @KBROKER_LISTENER_STATE_WAITING: the TLS daemon is not running, or has not
@@ -649,6 +665,7 @@ enum {
 	KBROKER_A_CONNECTION_TLS,
 	KBROKER_A_CONNECTION_SUBJECT,
 	KBROKER_A_CONNECTION_PRINCIPAL,
+	KBROKER_A_CONNECTION_NODE,
 
 	__KBROKER_A_CONNECTION_MAX,
 	KBROKER_A_CONNECTION_MAX = (__KBROKER_A_CONNECTION_MAX - 1)
@@ -746,9 +763,20 @@ enum {
 	KBROKER_A_CLUSTER_CONTROLLER_LOST,
 	KBROKER_A_CLUSTER_AGREED_LEVEL,
 	KBROKER_A_CLUSTER_ENTRIES,
+	KBROKER_A_CLUSTER_TLS,
 
 	__KBROKER_A_CLUSTER_MAX,
 	KBROKER_A_CLUSTER_MAX = (__KBROKER_A_CLUSTER_MAX - 1)
+};
+
+enum {
+	KBROKER_A_LINK_BROKER = 1,
+	KBROKER_A_LINK_ID,
+	KBROKER_A_LINK_PEER,
+	KBROKER_A_LINK_FD,
+
+	__KBROKER_A_LINK_MAX,
+	KBROKER_A_LINK_MAX = (__KBROKER_A_LINK_MAX - 1)
 };
 
 enum {
@@ -1056,6 +1084,8 @@ enum {
 	KBROKER_CMD_ACL_GET,
 	KBROKER_CMD_ACL_DEL,
 	KBROKER_CMD_ACL_NTF,
+	KBROKER_CMD_LINK_NTF,
+	KBROKER_CMD_LINK_SET,
 
 	__KBROKER_CMD_MAX,
 	KBROKER_CMD_MAX = (__KBROKER_CMD_MAX - 1)
@@ -1065,5 +1095,6 @@ enum {
 #define KBROKER_MCGRP_DAEMON	"daemon"
 #define KBROKER_MCGRP_TLS	"tls"
 #define KBROKER_MCGRP_AUDIT	"audit"
+#define KBROKER_MCGRP_LINKS	"links"
 
 #endif /* _UAPI_LINUX_KBROKER_NETLINK_H */

@@ -541,6 +541,21 @@ definitions:
         doc: clients without a valid certificate are refused
   -
     type: enum
+    name: cluster-tls
+    doc: whether the connections between the brokers of a cluster are encrypted
+    value-start: 0
+    entries:
+      -
+        name: "off"
+        doc: the broker connects to the listeners of other brokers itself
+      -
+        name: optional
+        doc: it asks its daemon for an encrypted connection first
+      -
+        name: required
+        doc: it uses and serves only encrypted connections that its daemon has made
+  -
+    type: enum
     name: listener-state
     doc: state of a listener
     value-start: 0
@@ -1704,6 +1719,13 @@ attribute-sets:
         doc: Who the client has proved to be, for example User:alice.
         checks:
           max-len: principal-max
+      -
+        name: node
+        type: u32
+        byte-order: big-endian
+        doc: node.id of the other broker, if the daemons of both have made the connection.
+        checks:
+          max: id-max
   -
     name: group
     doc: A consumer group.
@@ -2168,6 +2190,40 @@ attribute-sets:
         doc: |
           Index of the last entry-set; 0 if the broker does not have all entries of
           the cluster's metadata yet. Not in events.
+      -
+        name: tls
+        type: u8
+        enum: cluster-tls
+        doc: |
+          Whether connections to other brokers are encrypted; off after each start.
+          Set it together with the secret. Not in events.
+  -
+    name: link
+    doc: An encrypted connection to another broker that the daemon is asked for.
+    attributes:
+      -
+        name: broker
+        type: string
+        doc: Name of the broker; requests may omit it.
+        checks:
+          max-len: broker-name-max
+      -
+        name: id
+        type: u64
+        byte-order: big-endian
+        doc: Id of this attempt to connect, unique while the module is loaded and never 0.
+      -
+        name: peer
+        type: u32
+        byte-order: big-endian
+        doc: node.id of the other broker.
+        checks:
+          max: id-max
+      -
+        name: fd
+        type: u32
+        byte-order: big-endian
+        doc: File descriptor of the requesting process; absent if there is no connection.
   -
     name: peer
     doc: A broker of the cluster, which may be this broker itself.
@@ -3548,6 +3604,7 @@ operations:
             - tls
             - subject
             - principal
+            - node
       dump:
         pre: kbroker-nl-dump-start
         post: kbroker-nl-dump-done
@@ -3762,6 +3819,7 @@ operations:
             - controller-lost
             - agreed-level
             - entries
+            - tls
       dump:
         pre: kbroker-nl-dump-start
         post: kbroker-nl-dump-done
@@ -3788,6 +3846,7 @@ operations:
             - metadata-offset
             - rack
             - agreed-level
+            - tls
         reply:
           attributes: [ broker, state, op-id ]
     -
@@ -4056,11 +4115,13 @@ operations:
         Serve the client of a connected TCP socket on which the kernel encrypts and
         decrypts (setsockopt TLS_TX and TLS_RX). Sent by the TLS daemon after the
         handshake. The broker keeps the socket open after the daemon has closed it.
+        The daemon of a cluster gives node instead of listener: the connection then
+        belongs to the listener at which the cluster knows this broker.
       attribute-set: connection
       flags: [ admin-perm ]
       do:
         request:
-          attributes: [ broker, listener, fd, tls, subject ]
+          attributes: [ broker, listener, fd, tls, subject, node ]
         reply:
           attributes: [ broker, id ]
     -
@@ -4233,6 +4294,28 @@ operations:
       mcgrp: audit
       event:
         attributes: [ broker, principal, host, operation, resource, name, times, missed ]
+    -
+      name: link-ntf
+      doc: |
+        The broker needs an encrypted connection to another broker. It waits three
+        seconds for link-set, and asks again with a new id if none comes.
+      attribute-set: link
+      mcgrp: links
+      event:
+        attributes: [ broker, id, peer ]
+    -
+      name: link-set
+      doc: |
+        Answer link-ntf with a connected TCP socket on which the kernel encrypts and
+        decrypts, or without fd if the daemon could not connect. The broker keeps the
+        socket open after the daemon has closed it.
+      attribute-set: link
+      flags: [ admin-perm ]
+      do:
+        request:
+          attributes: [ broker, id, fd ]
+        reply:
+          attributes: [ broker, id ]
 
 mcast-groups:
   list:
@@ -4244,3 +4327,5 @@ mcast-groups:
       name: tls
     -
       name: audit
+    -
+      name: links

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* Sockets that the kernel encrypts; see ktls.h. */
+#include <net/sock.h>
+#include <net/tls.h>
+
+#include "base/ktls.h"
+
+static bool kbr_tls_is_on(struct sock *sk)
+{
+	const struct tls_context *ctx;
+	bool on = false;
+
+	lock_sock(sk);
+	if (inet_csk_has_ulp(sk) && !strcmp(inet_csk(sk)->icsk_ulp_ops->name, "tls")) {
+		ctx = tls_get_ctx(sk);
+		on = ctx && (ctx->tx_conf == TLS_SW || ctx->tx_conf == TLS_HW) &&
+		     (ctx->rx_conf == TLS_SW || ctx->rx_conf == TLS_HW);
+	}
+	release_sock(sk);
+	return on;
+}
+
+int kbr_tls_check(struct socket *sock, struct kbr_refusal *why)
+{
+	if (!sk_is_inet(sock->sk) || !sk_is_tcp(sock->sk) || !kbr_tls_is_on(sock->sk))
+		return kbr_refuse(why, -EINVAL, 0,
+				  "the socket is no TCP connection that the kernel encrypts and decrypts");
+	/* It may be a connection of ours already. */
+	if (READ_ONCE(sock->sk->sk_user_data))
+		return kbr_refuse(why, -EBUSY, 0, "the socket is already in use by the kernel");
+	return 0;
+}
+
+int kbr_tls_recv(struct socket *sock, void *buf, size_t len)
+{
+	u8 control[CMSG_SPACE(sizeof(u8))] __aligned(__alignof__(struct cmsghdr)) = {};
+	struct msghdr msg = { .msg_control = control, .msg_controllen = sizeof(control) };
+	const struct cmsghdr *cmsg = (const struct cmsghdr *)control;
+	struct kvec vec = { .iov_base = buf, .iov_len = len };
+	int ret = kernel_recvmsg(sock, &msg, &vec, 1, len, MSG_DONTWAIT);
+
+	if (ret <= 0 || cmsg->cmsg_level != SOL_TLS || cmsg->cmsg_type != TLS_GET_RECORD_TYPE)
+		return ret;
+	switch (*(const u8 *)CMSG_DATA(cmsg)) {
+	case KBR_TLS_DATA:
+		return ret;
+	case KBR_TLS_ALERT:
+		return 0;
+	default:
+		/* It wants new keys, which the socket cannot take. */
+		return -EKEYEXPIRED;
+	}
+}
+
+void kbr_socket_put(struct socket *sock)
+{
+	if (sock->file) {
+		/* The daemon may still have it open, and then only this ends the connection. */
+		kernel_sock_shutdown(sock, SHUT_RDWR);
+		sockfd_put(sock);
+	} else {
+		sock_release(sock);
+	}
+}

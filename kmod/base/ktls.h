@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * Sockets that the kernel encrypts. A daemon has made the handshake, has given the keys to
+ * the socket and has handed it to the module. Whoever replaces the callbacks of such a socket
+ * must call its own ones, too: they find the records in what has come, and send those for
+ * which there was no room.
+ */
+#ifndef _KBR_BASE_KTLS_H
+#define _KBR_BASE_KTLS_H
+
+#include <linux/types.h>
+
+#include "base/refusal.h"
+
+struct socket;
+
+/* Types of records */
+#define KBR_TLS_ALERT		21
+#define KBR_TLS_DATA		23
+
+/*
+ * So long a daemon may be away before the connections that it has made are closed. Their sockets
+ * hold the network namespace: a container whose processes have ended could not end.
+ */
+#define KBR_TLS_AWAY_MS		60000
+
+/** kbr_tls_check() - does the kernel encrypt and decrypt @sock, and is it unused? 0, -EINVAL, -EBUSY */
+int kbr_tls_check(struct socket *sock, struct kbr_refusal *why);
+/** kbr_tls_recv() - as kernel_recvmsg(), without waiting; -EKEYEXPIRED: the other side wants new keys */
+int kbr_tls_recv(struct socket *sock, void *buf, size_t len);
+/** kbr_socket_put() - end a connection, whether the kernel has made its socket or a daemon */
+void kbr_socket_put(struct socket *sock);
+
+#endif /* _KBR_BASE_KTLS_H */
