@@ -59,10 +59,10 @@ endif
 HOME ?= $(shell bash -c 'echo ~')
 KB_CACHE ?= $(or $(KBROKER_CACHE),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/kbroker)
 RAFT	?= $(KB_CACHE)/libraft/usr
-DAEMON_SRC := $(wildcard $(TOP)/tools/kbrokerd/*.c) $(TOP)/kmod/base/base64.c
+DAEMON_SRC := $(wildcard $(TOP)/tools/kbrokerd/*.c) $(TOP)/kmod/base/base64.c $(TOP)/tools/tlsd/creds.c $(TOP)/tools/tlsd/ktls.c
 DAEMON_OBJ := $(patsubst $(TOP)/%.c,$(BUILD)/daemon/%.o,$(DAEMON_SRC))
 DAEMON_LIBS := $(wildcard $(RAFT)/lib/*/libraft.a) $(shell $(PKG_CONFIG) --libs libnl-3.0 libnl-genl-3.0) \
-	   -luv -llz4 -lcrypto -lpthread
+	   -luv -llz4 -lgnutls -lhogweed -lgmp -lpthread
 DAEMON	:= $(if $(wildcard $(RAFT)/include/raft.h),$(BUILD)/kbrokerd)
 
 # kbroker-tlsd needs GnuTLS

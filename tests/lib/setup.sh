@@ -39,7 +39,7 @@ packages_for()
 	uml)        echo make gcc libc6-dev flex bison bc libelf-dev libssl-dev xz-utils linux-source-6.12 ccache e2fsprogs python3 kmod ;;
 	unit)       echo make gcc libc6-dev pkg-config libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev ;;
 	instructions) echo gcc libc6-dev valgrind python3 ;;
-	daemon)     echo gcc libc6-dev libuv1-dev liblz4-dev libssl-dev debian-archive-keyring ;;
+	daemon)     echo gcc libc6-dev libuv1-dev liblz4-dev libgnutls28-dev nettle-dev debian-archive-keyring ;;
 	install)    echo make gcc libc6-dev kmod python3-docutils
 		    # whoever runs a kernel of another origin has its headers from there
 		    [ -e "/lib/modules/$(uname -r)/build" ] || [ -z "$(apt-cache search --names-only "^linux-headers-$(uname -r)\$")" ] ||

@@ -8,6 +8,7 @@
 #include "ask.h"
 #include "frames.h"
 #include "state.h"
+#include "tls_files.h"
 
 /**
  * struct ask - a request to a daemon
@@ -94,11 +95,9 @@ static void linked(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer, int 
 	struct kbd_buf buf = { 0 };
 	struct kbd_frames *conn;
 
-	(void)peer;
 	if (status) {
 		fprintf(stderr, "%s: %s\n", ask->address,
-			status == -EACCES ? "the daemon has a different cluster id or secret" :
-					    uv_strerror(status));
+			status == -EACCES ? "the daemon has a different cluster id or secret" : peer->why);
 		return;
 	}
 	conn = kbd_frames_new((uv_stream_t *)tcp, &ask_ops, ask);
@@ -122,4 +121,48 @@ int kbd_ask_status(const struct kbd_identity *self, const char *address)
 	uv_run(&loop, UV_RUN_DEFAULT);
 	uv_loop_close(&loop);
 	return ask.exit_code;
+}
+
+/**
+ * struct probe - a daemon that is asked about TLS
+ * @reached: there was a connection
+ * @peer: what it has shown
+ */
+struct probe {
+	bool reached;
+	struct kbd_proved peer;
+};
+
+static void probed(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer, int status)
+{
+	struct probe *probe = arg;
+
+	probe->reached = !status && peer->tls <= KBROKER_CLUSTER_TLS_REQUIRED;
+	probe->peer = *peer;
+	if (tcp)
+		uv_close((uv_handle_t *)tcp, (uv_close_cb)free);
+}
+
+int kbd_ask_tls(const struct kbd_identity *self, char *const addresses[], unsigned int count)
+{
+	static const char *const modes[] = KBD_TLS_MODES;
+	struct probe *probes = calloc(count + 1, sizeof(*probes));
+	uv_loop_t loop;
+	unsigned int i;
+
+	if (!probes || uv_loop_init(&loop)) {
+		fprintf(stderr, "out of memory\n");
+		free(probes);
+		return 1;
+	}
+	for (i = 0; i < count; i++)
+		if (!kbd_link_connect(&loop, self, addresses[i], KBD_FOR_REQUESTS, probed, &probes[i]))
+			strcpy(probes[i].peer.why, "this machine cannot connect to such an address");
+	uv_run(&loop, UV_RUN_DEFAULT);
+	uv_loop_close(&loop);
+	for (i = 0; i < count; i++)
+		printf("%s %s %lld %s\n", addresses[i], probes[i].reached ? modes[probes[i].peer.tls] : "unreachable",
+		       probes[i].reached ? (long long)probes[i].peer.valid_until : 0, probes[i].peer.why);
+	free(probes);
+	return 0;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* Asking a cluster for its brokers and daemons, before joining it. */
+/* Asking a cluster for its brokers and daemons before joining it, and daemons whether they use TLS. */
 #ifndef _KBROKERD_ASK_H
 #define _KBROKERD_ASK_H
 
@@ -20,5 +20,19 @@
  * Return: exit code 0, or 1 after an error message.
  */
 int kbd_ask_status(const struct kbd_identity *self, const char *address);
+
+/**
+ * kbd_ask_tls() - try to connect to daemons as @self would
+ * @addresses: theirs, @count of them
+ *
+ * Prints a line for each, in the same order:
+ *
+ *	ADDRESS:PORT optional|required EXPIRY		with TLS; EXPIRY is in seconds since 1970
+ *	ADDRESS:PORT off 0 [REASON]			without; why, if @self has tried TLS
+ *	ADDRESS:PORT unreachable 0 REASON
+ *
+ * Return: exit code 0, or 1 after an error message.
+ */
+int kbd_ask_tls(const struct kbd_identity *self, char *const addresses[], unsigned int count);
 
 #endif /* _KBROKERD_ASK_H */

@@ -11,6 +11,7 @@
 #include "base/base64.h"
 #include "conf.h"
 #include "raft.h"
+#include "tls_files.h"
 
 __attribute__((format(printf, 3, 4)))
 static int refuse(char *why, int err, const char *fmt, ...)
@@ -55,9 +56,33 @@ static bool address(const char *value, char *to)
 	return text(value, to, KBD_DAEMON_ADDRESS_MAX + 1) && !kbd_address(value, &parsed);
 }
 
-/* false: the value is invalid; @known is cleared for an unknown key */
-static bool take(struct kbd_conf *conf, const char *key, const char *value, bool *known)
+/* Takes a line into @arg. false: the value is invalid; @known is cleared for an unknown key */
+typedef bool (*taker)(void *arg, const char *key, const char *value, bool *known);
+
+static bool take_tls(void *arg, const char *key, const char *value, bool *known)
 {
+	static const char *const modes[] = KBD_TLS_MODES;
+	struct kbd_tls_conf *conf = arg;
+
+	if (!strcmp(key, "certificate"))
+		return text(value, conf->certificate, sizeof(conf->certificate));
+	if (!strcmp(key, "key"))
+		return text(value, conf->key, sizeof(conf->key));
+	if (!strcmp(key, "ca"))
+		return text(value, conf->ca, sizeof(conf->ca));
+	if (strcmp(key, "mode")) {
+		*known = false;
+		return true;
+	}
+	for (conf->mode = 0; conf->mode <= KBROKER_CLUSTER_TLS_REQUIRED; conf->mode++)
+		if (!strcasecmp(value, modes[conf->mode]))
+			return true;
+	return false;
+}
+
+static bool take_node(void *arg, const char *key, const char *value, bool *known)
+{
+	struct kbd_conf *conf = arg;
 	struct kbd_endpoint *at = &conf->endpoint;
 	unsigned long n = 0;
 	bool fits;
@@ -81,7 +106,7 @@ static bool take(struct kbd_conf *conf, const char *key, const char *value, bool
 	if (!strcmp(key, "broker.dir"))
 		return text(value, conf->broker_dir, sizeof(conf->broker_dir));
 	/* for "kbroker broker start" */
-	if (!strcmp(key, "broker.user") || !strcmp(key, "broker.sasl"))
+	if (!strcmp(key, "broker.user") || !strcmp(key, "broker.sasl") || !strcmp(key, "broker.tls"))
 		return true;
 	if (!strcmp(key, "node.id")) {
 		fits = number(value, KBROKER_ID_MAX, &n);
@@ -110,22 +135,31 @@ static bool take(struct kbd_conf *conf, const char *key, const char *value, bool
 	return fits;
 }
 
-static int take_line(struct kbd_conf *conf, char *line, const char *path, unsigned int at, char *why)
+static char *trim(char *words)
 {
-	size_t len = strcspn(line, "\n");
+	size_t len = strlen(words);
+
+	while (len && isspace((unsigned char)words[len - 1]))
+		len--;
+	words[len] = '\0';
+	return words + strspn(words, " \t");
+}
+
+static int take_line(taker take, void *conf, char *line, const char *path, unsigned int at, char *why)
+{
+	static const char bom[] = "\xef\xbb\xbf";
 	bool known = true;
 	char *value;
 
-	while (len && isspace((unsigned char)line[len - 1]))
-		len--;
-	line[len] = '\0';
-	line += strspn(line, " \t");
+	line = trim(at == 1 && !strncmp(line, bom, strlen(bom)) ? line + strlen(bom) : line);
 	if (!*line || *line == '#')
 		return 0;
 	value = strchr(line, '=');
 	if (!value)
 		return refuse(why, -EINVAL, "%s:%u: '%s' is not a line KEY=VALUE", path, at, line);
 	*value++ = '\0';
+	value = trim(value);
+	line = trim(line);
 	if (!take(conf, line, value, &known))
 		return refuse(why, -EINVAL, "%s:%u: invalid value for %s: '%s'", path, at, line, value);
 	if (!known)
@@ -133,13 +167,45 @@ static int take_line(struct kbd_conf *conf, char *line, const char *path, unsign
 	return 0;
 }
 
+/* Read and close @file. */
+static int take_lines(taker take, void *conf, FILE *file, const char *path, char *why)
+{
+	char line[KBROKER_DIR_MAX + 64];
+	unsigned int at = 0;
+	int err = 0;
+
+	while (!err && fgets(line, sizeof(line), file))
+		err = take_line(take, conf, line, path, ++at, why);
+	if (!err && ferror(file))
+		err = refuse(why, -EIO, "cannot read %s: %s", path, strerror(errno));
+	fclose(file);
+	return err;
+}
+
+int kbd_conf_read_tls(struct kbd_tls_conf *conf, const char *path, char *why)
+{
+	FILE *file = fopen(path, "re");
+	int err;
+
+	memset(conf, 0, sizeof(*conf));
+	if (!file)
+		return errno == ENOENT ? 0 : refuse(why, -errno, "cannot read %s: %s", path, strerror(errno));
+	/* A file that was cut short must not switch TLS off. */
+	conf->mode = UINT8_MAX;
+	err = take_lines(take_tls, conf, file, path, why);
+	if (!err && conf->mode == UINT8_MAX)
+		err = refuse(why, -EINVAL, "%s: mode is missing", path);
+	if (!err && (*conf->certificate ? !*conf->ca : *conf->key))
+		err = refuse(why, -EINVAL, "%s: %s is missing", path, *conf->certificate ? "ca" : "certificate");
+	return err;
+}
+
 int kbd_conf_read(struct kbd_conf *conf, const char *dir, char *why)
 {
 	static const u8 none[sizeof(conf->self.cluster)];
-	char path[256], line[KBROKER_DIR_MAX + 64];
-	unsigned int at = 0;
+	char path[256];
 	FILE *file;
-	int err = 0;
+	int err;
 
 	memset(conf, 0, sizeof(*conf));
 	conf->self.id = -1;
@@ -151,9 +217,7 @@ int kbd_conf_read(struct kbd_conf *conf, const char *dir, char *why)
 	if (!file)
 		return refuse(why, -errno, "cannot read %s: %s; 'kbroker cluster init' creates it", path,
 			      strerror(errno));
-	while (!err && fgets(line, sizeof(line), file))
-		err = take_line(conf, line, path, ++at, why);
-	fclose(file);
+	err = take_lines(take_node, conf, file, path, why);
 	if (err)
 		return err;
 	if (conf->self.id < 0)

@@ -4,6 +4,7 @@
  *
  *	daemon.conf	lines key=value; "#" starts a comment
  *	secret		the cluster's secret as 64 hexadecimal digits, readable by root only
+ *	tls.conf	like daemon.conf, for TLS between nodes; may be missing, and change at any time
  *
  * "kbroker cluster init" and "kbroker cluster join" write them.
  */
@@ -46,9 +47,25 @@ struct kbd_conf {
 	unsigned int election_ms;
 };
 
+/**
+ * struct kbd_tls_conf - tls.conf
+ * @mode: enum kbroker_cluster_tls
+ * @certificate: file with the node's certificate; "": the cluster's authority issues one
+ * @key: file with its private key; "": the same one
+ * @ca: file with the authorities of other nodes and their revocation lists, or ""
+ */
+struct kbd_tls_conf {
+	u8 mode;
+	char certificate[KBROKER_TLS_PATH_MAX + 1];
+	char key[KBROKER_TLS_PATH_MAX + 1];
+	char ca[KBROKER_TLS_PATH_MAX + 1];
+};
+
 #define KBD_WHY_CONF	512
 
 /** kbd_conf_read() - 0, or a negative errno with a message in @why, KBD_WHY_CONF bytes */
 int kbd_conf_read(struct kbd_conf *conf, const char *dir, char *why);
+/** kbd_conf_read_tls() - the same for the file @path; if there is none, TLS is off */
+int kbd_conf_read_tls(struct kbd_tls_conf *conf, const char *path, char *why);
 
 #endif /* _KBROKERD_CONF_H */

@@ -14,6 +14,7 @@
 #include <raft/uv.h>
 
 #include "base/base64.h"
+#include "broker_links.h"
 #include "daemon.h"
 #include "kernel.h"
 #include "state.h"
@@ -23,6 +24,8 @@
 #define BACKLOG		128
 /* Interval of requests to join the cluster */
 #define JOIN_MS		1000
+/* Interval of looks at the settings and certificates for TLS */
+#define TLS_MS		1000
 /* File that is written when the daemon has joined; it holds the life of its directory (raft.h) */
 #define JOINED		"joined"
 
@@ -275,6 +278,37 @@ static const struct kbd_controller_ops ctl_ops = {
 	.log = log_line,
 };
 
+/* ---- TLS ---- */
+
+/* Be ready for the broker's wishes before it has a reason to connect. */
+static void hear_broker(struct kbd_daemon *daemon)
+{
+	struct kbd_kernel kernel;
+
+	if (daemon->kernel && daemon->conf.self.tls && !kbd_kernel_look(daemon->kernel, &kernel))
+		kbd_broker_links_listen(daemon->links, kernel.incarnation);
+}
+
+/* 0, or -1 if tls.conf is malformed */
+static int refresh_tls(struct kbd_daemon *daemon)
+{
+	int err = kbd_tls_refresh(&daemon->tls, &daemon->conf);
+	struct kbd_identity *self = &daemon->conf.self;
+
+	daemon->tls_ms = now(daemon);
+	self->creds = daemon->tls.creds;
+	if (self->tls == daemon->tls.conf.mode)
+		return err;
+	self->tls = daemon->tls.conf.mode;
+	if (self->tls == KBROKER_CLUSTER_TLS_REQUIRED)
+		kbd_links_end_plain(&daemon->loop);
+	if (self->tls && daemon->links)
+		kbd_broker_links_listen(daemon->links, NULL);
+	if (daemon->kernel)
+		kbd_kernel_set_tls(daemon->kernel, self->tls);
+	return err;
+}
+
 /* ---- the session ---- */
 
 static int session_look(void *arg, struct kbd_kernel *kernel)
@@ -367,6 +401,7 @@ static void woken(uv_async_t *wake)
 
 	if (daemon->stopping)
 		return;
+	hear_broker(daemon);
 	kbd_kernel_handle(daemon->kernel, daemon->session);
 	daemon->news = true;
 }
@@ -511,12 +546,9 @@ static void join_linked(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer,
 	struct kbd_frames *conn;
 	size_t nest;
 
-	(void)peer;
 	daemon->joining = false;
 	if (status) {
-		kbd_log("cannot join the cluster through %s: %s", last_door(daemon),
-			status == -EACCES ? "it has a different cluster id or secret" :
-					    uv_strerror(status));
+		kbd_log("cannot join the cluster through %s: %s", last_door(daemon), peer->why);
 		return;
 	}
 	conn = kbd_frames_new((uv_stream_t *)tcp, &join_ops, daemon);
@@ -561,8 +593,10 @@ static void link_done(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer, i
 	free(guest);
 	if (status)
 		return;
-	if (daemon->stopping)
+	if (daemon->stopping || (peer->purpose == KBD_FOR_BROKER && !daemon->links))
 		uv_close((uv_handle_t *)tcp, (uv_close_cb)free);
+	else if (peer->purpose == KBD_FOR_BROKER)
+		kbd_broker_links_accepted(daemon->links, tcp, peer);
 	else if (peer->purpose == KBD_FOR_RAFT)
 		kbd_transport_accepted(daemon->transport, tcp, peer);
 	else
@@ -576,6 +610,9 @@ static void daemon_comes(uv_stream_t *listener, int status)
 
 	if (status)
 		return;
+	/* "kbroker cluster tls" connects to see that its change is in effect. */
+	if (kbd_tls_is_outdated(&daemon->tls, &daemon->conf))
+		refresh_tls(daemon);
 	/* Drop the oldest one: authentication takes a moment, so its other side is probably idle. */
 	if (daemon->n_guests == GUESTS_MAX)
 		kbd_link_cancel(daemon->guests->link);
@@ -646,6 +683,9 @@ static void ticked(uv_timer_t *timer)
 {
 	struct kbd_daemon *daemon = timer->data;
 
+	if (now(daemon) - daemon->tls_ms >= TLS_MS)
+		refresh_tls(daemon);
+	hear_broker(daemon);
 	if (!daemon->raft)
 		join(daemon);
 	kbd_controller_tick(daemon->ctl, now(daemon));
@@ -681,7 +721,7 @@ static int init_session(struct kbd_daemon *daemon)
 	if (!*conf->broker)
 		return 0;
 	daemon->kernel = kbd_kernel_new(conf->broker, conf->self.cluster, conf->secret,
-					sizeof(conf->secret), kernel_wakes, daemon);
+					sizeof(conf->secret), conf->self.tls, kernel_wakes, daemon);
 	if (!daemon->kernel) {
 		kbd_log("cannot connect to the kernel: out of memory");
 		return -ENOMEM;
@@ -714,6 +754,11 @@ static int init(struct kbd_daemon *daemon)
 		return -errno;
 	}
 	signal(SIGPIPE, SIG_IGN);
+	daemon->conf.self.note = kbd_log_rarely;
+	if (*daemon->conf.broker)
+		daemon->links = kbd_broker_links_new(daemon);
+	if (refresh_tls(daemon))
+		return -EINVAL;
 	daemon->transport = kbd_transport_new(&daemon->loop, &daemon->conf.self);
 	daemon->ctl = kbd_controller_new(&ctl_ops, daemon, &times);
 	uv_async_init(&daemon->loop, &daemon->wake, woken);

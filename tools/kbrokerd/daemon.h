@@ -15,8 +15,10 @@
 #include "raft.h"
 #include "rpc.h"
 #include "session.h"
+#include "tls.h"
 #include "transport.h"
 
+struct kbd_broker_links;
 struct kbd_call;
 struct kbd_kernel_io;
 
@@ -64,6 +66,9 @@ struct kbd_report {
  * @ctl: the controller
  * @session: the session of the kernel's broker; NULL on a witness
  * @kernel: the connection to the kernel
+ * @tls: whether it uses TLS with other nodes, and its certificate
+ * @tls_ms: when that was last brought up to date
+ * @links: makes encrypted connections for the broker; NULL on a witness
  * @news: the session has something to do
  * @noted: the file that marks a member exists
  * @member: this daemon is a member of its cluster, or creates it
@@ -111,6 +116,9 @@ struct kbd_daemon {
 	struct kbd_controller *ctl;
 	struct kbd_session *session;
 	struct kbd_kernel_io *kernel;
+	struct kbd_tls tls;
+	u64 tls_ms;
+	struct kbd_broker_links *links;
 	bool news;
 	bool noted;
 	bool member;
@@ -149,6 +157,8 @@ struct kbd_daemon {
 
 /** kbd_log() - write a line to the log */
 void kbd_log(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
+/** kbd_log_rarely() - the same for lines that others can cause: a few a minute, and each one once */
+void kbd_log_rarely(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 
 /**
  * kbd_daemon_run() - run the daemon until a signal stops it

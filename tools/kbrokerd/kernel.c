@@ -79,6 +79,7 @@ struct listing {
  * @absent_ms: time before which it does not look for the module again; likewise
  * @lock: protects all that follows
  * @stop: the netlink thread shall end
+ * @tls: enum kbroker_cluster_tls that the broker shall have
  * @err: result of its last look at the broker
  * @kernel: state of the broker then
  * @queue: updates for the kernel
@@ -114,6 +115,7 @@ struct kbd_kernel_io {
 	u64 absent_ms;
 	pthread_mutex_t lock;
 	bool stop;
+	u8 tls;
 	int err;
 	struct kbd_kernel kernel;
 	struct told *queue;
@@ -200,16 +202,6 @@ static int connect_to(struct kbd_kernel_io *io, struct kb_nl *nl)
 	return err;
 }
 
-/* The kernel recognizes the daemon of the network namespace by this socket option. */
-static int be_present(struct kb_nl *nl)
-{
-	const int on = 1;
-
-	if (setsockopt(kb_nl_fd(nl), SOL_NETLINK, NETLINK_NO_ENOBUFS, &on, sizeof(on)))
-		return -errno;
-	return kb_nl_subscribe(nl, KBROKER_MCGRP_DAEMON);
-}
-
 static void hear_events(struct kbd_kernel_io *io)
 {
 	/* After the module was reloaded the family has another number, and the old one has no events. */
@@ -219,7 +211,7 @@ static void hear_events(struct kbd_kernel_io *io)
 		return;
 	kb_nl_close(&io->presence);
 	if (connect_to(io, &io->events) || kb_nl_subscribe(&io->events, KBROKER_MCGRP_EVENTS) ||
-	    connect_to(io, &io->presence) || be_present(&io->presence))
+	    connect_to(io, &io->presence) || kb_nl_be_present(&io->presence, KBROKER_MCGRP_DAEMON))
 		kb_nl_close(&io->events);
 	else
 		tell_news(io);
@@ -326,6 +318,7 @@ static int dump(struct kbd_kernel_io *io, u8 cmd, int broker_attr, kb_nl_handler
  */
 struct look {
 	u8 state;
+	u8 tls;
 	struct kbd_kernel kernel;
 };
 
@@ -341,6 +334,7 @@ static void take_look(const struct kb_nl_msg *msg, void *arg)
 	s64 epoch;
 
 	look->state = kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_STATE]);
+	look->tls = kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_TLS]);
 	look->kernel.id = kb_attr_u32(msg->attrs[KBROKER_A_CLUSTER_ID]);
 	look->kernel.level = kb_attr_u32(msg->attrs[KBROKER_A_CLUSTER_LEVEL]);
 	look->kernel.full = kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_DISK_FULL]);
@@ -376,7 +370,7 @@ static void refused(struct kbd_kernel_io *io, int err, const char *why)
 
 /*
  * A standalone broker must join the cluster first. After each start it needs the secret, which the
- * kernel does not store.
+ * kernel does not store, and must know at the same moment whether it has to use TLS.
  */
 static int make_member(struct kbd_kernel_io *io, struct look *look)
 {
@@ -384,17 +378,24 @@ static int make_member(struct kbd_kernel_io *io, struct look *look)
 	char why[KB_NL_REASON_SIZE] = "";
 	struct nl_msg *msg;
 	int err;
+	u8 tls;
 
+	pthread_mutex_lock(&io->lock);
+	tls = io->tls;
+	pthread_mutex_unlock(&io->lock);
 	if (member && memcmp(look->kernel.cluster_id, io->cluster, sizeof(io->cluster))) {
 		refused(io, -EINVAL, "the broker belongs to another cluster");
 		return -ENODEV;
 	}
-	if (member && !memcmp(io->keyed, look->kernel.incarnation, sizeof(io->keyed)))
+	if (member && !memcmp(io->keyed, look->kernel.incarnation, sizeof(io->keyed)) && look->tls == tls)
 		return 0;
 	msg = broker_request(io, KBROKER_CMD_CLUSTER_SET, 0, KBROKER_A_CLUSTER_BROKER, 256);
 	if (!member)
 		kb_put_bytes(msg, KBROKER_A_CLUSTER_CLUSTER_ID, io->cluster, sizeof(io->cluster));
 	kb_put_bytes(msg, KBROKER_A_CLUSTER_SECRET, io->secret, io->secret_len);
+	/* Older modules do not know the attribute. */
+	if (look->tls != tls)
+		kb_put_u8(msg, KBROKER_A_CLUSTER_TLS, tls);
 	err = carry_out(io, msg, KBROKER_A_CLUSTER_OP_ID, why);
 	if (err) {
 		refused(io, err, why);
@@ -903,7 +904,7 @@ void kbd_kernel_handle(struct kbd_kernel_io *io, struct kbd_session *session)
 }
 
 struct kbd_kernel_io *kbd_kernel_new(const char *broker, const u8 *cluster, const void *secret,
-				     size_t len, void (*wake)(void *arg), void *arg)
+				     size_t len, u8 tls, void (*wake)(void *arg), void *arg)
 {
 	struct kbd_kernel_io *io = calloc(1, sizeof(*io));
 
@@ -913,6 +914,7 @@ struct kbd_kernel_io *kbd_kernel_new(const char *broker, const u8 *cluster, cons
 	memcpy(io->cluster, cluster, sizeof(io->cluster));
 	memcpy(io->secret, secret, len);
 	io->secret_len = len;
+	io->tls = tls;
 	io->wake = wake;
 	io->arg = arg;
 	io->err = -EAGAIN;
@@ -927,6 +929,14 @@ struct kbd_kernel_io *kbd_kernel_new(const char *broker, const u8 *cluster, cons
 fail:
 	free(io);
 	return NULL;
+}
+
+void kbd_kernel_set_tls(struct kbd_kernel_io *io, u8 tls)
+{
+	pthread_mutex_lock(&io->lock);
+	io->tls = tls;
+	pthread_mutex_unlock(&io->lock);
+	nudge(io);
 }
 
 void kbd_kernel_free(struct kbd_kernel_io *io)

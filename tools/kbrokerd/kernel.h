@@ -19,13 +19,16 @@ struct kbd_kernel_io;
  * @broker: name of the broker
  * @cluster: UUID of the cluster that the broker shall belong to
  * @secret: the cluster's secret, @len bytes
+ * @tls: whether the broker encrypts its connections with others: enum kbroker_cluster_tls
  * @wake: called by the netlink thread; the main thread must then call kbd_kernel_handle()
  *
  * Return: NULL if the thread could not be started.
  */
 struct kbd_kernel_io *kbd_kernel_new(const char *broker, const u8 *cluster, const void *secret,
-				     size_t len, void (*wake)(void *arg), void *arg);
+				     size_t len, u8 tls, void (*wake)(void *arg), void *arg);
 void kbd_kernel_free(struct kbd_kernel_io *io);
+/** kbd_kernel_set_tls() - change @tls of kbd_kernel_new() */
+void kbd_kernel_set_tls(struct kbd_kernel_io *io, u8 tls);
 
 /** kbd_kernel_look() - get the state of the broker; -ENODEV: not running, or no member; -EAGAIN: not known yet */
 int kbd_kernel_look(struct kbd_kernel_io *io, struct kbd_kernel *kernel);

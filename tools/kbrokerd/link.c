@@ -3,15 +3,15 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/tcp.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <openssl/evp.h>
-#include <openssl/hmac.h>
-#include <openssl/rand.h>
+#include <gnutls/crypto.h>
 
 #include "codec/proof.h"
 #include "link.h"
+#include "tlsd/ktls.h"
 
 /* Size of the client's second message without its address: MAC, purpose, length */
 #define FINISH_SIZE	(KBR_PROOF_MAC_SIZE + 2)
@@ -22,12 +22,17 @@
  * @tcp: the socket; NULL once @done has taken it over
  * @timer: ends the attempt after KBD_LINK_MS
  * @connecting: request to connect, on the client
+ * @to: the server's address, on the client
+ * @host: the other side's IP address
+ * @handshake: of TLS, while it goes on
+ * @certificate: of the other side, once the connection has TLS
+ * @key: key of the proof
  * @writing: write requests; each side sends two messages
  * @sent: number of messages that were sent
  * @writes: number of writes that have not finished
  * @proved: both sides are authenticated; only @writes must finish
  * @self: identity of this daemon
- * @purpose: purpose of the connection, on the client
+ * @purpose: purpose of the connection, on the client; 0 on the server
  * @proof: the handshake
  * @mac: the MAC that the client must send, on the server
  * @peer: identity of the other side
@@ -43,6 +48,11 @@ struct kbd_link {
 	uv_tcp_t *tcp;
 	uv_timer_t timer;
 	uv_connect_t connecting;
+	struct sockaddr_storage to;
+	char host[KBD_DAEMON_ADDRESS_MAX + 1];
+	struct kbd_handshake *handshake;
+	gnutls_x509_crt_t certificate;
+	u8 key[32];
 	uv_write_t writing[2];
 	unsigned int sent;
 	unsigned int writes;
@@ -67,9 +77,7 @@ _Static_assert(KBR_PROOF_HELLO_SIZE <= BUF_SIZE && KBR_PROOF_ANSWER_SIZE <= BUF_
 
 static int hmac(const void *key, size_t key_len, const void *data, size_t len, u8 mac[32])
 {
-	unsigned int size = 32;
-
-	return HMAC(EVP_sha256(), key, key_len, data, len, mac, &size) && size == 32 ? 0 : -EIO;
+	return gnutls_hmac_fast(GNUTLS_MAC_SHA256, key, key_len, data, len, mac) ? -EIO : 0;
 }
 
 int kbd_link_key(const void *secret, size_t len, u8 key[32])
@@ -109,12 +117,40 @@ int kbd_address(const char *text, struct sockaddr_storage *address)
 	return inet_pton(AF_INET, host, &in->sin_addr) == 1 ? 0 : -EINVAL;
 }
 
+const char *kbd_host(const char *address, char host[KBD_DAEMON_ADDRESS_MAX + 1])
+{
+	const char *start = address + (*address == '[');
+
+	snprintf(host, KBD_DAEMON_ADDRESS_MAX + 1, "%.*s", (int)strcspn(start, *address == '[' ? "]" : ":"), start);
+	return host;
+}
+
+int kbd_tcp_fd(const uv_tcp_t *tcp)
+{
+	int fd = -1;
+
+	uv_fileno((const uv_handle_t *)tcp, &fd);
+	return fd;
+}
+
 /* ---- closing ---- */
+
+/* Keep the reason why TLS is in the way, and log it. Returns the error for end(). */
+static int explain(struct kbd_link *link, const char *why)
+{
+	snprintf(link->peer.why, sizeof(link->peer.why), "%s", why);
+	if (link->self->note)
+		link->self->note(link->purpose ? "no connection with TLS to %s: %s" : "refused %s: %s",
+				 link->host, why);
+	return -EKEYREJECTED;
+}
 
 static void timer_closed(uv_handle_t *timer)
 {
 	struct kbd_link *link = timer->data;
 
+	gnutls_x509_crt_deinit(link->certificate);
+	explicit_bzero(link->key, sizeof(link->key));
 	free(link);
 }
 
@@ -137,8 +173,14 @@ static void end(struct kbd_link *link, int status)
 	link->done = NULL;
 	uv_timer_stop(&link->timer);
 	uv_read_stop((uv_stream_t *)tcp);
+	if (link->handshake)
+		kbd_handshake_cancel(link->handshake);
+	link->handshake = NULL;
 	if (status) {
-		done(link->arg, NULL, NULL, status);
+		if (status != -EKEYREJECTED)
+			snprintf(link->peer.why, sizeof(link->peer.why), "%s",
+				 status == -EACCES ? "it has a different cluster id or secret" : uv_strerror(status));
+		done(link->arg, NULL, &link->peer, status);
 		uv_close((uv_handle_t *)tcp, tcp_closed);
 		return;
 	}
@@ -157,6 +199,27 @@ static void too_late(uv_timer_t *timer)
 	end(timer->data, -ETIMEDOUT);
 }
 
+static void end_if_plain(uv_handle_t *handle, void *arg)
+{
+	int fd = handle->type == UV_TCP && !uv_is_closing(handle) ? kbd_tcp_fd((uv_tcp_t *)handle) : -1;
+	struct sockaddr_storage peer;
+	socklen_t len = sizeof(peer);
+	char ulp[16];
+
+	(void)arg;
+	/* A listener has no peer. */
+	if (fd < 0 || getpeername(fd, (struct sockaddr *)&peer, &len))
+		return;
+	len = sizeof(ulp);
+	if (getsockopt(fd, IPPROTO_TCP, TCP_ULP, ulp, &len) || !len)
+		shutdown(fd, SHUT_RDWR);
+}
+
+void kbd_links_end_plain(uv_loop_t *loop)
+{
+	uv_walk(loop, end_if_plain, NULL);
+}
+
 /* ---- reading and writing ---- */
 
 static void alloc(uv_handle_t *handle, size_t size, uv_buf_t *buf)
@@ -173,6 +236,12 @@ static void got(uv_stream_t *stream, ssize_t len, const uv_buf_t *buf)
 	int err;
 
 	(void)buf;
+	if (len < 0 && link->purpose && link->have && link->in[0] == KT_RECORD_ALERT) {
+		/* If this node has tried TLS, it knows better why that has failed. */
+		end(link, *link->peer.why ? -EKEYREJECTED :
+			  explain(link, "it requires TLS, which this node does not use"));
+		return;
+	}
 	if (len < 0) {
 		/* The other side closes the connection if the secrets differ. */
 		end(link, len == UV_EOF ? -EACCES : (int)len);
@@ -232,14 +301,14 @@ static int make_mac(const struct kbd_link *link, bool server, u8 mac[32])
 	u8 transcript[KBR_PROOF_TRANSCRIPT_SIZE];
 
 	kbr_proof_transcript(&link->proof, server, transcript);
-	return hmac(link->self->key, sizeof(link->self->key), transcript, sizeof(transcript), mac);
+	return hmac(link->key, sizeof(link->key), transcript, sizeof(transcript), mac);
 }
 
 static int introduce(const struct kbd_link *link, struct kbr_proof_side *side)
 {
 	side->id = link->self->id;
 	side->epoch = (s64)link->self->life - 1;
-	return RAND_bytes(side->nonce, sizeof(side->nonce)) == 1 ? 0 : -EIO;
+	return gnutls_rnd(GNUTLS_RND_RANDOM, side->nonce, sizeof(side->nonce)) ? -EIO : 0;
 }
 
 static void take_peer(struct kbd_link *link, const struct kbr_proof_side *side)
@@ -248,7 +317,27 @@ static void take_peer(struct kbd_link *link, const struct kbr_proof_side *side)
 	link->peer.life = side->epoch + 1;
 }
 
+/* The connection has TLS from now on. */
+static int take_secured(struct kbd_link *link, const struct kbd_secured *secured)
+{
+	link->certificate = secured->certificate;
+	link->peer.valid_until = gnutls_x509_crt_get_expiration_time(link->certificate);
+	link->peer.tls = secured->mode;
+	memcpy(link->peer.cipher, secured->cipher, sizeof(link->peer.cipher));
+	return hmac(link->self->key, sizeof(link->self->key), secured->binding, sizeof(secured->binding), link->key);
+}
+
+/* @host: of the server, or NULL on the server */
+static int shake(struct kbd_link *link, const char *host, kbd_handshake_done done)
+{
+	link->handshake = kbd_handshake_start(link->timer.loop, kbd_tcp_fd(link->tcp), link->self->creds, host,
+					      link->self->tls, done, link);
+	return link->handshake ? 0 : -ENOMEM;
+}
+
 /* ---- the client ---- */
+
+static int dial(struct kbd_link *link);
 
 static int client_welcome(struct kbd_link *link)
 {
@@ -282,24 +371,75 @@ static int client_answer(struct kbd_link *link)
 	return send_out(link, FINISH_SIZE + len) ?: expect(link, 1, client_welcome);
 }
 
+static bool may_be_plain(const struct kbd_link *link)
+{
+	return link->self->tls != KBROKER_CLUSTER_TLS_REQUIRED && link->purpose != KBD_FOR_BROKER;
+}
+
+static int say_hello(struct kbd_link *link)
+{
+	int err = introduce(link, &link->proof.client);
+
+	if (err)
+		return err;
+	if (!link->certificate && !may_be_plain(link))
+		return explain(link, "this node has no certificate that it can use");
+	memcpy(link->proof.cluster, link->self->cluster, sizeof(link->proof.cluster));
+	kbr_proof_put_hello(&link->proof, link->out[0]);
+	return send_out(link, KBR_PROOF_HELLO_SIZE) ?: expect(link, KBR_PROOF_ANSWER_SIZE, client_answer);
+}
+
+/* Try again without TLS, on a new connection. */
+static int dial_again(struct kbd_link *link)
+{
+	uv_tcp_t *tcp = malloc(sizeof(*tcp));
+
+	if (!tcp || uv_tcp_init(link->timer.loop, tcp)) {
+		free(tcp);
+		return -ENOMEM;
+	}
+	uv_close((uv_handle_t *)link->tcp, (uv_close_cb)free);
+	tcp->data = link;
+	link->tcp = tcp;
+	return dial(link);
+}
+
+static void client_shaken(void *arg, struct kbd_secured *secured, const char *why)
+{
+	struct kbd_link *link = arg;
+	int err;
+
+	link->handshake = NULL;
+	err = secured ? take_secured(link, secured) ?: say_hello(link) : explain(link, why);
+	if (!secured && may_be_plain(link))
+		err = dial_again(link);
+	if (err)
+		end(link, err);
+}
+
 static void connected(uv_connect_t *request, int status)
 {
 	struct kbd_link *link = request->data;
+	bool has_tried = *link->peer.why;
 
-	memcpy(link->proof.cluster, link->self->cluster, sizeof(link->proof.cluster));
 	if (!status)
-		status = introduce(link, &link->proof.client);
-	if (!status) {
-		kbr_proof_put_hello(&link->proof, link->out[0]);
-		status = send_out(link, KBR_PROOF_HELLO_SIZE);
-	}
-	if (!status)
-		status = expect(link, KBR_PROOF_ANSWER_SIZE, client_answer);
+		status = link->self->creds && !has_tried ? shake(link, link->host, client_shaken) : say_hello(link);
 	if (status)
 		end(link, status);
 }
 
 /* ---- the server ---- */
+
+/* A node is only known under an address that its certificate has. */
+static int check_name(struct kbd_link *link)
+{
+	char host[KBD_DAEMON_ADDRESS_MAX + 1];
+
+	if (!link->certificate || !*link->peer.address ||
+	    gnutls_x509_crt_check_hostname(link->certificate, kbd_host(link->peer.address, host)))
+		return 0;
+	return explain(link, "its certificate is not for the address that it has in the cluster");
+}
 
 static int server_address(struct kbd_link *link)
 {
@@ -310,8 +450,11 @@ static int server_address(struct kbd_link *link)
 	if (strlen(link->peer.address) != len)
 		return -EPROTO;
 	link->peer.purpose = link->in[KBR_PROOF_MAC_SIZE];
-	if (link->peer.purpose != KBD_FOR_REQUESTS && link->peer.purpose != KBD_FOR_RAFT)
+	if (link->peer.purpose != KBD_FOR_REQUESTS && link->peer.purpose != KBD_FOR_RAFT &&
+	    (link->peer.purpose != KBD_FOR_BROKER || !link->certificate))
 		return -EPROTO;
+	if (check_name(link))
+		return -EKEYREJECTED;
 	link->out[1][0] = 0;
 	link->proved = true;
 	return send_out(link, 1);
@@ -333,12 +476,17 @@ static int server_finish(struct kbd_link *link)
 
 static int server_hello(struct kbd_link *link)
 {
+	static const u8 alert[] = { KT_RECORD_ALERT, 3, 3, 0, 2, GNUTLS_AL_FATAL, GNUTLS_A_INSUFFICIENT_SECURITY };
 	u8 mac[KBR_PROOF_MAC_SIZE];
 	int err;
 
 	err = kbr_proof_get_hello(&link->proof, link->in, link->have);
 	if (err)
 		return err;
+	if (!link->certificate && link->self->tls == KBROKER_CLUSTER_TLS_REQUIRED) {
+		send(kbd_tcp_fd(link->tcp), alert, sizeof(alert), MSG_DONTWAIT | MSG_NOSIGNAL);
+		return explain(link, "it does not use TLS, which this node requires");
+	}
 	if (memcmp(link->proof.cluster, link->self->cluster, sizeof(link->proof.cluster)))
 		return -EACCES;
 	err = introduce(link, &link->proof.server) ?: make_mac(link, true, mac) ?:
@@ -348,6 +496,19 @@ static int server_hello(struct kbd_link *link)
 	kbr_proof_put_answer(&link->proof, mac, link->out[0]);
 	link->have = 0;
 	return send_out(link, KBR_PROOF_ANSWER_SIZE) ?: expect(link, FINISH_SIZE, server_finish);
+}
+
+static void server_shaken(void *arg, struct kbd_secured *secured, const char *why)
+{
+	struct kbd_link *link = arg;
+	int err;
+
+	link->handshake = NULL;
+	err = secured ? take_secured(link, secured) : why ? explain(link, why) : 0;
+	if (!err)
+		err = expect(link, KBR_PROOF_HELLO_SIZE, server_hello);
+	if (err)
+		end(link, err);
 }
 
 /* ---- opening ---- */
@@ -360,9 +521,8 @@ static int server_hello(struct kbd_link *link)
 static int set_options(uv_tcp_t *tcp)
 {
 	const int on = 1, probe_s = 1, silence_ms = KBD_SILENCE_MS;
-	int fd, err;
+	int fd = kbd_tcp_fd(tcp), err = uv_tcp_nodelay(tcp, 1);
 
-	err = uv_tcp_nodelay(tcp, 1) ?: uv_fileno((uv_handle_t *)tcp, &fd);
 	if (err)
 		return err;
 	if (setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on)) ||
@@ -371,6 +531,13 @@ static int set_options(uv_tcp_t *tcp)
 	    setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &silence_ms, sizeof(silence_ms)))
 		return -errno;
 	return 0;
+}
+
+static int dial(struct kbd_link *link)
+{
+	link->connecting.data = link;
+	return uv_tcp_connect(&link->connecting, link->tcp, (struct sockaddr *)&link->to, connected) ?:
+	       set_options(link->tcp);
 }
 
 static struct kbd_link *link_new(uv_loop_t *loop, const struct kbd_identity *self,
@@ -389,6 +556,7 @@ static struct kbd_link *link_new(uv_loop_t *loop, const struct kbd_identity *sel
 	tcp->data = link;
 	link->tcp = tcp;
 	link->self = self;
+	memcpy(link->key, self->key, sizeof(link->key));
 	link->done = done;
 	link->arg = arg;
 	uv_timer_start(&link->timer, too_late, KBD_LINK_MS, 0);
@@ -417,22 +585,25 @@ struct kbd_link *kbd_link_connect(uv_loop_t *loop, const struct kbd_identity *se
 		return NULL;
 	link->purpose = purpose;
 	link->peer.purpose = purpose;
-	link->connecting.data = link;
-	if (uv_tcp_connect(&link->connecting, link->tcp, (struct sockaddr *)&to, connected) ||
-	    set_options(link->tcp))
-		return give_up(link);
-	return link;
+	link->to = to;
+	kbd_host(address, link->host);
+	return dial(link) ? give_up(link) : link;
 }
 
 struct kbd_link *kbd_link_accept(uv_stream_t *listener, const struct kbd_identity *self,
 				 kbd_link_done done, void *arg)
 {
 	struct kbd_link *link = link_new(listener->loop, self, done, arg);
+	struct sockaddr_storage from;
+	int len = sizeof(from);
 
 	if (!link)
 		return NULL;
 	if (uv_accept(listener, (uv_stream_t *)link->tcp) || set_options(link->tcp) ||
-	    expect(link, KBR_PROOF_HELLO_SIZE, server_hello))
+	    uv_tcp_getpeername(link->tcp, (struct sockaddr *)&from, &len) ||
+	    uv_ip_name((struct sockaddr *)&from, link->host, sizeof(link->host)))
+		return give_up(link);
+	if (self->creds ? shake(link, NULL, server_shaken) : expect(link, KBR_PROOF_HELLO_SIZE, server_hello))
 		return give_up(link);
 	return link;
 }

@@ -14,8 +14,12 @@
  * directory (raft.h).
  *
  * The key is the HMAC-SHA256 of the secret over "kbrokerd", so that a handshake with a
- * daemon can't be replayed to a broker's listener, nor the reverse. There is no TLS: an
- * attacker on the path between two daemons can read and change their messages.
+ * daemon can't be replayed to a broker's listener, nor the reverse.
+ *
+ * If the nodes use TLS, its handshake comes first (handshake.h), on the same port. The key is
+ * then bound to that connection, so that nobody can pass the proof on, with whatever certificate.
+ * A daemon that requires TLS answers a hello without it with an alert. Without TLS, an attacker on
+ * the path between two daemons can read and change their messages.
  *
  * All functions are for the thread of one libuv loop.
  */
@@ -27,6 +31,7 @@
 #include <uv.h>
 
 #include "encode.h"
+#include "handshake.h"
 
 /* Most time for connecting and authenticating */
 #define KBD_LINK_MS	3000
@@ -37,6 +42,7 @@
 enum kbd_purpose {
 	KBD_FOR_REQUESTS = 1,	/* frames of rpc.h */
 	KBD_FOR_RAFT,		/* the Raft library's own messages */
+	KBD_FOR_BROKER,		/* the brokers get it (broker_links.h); only with TLS */
 };
 
 /**
@@ -46,6 +52,9 @@ enum kbd_purpose {
  * @id: node.id, or -1 if it has none yet
  * @life: life of its directory; 0 if the daemon created the cluster or has no directory
  * @address: address for other daemons, or ""
+ * @tls: enum kbroker_cluster_tls
+ * @creds: its certificate and the authorities that it trusts, or NULL
+ * @note: logs why TLS has failed with another daemon; may be NULL
  */
 struct kbd_identity {
 	u8 cluster[16];
@@ -53,6 +62,9 @@ struct kbd_identity {
 	s32 id;
 	u32 life;
 	char address[KBD_DAEMON_ADDRESS_MAX + 1];
+	u8 tls;
+	struct kt_creds *creds;
+	void (*note)(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 };
 
 /**
@@ -61,12 +73,20 @@ struct kbd_identity {
  * @life: life of its directory
  * @purpose: purpose of the connection
  * @address: its address for other daemons; only for connections that were accepted
+ * @cipher: version of TLS and cipher, or "" without TLS
+ * @tls: its enum kbroker_cluster_tls, if this side has connected with TLS
+ * @valid_until: when its certificate expires
+ * @why: why the connection has failed, or why it has no TLS although this side has tried; or ""
  */
 struct kbd_proved {
 	s32 id;
 	u32 life;
 	enum kbd_purpose purpose;
 	char address[KBD_DAEMON_ADDRESS_MAX + 1];
+	char cipher[KBROKER_CONFIG_NAME_MAX + 1];
+	u8 tls;
+	time_t valid_until;
+	char why[KBD_WHY_HANDSHAKE];
 };
 
 struct kbd_link;
@@ -74,7 +94,7 @@ struct kbd_link;
 /**
  * typedef kbd_link_done - called when a connection is authenticated, or has failed
  * @tcp: the connection, which the callee must close and free(); NULL after an error
- * @peer: valid during the call
+ * @peer: valid during the call; after an error only its @why counts
  * @status: 0 or a negative errno; -EACCES if the cluster or the secret differs
  */
 typedef void (*kbd_link_done)(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer, int status);
@@ -84,6 +104,11 @@ int kbd_link_key(const void *secret, size_t len, u8 key[32]);
 
 /** kbd_address() - parse "ADDRESS:PORT" or "[ADDRESS]:PORT"; 0 or -EINVAL */
 int kbd_address(const char *text, struct sockaddr_storage *address);
+
+/** kbd_host() - the IP address in "ADDRESS:PORT" or "[ADDRESS]:PORT", as text in @host */
+const char *kbd_host(const char *address, char host[KBD_DAEMON_ADDRESS_MAX + 1]);
+/** kbd_tcp_fd() - the descriptor of a connection, or -1 */
+int kbd_tcp_fd(const uv_tcp_t *tcp);
 
 /**
  * kbd_link_connect() - connect to the daemon at @address
@@ -105,5 +130,8 @@ struct kbd_link *kbd_link_accept(uv_stream_t *listener, const struct kbd_identit
 
 /** kbd_link_cancel() - give up; @done is called with -ECANCELED before this returns */
 void kbd_link_cancel(struct kbd_link *link);
+
+/** kbd_links_end_plain() - end all connections of @loop that have no TLS; their owners see that as a loss */
+void kbd_links_end_plain(uv_loop_t *loop);
 
 #endif /* _KBROKERD_LINK_H */

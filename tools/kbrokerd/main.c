@@ -3,7 +3,8 @@
  * kbrokerd: the controller daemon of a cluster of brokers.
  *
  *	kbrokerd --dir DIR [--daemon]
- *	kbrokerd --ask ADDRESS:PORT --cluster-id UUID --secret-file FILE
+ *	kbrokerd --ask ADDRESS:PORT --cluster-id UUID --secret-file FILE [--tls-conf FILE]
+ *	kbrokerd --dir DIR --probe [--tls-conf FILE] [ADDRESS:PORT]...
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -22,13 +23,17 @@
 #include "ask.h"
 #include "base/base64.h"
 #include "daemon.h"
+#include "tls_files.h"
 
 /* A message that repeats the last one is logged once in this time */
 #define AGAIN_S	60
+/* Most lines of kbd_log_rarely() in that time */
+#define RARE_MAX	16
 
 static const char usage[] =
 	"usage: kbrokerd --dir DIR [--daemon]\n"
-	"       kbrokerd --ask ADDRESS:PORT --cluster-id UUID --secret-file FILE\n"
+	"       kbrokerd --ask ADDRESS:PORT --cluster-id UUID --secret-file FILE [--tls-conf FILE]\n"
+	"       kbrokerd --dir DIR --probe [--tls-conf FILE] [ADDRESS:PORT]...\n"
 	"\n"
 	"The controller daemon of a cluster of kbroker brokers. The daemons of all nodes elect\n"
 	"a controller, which elects the leaders of partitions and keeps the cluster's topics;\n"
@@ -41,6 +46,9 @@ static const char usage[] =
 	"                           daemons, and print them\n"
 	"      --cluster-id UUID    with --ask: the cluster's id\n"
 	"      --secret-file FILE   with --ask: file with the cluster's secret\n"
+	"      --probe              check this node's certificate, and print whether the daemons at\n"
+	"                           the addresses use TLS\n"
+	"      --tls-conf FILE      with --ask or --probe: use the settings for TLS in this file\n"
 	"  -h, --help               show this text\n";
 
 void kbd_log(const char *fmt, ...)
@@ -64,6 +72,27 @@ void kbd_log(const char *fmt, ...)
 	gmtime_r(&ts.tv_sec, &tm);
 	strftime(stamp, sizeof(stamp), "%Y-%m-%dT%H:%M:%S", &tm);
 	fprintf(stderr, "%s.%03ldZ %s\n", stamp, ts.tv_nsec / 1000000, line);
+}
+
+void kbd_log_rarely(const char *fmt, ...)
+{
+	static char lines[RARE_MAX + 1][384];
+	static unsigned int count;
+	static u64 since_ns;
+	unsigned int i;
+	va_list ap;
+
+	if (!count || uv_hrtime() - since_ns > AGAIN_S * 1000000000ULL) {
+		since_ns = uv_hrtime();
+		count = 0;
+	}
+	va_start(ap, fmt);
+	vsnprintf(lines[count], sizeof(lines[0]), fmt, ap);
+	va_end(ap);
+	for (i = 0; strcmp(lines[i], lines[count]); i++)
+		;
+	if (i == count && count < RARE_MAX)
+		kbd_log("%s", lines[count++]);
 }
 
 /* Locks the directory for this process. Returns 0 or the exit status. */
@@ -166,29 +195,61 @@ static int serve(const char *dir, bool background)
 	return kbd_daemon_run(&conf, detach, &ready[1]);
 }
 
-static int ask(const char *address, const char *cluster, const char *file)
+/* Let @conf->self use TLS as the file @path says, or @wherever it can. Returns 0 or the exit status. */
+static int use_tls(struct kbd_conf *conf, const char *path, bool wherever)
 {
-	struct kbd_identity self = { .id = -1 };
+	static struct kbd_tls tls;
 	char why[KBD_WHY_CONF];
-	u8 secret[KBD_SECRET_SIZE];
+	int err = kbd_conf_read_tls(&tls.conf, path, why);
+
+	_Static_assert(KBD_WHY_CONF >= KT_WHY_SIZE, "both kinds of reasons fit");
+	signal(SIGPIPE, SIG_IGN);
+	if (wherever)
+		tls.conf.mode = KBROKER_CLUSTER_TLS_OPTIONAL;
+	if (err || kbd_tls_load(&tls, conf, why)) {
+		fprintf(stderr, "%s\n", why);
+		return 1;
+	}
+	conf->self.tls = tls.conf.mode;
+	conf->self.creds = tls.creds;
+	return 0;
+}
+
+static int ask(const char *address, const char *cluster, const char *file, const char *tls)
+{
+	struct kbd_conf conf = { .self.id = -1 };
+	char why[KBD_WHY_CONF];
 
 	if (!cluster || !file) {
 		fprintf(stderr, "kbrokerd: --ask needs --cluster-id and --secret-file\n");
 		return 2;
 	}
-	if (kbr_uuid_parse(cluster, self.cluster)) {
+	if (kbr_uuid_parse(cluster, conf.self.cluster)) {
 		fprintf(stderr, "kbrokerd: --cluster-id: '%s' is not a UUID of 22 characters\n", cluster);
 		return 2;
 	}
-	if (kbd_secret_read(file, secret, why, sizeof(why))) {
+	if (kbd_secret_read(file, conf.secret, why, sizeof(why))) {
 		fprintf(stderr, "kbrokerd: %s\n", why);
 		return 1;
 	}
-	if (kbd_link_key(secret, sizeof(secret), self.key)) {
+	if (kbd_link_key(conf.secret, sizeof(conf.secret), conf.self.key)) {
 		fprintf(stderr, "kbrokerd: cannot derive a key from the secret\n");
 		return 1;
 	}
-	return kbd_ask_status(&self, address);
+	return (tls ? use_tls(&conf, tls, false) : 0) ?: kbd_ask_status(&conf.self, address);
+}
+
+static int probe(const char *dir, const char *tls, char *const addresses[], unsigned int count)
+{
+	char why[KBD_WHY_CONF], path[256];
+	struct kbd_conf conf;
+
+	if (kbd_conf_read(&conf, dir, why)) {
+		fprintf(stderr, "%s\n", why);
+		return 1;
+	}
+	snprintf(path, sizeof(path), "%s/" KBD_TLS_CONF, conf.dir);
+	return use_tls(&conf, tls ?: path, !tls) ?: kbd_ask_tls(&conf.self, addresses, count);
 }
 
 int main(int argc, char **argv)
@@ -199,11 +260,13 @@ int main(int argc, char **argv)
 		{ "ask", required_argument, NULL, 'a' },
 		{ "cluster-id", required_argument, NULL, 'c' },
 		{ "secret-file", required_argument, NULL, 's' },
+		{ "probe", no_argument, NULL, 'p' },
+		{ "tls-conf", required_argument, NULL, 't' },
 		{ "help", no_argument, NULL, 'h' },
 		{ 0 }
 	};
-	const char *dir = NULL, *address = NULL, *cluster = NULL, *file = NULL;
-	bool background = false;
+	const char *dir = NULL, *address = NULL, *cluster = NULL, *file = NULL, *tls = NULL;
+	bool background = false, probes = false;
 	int opt;
 
 	while ((opt = getopt_long(argc, argv, "d:h", options, NULL)) >= 0) {
@@ -223,6 +286,12 @@ int main(int argc, char **argv)
 		case 's':
 			file = optarg;
 			break;
+		case 'p':
+			probes = true;
+			break;
+		case 't':
+			tls = optarg;
+			break;
 		case 'h':
 			fputs(usage, stdout);
 			return 0;
@@ -231,11 +300,17 @@ int main(int argc, char **argv)
 			return 2;
 		}
 	}
-	if (optind < argc || !dir == !address) {
+	if (!dir == !address || (probes ? !dir : optind < argc || (dir && tls))) {
 		fputs(usage, stderr);
 		return 2;
 	}
 	/* Keep the cluster's secret out of core dumps, and away from debuggers of other users. */
 	prctl(PR_SET_DUMPABLE, 0);
-	return dir ? serve(dir, background) : ask(address, cluster, file);
+	if (tls && access(tls, R_OK)) {
+		fprintf(stderr, "kbrokerd: cannot read %s: %s\n", tls, strerror(errno));
+		return 1;
+	}
+	if (probes)
+		return probe(dir, tls, argv + optind, argc - optind);
+	return dir ? serve(dir, background) : ask(address, cluster, file, tls);
 }

@@ -328,6 +328,15 @@ int kb_nl_subscribe(struct kb_nl *nl, const char *group)
 	return 0;
 }
 
+int kb_nl_be_present(struct kb_nl *nl, const char *group)
+{
+	const int on = 1;
+
+	if (setsockopt(kb_nl_fd(nl), SOL_NETLINK, NETLINK_NO_ENOBUFS, &on, sizeof(on)))
+		return -errno;
+	return kb_nl_subscribe(nl, group);
+}
+
 /**
  * struct events - who handles the events that arrive
  * @nl: connection

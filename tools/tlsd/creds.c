@@ -22,7 +22,7 @@ static int refuse(char *why, const char *fmt, const char *path, const char *reas
 	return -1;
 }
 
-static void take_stamp(const char *path, struct kt_stamp *stamp)
+void kt_stamp_take(const char *path, struct kt_stamp *stamp)
 {
 	struct stat st;
 
@@ -38,9 +38,9 @@ static void take_stamp(const char *path, struct kt_stamp *stamp)
 
 void kt_stamps_take(const struct kt_files *files, struct kt_stamp stamps[3])
 {
-	take_stamp(files->certificate, &stamps[0]);
-	take_stamp(files->key, &stamps[1]);
-	take_stamp(files->client_ca, &stamps[2]);
+	kt_stamp_take(files->certificate, &stamps[0]);
+	kt_stamp_take(files->key, &stamps[1]);
+	kt_stamp_take(files->client_ca, &stamps[2]);
 }
 
 static void forget(gnutls_datum_t *data)
@@ -191,6 +191,26 @@ struct kt_creds *kt_creds_load(const struct kt_files *files, char why[KT_WHY_SIZ
 	creds->refs = 1;
 	kt_stamps_take(files, creds->stamps);
 	if (!load(creds, files, why))
+		return creds;
+	kt_creds_put(creds);
+	return NULL;
+}
+
+struct kt_creds *kt_creds_make(const gnutls_datum_t *own, const gnutls_datum_t *authority,
+			       const struct kt_files *files, char why[KT_WHY_SIZE])
+{
+	struct kt_creds *creds = calloc(1, sizeof(*creds));
+
+	if (!creds) {
+		refuse(why, "cannot use %s: %s", "the certificate", "out of memory");
+		return NULL;
+	}
+	creds->refs = 1;
+	if (gnutls_certificate_allocate_credentials(&creds->gnutls) < 0 ||
+	    gnutls_certificate_set_x509_key_mem(creds->gnutls, own, own, GNUTLS_X509_FMT_PEM) < 0 ||
+	    gnutls_certificate_set_x509_trust_mem(creds->gnutls, authority, GNUTLS_X509_FMT_PEM) <= 0)
+		refuse(why, "cannot use %s: %s", "the certificate", "out of memory");
+	else if (!load_certificate(creds, files, own, why) && !load_authorities(creds, files, why))
 		return creds;
 	kt_creds_put(creds);
 	return NULL;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The certificate, the private key and the authorities of a listener, as its files had them
+ * The certificate, the private key and the authorities of a listener or a node, as its files had them
  * at one moment. Handshakes hold a reference, so that new ones can take their place at any time.
  */
 #ifndef KBROKER_TLSD_CREDS_H
@@ -55,9 +55,19 @@ struct kt_creds {
  * Return: the credentials with one reference, or NULL.
  */
 struct kt_creds *kt_creds_load(const struct kt_files *files, char why[KT_WHY_SIZE]);
+/**
+ * kt_creds_make() - the same from text in PEM form
+ * @own: the certificate and its key
+ * @authority: its issuer, which is trusted
+ * @files: only its @client_ca counts, for more authorities
+ */
+struct kt_creds *kt_creds_make(const gnutls_datum_t *own, const gnutls_datum_t *authority,
+			       const struct kt_files *files, char why[KT_WHY_SIZE]);
 struct kt_creds *kt_creds_get(struct kt_creds *creds);
 /** kt_creds_put() - drop a reference; @creds may be NULL */
 void kt_creds_put(struct kt_creds *creds);
+/** kt_stamp_take() - the stamp of a file as it is now; all zeros if there is none */
+void kt_stamp_take(const char *path, struct kt_stamp *stamp);
 /** kt_stamps_take() - the stamps of the files as they are now */
 void kt_stamps_take(const struct kt_files *files, struct kt_stamp stamps[3]);
 

@@ -25,8 +25,6 @@
 #define DRAIN_TURNS		16U
 /* Longest message of a handshake, bytes: a chain of certificates */
 #define MESSAGE_MAX		(64 * 1024)
-/* How a record of a handshake begins */
-#define RECORD_HANDSHAKE	0x16
 
 /**
  * struct handshake - one connection until the kernel has it
@@ -272,11 +270,8 @@ static void hand_over(struct handshake *hs)
 	char why[KT_WHY_SIZE], cipher[KBROKER_CONFIG_NAME_MAX + 1];
 	int err;
 
-	snprintf(cipher, sizeof(cipher), "%s %s",
-		 gnutls_protocol_get_name(gnutls_protocol_get_version(hs->session)),
-		 gnutls_cipher_get_name(gnutls_cipher_get(hs->session)));
-	/* The library reads exactly what the handshake needs, or the rest would be lost here. */
-	err = gnutls_record_check_pending(hs->session) ? -EPROTO : kt_ktls_start(hs->source.fd, hs->session);
+	kt_ktls_cipher(hs->session, cipher, sizeof(cipher));
+	err = kt_ktls_start(hs->source.fd, hs->session);
 	if (err)
 		snprintf(why, sizeof(why), "the kernel cannot encrypt this connection: %s", strerror(-err));
 	else
@@ -300,7 +295,7 @@ static bool greet(struct handshake *hs)
 		end(hs);
 		return false;
 	}
-	if (byte != RECORD_HANDSHAKE) {
+	if (byte != KT_RECORD_HANDSHAKE) {
 		log_refusal(hs, "it does not use TLS: set security.protocol=SSL at the client");
 		end(hs);
 		return false;

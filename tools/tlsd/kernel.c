@@ -63,16 +63,6 @@ static void hear(struct kt_source *source)
 		has_news = true;
 }
 
-static int be_present(void)
-{
-	const int on = 1;
-	int err = kb_nl_connect(&presence);
-
-	if (!err && setsockopt(kb_nl_fd(&presence), SOL_NETLINK, NETLINK_NO_ENOBUFS, &on, sizeof(on)))
-		err = -errno;
-	return err ? err : kb_nl_subscribe(&presence, KBROKER_MCGRP_TLS);
-}
-
 static int connect_all(void)
 {
 	int err;
@@ -86,7 +76,7 @@ static int connect_all(void)
 	if (!err)
 		err = kb_nl_subscribe(&events.nl, KBROKER_MCGRP_EVENTS);
 	if (!err)
-		err = be_present();
+		err = kb_nl_connect(&presence) ?: kb_nl_be_present(&presence, KBROKER_MCGRP_TLS);
 	if (!err) {
 		events.source.fd = kb_nl_fd(&events.nl);
 		events.source.ready = hear;

@@ -5,6 +5,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -106,8 +107,17 @@ static int set_direction(int fd, gnutls_session_t session, bool receive)
 	return err;
 }
 
+void kt_ktls_cipher(gnutls_session_t session, char *text, size_t size)
+{
+	snprintf(text, size, "%s %s", gnutls_protocol_get_name(gnutls_protocol_get_version(session)),
+		 gnutls_cipher_get_name(gnutls_cipher_get(session)));
+}
+
 int kt_ktls_start(int fd, gnutls_session_t session)
 {
+	/* The library reads exactly what the handshake needs, or the rest would be lost here. */
+	if (gnutls_record_check_pending(session))
+		return -EPROTO;
 	if (setsockopt(fd, IPPROTO_TCP, TCP_ULP, "tls", sizeof("tls")))
 		return -errno;
 	return set_direction(fd, session, false) ?: set_direction(fd, session, true);

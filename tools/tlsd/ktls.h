@@ -10,6 +10,13 @@
 	"NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2:-CIPHER-ALL:+AES-256-GCM:+AES-128-GCM:+CHACHA20-POLY1305:" \
 	"-KX-ALL:+ECDHE-ECDSA:+ECDHE-RSA:%SERVER_PRECEDENCE"
 
+/* How a record of a handshake begins, and one with an alert */
+#define KT_RECORD_HANDSHAKE	0x16
+#define KT_RECORD_ALERT		0x15
+
+/** kt_ktls_cipher() - the version of TLS and the cipher of a session, as the module shows them */
+void kt_ktls_cipher(gnutls_session_t session, char *text, size_t size);
+
 /**
  * kt_ktls_check() - can this kernel encrypt connections?
  *

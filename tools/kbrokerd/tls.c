@@ -1,0 +1,184 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* A node's settings and certificate for TLS; see tls.h. */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "authority.h"
+#include "daemon.h"
+#include "handshake.h"
+#include "tls.h"
+#include "tls_files.h"
+#include "tlsd/ktls.h"
+
+/* The cluster's authority issues a new certificate so often */
+#define RENEW_S		(7 * KBD_DAY_S)
+#define PATH_SIZE	256
+
+static struct kt_files files_of(struct kbd_tls_conf *conf)
+{
+	return (struct kt_files) {
+		.certificate = conf->certificate,
+		.key = *conf->key ? conf->key : conf->certificate,
+		.client_ca = conf->ca,
+	};
+}
+
+/* Others read it at any time. It need not be synced: each start of the daemon writes it again. */
+static int save(const char *dir, const char *name, const gnutls_datum_t *data, char *why)
+{
+	char path[PATH_SIZE], new[PATH_SIZE + 4];
+	int fd, err = 0;
+
+	snprintf(path, sizeof(path), "%s/%s", dir, name);
+	snprintf(new, sizeof(new), "%s.new", path);
+	fd = open(new, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	errno = fd < 0 ? errno : ENOSPC;
+	if (fd < 0 || write(fd, data->data, data->size) != (ssize_t)data->size || rename(new, path)) {
+		snprintf(why, KT_WHY_SIZE, "cannot write %s: %s", path, strerror(errno));
+		unlink(new);
+		err = -1;
+	}
+	if (fd >= 0)
+		close(fd);
+	return err;
+}
+
+/* A certificate of the cluster's authority. If it cannot be saved for the TLS daemon, @why says so. */
+static struct kt_creds *issue(struct kbd_tls *tls, const struct kbd_conf *conf, bool saves, char *why)
+{
+	char address[KBD_DAEMON_ADDRESS_MAX + 1], machine[HOST_NAME_MAX + 1] = "";
+	const char *const names[] = { kbd_host(conf->self.address, address), conf->endpoint.address,
+				      conf->endpoint.host, machine, NULL };
+	struct kt_files files = files_of(&tls->conf);
+	struct kt_creds *creds = NULL;
+	struct kbd_issued issued;
+	int err;
+
+	gethostname(machine, sizeof(machine) - 1);
+	err = kbd_authority_issue(conf->self.cluster, conf->secret, conf->self.id, names, time(NULL), &issued);
+	if (err)
+		snprintf(why, KT_WHY_SIZE, "cannot make a certificate: %s", gnutls_strerror(err));
+	else
+		creds = kt_creds_make(&issued.node, &issued.authority, &files, why);
+	if (creds && saves && !save(conf->dir, KBD_TLS_AUTHORITY, &issued.authority, why))
+		save(conf->dir, KBD_TLS_NODE, &issued.node, why);
+	kbd_issued_forget(&issued);
+	return creds;
+}
+
+/* The operator's certificate, if other nodes would accept it */
+static struct kt_creds *read_own(struct kbd_tls *tls, const struct kbd_conf *conf, char *why)
+{
+	struct kt_files files = files_of(&tls->conf);
+	struct kt_creds *creds = kt_creds_load(&files, why);
+	char address[KBD_DAEMON_ADDRESS_MAX + 1], fault[KBD_FAULT_SIZE];
+
+	if (!creds || !kbd_handshake_check_own(creds, kbd_host(conf->self.address, address), fault))
+		return creds;
+	snprintf(why, KT_WHY_SIZE, "the certificate in %.200s %s", files.certificate, fault);
+	kt_creds_put(creds);
+	return NULL;
+}
+
+/* 0; or -1 and @why, also if there are new credentials, which could not be saved */
+static int get_creds(struct kbd_tls *tls, const struct kbd_conf *conf, bool saves, char *why)
+{
+	struct kt_files files = files_of(&tls->conf);
+	bool own = *files.certificate;
+	struct kt_creds *creds;
+
+	*why = '\0';
+	kt_stamps_take(&files, tls->tried);
+	if (!tls->creds && kt_ktls_check()) {
+		snprintf(why, KT_WHY_SIZE, "this kernel cannot encrypt connections: it has no module tls (CONFIG_TLS)");
+		return -1;
+	}
+	creds = own ? read_own(tls, conf, why) : issue(tls, conf, saves, why);
+	if (!creds)
+		return -1;
+	kt_creds_put(tls->creds);
+	tls->creds = creds;
+	tls->issued = own ? 0 : time(NULL);
+	return *why ? -1 : 0;
+}
+
+int kbd_tls_load(struct kbd_tls *tls, const struct kbd_conf *conf, char why[KT_WHY_SIZE])
+{
+	return tls->conf.mode == KBROKER_CLUSTER_TLS_OFF ? 0 : get_creds(tls, conf, false, why);
+}
+
+static void stamp_conf(const struct kbd_conf *conf, char path[PATH_SIZE], struct kt_stamp *stamp)
+{
+	snprintf(path, PATH_SIZE, "%s/" KBD_TLS_CONF, conf->dir);
+	kt_stamp_take(path, stamp);
+}
+
+bool kbd_tls_is_outdated(const struct kbd_tls *tls, const struct kbd_conf *conf)
+{
+	struct kt_stamp stamp;
+	char path[PATH_SIZE];
+
+	stamp_conf(conf, path, &stamp);
+	return memcmp(&stamp, &tls->conf_stamp, sizeof(stamp));
+}
+
+static int read_conf(struct kbd_tls *tls, const struct kbd_conf *node)
+{
+	static const char *const modes[] = KBD_TLS_MODES;
+	char path[PATH_SIZE], why[KBD_WHY_CONF];
+	struct kbd_tls_conf conf;
+
+	stamp_conf(node, path, &tls->conf_stamp);
+	if (kbd_conf_read_tls(&conf, path, why)) {
+		kbd_log("%s", why);
+		return -1;
+	}
+	if (tls->started && conf.mode != tls->conf.mode)
+		kbd_log("TLS between nodes is %s", modes[conf.mode]);
+	tls->conf = conf;
+	tls->again = true;
+	return 0;
+}
+
+static bool is_due(struct kbd_tls *tls)
+{
+	struct kt_files files = files_of(&tls->conf);
+	time_t now = time(NULL);
+	struct kt_stamp stamps[3];
+
+	kt_stamps_take(&files, stamps);
+	if (tls->again || memcmp(stamps, tls->tried, sizeof(stamps)))
+		return true;
+	/* The clock may have been set back, too. */
+	return tls->issued && (now > tls->issued + RENEW_S || now < tls->issued - RENEW_S);
+}
+
+int kbd_tls_refresh(struct kbd_tls *tls, const struct kbd_conf *conf)
+{
+	int err = !tls->started || kbd_tls_is_outdated(tls, conf) ? read_conf(tls, conf) : 0;
+	bool started = tls->started;
+	char why[KT_WHY_SIZE], until[32];
+	struct tm tm;
+
+	tls->started = true;
+	if (tls->conf.mode == KBROKER_CLUSTER_TLS_OFF) {
+		kt_creds_put(tls->creds);
+		tls->creds = NULL;
+		return err;
+	}
+	if (!is_due(tls))
+		return err;
+	tls->again = get_creds(tls, conf, true, why);
+	if (!tls->again && started) {
+		strftime(until, sizeof(until), "%Y-%m-%d %H:%M UTC", gmtime_r(&tls->creds->valid_until, &tm));
+		kbd_log("new connections use a certificate that is valid until %s", until);
+	} else if (tls->again && strcmp(why, tls->said)) {
+		kbd_log("%s: %s", tls->creds ? "cannot renew the certificate" : "cannot use TLS", why);
+	}
+	strcpy(tls->said, why);
+	return err;
+}
