@@ -59,6 +59,8 @@ class Node:
     # An emulated machine that is busy may not be heard of for a second, and did not die.
     patient = not timed()
     program = "kbrokerd"
+    # The nodes use TLS with each other from the start.
+    tls = bool(os.environ.get("KBROKER_CLUSTER_TLS"))
 
     def __init__(self, number, witness=False, disk=0):
         self.id, self.name, self.net = number, f"kbc{number}", f"kbc{number}"
@@ -121,6 +123,9 @@ class Node:
         keys |= more
         with open(f"{self.daemon_dir}/daemon.conf", "w", encoding="ascii") as file:
             file.write("".join(f"{key}={value}\n" for key, value in keys.items()))
+        if self.tls:
+            with open(f"{self.daemon_dir}/tls.conf", "w", encoding="ascii") as file:
+                file.write("mode=required\n")
 
     def start_daemon(self):
         with open(f"{self.daemon_dir}/out", "ab") as out:
@@ -150,7 +155,8 @@ class Node:
 
     def status(self):
         """{("broker"|"daemon", id): [words]} as its daemon knows"""
-        done = subprocess.run(("ip", "netns", "exec", self.net, "kbrokerd", "--ask", f"{self.address}:9094", "--cluster-id",
+        tls = ("--tls-conf", f"{self.daemon_dir}/tls.conf") if self.tls else ()
+        done = subprocess.run(("ip", "netns", "exec", self.net, "kbrokerd", *tls, "--ask", f"{self.address}:9094", "--cluster-id",
                                CLUSTER, "--secret-file", f"{self.daemon_dir}/secret"), stdout=subprocess.PIPE,
                               stderr=subprocess.DEVNULL, text=True, check=False, timeout=60)
         return {(words[0], int(words[1])): words[2:] for words in map(str.split, done.stdout.splitlines())}

@@ -24,6 +24,8 @@ static void take_running(const struct kb_nl_msg *msg, void *arg)
 	running->found = true;
 	running->id = kb_attr_u32(msg->attrs[KBROKER_A_CLUSTER_ID]);
 	running->state = kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_STATE]);
+	running->knows_tls = msg->attrs[KBROKER_A_CLUSTER_TLS];
+	running->tls = kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_TLS]);
 	running->member = cluster && nla_len((struct nlattr *)cluster) == KB_UUID_SIZE;
 	if (running->member)
 		memcpy(running->cluster, nla_data((struct nlattr *)cluster), KB_UUID_SIZE);

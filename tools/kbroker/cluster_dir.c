@@ -13,7 +13,8 @@
 #include "device.h"
 
 /* Files of a daemon's directory */
-static const char *const names[] = { "daemon.conf", "secret", "pid", "socket", "log", "joined", "raft" };
+static const char *const names[] = { "daemon.conf", "secret", "pid", "socket", "log", "joined", "raft",
+				     KBD_TLS_CONF, KBD_TLS_NODE, KBD_TLS_AUTHORITY };
 
 /* Also takes copies that somebody has kept, like "log.1" */
 static bool is_daemons(const char *name)
@@ -75,9 +76,29 @@ int kb_daemon_dir_make(const char *path)
 			     strerror(err)) : KB_OK;
 }
 
-static int write_file(const struct kb_setup *setup, const char *name, const char *text)
+/**
+ * kb_daemon_address() - where other daemons reach a daemon
+ * @dir: its directory
+ * @address: gets "ADDRESS:PORT", or "" if the directory is none of a daemon
+ */
+void kb_daemon_address(const char *dir, char address[KB_HOST_PORT_SIZE])
 {
-	char *path = kb_asprintf("%s/%s", setup->dir, name);
+	kb_read_key(dir, "daemon.conf", "advertised", address, KB_HOST_PORT_SIZE);
+	if (!address[0])
+		kb_read_key(dir, "daemon.conf", "listen", address, KB_HOST_PORT_SIZE);
+}
+
+/**
+ * kb_daemon_file_write() - write a file that only root can read, and sync it
+ * @dir: the daemon's directory
+ * @name: name of the file
+ * @text: its contents
+ *
+ * Return: KB_OK or KB_REFUSED (reported).
+ */
+int kb_daemon_file_write(const char *dir, const char *name, const char *text)
+{
+	char *path = kb_asprintf("%s/%s", dir, name);
 	int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600), err = 0;
 	ssize_t len = (ssize_t)strlen(text), done = fd < 0 ? -1 : write(fd, text, (size_t)len);
 
@@ -107,7 +128,7 @@ int kb_setup_write_secret(const struct kb_setup *setup)
 	for (i = 0; i < KBD_SECRET_SIZE; i++)
 		snprintf(text + 2 * i, 3, "%02x", setup->token.secret[i]);
 	strcat(text, "\n");
-	return write_file(setup, "secret", text);
+	return kb_daemon_file_write(setup->dir, "secret", text);
 }
 
 /* The lines about the broker; it is running, so its directory is known. */
@@ -118,10 +139,10 @@ static char *broker_conf(const struct kb_setup *setup)
 	if (setup->witness)
 		return kb_strdup("witness=1\n");
 	kb_running_get(kb_broker_name(), &running);
-	return kb_asprintf("broker=%s\nbroker.dir=%s\nbroker.address=%s\nbroker.port=%" PRId64 "\n%s%s%s%s",
+	return kb_asprintf("broker=%s\nbroker.dir=%s\nbroker.address=%s\nbroker.port=%" PRId64 "\n%s%s%s%s%s",
 			   kb_broker_name(), running.dir, setup->address, setup->port,
 			   setup->user[0] ? "broker.user=" : "", setup->user, setup->user[0] ? "\n" : "",
-			   setup->sasl ? "broker.sasl=1\n" : "");
+			   setup->sasl ? "broker.sasl=1\n" : "", setup->listener_tls ? "broker.tls=1\n" : "");
 }
 
 /**
@@ -144,7 +165,7 @@ int kb_setup_write_conf(const struct kb_setup *setup)
 			   kb_opt_get("rack") ? "rack=" : "", kb_opt_get("rack") ? kb_opt_get("rack") : "",
 			   kb_opt_get("rack") ? "\n" : "", setup->member[0] ? "join=" : "bootstrap=1",
 			   setup->member, "\n");
-	ret = write_file(setup, "daemon.conf", text);
+	ret = kb_daemon_file_write(setup->dir, "daemon.conf", text);
 	free(text);
 	free(host);
 	free(broker);

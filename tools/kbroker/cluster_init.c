@@ -27,6 +27,9 @@
 	{ "daemon-port", 0, "N", "port of the daemon (default: 9094)" }, \
 	{ "listener-user", 0, "USER", "user that Kafka clients act as (default: the broker's owner)" }, \
 	{ "sasl", 0, NULL, "serve only clients that authenticate as a user (see 'kbroker user')" }, \
+	{ "tls", 0, NULL, "encrypt the connections between the nodes, and those of Kafka clients" }, \
+	{ "plaintext-clients", 0, NULL, "with --tls: encrypt only the connections between the nodes" }, \
+	KB_OPTS_NODE_TLS, \
 	{ "rack", 0, "NAME", "this node's rack" }, \
 	KB_OPT_DAEMON_DIR
 
@@ -90,8 +93,8 @@ static int wait_member(const struct kb_setup *setup)
 		}
 		last_message(setup->dir, message, sizeof(message));
 		snprintf(hint, sizeof(hint),
-			 "the daemon keeps trying; once it has joined, run 'kbroker listener add%s' for the other nodes",
-			 setup->sasl ? " --sasl" : "");
+			 "the daemon keeps trying; once it has joined, run 'kbroker listener add%s%s' for the other nodes",
+			 setup->listener_tls ? " --tls" : "", setup->sasl ? " --sasl" : "");
 		if (kb_daemon_pid(setup->dir))
 			return kb_fail(ETIMEDOUT, hint, "this node has not joined the cluster yet: %s", message);
 		return kb_fail(ECONNREFUSED, NULL, "cannot join the cluster: %s", message);
@@ -122,8 +125,9 @@ static int64_t free_id(const char *lines)
 static int ask_cluster(struct kb_setup *setup)
 {
 	char *file = kb_asprintf("%s/secret", setup->dir), cluster[24], *out = NULL;
+	char *tls = kb_asprintf("%s/" KBD_TLS_CONF, setup->dir);
 	char *const argv[] = { "kbrokerd", "--ask", setup->member, "--cluster-id", cluster,
-			       "--secret-file", file, NULL };
+			       "--secret-file", file, setup->tls.mode ? "--tls-conf" : NULL, tls, NULL };
 	int status, ret = KB_OK;
 
 	kbr_base64_print(setup->token.cluster, KB_UUID_SIZE, cluster);
@@ -137,8 +141,22 @@ static int ask_cluster(struct kb_setup *setup)
 	else if (setup->id < 0)
 		setup->id = free_id(out);
 	free(out);
+	free(tls);
 	free(file);
 	return ret;
+}
+
+static int check_tls(struct kb_setup *setup)
+{
+	if (!kb_opt_has("tls")) {
+		if (kb_opt_has("plaintext-clients") || kb_opt_has("certificate") || kb_opt_has("key") ||
+		    kb_opt_has("ca"))
+			return kb_usage("--plaintext-clients, --certificate, --key and --ca need --tls");
+		return KB_OK;
+	}
+	setup->tls.mode = KBROKER_CLUSTER_TLS_REQUIRED;
+	setup->listener_tls = !kb_opt_has("plaintext-clients");
+	return kb_node_tls_take_options(&setup->tls);
 }
 
 static int check_setup(struct kb_setup *setup)
@@ -150,6 +168,8 @@ static int check_setup(struct kb_setup *setup)
 	ret = kb_check_rack();
 	if (ret == KB_OK)
 		ret = kb_listener_check_user();
+	if (ret == KB_OK)
+		ret = check_tls(setup);
 	if (ret != KB_OK)
 		return ret;
 	snprintf(setup->user, sizeof(setup->user), "%s", user ? user : "");
@@ -196,47 +216,61 @@ static int check_node(struct kb_setup *setup, struct kb_running *running)
 	return ret;
 }
 
-static int prepare_broker(struct kb_setup *setup, const struct kb_running *running, bool *started)
+/* @started: the broker was not running; @missing: its listener is still to be added */
+static int prepare_broker(struct kb_setup *setup, const struct kb_running *running, bool *started, bool *missing)
 {
 	int ret;
 
 	if (setup->witness)
 		return KB_OK;
 	if (running->found)
-		return kb_setup_find_listener(setup);
+		return kb_setup_find_listener(setup, missing);
 	ret = kb_setup_try_listener(setup);
 	if (ret == KB_OK)
 		ret = kb_setup_start_broker(setup);
 	*started = ret == KB_OK;
+	*missing = true;
 	return ret;
+}
+
+/* Settings that an earlier node has left in the directory do not count. */
+static int write_tls(const struct kb_setup *setup)
+{
+	char *path = kb_asprintf("%s/" KBD_TLS_CONF, setup->dir);
+
+	unlink(path);
+	free(path);
+	return setup->tls.mode ? kb_node_tls_write(setup->dir, KBD_TLS_CONF, &setup->tls) : KB_OK;
 }
 
 /* What both commands do once they have the token */
 static int set_up(struct kb_setup *setup)
 {
 	struct kb_running running = { 0 };
-	bool started = false;
+	bool started = false, missing = false;
 	int ret = check_node(setup, &running);
 
 	if (ret == KB_OK)
 		ret = kb_daemon_dir_make(setup->dir);
 	if (ret != KB_OK)
 		return ret;
-	ret = kb_setup_write_secret(setup);
+	ret = kb_setup_write_secret(setup) ?: write_tls(setup);
 	if (ret == KB_OK && setup->member[0])
 		ret = ask_cluster(setup);
 	else if (setup->id < 0)
 		setup->id = 1;
 	if (ret == KB_OK)
-		ret = prepare_broker(setup, &running, &started);
+		ret = prepare_broker(setup, &running, &started, &missing);
 	if (ret == KB_OK)
 		ret = kb_setup_write_conf(setup);
+	if (ret == KB_OK && setup->tls.mode)
+		ret = kb_node_tls_probe(setup->dir, KBD_TLS_CONF, NULL, 0, NULL);
 	if (ret == KB_OK)
 		ret = kb_daemon_start(setup->dir);
 	if (ret == KB_OK) {
 		ret = wait_member(setup);
 		if (ret == KB_OK)
-			return started ? kb_setup_add_listener(setup) : KB_OK;
+			return missing ? kb_setup_add_listener(setup) : KB_OK;
 		/* The daemon keeps trying. */
 		if (kb_daemon_pid(setup->dir))
 			return ret;
@@ -275,6 +309,12 @@ int kb_cluster_init(int argc, char **argv)
 	setup.token.cluster[8] = (setup.token.cluster[8] & 0x3f) | 0x80;
 	if (ret == KB_OK)
 		ret = set_up(&setup);
+	if (ret == KB_OK && setup.listener_tls) {
+		char *authority = kb_node_tls_authority(setup.dir, &setup.tls);
+
+		kb_remark("Kafka clients need TLS, and a copy of %s to trust the brokers", authority);
+		free(authority);
+	}
 	if (ret == KB_OK) {
 		kb_note("created a cluster with node %" PRId64 "; to add a node, run this on another machine:",
 			setup.id);

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <netdb.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -16,6 +17,7 @@
  * @setup: address and port to look for
  * @at_address: a listener has the address
  * @found: it has the port as well
+ * @in_the_way: id of a listener on the port that has TLS although it must not, or the reverse; or 0
  * @port: its port
  * @uid: user that its clients act as
  * @id: its id
@@ -27,6 +29,7 @@ struct listening {
 	const struct kb_setup *setup;
 	bool at_address;
 	bool found;
+	uint32_t in_the_way;
 	uint16_t port;
 	uint32_t uid;
 	uint32_t id;
@@ -43,11 +46,13 @@ static void take_listener(const struct kb_nl_msg *msg, void *arg)
 	/* A listener on all IPv4 addresses does not cover IPv6, nor the other way round. */
 	const char *any = strchr(at->setup->address, ':') ? "::" : "0.0.0.0";
 
-	/* Brokers do not use TLS among each other. */
-	if (msg->attrs[KBROKER_A_LISTENER_CERTIFICATE])
-		return;
 	if (at->found || (strcmp(address, at->setup->address) && strcmp(address, any)))
 		return;
+	if (!!msg->attrs[KBROKER_A_LISTENER_CERTIFICATE] != at->setup->listener_tls) {
+		if (port == at->setup->port)
+			at->in_the_way = kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_ID]);
+		return;
+	}
 	at->at_address = true;
 	at->found = port == at->setup->port;
 	at->port = port;
@@ -68,17 +73,28 @@ int kb_setup_add_listener(const struct kb_setup *setup)
 {
 	const char *user = kb_opt_get("listener-user");
 	char listener[KB_HOST_PORT_SIZE];
-	const char *argv[10] = { "kbroker", "--broker", kb_broker_name(), "listener", "add", listener };
+	char *certificate = kb_node_tls_file(setup->dir, &setup->tls);
+	const char *argv[16] = { "kbroker", "--broker", kb_broker_name(), "listener", "add", listener };
 	unsigned int n = 6;
+	int ret;
 
 	kb_host_port(listener, sizeof(listener), setup->address, setup->port);
 	if (setup->sasl)
 		argv[n++] = "--sasl";
+	if (setup->listener_tls) {
+		argv[n++] = "--tls";
+		argv[n++] = "--certificate";
+		argv[n++] = certificate;
+		argv[n++] = "--key";
+		argv[n++] = setup->tls.key[0] ? setup->tls.key : certificate;
+	}
 	if (user) {
 		argv[n++] = "--listener-user";
 		argv[n] = user;
 	}
-	return kb_run_self(argv);
+	ret = kb_run_self(argv);
+	free(certificate);
+	return ret;
 }
 
 /**
@@ -114,12 +130,13 @@ int kb_setup_try_listener(const struct kb_setup *setup)
 /**
  * kb_setup_find_listener() - find the running broker's listener for the other nodes
  * @setup: address to look for; gets port, user, and advertised host and port
+ * @missing: set if the listener is to be added later, when the daemon has made its certificate
  *
  * Adds a listener if the broker has none on the address, or none on the --port.
  *
  * Return: KB_OK, or the exit status of what failed (reported).
  */
-int kb_setup_find_listener(struct kb_setup *setup)
+int kb_setup_find_listener(struct kb_setup *setup, bool *missing)
 {
 	struct listening at = { .setup = setup };
 	struct kb_nl nl;
@@ -133,8 +150,14 @@ int kb_setup_find_listener(struct kb_setup *setup)
 	kb_nl_close(&nl);
 	if (ret != KB_OK)
 		return ret;
-	if (!at.found && (!at.at_address || kb_opt_has("port")))
-		return kb_setup_add_listener(setup);
+	if (!at.found && (!at.at_address || kb_opt_has("port"))) {
+		if (at.in_the_way)
+			return kb_fail(EEXIST, "delete it with 'kbroker listener delete', or give another --port",
+				       "listener %" PRIu32 " of the broker on port %" PRId64 " has %s", at.in_the_way,
+				       setup->port, setup->listener_tls ? "no TLS" : "TLS");
+		*missing = setup->listener_tls;
+		return *missing ? kb_setup_try_listener(setup) : kb_setup_add_listener(setup);
+	}
 	if (setup->sasl && !at.sasl)
 		return kb_fail(EEXIST, "delete that listener first: 'kbroker listener delete'",
 			       "listener %" PRIu32 " of the broker on port %u serves clients that do not authenticate",

@@ -12,6 +12,7 @@
 #include "base/base64.h"
 #include "daemon.h"
 #include "kbrokerd/secret.h"
+#include "node_tls.h"
 
 /* The usual port of a daemon */
 #define KB_DAEMON_PORT		9094
@@ -33,6 +34,9 @@
  * @host: host name advertised to clients, "" for the address
  * @host_port: port advertised to clients
  * @user: user that the listener's clients act as, "" for the broker's owner
+ * @sasl: the listener serves only clients that authenticate
+ * @listener_tls: the listener has TLS
+ * @tls: TLS between the nodes
  * @member: "ADDRESS:PORT" of the daemon through which it joins, "" for a new cluster
  * @token: what a node needs to join
  * @token.cluster: UUID of the cluster
@@ -51,6 +55,8 @@ struct kb_setup {
 	uint16_t host_port;
 	char user[KB_USER_SIZE];
 	bool sasl;
+	bool listener_tls;
+	struct kb_node_tls tls;
 	char member[KB_HOST_PORT_SIZE];
 	struct {
 		unsigned char cluster[KB_UUID_SIZE];
@@ -65,6 +71,8 @@ struct kb_setup {
  * @member: it belongs to a cluster
  * @cluster: that cluster's UUID
  * @state: enum kbroker_cluster_state
+ * @knows_tls: it is a member whose module has TLS between brokers
+ * @tls: enum kbroker_cluster_tls
  * @topics: number of its topics
  * @dir: directory of its logs
  */
@@ -74,6 +82,8 @@ struct kb_running {
 	bool member;
 	unsigned char cluster[KB_UUID_SIZE];
 	uint8_t state;
+	bool knows_tls;
+	uint8_t tls;
 	uint32_t topics;
 	char dir[PATH_MAX];
 };
@@ -102,11 +112,13 @@ void kb_setup_stop_broker(void);
 /* cluster_listener.c */
 int kb_setup_try_listener(const struct kb_setup *setup);
 int kb_setup_add_listener(const struct kb_setup *setup);
-int kb_setup_find_listener(struct kb_setup *setup);
+int kb_setup_find_listener(struct kb_setup *setup, bool *missing);
 
 /* cluster_dir.c */
 int kb_daemon_dir_make(const char *path);
 void kb_daemon_dir_remove(const char *dir, bool log);
+int kb_daemon_file_write(const char *dir, const char *name, const char *text);
+void kb_daemon_address(const char *dir, char address[KB_HOST_PORT_SIZE]);
 int kb_setup_write_secret(const struct kb_setup *setup);
 int kb_setup_write_conf(const struct kb_setup *setup);
 

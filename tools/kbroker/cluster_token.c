@@ -45,9 +45,26 @@ int kb_setup_find_token(struct kb_setup *setup)
 		       "--token: this is not a cluster's token, which has %zu characters", TOKEN_LEN);
 }
 
+/* Other nodes usually have their files in the same places. */
+static void print_tls(const struct kb_setup *setup)
+{
+	const char *const options[] = { "certificate", "key", "ca" };
+	const char *const paths[] = { setup->tls.certificate, setup->tls.key, setup->tls.ca };
+	size_t i;
+
+	if (setup->tls.mode != KBROKER_CLUSTER_TLS_REQUIRED)
+		return;
+	printf(" --tls%s", setup->listener_tls ? "" : " --plaintext-clients");
+	for (i = 0; i < ARRAY_SIZE(options); i++)
+		if (paths[i][0]) {
+			printf(" --%s", options[i]);
+			kb_print_word(paths[i]);
+		}
+}
+
 /**
  * kb_setup_print_join() - print the command that makes another node join the cluster
- * @setup: token, address and port of this node's daemon, and whether its broker serves only users
+ * @setup: token, address and port of this node's daemon, and how it uses SASL and TLS
  */
 void kb_setup_print_join(const struct kb_setup *setup)
 {
@@ -58,7 +75,9 @@ void kb_setup_print_join(const struct kb_setup *setup)
 		snprintf(at, sizeof(at), "%s", setup->address);
 	else
 		kb_host_port(at, sizeof(at), setup->address, setup->daemon_port);
-	printf("kbroker cluster join %s%s --token %s\n", at, setup->sasl ? " --sasl" : "", token);
+	printf("kbroker cluster join %s%s", at, setup->sasl ? " --sasl" : "");
+	print_tls(setup);
+	printf(" --token %s\n", token);
 }
 
 static int read_secret(const char *dir, unsigned char secret[KBD_SECRET_SIZE])
@@ -88,7 +107,7 @@ static void split_address(char *text, struct kb_setup *setup)
 /** kb_cluster_token() - "cluster token" */
 int kb_cluster_token(int argc, char **argv)
 {
-	char cluster[24], listen[KB_HOST_PORT_SIZE], sasl[4];
+	char cluster[24], listen[KB_HOST_PORT_SIZE], sasl[4], witness[4];
 	struct kb_setup setup = { 0 };
 	int ret;
 
@@ -96,11 +115,12 @@ int kb_cluster_token(int argc, char **argv)
 	(void)argv;
 	setup.dir = kb_daemon_dir();
 	kb_read_key(setup.dir, "daemon.conf", "cluster.id", cluster, sizeof(cluster));
-	kb_read_key(setup.dir, "daemon.conf", "advertised", listen, sizeof(listen));
-	if (!listen[0])
-		kb_read_key(setup.dir, "daemon.conf", "listen", listen, sizeof(listen));
+	kb_daemon_address(setup.dir, listen);
 	kb_read_key(setup.dir, "daemon.conf", "broker.sasl", sasl, sizeof(sasl));
 	setup.sasl = atoi(sasl);
+	kb_node_tls_read(setup.dir, &setup.tls);
+	kb_read_key(setup.dir, "daemon.conf", "witness", witness, sizeof(witness));
+	setup.listener_tls = atoi(witness) || kb_node_listens_with_tls(setup.dir);
 	split_address(listen, &setup);
 	ret = kb_daemon_check(setup.dir);
 	if (ret == KB_OK && kb_uuid_parse(cluster, setup.token.cluster))

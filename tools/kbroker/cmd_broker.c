@@ -16,6 +16,7 @@
 #include "listener.h"
 #include "modprobe.h"
 #include "mounts.h"
+#include "node_tls.h"
 #include "objects.h"
 #include "pins.h"
 #include "server_file.h"
@@ -189,7 +190,11 @@ static void listen_as_member(const char *daemon, bool advertised, bool users)
 	if (!host[0])
 		return;
 	kb_read_key(daemon, "daemon.conf", "broker.sasl", sasl, sizeof(sasl));
-	used = users || atoi(sasl) ? snprintf(listener, sizeof(listener), "SASL_PLAINTEXT://") : 0;
+	users = users || atoi(sasl);
+	if (kb_node_listens_with_tls(daemon))
+		used = snprintf(listener, sizeof(listener), "%s", users ? "SASL_SSL://" : "SSL://");
+	else
+		used = users ? snprintf(listener, sizeof(listener), "SASL_PLAINTEXT://") : 0;
 	kb_host_port(listener + used, sizeof(listener) - used, host, atoi(port));
 	kb_read_key(daemon, "daemon.conf", "broker.host", host, sizeof(host));
 	kb_read_key(daemon, "daemon.conf", "broker.host.port", port, sizeof(port));
@@ -204,21 +209,6 @@ static void listen_as_member(const char *daemon, bool advertised, bool users)
 	kb_read_key(daemon, "daemon.conf", "broker.user", user, sizeof(user));
 	if (user[0] && !kb_opt_has("listener-user"))
 		kb_opt_set("listener-user", user);
-}
-
-/* an argument as a shell takes it */
-static void print_word(const char *word)
-{
-	static const char safe[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_./:=,@%+-[]";
-
-	if (word[0] && !word[strspn(word, safe)]) {
-		printf(" %s", word);
-		return;
-	}
-	fputs(" '", stdout);
-	for (; *word; word++)
-		fputs(*word == '\'' ? "'\\''" : (char[]){ *word, 0 }, stdout);
-	putchar('\'');
 }
 
 /* --dry-run: the same command without a file */
@@ -249,7 +239,7 @@ static int print_start(void)
 				continue;
 			}
 			printf(" \\\n  --%s", opt->name);
-			print_word(val);
+			kb_print_word(val);
 		}
 		if (kb.json)
 			kb_json_array_end(&js);
@@ -351,6 +341,8 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 		return ret;
 	if (as_member)
 		listen_as_member(daemon, advertised, file->sasl);
+	if (!kb_opt_has("certificate") && kb_listeners_have_tls() && kb_node_has_certificate(daemon))
+		kb_node_lend_certificate(daemon);
 	if (kb_opt_has("dry-run"))
 		return print_start();
 	ret = find_listeners(&listeners);

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "daemon.h"
+#include "node_tls.h"
 #include "objects.h"
 
 static const struct kb_opt set_opts[] = {
@@ -47,6 +48,7 @@ static void show_text(const struct kb_nl_msg *msg)
 		 kb_attr_s64(msg->attrs[KBROKER_A_CLUSTER_PREVIOUS_EPOCH]));
 	kb_field("daemon", "%s", kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_DAEMON]) ? "yes" : "no");
 	kb_field("disk full", "%s", kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_DISK_FULL]) ? "yes" : "no");
+	kb_field("TLS", "%s", kb_node_tls_mode(kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_TLS])));
 	kb_field("controller", "%" PRId32, kb_attr_s32(msg->attrs[KBROKER_A_CLUSTER_CONTROLLER]));
 	kb_field("metadata offset", "%" PRIu64,
 		 kb_attr_u64(msg->attrs[KBROKER_A_CLUSTER_METADATA_OFFSET]));
@@ -194,6 +196,8 @@ const struct kb_cmd kb_cmds_cluster[] = {
 	  kb_cluster_reassign_opts, kb_cluster_reassign },
 	{ "elect", "[TOPIC/PARTITION...]", "elect the preferred replicas as leaders", kb_cluster_elect_opts,
 	  kb_cluster_elect },
+	{ "tls", "[MODE]", "show which nodes use TLS, or set this one's mode: off, optional or required",
+	  kb_cluster_tls_opts, kb_cluster_tls },
 	{ "upgrade", NULL, "enable new features once all nodes have the same version",
 	  kb_cluster_daemon_opts, kb_cluster_upgrade },
 	{ "show", NULL, "show the broker's membership of its cluster", NULL, cmd_show },

@@ -16,6 +16,10 @@
 #include "device.h"
 #include "kbrokerd/rpc.h"
 
+/* What editors leave in the daemon's files, and the daemon ignores */
+#define BLANKS	" \t"
+#define BOM	"\xef\xbb\xbf"
+
 /* How long to wait for an answer; a daemon that can't reach the controller says so after five seconds */
 #define ANSWER_S	90
 #define OUT_MAX		(1 << 20)
@@ -41,9 +45,16 @@ void kb_read_key(const char *dir, const char *name, const char *key, char *value
 	value[0] = '\0';
 	free(path);
 	while (file && fgets(line, sizeof(line), file)) {
-		line[strcspn(line, "\n")] = '\0';
-		if (!strncmp(line, key, len) && line[len] == '=')
-			snprintf(value, size, "%s", line + len + 1);
+		const char *at = line + strspn(line, BLANKS BOM);
+		size_t end = strlen(line);
+
+		while (end && strchr(BLANKS "\r\n", line[end - 1]))
+			line[--end] = '\0';
+		if (strncmp(at, key, len))
+			continue;
+		at += len + strspn(at + len, BLANKS);
+		if (*at == '=')
+			snprintf(value, size, "%s", at + 1 + strspn(at + 1, BLANKS));
 	}
 	if (file)
 		fclose(file);

@@ -65,6 +65,7 @@ extern const struct kb_opt kb_cluster_daemon_opts[];
 extern const struct kb_opt kb_cluster_leave_opts[];
 extern const struct kb_opt kb_cluster_reassign_opts[];
 extern const struct kb_opt kb_cluster_elect_opts[];
+extern const struct kb_opt kb_cluster_tls_opts[];
 int kb_cluster_init(int argc, char **argv);
 int kb_cluster_join(int argc, char **argv);
 int kb_cluster_token(int argc, char **argv);
@@ -74,6 +75,7 @@ int kb_cluster_leave(int argc, char **argv);
 int kb_cluster_status(int argc, char **argv);
 int kb_cluster_reassign(int argc, char **argv);
 int kb_cluster_elect(int argc, char **argv);
+int kb_cluster_tls(int argc, char **argv);
 int kb_cluster_upgrade(int argc, char **argv);
 
 #endif /* KBROKER_TOOL_DAEMON_H */

@@ -146,6 +146,7 @@ struct kb_start {
 int kb_parse_start(const char *option, const char *text, struct kb_start *start);
 const char *kb_config_plain(const char *name, const char *text, char buf[24]);
 int kb_parse_time(const char *what, const char *text, int64_t *ms);
+char *kb_full_path(const char *path);
 int kb_check_offset(const char *option, int64_t offset, int64_t end);
 
 /* args.c */
@@ -179,6 +180,7 @@ int kb_table_print(struct kb_table *tab);
 void kb_table_free(struct kb_table *tab);
 void kb_field(const char *name, const char *fmt, ...) kb_printf(2, 3);
 void kb_section(const char *fmt, ...) kb_printf(1, 2);
+void kb_print_word(const char *word);
 char *kb_disarm(char *text);
 const char *kb_color(const char *code);
 const char *kb_host_port(char *buf, size_t size, const char *host, int64_t port);

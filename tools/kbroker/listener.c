@@ -284,19 +284,16 @@ int kb_listeners_check(void)
 	return kb_listener_check_user();
 }
 
-/* a file's path from the root; links stay, since those of renewed certificates change */
 static void put_path(struct nl_msg *msg, int type, const char *option)
 {
 	const char *path = kb_opt_get(option);
-	char *dir, *full;
+	char *full;
 
 	if (!path)
 		return;
-	dir = path[0] == '/' ? NULL : getcwd(NULL, 0);
-	full = dir ? kb_asprintf("%s/%s", dir, path) : kb_strdup(path);
+	full = kb_full_path(path);
 	kb_put_text(msg, type, full);
 	free(full);
-	free(dir);
 }
 
 static void put_tls(struct nl_msg *msg)
@@ -418,4 +415,16 @@ void kb_listeners_warn(struct kb_nl *nl, const struct kb_listeners *listeners)
 		kb_user_name(closed.uid, user),
 		local ? "every user of this machine" : "everybody who can reach this machine",
 		closed.topic[0] ? "topic " : "the broker", closed.topic);
+}
+
+/** kb_listeners_have_tls() - whether a --listener asks for TLS */
+bool kb_listeners_have_tls(void)
+{
+	const char *text;
+	size_t i;
+
+	for (i = 0; (text = kb_opt_nth("listener", i)); i++)
+		if (!strncasecmp(text, "SSL://", 6) || !strncasecmp(text, "SASL_SSL://", 11))
+			return true;
+	return false;
 }

@@ -10,6 +10,7 @@
 #include "base/base64.h"
 #include "codec/proto.h"
 #include "kbroker.h"
+#include "kbrokerd/tls_files.h"
 #include "objects.h"
 
 static const char *const broker_states[] = { "starting", "running", "stopping", "stopped", "failed" };
@@ -41,6 +42,8 @@ static const char *const transaction_states[] = {
 };
 
 static const char *const cluster_states[] = { "standalone", "waiting", "active", "fenced" };
+
+static const char *const tls_modes[] = KBD_TLS_MODES;
 
 static const char *const request_kinds[] = {
 	"isr", "topic-new", "topic-set", "topic-del", "leave", "broker-set", "topic-undel",
@@ -228,6 +231,7 @@ const struct kb_attr_def kb_connection_attrs[] = {
 	{ KBROKER_A_CONNECTION_BUFFERED_BYTES, KB_ATTR_U64, "buffered_bytes" },
 	{ KBROKER_A_CONNECTION_AGE_MS, KB_ATTR_U64, "age_ms" },
 	{ KBROKER_A_CONNECTION_IDLE_MS, KB_ATTR_U64, "idle_ms" },
+	{ KBROKER_A_CONNECTION_NODE, KB_ATTR_U32, "node" },
 	{ KBROKER_A_CONNECTION_TLS, KB_ATTR_TEXT, "tls" },
 	{ KBROKER_A_CONNECTION_SUBJECT, KB_ATTR_TEXT, "subject" },
 	{ KBROKER_A_CONNECTION_PRINCIPAL, KB_ATTR_TEXT, "principal" },
@@ -330,6 +334,7 @@ const struct kb_attr_def kb_cluster_attrs[] = {
 	{ KBROKER_A_CLUSTER_FORWARD_RETRIES, KB_ATTR_U64, "forward_retries" },
 	{ KBROKER_A_CLUSTER_FORWARD_FAILED, KB_ATTR_U64, "forward_failed" },
 	{ KBROKER_A_CLUSTER_DAEMON, KB_ATTR_U8, "daemon" },
+	{ KBROKER_A_CLUSTER_TLS, KB_ATTR_WORD, "tls", WORDS(tls_modes) },
 	{ KBROKER_A_CLUSTER_DISK_FULL, KB_ATTR_U8, "disk_full" },
 	{ KBROKER_A_CLUSTER_CONTROLLER_LOST, KB_ATTR_U8, "controller_lost" },
 	{ 0 }

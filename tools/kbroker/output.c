@@ -375,3 +375,18 @@ int kb_out_close(void)
 		ret = output_failed();
 	return ret;
 }
+
+/** kb_print_word() - print a space, and @word as an argument that a shell takes */
+void kb_print_word(const char *word)
+{
+	static const char safe[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_./:=,@%+-[]";
+
+	if (word[0] && !word[strspn(word, safe)]) {
+		printf(" %s", word);
+		return;
+	}
+	fputs(" '", stdout);
+	for (; *word; word++)
+		fputs(*word == '\'' ? "'\\''" : (char[]){ *word, 0 }, stdout);
+	putchar('\'');
+}

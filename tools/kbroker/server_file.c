@@ -19,6 +19,7 @@
 #include "daemon.h"
 #include "kbroker.h"
 #include "listener.h"
+#include "node_tls.h"
 #include "server_file.h"
 
 #define FILE_MAX	(1 << 20)
@@ -328,7 +329,7 @@ static const char *lacks_for_tls(const struct kb_server_file *file)
 	if (!store)
 		store = kb_properties_find(&file->props, "ssl.keystore.certificate.chain");
 	if (!store || !store->value[0])
-		return "ssl.keystore.location is not set";
+		return kb_node_has_certificate(file->daemon) ? NULL : "ssl.keystore.location is not set";
 	if (type && strcasecmp(type->value, "PEM"))
 		return "ssl.keystore.type must be PEM; 'openssl pkcs12 -nodes' converts a PKCS#12 file";
 	/* Kafka takes the text itself, too */
@@ -427,8 +428,9 @@ static int take_listener(struct kb_server_file *file, const char *text, bool adv
 				  text);
 	} else if (!kb_listener_is_valid(sep + 3)) {
 		ret = kb_fail(EINVAL, NULL, "'%s' is not a listener like PLAINTEXT://:9092", text);
-	} else if (!strcasecmp(as, "SASL_PLAINTEXT") && is_clusters(file, sep + 3)) {
-		file->sasl = true;
+	} else if (is_clusters(file, sep + 3) &&
+		   (!strcasecmp(as, "SASL_PLAINTEXT") || kb_node_listens_with_tls(file->daemon))) {
+		file->sasl |= !strncasecmp(as, "SASL_", 5);
 	} else if (advertised == !!public) {
 		kb_opt_set("listener", kb_asprintf("%s%s", prefix_of(as), sep + 3));
 		if (public)
@@ -459,17 +461,6 @@ static int take_listeners(struct kb_server_file *file, const struct kb_property 
 }
 
 /* ---- TLS ---- */
-
-static bool has_tls_listener(void)
-{
-	const char *text;
-	size_t i;
-
-	for (i = 0; (text = kb_opt_nth("listener", i)); i++)
-		if (!strncasecmp(text, "SSL://", 6) || !strncasecmp(text, "SASL_SSL://", 11))
-			return true;
-	return false;
-}
 
 /* the path that the setting @name has becomes the option */
 static int take_pem(struct kb_server_file *file, const char *name, const char *option)
@@ -534,7 +525,7 @@ static int take_tls(struct kb_server_file *file)
 {
 	int ret = KB_OK;
 
-	if (!has_tls_listener())
+	if (!kb_listeners_have_tls() && !kb_node_listens_with_tls(file->daemon))
 		return KB_OK;
 	if (!kb_opt_has("certificate")) {
 		ret = take_pem(file, "ssl.keystore.location", "certificate");

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include <strings.h>
 
 #include "kbroker.h"
@@ -235,4 +236,19 @@ int kb_check_offset(const char *option, int64_t offset, int64_t end)
 		return KB_OK;
 	return kb_usage("--%s: the log ends at offset %" PRId64 "; if %" PRId64 " is a time, write @%" PRId64,
 			option, end, offset, ms);
+}
+
+/**
+ * kb_full_path() - a file's path from the root
+ * @path: as it was given; links stay, since those of renewed certificates change
+ *
+ * Return: the path, to be freed.
+ */
+char *kb_full_path(const char *path)
+{
+	char *dir = path[0] == '/' ? NULL : getcwd(NULL, 0);
+	char *full = dir ? kb_asprintf("%s/%s", dir, path) : kb_strdup(path);
+
+	free(dir);
+	return full;
 }

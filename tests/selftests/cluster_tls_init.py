@@ -1,0 +1,108 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+# kernels: uml 6.1
+"""A cluster that has TLS from its beginning, made with the commands that a user types."""
+import os
+import shlex
+import ssl
+import subprocess
+
+from cluster_nodes import PORT, Node, run
+from cluster_tls_lib import all_are, all_encrypted, cluster_command, refused
+from device_lib import batch, equal, say, wait_for
+from listener_client import Connection
+
+
+class TypedNode(Node):
+    """Its daemon is the one that the command starts."""
+
+    def daemon_log(self):
+        try:
+            with open(f"{self.daemon_dir}/log", encoding="utf-8") as file:
+                return file.read()
+        except OSError:
+            return ""
+
+    def kill_daemon(self, how=None):
+        cluster_command(self, "stop")
+
+    def be_patient(self):
+        """A busy machine may not be heard of for a second."""
+        with open(f"{self.daemon_dir}/daemon.conf", "a", encoding="ascii") as file:
+            file.write("session.timeout.ms=2000\nelection.timeout.ms=1000\n")
+        self.kill_daemon()
+        cluster_command(self, "start")
+
+
+def client(node, trusted):
+    """A Kafka client that checks the broker's certificate and address as strictly as OpenSSL can"""
+    tls = ssl.create_default_context(cafile=trusted)
+    tls.verify_flags |= ssl.VERIFY_X509_STRICT
+    conn = Connection((node.address, PORT))
+    conn.socket = tls.wrap_socket(conn.socket, server_hostname=node.address)
+    return conn
+
+
+def produces(node, trusted):
+    """At a node that is the preferred leader"""
+    def once():
+        cluster_command(node, "elect")
+        conn = client(node, trusted)
+        try:
+            return conn.produce("t", 0, batch((b"client",)))[0] == 0
+        finally:
+            conn.close()
+    return wait_for(once)
+
+
+def main(nodes):
+    one, two, witness = nodes
+    say(refused(one, "need --tls", "init", "--plaintext-clients"), "options of TLS need --tls")
+    say(refused(one, "cannot read /nowhere", "init", "--address", one.address, "--dir", one.dir, "--tls", "--certificate", "/nowhere",
+                "--ca", "/nowhere") and not os.path.exists(one.daemon_dir), "a certificate that cannot be used leaves no node behind")
+    status, said = cluster_command(one, "init", "--address", one.address, "--dir", one.dir, "--tls")
+    trusted = f"{one.daemon_dir}/tls-ca.pem"
+    say(not status and trusted in said, "init says what clients need")
+    join = shlex.split(said.splitlines()[-1])[2:]
+    equal("and how others join", join[:-1], ["join", one.address, "--tls", "--token"])
+    equal("token says the same", cluster_command(one, "token")[1].split()[2:], join)
+    one.be_patient()
+
+    say(refused(two, "it requires TLS", *(word for word in join if word != "--tls"), "--dir", two.dir), "a node without --tls is told why")
+    wrong = join[-1][:40] + ("B" if join[-1][40] == "A" else "A") + join[-1][41:]
+    say(refused(two, "compare the token", *join[:-1], wrong, "--dir", two.dir), "so is one with another secret")
+    say(wait_for(lambda: not cluster_command(two, *join, "--dir", two.dir, "--port", "9099")[0]), "a node joins, on another port")
+    two.be_patient()
+    say(wait_for(lambda: not cluster_command(witness, *join, "--witness")[0]), "and a witness")
+    witness.be_patient()
+    say(all_are(nodes, "required"), "all require TLS")
+
+    def creates():
+        try:
+            return two.run("topic", "create", "t", "--replication-factor", "2") or True
+        except RuntimeError as error:
+            return "exists" in str(error)
+    wait_for(creates)
+    wait_for(lambda: all(os.path.exists(f"/dev/{node.name}/t/0") for node in (one, two)))
+    for node in (one, two):
+        with open(f"/dev/{node.name}/t/0", "wb", buffering=0) as device:
+            device.write(b"device\n")
+    say(all_encrypted(nodes), "records are replicated, and all connections are encrypted")
+    kcat = ("kcat", "-b", f"{one.address}:{PORT}", "-X", "security.protocol=ssl", "-X", f"ssl.ca.location={trusted}",
+            "-X", "ssl.endpoint.identification.algorithm=https")
+    listed = subprocess.run(kcat + ("-L", "-m", "60"), stdout=subprocess.PIPE, text=True, timeout=100, check=False).stdout
+    say(f"{one.address}:{PORT}" in listed and f"{two.address}:9099" in listed, "kcat learns the port of each broker", listed)
+    got = subprocess.run(kcat + ("-C", "-t", "t", "-e", "-q"), stdout=subprocess.PIPE, text=True, timeout=100, check=False).stdout
+    equal("and reads with the cluster's authority", got, "device\ndevice\n")
+    say(refused(one, "this node needs TLS", "tls", "off", "--force"), "such a node cannot do without")
+
+    for node in (one, two):
+        node.stop_broker("--now")
+        node.kill_daemon()
+    say(not cluster_command(one, "start")[0] and not cluster_command(two, "start")[0], "the nodes start again")
+    wait_for(lambda: not cluster_command(one, "reassign", "t/0", "--replicas", "1,2")[0])
+    say(produces(one, trusted), "a strict client writes at the same listener")
+    say(not cluster_command(witness, "leave")[0] and not os.path.exists(witness.daemon_dir), "a node that leaves keeps no key")
+
+
+run(main, lambda: [TypedNode(1), TypedNode(2), TypedNode(3, witness=True)])

@@ -1,0 +1,55 @@
+# SPDX-License-Identifier: GPL-2.0-only
+"""Shared by the tests of TLS between the nodes of a cluster."""
+import json
+import re
+import subprocess
+
+from device_lib import wait_for
+
+
+def cluster_command(node, *argv):
+    """(exit status, all that it prints) of "kbroker cluster" at a node"""
+    done = subprocess.run(("kbroker", "--netns", node.net, "--broker", node.name, "cluster", *argv, "--daemon-dir", node.daemon_dir),
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=200, check=False)
+    print("".join(f"# {node.id}: {line}\n" for line in done.stdout.splitlines() if "--json" not in argv), end="", flush=True)
+    return done.returncode, done.stdout
+
+
+def refused(node, pattern, *argv):
+    status, said = cluster_command(node, *argv)
+    return status and re.search(pattern, said)
+
+
+def set_tls(node, *argv):
+    """The command refuses while the daemons have no controller."""
+    if not wait_for(lambda: not cluster_command(node, "tls", *argv)[0]):
+        raise RuntimeError(f"node {node.id} does not take tls {argv}")
+
+
+def shown(node):
+    """{node.id: what "cluster tls" at this node says of it}"""
+    status, said = cluster_command(node, "tls", "--json")
+    return {} if status else {row["id"]: row for row in json.loads(said)}
+
+
+def all_are(nodes, mode):
+    return wait_for(lambda: [row["tls"] for row in shown(nodes[0]).values()] == [mode] * len(nodes))
+
+
+def sockets(node):
+    """How many of a node's TCP connections with other nodes are (encrypted, not encrypted); clients must not use TLS"""
+    tables = subprocess.run(("ip", "netns", "exec", node.net, "cat", "/proc/net/tcp", "/proc/net/tls_stat"),
+                            stdout=subprocess.PIPE, text=True, check=False).stdout
+    # the other end is one of 10.99.0.1 to 10.99.0.9, and the state ESTABLISHED
+    total = len(re.findall(r"^ *\d+: \S+ 0[1-9]00630A:\S+ 01 ", tables, re.M))
+    encrypted = re.search(r"TlsCurrRxSw\s+(\d+)", tables)
+    encrypted = int(encrypted[1]) if encrypted else 0
+    return encrypted, total - encrypted
+
+
+def all_encrypted(nodes):
+    return wait_for(lambda: all(encrypted and not plain for encrypted, plain in map(sockets, nodes)))
+
+
+def logs(node, pattern):
+    return wait_for(lambda: re.search(pattern, node.daemon_log()))
