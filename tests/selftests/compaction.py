@@ -11,11 +11,11 @@ COMPACT = ("cleanup.policy=compact", "segment.bytes=16384", "min.cleanable.dirty
 KEYS = 20
 
 
-def put(fd, key, value):
-    os.write(fd, record(value, b"key%d" % key))
+def put(fd, key, value, timestamp=-1):
+    os.write(fd, record(value, b"key%d" % key, timestamp=timestamp))
 
 
-def fill(node, rounds, keys=KEYS, size=200):
+def fill(node, rounds, keys=KEYS, size=200, timestamp=-1):
     """Each round writes every key once; returns the newest values."""
     fd = open_(node, os.O_WRONLY, RECORD)
     set_acks(fd, 1)
@@ -23,7 +23,7 @@ def fill(node, rounds, keys=KEYS, size=200):
     for i in range(rounds):
         for key in range(keys):
             newest[b"key%d" % key] = b"%d " % i + b"x" * size
-            put(fd, key, newest[b"key%d" % key])
+            put(fd, key, newest[b"key%d" % key], timestamp)
     os.fsync(fd)
     os.close(fd)
     return newest
@@ -42,6 +42,60 @@ def compacted(name, most):
     return wait_for(lambda: len(records_of(f"{DEV}/{name}/0")) <= most)
 
 
+def compacted_end(name):
+    return describe(name).get("compacted_end", 0)
+
+
+def checkpointed(name):
+    """Wait until the broker has noted that all of the log is on disk: no more than that is compacted."""
+    line = f"{name} 0 {describe(name)['log_end']}\n"
+
+    def noted():
+        with open(f"{DIR}/recovery-point-offset-checkpoint", encoding="ascii") as lines:
+            return line in lines
+    return wait_for(lambda: os.path.exists(f"{DIR}/recovery-point-offset-checkpoint") and noted())
+
+
+def rate():
+    """No other topic is compacted yet, so the limit stops this one after its first step."""
+    node = topic("slow", 1, *COMPACT[:2], "min.cleanable.dirty.ratio=1")
+    fill(node, 5, size=7000)
+    checkpointed("slow")
+    kbroker("broker", "alter", "--config", "log.cleaner.io.max.bytes.per.second=1")
+    kbroker("topic", "alter", "slow", "--config", "min.cleanable.dirty.ratio=0")
+    say(wait_for(lambda: describe("slow").get("compaction_percent")), "partition describe says how far a pass has come")
+    percent = describe("slow").get("compaction_percent")
+    wanted = fill(node, 1)
+    equal("records are written and read in the middle of it", last_values(records_of(node)), wanted)
+    equal("the rate limit holds it there", (describe("slow").get("compaction_percent"), compacted_end("slow")), (percent, 0))
+    kbroker("broker", "alter", "--config", f"log.cleaner.io.max.bytes.per.second={2 ** 63 - 1}")
+    say(compacted("slow", 3 * KEYS), "without the limit it goes on")
+
+
+def when():
+    """The dirty ratio, and the least and the longest time that a record waits"""
+    ratio = topic("ratio", 1, *COMPACT[:2], "min.cleanable.dirty.ratio=1")
+    fill(ratio, 1, size=7000)
+    checkpointed("ratio")
+    kbroker("topic", "alter", "ratio", "--config", "min.cleanable.dirty.ratio=0.5")
+    wait_for(lambda: compacted_end("ratio"))
+    before = compacted_end("ratio")
+    fill(ratio, 1, keys=4, size=7000)
+
+    young = topic("young", 1, *COMPACT, "min.compaction.lag.ms=3600000")
+    fill(young, 5, keys=2, size=7000, timestamp=int(time.time() - 7200) * 1000)
+    fill(young, 5, keys=2, size=7000)
+    say(compacted("young", 12), "records that are older than min.compaction.lag.ms are compacted")
+
+    # The broker compacts a topic only when it has looked at all of them.
+    fill(topic("later", 1, *COMPACT), 3, keys=1, size=7000)
+    wait_for(lambda: compacted_end("later"))
+    equal("younger ones stay", [r["offset"] for r in records_of(young)], list(range(8, 20)))
+    equal("a log with less news than min.cleanable.dirty.ratio is left alone", compacted_end("ratio"), before)
+    kbroker("topic", "alter", "ratio", "--config", "max.compaction.lag.ms=1")
+    say(wait_for(lambda: compacted_end("ratio") > before > 0), "until max.compaction.lag.ms has passed")
+
+
 def newest(c):
     node = topic("c1", 1, *COMPACT)
     wanted = fill(node, 100)
@@ -52,7 +106,7 @@ def newest(c):
     offsets = [r["offset"] for r in records]
     equal("offsets rise", offsets, sorted(set(offsets)))
     equal("the log ends where it did", position(os.open(node, os.O_RDONLY))["log_end"], 100 * KEYS)
-    say(wait_for(lambda: describe("c1").get("compacted_end", 0) > 90 * KEYS), "partition describe says up to where")
+    say(wait_for(lambda: compacted_end("c1") > 90 * KEYS), "partition describe says up to where")
     say(describe("c1")["bytes"] < 60000, "and how little is left")
 
     # positions; compaction may go on meanwhile
@@ -168,12 +222,14 @@ def busy():
 
 
 def quick():
-    kbroker("broker", "alter", "--config", "log.cleaner.backoff.ms=50", "--config", "log.flush.offset.checkpoint.interval.ms=1000")
+    kbroker("broker", "alter", "--config", "log.cleaner.backoff.ms=50", "--config", "log.flush.offset.checkpoint.interval.ms=200")
     listen()
 
 
 def main():
     quick()
+    rate()
+    when()
     wanted = newest(Connection())
     refused()
     restart(wanted)
