@@ -407,7 +407,7 @@ main()
 		"$KB_TOP/tests/uml/build" >/dev/null 8>&- &
 		;;
 	esac
-	mapfile -t packages < <(printf '%s\n' "${packages[@]}" | sort -u)
+	mapfile -t packages < <(printf '%s\n' "${packages[@]}" | sed '/^$/d' | sort -u)
 	install_missing "${packages[@]}"
 	for headers in "${unpacked[@]}"; do
 		fetch_headers "$headers"
