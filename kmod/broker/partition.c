@@ -470,6 +470,28 @@ bool kbr_partition_lost(const struct kbr_partition *part, s64 offset, u32 failur
 KBR_EXPORT_IF_KUNIT(kbr_partition_lost);
 
 /*
+ * The same as below once the topic is gone. A stop syncs the logs, and without other replicas
+ * nothing else decides about a record: its writer waits for that, or it would write the record
+ * again. The broker's own writers do not, since the stop waits for some of them.
+ */
+static int kbr_partition_last_fate(const struct kbr_partition *part, s64 offset, u32 failures)
+{
+	bool leads, synced;
+
+	if (READ_ONCE(part->topic->state) >= KBR_TOPIC_DELETING || part->topic->internal ||
+	    (part->replicas && READ_ONCE(part->replicas->state.replicas.count) != 1))
+		return -ENODEV;
+	/* Pairs with the release in kbr_stop_end_waits(): the last sync comes before. */
+	leads = smp_load_acquire(&part->state) == KBR_PARTITION_LEADER;
+	synced = kbr_log_synced(&part->log) > offset;
+	if (kbr_partition_lost(part, offset, failures))
+		return -EIO;
+	if (synced)
+		return 1;
+	return leads ? 0 : -ENODEV;
+}
+
+/*
  * What became of a record at @offset: 1 committed, 0 not yet, or an error.
  * @committed: up to where its kind of waiter is satisfied.
  */
@@ -481,7 +503,7 @@ static int kbr_partition_fate(const struct kbr_partition *part, s64 offset, u32 
 	if (committed > offset)
 		return 1;
 	if (unlikely(kbr_topic_gone(part->topic)))
-		return -ENODEV;
+		return kbr_partition_last_fate(part, offset, failures);
 	if (likely(READ_ONCE(part->state) == KBR_PARTITION_LEADER))
 		return 0;
 	return kbr_partition_stopped(part);

@@ -382,8 +382,6 @@ again:
 	if (ret <= 0)
 		return ret;
 	err = kbr_writer_settle(open, &write, iocb->ki_flags & IOCB_DSYNC);
-	if (unlikely(err == -ENODEV) && !nonblock)
-		err = kbr_open_recover(kbr_chardev_slot(iocb->ki_filp), &write);
 	kbr_write_end(&write);
 	if (err) {
 		kbr_writer_drop_pending(iocb->ki_filp->private_data, &write);

@@ -399,7 +399,6 @@ int kbr_member_commit(struct kbr_open *open);
 /* reopen.c */
 bool kbr_open_is_left(const struct kbr_open *open);
 int kbr_open_reopen(struct kbr_open **slot, bool wait);
-int kbr_open_recover(struct kbr_open **slot, const struct kbr_write *write);
 
 /* async.c */
 int kbr_async_init(void);

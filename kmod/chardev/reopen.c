@@ -86,6 +86,23 @@ static struct kbr_topic *kbr_reopen_await(const struct kbr_topic *old)
 	return topic;
 }
 
+/* Was everything committed that writes through @old did not wait for? Its broker has stopped. */
+static bool kbr_reopen_all_committed(struct kbr_open *old)
+{
+	const struct kbr_written *written;
+	unsigned int i;
+
+	for (i = 0; i < old->writer.written_count; i++) {
+		written = &old->writer.written[i];
+		if (written->forwarded && kbr_forwarded_fate(written->forwarded) <= 0)
+			return false;
+		if (written->unsettled &&
+		    kbr_partition_acked(kbr_open_partition(old, i), written->end - 1, written->failures) <= 0)
+			return false;
+	}
+	return true;
+}
+
 /* What the writer had, but for what it wrote: that is on the disk, or it was told. */
 static void kbr_reopen_take_over(struct kbr_open *open, struct kbr_open *old)
 {
@@ -104,8 +121,9 @@ static void kbr_reopen_take_over(struct kbr_open *open, struct kbr_open *old)
 	from->pending = 0;
 	/* It has ended, and must be left before more is written. */
 	kbr_devtxn_move(&from->seat, &writer->seat);
-	/* W5: a clean stop has synced everything. */
-	writer->lost = from->lost || (from->unsettled && !kbr_open_topic(open)->broker->clean);
+	/* W5: only a clean stop has synced what flush.policy=async had committed. */
+	writer->lost = from->lost || (from->unsettled && (!kbr_open_topic(open)->broker->clean ||
+							  !kbr_reopen_all_committed(old)));
 	writer->unsettled = writer->lost;
 }
 
@@ -189,22 +207,3 @@ int kbr_open_reopen(struct kbr_open **slot, bool wait)
 	return err;
 }
 KBR_EXPORT_IF_KUNIT(kbr_open_reopen);
-
-/**
- * kbr_open_recover() - what became of a write whose broker stopped before it was acknowledged?
- * @slot: the file's open; changes
- * @write: where it went
- *
- * Return: 0 it is stored; else kbr_open_reopen()'s errors: it may be.
- */
-int kbr_open_recover(struct kbr_open **slot, const struct kbr_write *write)
-{
-	int err;
-
-	if (write->forwarded)
-		return -ENODEV;
-	err = kbr_open_reopen(slot, true);
-	if (err)
-		return err == -ERESTARTSYS ? -EINTR : err;
-	return kbr_open_topic(READ_ONCE(*slot))->broker->clean ? 0 : -EIO;
-}

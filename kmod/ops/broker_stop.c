@@ -97,6 +97,19 @@ static void kbr_stop_close_topic(struct kbr_topic *topic, bool clean, struct kbr
 	}
 }
 
+/* Writers have waited for the last sync of @topic's logs: what is not synced now never will be. */
+static void kbr_stop_end_waits(struct kbr_topic *topic)
+{
+	struct kbr_partition *part;
+	unsigned int i;
+
+	for (i = 0; (part = kbr_topic_partition(topic, i)); i++) {
+		/* Pairs with the acquire in kbr_partition_last_fate(). */
+		cmpxchg_release(&part->state, KBR_PARTITION_LEADER, KBR_PARTITION_OFFLINE);
+		kbr_partition_wake(part);
+	}
+}
+
 /* Take all topics out of the table; those that are open live on without a log. */
 static void kbr_stop_drop_topics(struct kbr_broker *broker)
 {
@@ -114,6 +127,7 @@ static void kbr_stop_drop_topics(struct kbr_broker *broker)
 		up_write(&broker->topics_sem);
 		if (!topic)
 			break;
+		kbr_stop_end_waits(topic);
 		kbr_topic_free_minors(topic);
 		kbr_topic_put(topic);
 	}

@@ -409,6 +409,90 @@ static void kbr_chardev_test_async_deadline(struct kunit *test)
 	kbr_chardev_test_end(ct);
 }
 
+/* Stop the broker while a write waits for the disk, which then answers @err; what the write returns. */
+static long kbr_chardev_test_stop_during(struct kunit *test, struct kbr_chardev_test *ct, int err)
+{
+	struct kbr_chardev_test_iocb req = { .iocb.ki_complete = kbr_chardev_test_complete };
+	struct kvec vec = { .iov_base = "value\n", .iov_len = 6 };
+	struct kbr_write write = {};
+	struct kbr_async *async;
+	struct iov_iter from;
+	unsigned int ms;
+	u32 op = 0;
+
+	if (err)
+		kbr_ram_fail(ct->tb->dir, KBR_RAM_SYNC, 0, 1, err, "t-0/");
+	kbr_ram_hold_syncs(ct->tb->dir, true);
+	iov_iter_kvec(&from, ITER_SOURCE, &vec, 1, vec.iov_len);
+	mutex_lock(&ct->open->writer.lock);
+	KUNIT_EXPECT_EQ(test, kbr_lines_write(ct->open, &from, &write), 6);
+	mutex_unlock(&ct->open->writer.lock);
+	async = kbr_async_alloc(ct->open, &req.iocb);
+	KUNIT_ASSERT_NOT_NULL(test, async);
+	KUNIT_ASSERT_EQ(test, kbr_async_start(async, &write, 6), -EIOCBQUEUED);
+
+	KUNIT_EXPECT_EQ(test, kbr_broker_stop(ct->tb->knet, KBR_STOP_NOW, &op, NULL), 0);
+	for (ms = 0; ms < KBR_TEST_PATIENCE_MS && !kbr_topic_gone(ct->topic); ms += 20)
+		msleep(20);
+	KUNIT_EXPECT_EQ(test, kbr_partition_acked(write.part, write.last, write.failures), 0);
+	kbr_ram_hold_syncs(ct->tb->dir, false);
+	KUNIT_EXPECT_EQ(test, kbr_test_wait_op(ct->tb, 0, op), 0);
+	for (ms = 0; ms < KBR_TEST_PATIENCE_MS && !READ_ONCE(req.completions); ms += 20)
+		msleep(20);
+	KUNIT_EXPECT_EQ(test, req.completions, 1);
+	return req.ret;
+}
+
+/* W9a: the last sync of a stop decides about a write that waits. */
+static void kbr_chardev_test_stop_stores(struct kunit *test)
+{
+	struct kbr_chardev_test *ct = kbr_chardev_test_begin(test, 1, NULL, NULL);
+	struct kbr_topic *topic;
+	char value[16];
+
+	KUNIT_EXPECT_EQ(test, kbr_chardev_test_stop_during(test, ct, 0), 6L);
+	KUNIT_EXPECT_EQ(test, kbr_chardev_test_write(ct, "late\n", false), -ENODEV);
+	KUNIT_ASSERT_EQ(test, kbr_test_start(ct->tb), 0);
+	topic = kbr_test_topic(ct->tb, "t");
+	KUNIT_EXPECT_EQ(test, kbr_partition_hw(kbr_topic_partition(topic, 0)), 1);
+	KUNIT_EXPECT_EQ(test, kbr_test_read(kbr_topic_partition(topic, 0), 0, value, sizeof(value)), 0);
+	KUNIT_EXPECT_STREQ(test, value, "value");
+	kbr_topic_put(topic);
+	kbr_chardev_test_end(ct);
+}
+
+static void kbr_chardev_test_stop_fails(struct kunit *test)
+{
+	struct kbr_chardev_test *ct = kbr_chardev_test_begin(test, 1, NULL, NULL);
+
+	KUNIT_EXPECT_EQ(test, kbr_chardev_test_stop_during(test, ct, -EIO), (long)-ENODEV);
+	kbr_chardev_test_end(ct);
+}
+
+/* W5: a clean stop does not bring back what was lost before. */
+static void kbr_chardev_test_restart_lost(struct kunit *test)
+{
+	struct kbr_chardev_test *ct = kbr_chardev_test_begin(test, 1, NULL, NULL);
+	struct kbr_open *slot = ct->open;
+
+	ct->open->handle.mode = FMODE_WRITE;
+	kbr_ram_fail(ct->tb->dir, KBR_RAM_SYNC, 0, 1, -EIO, "t-0/");
+	KUNIT_EXPECT_EQ(test, kbr_chardev_test_write(ct, "lost\n", true), 5);
+	KUNIT_EXPECT_EQ(test, kbr_partition_sync(ct->open->part, 1, 0), -EIO);
+	KUNIT_ASSERT_TRUE(test, kbr_test_wait_state(ct->open->part, KBR_PARTITION_LEADER));
+	kbr_test_stop(ct->tb);
+	KUNIT_ASSERT_EQ(test, kbr_test_start(ct->tb), 0);
+	KUNIT_ASSERT_EQ(test, kbr_open_reopen(&slot, true), 0);
+	KUNIT_EXPECT_TRUE(test, kbr_open_topic(slot)->broker->clean);
+	mutex_lock(&slot->writer.lock);
+	KUNIT_EXPECT_EQ(test, kbr_writer_check(slot), -EIO);
+	KUNIT_EXPECT_EQ(test, kbr_writer_check(slot), 0);
+	mutex_unlock(&slot->writer.lock);
+	kbr_chardev_test_close(slot);
+	kfree(slot);
+	kbr_chardev_test_end(ct);
+}
+
 /* P12: what only writes goes on after a restart, with its unfinished line; not in another topic of the name. */
 static void kbr_chardev_test_restart(struct kunit *test)
 {
@@ -494,6 +578,9 @@ static struct kunit_case kbr_chardev_cases[] = {
 	KUNIT_CASE(kbr_chardev_test_loss),
 	KUNIT_CASE(kbr_chardev_test_dropped),
 	KUNIT_CASE(kbr_chardev_test_async_deadline),
+	KUNIT_CASE(kbr_chardev_test_stop_stores),
+	KUNIT_CASE(kbr_chardev_test_stop_fails),
+	KUNIT_CASE(kbr_chardev_test_restart_lost),
 	KUNIT_CASE(kbr_chardev_test_restart),
 	KUNIT_CASE(kbr_chardev_test_latencies),
 	{ }
