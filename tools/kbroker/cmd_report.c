@@ -2,8 +2,10 @@
 /*
  * "kbroker report": one file with what a maintainer needs to look into a problem.
  *
- * It is the output of the commands below. None of them prints records; what looks like a password
- * or another secret is masked. A command that hangs, as all may on a broken kernel, is left behind.
+ * It is the output of the commands below. None of them prints records. The broker's configuration file is
+ * not copied, since one from Kafka may have passwords and keys anywhere: it is shown as the options that it
+ * stands for. In logs, what looks like a secret is masked. A command that hangs, as all may on a broken
+ * kernel, is left behind.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -26,7 +28,7 @@
 #define OUT_MAX		(1 << 20)
 #define COMMAND_MS	20000
 
-/* For the shell. $conf is the broker's configuration file, $dir its directory, $daemon its daemon's. */
+/* For the shell. $conf is the broker's configuration file, $dir the directory in it, $daemon its daemon's. */
 static const char *const commands[] = {
 	"kbroker version",
 	"uname -srvm; . /etc/os-release && echo \"$PRETTY_NAME\"; uptime; nproc",
@@ -43,17 +45,22 @@ static const char *const commands[] = {
 	"kbroker topic list --deleted",
 	"kbroker partition list",
 	"kbroker group list",
+	"kbroker transaction list",
+	"kbroker user list",
+	"kbroker acl list",
+	"kbroker quota list",
 	"kbroker op list",
 	"kbroker cluster status",
 	"kbroker cluster show",
 	"kbroker peer list",
 	"kbroker replica list",
 	"kbroker request list",
-	"cat \"$conf\"",
+	"kbroker broker start --config \"$conf\" --dry-run",
 	"cat \"$daemon/daemon.conf\"",
-	"df -hT \"$dir\"; df -hi \"$dir\"; ls -la \"$dir\"",
-	"systemctl --no-pager status kbroker kbrokerd",
-	"journalctl --no-hostname -q -n 1000 -u kbroker -u kbrokerd",
+	"used=$(kbroker broker describe 2>/dev/null | sed -n 's/^ *directory[[:space:]]\\{1,\\}//p'); "
+	"cd \"${used:-$dir}\" && pwd && df -hT . && df -hi . && ls -la",
+	"systemctl --no-pager status kbroker kbrokerd kbroker-tlsd",
+	"journalctl --no-hostname -q -n 1000 -u kbroker -u kbrokerd -u kbroker-tlsd",
 	"tail -n 1000 \"$daemon/log\"",
 	"journalctl --no-hostname -q -n 3000 -k || dmesg | tail -n 3000",
 };
@@ -243,7 +250,7 @@ static int cmd_report(int argc, char **argv)
 	}
 	if (geteuid())
 		kb_remark("much is missing from the report, since it was not made by root");
-	kb_note("It has names of topics, groups and clients, and addresses: look through it before you send it.");
+	kb_note("It has names of topics, groups and users, and addresses: look through it before you send it.");
 	free(path);
 	return kb_out_check();
 }
