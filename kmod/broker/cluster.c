@@ -282,6 +282,8 @@ unlock:
 	/* With another secret, epoch or encryption it connects again. */
 	if ((other || change->secret_len || change->has_tls) && kbr_fetcher())
 		kbr_fetcher()->peer_changed(broker, READ_ONCE(broker->id));
+	if (!err && change->has_tls && change->tls == KBROKER_CLUSTER_TLS_REQUIRED)
+		kbr_server()->require_tls(broker);
 	if (news)
 		kbr_event_raise(broker->knet, &event);
 	return err;

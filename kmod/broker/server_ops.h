@@ -184,6 +184,7 @@ struct kbr_connection_info {
  * @connection_add: serve the socket of a TLS daemon's client, whose reference is
  *	taken over on success (@listener does not count for another node); 0 and *@id, or -errno and @why
  * @connection_close: close one; -ENOENT
+ * @require_tls: close the connections of other brokers that their daemons have not made
  * @user_del: close the connections that have authenticated as user @name with one of @mechanisms
  */
 struct kbr_server_ops {
@@ -202,6 +203,7 @@ struct kbr_server_ops {
 			      const struct kbr_tls_client *client, u64 *id,
 			      struct kbr_refusal *why);
 	int (*connection_close)(struct kbr_broker *broker, u64 id, struct kbr_refusal *why);
+	void (*require_tls)(struct kbr_broker *broker);
 	void (*user_del)(struct kbr_broker *broker, const char *name, u8 mechanisms);
 };
 

@@ -78,7 +78,8 @@ static int kbr_nl_cluster_fill_get(struct sk_buff *skb, void *obj)
 	int err;
 
 	kbr_cluster_describe(broker, &info);
-	err = kbr_nl_cluster_fill_info(skb, broker, &info);
+	err = kbr_nl_cluster_fill_info(skb, broker, &info) ?:
+	      nla_put_u8(skb, KBROKER_A_CLUSTER_TLS, kbr_cluster_tls(broker));
 	if (err || info.state == KBR_CLUSTER_STANDALONE)
 		return err;
 	return nla_put_u8(skb, KBROKER_A_CLUSTER_DAEMON,
@@ -87,8 +88,7 @@ static int kbr_nl_cluster_fill_get(struct sk_buff *skb, void *obj)
 	       nla_put_u8(skb, KBROKER_A_CLUSTER_DISK_FULL, READ_ONCE(broker->disk_full)) ?:
 	       nla_put_u8(skb, KBROKER_A_CLUSTER_CONTROLLER_LOST, info.controller_lost) ?:
 	       kbr_nl_put_u32(skb, KBROKER_A_CLUSTER_AGREED_LEVEL, kbr_cluster_level(broker)) ?:
-	       kbr_nl_put_u64(skb, KBROKER_A_CLUSTER_ENTRIES, kbr_entries_index(broker)) ?:
-	       nla_put_u8(skb, KBROKER_A_CLUSTER_TLS, kbr_cluster_tls(broker));
+	       kbr_nl_put_u64(skb, KBROKER_A_CLUSTER_ENTRIES, kbr_entries_index(broker));
 }
 
 /** kbroker_nl_cluster_get_doit() - show how the broker stands to its cluster */

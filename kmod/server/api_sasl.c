@@ -101,6 +101,9 @@ static s16 kbr_sasl_check_hello(struct kbr_request *req, const struct kbr_proof 
 	if (!kbr_cluster_id(broker, cluster) || memcmp(cluster, proof->cluster, sizeof(cluster)) ||
 	    proof->client.id < 0 || proof->client.id == broker->id)
 		return KBR_KAFKA_SASL_AUTHENTICATION_FAILED;
+	/* The daemon has checked the certificate of that node. */
+	if (kbr_conn_is_of_node(req->conn) && proof->client.id != req->conn->tls->node)
+		return KBR_KAFKA_SASL_AUTHENTICATION_FAILED;
 	if (!kbr_cluster_peer(broker, proof->client.id, &peer) && proof->client.epoch < peer.epoch)
 		return KBR_KAFKA_STALE_BROKER_EPOCH;
 	return KBR_KAFKA_NONE;

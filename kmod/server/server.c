@@ -516,7 +516,7 @@ static struct kbr_listener *kbr_server_find_members_listener(struct kbr_server *
 static int kbr_server_lacks_listener(u32 id, const struct kbr_tls_client *client, struct kbr_refusal *why)
 {
 	if (client->node >= 0)
-		return kbr_refuse(why, -ENOENT, 0, "the broker does not listen for other brokers yet");
+		return kbr_refuse(why, -ENOENT, 0, "the broker does not listen for other brokers");
 	return kbr_refuse(why, -ENOENT, 0, "listener %u does not exist", id);
 }
 
@@ -580,7 +580,9 @@ static int kbr_server_connection_close(struct kbr_broker *broker, u64 id, struct
 	return conn ? 0 : kbr_refuse(why, -ENOENT, 0, "connection %llu does not exist", id);
 }
 
-static void kbr_server_user_del(struct kbr_broker *broker, const char *name, u8 mechanisms)
+/* Close the connections for which @matches is true; it is called with the table's lock. */
+static void kbr_server_close_if(struct kbr_broker *broker,
+				bool (*matches)(const struct kbr_conn *conn, const void *arg), const void *arg)
 {
 	struct kbr_server *server = kbr_server_get(broker);
 	struct kbr_conn *conn;
@@ -590,13 +592,40 @@ static void kbr_server_user_del(struct kbr_broker *broker, const char *name, u8 
 		return;
 	xa_lock(&server->conns);
 	xa_for_each(&server->conns, id, conn) {
-		if (!kbr_conn_is_user(conn, name, mechanisms))
+		if (!matches(conn, arg))
 			continue;
 		set_bit(KBR_CONN_CLOSE, &conn->flags);
 		kbr_conn_kick(conn);
 	}
 	xa_unlock(&server->conns);
 	kbr_server_put(server);
+}
+
+static bool kbr_server_is_plain_peer(const struct kbr_conn *conn, const void *arg)
+{
+	return READ_ONCE(conn->peer_id) >= 0 && !kbr_conn_is_of_node(conn);
+}
+
+static void kbr_server_require_tls(struct kbr_broker *broker)
+{
+	kbr_server_close_if(broker, kbr_server_is_plain_peer, NULL);
+}
+
+struct kbr_server_user {
+	const char *name;
+	u8 mechanisms;
+};
+
+static bool kbr_server_is_user(const struct kbr_conn *conn, const void *arg)
+{
+	const struct kbr_server_user *user = arg;
+
+	return kbr_conn_is_user(conn, user->name, user->mechanisms);
+}
+
+static void kbr_server_user_del(struct kbr_broker *broker, const char *name, u8 mechanisms)
+{
+	kbr_server_close_if(broker, kbr_server_is_user, &(struct kbr_server_user){ name, mechanisms });
 }
 
 /* ---- start and stop ---- */
@@ -735,6 +764,7 @@ static const struct kbr_server_ops kbr_server_own_ops = {
 	.connection_next = kbr_server_connection_next,
 	.connection_add = kbr_server_connection_add,
 	.connection_close = kbr_server_connection_close,
+	.require_tls = kbr_server_require_tls,
 	.user_del = kbr_server_user_del,
 };
 

@@ -2,9 +2,11 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """TLS between the nodes of a cluster that runs: switched on and off node by node while a client writes, through
 failures, with certificates that are renewed, and with those of the operator, good and bad."""
+import contextlib
 import errno
 import os
 import random
+import shutil
 import socket
 import ssl
 import subprocess
@@ -12,7 +14,7 @@ import time
 
 import tls_lib
 from cluster_nodes import PORT, Producer, check_readback, leader_of, run, simulated, whole
-from cluster_tls_lib import all_are, all_encrypted, cluster_command, logs, refused, set_tls, shown, sockets
+from cluster_tls_lib import all_are, all_encrypted, cluster_command, inside, logs, refused, set_tls, shown, sockets
 from device_lib import equal, say, wait_for
 from listener_client import Connection, string
 from tls_lib import openssl, path
@@ -32,6 +34,15 @@ def write(name, text):
     os.rename(f"{name}.new", name)
 
 
+@contextlib.contextmanager
+def later(days):
+    time.clock_settime(time.CLOCK_REALTIME, time.time() + days * DAY)
+    try:
+        yield
+    finally:
+        time.clock_settime(time.CLOCK_REALTIME, time.time() - days * DAY)
+
+
 def answers_plain_broker(node):
     """Does it answer the first message of a broker's proof?"""
     conn = Connection((node.address, PORT))
@@ -49,7 +60,7 @@ def answers_plain_broker(node):
 
 def switch_on(nodes, producer):
     say(all_are(nodes, "off") and not any(sockets(node)[0] for node in nodes), "a cluster begins without TLS")
-    say(refused(nodes[0], "would not reach node 2 .*it does not use TLS(.|\n)*tls optional' on all nodes", "tls", "required"),
+    say(refused(nodes[0], "would not reach node [23] .*it does not use TLS(.|\n)*tls optional' on all nodes", "tls", "required"),
         "a node cannot require it before the others have it")
     say(refused(nodes[0], "must be off, optional or required", "tls", "yes") and refused(nodes[0], "needs a mode", "tls", "--reset"),
         "the command names its modes")
@@ -67,7 +78,7 @@ def switch_on(nodes, producer):
     say(all_are(nodes, "required") and all_encrypted(nodes), "all connections between the nodes are encrypted")
     say(not answers_plain_broker(nodes[0]), "a broker without TLS is refused")
     say(not nodes[0].status() and logs(nodes[0], "refused 10.99.0.1: it does not use TLS"), "so is a daemon")
-    say(refused(nodes[1], "would not reach node 1 .*it requires TLS", "tls", "off"), "a node cannot switch it off alone")
+    say(refused(nodes[1], "would not reach node [13] .*it requires TLS", "tls", "off"), "a node cannot switch it off alone")
     leader = nodes[leader_of(nodes, "t", 0) - 1]
     equal("the leader lists its followers with their cipher", leader.run("connection", "list").count("TLS1.3 AES-256-GCM") >= 2, True)
     equal("all nodes have the same authority", len({read(f"{node.daemon_dir}/tls-ca.pem") for node in nodes}), 1)
@@ -116,6 +127,12 @@ def strangers(nodes, producer):
         stalled.append(socket.create_connection(address))
         stalled[-1].sendall(hello[:length] + (rng.randbytes(40) if length % 5 == 4 else b""))
     say(all_are(nodes, "required") and producer.writes(), f"{len(stalled)} handshakes that stall or go astray keep no node out")
+    # a member that is slow, while a stranger comes again and again
+    with inside(nodes[1], lambda: socket.create_connection(address, 60)) as slow:
+        began = time.monotonic()
+        stalled += [socket.create_connection(address) for _ in range(70)]
+        slow.sendall(hello)
+        say(slow.recv(1) == b"\x16" or time.monotonic() - began > 3, "they do not take the place of a member's")
 
     def is_closed(conn):
         conn.settimeout(60)
@@ -139,13 +156,10 @@ def strangers(nodes, producer):
 
 def renewal(nodes, producer):
     before = shown(nodes[0])
-    time.clock_settime(time.CLOCK_REALTIME, time.time() + 100 * DAY)
-    try:
+    with later(100):
         say(wait_for(lambda: [row.get("valid_until_ms", 0) > before[number]["valid_until_ms"] + 99_000 * DAY
                               for number, row in shown(nodes[0]).items()] == [True] * 3) and producer.writes(),
             "a hundred days later all nodes have new certificates")
-    finally:
-        time.clock_settime(time.CLOCK_REALTIME, time.time() - 100 * DAY)
     say(all_are(nodes, "required"), "and again when the clock is set back")
 
 
@@ -172,7 +186,7 @@ def own_certificates(nodes, producer):
     bad_certificates(nodes[0])
     files = [issue(f"node{node.id}", node.address) for node in nodes]
     write(path("both.pem"), read(path("ca.pem")) + read(f"{nodes[0].daemon_dir}/tls-ca.pem"))
-    say(refused(nodes[0], "would not reach node 2 .*it has refused the handshake", "tls", "required", *files[0], "--ca", path("both.pem")) and
+    say(refused(nodes[0], "would not reach node [23] .*it has refused the handshake", "tls", "required", *files[0], "--ca", path("both.pem")) and
         logs(nodes[1], "refused 10.99.0.1: its certificate was not issued by an authority"), "others must trust an authority first")
     for node in nodes:
         set_tls(node, "required", "--ca", path("ca.pem"))
@@ -183,6 +197,9 @@ def own_certificates(nodes, producer):
 
     def days_left(number):
         return round((shown(nodes[0]).get(number, {}).get("valid_until_ms", 0) / 1000 - time.time()) / DAY)
+    leftover = read(f"{nodes[0].daemon_dir}/tls-node.pem")
+    with later(8):
+        say(wait_for(lambda: read(f"{nodes[0].daemon_dir}/tls-node.pem") != leftover), "the certificate that listeners may have is still renewed")
     say(wait_for(lambda: [days_left(node.id) for node in nodes] == [30] * 3) and producer.writes(),
         "the nodes change to the operator's authority in three rounds")
     tls_lib.certificate("node2", "node2", days=60)
@@ -196,8 +213,29 @@ def own_certificates(nodes, producer):
     write(path("ca.pem"), read(path("ca.pem")) + read(path("list.pem")))
     say(wait_for(lambda: shown(nodes[0]).get(3, {}).get("message") == "its certificate was revoked"), "one that is revoked is refused")
     say(logs(nodes[2], "cannot renew the certificate: the certificate in .*node3.pem was revoked"), "its own node says so")
+    nodes[2].kill_daemon()
+    nodes[2].start_daemon()
+    say(wait_for(lambda: "its log says why" in shown(nodes[0]).get(3, {}).get("message", "")) and
+        logs(nodes[2], "refused 10.99.0.1: this node has no certificate"), "also after a restart, and others are told to look there")
     tls_lib.certificate("node3", "node3")
     say(all_are(nodes, "required") and producer.writes(), "until it has another one")
+
+
+def impostor(nodes):
+    """Node 3 has a good certificate and the secret, and says that it is node 2."""
+    node = nodes[2]
+    name = f"{node.daemon_dir}/daemon.conf"
+    good = read(name)
+    node.kill_daemon()
+    shutil.copytree(node.daemon_dir, f"{node.daemon_dir}.kept", ignore=shutil.ignore_patterns("socket"))
+    write(name, good.replace("node.id=3", "node.id=2").replace(f"broker={node.name}", "witness=1"))
+    write(f"{node.daemon_dir}/joined", read(f"{nodes[1].daemon_dir}/joined"))
+    node.start_daemon()
+    say(logs(nodes[0], "refused node 2: this daemon knows no such member"), "a node cannot be another one")
+    node.kill_daemon()
+    shutil.rmtree(node.daemon_dir)
+    os.rename(f"{node.daemon_dir}.kept", node.daemon_dir)
+    node.start_daemon()
 
 
 def settings(nodes):
@@ -206,6 +244,8 @@ def settings(nodes):
     good = read(name)
     write(name, "mode=yes\n")
     say(logs(node, "tls.conf:1: invalid value for mode: 'yes'") and all_are(nodes, "required"), "a malformed tls.conf changes nothing")
+    os.unlink(name)
+    say(logs(node, "tls.conf is missing") and all_are(nodes, "required"), "nor does one that is gone")
     write(name, "")
     node.kill_daemon()
     done = subprocess.run(("kbrokerd", "--dir", node.daemon_dir), stderr=subprocess.PIPE, text=True, timeout=60, check=False)
@@ -230,6 +270,7 @@ def main(nodes):
         own_certificates(nodes, producer)
         strangers(nodes, producer)
         settings(nodes)
+        impostor(nodes)
         for mode in ("optional", "off"):
             for node in nodes:
                 set_tls(node, mode)

@@ -3,30 +3,19 @@
 # long
 """Encrypted connections between brokers whose daemons are gone: they go on for a minute, and do not keep a
 network namespace for longer. What a daemon may hand to the kernel instead."""
-import ctypes
 import errno
 import socket
 import subprocess
 import time
 
 import nlclient
-from cluster_lib import CLONE_NEWNET, u64
+from cluster_lib import u64
 from cluster_nodes import Node, Producer, check_readback, ip, leader_of, run, whole
-from cluster_tls_lib import all_encrypted, sockets
+from cluster_tls_lib import all_encrypted, inside, sockets
 from device_lib import equal, say, wait_for
 from nlclient import K, be, u32
 
 SOL_NETLINK, NETLINK_NO_ENOBUFS = 270, 5
-
-
-def inside(node, function):
-    setns = ctypes.CDLL(None).setns
-    with open("/proc/self/ns/net", encoding="ascii") as home, open(f"/run/netns/{node.net}", encoding="ascii") as there:
-        setns(there.fileno(), CLONE_NEWNET)
-        try:
-            return function()
-        finally:
-            setns(home.fileno(), CLONE_NEWNET)
 
 
 def answer(client, wish, sock=None):

@@ -71,10 +71,15 @@ def main(nodes):
     say(refused(two, "it requires TLS", *(word for word in join if word != "--tls"), "--dir", two.dir), "a node without --tls is told why")
     wrong = join[-1][:40] + ("B" if join[-1][40] == "A" else "A") + join[-1][41:]
     say(refused(two, "compare the token", *join[:-1], wrong, "--dir", two.dir), "so is one with another secret")
+    say(refused(two, "its Kafka clients use TLS", *join, "--plaintext-clients", "--dir", two.dir), "and one with another protocol for clients")
+    two.start_broker()
+    say(refused(two, "listener 1 of the broker on port 9092 has no TLS", *join), "or with a listener in the way")
+    two.stop_broker()
     say(wait_for(lambda: not cluster_command(two, *join, "--dir", two.dir, "--port", "9099")[0]), "a node joins, on another port")
     two.be_patient()
     say(wait_for(lambda: not cluster_command(witness, *join, "--witness")[0]), "and a witness")
     witness.be_patient()
+    equal("it knows the same command", cluster_command(witness, "token")[1].split()[4:], join[2:])
     say(all_are(nodes, "required"), "all require TLS")
 
     def creates():

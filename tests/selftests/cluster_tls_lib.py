@@ -1,10 +1,22 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """Shared by the tests of TLS between the nodes of a cluster."""
+import ctypes
 import json
 import re
 import subprocess
 
+from cluster_lib import CLONE_NEWNET
 from device_lib import wait_for
+
+
+def inside(node, function):
+    setns = ctypes.CDLL(None).setns
+    with open("/proc/self/ns/net", encoding="ascii") as home, open(f"/run/netns/{node.net}", encoding="ascii") as there:
+        setns(there.fileno(), CLONE_NEWNET)
+        try:
+            return function()
+        finally:
+            setns(home.fileno(), CLONE_NEWNET)
 
 
 def cluster_command(node, *argv):

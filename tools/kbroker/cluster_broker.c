@@ -61,6 +61,21 @@ void kb_running_get(const char *name, struct kb_running *running)
 	kb_nl_close(&nl);
 }
 
+/**
+ * kb_running_check_tls() - check that a broker can use TLS as its node is to
+ * @running: the broker, if one is running
+ * @tls: the node's settings
+ *
+ * Return: KB_OK or KB_REFUSED (reported).
+ */
+int kb_running_check_tls(const struct kb_running *running, const struct kb_node_tls *tls)
+{
+	if (!running->found || running->knows_tls || tls->mode == KBROKER_CLUSTER_TLS_OFF)
+		return KB_OK;
+	return kb_fail(EOPNOTSUPP, "run 'kbroker upgrade' first",
+		       "the module that is loaded has no TLS between brokers");
+}
+
 static int check_topics(const struct kb_running *running)
 {
 	if (running->member || !running->topics)
@@ -90,7 +105,7 @@ int kb_setup_check_broker(const struct kb_setup *setup, const struct kb_running 
 	if (setup->id >= 0 && setup->id != running->id)
 		return kb_fail(EEXIST, NULL, "--id: broker %s is running with node.id %u", kb_broker_name(),
 			       running->id);
-	if (check_topics(running) != KB_OK)
+	if (check_topics(running) != KB_OK || kb_running_check_tls(running, &setup->tls) != KB_OK)
 		return KB_REFUSED;
 	if (running->member && (!setup->member[0] || memcmp(running->cluster, setup->token.cluster, KB_UUID_SIZE))) {
 		kbr_base64_print(running->cluster, KB_UUID_SIZE, cluster);
@@ -196,7 +211,7 @@ int kb_setup_start_broker(const struct kb_setup *setup)
 	if (ret != KB_OK)
 		return ret;
 	kb_running_get(kb_broker_name(), &running);
-	ret = check_topics(&running);
+	ret = check_topics(&running) ?: kb_running_check_tls(&running, &setup->tls);
 	if (ret != KB_OK)
 		kb_setup_stop_broker();
 	return ret;

@@ -93,8 +93,9 @@ static int wait_member(const struct kb_setup *setup)
 		}
 		last_message(setup->dir, message, sizeof(message));
 		snprintf(hint, sizeof(hint),
-			 "the daemon keeps trying; once it has joined, run 'kbroker listener add%s%s' for the other nodes",
-			 setup->listener_tls ? " --tls" : "", setup->sasl ? " --sasl" : "");
+			 "the daemon keeps trying; once it has joined, run %s for the other nodes",
+			 setup->listener_tls ? "'kbroker broker stop' and 'kbroker cluster start'" :
+			 setup->sasl ? "'kbroker listener add --sasl'" : "'kbroker listener add'");
 		if (kb_daemon_pid(setup->dir))
 			return kb_fail(ETIMEDOUT, hint, "this node has not joined the cluster yet: %s", message);
 		return kb_fail(ECONNREFUSED, NULL, "cannot join the cluster: %s", message);
@@ -243,6 +244,21 @@ static int write_tls(const struct kb_setup *setup)
 	return setup->tls.mode ? kb_node_tls_write(setup->dir, KBD_TLS_CONF, &setup->tls) : KB_OK;
 }
 
+/* Can the node use its certificate? And clients speak one protocol with all brokers of a cluster. */
+static int check_certificate(struct kb_setup *setup)
+{
+	char *member = setup->member, *line, clients[16] = "";
+
+	if (kb_node_tls_probe(setup->dir, KBD_TLS_CONF, &member, !!member[0], &line) != KB_OK)
+		return KB_REFUSED;
+	sscanf(line, "%*s %*s %*s %15s", clients);
+	free(line);
+	if (strcmp(clients, setup->listener_tls ? "plaintext" : "tls"))
+		return KB_OK;
+	return kb_fail(EINVAL, setup->listener_tls ? "add --plaintext-clients" : "leave out --plaintext-clients",
+		       "cannot join the cluster: its Kafka clients %s TLS", setup->listener_tls ? "do not use" : "use");
+}
+
 /* What both commands do once they have the token */
 static int set_up(struct kb_setup *setup)
 {
@@ -264,7 +280,7 @@ static int set_up(struct kb_setup *setup)
 	if (ret == KB_OK)
 		ret = kb_setup_write_conf(setup);
 	if (ret == KB_OK && setup->tls.mode)
-		ret = kb_node_tls_probe(setup->dir, KBD_TLS_CONF, NULL, 0, NULL);
+		ret = check_certificate(setup);
 	if (ret == KB_OK)
 		ret = kb_daemon_start(setup->dir);
 	if (ret == KB_OK) {

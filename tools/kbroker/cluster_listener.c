@@ -17,7 +17,7 @@
  * @setup: address and port to look for
  * @at_address: a listener has the address
  * @found: it has the port as well
- * @in_the_way: id of a listener on the port that has TLS although it must not, or the reverse; or 0
+ * @in_the_way: id of a listener on the port whose TLS is not the node's, or 0
  * @port: its port
  * @uid: user that its clients act as
  * @id: its id
@@ -38,6 +38,16 @@ struct listening {
 	uint16_t host_port;
 };
 
+/* Has it the TLS that it would get at the broker's next start, no more and no less? */
+static bool has_nodes_tls(const struct kb_setup *setup, const struct kb_nl_msg *msg)
+{
+	char *file = setup->listener_tls ? kb_node_tls_file(setup->dir, &setup->tls) : kb_strdup("");
+	bool same = !strcmp(kb_attr_text(msg->attrs[KBROKER_A_LISTENER_CERTIFICATE]), file);
+
+	free(file);
+	return same && !msg->attrs[KBROKER_A_LISTENER_CLIENT_CA];
+}
+
 static void take_listener(const struct kb_nl_msg *msg, void *arg)
 {
 	const char *address = kb_attr_text(msg->attrs[KBROKER_A_LISTENER_ADDRESS]);
@@ -48,7 +58,7 @@ static void take_listener(const struct kb_nl_msg *msg, void *arg)
 
 	if (at->found || (strcmp(address, at->setup->address) && strcmp(address, any)))
 		return;
-	if (!!msg->attrs[KBROKER_A_LISTENER_CERTIFICATE] != at->setup->listener_tls) {
+	if (!has_nodes_tls(at->setup, msg)) {
 		if (port == at->setup->port)
 			at->in_the_way = kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_ID]);
 		return;
@@ -154,7 +164,7 @@ int kb_setup_find_listener(struct kb_setup *setup, bool *missing)
 		if (at.in_the_way)
 			return kb_fail(EEXIST, "delete it with 'kbroker listener delete', or give another --port",
 				       "listener %" PRIu32 " of the broker on port %" PRId64 " has %s", at.in_the_way,
-				       setup->port, setup->listener_tls ? "no TLS" : "TLS");
+				       setup->port, setup->listener_tls ? "no TLS, or not that of this node" : "TLS");
 		*missing = setup->listener_tls;
 		return *missing ? kb_setup_try_listener(setup) : kb_setup_add_listener(setup);
 	}

@@ -71,7 +71,7 @@ struct kb_setup {
  * @member: it belongs to a cluster
  * @cluster: that cluster's UUID
  * @state: enum kbroker_cluster_state
- * @knows_tls: it is a member whose module has TLS between brokers
+ * @knows_tls: its module has TLS between brokers
  * @tls: enum kbroker_cluster_tls
  * @topics: number of its topics
  * @dir: directory of its logs
@@ -102,6 +102,7 @@ int kb_setup_find_address(struct kb_setup *setup);
 
 /* cluster_broker.c */
 void kb_running_get(const char *name, struct kb_running *running);
+int kb_running_check_tls(const struct kb_running *running, const struct kb_node_tls *tls);
 int kb_run_self(const char *const argv[]);
 int64_t kb_logs_node(void);
 int kb_setup_check_broker(const struct kb_setup *setup, const struct kb_running *running);

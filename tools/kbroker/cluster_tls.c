@@ -31,12 +31,14 @@ const struct kb_opt kb_cluster_tls_opts[] = {
  * @id: node.id
  * @mode: name of its mode, or "unreachable"
  * @expires_s: when its certificate expires, 0: not known
+ * @clients: what its Kafka clients use: "tls", "plaintext" or "-"
  * @why: why there was no connection, or none with TLS; may be ""
  */
 struct node {
 	uint32_t id;
 	char mode[16];
 	long long expires_s;
+	char clients[16];
 	char why[256];
 };
 
@@ -95,8 +97,9 @@ static int probe(const char *dir, const char *name, struct nodes *nodes)
 
 		line = strsep(&next, "\n");
 		node->why[0] = '\0';
-		if (!line || sscanf(line, "%*s %15s %lld %255[^\n]", node->mode, &node->expires_s, node->why) < 2)
-			strcpy(node->mode, "unreachable");
+		if (!line || sscanf(line, "%*s %15s %lld %15s %255[^\n]", node->mode, &node->expires_s, node->clients,
+				    node->why) < 3)
+			*node = (struct node){ .id = node->id, .mode = "unreachable", .clients = "-" };
 	}
 	free(lines);
 	return KB_OK;
@@ -118,6 +121,8 @@ static void show_json(const struct nodes *nodes)
 		kb_json_u64(&js, "id", node->id);
 		kb_json_string(&js, "address", nodes->addresses[i]);
 		kb_json_string(&js, "tls", node->mode);
+		if (strcmp(node->clients, "-"))
+			kb_json_string(&js, "clients", node->clients);
 		if (node->expires_s)
 			kb_json_s64(&js, "valid_until_ms", node->expires_s * 1000);
 		if (node->why[0])
@@ -130,7 +135,7 @@ static void show_json(const struct nodes *nodes)
 
 static void show_text(const struct nodes *nodes)
 {
-	static const char *const heads[] = { ">NODE", "ADDRESS", "TLS", "VALID-UNTIL", "MESSAGE" };
+	static const char *const heads[] = { ">NODE", "ADDRESS", "TLS", "CLIENTS", "VALID-UNTIL", "MESSAGE" };
 	struct kb_table *tab = kb_table_new(heads, ARRAY_SIZE(heads));
 	char until[40];
 	size_t i;
@@ -141,6 +146,7 @@ static void show_text(const struct nodes *nodes)
 		kb_table_cell(tab, "%" PRIu32, node->id);
 		kb_table_cell(tab, "%s", nodes->addresses[i]);
 		kb_table_cell(tab, "%s", node->mode);
+		kb_table_cell(tab, "%s", node->clients);
 		kb_table_cell(tab, "%s", node->expires_s ? kb_human_time(node->expires_s * 1000, until) : "-");
 		kb_table_cell(tab, "%s", node->why[0] ? node->why : "-");
 	}
@@ -186,10 +192,7 @@ static int check_node(const char *dir, const struct kb_node_tls *tls)
 		return kb_fail(EINVAL, NULL,
 			       "this node needs TLS: brokers without it could not use its listener, which has TLS");
 	get_broker(dir, &running);
-	if (running.member && !running.knows_tls && tls->mode != KBROKER_CLUSTER_TLS_OFF)
-		return kb_fail(EOPNOTSUPP, "run 'kbroker upgrade' first",
-			       "the module that is loaded has no TLS between brokers");
-	return KB_OK;
+	return kb_running_check_tls(&running, tls);
 }
 
 /* Would this node reach all others with the new settings? They then reach it, too. */
@@ -277,7 +280,7 @@ static int change(const char *dir, const char *mode, struct nodes *nodes)
 		return ret;
 	kb_note("TLS between this node and the others is %s", kb_node_tls_mode(tls.mode));
 	if (before.mode && (strcmp(before.certificate, tls.certificate) || strcmp(before.key, tls.key)))
-		kb_remark("listeners that have the node's earlier certificate keep it until the broker starts again");
+		kb_remark("listeners keep the node's earlier certificate until the broker is stopped and started");
 	return KB_OK;
 }
 

@@ -107,7 +107,7 @@ static void split_address(char *text, struct kb_setup *setup)
 /** kb_cluster_token() - "cluster token" */
 int kb_cluster_token(int argc, char **argv)
 {
-	char cluster[24], listen[KB_HOST_PORT_SIZE], sasl[4], witness[4];
+	char cluster[24], listen[KB_HOST_PORT_SIZE], sasl[4];
 	struct kb_setup setup = { 0 };
 	int ret;
 
@@ -119,8 +119,7 @@ int kb_cluster_token(int argc, char **argv)
 	kb_read_key(setup.dir, "daemon.conf", "broker.sasl", sasl, sizeof(sasl));
 	setup.sasl = atoi(sasl);
 	kb_node_tls_read(setup.dir, &setup.tls);
-	kb_read_key(setup.dir, "daemon.conf", "witness", witness, sizeof(witness));
-	setup.listener_tls = atoi(witness) || kb_node_listens_with_tls(setup.dir);
+	setup.listener_tls = kb_node_listens_with_tls(setup.dir);
 	split_address(listen, &setup);
 	ret = kb_daemon_check(setup.dir);
 	if (ret == KB_OK && kb_uuid_parse(cluster, setup.token.cluster))

@@ -142,7 +142,7 @@ int kb_node_tls_probe(const char *dir, const char *name, char *const addresses[]
 	status = kb_daemon_run(argv, &out);
 	if (status > 0)
 		kb_fail(EINVAL, NULL, "this node cannot use TLS: %.*s", (int)strcspn(out, "\n"), out);
-	if (!status && lines)
+	if (!status)
 		*lines = out;
 	else
 		free(out);

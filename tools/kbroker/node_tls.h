@@ -54,7 +54,7 @@ void kb_node_lend_certificate(const char *dir);
  * @dir: directory of this node's daemon
  * @name: file there with the settings to try; NULL: find out what the daemons use
  * @addresses: of the daemons, @count of them
- * @lines: gets a line for each as kbrokerd/ask.h describes, to be freed; may be NULL
+ * @lines: gets a line for each as kbrokerd/ask.h describes, to be freed
  *
  * Return: KB_OK or KB_REFUSED (reported).
  */

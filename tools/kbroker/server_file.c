@@ -424,8 +424,8 @@ static int take_listener(struct kb_server_file *file, const char *text, bool adv
 			kb_remark("listener %s has no effect: %s", text, lacks_for(file, as));
 	} else if (file->daemon && !strcasecmp(as, "PLAINTEXT")) {
 		if (!advertised)
-			kb_remark("listener %s has no effect: without TLS it listens where its cluster expects it",
-				  text);
+			kb_remark("listener %s has no effect: %s it listens where its cluster expects it", text,
+				  kb_node_listens_with_tls(file->daemon) ? "with TLS" : "without TLS");
 	} else if (!kb_listener_is_valid(sep + 3)) {
 		ret = kb_fail(EINVAL, NULL, "'%s' is not a listener like PLAINTEXT://:9092", text);
 	} else if (is_clusters(file, sep + 3) &&

@@ -160,9 +160,15 @@ int kbd_ask_tls(const struct kbd_identity *self, char *const addresses[], unsign
 			strcpy(probes[i].peer.why, "this machine cannot connect to such an address");
 	uv_run(&loop, UV_RUN_DEFAULT);
 	uv_loop_close(&loop);
-	for (i = 0; i < count; i++)
-		printf("%s %s %lld %s\n", addresses[i], probes[i].reached ? modes[probes[i].peer.tls] : "unreachable",
-		       probes[i].reached ? (long long)probes[i].peer.valid_until : 0, probes[i].peer.why);
+	for (i = 0; i < count; i++) {
+		const struct kbd_proved *peer = &probes[i].peer;
+
+		if (probes[i].reached)
+			printf("%s %s %lld %s %s\n", addresses[i], modes[peer->tls], (long long)peer->valid_until,
+			       peer->clients_tls ? "tls" : "plaintext", peer->why);
+		else
+			printf("%s unreachable 0 - %s\n", addresses[i], peer->why);
+	}
 	free(probes);
 	return 0;
 }

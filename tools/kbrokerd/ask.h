@@ -27,9 +27,11 @@ int kbd_ask_status(const struct kbd_identity *self, const char *address);
  *
  * Prints a line for each, in the same order:
  *
- *	ADDRESS:PORT optional|required EXPIRY		with TLS; EXPIRY is in seconds since 1970
- *	ADDRESS:PORT off 0 [REASON]			without; why, if @self has tried TLS
- *	ADDRESS:PORT unreachable 0 REASON
+ *	ADDRESS:PORT optional|required EXPIRY tls|plaintext
+ *	ADDRESS:PORT off 0 plaintext [REASON]
+ *	ADDRESS:PORT unreachable 0 - REASON
+ *
+ * EXPIRY is that of its certificate, in seconds since 1970. The next word says what its Kafka clients use.
  *
  * Return: exit code 0, or 1 after an error message.
  */

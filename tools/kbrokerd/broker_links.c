@@ -49,14 +49,14 @@ static void drop(uv_tcp_t *tcp)
 		uv_close((uv_handle_t *)tcp, (uv_close_cb)free);
 }
 
-/* Send and free a request. A broker that has stopped, or does not wait any more, is no news. */
-static void hand_over(struct kbd_broker_links *links, struct nl_msg *msg, s32 peer)
+/* Send and free a request. A broker that has stopped is no news, nor is the error @usual. */
+static void hand_over(struct kbd_broker_links *links, struct nl_msg *msg, s32 peer, int usual)
 {
 	int err = kb_nl_exchange(&links->requests, msg, NULL, NULL);
 	char reason[KB_NL_REASON_SIZE];
 
 	nlmsg_free(msg);
-	if (err && err != -ENOENT && err != -ENODEV && err != -ENOTCONN)
+	if (err && err != usual && err != -ENODEV && err != -ENOTCONN)
 		kbd_log_rarely("the kernel has refused a connection with broker %d: %s", peer,
 			       kb_nl_reason(&links->requests, err, reason));
 }
@@ -73,7 +73,8 @@ static void answer(const struct wish *wish, uv_tcp_t *tcp)
 	kb_put_u64(msg, KBROKER_A_LINK_ID, wish->id);
 	if (tcp)
 		kb_put_u32(msg, KBROKER_A_LINK_FD, kbd_tcp_fd(tcp));
-	hand_over(links, msg, wish->peer);
+	/* The broker may have given up. */
+	hand_over(links, msg, wish->peer, -ENOENT);
 }
 
 static void linked(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer, int status)
@@ -138,7 +139,7 @@ void kbd_broker_links_accepted(struct kbd_broker_links *links, uv_tcp_t *tcp, co
 	kb_put_u32(msg, KBROKER_A_CONNECTION_NODE, peer->id);
 	kb_put_u32(msg, KBROKER_A_CONNECTION_FD, kbd_tcp_fd(tcp));
 	kb_put_text(msg, KBROKER_A_CONNECTION_TLS, peer->cipher);
-	hand_over(links, msg, peer->id);
+	hand_over(links, msg, peer->id, 0);
 	drop(tcp);
 }
 

@@ -106,7 +106,7 @@ static bool take_node(void *arg, const char *key, const char *value, bool *known
 	if (!strcmp(key, "broker.dir"))
 		return text(value, conf->broker_dir, sizeof(conf->broker_dir));
 	/* for "kbroker broker start" */
-	if (!strcmp(key, "broker.user") || !strcmp(key, "broker.sasl") || !strcmp(key, "broker.tls"))
+	if (!strcmp(key, "broker.user") || !strcmp(key, "broker.sasl"))
 		return true;
 	if (!strcmp(key, "node.id")) {
 		fits = number(value, KBROKER_ID_MAX, &n);
@@ -121,6 +121,9 @@ static bool take_node(void *arg, const char *key, const char *value, bool *known
 		fits = time_ms(value, 2 * KBD_HEARTBEAT_MS, &conf->session_ms);
 	} else if (!strcmp(key, "election.timeout.ms")) {
 		fits = time_ms(value, KBD_RAFT_HEARTBEAT_MS, &conf->election_ms);
+	} else if (!strcmp(key, "broker.tls")) {
+		fits = number(value, 1, &n);
+		conf->self.clients_tls = n;
 	} else if (!strcmp(key, "level")) {
 		fits = number(value, KBD_LEVEL, &n);
 		conf->level = n;

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -16,12 +17,11 @@
 #include "base/base64.h"
 #include "broker_links.h"
 #include "daemon.h"
+#include "guests.h"
 #include "kernel.h"
 #include "state.h"
 
-/* Most connections that are not authenticated yet */
-#define GUESTS_MAX	64
-#define BACKLOG		128
+#define BACKLOG		1024
 /* Interval of requests to join the cluster */
 #define JOIN_MS		1000
 /* Interval of looks at the settings and certificates for TLS */
@@ -289,7 +289,7 @@ static void hear_broker(struct kbd_daemon *daemon)
 		kbd_broker_links_listen(daemon->links, kernel.incarnation);
 }
 
-/* 0, or -1 if tls.conf is malformed */
+/* 0, or -1 if tls.conf cannot be used */
 static int refresh_tls(struct kbd_daemon *daemon)
 {
 	int err = kbd_tls_refresh(&daemon->tls, &daemon->conf);
@@ -581,54 +581,16 @@ static void join(struct kbd_daemon *daemon)
 
 /* ---- connections ---- */
 
-static void link_done(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer, int status)
-{
-	struct kbd_guest *guest = arg, **at;
-	struct kbd_daemon *daemon = guest->daemon;
-
-	for (at = &daemon->guests; *at != guest; at = &(*at)->next)
-		;
-	*at = guest->next;
-	daemon->n_guests--;
-	free(guest);
-	if (status)
-		return;
-	if (daemon->stopping || (peer->purpose == KBD_FOR_BROKER && !daemon->links))
-		uv_close((uv_handle_t *)tcp, (uv_close_cb)free);
-	else if (peer->purpose == KBD_FOR_BROKER)
-		kbd_broker_links_accepted(daemon->links, tcp, peer);
-	else if (peer->purpose == KBD_FOR_RAFT)
-		kbd_transport_accepted(daemon->transport, tcp, peer);
-	else
-		kbd_calls_accept(daemon, (uv_stream_t *)tcp);
-}
-
 static void daemon_comes(uv_stream_t *listener, int status)
 {
 	struct kbd_daemon *daemon = listener->data;
-	struct kbd_guest *guest, **at;
 
 	if (status)
 		return;
 	/* "kbroker cluster tls" connects to see that its change is in effect. */
 	if (kbd_tls_is_outdated(&daemon->tls, &daemon->conf))
 		refresh_tls(daemon);
-	/* Drop the oldest one: authentication takes a moment, so its other side is probably idle. */
-	if (daemon->n_guests == GUESTS_MAX)
-		kbd_link_cancel(daemon->guests->link);
-	guest = calloc(1, sizeof(*guest));
-	if (!guest)
-		abort();
-	guest->daemon = daemon;
-	guest->link = kbd_link_accept(listener, &daemon->conf.self, link_done, guest);
-	if (!guest->link) {
-		free(guest);
-		return;
-	}
-	for (at = &daemon->guests; *at; at = &(*at)->next)
-		;
-	*at = guest;
-	daemon->n_guests++;
+	kbd_guests_accept(daemon, listener);
 }
 
 static void command_comes(uv_stream_t *listener, int status)
@@ -730,6 +692,17 @@ static int init_session(struct kbd_daemon *daemon)
 	return 0;
 }
 
+/* With TLS, a connection that is being made has two descriptors. */
+static void allow_files(void)
+{
+	struct rlimit limit;
+
+	if (getrlimit(RLIMIT_NOFILE, &limit))
+		return;
+	limit.rlim_cur = limit.rlim_max;
+	setrlimit(RLIMIT_NOFILE, &limit);
+}
+
 static int init(struct kbd_daemon *daemon)
 {
 	const struct kbd_controller_options times = {
@@ -754,6 +727,7 @@ static int init(struct kbd_daemon *daemon)
 		return -errno;
 	}
 	signal(SIGPIPE, SIG_IGN);
+	allow_files();
 	daemon->conf.self.note = kbd_log_rarely;
 	if (*daemon->conf.broker)
 		daemon->links = kbd_broker_links_new(daemon);

@@ -20,19 +20,8 @@
 
 struct kbd_broker_links;
 struct kbd_call;
+struct kbd_guest;
 struct kbd_kernel_io;
-
-/**
- * struct kbd_guest - an accepted connection that is not authenticated yet
- * @next: the next newer one
- * @daemon: the daemon
- * @link: the connection
- */
-struct kbd_guest {
-	struct kbd_guest *next;
-	struct kbd_daemon *daemon;
-	struct kbd_link *link;
-};
 
 /* Most addresses that a daemon tries in turn to join its cluster again */
 #define KBD_DOORS_MAX	8
@@ -78,7 +67,6 @@ struct kbd_report {
  * @stopping: the daemon is stopping
  * @exit_code: exit code of the process
  * @guests: accepted connections that are not authenticated yet, oldest first
- * @n_guests: number of @guests
  * @conns: number of accepted connections that carry frames
  * @calls: requests without an answer, oldest first
  * @last_call: end of the list @calls
@@ -128,7 +116,6 @@ struct kbd_daemon {
 	bool stopping;
 	int exit_code;
 	struct kbd_guest *guests;
-	unsigned int n_guests;
 	unsigned int conns;
 	struct kbd_call *calls;
 	struct kbd_call **last_call;

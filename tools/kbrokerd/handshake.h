@@ -5,7 +5,7 @@
  * encrypts, so the socket is an ordinary stream to libuv, and can be handed to a broker.
  *
  * With TLS 1.3 a client would not learn from the handshake whether its certificate was accepted.
- * So the server ends with one byte of data: its enum kbroker_cluster_tls.
+ * So the server ends with one byte of data, in which it says how it uses TLS.
  */
 #ifndef _KBROKERD_HANDSHAKE_H
 #define _KBROKERD_HANDSHAKE_H
@@ -25,7 +25,7 @@
  * @binding: bytes that only the two ends of this connection know (RFC 9266)
  * @certificate: of the other side; the callee frees it
  * @cipher: version of TLS and cipher
- * @mode: for a client, the server's enum kbroker_cluster_tls
+ * @mode: for a client, the server's byte
  */
 struct kbd_secured {
 	u8 binding[32];
@@ -47,7 +47,7 @@ typedef void (*kbd_handshake_done)(void *arg, struct kbd_secured *secured, const
  * kbd_handshake_start() - begin a handshake
  * @fd: a connected socket, which stays the caller's
  * @host: for a client, the server's IP address; NULL for a server
- * @mode: what a server tells the client
+ * @mode: the byte that a server sends
  * @done: called after this function has returned
  *
  * It has no time limit of its own. Return: the handshake, or NULL without memory.

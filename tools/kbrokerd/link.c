@@ -16,6 +16,10 @@
 /* Size of the client's second message without its address: MAC, purpose, length */
 #define FINISH_SIZE	(KBR_PROOF_MAC_SIZE + 2)
 #define BUF_SIZE	256
+/* The server's byte at the end of a handshake of TLS: its enum kbroker_cluster_tls, and a flag */
+#define MODE_MASK	0x03
+#define MODE_CLIENTS	0x04
+#define NO_CERTIFICATE	"this node has no certificate that it can use"
 
 /**
  * struct kbd_link - a connection that is being authenticated
@@ -123,6 +127,11 @@ const char *kbd_host(const char *address, char host[KBD_DAEMON_ADDRESS_MAX + 1])
 
 	snprintf(host, KBD_DAEMON_ADDRESS_MAX + 1, "%.*s", (int)strcspn(start, *address == '[' ? "]" : ":"), start);
 	return host;
+}
+
+const char *kbd_link_host(const struct kbd_link *link)
+{
+	return link->host;
 }
 
 int kbd_tcp_fd(const uv_tcp_t *tcp)
@@ -322,7 +331,8 @@ static int take_secured(struct kbd_link *link, const struct kbd_secured *secured
 {
 	link->certificate = secured->certificate;
 	link->peer.valid_until = gnutls_x509_crt_get_expiration_time(link->certificate);
-	link->peer.tls = secured->mode;
+	link->peer.tls = secured->mode & MODE_MASK;
+	link->peer.clients_tls = secured->mode & MODE_CLIENTS;
 	memcpy(link->peer.cipher, secured->cipher, sizeof(link->peer.cipher));
 	return hmac(link->self->key, sizeof(link->self->key), secured->binding, sizeof(secured->binding), link->key);
 }
@@ -331,7 +341,8 @@ static int take_secured(struct kbd_link *link, const struct kbd_secured *secured
 static int shake(struct kbd_link *link, const char *host, kbd_handshake_done done)
 {
 	link->handshake = kbd_handshake_start(link->timer.loop, kbd_tcp_fd(link->tcp), link->self->creds, host,
-					      link->self->tls, done, link);
+					      link->self->tls | (link->self->clients_tls ? MODE_CLIENTS : 0), done,
+					      link);
 	return link->handshake ? 0 : -ENOMEM;
 }
 
@@ -383,7 +394,7 @@ static int say_hello(struct kbd_link *link)
 	if (err)
 		return err;
 	if (!link->certificate && !may_be_plain(link))
-		return explain(link, "this node has no certificate that it can use");
+		return explain(link, NO_CERTIFICATE);
 	memcpy(link->proof.cluster, link->self->cluster, sizeof(link->proof.cluster));
 	kbr_proof_put_hello(&link->proof, link->out[0]);
 	return send_out(link, KBR_PROOF_HELLO_SIZE) ?: expect(link, KBR_PROOF_ANSWER_SIZE, client_answer);
@@ -474,19 +485,28 @@ static int server_finish(struct kbd_link *link)
 	return expect(link, FINISH_SIZE + len, server_address);
 }
 
+/* Refuse a connection that has no TLS, in a way that both kinds of clients understand. */
+static int alert(struct kbd_link *link, gnutls_alert_description_t description, const char *why)
+{
+	const u8 record[] = { KT_RECORD_ALERT, 3, 3, 0, 2, GNUTLS_AL_FATAL, description };
+
+	send(kbd_tcp_fd(link->tcp), record, sizeof(record), MSG_DONTWAIT | MSG_NOSIGNAL);
+	return explain(link, why);
+}
+
 static int server_hello(struct kbd_link *link)
 {
-	static const u8 alert[] = { KT_RECORD_ALERT, 3, 3, 0, 2, GNUTLS_AL_FATAL, GNUTLS_A_INSUFFICIENT_SECURITY };
 	u8 mac[KBR_PROOF_MAC_SIZE];
 	int err;
 
+	if (!link->certificate && link->in[0] == KT_RECORD_HANDSHAKE)
+		return link->self->tls ? alert(link, GNUTLS_A_INTERNAL_ERROR, NO_CERTIFICATE) :
+					 explain(link, "it uses TLS, which is off at this node");
 	err = kbr_proof_get_hello(&link->proof, link->in, link->have);
 	if (err)
 		return err;
-	if (!link->certificate && link->self->tls == KBROKER_CLUSTER_TLS_REQUIRED) {
-		send(kbd_tcp_fd(link->tcp), alert, sizeof(alert), MSG_DONTWAIT | MSG_NOSIGNAL);
-		return explain(link, "it does not use TLS, which this node requires");
-	}
+	if (!link->certificate && link->self->tls == KBROKER_CLUSTER_TLS_REQUIRED)
+		return alert(link, GNUTLS_A_INSUFFICIENT_SECURITY, "it does not use TLS, which this node requires");
 	if (memcmp(link->proof.cluster, link->self->cluster, sizeof(link->proof.cluster)))
 		return -EACCES;
 	err = introduce(link, &link->proof.server) ?: make_mac(link, true, mac) ?:

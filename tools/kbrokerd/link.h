@@ -53,6 +53,7 @@ enum kbd_purpose {
  * @life: life of its directory; 0 if the daemon created the cluster or has no directory
  * @address: address for other daemons, or ""
  * @tls: enum kbroker_cluster_tls
+ * @clients_tls: Kafka clients use TLS at the listener that the cluster knows
  * @creds: its certificate and the authorities that it trusts, or NULL
  * @note: logs why TLS has failed with another daemon; may be NULL
  */
@@ -63,6 +64,7 @@ struct kbd_identity {
 	u32 life;
 	char address[KBD_DAEMON_ADDRESS_MAX + 1];
 	u8 tls;
+	bool clients_tls;
 	struct kt_creds *creds;
 	void (*note)(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 };
@@ -75,6 +77,7 @@ struct kbd_identity {
  * @address: its address for other daemons; only for connections that were accepted
  * @cipher: version of TLS and cipher, or "" without TLS
  * @tls: its enum kbroker_cluster_tls, if this side has connected with TLS
+ * @clients_tls: as in struct kbd_identity; likewise
  * @valid_until: when its certificate expires
  * @why: why the connection has failed, or why it has no TLS although this side has tried; or ""
  */
@@ -85,6 +88,7 @@ struct kbd_proved {
 	char address[KBD_DAEMON_ADDRESS_MAX + 1];
 	char cipher[KBROKER_CONFIG_NAME_MAX + 1];
 	u8 tls;
+	bool clients_tls;
 	time_t valid_until;
 	char why[KBD_WHY_HANDSHAKE];
 };
@@ -127,6 +131,9 @@ struct kbd_link *kbd_link_connect(uv_loop_t *loop, const struct kbd_identity *se
  */
 struct kbd_link *kbd_link_accept(uv_stream_t *listener, const struct kbd_identity *self,
 				 kbd_link_done done, void *arg);
+
+/** kbd_link_host() - the other side's IP address */
+const char *kbd_link_host(const struct kbd_link *link);
 
 /** kbd_link_cancel() - give up; @done is called with -ECANCELED before this returns */
 void kbd_link_cancel(struct kbd_link *link);

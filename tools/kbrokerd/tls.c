@@ -67,6 +67,7 @@ static struct kt_creds *issue(struct kbd_tls *tls, const struct kbd_conf *conf, 
 	if (creds && saves && !save(conf->dir, KBD_TLS_AUTHORITY, &issued.authority, why))
 		save(conf->dir, KBD_TLS_NODE, &issued.node, why);
 	kbd_issued_forget(&issued);
+	tls->issued = time(NULL);
 	return creds;
 }
 
@@ -102,7 +103,6 @@ static int get_creds(struct kbd_tls *tls, const struct kbd_conf *conf, bool save
 		return -1;
 	kt_creds_put(tls->creds);
 	tls->creds = creds;
-	tls->issued = own ? 0 : time(NULL);
 	return *why ? -1 : 0;
 }
 
@@ -137,6 +137,10 @@ static int read_conf(struct kbd_tls *tls, const struct kbd_conf *node)
 		kbd_log("%s", why);
 		return -1;
 	}
+	if (access(path, F_OK) && (tls->conf.mode || node->self.clients_tls)) {
+		kbd_log("%s is missing: 'kbroker cluster tls' writes it", path);
+		return -1;
+	}
 	if (tls->started && conf.mode != tls->conf.mode)
 		kbd_log("TLS between nodes is %s", modes[conf.mode]);
 	tls->conf = conf;
@@ -144,17 +148,38 @@ static int read_conf(struct kbd_tls *tls, const struct kbd_conf *node)
 	return 0;
 }
 
+/* The clock may have been set back, too. */
+static bool is_old(time_t issued)
+{
+	time_t now = time(NULL);
+
+	return now > issued + RENEW_S || now < issued - RENEW_S;
+}
+
+/* Listeners may still have the file of a certificate that the node itself does not use any more. */
+static void renew_leftover(struct kbd_tls *tls, const struct kbd_conf *conf)
+{
+	char path[PATH_SIZE], why[KT_WHY_SIZE] = "";
+
+	if ((tls->conf.mode && !*tls->conf.certificate) || !is_old(tls->issued))
+		return;
+	tls->issued = time(NULL);
+	snprintf(path, sizeof(path), "%s/" KBD_TLS_NODE, conf->dir);
+	if (!access(path, F_OK))
+		kt_creds_put(issue(tls, conf, true, why));
+	if (*why)
+		kbd_log("cannot renew the certificate in %s: %s", path, why);
+}
+
 static bool is_due(struct kbd_tls *tls)
 {
 	struct kt_files files = files_of(&tls->conf);
-	time_t now = time(NULL);
 	struct kt_stamp stamps[3];
 
 	kt_stamps_take(&files, stamps);
 	if (tls->again || memcmp(stamps, tls->tried, sizeof(stamps)))
 		return true;
-	/* The clock may have been set back, too. */
-	return tls->issued && (now > tls->issued + RENEW_S || now < tls->issued - RENEW_S);
+	return !*files.certificate && is_old(tls->issued);
 }
 
 int kbd_tls_refresh(struct kbd_tls *tls, const struct kbd_conf *conf)
@@ -165,6 +190,7 @@ int kbd_tls_refresh(struct kbd_tls *tls, const struct kbd_conf *conf)
 	struct tm tm;
 
 	tls->started = true;
+	renew_leftover(tls, conf);
 	if (tls->conf.mode == KBROKER_CLUSTER_TLS_OFF) {
 		kt_creds_put(tls->creds);
 		tls->creds = NULL;

@@ -15,7 +15,7 @@
  * @creds: certificate, key and authorities; NULL: TLS is off, or they cannot be used
  * @conf_stamp: of tls.conf when it was read
  * @tried: stamps of the files of @conf when they were read
- * @issued: when the cluster's authority issued the certificate; 0: it is another one's
+ * @issued: when the cluster's authority last issued a certificate, or 0
  * @again: the last try to get or to save a certificate has failed
  * @started: kbd_tls_refresh() was called before
  * @said: what was logged last about that
@@ -50,7 +50,7 @@ bool kbd_tls_is_outdated(const struct kbd_tls *tls, const struct kbd_conf *conf)
  * For the daemon, about once a second. Logs what changes after the first call, and what cannot be used: the
  * earlier settings or certificate stay then.
  *
- * Return: 0, or -1 if tls.conf was changed and is malformed.
+ * Return: 0, or -1 if tls.conf has become malformed, or is missing although the node needs it.
  */
 int kbd_tls_refresh(struct kbd_tls *tls, const struct kbd_conf *conf);
 
