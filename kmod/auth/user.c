@@ -102,6 +102,15 @@ static void kbr_users_insert(struct kbr_users *users, struct kbr_user *user)
 	users->count++;
 }
 
+static void kbr_users_note_iterations(struct kbr_users *users, const struct kbr_user *user)
+{
+	unsigned int kind;
+
+	for (kind = 0; kind < KBR_SCRAM_KINDS; kind++)
+		users->iterations_max[kind] = max(users->iterations_max[kind],
+						  user->credentials[kind].iterations);
+}
+
 void kbr_users_init(struct kbr_broker *broker)
 {
 	init_rwsem(&broker->users->lock);
@@ -210,6 +219,16 @@ int kbr_user_credential(struct kbr_broker *broker, const char *name, enum kbr_sc
 	return 0;
 }
 KBR_EXPORT_IF_KUNIT(kbr_user_credential);
+
+u32 kbr_users_iterations_max(struct kbr_broker *broker, enum kbr_scram_kind kind)
+{
+	u32 iterations;
+
+	down_read(&broker->users->lock);
+	iterations = broker->users->iterations_max[kind];
+	up_read(&broker->users->lock);
+	return max_t(u32, iterations, KBROKER_ITERATIONS_MIN);
+}
 
 /* ---- as text ---- */
 
@@ -346,6 +365,7 @@ static int kbr_users_parse_line(struct kbr_users *users, char *line)
 		kbr_users_insert(users, user);
 	}
 	user->credentials[kind] = credential;
+	kbr_users_note_iterations(users, user);
 	memzero_explicit(&credential, sizeof(credential));
 	return 0;
 }
@@ -480,8 +500,10 @@ static void kbr_users_replace(struct kbr_users *users, struct kbr_user *old, str
 		rb_erase(&old->node, &users->names);
 		users->count--;
 	}
-	if (fresh)
+	if (fresh) {
 		kbr_users_insert(users, fresh);
+		kbr_users_note_iterations(users, fresh);
+	}
 	up_write(&users->lock);
 	kfree_sensitive(old);
 }

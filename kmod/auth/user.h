@@ -61,12 +61,14 @@ struct kbr_credential {
  *	ordered queue alone, or in a cluster by ops/entry_ops.c alone, which read without it
  * @names: by name
  * @count: how many
+ * @iterations_max: by mechanism: the most that a password has had since the broker's start
  * @decoy_key: makes salts for users that do not exist; never changes once there are users
  */
 struct kbr_users {
 	struct rw_semaphore lock;
 	struct rb_root names;
 	unsigned int count;
+	u32 iterations_max[KBR_SCRAM_KINDS];
 	u8 decoy_key[32];
 };
 
@@ -128,6 +130,8 @@ int kbr_user_take(struct kbr_broker *broker, const struct kbr_user_change *chang
  */
 int kbr_user_credential(struct kbr_broker *broker, const char *name, enum kbr_scram_kind kind,
 			struct kbr_credential *credential);
+/** kbr_users_iterations_max() - at least the iterations of each result that kbr_user_credential() has had */
+u32 kbr_users_iterations_max(struct kbr_broker *broker, enum kbr_scram_kind kind);
 /** kbr_user_next() - the first user after @name ("": of all); false: there is none */
 bool kbr_user_next(struct kbr_broker *broker, const char *name, struct kbr_user_info *info);
 /** kbr_user_find() - the user @name; false: it does not exist */

@@ -89,6 +89,10 @@
 /* A request of a client that has still to authenticate, bytes, and how long it may take, ms */
 #define KBR_AUTH_FRAME_MAX	(16u << 10)
 #define KBR_AUTH_MS_MAX		30000
+/* Passwords that wait for the TLS daemon to hash them; those of one address; and for how long, ms */
+#define KBR_HASHES_MAX		1024
+#define KBR_HASHES_HOST_MAX	256
+#define KBR_HASH_MS_MAX		10000
 /* Requests of one connection that are taken and not yet answered */
 #define KBR_CONN_REQUESTS_MAX	64
 /* Bytes that one connection's frames and replies hold before no more is read from it */

@@ -23,6 +23,7 @@
 #include "base/limits.h"
 #include "base/refusal.h"
 
+struct file;
 struct kbr_broker;
 struct socket;
 
@@ -186,6 +187,7 @@ struct kbr_connection_info {
  * @connection_close: close one; -ENOENT
  * @require_tls: close the connections of other brokers that their daemons have not made
  * @user_del: close the connections that have authenticated as user @name with one of @mechanisms
+ * @hasher_open: the file of linux/kbroker_hasher.h, or an error pointer and @why
  */
 struct kbr_server_ops {
 	int (*listener_add)(struct kbr_broker *broker, const struct kbr_listener_params *params,
@@ -205,6 +207,7 @@ struct kbr_server_ops {
 	int (*connection_close)(struct kbr_broker *broker, u64 id, struct kbr_refusal *why);
 	void (*require_tls)(struct kbr_broker *broker);
 	void (*user_del)(struct kbr_broker *broker, const char *name, u8 mechanisms);
+	struct file *(*hasher_open)(struct kbr_broker *broker, struct kbr_refusal *why);
 };
 
 /** kbr_server_register() - at module load, before any broker can start; NULL at unload */

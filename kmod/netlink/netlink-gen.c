@@ -124,7 +124,7 @@ static const struct nla_policy kbroker_listener_new_nl_policy[KBROKER_A_LISTENER
 	[KBROKER_A_LISTENER_KEY] = { .type = NLA_NUL_STRING, .len = KBROKER_TLS_PATH_MAX, },
 	[KBROKER_A_LISTENER_CLIENT_CA] = { .type = NLA_NUL_STRING, .len = KBROKER_TLS_PATH_MAX, },
 	[KBROKER_A_LISTENER_CLIENT_AUTH] = NLA_POLICY_MAX(NLA_U8, 2),
-	[KBROKER_A_LISTENER_SASL] = NLA_POLICY_MASK(NLA_U8, 0x3),
+	[KBROKER_A_LISTENER_SASL] = NLA_POLICY_MASK(NLA_U8, 0x7),
 };
 
 static const struct nla_policy kbroker_listener_get_nl_policy[KBROKER_A_LISTENER_ID + 1] = {
@@ -305,7 +305,7 @@ static const struct nla_policy kbroker_user_get_nl_policy[KBROKER_A_USER_BROKER 
 static const struct nla_policy kbroker_user_del_nl_policy[KBROKER_A_USER_MECHANISM + 1] = {
 	[KBROKER_A_USER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 	[KBROKER_A_USER_NAME] = { .type = NLA_NUL_STRING, .len = KBROKER_USER_NAME_MAX, },
-	[KBROKER_A_USER_MECHANISM] = NLA_POLICY_MASK(NLA_U8, 0x3),
+	[KBROKER_A_USER_MECHANISM] = NLA_POLICY_MASK(NLA_U8, 0x7),
 };
 
 static const struct nla_policy kbroker_quota_set_nl_policy[KBROKER_A_QUOTA_CONNECTION_CREATION_RATE + 1] = {
@@ -363,7 +363,11 @@ static const struct nla_policy kbroker_link_set_nl_policy[KBROKER_A_LINK_FD + 1]
 	[KBROKER_A_LINK_FD] = { .type = NLA_BE32, },
 };
 
-const struct genl_ops kbroker_nl_ops[52] = {
+static const struct nla_policy kbroker_hasher_new_nl_policy[KBROKER_A_HASHER_BROKER + 1] = {
+	[KBROKER_A_HASHER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
+};
+
+const struct genl_ops kbroker_nl_ops[53] = {
 	{
 		.cmd = KBROKER_CMD_MODULE_GET,
 		.doit = kbroker_nl_module_get_doit,
@@ -763,6 +767,13 @@ const struct genl_ops kbroker_nl_ops[52] = {
 		.doit = kbroker_nl_link_set_doit,
 		.policy = kbroker_link_set_nl_policy,
 		.maxattr = KBROKER_A_LINK_FD,
+		.flags = GENL_ADMIN_PERM,
+	},
+	{
+		.cmd = KBROKER_CMD_HASHER_NEW,
+		.doit = kbroker_nl_hasher_new_doit,
+		.policy = kbroker_hasher_new_nl_policy,
+		.maxattr = KBROKER_A_HASHER_BROKER,
 		.flags = GENL_ADMIN_PERM,
 	},
 };

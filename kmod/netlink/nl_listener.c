@@ -217,6 +217,8 @@ static int kbr_nl_listener_get(struct nlattr **attrs, const struct nlattr *nest,
 		params->sasl = nla_get_u8(sasl);
 	if (sasl && !params->sasl)
 		return kbr_nl_refuse(extack, sasl, -EINVAL, "no mechanism is given");
+	if ((params->sasl & KBROKER_SASL_MECHANISM_PLAIN) && !attrs[KBROKER_A_LISTENER_CERTIFICATE])
+		return kbr_nl_refuse(extack, sasl, -EINVAL, "PLAIN sends the password, so it needs TLS");
 	if (attrs[KBROKER_A_LISTENER_ADVERTISED_PORT])
 		params->advertised_port =
 			kbr_nl_get_u16(attrs[KBROKER_A_LISTENER_ADVERTISED_PORT]);

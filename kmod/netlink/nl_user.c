@@ -81,8 +81,9 @@ static int kbr_nl_user_get_credential(const struct nlattr *nest, struct kbr_user
 	if (err)
 		return err;
 	attr = tb[KBROKER_A_CREDENTIAL_MECHANISM];
-	if (!attr || hweight8(nla_get_u8(attr)) != 1)
-		return kbr_nl_refuse(extack, attr ?: nest, -EINVAL, "a credential needs one mechanism");
+	/* The policy lets all mechanisms pass, also PLAIN. */
+	if (!attr || hweight8(nla_get_u8(attr)) != 1 || (nla_get_u8(attr) & ~KBR_SCRAM_ALL))
+		return kbr_nl_refuse(extack, attr ?: nest, -EINVAL, "a credential needs one mechanism of SCRAM");
 	kind = ffs(nla_get_u8(attr)) - 1;
 	if (change->put & BIT(kind))
 		return kbr_nl_refuse(extack, nest, -EINVAL, "%s is given twice",
@@ -157,6 +158,8 @@ int kbroker_nl_user_del_doit(struct sk_buff *skb, struct genl_info *info)
 
 	if (mechanism && !nla_get_u8(mechanism))
 		return kbr_nl_refuse(info->extack, mechanism, -EINVAL, "no mechanism is given");
+	if (mechanism && (nla_get_u8(mechanism) & ~KBR_SCRAM_ALL))
+		return kbr_nl_refuse(info->extack, mechanism, -EINVAL, "PLAIN has no passwords of its own");
 	change = kzalloc(sizeof(*change), GFP_KERNEL);
 	if (!change)
 		return -ENOMEM;

@@ -57,7 +57,7 @@ static enum kbr_request_state kbr_sasl_handshake_start(struct kbr_request *req)
 	struct kbr_conn *conn = req->conn;
 	u8 offered = conn->listener->params.sasl;
 	s16 code = KBR_KAFKA_NONE;
-	unsigned int kind;
+	unsigned int i;
 
 	if (!kbr_sasl_choose_proof(conn, &mechanism, member, &code)) {
 		/* Clients take a failed authentication for final, but connect again after a closed one. */
@@ -74,9 +74,9 @@ static enum kbr_request_state kbr_sasl_handshake_start(struct kbr_request *req)
 	kbr_put_count(w, member + hweight8(offered));
 	if (member)
 		kbr_put_string(w, KBR_PROOF_MECHANISM);
-	for (kind = 0; kind < KBR_SCRAM_KINDS; kind++)
-		if (offered & BIT(kind))
-			kbr_put_string(w, kbr_scram_kind_name(kind));
+	for (i = 0; i < KBR_SASL_MECHANISMS; i++)
+		if (offered & BIT(i))
+			kbr_put_string(w, kbr_auth_mechanism_name(i));
 	return KBR_REQUEST_DONE;
 }
 
@@ -190,30 +190,115 @@ static s64 kbr_sasl_lifetime(const struct kbr_conn *conn)
 	return max_t(s64, ktime_ms_delta(conn->user_until, ktime_get()), 1);
 }
 
-static enum kbr_request_state kbr_sasl_authenticate_user(struct kbr_request *req,
-							 const struct kbr_str *bytes)
+/* The response of SaslAuthenticate. After version 0 of SaslHandshake it has nothing but @answer. */
+static void kbr_sasl_put_answer(struct kbr_request *req, s16 code, const char *answer)
 {
 	struct kbr_wire_writer *w = &req->reply;
 	struct kbr_conn *conn = req->conn;
 	char message[sizeof(KBR_SASL_FAILED) + 16];
-	const char *answer;
-	s16 code = kbr_auth_step(conn, bytes, &answer);
 
-	snprintf(message, sizeof(message), KBR_SASL_FAILED "%s", kbr_scram_kind_name(conn->auth_kind));
+	if (conn->auth_raw) {
+		kbr_put_raw(w, answer, strlen(answer));
+		return;
+	}
+	snprintf(message, sizeof(message), KBR_SASL_FAILED "%s", kbr_auth_mechanism_name(conn->mechanism));
 	kbr_put_s16(w, code);
 	if (code == KBR_KAFKA_ILLEGAL_SASL_STATE)
 		kbr_put_string(w, "SaslHandshake must come first");
 	else
 		kbr_put_string(w, code ? message : NULL);
-	kbr_put_bytes(w, answer ?: "", answer ? strlen(answer) : 0);
+	kbr_put_bytes(w, answer, strlen(answer));
 	if (req->header.version >= 1)
 		kbr_put_s64(w, code ? 0 : kbr_sasl_lifetime(conn));
 	kbr_put_tags(w);
-	kbr_auth_rest(conn);
+}
+
+/* The client learns that it has failed. Without Kafka's headers there is no message that says so. */
+static enum kbr_request_state kbr_sasl_fail(struct kbr_request *req)
+{
+	if (req->conn->auth_raw)
+		return KBR_REQUEST_CLOSE;
+	kbr_request_close_after(req, "authentication failed: the user does not exist, or the password is wrong");
+	return KBR_REQUEST_DONE;
+}
+
+static enum kbr_request_state kbr_sasl_answer(struct kbr_request *req, s16 code, const char *answer,
+					      bool may_wait)
+{
+	kbr_sasl_put_answer(req, code, answer ?: "");
+	kbr_auth_rest(req->conn);
 	if (!code)
 		return KBR_REQUEST_DONE;
+	if (!may_wait)
+		return kbr_sasl_fail(req);
 	kbr_request_park(req, NULL, KBR_SASL_FAILED_MS);
 	return KBR_REQUEST_PARKED;
+}
+
+/* Its password may be right. Clients take a failed authentication for final, but connect again after this. */
+static enum kbr_request_state kbr_sasl_give_up(struct kbr_request *req, int err)
+{
+	const struct kbr_conn *conn = req->conn;
+
+	pr_info_ratelimited("%s: closing connection %lu from %pISpc: its password cannot be checked: %s\n",
+			    conn->server->broker->name, conn->id, &conn->peer,
+			    err == -EUSERS ? "too many others are waiting" :
+			    err == -EPIPE || err == -EINPROGRESS ? "kbroker-tlsd does not answer" :
+			    "out of memory");
+	return KBR_REQUEST_CLOSE;
+}
+
+/* The request waits for the TLS daemon, with its struct kbr_plain. */
+static enum kbr_request_state kbr_sasl_plain_start(struct kbr_request *req, const struct kbr_str *bytes)
+{
+	struct kbr_conn *conn = req->conn;
+	struct kbr_plain *plain;
+
+	kbr_request_park(req, NULL, KBR_HASH_MS_MAX);
+	plain = kbr_plain_begin(conn->server->broker, conn->server->hasher, bytes, &conn->peer,
+				&req->waiter);
+	kbr_request_drop_frame(req);
+	if (PTR_ERR(plain) == -EPROTO)
+		return kbr_sasl_answer(req, KBR_KAFKA_SASL_AUTHENTICATION_FAILED, NULL, true);
+	if (IS_ERR(plain))
+		return kbr_sasl_give_up(req, PTR_ERR(plain));
+	req->priv = plain;
+	return KBR_REQUEST_PARKED;
+}
+
+static void kbr_sasl_drop(struct kbr_request *req)
+{
+	kbr_plain_free(req->priv);
+	req->priv = NULL;
+}
+
+static enum kbr_request_state kbr_sasl_plain_resume(struct kbr_request *req, bool expired)
+{
+	s16 code = KBR_KAFKA_SASL_AUTHENTICATION_FAILED;
+	struct kbr_plain *plain = req->priv;
+	int kind = kbr_plain_finish(plain);
+
+	if (kind == -EINPROGRESS && !expired)
+		return KBR_REQUEST_PARKED;
+	if (kind >= 0)
+		code = kbr_auth_accept(req->conn, plain->user, kind, &plain->credentials[kind]);
+	else if (kind != -EACCES)
+		return kbr_sasl_give_up(req, kind);
+	kbr_sasl_drop(req);
+	return kbr_sasl_answer(req, code, NULL, !expired);
+}
+
+static enum kbr_request_state kbr_sasl_authenticate_user(struct kbr_request *req,
+							 const struct kbr_str *bytes)
+{
+	struct kbr_conn *conn = req->conn;
+	const char *answer;
+	s16 code;
+
+	if (conn->auth == KBR_CONN_AUTH_CHOSE && conn->mechanism == KBR_SASL_PLAIN)
+		return kbr_sasl_plain_start(req, bytes);
+	code = kbr_auth_step(conn, bytes, &answer);
+	return kbr_sasl_answer(req, code, answer, true);
 }
 
 static enum kbr_request_state kbr_sasl_authenticate_start(struct kbr_request *req)
@@ -225,34 +310,20 @@ static enum kbr_request_state kbr_sasl_authenticate_start(struct kbr_request *re
 	return kbr_sasl_authenticate_broker(req, &bytes);
 }
 
-/* The time is over: the client learns that it has failed. */
-static enum kbr_request_state kbr_sasl_authenticate_resume(struct kbr_request *req, bool expired)
-{
-	if (!expired)
-		return KBR_REQUEST_PARKED;
-	kbr_request_close_after(req, "authentication failed: the user does not exist, or the password is wrong");
-	return KBR_REQUEST_DONE;
-}
-
 /* After version 0 of SaslHandshake: as SaslAuthenticate, without anything around the messages. */
 static enum kbr_request_state kbr_sasl_token_start(struct kbr_request *req)
 {
 	struct kbr_str bytes = { .at = req->frame, .len = req->frame_len };
-	const char *answer;
 
-	if (kbr_auth_step(req->conn, &bytes, &answer)) {
-		kbr_request_park(req, NULL, KBR_SASL_FAILED_MS);
-		return KBR_REQUEST_PARKED;
-	}
-	kbr_put_raw(&req->reply, answer, strlen(answer));
-	kbr_auth_rest(req->conn);
-	return KBR_REQUEST_DONE;
+	return kbr_sasl_authenticate_user(req, &bytes);
 }
 
-/* There is no message that says so. */
-static enum kbr_request_state kbr_sasl_token_resume(struct kbr_request *req, bool expired)
+/* It waits for the hashes of a password, or it has failed. */
+static enum kbr_request_state kbr_sasl_resume(struct kbr_request *req, bool expired)
 {
-	return expired ? KBR_REQUEST_CLOSE : KBR_REQUEST_PARKED;
+	if (req->priv)
+		return kbr_sasl_plain_resume(req, expired);
+	return expired ? kbr_sasl_fail(req) : KBR_REQUEST_PARKED;
 }
 
 const struct kbr_handler kbr_handle_sasl_handshake = {
@@ -261,12 +332,14 @@ const struct kbr_handler kbr_handle_sasl_handshake = {
 
 const struct kbr_handler kbr_handle_sasl_authenticate = {
 	.start = kbr_sasl_authenticate_start,
-	.resume = kbr_sasl_authenticate_resume,
+	.resume = kbr_sasl_resume,
+	.drop = kbr_sasl_drop,
 	.lasting = true,	/* who hangs up waits, too */
 };
 
 const struct kbr_handler kbr_handle_sasl_token = {
 	.start = kbr_sasl_token_start,
-	.resume = kbr_sasl_token_resume,
+	.resume = kbr_sasl_resume,
+	.drop = kbr_sasl_drop,
 	.lasting = true,
 };

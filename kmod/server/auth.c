@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * How the clients of a listener with SASL prove who they are, and what they may ask for until
- * then. The requests are in api_sasl.c, the exchange in auth/scram.c.
+ * then. The requests are in api_sasl.c, the exchanges in auth/scram.c and auth/plain.c.
  *
  * A client that has not authenticated holds one small request and one exchange at most, and is
  * closed after KBR_AUTH_MS_MAX.
@@ -20,6 +20,7 @@
 #include "server/server.h"
 
 static_assert(KBR_BASE64_LEN(18) == KBR_SCRAM_NONCE_LEN);
+static_assert(BIT(KBR_SASL_PLAIN) == KBROKER_SASL_MECHANISM_PLAIN);
 
 /* Longer sessions are as good as endless, and a ktime_t could not hold their end, ms */
 #define KBR_AUTH_SESSION_MS_MAX	(1LL << 42)
@@ -34,7 +35,7 @@ bool kbr_conn_is_user(const struct kbr_conn *conn, const char *name, u8 mechanis
 {
 	const char *user = READ_ONCE(conn->user);
 
-	return user && (BIT(conn->user_kind) & mechanisms) && !strcmp(user, name);
+	return user && (BIT(READ_ONCE(conn->user_kind)) & mechanisms) && !strcmp(user, name);
 }
 KBR_EXPORT_IF_KUNIT(kbr_conn_is_user);
 
@@ -61,16 +62,21 @@ const char *kbr_conn_check_allowed(const struct kbr_conn *conn, s16 key)
 }
 KBR_EXPORT_IF_KUNIT(kbr_conn_check_allowed);
 
+const char *kbr_auth_mechanism_name(unsigned int mechanism)
+{
+	return mechanism == KBR_SASL_PLAIN ? "PLAIN" : kbr_scram_kind_name(mechanism);
+}
+
 bool kbr_auth_choose(struct kbr_conn *conn, const struct kbr_str *mechanism)
 {
-	unsigned int kind;
+	unsigned int i;
 
-	for (kind = 0; kind < KBR_SCRAM_KINDS; kind++) {
-		if (!(conn->listener->params.sasl & BIT(kind)) ||
-		    !kbr_str_equal(mechanism, kbr_scram_kind_name(kind)))
+	for (i = 0; i < KBR_SASL_MECHANISMS; i++) {
+		if (!(conn->listener->params.sasl & BIT(i)) ||
+		    !kbr_str_equal(mechanism, kbr_auth_mechanism_name(i)))
 			continue;
 		conn->auth = KBR_CONN_AUTH_CHOSE;
-		conn->auth_kind = kind;
+		conn->mechanism = i;
 		return true;
 	}
 	return false;
@@ -127,7 +133,7 @@ static s16 kbr_auth_begin(struct kbr_conn *conn, const struct kbr_str *bytes, co
 		return KBR_KAFKA_UNKNOWN;
 	get_random_bytes(random, sizeof(random));
 	kbr_base64_print(random, sizeof(random), nonce);
-	if (kbr_scram_begin(conn->server->broker, conn->scram, conn->auth_kind, bytes, nonce))
+	if (kbr_scram_begin(conn->server->broker, conn->scram, conn->mechanism, bytes, nonce))
 		return KBR_KAFKA_SASL_AUTHENTICATION_FAILED;
 	conn->auth = KBR_CONN_AUTH_BEGAN;
 	*answer = conn->scram->answer;
@@ -135,47 +141,52 @@ static s16 kbr_auth_begin(struct kbr_conn *conn, const struct kbr_str *bytes, co
 }
 
 /* Is the password that the client has proved still that of the user? */
-static bool kbr_auth_is_current(struct kbr_conn *conn)
+static bool kbr_auth_is_current(struct kbr_conn *conn, enum kbr_scram_kind kind,
+				const struct kbr_credential *proved)
 {
-	const struct kbr_credential *proved = &conn->scram->credential;
 	struct kbr_credential now;
 	bool same;
 
-	same = !kbr_user_credential(conn->server->broker, conn->user, conn->user_kind, &now) &&
-	       !crypto_memneq(now.stored_key, proved->stored_key, kbr_scram_size(conn->user_kind));
+	same = !kbr_user_credential(conn->server->broker, conn->user, kind, &now) &&
+	       !crypto_memneq(now.stored_key, proved->stored_key, kbr_scram_size(kind));
 	memzero_explicit(&now, sizeof(now));
 	return same;
 }
 
-/* It is @conn->scram->user: a connection never changes its user. */
-static s16 kbr_auth_accept(struct kbr_conn *conn)
+/* A connection never changes its user, or its mechanism. */
+s16 kbr_auth_accept(struct kbr_conn *conn, const char *name, enum kbr_scram_kind kind,
+		    const struct kbr_credential *proved)
 {
 	s64 ms = min_t(s64, READ_ONCE(conn->server->broker->config.connections_reauth_ms),
 		       KBR_AUTH_SESSION_MS_MAX);
 	const char *user;
 
-	if (conn->user && (strcmp(conn->user, conn->scram->user) || conn->user_kind != conn->auth_kind))
+	if (conn->user && (strcmp(conn->user, name) || conn->user_mechanism != conn->mechanism))
 		return KBR_KAFKA_SASL_AUTHENTICATION_FAILED;
 	if (!conn->user) {
-		user = kstrdup(conn->scram->user, GFP_KERNEL_ACCOUNT);
+		user = kstrdup(name, GFP_KERNEL_ACCOUNT);
 		if (!user)
 			return KBR_KAFKA_UNKNOWN;
-		conn->user_kind = conn->auth_kind;
+		conn->user_mechanism = conn->mechanism;
+		conn->user_kind = kind;
 		kfree(conn->identity);
 		conn->identity = NULL;
 		/* Whoever sees the user, sees the mechanism. */
 		smp_store_release(&conn->user, user);
 		kbr_quota_release(conn->server->broker, &conn->quotas);
 	}
+	/* With PLAIN it may be another one than the last time. */
+	WRITE_ONCE(conn->user_kind, kind);
 	/*
 	 * If the user was deleted meanwhile, its connections may have been closed before this was one.
 	 * What the client has sent already is not served, either.
 	 */
-	if (!kbr_auth_is_current(conn)) {
+	if (!kbr_auth_is_current(conn, kind, proved)) {
 		conn->user_until = 0;
 		return KBR_KAFKA_SASL_AUTHENTICATION_FAILED;
 	}
 	conn->user_until = ms ? ktime_add_ms(ktime_get(), ms) : KTIME_MAX;
+	conn->auth = KBR_CONN_AUTH_NONE;
 	return KBR_KAFKA_NONE;
 }
 
@@ -187,12 +198,11 @@ static s16 kbr_auth_finish(struct kbr_conn *conn, const struct kbr_str *bytes, c
 
 	if (kbr_scram_finish(conn->scram, bytes, text))
 		return KBR_KAFKA_SASL_AUTHENTICATION_FAILED;
-	code = kbr_auth_accept(conn);
+	code = kbr_auth_accept(conn, conn->scram->user, conn->scram->kind, &conn->scram->credential);
 	if (code)
 		return code;
 	strscpy(conn->scram->answer, text, sizeof(conn->scram->answer));
 	*answer = conn->scram->answer;
-	conn->auth = KBR_CONN_AUTH_NONE;
 	return KBR_KAFKA_NONE;
 }
 

@@ -216,10 +216,19 @@ static bool kbr_conn_starves(struct kbr_conn *conn)
 
 /* ---- requests ---- */
 
+/* After SaslHandshake, what has come of a frame may be a password. */
+static void kbr_conn_free_frame(struct kbr_conn *conn)
+{
+	if (conn->auth != KBR_CONN_AUTH_NONE)
+		kvfree_sensitive(conn->frame, conn->frame_got);
+	else
+		kvfree(conn->frame);
+}
+
 static void kbr_conn_drop_frame(struct kbr_conn *conn)
 {
 	kbr_conn_charge(conn, -(s64)conn->frame_room);
-	kvfree(conn->frame);
+	kbr_conn_free_frame(conn);
 	conn->frame = NULL;
 	conn->frame_room = 0;
 	conn->frame_got = 0;
@@ -574,7 +583,7 @@ static int kbr_conn_grow_frame(struct kbr_conn *conn)
 		return err;
 	}
 	memcpy(frame, conn->frame, conn->frame_got);
-	kvfree(conn->frame);
+	kbr_conn_free_frame(conn);
 	kbr_conn_charge(conn, -(s64)conn->frame_room);
 	conn->frame = frame;
 	conn->frame_room = room;
@@ -617,7 +626,8 @@ static int kbr_conn_receive_head(struct kbr_conn *conn)
 		conn->head_len += ret;
 	}
 	len = be32_to_cpu(conn->head);
-	if (len < KBR_FRAME_MIN || len > READ_ONCE(conn->server->broker->config.request_bytes_max) ||
+	if (len < (conn->auth_raw ? 1 : KBR_FRAME_MIN) ||
+	    len > READ_ONCE(conn->server->broker->config.request_bytes_max) ||
 	    (len > KBR_AUTH_FRAME_MAX && kbr_conn_is_stranger(conn))) {
 		kbr_conn_refuse_size(conn, len);
 		return 0;

@@ -241,7 +241,11 @@ void kbr_request_set_software(struct kbr_request *req, const struct kbr_str *nam
 
 void kbr_request_drop_frame(struct kbr_request *req)
 {
-	kvfree(req->frame);
+	/* It may have a password. */
+	if (req->header.key == KBR_API_SASL_AUTHENTICATE)
+		kvfree_sensitive(req->frame, req->frame_len);
+	else
+		kvfree(req->frame);
 	req->frame = NULL;
 }
 

@@ -111,6 +111,7 @@ static void kbr_server_release(struct kref *ref)
 {
 	struct kbr_server *server = container_of(ref, struct kbr_server, ref);
 
+	kbr_hasher_put(server->hasher);
 	kbr_broker_put(server->broker);
 	mutex_destroy(&server->lock);
 	xa_destroy(&server->conns);
@@ -242,6 +243,11 @@ static struct kbr_server *kbr_server_create(struct kbr_broker *broker)
 
 	if (!server)
 		return NULL;
+	server->hasher = kbr_hasher_alloc();
+	if (!server->hasher) {
+		kfree(server);
+		return NULL;
+	}
 	/*
 	 * A work that reads what is not cached sleeps in its worker: as many as
 	 * there may be, or clients of a slow disk keep others waiting. A rescuer
@@ -249,6 +255,7 @@ static struct kbr_server *kbr_server_create(struct kbr_broker *broker)
 	 */
 	server->wq = alloc_workqueue("kbr-server/%s", WQ_UNBOUND, WQ_MAX_ACTIVE, broker->name);
 	if (!server->wq) {
+		kbr_hasher_put(server->hasher);
 		kfree(server);
 		return NULL;
 	}
@@ -628,6 +635,29 @@ static void kbr_server_user_del(struct kbr_broker *broker, const char *name, u8 
 	kbr_server_close_if(broker, kbr_server_is_user, &(struct kbr_server_user){ name, mechanisms });
 }
 
+static struct file *kbr_server_hasher_open(struct kbr_broker *broker, struct kbr_refusal *why)
+{
+	struct kbr_server *server = kbr_server_get(broker);
+	struct file *file = ERR_PTR(-ENOENT);
+	struct kbr_listener *listener;
+	u8 offered = 0;
+
+	if (server) {
+		mutex_lock(&server->lock);
+		list_for_each_entry(listener, &server->listeners, node)
+			offered |= listener->params.sasl;
+		mutex_unlock(&server->lock);
+		if (offered & KBROKER_SASL_MECHANISM_PLAIN)
+			file = kbr_hasher_open(server->hasher);
+		kbr_server_put(server);
+	}
+	if (PTR_ERR(file) == -ENOENT)
+		kbr_refuse(why, -ENOENT, 0, "no listener offers PLAIN");
+	else if (PTR_ERR(file) == -EBUSY)
+		kbr_refuse(why, -EBUSY, 0, "another process hashes the passwords of this broker");
+	return file;
+}
+
 /* ---- start and stop ---- */
 
 static void kbr_server_open(struct kbr_broker *broker)
@@ -741,6 +771,7 @@ static void kbr_server_stop(struct kbr_broker *broker, bool answer)
 	cancel_delayed_work_sync(&server->sweep);
 	/* Waits for works that have just torn their connection down. */
 	destroy_workqueue(server->wq);
+	kbr_hasher_stop(server->hasher);
 	kbr_fetch_sessions_forget(broker);
 	mutex_lock(&server->lock);
 	list_for_each_entry_safe(listener, next, &server->listeners, node) {
@@ -766,6 +797,7 @@ static const struct kbr_server_ops kbr_server_own_ops = {
 	.connection_close = kbr_server_connection_close,
 	.require_tls = kbr_server_require_tls,
 	.user_del = kbr_server_user_del,
+	.hasher_open = kbr_server_hasher_open,
 };
 
 void __init kbr_server_init(void)

@@ -20,6 +20,7 @@
 #include <linux/workqueue.h>
 #include <linux/xarray.h>
 
+#include "auth/plain.h"
 #include "auth/quota.h"
 #include "auth/scram.h"
 #include "base/ktls.h"
@@ -59,6 +60,7 @@
  * @tls_at: jiffies when its TLS daemon was last there (@sweep)
  * @tls: it has, or had, a listener or a connection with TLS (READ_ONCE; written under @lock)
  * @sasl: likewise, one whose clients must authenticate
+ * @hasher: passwords that wait for the TLS daemon; a reference
  */
 struct kbr_server {
 	struct kref ref;
@@ -81,6 +83,7 @@ struct kbr_server {
 	unsigned long tls_at;
 	bool tls;
 	bool sasl;
+	struct kbr_hasher *hasher;
 };
 
 /**
@@ -140,6 +143,10 @@ enum kbr_conn_proof {
 	KBR_CONN_PROVED,
 };
 
+/* Mechanisms of SASL: those of enum kbr_scram_kind, and this one. Bit N of a set is KBROKER_SASL_MECHANISM_* */
+#define KBR_SASL_PLAIN		KBR_SCRAM_KINDS
+#define KBR_SASL_MECHANISMS	(KBR_SASL_PLAIN + 1)
+
 /* How far a client has come in proving who it is; with @user set it does so once more */
 enum kbr_conn_auth {
 	KBR_CONN_AUTH_NONE,
@@ -198,12 +205,13 @@ struct kbr_conn_tls {
  * @proof_state: enum kbr_conn_proof
  * @proof: what both have said, from the hello on until it is proved
  * @auth: enum kbr_conn_auth
- * @auth_kind: mechanism that was named
+ * @mechanism: that was named
  * @auth_raw: what follows are bare messages of SASL, without Kafka's headers
  * @scram: exchange under way, or NULL
  * @user: user that the client has proved to be; NULL: none; never changes (READ_ONCE elsewhere)
  * @identity: who it is for the ACLs; NULL: not needed yet
- * @user_kind: with which mechanism
+ * @user_kind: with which of its passwords it has last done so (READ_ONCE elsewhere)
+ * @user_mechanism: and with which mechanism
  * @user_until: when it must have proved that again (ktime_get()), KTIME_MAX: never
  * @peer_id: node.id of the broker that it is, -1 an ordinary client (READ_ONCE elsewhere)
  * @peer_epoch: that broker's epoch
@@ -259,12 +267,13 @@ struct kbr_conn {
 	enum kbr_conn_proof proof_state;
 	struct kbr_proof *proof;
 	enum kbr_conn_auth auth;
-	enum kbr_scram_kind auth_kind;
+	u8 mechanism;
 	bool auth_raw;
 	struct kbr_scram *scram;
 	const char *user;
 	struct kbr_identity *identity;
 	enum kbr_scram_kind user_kind;
+	u8 user_mechanism;
 	ktime_t user_until;
 	s32 peer_id;
 	s64 peer_epoch;
@@ -378,15 +387,24 @@ const char *kbr_conn_user(const struct kbr_conn *conn);
 bool kbr_conn_identify(struct kbr_conn *conn);
 /** kbr_conn_is_user() - has its client authenticated as @name with one of @mechanisms? With kbr_server.conns' lock */
 bool kbr_conn_is_user(const struct kbr_conn *conn, const char *name, u8 mechanisms);
+/** kbr_auth_mechanism_name() - as clients write it */
+const char *kbr_auth_mechanism_name(unsigned int mechanism);
 /** kbr_auth_choose() - its client wants to prove with @mechanism who it is; false: the listener does not offer that */
 bool kbr_auth_choose(struct kbr_conn *conn, const struct kbr_str *mechanism);
 /**
- * kbr_auth_step() - go on with what the client has sent
+ * kbr_auth_step() - go on with what the client of SCRAM has sent
  * @answer: out: what is sent to it, NULL after an error; valid until kbr_auth_rest()
  *
  * Return: 0, or Kafka's error code, after which the connection ends.
  */
 s16 kbr_auth_step(struct kbr_conn *conn, const struct kbr_str *bytes, const char **answer);
+/**
+ * kbr_auth_accept() - the client has proved that it knows @proved, the password of user @name for @kind
+ *
+ * Return: as kbr_auth_step().
+ */
+s16 kbr_auth_accept(struct kbr_conn *conn, const char *name, enum kbr_scram_kind kind,
+		    const struct kbr_credential *proved);
 /** kbr_auth_rest() - the answer was taken: free what an exchange that has ended needed */
 void kbr_auth_rest(struct kbr_conn *conn);
 /** kbr_auth_drop() - the connection ends */

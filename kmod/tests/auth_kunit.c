@@ -443,6 +443,41 @@ static void kbr_auth_test_requests(struct kunit *test)
 	kbr_test_server_end(ts);
 }
 
+static int kbr_auth_test_queue(struct kbr_hasher *hasher, struct kbr_hash *hash, u32 host)
+{
+	struct kbroker_hash_job *job = kzalloc(sizeof(*job), GFP_KERNEL);
+	struct sockaddr_storage peer = { .ss_family = AF_INET6 };
+	struct in6_addr *address = &((struct sockaddr_in6 *)&peer)->sin6_addr;
+
+	/* another address of the same network each time */
+	address->s6_addr32[0] = htonl(0x20010db8);
+	address->s6_addr32[1] = htonl(host);
+	address->s6_addr32[3] = htonl(get_random_u32());
+	return job ? kbr_hash_start(hasher, hash, job, &peer, NULL) : -ENOMEM;
+}
+
+/* Only so many passwords wait for the daemon, and one network cannot take all places. */
+static void kbr_auth_test_hasher(struct kunit *test)
+{
+	struct kbr_hash *hashes = kunit_kcalloc(test, KBR_HASHES_MAX + 1, sizeof(*hashes), GFP_KERNEL);
+	struct kbr_hash *spare = &hashes[KBR_HASHES_MAX];
+	struct kbr_hasher *hasher = kbr_hasher_alloc();
+	unsigned int i;
+
+	KUNIT_ASSERT_TRUE(test, hashes && hasher);
+	for (i = 0; i < KBR_HASHES_MAX; i++) {
+		KUNIT_ASSERT_EQ(test, kbr_auth_test_queue(hasher, &hashes[i], i / KBR_HASHES_HOST_MAX), 0);
+		if (i == KBR_HASHES_HOST_MAX - 1)
+			KUNIT_ASSERT_EQ(test, kbr_auth_test_queue(hasher, spare, 0), -EUSERS);
+	}
+	KUNIT_ASSERT_EQ(test, kbr_auth_test_queue(hasher, spare, 99), -EUSERS);
+	kbr_hash_end(hasher, &hashes[0]);
+	KUNIT_ASSERT_EQ(test, kbr_auth_test_queue(hasher, spare, 0), 0);
+	for (i = 1; i <= KBR_HASHES_MAX; i++)
+		kbr_hash_end(hasher, &hashes[i]);
+	kbr_hasher_put(hasher);
+}
+
 /* ---- AlterUserScramCredentials, DescribeUserScramCredentials ---- */
 
 static void kbr_auth_test_put_password(struct kbr_test_request *tr, const char *name, s8 kind,
@@ -528,6 +563,7 @@ static struct kunit_case kbr_auth_test_cases[] = {
 	KUNIT_CASE(kbr_auth_test_cluster),
 	KUNIT_CASE(kbr_auth_test_file),
 	KUNIT_CASE(kbr_auth_test_requests),
+	KUNIT_CASE(kbr_auth_test_hasher),
 	KUNIT_CASE(kbr_auth_test_api),
 	{}
 };

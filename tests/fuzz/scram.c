@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Messages of SCRAM, which come from clients before they have authenticated. The first byte
+ * Messages of SCRAM and PLAIN, which come from clients before they have authenticated. The first byte
  * selects the message. What is found lies inside the message, and base64 has the same meaning
  * after it was encoded again.
  */
 #include <string.h>
 
+#include "codec/plain.h"
 #include "codec/scram.h"
 #include "fuzz.h"
 
@@ -51,17 +52,30 @@ static void fuzz_base64(const struct kbr_str *text)
 	FUZZ_HOLDS(kbr_scram_decode(&second, same, sizeof(same)) == len && !memcmp(data, same, (size_t)len));
 }
 
+static void fuzz_plain(const struct kbr_str *text)
+{
+	struct kbr_str user, password;
+
+	if (kbr_plain_parse(text, &user, &password))
+		return;
+	FUZZ_HOLDS(inside(&user, text) && inside(&password, text) && kbr_scram_is_name(user.at, user.len));
+	FUZZ_HOLDS(password.len > 0 && password.len <= KBR_PLAIN_PASSWORD_MAX);
+	FUZZ_HOLDS(password.at == user.at + user.len + 1 && password.at + password.len == text->at + text->len);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct kbr_str text = { .at = (const char *)data + 1, .len = (s32)size - 1 };
 
 	if (!size)
 		return 0;
-	if (data[0] % 3 == 0)
+	if (data[0] % 4 == 0)
 		fuzz_first(&text);
-	else if (data[0] % 3 == 1)
+	else if (data[0] % 4 == 1)
 		fuzz_final(&text);
-	else
+	else if (data[0] % 4 == 2)
 		fuzz_base64(&text);
+	else
+		fuzz_plain(&text);
 	return 0;
 }

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""Clients that authenticate with SCRAM (RFC 5802)."""
+"""Clients that authenticate with SCRAM (RFC 5802) or PLAIN (RFC 4616)."""
 import base64
 import hashlib
 import hmac
@@ -37,17 +37,27 @@ def handshake(client, mechanism, version=1):
     return answer.take("h"), answer.array(answer.string)
 
 
+def hear(client):
+    """The answer to SaslAuthenticate; client.lifetime is how long the session may last."""
+    answer = client.receive()
+    code, message = answer.take("h"), answer.string()
+    if code:
+        raise Failed(f"{code} {message}")
+    text = answer.bytes(answer.take("i")).decode()
+    client.lifetime = answer.take("q")
+    return text
+
+
 def authenticate(client, user, password, mechanism="SCRAM-SHA-256", meanwhile=None):
     def say_it(text):
         client.send(AUTHENTICATE, 1, blob(text.encode()))
-        answer = client.receive()
-        code, message = answer.take("h"), answer.string()
-        if code:
-            raise Failed(f"{code} {message}")
-        return answer.bytes(answer.take("i")).decode()
+        return hear(client)
     code, offered = handshake(client, mechanism)
     if code:
         raise Failed(f"{code} {offered}")
+    if mechanism == "PLAIN":
+        say_it(f"\0{user}\0{password}")
+        return
     exchange(user, password, "sha256" if mechanism == "SCRAM-SHA-256" else "sha512", say_it, meanwhile)
 
 
@@ -56,9 +66,9 @@ def served(client):
     client.receive()
 
 
-def try_login(address, user, password, mechanism="SCRAM-SHA-256", clients=None, meanwhile=None):
+def try_login(address, user, password, mechanism="SCRAM-SHA-256", clients=None, meanwhile=None, connect=Connection):
     """None if it is served, else why it is not; it goes into the list if there is one."""
-    client = Connection(address)
+    client = connect(address)
     try:
         authenticate(client, user, password, mechanism, meanwhile)
         served(client)

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* The messages of SCRAM: what is accepted, what is not, and names as clients escape them. */
+/* The messages of SCRAM and PLAIN: what is accepted, what is not, and names as clients escape them. */
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "codec/plain.h"
 #include "codec/scram.h"
 #include "tap.h"
 #include "unit.h"
@@ -99,7 +101,48 @@ static void scram_salts(void)
 	expect(!strcmp(salt, "1omfro7zwmumr3umxudzyj6scf"));
 }
 
+/* @text has "|" for NUL; "user password", or NULL if it is refused */
+static const char *plain_of(const char *text)
+{
+	static char found[2 * KBR_PLAIN_PASSWORD_MAX];
+	size_t i, len = strlen(text);
+	char *copy = (char *)unit_exact(text, len);
+	struct kbr_str message = { .at = copy, .len = (s32)len }, user, password;
+	int ret;
+
+	for (i = 0; i < len; i++)
+		copy[i] = copy[i] == '|' ? '\0' : copy[i];
+	ret = kbr_plain_parse(&message, &user, &password);
+	if (!ret)
+		snprintf(found, sizeof(found), "%.*s %.*s", user.len, user.at, password.len, password.at);
+	free(copy);
+	return ret ? NULL : found;
+}
+
+static void plain_message(void)
+{
+	static const char *const refused[] = {
+		"", "|", "||", "user", "|user", "|user|", "||pencil", "root|user|pencil", "use|user|pencil",
+		"|user|pencil|", "|user|pen|cil", "|us\ner|pencil", "|\xff|pencil",
+	};
+	char text[KBR_PLAIN_PASSWORD_MAX + 5] = "|u|";
+	size_t i;
+
+	expect(!strcmp(plain_of("|user|pencil") ?: "", "user pencil"));
+	expect(!strcmp(plain_of("a,b|a,b| \xff") ?: "", "a,b  \xff"));
+	for (i = 0; i < sizeof(refused) / sizeof(refused[0]); i++) {
+		tap_context("%s", refused[i]);
+		expect(!plain_of(refused[i]));
+	}
+	tap_context("the longest password");
+	memset(text + 3, 'p', KBR_PLAIN_PASSWORD_MAX);
+	expect(plain_of(text));
+	strcat(text, "p");
+	expect(!plain_of(text));
+}
+
 const struct tap_case scram_cases[] = {
+	{ "plain: the message", plain_message },
 	{ "scram: the first message", scram_first },
 	{ "scram: the last message", scram_final },
 	{ "scram: salts", scram_salts },

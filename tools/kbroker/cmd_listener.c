@@ -53,10 +53,22 @@ static void tls_text(const struct kb_nl_msg *msg, char *buf, size_t size)
 		snprintf(buf, size, "until %.10s", kb_human_time((int64_t)until_ms, when));
 }
 
+/* "-", or such as "SCRAM,PLAIN" */
+static void sasl_text(const struct kb_nl_msg *msg, char *buf, size_t size)
+{
+	static const char *const scrams[] = { "", "SCRAM-SHA-256", "SCRAM-SHA-512", "SCRAM" };
+	uint8_t sasl = kb_attr_u8(msg->attrs[KBROKER_A_LISTENER_SASL]);
+	const char *scram = scrams[sasl % ARRAY_SIZE(scrams)];
+
+	if (sasl & KBROKER_SASL_MECHANISM_PLAIN)
+		snprintf(buf, size, "%s%sPLAIN", scram, scram[0] ? "," : "");
+	else
+		snprintf(buf, size, "%s", scram[0] ? scram : "-");
+}
+
 static void listener_row(struct kb_table *tab, const struct kb_nl_msg *msg)
 {
 	char buf[KBROKER_TLS_MESSAGE_MAX + 16];
-	uint8_t sasl;
 
 	kb_table_cell(tab, "%" PRIu32, kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_ID]));
 	address_text(msg, buf, sizeof(buf));
@@ -70,9 +82,8 @@ static void listener_row(struct kb_table *tab, const struct kb_nl_msg *msg)
 	kb_table_cell(tab, "%" PRIu64, kb_attr_u64(msg->attrs[KBROKER_A_LISTENER_MALFORMED]));
 	tls_text(msg, buf, sizeof(buf));
 	kb_table_cell(tab, "%s", buf);
-	sasl = kb_attr_u8(msg->attrs[KBROKER_A_LISTENER_SASL]);
-	kb_table_cell(tab, "%s", !sasl ? "-" : sasl == KBROKER_SASL_MECHANISM_SCRAM_SHA_256 ? "SCRAM-SHA-256" :
-		      sasl == KBROKER_SASL_MECHANISM_SCRAM_SHA_512 ? "SCRAM-SHA-512" : "SCRAM");
+	sasl_text(msg, buf, sizeof(buf));
+	kb_table_cell(tab, "%s", buf);
 }
 
 static int cmd_list(int argc, char **argv)
@@ -169,6 +180,8 @@ static int cmd_add(int argc, char **argv)
 		ret = kb_usage("--certificate needs --tls");
 	if (ret == KB_OK && kb_opt_has("sasl-mechanism") && !listeners.list[0].sasl)
 		ret = kb_usage("--sasl-mechanism needs --sasl");
+	if (ret == KB_OK && (kb_mechanisms_given() & KBROKER_SASL_MECHANISM_PLAIN) && !listeners.list[0].tls)
+		ret = kb_usage("--sasl-mechanism plain sends the password, so it needs --tls");
 	if (ret != KB_OK)
 		return ret;
 	if (kb_nl_open(&nl))

@@ -148,6 +148,36 @@ static int add_name(struct kb_listeners *listeners, const char *host, const stru
 	return add_one(listeners, text, like, advertised);
 }
 
+/** kb_mechanism_parse() - the KBROKER_SASL_MECHANISM_* that is called @name, in any case; 0: none */
+uint8_t kb_mechanism_parse(const char *name)
+{
+	if (!strcasecmp(name, "scram-sha-256"))
+		return KBROKER_SASL_MECHANISM_SCRAM_SHA_256;
+	if (!strcasecmp(name, "scram-sha-512"))
+		return KBROKER_SASL_MECHANISM_SCRAM_SHA_512;
+	return strcasecmp(name, "plain") ? 0 : KBROKER_SASL_MECHANISM_PLAIN;
+}
+
+/** kb_mechanisms_given() - the set that --sasl-mechanism names */
+uint8_t kb_mechanisms_given(void)
+{
+	const char *name;
+	uint8_t set = 0;
+	size_t i;
+
+	for (i = 0; kb_opt_known("sasl-mechanism") && (name = kb_opt_nth("sasl-mechanism", i)); i++)
+		set |= kb_mechanism_parse(name);
+	return set;
+}
+
+/* those that a listener with SASL offers */
+static uint8_t mechanisms_of(const struct kb_endpoint *end)
+{
+	uint8_t set = kb_mechanisms_given() ?: KB_MECHANISMS_ALL;
+
+	return end->tls ? set : set & ~KBROKER_SASL_MECHANISM_PLAIN;
+}
+
 /** kb_listener_is_valid() - whether @text is [HOST][:PORT] */
 bool kb_listener_is_valid(const char *text)
 {
@@ -179,6 +209,8 @@ int kb_listeners_add(struct kb_listeners *listeners, const char *text, size_t ad
 		return KB_USAGE;
 	if (end.tls && !(kb_opt_known("certificate") && kb_opt_has("certificate")))
 		return kb_usage("a TLS listener needs --certificate FILE");
+	if (end.sasl && !mechanisms_of(&end))
+		return kb_usage("'%s': PLAIN sends the password, so it needs TLS", text);
 	end.port = end.tls ? PORT_TLS : PORT_DEFAULT;
 	if (!split(address, host, sizeof(host), &end.port))
 		return kb_usage("'%s' is not HOST:PORT, [IPV6]:PORT or :PORT", text);
@@ -312,17 +344,6 @@ static void put_tls(struct nl_msg *msg)
 		kb_put_u8(msg, KBROKER_A_LISTENER_CLIENT_AUTH, val);
 }
 
-static void put_sasl(struct nl_msg *msg)
-{
-	const char *mechanism = kb_opt_known("sasl-mechanism") ? kb_opt_get("sasl-mechanism") : NULL;
-	uint8_t val = KBROKER_SASL_MECHANISM_SCRAM_SHA_256 | KBROKER_SASL_MECHANISM_SCRAM_SHA_512;
-
-	if (mechanism)
-		val = strcmp(mechanism, "scram-sha-256") ? KBROKER_SASL_MECHANISM_SCRAM_SHA_512 :
-			KBROKER_SASL_MECHANISM_SCRAM_SHA_256;
-	kb_put_u8(msg, KBROKER_A_LISTENER_SASL, val);
-}
-
 /**
  * kb_listener_put() - add a listener to a request
  * @msg: request
@@ -345,7 +366,7 @@ void kb_listener_put(struct nl_msg *msg, const struct kb_listeners *listeners, s
 	if (listeners->list[n].tls)
 		put_tls(msg);
 	if (listeners->list[n].sasl)
-		put_sasl(msg);
+		kb_put_u8(msg, KBROKER_A_LISTENER_SASL, mechanisms_of(&listeners->list[n]));
 }
 
 /* a broker or topic whose mode denies access to other users */

@@ -19,8 +19,11 @@
 	  "whether clients need a certificate (default: required with --client-ca, else none)" }
 
 /* of listeners whose clients must authenticate */
-#define KB_OPT_SASL_MECHANISM { "sasl-mechanism", 0, "scram-sha-256|scram-sha-512", \
-	"how clients of a listener with SASL authenticate (default: in either way)" }
+#define KB_OPT_SASL_MECHANISM { "sasl-mechanism", 0, "scram-sha-256|scram-sha-512|plain", \
+	"how clients of a listener with SASL authenticate; repeatable (default: all, plain only with TLS)" }
+
+#define KB_MECHANISMS_ALL \
+	(KBROKER_SASL_MECHANISM_SCRAM_SHA_256 | KBROKER_SASL_MECHANISM_SCRAM_SHA_512 | KBROKER_SASL_MECHANISM_PLAIN)
 
 #define KB_LISTENERS_MAX 64
 
@@ -52,6 +55,8 @@ struct kb_listeners {
 
 bool kb_listener_is_valid(const char *text);
 int kb_listeners_add(struct kb_listeners *listeners, const char *text, size_t advertised);
+uint8_t kb_mechanism_parse(const char *name);
+uint8_t kb_mechanisms_given(void);
 int kb_listener_check_user(void);
 int kb_listeners_check(void);
 bool kb_listeners_have_tls(void);

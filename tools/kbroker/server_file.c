@@ -336,19 +336,16 @@ static const char *lacks_for_tls(const struct kb_server_file *file)
 	return store->value[0] == '-' ? "ssl.keystore.certificate.chain must be the path of a file" : NULL;
 }
 
-/* which mechanisms of SCRAM sasl.enabled.mechanisms has, as kbroker_sasl_mechanism; all without it */
+/* which mechanisms sasl.enabled.mechanisms has, as kbroker_sasl_mechanism; all without it */
 static unsigned int enabled_mechanisms(const struct kb_server_file *file)
 {
 	const struct kb_property *prop = kb_properties_find(&file->props, "sasl.enabled.mechanisms");
-	const char *next = prop ? prop->value : "SCRAM-SHA-256,SCRAM-SHA-512";
-	unsigned int set = 0;
+	const char *next = prop ? prop->value : "";
+	unsigned int set = prop ? 0 : KB_MECHANISMS_ALL;
 	char *item;
 
 	while ((item = take_item(next, &next))) {
-		if (!strcasecmp(item, "SCRAM-SHA-256"))
-			set |= KBROKER_SASL_MECHANISM_SCRAM_SHA_256;
-		else if (!strcasecmp(item, "SCRAM-SHA-512"))
-			set |= KBROKER_SASL_MECHANISM_SCRAM_SHA_512;
+		set |= kb_mechanism_parse(item);
 		free(item);
 	}
 	return set;
@@ -364,7 +361,9 @@ static const char *lacks_for(const struct kb_server_file *file, const char *as)
 	if (strcasecmp(as, "PLAINTEXT") && strcasecmp(as, "SSL"))
 		return "the supported protocols are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL";
 	if (sasl && !enabled_mechanisms(file))
-		return "sasl.enabled.mechanisms has neither SCRAM-SHA-256 nor SCRAM-SHA-512";
+		return "sasl.enabled.mechanisms has none of SCRAM-SHA-256, SCRAM-SHA-512 and PLAIN";
+	if (sasl && enabled_mechanisms(file) == KBROKER_SASL_MECHANISM_PLAIN && strcasecmp(as, "SSL"))
+		return "PLAIN sends the password, so it needs SASL_SSL";
 	return strcasecmp(as, "SSL") ? NULL : lacks_for_tls(file);
 }
 
@@ -512,12 +511,14 @@ static void take_mechanisms(struct kb_server_file *file)
 {
 	unsigned int set = enabled_mechanisms(file);
 
-	if (kb_opt_has("sasl-mechanism"))
+	if (kb_opt_has("sasl-mechanism") || set == KB_MECHANISMS_ALL)
 		return;
-	if (set == KBROKER_SASL_MECHANISM_SCRAM_SHA_256)
+	if (set & KBROKER_SASL_MECHANISM_SCRAM_SHA_256)
 		kb_opt_set("sasl-mechanism", "scram-sha-256");
-	else if (set == KBROKER_SASL_MECHANISM_SCRAM_SHA_512)
+	if (set & KBROKER_SASL_MECHANISM_SCRAM_SHA_512)
 		kb_opt_set("sasl-mechanism", "scram-sha-512");
+	if (set & KBROKER_SASL_MECHANISM_PLAIN)
+		kb_opt_set("sasl-mechanism", "plain");
 }
 
 /* the settings of TLS, once the listeners are known */

@@ -118,6 +118,7 @@ static struct kt_listener *make_listener(const struct kb_nl_msg *msg)
 	listener->source.fd = -1;
 	listener->id = kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_ID]);
 	listener->client_auth = kb_attr_u8(msg->attrs[KBROKER_A_LISTENER_CLIENT_AUTH]);
+	listener->sasl = kb_attr_u8(msg->attrs[KBROKER_A_LISTENER_SASL]);
 	listener->files.certificate = strdup(kb_attr_text(msg->attrs[KBROKER_A_LISTENER_CERTIFICATE]));
 	listener->files.key = strdup(kb_attr_text(msg->attrs[KBROKER_A_LISTENER_KEY]));
 	listener->files.client_ca = strdup(kb_attr_text(msg->attrs[KBROKER_A_LISTENER_CLIENT_CA]));
@@ -138,6 +139,7 @@ static bool is_same(const struct kt_listener *listener, const struct kb_nl_msg *
 	return listener->id == kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_ID]) && take_address(msg, &address) &&
 	       !memcmp(&listener->address, &address, sizeof(address)) &&
 	       listener->client_auth == kb_attr_u8(msg->attrs[KBROKER_A_LISTENER_CLIENT_AUTH]) &&
+	       listener->sasl == kb_attr_u8(msg->attrs[KBROKER_A_LISTENER_SASL]) &&
 	       !strcmp(listener->files.certificate, kb_attr_text(msg->attrs[KBROKER_A_LISTENER_CERTIFICATE])) &&
 	       !strcmp(listener->files.key, kb_attr_text(msg->attrs[KBROKER_A_LISTENER_KEY])) &&
 	       !strcmp(listener->files.client_ca, kb_attr_text(msg->attrs[KBROKER_A_LISTENER_CLIENT_CA]));

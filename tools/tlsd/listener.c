@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "handshake.h"
+#include "hasher.h"
 #include "ktls.h"
 
 #define BACKLOG		1024
@@ -80,6 +81,15 @@ static int open_socket(struct kt_listener *listener)
 	return 0;
 }
 
+static void close_socket(struct kt_listener *listener)
+{
+	if (listener->source.fd < 0)
+		return;
+	kt_loop_forget(&listener->source);
+	close(listener->source.fd);
+	listener->source.fd = -1;
+}
+
 /* Why it is not open; the kernel and the log hear of it once. */
 static __attribute__((format(printf, 2, 3))) void explain(struct kt_listener *listener, const char *fmt, ...)
 {
@@ -144,7 +154,14 @@ static void open_listener(struct kt_listener *listener)
 void kt_listener_refresh(struct kt_listener *listener, bool force)
 {
 	struct kt_stamp now[3];
+	char why[KT_WHY_SIZE];
 
+	/* No client may send a password that another process would get. */
+	if ((listener->sasl & KBROKER_SASL_MECHANISM_PLAIN) && kt_hasher_start(why)) {
+		close_socket(listener);
+		explain(listener, "%s", why);
+		return;
+	}
 	kt_stamps_take(&listener->files, now);
 	/* A clock that was wrong may be right now. */
 	if (force || !listener->creds || memcmp(now, listener->tried, sizeof(now)))
@@ -155,10 +172,7 @@ void kt_listener_refresh(struct kt_listener *listener, bool force)
 
 void kt_listener_free(struct kt_listener *listener)
 {
-	if (listener->source.fd >= 0) {
-		kt_loop_forget(&listener->source);
-		close(listener->source.fd);
-	}
+	close_socket(listener);
 	kt_creds_put(listener->creds);
 	free(listener->files.certificate);
 	free(listener->files.key);

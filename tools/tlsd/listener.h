@@ -21,6 +21,7 @@
  * @name: the same as text
  * @files: its certificate and key
  * @client_auth: KBROKER_CLIENT_AUTH_*
+ * @sasl: its mechanisms, KBROKER_SASL_MECHANISM_*
  * @creds: what the files have; NULL: they could not be used yet
  * @tried: stamps of the files that were tried last
  * @why: why it is not open, or ""
@@ -35,6 +36,7 @@ struct kt_listener {
 	char name[64];
 	struct kt_files files;
 	uint8_t client_auth;
+	uint8_t sasl;
 	struct kt_creds *creds;
 	struct kt_stamp tried[3];
 	char why[KT_WHY_SIZE];

@@ -591,6 +591,9 @@ definitions:
       -
         name: scram-sha-512
         doc: SCRAM-SHA-512
+      -
+        name: plain
+        doc: PLAIN, which sends the password and needs TLS
   -
     type: enum
     name: acl-resource
@@ -1570,10 +1573,10 @@ attribute-sets:
         enum-as-flags: true
         doc: |
           Mechanisms with which clients can authenticate. A listener with this attribute
-          serves nobody else.
+          serves nobody else. PLAIN needs certificate.
         checks:
           min: 1
-          max: 3
+          max: 7
   -
     name: listener-params
     subset-of: listener
@@ -3134,8 +3137,8 @@ attribute-sets:
   -
     name: credential
     doc: |
-      What is kept of a password for SCRAM (RFC 5802). The password itself never
-      reaches the kernel. Replies have the mechanism and the iterations only.
+      What is kept of a password for SCRAM (RFC 5802). The password itself is in no
+      message. Replies have the mechanism and the iterations only.
     attributes:
       -
         name: mechanism
@@ -3172,6 +3175,21 @@ attribute-sets:
         checks:
           min-len: 32
           max-len: digest-max
+  -
+    name: hasher
+    doc: The file through which the TLS daemon hashes the passwords that clients send with PLAIN.
+    attributes:
+      -
+        name: broker
+        type: string
+        doc: Name of the broker; requests may omit it.
+        checks:
+          max-len: broker-name-max
+      -
+        name: fd
+        type: u32
+        byte-order: big-endian
+        doc: New file descriptor of the requesting process, with close-on-exec.
 
 operations:
   list:
@@ -4316,6 +4334,18 @@ operations:
           attributes: [ broker, id, fd ]
         reply:
           attributes: [ broker, id ]
+    -
+      name: hasher-new
+      doc: |
+        Open the file that linux/kbroker_hasher.h describes. Sent by the TLS daemon.
+        Refused while the file is open (EBUSY), and if no listener offers PLAIN (ENOENT).
+      attribute-set: hasher
+      flags: [ admin-perm ]
+      do:
+        request:
+          attributes: [ broker ]
+        reply:
+          attributes: [ broker, fd ]
 
 mcast-groups:
   list:

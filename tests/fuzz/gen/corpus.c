@@ -288,6 +288,7 @@ static void save_scram(const char *top)
 	for (i = 0; i < sizeof(messages) / sizeof(messages[0]); i++)
 		save(top, "scram", (int)i, messages[i].kind, (const u8 *)messages[i].text,
 		     strlen(messages[i].text));
+	save(top, "scram", (int)i, 3, (const u8 *)"user\0user\0pencil", 16);
 }
 
 int main(int argc, char **argv)

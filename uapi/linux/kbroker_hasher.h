@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: GPL-2.0-only WITH Linux-syscall-note */
+/*
+ * The file through which kbroker-tlsd hashes the passwords that clients send with SASL PLAIN. The
+ * netlink command hasher-new opens it. A broker has one, and it is open once at most. Passwords do not
+ * travel over netlink, where monitors would see them and buffers are not wiped.
+ *
+ * read() waits for a password and returns one struct kbroker_hash_job, oldest first. Several threads
+ * can wait at once; each job is returned once. It returns 0 when the broker stops: then close the file.
+ *
+ * write() takes one struct kbroker_hash_result. It fails with ENOENT if nobody waits for it any more.
+ *
+ * Both fail with EINVAL if the size is not that of the struct. When the file is closed, the clients of
+ * jobs that were read and have no result are disconnected. Integers are in the byte order of the machine.
+ */
+#ifndef _UAPI_LINUX_KBROKER_HASHER_H
+#define _UAPI_LINUX_KBROKER_HASHER_H
+
+#include <linux/types.h>
+
+#include <linux/kbroker_netlink.h>
+
+/* Longest password, bytes */
+#define KBROKER_HASH_PASSWORD_MAX	1024
+/* Each password is hashed with HMAC-SHA-256 (index 0), and with HMAC-SHA-512 (index 1). */
+#define KBROKER_HASHES			2
+
+/**
+ * struct kbroker_hash_params - parameters of PBKDF2 (RFC 8018)
+ * @iterations: at least 1
+ * @padding: so many more iterations are to be computed and thrown away, so that all jobs take the
+ *	same time; at least 1
+ * @salt_len: bytes of @salt
+ * @salt: the salt
+ */
+struct kbroker_hash_params {
+	__u32 iterations;
+	__u32 padding;
+	__u32 salt_len;
+	__u8 salt[KBROKER_SALT_MAX];
+};
+
+/**
+ * struct kbroker_hash_job - a password to hash
+ * @id: for the result
+ * @password_len: bytes of @password
+ * @reserved: 0
+ * @password: the password
+ * @params: for each hash function
+ *
+ * It does not say whose password it is, or whether that user exists.
+ */
+struct kbroker_hash_job {
+	__u64 id;
+	__u32 password_len;
+	__u32 reserved;
+	__u8 password[KBROKER_HASH_PASSWORD_MAX];
+	struct kbroker_hash_params params[KBROKER_HASHES];
+};
+
+/**
+ * struct kbroker_hash_result - the hashes of a password
+ * @id: of the job
+ * @salted: for each hash function, as many bytes as its digest has
+ */
+struct kbroker_hash_result {
+	__u64 id;
+	__u8 salted[KBROKER_HASHES][KBROKER_DIGEST_MAX];
+};
+
+#endif /* _UAPI_LINUX_KBROKER_HASHER_H */
