@@ -65,9 +65,9 @@ DAEMON_LIBS := $(wildcard $(RAFT)/lib/*/libraft.a) $(shell $(PKG_CONFIG) --libs 
 	   -luv -llz4 -lgnutls -lhogweed -lgmp -lpthread
 DAEMON	:= $(if $(wildcard $(RAFT)/include/raft.h),$(BUILD)/kbrokerd)
 
-# kbroker-tlsd needs GnuTLS
+# kbroker-tlsd needs GnuTLS and PCRE2
 TLSD_OBJ := $(patsubst $(TOP)/tools/%.c,$(BUILD)/%.o,$(wildcard $(TOP)/tools/tlsd/*.c))
-TLSD	:= $(if $(shell $(PKG_CONFIG) --exists gnutls && echo yes),$(BUILD)/kbroker-tlsd)
+TLSD	:= $(if $(shell $(PKG_CONFIG) --exists gnutls libpcre2-8 && echo yes),$(BUILD)/kbroker-tlsd)
 
 all: $(DAEMON) $(TLSD) $(BUILD)/kbroker $(BUILD)/libkbroker.a $(BUILD)/libkbroker.so.0 $(MAN) $(BUILD)/completion/kbroker
 
@@ -90,7 +90,7 @@ $(BUILD)/kbrokerd: $(DAEMON_OBJ) $(NETLINK_OBJ) $(BUILD)/libkbroker.a
 
 $(BUILD)/kbroker-tlsd: $(TLSD_OBJ) $(NETLINK_OBJ)
 	@echo "  LD      $(notdir $@)"
-	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(shell $(PKG_CONFIG) --libs libnl-3.0 libnl-genl-3.0 gnutls) -lpthread
+	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(shell $(PKG_CONFIG) --libs libnl-3.0 libnl-genl-3.0 gnutls libpcre2-8) -lpthread
 
 $(BUILD)/tlsd/%.o: $(TOP)/tools/tlsd/%.c | packages
 	@mkdir -p $(dir $@)

@@ -25,6 +25,9 @@ struct kbr_entry_list;
 /* The kind of the entries that are users */
 #define KBR_USER_ENTRY	"user"
 
+/* What is before a user's name in a principal */
+#define KBR_USER_PREFIX	"User:"
+
 /* The mechanisms of SCRAM; bit N of a set is KBROKER_SASL_MECHANISM_* */
 enum kbr_scram_kind {
 	KBR_SCRAM_SHA_256,

@@ -23,13 +23,15 @@ const struct kbr_server_ops *kbr_server(void)
 KBR_EXPORT_IF_KUNIT(kbr_server);
 
 struct kbr_listener_tls *kbr_listener_tls_create(const char *certificate, const char *key,
-						 const char *client_ca, u8 client_auth)
+						 const char *client_ca, u8 client_auth,
+						 const char *principal_rules)
 {
 	size_t certificate_size = strlen(certificate) + 1, key_size = strlen(key) + 1;
-	size_t ca_size = strlen(client_ca) + 1;
+	size_t ca_size = strlen(client_ca) + 1, rules_size = strlen(principal_rules) + 1;
 	struct kbr_listener_tls *tls;
 
-	tls = kmalloc(struct_size(tls, text, certificate_size + key_size + ca_size), GFP_KERNEL);
+	tls = kmalloc(struct_size(tls, text, certificate_size + key_size + ca_size + rules_size),
+		      GFP_KERNEL);
 	if (!tls)
 		return NULL;
 	kref_init(&tls->ref);
@@ -37,6 +39,8 @@ struct kbr_listener_tls *kbr_listener_tls_create(const char *certificate, const 
 	tls->certificate = memcpy(tls->text, certificate, certificate_size);
 	tls->key = memcpy(tls->text + certificate_size, key, key_size);
 	tls->client_ca = memcpy(tls->text + certificate_size + key_size, client_ca, ca_size);
+	tls->principal_rules = memcpy(tls->text + certificate_size + key_size + ca_size, principal_rules,
+				      rules_size);
 	return tls;
 }
 

@@ -37,7 +37,8 @@ struct socket;
  * @certificate: path of the server's certificate
  * @key: path of its private key
  * @client_ca: path of the certificates that clients' are checked with, or ""
- * @text: the paths
+ * @principal_rules: make principals of the subjects of those, or ""
+ * @text: the paths and the rules
  *
  * The module only keeps them for the TLS daemon, which reads the files.
  */
@@ -47,6 +48,7 @@ struct kbr_listener_tls {
 	const char *certificate;
 	const char *key;
 	const char *client_ca;
+	const char *principal_rules;
 	char text[];
 };
 
@@ -114,11 +116,13 @@ struct kbr_listener_info {
  * struct kbr_tls_client - what the TLS daemon knows of a client
  * @cipher: version of TLS and cipher
  * @subject: of its certificate, or ""
+ * @name: of its principal, without "User:"; or ""
  * @node: the cluster's daemon has accepted it for the broker with this node.id; -1: a client
  */
 struct kbr_tls_client {
 	const char *cipher;
 	const char *subject;
+	const char *name;
 	s32 node;
 };
 
@@ -144,7 +148,7 @@ struct kbr_tls_client {
  * @idle_ms: since the last byte in either direction
  * @cipher: version of TLS and cipher, or "": it is not encrypted
  * @subject: of the client's certificate, which was verified, or ""
- * @user: user that the client has proved to be, or ""
+ * @user: name of the principal that the client has proved to be, or ""
  * @node: node.id of the other broker, if the daemons of the cluster have made it; else -1
  */
 struct kbr_connection_info {
@@ -165,7 +169,7 @@ struct kbr_connection_info {
 	s64 idle_ms;
 	char cipher[KBR_CIPHER_MAX + 1];
 	char subject[KBR_SUBJECT_MAX + 1];
-	char user[KBR_USER_NAME_MAX + 1];
+	char user[KBR_SUBJECT_MAX + 1];
 	s32 node;
 };
 
@@ -215,9 +219,10 @@ void kbr_server_register(const struct kbr_server_ops *ops);
 /** kbr_server() - what was registered; never NULL once the module has loaded */
 const struct kbr_server_ops *kbr_server(void);
 
-/** kbr_listener_tls_create() - with one reference; @client_ca may be ""; NULL without memory */
+/** kbr_listener_tls_create() - with one reference; @client_ca and @principal_rules may be ""; NULL without memory */
 struct kbr_listener_tls *kbr_listener_tls_create(const char *certificate, const char *key,
-						 const char *client_ca, u8 client_auth);
+						 const char *client_ca, u8 client_auth,
+						 const char *principal_rules);
 /** kbr_listener_params_hold() - @params is a copy now, and holds what it points to */
 void kbr_listener_params_hold(const struct kbr_listener_params *params);
 /** kbr_listener_params_drop() - @params goes away */

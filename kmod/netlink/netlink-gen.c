@@ -112,7 +112,7 @@ static const struct nla_policy kbroker_config_get_nl_policy[KBROKER_A_CONFIG_ENT
 	[KBROKER_A_CONFIG_ENTRY_TOPIC] = { .type = NLA_NUL_STRING, .len = KBROKER_TOPIC_NAME_MAX, },
 };
 
-static const struct nla_policy kbroker_listener_new_nl_policy[KBROKER_A_LISTENER_SASL + 1] = {
+static const struct nla_policy kbroker_listener_new_nl_policy[KBROKER_A_LISTENER_PRINCIPAL_RULES + 1] = {
 	[KBROKER_A_LISTENER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 	[KBROKER_A_LISTENER_ADDRESS] = { .type = NLA_NUL_STRING, .len = KBROKER_ADDRESS_MAX, },
 	[KBROKER_A_LISTENER_PORT] = { .type = NLA_BE16, },
@@ -125,6 +125,7 @@ static const struct nla_policy kbroker_listener_new_nl_policy[KBROKER_A_LISTENER
 	[KBROKER_A_LISTENER_CLIENT_CA] = { .type = NLA_NUL_STRING, .len = KBROKER_TLS_PATH_MAX, },
 	[KBROKER_A_LISTENER_CLIENT_AUTH] = NLA_POLICY_MAX(NLA_U8, 2),
 	[KBROKER_A_LISTENER_SASL] = NLA_POLICY_MASK(NLA_U8, 0x7),
+	[KBROKER_A_LISTENER_PRINCIPAL_RULES] = { .type = NLA_NUL_STRING, .len = KBROKER_PRINCIPAL_RULES_MAX, },
 };
 
 static const struct nla_policy kbroker_listener_get_nl_policy[KBROKER_A_LISTENER_ID + 1] = {
@@ -280,6 +281,7 @@ static const struct nla_policy kbroker_connection_new_nl_policy[KBROKER_A_CONNEC
 	[KBROKER_A_CONNECTION_TLS] = { .type = NLA_NUL_STRING, .len = KBROKER_CONFIG_NAME_MAX, },
 	[KBROKER_A_CONNECTION_SUBJECT] = { .type = NLA_NUL_STRING, .len = KBROKER_SUBJECT_MAX, },
 	[KBROKER_A_CONNECTION_NODE] = NLA_POLICY_FULL_RANGE(NLA_BE32, &kbroker_a_connection_node_range),
+	[KBROKER_A_CONNECTION_PRINCIPAL] = { .type = NLA_NUL_STRING, .len = KBROKER_PRINCIPAL_MAX, },
 };
 
 static const struct nla_policy kbroker_transaction_get_nl_policy[KBROKER_A_TRANSACTION_ID + 1] = {
@@ -478,7 +480,7 @@ const struct genl_ops kbroker_nl_ops[53] = {
 		.cmd = KBROKER_CMD_LISTENER_NEW,
 		.doit = kbroker_nl_listener_new_doit,
 		.policy = kbroker_listener_new_nl_policy,
-		.maxattr = KBROKER_A_LISTENER_SASL,
+		.maxattr = KBROKER_A_LISTENER_PRINCIPAL_RULES,
 		.flags = GENL_ADMIN_PERM,
 	},
 	{

@@ -10,6 +10,7 @@
 #include <linux/user_namespace.h>
 #include <net/sock.h>
 
+#include "auth/user.h"
 #include "base/kunit.h"
 #include "control/config_set.h"
 #include "kbr_genetlink.h"
@@ -179,6 +180,16 @@ int kbr_nl_check_filled(const struct nlattr *attr, struct netlink_ext_ack *extac
 	if (!attr || *(const char *)nla_data(attr))
 		return kbr_nl_check_text(attr, extack);
 	NL_SET_ERR_MSG_ATTR(extack, attr, "the string must not be empty");
+	return -EINVAL;
+}
+
+/** kbr_nl_check_principal() - as kbr_nl_check_text(), and refuse what is not "User:" and a name */
+int kbr_nl_check_principal(const struct nlattr *attr, struct netlink_ext_ack *extack)
+{
+	if (!attr || (str_has_prefix(nla_data(attr), KBR_USER_PREFIX) &&
+		      nla_len(attr) > sizeof(KBR_USER_PREFIX)))
+		return kbr_nl_check_text(attr, extack);
+	NL_SET_ERR_MSG_ATTR(extack, attr, "a principal is \"User:\" and a name");
 	return -EINVAL;
 }
 

@@ -121,6 +121,7 @@ int kbr_nl_check_text(const struct nlattr *attr, struct netlink_ext_ack *extack)
 int kbr_nl_check_filled(const struct nlattr *attr, struct netlink_ext_ack *extack);
 int kbr_nl_parse_entry(struct nlattr **tb, int max, const struct nlattr *nest,
 		       const struct nla_policy *policy, struct netlink_ext_ack *extack);
+int kbr_nl_check_principal(const struct nlattr *attr, struct netlink_ext_ack *extack);
 int kbr_nl_require(struct genl_info *info, int type, const char *what);
 int kbr_nl_get_uid(const struct nlattr *attr, kuid_t *uid, struct netlink_ext_ack *extack);
 int kbr_nl_get_gid(const struct nlattr *attr, kgid_t *gid, struct netlink_ext_ack *extack);

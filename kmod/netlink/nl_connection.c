@@ -7,6 +7,7 @@
 #include <linux/net.h>
 #include <net/sock.h>
 
+#include "auth/user.h"
 #include "netlink/nl.h"
 
 /* "User:", and the longest name or subject */
@@ -66,7 +67,7 @@ static int kbr_nl_connection_put_apis(struct sk_buff *skb, const struct kbr_conn
 static int kbr_nl_connection_put_principal(struct sk_buff *skb,
 					   const struct kbr_connection_info *info)
 {
-	const char *name = info->user[0] ? info->user : info->subject;
+	const char *name = info->user;
 	size_t size = sizeof("User:") + strlen(name);
 	struct nlattr *attr;
 
@@ -140,25 +141,35 @@ int kbroker_nl_connection_get_doit(struct sk_buff *skb, struct genl_info *info)
 	return -ENOENT;
 }
 
+/**
+ * struct kbr_nl_connection_id - the reply to a change
+ * @broker: the broker
+ * @id: of the connection
+ */
+struct kbr_nl_connection_id {
+	struct kbr_broker *broker;
+	u64 id;
+};
+
 static int kbr_nl_connection_fill_id(struct sk_buff *skb, void *obj)
 {
-	struct kbr_nl_connection *conn = obj;
+	struct kbr_nl_connection_id *conn = obj;
 
 	return nla_put_string(skb, KBROKER_A_CONNECTION_BROKER, conn->broker->name) ?:
-	       kbr_nl_put_u64(skb, KBROKER_A_CONNECTION_ID, conn->info.id);
+	       kbr_nl_put_u64(skb, KBROKER_A_CONNECTION_ID, conn->id);
 }
 
 /** kbroker_nl_connection_del_doit() - close a connection */
 int kbroker_nl_connection_del_doit(struct sk_buff *skb, struct genl_info *info)
 {
-	struct kbr_nl_connection conn = { .broker = kbr_nl_broker(info) };
+	struct kbr_nl_connection_id conn = { .broker = kbr_nl_broker(info) };
 	struct kbr_refusal why = {};
 	int err;
 
-	err = kbr_nl_connection_get_id(info, &conn.info.id);
+	err = kbr_nl_connection_get_id(info, &conn.id);
 	if (err)
 		return err;
-	err = kbr_server()->connection_close(conn.broker, conn.info.id, &why);
+	err = kbr_server()->connection_close(conn.broker, conn.id, &why);
 	if (err)
 		return kbr_nl_refused(info, err, &why, info->attrs[KBROKER_A_CONNECTION_ID], 0);
 	return kbr_nl_reply(info, kbr_nl_connection_fill_id, &conn);
@@ -189,8 +200,9 @@ struct socket *kbr_nl_get_socket(struct genl_info *info, const struct nlattr *fd
 /** kbroker_nl_connection_new_doit() - serve a client or a broker that a daemon has accepted */
 int kbroker_nl_connection_new_doit(struct sk_buff *skb, struct genl_info *info)
 {
-	struct kbr_nl_connection conn = { .broker = kbr_nl_broker(info) };
+	struct kbr_nl_connection_id conn = { .broker = kbr_nl_broker(info) };
 	const struct nlattr *listener = info->attrs[KBROKER_A_CONNECTION_LISTENER];
+	const struct nlattr *principal = info->attrs[KBROKER_A_CONNECTION_PRINCIPAL];
 	const struct nlattr *subject = info->attrs[KBROKER_A_CONNECTION_SUBJECT];
 	const struct nlattr *cipher = info->attrs[KBROKER_A_CONNECTION_TLS];
 	const struct nlattr *node = info->attrs[KBROKER_A_CONNECTION_NODE];
@@ -204,13 +216,15 @@ int kbroker_nl_connection_new_doit(struct sk_buff *skb, struct genl_info *info)
 	err = (node ? 0 : kbr_nl_require(info, KBROKER_A_CONNECTION_LISTENER,
 					 "the request needs the listener's id")) ?:
 	      kbr_nl_check_filled(subject, info->extack) ?:
-	      kbr_nl_check_filled(cipher, info->extack);
+	      kbr_nl_check_filled(cipher, info->extack) ?:
+	      kbr_nl_check_principal(principal, info->extack);
 	if (err)
 		return err;
 	if (node)
 		client.node = kbr_nl_get_u32(node);
 	if (subject)
 		client.subject = nla_data(subject);
+	client.name = principal ? nla_data(principal) + strlen(KBR_USER_PREFIX) : client.subject;
 	if (cipher)
 		client.cipher = nla_data(cipher);
 	sock = kbr_nl_get_socket(info, info->attrs[KBROKER_A_CONNECTION_FD]);
@@ -219,7 +233,7 @@ int kbroker_nl_connection_new_doit(struct sk_buff *skb, struct genl_info *info)
 	/* The daemon hears of the listeners before the broker runs. */
 	err = kbr_broker_check_running(conn.broker, &why) ?:
 	      kbr_server()->connection_add(conn.broker, node ? 0 : kbr_nl_get_u32(listener), sock,
-					   &client, &conn.info.id, &why);
+					   &client, &conn.id, &why);
 	if (!err)
 		return kbr_nl_reply(info, kbr_nl_connection_fill_id, &conn);
 	sockfd_put(sock);

@@ -50,6 +50,8 @@ static int kbr_nl_listener_put_tls(struct sk_buff *skb, const struct kbr_nl_list
 	    nla_put_string(skb, KBROKER_A_LISTENER_KEY, tls->key) ||
 	    (tls->client_ca[0] &&
 	     nla_put_string(skb, KBROKER_A_LISTENER_CLIENT_CA, tls->client_ca)) ||
+	    (tls->principal_rules[0] &&
+	     nla_put_string(skb, KBROKER_A_LISTENER_PRINCIPAL_RULES, tls->principal_rules)) ||
 	    nla_put_u8(skb, KBROKER_A_LISTENER_CLIENT_AUTH, tls->client_auth) ||
 	    nla_put_u8(skb, KBROKER_A_LISTENER_STATE, state) ||
 	    (state == KBROKER_LISTENER_STATE_FAILED &&
@@ -157,6 +159,7 @@ static int kbr_nl_listener_get_tls(struct nlattr **attrs, const struct nlattr *n
 {
 	static const u8 types[] = { KBROKER_A_LISTENER_CERTIFICATE, KBROKER_A_LISTENER_KEY,
 				    KBROKER_A_LISTENER_CLIENT_CA };
+	const struct nlattr *rules = attrs[KBROKER_A_LISTENER_PRINCIPAL_RULES];
 	const struct nlattr *auth = attrs[KBROKER_A_LISTENER_CLIENT_AUTH];
 	const char *paths[ARRAY_SIZE(types)] = {};
 	u8 client_auth;
@@ -176,6 +179,11 @@ static int kbr_nl_listener_get_tls(struct nlattr **attrs, const struct nlattr *n
 			return kbr_nl_refuse(extack, attr, -EINVAL,
 					     "the files of a TLS listener need absolute paths");
 	}
+	err = kbr_nl_check_filled(rules, extack);
+	if (err)
+		return err;
+	if (rules && !paths[2])
+		return kbr_nl_refuse(extack, rules, -EINVAL, "rules for principals need client-ca");
 	if (!paths[0] && (paths[1] || paths[2] || auth))
 		return kbr_nl_refuse(extack, nest, -EINVAL, "a TLS listener needs a certificate");
 	if (!paths[0])
@@ -187,7 +195,7 @@ static int kbr_nl_listener_get_tls(struct nlattr **attrs, const struct nlattr *n
 		return kbr_nl_refuse(extack, auth, -EINVAL,
 				     "checking the clients' certificates needs client-ca");
 	params->tls = kbr_listener_tls_create(paths[0], paths[1] ?: paths[0], paths[2] ?: "",
-					      client_auth);
+					      client_auth, rules ? nla_data(rules) : "");
 	return params->tls ? 0 : -ENOMEM;
 }
 

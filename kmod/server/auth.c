@@ -86,7 +86,7 @@ const char *kbr_conn_user(const struct kbr_conn *conn)
 {
 	if (conn->user)
 		return conn->user;
-	return conn->tls && conn->tls->subject[0] ? conn->tls->subject : "ANONYMOUS";
+	return conn->tls && conn->tls->name[0] ? conn->tls->name : "ANONYMOUS";
 }
 
 /* Only the connection's work asks. */

@@ -1104,7 +1104,7 @@ void kbr_conn_get_info(struct kbr_conn *conn, struct kbr_connection_info *info)
 		strscpy(info->cipher, conn->tls->cipher, sizeof(info->cipher));
 		strscpy(info->subject, conn->tls->subject, sizeof(info->subject));
 	}
-	user = READ_ONCE(conn->user);
+	user = READ_ONCE(conn->user) ?: conn->tls ? conn->tls->name : NULL;
 	if (user)
 		strscpy(info->user, user, sizeof(info->user));
 }

@@ -159,12 +159,14 @@ enum kbr_conn_auth {
  * @cipher: see struct kbr_connection_info
  * @node: see struct kbr_connection_info
  * @said_goodbye: the client was told that nothing follows
+ * @name: see struct kbr_tls_client; behind @subject
  * @subject: see struct kbr_connection_info
  */
 struct kbr_conn_tls {
 	char cipher[KBR_CIPHER_MAX + 1];
 	s32 node;
 	bool said_goodbye;
+	const char *name;
 	char subject[];
 };
 
@@ -377,7 +379,7 @@ void kbr_conn_charge(struct kbr_conn *conn, s64 bytes);
 bool kbr_conn_is_stranger(const struct kbr_conn *conn);
 /** kbr_conn_check_allowed() - may its client send a request of API @key now? NULL, or why not */
 const char *kbr_conn_check_allowed(const struct kbr_conn *conn, s16 key);
-/** kbr_conn_user() - its user, the subject of its certificate, or ANONYMOUS, as in Kafka. Context: its work */
+/** kbr_conn_user() - its user, the name of its certificate, or ANONYMOUS, as in Kafka. Context: its work */
 const char *kbr_conn_user(const struct kbr_conn *conn);
 /**
  * kbr_conn_identify() - make sure that the ACLs can be asked about its client

@@ -58,13 +58,14 @@ bool kbr_tls_has_said_goodbye(struct socket *sock)
 
 struct kbr_conn_tls *kbr_conn_tls_alloc(const struct kbr_tls_client *client)
 {
-	size_t subject_len = strlen(client->subject);
-	struct kbr_conn_tls *tls = kzalloc(struct_size(tls, subject, subject_len + 1), GFP_KERNEL);
+	size_t subject_size = strlen(client->subject) + 1, name_size = strlen(client->name) + 1;
+	struct kbr_conn_tls *tls = kzalloc(struct_size(tls, subject, subject_size + name_size), GFP_KERNEL);
 
 	if (!tls)
 		return NULL;
 	strscpy(tls->cipher, client->cipher, sizeof(tls->cipher));
 	tls->node = client->node;
-	memcpy(tls->subject, client->subject, subject_len);
+	memcpy(tls->subject, client->subject, subject_size);
+	tls->name = memcpy(tls->subject + subject_size, client->name, name_size);
 	return tls;
 }

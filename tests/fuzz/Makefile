@@ -12,18 +12,18 @@ SECONDS	?= 60
 CLANG	?= clang
 CCACHE	?= $(shell command -v ccache)
 PKG_CONFIG ?= pkg-config
-TARGETS	:= header records validate unpack clean reader proto group fetched devgroup groupview txn scram quota
+TARGETS	:= header records validate unpack clean reader proto group fetched devgroup groupview txn scram principal quota
 
 FUZZ_CFLAGS := -O1 -g -std=gnu11 -D_GNU_SOURCE -Wall -Wextra -Wno-sign-compare \
 	-Wno-missing-field-initializers -Werror -fno-omit-frame-pointer -MMD -MP \
 	-fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all \
 	-I$(TOP)/tools/lib/kernel-compat -I$(TOP)/kmod -I$(TOP)/uapi -I$(TOP)/tools/lib -I$(TOP)
-FUZZ_LIBS := $(shell $(PKG_CONFIG) --libs zlib liblz4 libzstd)
+FUZZ_LIBS := $(shell $(PKG_CONFIG) --libs zlib liblz4 libzstd libpcre2-8)
 
 # pack_lib.c and unpack_lib.c are the kernel's half of the seam
 SOURCES	:= $(filter-out %pack_lib.c,$(wildcard $(TOP)/kmod/codec/*.c)) \
 	$(wildcard $(TOP)/tools/lib/kernel-compat/*.c) $(TOP)/tools/lib/reader.c $(TOP)/tools/lib/message.c \
-	$(TOP)/tests/unit/message.c
+	$(TOP)/tools/tlsd/principal.c $(TOP)/tests/unit/message.c
 OBJECTS	:= $(SOURCES:$(TOP)/%.c=$(BUILD)/%.o)
 
 all: $(TARGETS:%=$(BUILD)/%) $(BUILD)/corpus

@@ -34,10 +34,10 @@ packages_for()
 {
 	case $1 in
 	build-*)    echo make gcc libc6-dev libelf1 kmod pahole perl xz-utils ;;	# and headers
-	tools)      echo make gcc libc6-dev pkg-config libnl-3-dev libnl-genl-3-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libmicrohttpd-dev libgnutls28-dev nettle-dev ;;
+	tools)      echo make gcc libc6-dev pkg-config libnl-3-dev libnl-genl-3-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libmicrohttpd-dev libgnutls28-dev libpcre2-dev nettle-dev ;;
 	vm-*)       echo qemu-system-x86 busybox-static e2fsprogs kmod cpio xz-utils iproute2 ;;
 	uml)        echo make gcc libc6-dev flex bison bc libelf-dev libssl-dev xz-utils linux-source-6.12 ccache e2fsprogs python3 kmod ;;
-	unit)       echo make gcc libc6-dev pkg-config libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev ;;
+	unit)       echo make gcc libc6-dev pkg-config libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libpcre2-dev ;;
 	instructions) echo gcc libc6-dev valgrind python3 ;;
 	daemon)     echo gcc libc6-dev libuv1-dev liblz4-dev libgnutls28-dev nettle-dev debian-archive-keyring ;;
 	install)    echo make gcc libc6-dev kmod python3-docutils
@@ -46,7 +46,7 @@ packages_for()
 			    echo "linux-headers-$(uname -r)" ;;
 	debootstrap) echo debootstrap debian-archive-keyring util-linux ;;
 	deb)        echo build-essential debhelper dh-dkms dpkg-dev lintian python3-docutils ;;
-	fuzz)       echo clang libclang-rt-14-dev llvm make libc6-dev pkg-config libzstd-dev liblz4-dev zlib1g-dev ;;
+	fuzz)       echo clang libclang-rt-14-dev llvm make libc6-dev pkg-config libzstd-dev liblz4-dev zlib1g-dev libpcre2-dev ;;
 	checks)     echo sparse perl shellcheck python3 python3-yaml python3-jsonschema linux-source-6.12 xz-utils ;;
 	selftests)  echo dmsetup python3 util-linux strace xfsprogs btrfs-progs ;;
 	docs)       echo python3-sphinx python3-docutils man-db ;;

@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# kernels: uml
 # timeout: 900
 """TLS listeners: files that cannot be used, clients with and without certificates, kcat, and a broker
 that is started with a configuration file.
 """
+import json
 import os
 import shutil
 import ssl
@@ -12,6 +14,7 @@ import subprocess
 
 from device_lib import DIR, equal, kbroker, run, say, topic, wait_for
 from listener_client import LIST_OFFSETS
+from sasl_lib import produced
 from tls_lib import (HOST, Client, Daemon, authority, certificate, clean_up, context, listen, log_text, logged, make_certificates,
                      openssl, path)
 
@@ -84,6 +87,36 @@ def clients():
     say(try_client(9095, "late"), "but not with one that has expired")
 
 
+def principal(port, name):
+    """Who the broker takes this client for, or why it is not served."""
+    clients = []
+    why = try_client(port, name, clients)
+    if why:
+        return why
+    peer = f"{HOST}:{clients[0].socket.getsockname()[1]}"
+    return [row.get("principal") for row in json.loads(kbroker("connection", "list", "--json")) if row["peer"] == peer][0]
+
+
+def rules():
+    certificate("Carol", "client", subject="/O=Example/CN=Carol")
+    certificate("dave", "client", subject="/O=Other/CN=dave")
+    out = add(9097, "server", None, "--client-ca", path("ca.pem"), "--principal-rules", "DEFAULT,RULE:(/x/")
+    say("rule 2 for principals is wrong: missing closing parenthesis" in out, "a wrong rule", out)
+    out = add(9097, "server", None, "--principal-rules", "DEFAULT")
+    say("needs --client-ca" in out, "rules without authorities", out)
+    equal("without rules the principal is the subject", principal(9094, "Carol"), "User:CN=Carol,O=Example")
+    listen(9097, "--client-ca", path("ca.pem"), "--principal-rules", "RULE:^CN=(.*?),O=Example$/$1/L")
+    equal("a rule makes another one", principal(9097, "Carol"), "User:carol")
+    why = principal(9097, "dave")
+    say("access denied" in why, "a client that no rule matches is refused", why)
+    say(logged("no rule for principals matches its subject: CN=dave,O=Other"), "and the daemon says why", log_text())
+    kbroker("acl", "add", "carol", "write", "topic:rules")
+    topic("rules")
+    kbroker("broker", "alter", "--config", "authorizer.class.name=StandardAuthorizer")
+    equal("ACLs are for that principal", [produced(Client(port, context("Carol")), "rules") for port in (9097, 9094)], [0, 29])
+    kbroker("broker", "alter", "--delete-config", "authorizer.class.name")
+
+
 def revocation(daemon):
     with open(path("ca.cnf"), "w", encoding="ascii") as out:
         out.write("[ca]\ndefault_ca=own\n[own]\ndatabase=index\ndefault_md=sha256\n")
@@ -114,10 +147,12 @@ def file_start():
     kbroker("broker", "stop")
     with open(path("server.properties"), "w", encoding="ascii") as out:
         out.write(f"log.dirs={DIR}\nlisteners=SSL://{HOST}:9096\nssl.keystore.certificate.chain={path('server.pem')}\n"
-                  f"ssl.keystore.key={path('server.key')}\nssl.client.auth=required\nssl.truststore.location={path('ca.pem')}\n")
+                  f"ssl.keystore.key={path('server.key')}\nssl.client.auth=required\nssl.truststore.location={path('ca.pem')}\n"
+                  "ssl.principal.mapping.rules=RULE:^CN=(\\\\w+)$/$1/U,DEFAULT\n")
     out = kbroker("broker", "start", "--config", path("server.properties"))
     say("does not listen" not in out, "a broker starts with a file", out)
     equal("its listener has TLS", try_client(9096, "bob"), None)
+    equal("and the file's rules", principal(9096, "bob"), "User:BOB")
     say(try_client(9096, None), "and asks for certificates")
     kbroker("broker", "stop")
     os.rename(path("server.pem"), path("away.pem"))
@@ -139,6 +174,7 @@ def work():
         return
     files()
     clients()
+    rules()
     revocation(daemon)
     kcat()
     file_start()

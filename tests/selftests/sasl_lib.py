@@ -5,6 +5,7 @@ import hashlib
 import hmac
 import struct
 
+from device_lib import batch
 from listener_client import LIST_OFFSETS, Connection, blob, string
 
 HANDSHAKE, AUTHENTICATE = 17, 36
@@ -64,6 +65,11 @@ def authenticate(client, user, password, mechanism="SCRAM-SHA-256", meanwhile=No
 def served(client):
     client.send(LIST_OFFSETS, 1, struct.pack(">ii", -1, 0))
     client.receive()
+
+
+def produced(client, name):
+    """The error code with which the broker answers a record for partition 0."""
+    return client.produce(name, 0, batch([b"x"]))[0]
 
 
 def try_login(address, user, password, mechanism="SCRAM-SHA-256", clients=None, meanwhile=None, connect=Connection):

@@ -12,7 +12,7 @@ BUILD	:= $(abspath $(KBROKER_BUILD))/unit
 COMPILERS ?= gcc
 CCACHE	?= $(shell command -v ccache)
 PKG_CONFIG ?= pkg-config
-PACKAGES := zlib liblz4 libzstd
+PACKAGES := zlib liblz4 libzstd libpcre2-8
 
 UNIT_CFLAGS := -O1 -g -std=gnu11 -D_GNU_SOURCE -Wall -Wextra -Wshadow -Wmissing-prototypes \
 	-Wstrict-prototypes -Wno-sign-compare -Wno-missing-field-initializers -Werror \
@@ -28,7 +28,7 @@ SOURCES	:= $(wildcard $(TOP)/tests/unit/*.c) \
 	$(filter-out %pack_lib.c,$(wildcard $(TOP)/kmod/codec/*.c)) \
 	$(wildcard $(TOP)/tools/lib/kernel-compat/*.c) $(wildcard $(TOP)/tools/lib/*.c) \
 	$(addprefix $(TOP)/tools/kbrokerd/,decide.c encode.c entries.c state.c apply.c controller.c request.c session.c updates.c voters.c) \
-	$(addprefix $(TOP)/tools/kbroker/,properties.c when.c)
+	$(addprefix $(TOP)/tools/kbroker/,properties.c when.c) $(TOP)/tools/tlsd/principal.c
 
 all: $(COMPILERS:%=$(BUILD)/%/unit) $(if $(filter gcc,$(COMPILERS)),$(BUILD)/gcc/replay $(BUILD)/corpus)
 
@@ -70,7 +70,7 @@ FUZZED_OBJ := $(FUZZED:%=$(BUILD)/gcc/tests/fuzz/%.o)
 $(FUZZED_OBJ): MORE_CFLAGS = -I$(TOP) -Wno-shadow -DLLVMFuzzerTestOneInput=fuzz_target_$(basename $(@F))
 $(BUILD)/gcc/tests/fuzz/gen/corpus.o: MORE_CFLAGS = -I$(TOP) -I$(TOP)/tests/fuzz -Wno-shadow
 SHARED_OBJ := $(patsubst $(TOP)/%.c,$(BUILD)/gcc/%.o,$(TOP)/tests/unit/message.c \
-	$(filter $(TOP)/kmod/codec/% $(TOP)/tools/lib/kernel-compat/% %/reader.c %/lib/message.c,$(SOURCES)))
+	$(filter $(TOP)/kmod/codec/% $(TOP)/tools/lib/kernel-compat/% %/reader.c %/lib/message.c %/tlsd/principal.c,$(SOURCES)))
 
 $(BUILD)/gcc/replay: $(BUILD)/gcc/tests/fuzz/replay.o $(FUZZED_OBJ) $(SHARED_OBJ)
 	@gcc -fsanitize=address,undefined -o $@ $^ $(UNIT_LIBS)

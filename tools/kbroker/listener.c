@@ -313,6 +313,10 @@ int kb_listeners_check(void)
 		return kb_usage("--key, --client-ca and --client-auth need --certificate");
 	if (kb_opt_has("client-auth") && strcmp(kb_opt_get("client-auth"), "none") && !kb_opt_has("client-ca"))
 		return kb_usage("--client-auth %s needs --client-ca FILE", kb_opt_get("client-auth"));
+	if (kb_opt_has("principal-rules") && !kb_opt_has("client-ca"))
+		return kb_usage("--principal-rules needs --client-ca FILE");
+	if (kb_opt_has("principal-rules") && strlen(kb_opt_get("principal-rules")) > KBROKER_PRINCIPAL_RULES_MAX)
+		return kb_usage("--principal-rules: the rules have more than %d bytes", KBROKER_PRINCIPAL_RULES_MAX);
 	return kb_listener_check_user();
 }
 
@@ -336,6 +340,8 @@ static void put_tls(struct nl_msg *msg)
 	put_path(msg, KBROKER_A_LISTENER_CERTIFICATE, "certificate");
 	put_path(msg, KBROKER_A_LISTENER_KEY, "key");
 	put_path(msg, KBROKER_A_LISTENER_CLIENT_CA, "client-ca");
+	if (kb_opt_has("principal-rules"))
+		kb_put_text(msg, KBROKER_A_LISTENER_PRINCIPAL_RULES, kb_opt_get("principal-rules"));
 	if (auth && !strcmp(auth, "required"))
 		val = KBROKER_CLIENT_AUTH_REQUIRED;
 	else if (auth && !strcmp(auth, "requested"))

@@ -16,7 +16,9 @@
 	{ "key", 0, "FILE", "PEM file with the certificate's private key (default: the --certificate FILE)" }, \
 	{ "client-ca", 0, "FILE", "PEM file with the authorities that issue the clients' certificates" }, \
 	{ "client-auth", 0, "none|requested|required", \
-	  "whether clients need a certificate (default: required with --client-ca, else none)" }
+	  "whether clients need a certificate (default: required with --client-ca, else none)" }, \
+	{ "principal-rules", 0, "RULES", \
+	  "how the subject of a client's certificate becomes its principal, as in Kafka's ssl.principal.mapping.rules" }
 
 /* of listeners whose clients must authenticate */
 #define KB_OPT_SASL_MECHANISM { "sasl-mechanism", 0, "scram-sha-256|scram-sha-512|plain", \

@@ -209,6 +209,7 @@ const struct kb_attr_def kb_listener_attrs[] = {
 	{ KBROKER_A_LISTENER_KEY, KB_ATTR_TEXT, "key" },
 	{ KBROKER_A_LISTENER_CLIENT_CA, KB_ATTR_TEXT, "client_ca" },
 	{ KBROKER_A_LISTENER_CLIENT_AUTH, KB_ATTR_WORD, "client_auth", WORDS(client_auths) },
+	{ KBROKER_A_LISTENER_PRINCIPAL_RULES, KB_ATTR_TEXT, "principal_rules" },
 	{ KBROKER_A_LISTENER_VALID_UNTIL_MS, KB_ATTR_U64, "valid_until_ms" },
 	{ KBROKER_A_LISTENER_SASL, KB_ATTR_BITS, "sasl", WORDS(mechanisms) },
 	{ 0 }

@@ -45,13 +45,12 @@ static const char *const own[] = {
 	"listener.security.protocol.map", "controller.listener.names",
 	"ssl.keystore.location", "ssl.keystore.type", "ssl.keystore.certificate.chain", "ssl.keystore.key",
 	"ssl.truststore.location", "ssl.truststore.type", "ssl.truststore.certificates", "ssl.client.auth",
-	"sasl.enabled.mechanisms",
+	"ssl.principal.mapping.rules", "sasl.enabled.mechanisms",
 };
 
 #define BY_DAEMON	"kbrokerd controls clusters, see kbroker-cluster(8)"
 #define BY_USERS	"'kbroker user' manages the users that clients can authenticate as"
 #define NO_TOKENS	"there are no delegation tokens"
-#define NO_MAPPING	"clients act as the user of their listener, see kbroker-listener(8)"
 #define BY_KERNEL	"the kernel manages threads, queues and buffers"
 #define NO_JMX		"there is no JMX; 'kbroker monitor' reports changes"
 #define NO_MUTATIONS	"there is no limit for changes of topics"
@@ -86,14 +85,13 @@ static const struct {
 	{ "ssl.keystore.password", "PEM files have no password" },
 	{ "ssl.truststore.password", "PEM files have no password" },
 	{ "ssl.endpoint.identification.algorithm", "clients have this setting" },
-	{ "ssl.principal.mapping.rules", NO_MAPPING },
 	{ "ssl.*", "GnuTLS makes the handshakes, see kbroker-tlsd(8)" },
 	{ "sasl.mechanism.inter.broker.protocol", BY_DAEMON },
 	{ "sasl.*", BY_USERS },
 	{ "security.inter.broker.protocol", "brokers do not encrypt what they send each other" },
 	{ "security.*", "GnuTLS makes the handshakes, see kbroker-tlsd(8)" },
 	{ "listener.name.*", "all TLS listeners of this file use ssl.*; 'kbroker listener add' adds others" },
-	{ "principal.builder.class", NO_MAPPING },
+	{ "principal.builder.class", "a principal is a user, or what ssl.principal.mapping.rules make of a certificate" },
 	{ "password.encoder.*", "kbroker stores no passwords" },
 	{ "delegation.token.*", NO_TOKENS },
 	{ "transaction*", "kbroker needs no such setting for transactions" },
@@ -521,6 +519,18 @@ static void take_mechanisms(struct kb_server_file *file)
 		kb_opt_set("sasl-mechanism", "plain");
 }
 
+static void take_principal_rules(struct kb_server_file *file)
+{
+	const struct kb_property *prop = kb_properties_find(&file->props, "ssl.principal.mapping.rules");
+
+	if (!prop || !prop->value[0] || !strcasecmp(prop->value, "DEFAULT") || kb_opt_has("principal-rules"))
+		return;
+	if (kb_opt_has("client-ca"))
+		kb_opt_set("principal-rules", prop->value);
+	else
+		ignore(file, prop, "no listener asks for certificates (ssl.client.auth)");
+}
+
 /* the settings of TLS, once the listeners are known */
 static int take_tls(struct kb_server_file *file)
 {
@@ -539,8 +549,8 @@ static int take_tls(struct kb_server_file *file)
 }
 
 /*
- * Does @prop ask one listener for certificates of clients? To ignore that would let in everybody
- * whom it keeps out.
+ * Does @prop ask one listener for certificates of clients, or name them there? To ignore that would let in
+ * everybody whom it keeps out.
  */
 static bool asks_for_certificates(const struct kb_property *prop)
 {
@@ -548,7 +558,7 @@ static bool asks_for_certificates(const struct kb_property *prop)
 
 	if (strncmp(prop->name, prefix, strlen(prefix)))
 		return false;
-	return strstr(prop->name, trust) ||
+	return strstr(prop->name, trust) || strstr(prop->name, ".ssl.principal.mapping.rules") ||
 	       (strstr(prop->name, auth) && strcasecmp(prop->value, "none"));
 }
 
@@ -577,7 +587,7 @@ static int take(struct kb_server_file *file, const struct kb_property *prop)
 	if (!strcmp(prop->name, "listeners"))
 		return take_listeners(file, prop);
 	if (asks_for_certificates(prop))
-		return kb_fail(EINVAL, "all TLS listeners of the file have the same ssl.client.auth and truststore",
+		return kb_fail(EINVAL, "all TLS listeners of the file have the same ssl.client.auth, truststore and rules",
 			       "%s is not supported", prop->name);
 	/* take_listeners() and take_tls() look into the others */
 	for (i = 0; i < ARRAY_SIZE(own); i++)
@@ -652,6 +662,8 @@ int kb_server_file_load(struct kb_server_file *file, const char *daemon)
 		take_mechanisms(file);
 	if (ret == KB_OK)
 		ret = take_tls(file);
+	if (ret == KB_OK)
+		take_principal_rules(file);
 	set_where(file, 0);
 	return ret;
 }

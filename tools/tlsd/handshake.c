@@ -42,6 +42,8 @@
  * @missing: the client has sent none
  * @subject: of the client's certificate, or ""
  * @is_long: it does not fit there
+ * @name: what the listener's rules make of it, or ""
+ * @nameless: why they make nothing of it, or NULL
  */
 struct handshake {
 	struct kt_source source;
@@ -58,6 +60,8 @@ struct handshake {
 	bool missing;
 	bool is_long;
 	char subject[KBROKER_SUBJECT_MAX + 1];
+	char name[KBROKER_SUBJECT_MAX + 1];
+	const char *nameless;
 };
 
 /* Oldest first. A refused one stays in its place, but ends sooner. */
@@ -101,7 +105,8 @@ static void log_refusal(const struct handshake *hs, const char *why)
 {
 	char peer[64];
 
-	kt_log_client("%s: refused %s: %s", hs->listener->name, kt_address_text(&hs->peer, peer, sizeof(peer)), why);
+	kt_log_client("%s: refused %s: %s%s%s", hs->listener->name, kt_address_text(&hs->peer, peer, sizeof(peer)), why,
+		      hs->nameless ? ": " : "", hs->nameless ? hs->subject : "");
 }
 
 /* What is wrong with a client's certificate, as an alert for the client and a sentence for the log */
@@ -125,6 +130,10 @@ static const char *certificate_fault(const struct handshake *hs, gnutls_alert_de
 	};
 	size_t i;
 
+	if (hs->nameless) {
+		*alert = GNUTLS_A_ACCESS_DENIED;
+		return hs->nameless;
+	}
 	if (hs->missing) {
 		*alert = gnutls_protocol_get_version(hs->session) == GNUTLS_TLS1_3 ? GNUTLS_A_CERTIFICATE_REQUIRED :
 			 GNUTLS_A_HANDSHAKE_FAILURE;
@@ -239,7 +248,12 @@ static int check_client(gnutls_session_t session)
 	}
 	if (gnutls_certificate_verify_peers(session, &purpose, 1, &hs->status) < 0 || hs->status)
 		return 1;
-	return take_subject(hs) != 0;
+	if (take_subject(hs))
+		return 1;
+	/* With SASL the client is its user. */
+	if (hs->listener->rules && !hs->listener->sasl)
+		hs->nameless = kt_rules_apply(hs->listener->rules, hs->subject, hs->name);
+	return !!hs->nameless;
 }
 
 /* ---- progress ---- */
@@ -275,7 +289,7 @@ static void hand_over(struct handshake *hs)
 	if (err)
 		snprintf(why, sizeof(why), "the kernel cannot encrypt this connection: %s", strerror(-err));
 	else
-		err = kt_kernel_serve(hs->listener, hs->source.fd, cipher, hs->subject, why);
+		err = kt_kernel_serve(hs->listener, hs->source.fd, cipher, hs->subject, hs->name, why);
 	if (err)
 		log_refusal(hs, why);
 	end(hs);

@@ -122,7 +122,8 @@ static struct kt_listener *make_listener(const struct kb_nl_msg *msg)
 	listener->files.certificate = strdup(kb_attr_text(msg->attrs[KBROKER_A_LISTENER_CERTIFICATE]));
 	listener->files.key = strdup(kb_attr_text(msg->attrs[KBROKER_A_LISTENER_KEY]));
 	listener->files.client_ca = strdup(kb_attr_text(msg->attrs[KBROKER_A_LISTENER_CLIENT_CA]));
-	if (listener->files.certificate && listener->files.key && listener->files.client_ca &&
+	listener->rules_text = strdup(kb_attr_text(msg->attrs[KBROKER_A_LISTENER_PRINCIPAL_RULES]));
+	if (listener->files.certificate && listener->files.key && listener->files.client_ca && listener->rules_text &&
 	    take_address(msg, &listener->address)) {
 		kt_address_text(&listener->address, listener->name, sizeof(listener->name));
 		return listener;
@@ -140,6 +141,7 @@ static bool is_same(const struct kt_listener *listener, const struct kb_nl_msg *
 	       !memcmp(&listener->address, &address, sizeof(address)) &&
 	       listener->client_auth == kb_attr_u8(msg->attrs[KBROKER_A_LISTENER_CLIENT_AUTH]) &&
 	       listener->sasl == kb_attr_u8(msg->attrs[KBROKER_A_LISTENER_SASL]) &&
+	       !strcmp(listener->rules_text, kb_attr_text(msg->attrs[KBROKER_A_LISTENER_PRINCIPAL_RULES])) &&
 	       !strcmp(listener->files.certificate, kb_attr_text(msg->attrs[KBROKER_A_LISTENER_CERTIFICATE])) &&
 	       !strcmp(listener->files.key, kb_attr_text(msg->attrs[KBROKER_A_LISTENER_KEY])) &&
 	       !strcmp(listener->files.client_ca, kb_attr_text(msg->attrs[KBROKER_A_LISTENER_CLIENT_CA]));
@@ -243,9 +245,9 @@ void kt_kernel_report(struct kt_listener *listener)
 }
 
 int kt_kernel_serve(const struct kt_listener *listener, int fd, const char *cipher, const char *subject,
-		    char why[KT_WHY_SIZE])
+		    const char *name, char why[KT_WHY_SIZE])
 {
-	char reason[KB_NL_REASON_SIZE];
+	char reason[KB_NL_REASON_SIZE], principal[KBROKER_PRINCIPAL_MAX + 1];
 	struct nl_msg *msg;
 	int err;
 
@@ -259,6 +261,9 @@ int kt_kernel_serve(const struct kt_listener *listener, int fd, const char *ciph
 	kb_put_text(msg, KBROKER_A_CONNECTION_TLS, cipher);
 	if (subject[0])
 		kb_put_text(msg, KBROKER_A_CONNECTION_SUBJECT, subject);
+	snprintf(principal, sizeof(principal), "User:%s", name);
+	if (name[0])
+		kb_put_text(msg, KBROKER_A_CONNECTION_PRINCIPAL, principal);
 	err = kb_nl_exchange(&requests, msg, NULL, NULL);
 	nlmsg_free(msg);
 	if (err)

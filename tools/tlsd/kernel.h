@@ -21,11 +21,12 @@ void kt_kernel_report(struct kt_listener *listener);
  * @fd: its socket, which the caller closes
  * @cipher: version of TLS and cipher
  * @subject: of its certificate, or ""
+ * @name: of its principal; "": the subject
  * @why: gets the reason of a refusal
  *
  * Return: 0 or a negative errno.
  */
 int kt_kernel_serve(const struct kt_listener *listener, int fd, const char *cipher, const char *subject,
-		    char why[KT_WHY_SIZE]);
+		    const char *name, char why[KT_WHY_SIZE]);
 
 #endif /* KBROKER_TLSD_KERNEL_H */

@@ -151,13 +151,23 @@ static void open_listener(struct kt_listener *listener)
 	}
 }
 
+static bool can_name_clients(struct kt_listener *listener, char why[KT_WHY_SIZE])
+{
+	if (listener->rules_text[0] && !listener->rules) {
+		listener->rules = kt_rules_parse(listener->rules_text, why);
+		if (!listener->rules)
+			return false;
+	}
+	/* No client may send a password that another process would get. */
+	return !(listener->sasl & KBROKER_SASL_MECHANISM_PLAIN) || !kt_hasher_start(why);
+}
+
 void kt_listener_refresh(struct kt_listener *listener, bool force)
 {
 	struct kt_stamp now[3];
 	char why[KT_WHY_SIZE];
 
-	/* No client may send a password that another process would get. */
-	if ((listener->sasl & KBROKER_SASL_MECHANISM_PLAIN) && kt_hasher_start(why)) {
+	if (!can_name_clients(listener, why)) {
 		close_socket(listener);
 		explain(listener, "%s", why);
 		return;
@@ -174,6 +184,8 @@ void kt_listener_free(struct kt_listener *listener)
 {
 	close_socket(listener);
 	kt_creds_put(listener->creds);
+	kt_rules_free(listener->rules);
+	free(listener->rules_text);
 	free(listener->files.certificate);
 	free(listener->files.key);
 	free(listener->files.client_ca);

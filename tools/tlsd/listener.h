@@ -9,6 +9,7 @@
 
 #include "creds.h"
 #include "loop.h"
+#include "principal.h"
 
 /**
  * struct kt_listener - a listener with TLS
@@ -22,6 +23,8 @@
  * @files: its certificate and key
  * @client_auth: KBROKER_CLIENT_AUTH_*
  * @sasl: its mechanisms, KBROKER_SASL_MECHANISM_*
+ * @rules_text: its rules for principals, or ""
+ * @rules: the same, compiled; NULL: it has none, or they are wrong
  * @creds: what the files have; NULL: they could not be used yet
  * @tried: stamps of the files that were tried last
  * @why: why it is not open, or ""
@@ -37,6 +40,8 @@ struct kt_listener {
 	struct kt_files files;
 	uint8_t client_auth;
 	uint8_t sasl;
+	char *rules_text;
+	struct kt_rules *rules;
 	struct kt_creds *creds;
 	struct kt_stamp tried[3];
 	char why[KT_WHY_SIZE];

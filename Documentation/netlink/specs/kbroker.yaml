@@ -148,6 +148,12 @@ definitions:
     doc: Longest message of a TLS daemon, bytes.
   -
     type: const
+    name: principal-rules-max
+    value: 1023
+    doc: Longest text of the rules that make principals of subjects, bytes.
+
+  -
+    type: const
     name: subject-max
     value: 511
     doc: Longest subject of a client certificate, bytes.
@@ -1577,6 +1583,15 @@ attribute-sets:
         checks:
           min: 1
           max: 7
+      -
+        name: principal-rules
+        type: string
+        doc: |
+          Rules with which the TLS daemon makes a principal of the subject of a client's
+          certificate, as in Kafka's ssl.principal.mapping.rules. Needs client-ca. With sasl
+          they have no effect. By default the subject is the principal's name.
+        checks:
+          max-len: principal-rules-max
   -
     name: listener-params
     subset-of: listener
@@ -1604,6 +1619,8 @@ attribute-sets:
         name: client-auth
       -
         name: sasl
+      -
+        name: principal-rules
   -
     name: api
     doc: The version in which a client uses an API.
@@ -3547,6 +3564,7 @@ operations:
             - client-ca
             - client-auth
             - sasl
+            - principal-rules
         reply: &listener-reply
           attributes:
             - broker
@@ -3569,6 +3587,7 @@ operations:
             - message
             - valid-until-ms
             - sasl
+            - principal-rules
     -
       name: listener-get
       doc: Show one listener, or all listeners in the order of their ids.
@@ -3666,6 +3685,7 @@ operations:
           - message
           - valid-until-ms
           - sasl
+          - principal-rules
     -
       name: group-get
       doc: |
@@ -4135,11 +4155,12 @@ operations:
         handshake. The broker keeps the socket open after the daemon has closed it.
         The daemon of a cluster gives node instead of listener: the connection then
         belongs to the listener at which the cluster knows this broker.
+        The default of principal is "User:" and the subject.
       attribute-set: connection
       flags: [ admin-perm ]
       do:
         request:
-          attributes: [ broker, listener, fd, tls, subject, node ]
+          attributes: [ broker, listener, fd, tls, subject, node, principal ]
         reply:
           attributes: [ broker, id ]
     -

@@ -291,6 +291,15 @@ static void save_scram(const char *top)
 	save(top, "scram", (int)i, 3, (const u8 *)"user\0user\0pencil", 16);
 }
 
+static void save_principal(const char *top)
+{
+	/* without the R, which is the first byte */
+	static const char text[] =
+		"ULE:^CN=(?<n>.*?),O=(\\w+)\\/$/${n}@$2\\$/L, RULE:(.*?)/$1$7/U,DEFAULT\0CN=Ann,O=Example/";
+
+	save(top, "principal", 0, 'R', (const u8 *)text, sizeof(text) - 1);
+}
+
 int main(int argc, char **argv)
 {
 	static u8 buf[1 << 16];
@@ -332,6 +341,7 @@ int main(int argc, char **argv)
 	save_shares(argv[1]);
 	save_views(argv[1]);
 	save_scram(argv[1]);
+	save_principal(argv[1]);
 	save_quota(argv[1]);
 	return status;
 }
