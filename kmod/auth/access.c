@@ -21,8 +21,9 @@ struct kbr_identity *kbr_identity_alloc(const char *principal, const char *host)
 }
 KBR_EXPORT_IF_KUNIT(kbr_identity_alloc);
 
-static bool kbr_client_asks(const struct kbr_client *client, enum kbr_acl_operation operation,
-			    enum kbr_acl_resource resource, const char *name, s32 len)
+/* @granted: the owner, group and mode of a topic allow it, and they count */
+static bool kbr_client_decide(const struct kbr_client *client, enum kbr_acl_operation operation,
+			      enum kbr_acl_resource resource, const char *name, s32 len, bool granted)
 {
 	const struct kbr_acl_ask ask = {
 		.principal = client->identity ? client->identity->principal : "",
@@ -30,6 +31,7 @@ static bool kbr_client_asks(const struct kbr_client *client, enum kbr_acl_operat
 		.operation = operation,
 		.resource = resource,
 		.name = { .at = name, .len = len },
+		.granted = granted,
 	};
 
 	if (!client->identity)
@@ -39,6 +41,12 @@ static bool kbr_client_asks(const struct kbr_client *client, enum kbr_acl_operat
 	if (!client->quiet)
 		kbr_audit_note(&client->broker->acls->audit, &ask);
 	return false;
+}
+
+static bool kbr_client_asks(const struct kbr_client *client, enum kbr_acl_operation operation,
+			    enum kbr_acl_resource resource, const char *name, s32 len)
+{
+	return kbr_client_decide(client, operation, resource, name, len, false);
 }
 
 static bool kbr_client_asks_cluster(const struct kbr_client *client,
@@ -95,6 +103,9 @@ static bool kbr_client_asks_topic(const struct kbr_client *client, const struct 
 {
 	u64 id = get_unaligned((const u64 *)topic->id);
 	u32 generation = READ_ONCE(client->broker->acls->generation);
+	bool granted = client->mapped && !kbr_access_check(topic, client->cred, what);
+	/* Both cases are remembered, so that a change of a mode or of a mapping needs no new generation. */
+	unsigned int bit = granted ? what << 8 : what;
 	struct kbr_grant *grant;
 
 	if (!client->identity)
@@ -102,16 +113,16 @@ static bool kbr_client_asks_topic(const struct kbr_client *client, const struct 
 	grant = &client->identity->grants[id % KBR_GRANTS];
 	if (grant->topic != id || grant->generation != generation)
 		*grant = (struct kbr_grant){ .topic = id, .generation = generation };
-	if (unlikely(!(grant->known & what))) {
-		if (kbr_client_asks(client, kbr_access_operation(what), KBR_ACL_TOPIC, topic->name,
-				    strlen(topic->name)))
-			grant->may |= what;
+	if (unlikely(!(grant->known & bit))) {
+		if (kbr_client_decide(client, kbr_access_operation(what), KBR_ACL_TOPIC, topic->name,
+				      strlen(topic->name), granted))
+			grant->may |= bit;
 		else if (client->quiet)
 			/* when the client asks for it itself, that is to be reported */
 			return false;
-		grant->known |= what;
+		grant->known |= bit;
 	}
-	return grant->may & what;
+	return grant->may & bit;
 }
 
 int kbr_client_use_topic(const struct kbr_client *client, const struct kbr_topic *topic,
@@ -135,26 +146,48 @@ bool kbr_client_may_miss(const struct kbr_client *client, const struct kbr_str *
 	       kbr_client_asks(client, operation, KBR_ACL_TOPIC, name->at, max(name->len, 0));
 }
 
+static bool kbr_client_owns(const struct kbr_client *client, const struct kbr_topic *topic)
+{
+	return kbr_client_is_owner(client) || uid_eq(client->cred->fsuid, READ_ONCE(topic->uid));
+}
+
+static bool kbr_client_mode_shows(const struct kbr_client *client, const struct kbr_topic *topic)
+{
+	return !kbr_access_check(topic, client->cred, KBR_MAY_CONSUME) ||
+	       !kbr_access_check(topic, client->cred, KBR_MAY_PRODUCE) || kbr_client_owns(client, topic);
+}
+
+/* What the Unix user of a mapped principal may do with a topic, apart from its records */
+static bool kbr_client_mode_grants(const struct kbr_client *client, const struct kbr_topic *topic,
+				   enum kbr_acl_operation operation)
+{
+	if (!client->mapped || operation == KBR_ACL_CREATE)
+		return false;
+	if (operation == KBR_ACL_DESCRIBE || operation == KBR_ACL_DESCRIBE_CONFIGS)
+		return kbr_client_mode_shows(client, topic);
+	return kbr_client_owns(client, topic);
+}
+
 bool kbr_client_may_change(const struct kbr_client *client, const struct kbr_topic *topic,
 			   enum kbr_acl_operation operation)
 {
 	if (client->trusted)
 		return true;
 	if (!kbr_access_uses_acls(client->broker))
-		return kbr_client_is_owner(client) ||
-		       uid_eq(client->cred->fsuid, READ_ONCE(topic->uid));
-	return kbr_client_asks(client, operation, KBR_ACL_TOPIC, topic->name, strlen(topic->name));
+		return kbr_client_owns(client, topic);
+	return kbr_client_decide(client, operation, KBR_ACL_TOPIC, topic->name, strlen(topic->name),
+				 kbr_client_mode_grants(client, topic, operation));
 }
+KBR_EXPORT_IF_KUNIT(kbr_client_may_change);
 
 bool kbr_client_may_see(const struct kbr_client *client, const struct kbr_topic *topic,
 			enum kbr_acl_operation operation)
 {
-	if (kbr_access_uses_acls(client->broker))
+	if (client->trusted || kbr_access_uses_acls(client->broker))
 		return kbr_client_may_change(client, topic, operation);
-	return !kbr_access_check(topic, client->cred, KBR_MAY_CONSUME) ||
-	       !kbr_access_check(topic, client->cred, KBR_MAY_PRODUCE) ||
-	       kbr_client_may_change(client, topic, operation);
+	return kbr_client_mode_shows(client, topic);
 }
+KBR_EXPORT_IF_KUNIT(kbr_client_may_see);
 
 /* ---- groups and producers ---- */
 
@@ -175,13 +208,13 @@ bool kbr_client_may_txn(const struct kbr_client *client, const struct kbr_str *n
 	       kbr_client_asks(client, operation, KBR_ACL_TXN, name->at, max(name->len, 0));
 }
 
-/* As in Kafka, who may write to any topic needs no other ACL for this. */
+/* As in Kafka, who may write to any topic needs no other ACL for this. A Unix user may be such a one. */
 bool kbr_client_may_be_idempotent(const struct kbr_client *client)
 {
 	struct kbr_acl_ask ask = { .operation = KBR_ACL_WRITE, .resource = KBR_ACL_TOPIC };
 	struct kbr_client quiet = *client;
 
-	if (client->trusted || !kbr_access_uses_acls(client->broker))
+	if (client->trusted || client->mapped || !kbr_access_uses_acls(client->broker))
 		return true;
 	if (!client->identity)
 		return false;

@@ -22,7 +22,7 @@
  * struct kbr_grant - what a client may do with a topic
  * @topic: first bytes of its id
  * @generation: kbr_acls.generation of that time; 0: nothing is remembered
- * @known: KBR_MAY_* bits that were decided
+ * @known: KBR_MAY_* bits that were decided; eight bits higher, what was decided while the mode allowed it
  * @may: those of them that are allowed
  */
 struct kbr_grant {
@@ -47,8 +47,9 @@ struct kbr_identity {
 /**
  * struct kbr_client - a client that sends a request
  * @broker: the broker
- * @cred: the user of its listener
+ * @cred: the user of its listener, or the Unix user to which its principal is mapped
  * @identity: NULL if no ACLs are used, or if there was no memory for it: then nothing is allowed
+ * @mapped: its principal is mapped (mapping.h): owner, group and mode count also with ACLs
  * @trusted: it is a broker of the cluster, which has checked its own clients
  * @quiet: it has not asked for this itself, so that a refusal is not reported
  */
@@ -56,6 +57,7 @@ struct kbr_client {
 	struct kbr_broker *broker;
 	const struct cred *cred;
 	struct kbr_identity *identity;
+	bool mapped;
 	bool trusted;
 	bool quiet;
 };

@@ -78,7 +78,7 @@
 #define KBR_CONNECTIONS_MAX	(1 << 20)
 /* Users of one broker: a change writes all of them */
 #define KBR_USERS_MAX		10000
-/* Quotas of a standalone broker: a change writes all of them */
+/* Quotas and mappings of a standalone broker: a change writes all of them */
 #define KBR_ENTRIES_MAX		10000
 /* Clients without connections whose use of quotas is remembered */
 #define KBR_QUOTA_IDLE_MAX	10000

@@ -59,6 +59,7 @@ struct kbr_start;
 struct kbr_topic;
 struct kbr_txns;
 struct kbr_users;
+struct kbr_mappings;
 struct kbr_entries;
 struct kbr_quotas;
 
@@ -162,6 +163,7 @@ enum kbr_broker_state {
  * @devgroup_posts: messages about device groups to other brokers
  * @calls: requests to other brokers that somebody here waits for
  * @users: whom clients can authenticate as
+ * @mappings: principals that act as Unix users (auth/mapping.h)
  * @entries: entries of the metadata (ops/entry_ops.h)
  * @quotas: how much clients may use (auth/quota.h)
  * @acls: what clients may do
@@ -260,6 +262,7 @@ struct kbr_broker {
 	struct kbr_devgroup_posts *devgroup_posts;
 	struct kbr_calls *calls;
 	struct kbr_users *users;
+	struct kbr_mappings *mappings;
 	struct kbr_entries *entries;
 	struct kbr_quotas *quotas;
 	struct kbr_acls *acls;

@@ -339,7 +339,7 @@ bool kbr_acl_table_allows(const struct kbr_acl_table *table, const struct kbr_ac
 		if (name.len <= ask->name.len)
 			kbr_acl_judge_name(table, ask, KBR_ACL_PREFIXED, name, &verdict);
 	}
-	if (verdict.denied || verdict.allowed)
+	if (verdict.denied || verdict.allowed || ask->granted)
 		return !verdict.denied;
 	return !verdict.any && policy->allow_unnamed;
 }

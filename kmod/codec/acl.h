@@ -148,6 +148,7 @@ struct kbr_acl_policy {
  * @operation: what
  * @resource: with which type of resource
  * @name: with which one
+ * @granted: something else allows it, as an ACL would; a denial still decides
  */
 struct kbr_acl_ask {
 	const char *principal;
@@ -155,12 +156,13 @@ struct kbr_acl_ask {
 	enum kbr_acl_operation operation;
 	enum kbr_acl_resource resource;
 	struct kbr_str name;
+	bool granted;
 };
 
 /** kbr_acl_table_allows() - Kafka's rule: super users may, else a denial decides, else a permission */
 bool kbr_acl_table_allows(const struct kbr_acl_table *table, const struct kbr_acl_policy *policy,
 			  const struct kbr_acl_ask *ask);
-/** kbr_acl_table_allows_some() - is that allowed with any resource of the type? @ask->name is not used */
+/** kbr_acl_table_allows_some() - is that allowed with any resource of the type? @ask->name and granted are not used */
 bool kbr_acl_table_allows_some(const struct kbr_acl_table *table, const struct kbr_acl_policy *policy,
 			       const struct kbr_acl_ask *ask);
 

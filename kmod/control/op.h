@@ -39,6 +39,7 @@ enum kbr_op_kind {
 	KBR_OP_QUOTA_ALTER,
 	KBR_OP_ACL_SET,
 	KBR_OP_ACL_DELETE,
+	KBR_OP_MAPPING_ALTER,
 };
 
 /**

@@ -369,7 +369,24 @@ static const struct nla_policy kbroker_hasher_new_nl_policy[KBROKER_A_HASHER_BRO
 	[KBROKER_A_HASHER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 };
 
-const struct genl_ops kbroker_nl_ops[53] = {
+static const struct nla_policy kbroker_mapping_set_nl_policy[KBROKER_A_MAPPING_GROUP + 1] = {
+	[KBROKER_A_MAPPING_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
+	[KBROKER_A_MAPPING_PRINCIPAL] = { .type = NLA_NUL_STRING, .len = KBROKER_PRINCIPAL_MAX, },
+	[KBROKER_A_MAPPING_UID] = { .type = NLA_BE32, },
+	[KBROKER_A_MAPPING_GID] = { .type = NLA_BE32, },
+	[KBROKER_A_MAPPING_GROUP] = { .type = NLA_U32, },
+};
+
+static const struct nla_policy kbroker_mapping_get_nl_policy[KBROKER_A_MAPPING_BROKER + 1] = {
+	[KBROKER_A_MAPPING_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
+};
+
+static const struct nla_policy kbroker_mapping_del_nl_policy[KBROKER_A_MAPPING_PRINCIPAL + 1] = {
+	[KBROKER_A_MAPPING_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
+	[KBROKER_A_MAPPING_PRINCIPAL] = { .type = NLA_NUL_STRING, .len = KBROKER_PRINCIPAL_MAX, },
+};
+
+const struct genl_ops kbroker_nl_ops[56] = {
 	{
 		.cmd = KBROKER_CMD_MODULE_GET,
 		.doit = kbroker_nl_module_get_doit,
@@ -776,6 +793,29 @@ const struct genl_ops kbroker_nl_ops[53] = {
 		.doit = kbroker_nl_hasher_new_doit,
 		.policy = kbroker_hasher_new_nl_policy,
 		.maxattr = KBROKER_A_HASHER_BROKER,
+		.flags = GENL_ADMIN_PERM,
+	},
+	{
+		.cmd = KBROKER_CMD_MAPPING_SET,
+		.doit = kbroker_nl_mapping_set_doit,
+		.policy = kbroker_mapping_set_nl_policy,
+		.maxattr = KBROKER_A_MAPPING_GROUP,
+		.flags = GENL_ADMIN_PERM,
+	},
+	{
+		.cmd = KBROKER_CMD_MAPPING_GET,
+		.dumpit = kbroker_nl_mapping_get_dumpit,
+		.start = kbroker_nl_dump_start,
+		.done = kbroker_nl_dump_done,
+		.policy = kbroker_mapping_get_nl_policy,
+		.maxattr = KBROKER_A_MAPPING_BROKER,
+		.flags = GENL_ADMIN_PERM,
+	},
+	{
+		.cmd = KBROKER_CMD_MAPPING_DEL,
+		.doit = kbroker_nl_mapping_del_doit,
+		.policy = kbroker_mapping_del_nl_policy,
+		.maxattr = KBROKER_A_MAPPING_PRINCIPAL,
 		.flags = GENL_ADMIN_PERM,
 	},
 };

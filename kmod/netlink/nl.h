@@ -48,7 +48,7 @@ struct kbr_txn;
  * @connection: id of the last connection or request in the dump, or key of the last deleted topic
  * @view: state of a dump of groups (nl_group.c), or NULL
  * @txn: the last transactional id in the dump, a reference, or NULL
- * @text: the last quota in the dump, or NULL; for kfree()
+ * @text: the last quota or mapping in the dump, or NULL; for kfree()
  * @done: the dump is complete
  * @error: error with which the dump is refused, returned with its first part
  * @why: sentence for @error: a constant, or a text of @view

@@ -113,6 +113,18 @@ static const struct kbr_nl_target kbr_nl_targets[KBROKER_CMD_MAX + 1] = {
 		.needed = KBROKER_A_USER_NAME,
 		.missing = "the request needs the name of a user",
 	},
+	[KBROKER_CMD_MAPPING_SET] = {
+		.multi = BIT_ULL(KBROKER_A_MAPPING_GROUP),
+		.broker = KBROKER_A_MAPPING_BROKER,
+		.needed = KBROKER_A_MAPPING_PRINCIPAL,
+		.missing = "the request needs a principal",
+	},
+	[KBROKER_CMD_MAPPING_GET] = { .broker = KBROKER_A_MAPPING_BROKER },
+	[KBROKER_CMD_MAPPING_DEL] = {
+		.broker = KBROKER_A_MAPPING_BROKER,
+		.needed = KBROKER_A_MAPPING_PRINCIPAL,
+		.missing = "the request needs a principal",
+	},
 	[KBROKER_CMD_HASHER_NEW] = { .broker = KBROKER_A_HASHER_BROKER },
 	[KBROKER_CMD_ACL_SET] = { .broker = KBROKER_A_ACL_BROKER },
 	[KBROKER_CMD_ACL_GET] = { .broker = KBROKER_A_ACL_BROKER },

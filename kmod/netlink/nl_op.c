@@ -26,6 +26,7 @@ static_assert((int)KBR_OP_TOPIC_UNDELETE == (int)KBROKER_OP_KIND_TOPIC_UNDELETE)
 static_assert((int)KBR_OP_TOPIC_PURGE == (int)KBROKER_OP_KIND_TOPIC_PURGE);
 static_assert((int)KBR_OP_USER_SET == (int)KBROKER_OP_KIND_USER_SET);
 static_assert((int)KBR_OP_USER_DELETE == (int)KBROKER_OP_KIND_USER_DELETE);
+static_assert((int)KBR_OP_MAPPING_ALTER == (int)KBROKER_OP_KIND_MAPPING_ALTER);
 static_assert((int)KBR_OP_QUOTA_ALTER == (int)KBROKER_OP_KIND_QUOTA_ALTER);
 static_assert((int)KBR_OP_ACL_SET == (int)KBROKER_OP_KIND_ACL_SET);
 static_assert((int)KBR_OP_ACL_DELETE == (int)KBROKER_OP_KIND_ACL_DELETE);
@@ -65,7 +66,7 @@ static int kbr_nl_op_fill_public(struct sk_buff *skb, void *obj)
 	struct kbr_op *op = obj;
 
 	return kbr_nl_op_put(skb, op, op->kind != KBR_OP_USER_SET && op->kind != KBR_OP_USER_DELETE &&
-				      op->kind != KBR_OP_QUOTA_ALTER);
+				      op->kind != KBR_OP_QUOTA_ALTER && op->kind != KBR_OP_MAPPING_ALTER);
 }
 
 /* What the sender of @request may see */

@@ -6,6 +6,7 @@
 #include <linux/slab.h>
 
 #include "auth/acl.h"
+#include "auth/mapping.h"
 #include "auth/quota.h"
 #include "auth/user.h"
 #include "broker/broker.h"
@@ -26,6 +27,7 @@ struct kbr_broker_parts {
 	struct kbr_devgroup_posts devgroup_posts;
 	struct kbr_calls calls;
 	struct kbr_users users;
+	struct kbr_mappings mappings;
 	struct kbr_entries entries;
 	struct kbr_quotas quotas;
 	struct kbr_acls acls;
@@ -43,6 +45,7 @@ int kbr_broker_parts_alloc(struct kbr_broker *broker)
 	broker->devgroup_posts = &parts->devgroup_posts;
 	broker->calls = &parts->calls;
 	broker->users = &parts->users;
+	broker->mappings = &parts->mappings;
 	broker->entries = &parts->entries;
 	broker->quotas = &parts->quotas;
 	broker->acls = &parts->acls;
@@ -52,6 +55,7 @@ int kbr_broker_parts_alloc(struct kbr_broker *broker)
 	kbr_devgroup_posts_init(broker);
 	kbr_calls_init(broker);
 	kbr_users_init(broker);
+	kbr_mappings_init(broker);
 	kbr_entries_init(broker);
 	kbr_quotas_init(broker);
 	return kbr_acls_init(broker);
@@ -65,6 +69,7 @@ void kbr_broker_parts_free(struct kbr_broker *broker)
 		return;
 	kbr_quotas_free(broker);
 	kbr_entries_free(broker);
+	kbr_mappings_free(broker);
 	kbr_users_free(broker);
 	kbr_acls_free(broker);
 	kfree(container_of(broker->producer_ids, struct kbr_broker_parts, producer_ids));

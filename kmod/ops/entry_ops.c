@@ -3,6 +3,7 @@
 #include <linux/slab.h>
 #include <linux/string.h>
 
+#include "auth/mapping.h"
 #include "auth/quota.h"
 #include "base/kunit.h"
 #include "base/limits.h"
@@ -46,6 +47,7 @@ static const struct {
 	int (*take)(struct kbr_broker *broker);
 } kbr_entry_kinds[] = {
 	{ KBR_USER_ENTRY, kbr_user_set_entry },
+	{ KBR_MAPPING_ENTRY, kbr_mapping_set_entry },
 	{ KBR_QUOTA_ENTRY, kbr_quota_set_entry },
 	{ KBR_ACL_ENTRY, kbr_acl_set_entry, kbr_acl_take_entries },
 };
@@ -473,7 +475,8 @@ int kbr_entries_store(struct kbr_broker *broker, const struct kbr_entry_list *li
 	for (i = 0; i < list->count; i++)
 		more += list->entry[i].value && !kbr_entries_find(broker->entries, list->entry[i].name);
 	if (more && kbr_entries_count(broker) + more > KBR_ENTRIES_MAX)
-		return kbr_refuse(why, -E2BIG, 0, "a broker can have at most %d quotas", KBR_ENTRIES_MAX);
+		return kbr_refuse(why, -E2BIG, 0, "a broker can have at most %d quotas and mappings",
+				  KBR_ENTRIES_MAX);
 	err = kbr_entries_save(broker, list);
 	if (err)
 		return kbr_refuse(why, err, 0, "cannot write " KBR_ENTRIES_FILE);

@@ -148,6 +148,7 @@ static s16 kbr_sasl_prove(struct kbr_request *req, const struct kbr_str *bytes)
 	conn->peer_epoch = conn->proof->client.epoch;
 	WRITE_ONCE(conn->peer_id, conn->proof->client.id);
 	conn->proof_state = KBR_CONN_PROVED;
+	conn->mapped_by = 0;
 	kfree_sensitive(conn->proof);
 	conn->proof = NULL;
 	return KBR_KAFKA_NONE;

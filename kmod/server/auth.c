@@ -11,6 +11,7 @@
 #include <linux/slab.h>
 #include <linux/string.h>
 
+#include "auth/mapping.h"
 #include "base/base64.h"
 #include "base/host.h"
 #include "base/kunit.h"
@@ -58,6 +59,10 @@ const char *kbr_conn_check_allowed(const struct kbr_conn *conn, s16 key)
 		return kbr_entries_check_level(conn->server->broker, NULL) ?
 			"without 'kbroker cluster upgrade' the broker has no ACLs to look at" :
 			"the controller has not sent the cluster's ACLs yet";
+	/* It may be mapped to a user with fewer rights than its listener's. */
+	if (conn->tls && conn->tls->name[0] && READ_ONCE(conn->peer_id) < 0 &&
+	    !kbr_entries_known(conn->server->broker) && !kbr_entries_check_level(conn->server->broker, NULL))
+		return "the controller has not sent the cluster's mappings yet";
 	return NULL;
 }
 KBR_EXPORT_IF_KUNIT(kbr_conn_check_allowed);
@@ -89,6 +94,23 @@ const char *kbr_conn_user(const struct kbr_conn *conn)
 	return conn->tls && conn->tls->name[0] ? conn->tls->name : "ANONYMOUS";
 }
 
+bool kbr_conn_take_cred(struct kbr_conn *conn)
+{
+	struct kbr_broker *broker = conn->server->broker;
+	u32 generation = READ_ONCE(broker->mappings->generation);
+
+	if (likely(conn->mapped_by == generation &&
+		   (conn->mapped || kbr_listener_matches(conn->listener, conn->cred))))
+		return true;
+	put_cred(conn->cred);
+	conn->cred = conn->peer_id < 0 ? kbr_mapping_lookup(broker, kbr_conn_user(conn)) : NULL;
+	conn->mapped = conn->cred;
+	conn->mapped_by = generation;
+	if (!conn->mapped)
+		conn->cred = kbr_listener_cred(conn->listener);
+	return conn->cred;
+}
+
 /* Only the connection's work asks. */
 static struct kbr_identity *kbr_conn_identity(struct kbr_conn *conn)
 {
@@ -116,6 +138,7 @@ struct kbr_client kbr_request_client(const struct kbr_request *req)
 		.broker = broker,
 		.cred = req->conn->cred,
 		.identity = kbr_access_uses_acls(broker) ? kbr_conn_identity(req->conn) : NULL,
+		.mapped = req->conn->mapped,
 		.trusted = req->conn->peer_id >= 0,
 		.quiet = req->quiet,
 	};
@@ -171,6 +194,7 @@ s16 kbr_auth_accept(struct kbr_conn *conn, const char *name, enum kbr_scram_kind
 		conn->user_kind = kind;
 		kfree(conn->identity);
 		conn->identity = NULL;
+		conn->mapped_by = 0;
 		/* Whoever sees the user, sees the mechanism. */
 		smp_store_release(&conn->user, user);
 		kbr_quota_release(conn->server->broker, &conn->quotas);

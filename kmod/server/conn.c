@@ -347,16 +347,6 @@ static void kbr_conn_note_request(struct kbr_conn *conn, const struct kbr_reques
 	kbr_quota_release(conn->server->broker, &conn->quotas);
 }
 
-/* Whom this client acts as may have changed with the broker's owner. */
-static bool kbr_conn_take_cred(struct kbr_conn *conn)
-{
-	if (kbr_listener_matches(conn->listener, conn->cred))
-		return true;
-	put_cred(conn->cred);
-	conn->cred = kbr_listener_cred(conn->listener);
-	return conn->cred;
-}
-
 /* It is a message of SASL, and so is the response. */
 static void kbr_conn_start_token(struct kbr_conn *conn, struct kbr_request *req)
 {
@@ -513,7 +503,7 @@ static bool kbr_conn_resume(struct kbr_conn *conn)
 		expired = ktime_after(now, req->deadline) || kbr_conn_cuts_short(conn, req, now);
 		if (!kbr_waiter_take_news(&req->waiter) && !expired)
 			continue;
-		state = kbr_conn_handle(req, false, expired);
+		state = kbr_conn_take_cred(conn) ? kbr_conn_handle(req, false, expired) : KBR_REQUEST_CLOSE;
 		if (WARN_ON_ONCE(expired && state == KBR_REQUEST_PARKED))
 			state = KBR_REQUEST_CLOSE;
 		kbr_conn_settle_request(conn, req, state);

@@ -6,13 +6,13 @@
  */
 #include <linux/cred.h>
 #include <linux/in6.h>
-#include <linux/init_task.h>
 #include <linux/inet.h>
 #include <linux/slab.h>
 #include <net/ipv6.h>
 #include <net/sock.h>
 #include <net/tcp_states.h>
 
+#include "auth/mapping.h"
 #include "kbr_socket.h"
 #include "server/server.h"
 
@@ -45,30 +45,6 @@ bool kbr_listener_matches(const struct kbr_listener *listener, const struct cred
 	       gid_eq(cred->fsgid, kbr_listener_gid(listener));
 }
 
-/* A user of the initial user namespace without any other group; root alone has capabilities. */
-static const struct cred *kbr_listener_make_cred(const struct kbr_listener *listener)
-{
-	struct cred *cred = prepare_kernel_cred(&init_task);
-
-	if (!cred)
-		return NULL;
-	cred->uid = kbr_listener_uid(listener);
-	cred->euid = cred->uid;
-	cred->suid = cred->uid;
-	cred->fsuid = cred->uid;
-	cred->gid = kbr_listener_gid(listener);
-	cred->egid = cred->gid;
-	cred->sgid = cred->gid;
-	cred->fsgid = cred->gid;
-	if (!uid_eq(cred->uid, GLOBAL_ROOT_UID)) {
-		cap_clear(cred->cap_inheritable);
-		cap_clear(cred->cap_permitted);
-		cap_clear(cred->cap_effective);
-		cap_clear(cred->cap_ambient);
-	}
-	return cred;
-}
-
 const struct cred *kbr_listener_cred(struct kbr_listener *listener)
 {
 	const struct cred *cred, *old = NULL;
@@ -83,7 +59,7 @@ const struct cred *kbr_listener_cred(struct kbr_listener *listener)
 	if (cred)
 		return cred;
 	/* The first connection, or the broker's owner has changed. */
-	cred = kbr_listener_make_cred(listener);
+	cred = kbr_unix_cred_alloc(kbr_listener_uid(listener), kbr_listener_gid(listener), NULL, 0);
 	if (!cred)
 		return NULL;
 	spin_lock(&listener->cred_lock);

@@ -128,7 +128,7 @@ struct kbr_request {
 /* What handlers may ask of their connection (conn.c). */
 /** kbr_request_broker() - the broker; lives as long as the connection */
 struct kbr_broker *kbr_request_broker(const struct kbr_request *req);
-/** kbr_request_cred() - whom the listener's clients act as, for kbr_access_check() */
+/** kbr_request_cred() - whom the client acts as, for kbr_access_check() */
 const struct cred *kbr_request_cred(const struct kbr_request *req);
 /** kbr_request_client() - who asks, for the functions of auth/access.h */
 struct kbr_client kbr_request_client(const struct kbr_request *req);

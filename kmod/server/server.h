@@ -204,6 +204,8 @@ struct kbr_conn_tls {
  * @slice_sent: bytes of that slice that were sent
  * @blocked: a reply waits for the client to read (READ_ONCE elsewhere)
  * @cred: whom the client acts as, or NULL
+ * @mapped: that is the Unix user of its principal, not the user of its listener
+ * @mapped_by: kbr_mappings.generation when that was looked up; 0: its principal has changed since
  * @proof_state: enum kbr_conn_proof
  * @proof: what both have said, from the hello on until it is proved
  * @auth: enum kbr_conn_auth
@@ -266,6 +268,8 @@ struct kbr_conn {
 	size_t slice_sent;
 	bool blocked;
 	const struct cred *cred;
+	bool mapped;
+	u32 mapped_by;
 	enum kbr_conn_proof proof_state;
 	struct kbr_proof *proof;
 	enum kbr_conn_auth auth;
@@ -381,6 +385,8 @@ bool kbr_conn_is_stranger(const struct kbr_conn *conn);
 const char *kbr_conn_check_allowed(const struct kbr_conn *conn, s16 key);
 /** kbr_conn_user() - its user, the name of its certificate, or ANONYMOUS, as in Kafka. Context: its work */
 const char *kbr_conn_user(const struct kbr_conn *conn);
+/** kbr_conn_take_cred() - update whom its client acts as, for each call of a handler; false without memory */
+bool kbr_conn_take_cred(struct kbr_conn *conn);
 /**
  * kbr_conn_identify() - make sure that the ACLs can be asked about its client
  *

@@ -8,6 +8,7 @@
 #include <linux/slab.h>
 #include <linux/string.h>
 
+#include "auth/mapping.h"
 #include "auth/access.h"
 #include "broker/cluster.h"
 #include "broker/controller_request.h"
@@ -474,6 +475,89 @@ static void kbr_acl_test_coordinators(struct kunit *test)
 	kbr_test_server_end(ts);
 }
 
+static int kbr_acl_test_map(struct kbr_broker *broker, const char *principal, const char *value)
+{
+	char name[64], text[64];
+
+	strscpy(name, principal, sizeof(name));
+	strscpy(text, value ?: "", sizeof(text));
+	return kbr_mapping_set_entry(broker, name, value ? text : NULL);
+}
+
+/* What @client may do with @topic: "r"ead, "w"rite, "s"ee, "d"elete, or "-" */
+static const char *kbr_acl_test_rights(const struct kbr_client *client, const struct kbr_topic *topic)
+{
+	static char rights[5];
+
+	rights[0] = kbr_client_use_topic(client, topic, KBR_MAY_CONSUME) ? '-' : 'r';
+	rights[1] = kbr_client_use_topic(client, topic, KBR_MAY_PRODUCE) ? '-' : 'w';
+	rights[2] = kbr_client_may_see(client, topic, KBR_ACL_DESCRIBE) ? 's' : '-';
+	rights[3] = kbr_client_may_change(client, topic, KBR_ACL_DELETE) ? 'd' : '-';
+	return rights;
+}
+
+/* The table of Documentation/security.rst, for one connection that remembers what it has asked. */
+static void kbr_acl_test_mapped(struct kunit *test)
+{
+	static const struct kbr_acl_test_rule rules[] = {
+		{ KBR_ACL_ALLOW, "User:ann", "*", KBR_ACL_WRITE, KBR_ACL_TOPIC, KBR_ACL_LITERAL, "t" },
+		{ KBR_ACL_DENY, "User:*", "*", KBR_ACL_READ, KBR_ACL_TOPIC, KBR_ACL_PREFIXED, "t" },
+		{ KBR_ACL_DENY, "User:ann", "*", KBR_ACL_ALL, KBR_ACL_TOPIC, KBR_ACL_LITERAL, "*" },
+	};
+	static const struct {
+		unsigned int rules;
+		u32 uid, gid;
+		umode_t mode;
+		const char *without, *unmapped, *mapped;
+	} rows[] = {
+		{ 0, 7, 1, 0600, "rwsd", "----", "rwsd" },
+		{ 0, 1, 8, 0640, "r-s-", "----", "r-s-" },
+		{ 0, 1, 9, 0620, "-ws-", "----", "-ws-" },
+		{ 0, 1, 1, 0660, "----", "----", "----" },
+		{ 1, 1, 9, 0640, "r-s-", "-ws-", "rws-" },
+		{ 1, 1, 9, 0600, "----", "-ws-", "-ws-" },
+		{ 2, 7, 1, 0600, "rwsd", "-ws-", "-wsd" },
+		{ 3, 7, 1, 0666, "rwsd", "----", "----" },
+	};
+	static const char *const malformed[] = { "", "7", "7 x", "7 8 ", "7 8 -1", "4294967295 8", "7 8 4294967295" };
+	struct kbr_test_server *ts = kbr_test_server_begin(test);
+	struct kbr_client client = { .broker = ts->server.broker };
+	struct kbr_topic *topic;
+	unsigned int i;
+
+	for (i = 0; i < ARRAY_SIZE(malformed); i++)
+		KUNIT_EXPECT_EQ_MSG(test, kbr_acl_test_map(client.broker, "User:ann", malformed[i]), -EBADMSG,
+				    "%s", malformed[i]);
+	KUNIT_EXPECT_EQ(test, kbr_acl_test_map(client.broker, "ann", "7 8"), -EBADMSG);
+	KUNIT_EXPECT_EQ(test, kbr_acl_test_map(client.broker, "User:a\tb", "7 8"), -EBADMSG);
+	KUNIT_ASSERT_EQ(test, kbr_acl_test_map(client.broker, "User:ann", "7 8 30 20 9"), 0);
+	KUNIT_ASSERT_EQ(test, kbr_test_create(ts->tb, "t", 1, NULL, NULL), 0);
+	topic = kbr_topic_lookup(client.broker, "t");
+	client.cred = kbr_mapping_lookup(client.broker, "ann");
+	client.identity = kbr_identity_alloc("ann", "127.0.0.1");
+	KUNIT_ASSERT_TRUE(test, topic && client.cred && client.identity);
+	for (i = 0; i < ARRAY_SIZE(rows); i++) {
+		if (i && rows[i].rules > rows[i - 1].rules)
+			kbr_acl_test_add(ts, &rules[rows[i].rules - 1], 1);
+		WRITE_ONCE(topic->uid, KUIDT_INIT(rows[i].uid));
+		WRITE_ONCE(topic->gid, KGIDT_INIT(rows[i].gid));
+		WRITE_ONCE(topic->mode, rows[i].mode);
+		WRITE_ONCE(client.broker->config.acl_enabled, false);
+		KUNIT_EXPECT_STREQ_MSG(test, kbr_acl_test_rights(&client, topic), rows[i].without, "row %u", i);
+		WRITE_ONCE(client.broker->config.acl_enabled, true);
+		client.mapped = false;
+		KUNIT_EXPECT_STREQ_MSG(test, kbr_acl_test_rights(&client, topic), rows[i].unmapped, "row %u", i);
+		client.mapped = true;
+		KUNIT_EXPECT_STREQ_MSG(test, kbr_acl_test_rights(&client, topic), rows[i].mapped, "row %u", i);
+	}
+	KUNIT_EXPECT_EQ(test, kbr_acl_test_map(client.broker, "User:ann", NULL), 0);
+	KUNIT_EXPECT_NULL(test, kbr_mapping_lookup(client.broker, "ann"));
+	kfree(client.identity);
+	put_cred(client.cred);
+	kbr_topic_put(topic);
+	kbr_test_server_end(ts);
+}
+
 /* Without memory to tell who the client is, its connection ends. */
 static void kbr_acl_test_identity(struct kunit *test)
 {
@@ -747,6 +831,7 @@ static struct kunit_case kbr_acl_test_cases[] = {
 	KUNIT_CASE(kbr_acl_test_partitions),
 	KUNIT_CASE(kbr_acl_test_look),
 	KUNIT_CASE(kbr_acl_test_coordinators),
+	KUNIT_CASE(kbr_acl_test_mapped),
 	KUNIT_CASE(kbr_acl_test_identity),
 	KUNIT_CASE(kbr_acl_test_api),
 	KUNIT_CASE(kbr_acl_test_at_once),

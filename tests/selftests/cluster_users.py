@@ -99,10 +99,16 @@ def main(nodes):
     nodes[1].run("quota", "set", "--user", "alice", "--producer-byte-rate", "1M")
     say(wait_for(lambda: all("1 MiB" in node.run("quota", "list").replace("1.0", "1") for node in nodes)), "a quota holds at all brokers")
 
+    nodes[2].run("user", "map", "CN=Ann Lee", "4001")
+    say(wait_for(lambda: all("User:CN=Ann Lee" in node.run("user", "mappings") for node in nodes)), "so does a mapping")
+
     acls(nodes)
     restart(nodes[1])
     say(all_serve(nodes, "alice", "changed"), "a broker that starts again gets the users")
     say(try_login(at(nodes[1]), "bob", "another"), "and not those that were removed")
+    say("4001" in nodes[1].run("user", "mappings"), "and the mappings")
+    nodes[1].run("user", "unmap", "CN=Ann Lee")
+    say(wait_for(lambda: not any("4001" in node.run("user", "mappings") for node in nodes)), "one is deleted at all brokers")
     nodes[0].kill_daemon()
     nodes[0].start_daemon()
     say(wait_for(lambda: nodes[0].status()), "a daemon starts again")

@@ -137,6 +137,7 @@ WHOLE = {
     "cluster-set": {"rack": "here"}, "peer-new": {"id": 2, "epoch": 1, "address": "127.0.0.1", "port": 9092},
     "peer-get": {"id": 2}, "peer-del": {"id": 2}, "request-get": {"id": 1}, "request-set": {"id": 1},
     "replica-get": {"topic": "two", "partition": 0}, "topic-undel": {"name": "gone"}, "user-del": {"name": "nobody"}, "entry-set": {"index": 1},
+    "mapping-set": {"principal": "User:nobody", "uid": 1, "gid": 1}, "mapping-del": {"principal": "User:nobody"},
     "quota-set": {"user": "x", "producer-byte-rate": 1},
     "acl-set": {"resource": 2, "name": "two", "principal": "User:nobody", "operation": 3}, "acl-del": {"principal": "User:nobody"},
     "user-set": {"name": "nobody", "credential": {"mechanism": 1, "iterations": 4096, "salt": b"salt", "stored-key": bytes(32), "server-key": bytes(32)}},
@@ -150,6 +151,7 @@ REQUIRED = {
     "listener-set": ("id", "state"), "connection-new": ("listener", "fd"), "link-set": ("id",),
     "group-get": ("name",), "group-del": ("name",), "group-offset-set": ("group", "entry"), "group-offset-del": ("group", "entry"),
     "peer-new": ("id", "epoch", "address", "port"), "peer-get": ("id",), "peer-del": ("id",), "request-get": ("id",), "request-set": ("id",), "replica-get": ("topic", "partition"),
+    "mapping-set": ("principal", "uid", "gid"), "mapping-del": ("principal",),
     "topic-undel": ("name",), "user-set": ("name", "credential"), "user-del": ("name",),
     "acl-set": ("resource", "name", "principal", "operation"),
 }

@@ -6,6 +6,7 @@
 #include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "kbroker.h"
 #include "objects.h"
@@ -229,4 +230,22 @@ int kb_remove_by_id(const char *text, const struct kb_by_id *by)
 		ret = kb_nl_refused(&nl, ret, ret == -ENOENT ? by->hint : NULL, "cannot %s %" PRId64, by->action, id);
 	kb_nl_close(&nl);
 	return ret;
+}
+
+/** kb_arg_principal() - "User:alice", to be freed, from alice, User:alice or user:alice; KB_OK or KB_USAGE (reported) */
+int kb_arg_principal(const char *text, char **principal)
+{
+	size_t type = strspn(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz");
+	const char *name = text;
+
+	if (type == 4 && text[4] == ':' && !strncasecmp(text, "user", 4))
+		name = text + 5;
+	else if (type && text[type] == ':')
+		return kb_usage("PRINCIPAL: there are only users, not '%.*s'; a user of this name is User:%s",
+				(int)type, text, text);
+	if (!*name)
+		return kb_usage("PRINCIPAL: a user's name is missing");
+	if (asprintf(principal, "User:%s", name) < 0)
+		abort();
+	return KB_OK;
 }

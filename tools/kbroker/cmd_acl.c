@@ -95,24 +95,6 @@ static uint8_t find(const char *text, size_t len, const char *const *words, size
 	return 0;
 }
 
-/* "User:alice" from alice, User:alice or user:alice */
-static int take_principal(const char *text, char **principal)
-{
-	size_t type = strspn(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz");
-	const char *name = text;
-
-	if (type == 4 && text[4] == ':' && !strncasecmp(text, "user", 4))
-		name = text + 5;
-	else if (type && text[type] == ':')
-		return kb_usage("PRINCIPAL: there are only users, not '%.*s'; a user of this name is User:%s",
-				(int)type, text, text);
-	if (!*name)
-		return kb_usage("PRINCIPAL: a user's name is missing");
-	if (asprintf(principal, "User:%s", name) < 0)
-		abort();
-	return KB_OK;
-}
-
 /* "all, read, write": those whose bits are in @set */
 static const char *names(unsigned int set)
 {
@@ -250,7 +232,7 @@ static int change_all(uint8_t cmd, int argc, char **argv)
 	struct kb_nl nl;
 	int i, ret;
 
-	ret = take_principal(argv[0], &principal);
+	ret = kb_arg_principal(argv[0], &principal);
 	if (ret == KB_OK && argc == 2)
 		ret = kb_usage("missing argument: a RESOURCE, such as topic:NAME");
 	if (ret == KB_OK && argc > 2)

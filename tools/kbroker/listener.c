@@ -267,19 +267,17 @@ int kb_advertised_put(struct nl_msg *msg, size_t n, int host_type, int port_type
 	return ret;
 }
 
-static int get_user(uint32_t *uid, uint32_t *gid)
+/** kb_unix_user_find() - ids of a user, by name or number; an unknown number is also its group. false: neither */
+bool kb_unix_user_find(const char *text, uint32_t *uid, uint32_t *gid)
 {
-	const char *text = kb_opt_get("listener-user");
-	struct passwd *pw = text ? getpwnam(text) : NULL;
+	struct passwd *pw = getpwnam(text);
 	unsigned long val;
 	char *end;
 
-	if (!text)
-		return KB_OK;
 	if (!pw) {
 		val = strtoul(text, &end, 10);
 		if (end == text || *end || text[0] == '-' || val >= UINT32_MAX)
-			return kb_usage("--listener-user: unknown user '%s'", text);
+			return false;
 		pw = getpwuid((uid_t)val);
 		*uid = (uint32_t)val;
 		*gid = (uint32_t)val;
@@ -288,7 +286,14 @@ static int get_user(uint32_t *uid, uint32_t *gid)
 		*uid = pw->pw_uid;
 		*gid = pw->pw_gid;
 	}
-	return KB_OK;
+	return true;
+}
+
+static int get_user(uint32_t *uid, uint32_t *gid)
+{
+	const char *text = kb_opt_get("listener-user");
+
+	return !text || kb_unix_user_find(text, uid, gid) ? KB_OK : kb_usage("--listener-user: unknown user '%s'", text);
 }
 
 /** kb_listener_check_user() - check --listener-user; KB_OK or KB_USAGE (reported) */

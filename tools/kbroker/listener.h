@@ -59,6 +59,7 @@ bool kb_listener_is_valid(const char *text);
 int kb_listeners_add(struct kb_listeners *listeners, const char *text, size_t advertised);
 uint8_t kb_mechanism_parse(const char *name);
 uint8_t kb_mechanisms_given(void);
+bool kb_unix_user_find(const char *text, uint32_t *uid, uint32_t *gid);
 int kb_listener_check_user(void);
 int kb_listeners_check(void);
 bool kb_listeners_have_tls(void);

@@ -119,6 +119,7 @@ int kb_list_member(struct kb_nl *nl, struct nl_msg *msg, const struct kb_list *l
 
 int kb_put_access(struct nl_msg *msg, int uid_type, int gid_type, int mode_type);
 int kb_put_configs(struct nl_msg *msg, int type);
+int kb_arg_principal(const char *text, char **principal);
 int kb_check_access(void);
 int kb_check_configs(void);
 int kb_opt_uuid(const char *name, unsigned char id[16]);

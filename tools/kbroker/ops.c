@@ -127,6 +127,10 @@ void kb_op_take_id(const struct kb_nl_msg *msg, void *arg)
 	case KBROKER_CMD_BROKER_DEL:
 		type = KBROKER_A_BROKER_OP_ID;
 		break;
+	case KBROKER_CMD_MAPPING_SET:
+	case KBROKER_CMD_MAPPING_DEL:
+		type = KBROKER_A_MAPPING_OP_ID;
+		break;
 	case KBROKER_CMD_REPLICA_SET:
 		type = KBROKER_A_REPLICA_LIST_OP_ID;
 		break;

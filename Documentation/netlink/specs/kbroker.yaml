@@ -174,6 +174,12 @@ definitions:
     doc: Longest name of a user, client or address in a quota, bytes.
   -
     type: const
+    name: mapping-groups-max
+    value: 128
+    doc: Largest number of supplementary groups of a mapped principal.
+
+  -
+    type: const
     name: entry-max
     value: 2047
     doc: Longest name, and longest value, of an entry of the cluster's metadata, bytes.
@@ -326,6 +332,9 @@ definitions:
       -
         name: acl-delete
         doc: delete ACLs
+      -
+        name: mapping-alter
+        doc: map a principal to a Unix user, or end that
   -
     type: enum
     name: op-state
@@ -3207,6 +3216,43 @@ attribute-sets:
         type: u32
         byte-order: big-endian
         doc: New file descriptor of the requesting process, with close-on-exec.
+  -
+    name: mapping
+    doc: A principal whose clients act as a Unix user, instead of the user of their listener.
+    attributes:
+      -
+        name: broker
+        type: string
+        doc: Name of the broker; requests may omit it.
+        checks:
+          max-len: broker-name-max
+      -
+        name: principal
+        type: string
+        doc: One principal, for example User:alice; neither User:* nor User:ANONYMOUS.
+        checks:
+          max-len: principal-max
+      -
+        name: uid
+        type: u32
+        byte-order: big-endian
+        doc: User that its clients act as.
+      -
+        name: gid
+        type: u32
+        byte-order: big-endian
+        doc: Their group.
+      -
+        name: group
+        type: u32
+        byte-order: big-endian
+        multi-attr: true
+        doc: A supplementary group.
+      -
+        name: op-id
+        type: u32
+        byte-order: big-endian
+        doc: Id of the operation that the request has started.
 
 operations:
   list:
@@ -4367,6 +4413,38 @@ operations:
           attributes: [ broker ]
         reply:
           attributes: [ broker, fd ]
+    -
+      name: mapping-set
+      doc: Map a principal to a Unix user, or to another one. Open connections follow.
+      attribute-set: mapping
+      flags: [ admin-perm ]
+      do:
+        request:
+          attributes: [ broker, principal, uid, gid, group ]
+        reply:
+          attributes: [ principal, op-id ]
+    -
+      name: mapping-get
+      doc: Show all mappings in the order of their principals.
+      attribute-set: mapping
+      flags: [ admin-perm ]
+      dump:
+        pre: kbroker-nl-dump-start
+        post: kbroker-nl-dump-done
+        request:
+          attributes: [ broker ]
+        reply:
+          attributes: [ broker, principal, uid, gid, group ]
+    -
+      name: mapping-del
+      doc: Delete the mapping of a principal. Open connections follow.
+      attribute-set: mapping
+      flags: [ admin-perm ]
+      do:
+        request:
+          attributes: [ broker, principal ]
+        reply:
+          attributes: [ principal, op-id ]
 
 mcast-groups:
   list:
