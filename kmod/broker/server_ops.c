@@ -3,7 +3,9 @@
  * Connects the broker and the server: the server registers its functions here,
  * and the listeners of a start wait here for the server.
  */
+#include <linux/in.h>
 #include <linux/slab.h>
+#include <net/ipv6.h>
 
 #include "base/kunit.h"
 #include "broker/broker.h"
@@ -49,6 +51,17 @@ static void kbr_listener_tls_release(struct kref *ref)
 	kfree(container_of(ref, struct kbr_listener_tls, ref));
 }
 
+bool kbr_listener_is_exposed(const struct kbr_listener_params *params)
+{
+	const struct sockaddr_storage *address = &params->address;
+
+	if (params->sasl || (params->tls && params->tls->client_auth == KBROKER_CLIENT_AUTH_REQUIRED))
+		return false;
+	if (address->ss_family == AF_INET)
+		return !ipv4_is_loopback(((const struct sockaddr_in *)address)->sin_addr.s_addr);
+	return !ipv6_addr_loopback(&((const struct sockaddr_in6 *)address)->sin6_addr);
+}
+
 void kbr_listener_params_hold(const struct kbr_listener_params *params)
 {
 	if (params->tls)
@@ -89,6 +102,22 @@ int kbr_broker_keep_listeners(struct kbr_broker *broker, const struct kbr_listen
 		kbr_listener_params_hold(&params[i]);
 	broker->listeners_count = count;
 	return 0;
+}
+
+int kbr_broker_check_exposure(struct kbr_broker *broker, struct kbr_refusal *why)
+{
+	struct kbr_listener_info info = {};
+	bool exposed = false;
+
+	while (!exposed && kbr_server()->listener_next(broker, info.id, &info)) {
+		exposed = kbr_listener_is_exposed(&info.params);
+		kbr_listener_info_drop(&info);
+	}
+	if (!exposed)
+		return 0;
+	return kbr_refuse(why, -EBUSY, 0,
+			  "listeners.require.authentication forbids listener %u on %pISpc: delete it first",
+			  info.id, &info.params.address);
 }
 
 int kbr_broker_add_listeners(struct kbr_broker *broker, struct kbr_refusal *why)

@@ -223,6 +223,8 @@ const struct kbr_server_ops *kbr_server(void);
 struct kbr_listener_tls *kbr_listener_tls_create(const char *certificate, const char *key,
 						 const char *client_ca, u8 client_auth,
 						 const char *principal_rules);
+/** kbr_listener_is_exposed() - can other machines reach it, and be served without a password or a certificate? */
+bool kbr_listener_is_exposed(const struct kbr_listener_params *params);
 /** kbr_listener_params_hold() - @params is a copy now, and holds what it points to */
 void kbr_listener_params_hold(const struct kbr_listener_params *params);
 /** kbr_listener_params_drop() - @params goes away */
@@ -235,11 +237,13 @@ static inline void kbr_listener_info_drop(struct kbr_listener_info *info)
 	kbr_listener_params_drop(&info->params);
 }
 
-/* For ops/: the listeners that a start was given */
+/* For ops/ */
 
-/** kbr_broker_keep_listeners() - copy them for the start's operation; -E2BIG, -ENOMEM */
+/** kbr_broker_keep_listeners() - copy its listeners for the start's operation; -E2BIG, -ENOMEM */
 int kbr_broker_keep_listeners(struct kbr_broker *broker, const struct kbr_listener_params *params,
 			      unsigned int count, struct kbr_refusal *why);
+/** kbr_broker_check_exposure() - 0; -EBUSY: it has a listener that listeners.require.authentication forbids */
+int kbr_broker_check_exposure(struct kbr_broker *broker, struct kbr_refusal *why);
 /** kbr_broker_add_listeners() - last step of a start; nothing is accepted before kbr_server_ops.open */
 int kbr_broker_add_listeners(struct kbr_broker *broker, struct kbr_refusal *why);
 

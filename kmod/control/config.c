@@ -353,6 +353,14 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	{ "leader.replication.throttled.rate", NULL, KBR_CONFIG_S64,
 	  BROKER(leader_throttle_rate), 1, KBR_THROTTLE_NONE, KBR_THROTTLE_NONE },
 	/*
+	 * Whether a listener that other machines can reach must ask for a password or a certificate
+	 * (``--sasl``, ``--client-ca``). A standalone broker then refuses to open one that does not.
+	 * In a cluster such a listener serves only the other brokers. The configuration file of the
+	 * packages sets it.
+	 * Kafka: has no such config.
+	 */
+	{ "listeners.require.authentication", NULL, KBR_CONFIG_BOOL, BROKER(require_authentication) },
+	/*
 	 * How long the broker waits before it looks again for partitions to compact, when it has
 	 * found none.
 	 */

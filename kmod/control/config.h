@@ -109,6 +109,7 @@ struct kbr_topic_config {
  * @auto_create_topics: auto.create.topics.enable (for the listener)
  * @acl_enabled: authorizer.class.name is set: ACLs count for clients of the network
  * @acl_allow_unnamed: allow.everyone.if.no.acl.found
+ * @require_authentication: listeners.require.authentication
  * @connections_max: max.connections
  * @connections_per_ip_max: max.connections.per.ip
  * @connections_idle_ms: connections.max.idle.ms
@@ -163,6 +164,7 @@ struct kbr_broker_config {
 	bool auto_create_topics;
 	bool acl_enabled;
 	bool acl_allow_unnamed;
+	bool require_authentication;
 	u32 connections_max;
 	u32 connections_per_ip_max;
 	s64 connections_idle_ms;

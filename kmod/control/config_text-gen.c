@@ -69,6 +69,8 @@ const struct kbr_config_text kbr_config_texts[] = {
 	  "How fast this broker sends records to followers that are not in sync, all of them together. Those in sync are never slowed down." },
 	{ "leader.replication.throttled.replicas", KBR_CONFIG_TYPE_LIST,
 	  "Which replicas obey the broker's leader.replication.throttled.rate while they send followers what these lack. A pair names a partition and the leader's node id." },
+	{ "listeners.require.authentication", KBR_CONFIG_TYPE_BOOLEAN,
+	  "Whether a listener that other machines can reach must ask for a password or a certificate (--sasl, --client-ca). A standalone broker then refuses to open one that does not. In a cluster such a listener serves only the other brokers. The configuration file of the packages sets it." },
 	{ "local.retention.bytes", KBR_CONFIG_TYPE_LONG,
 	  "Accepted, but without effect: for tiered storage, which cannot be enabled" },
 	{ "local.retention.ms", KBR_CONFIG_TYPE_LONG,

@@ -426,6 +426,8 @@ static int kbr_broker_merge_configs(struct kbr_broker *broker,
 	up_read(&broker->topics_sem);
 	if (!err)
 		err = kbr_broker_apply_sets(broker, merged, config, why);
+	if (!err && config->require_authentication && !kbr_cluster_is_member(broker))
+		err = kbr_broker_check_exposure(broker, why);
 	if (err)
 		kbr_broker_sets_free(merged);
 	return err;

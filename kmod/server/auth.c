@@ -26,9 +26,17 @@ static_assert(BIT(KBR_SASL_PLAIN) == KBROKER_SASL_MECHANISM_PLAIN);
 /* Longer sessions are as good as endless, and a ktime_t could not hold their end, ms */
 #define KBR_AUTH_SESSION_MS_MAX	(1LL << 42)
 
+/* Has it come in without a certificate where listeners.require.authentication admits nobody like that? */
+static bool kbr_conn_is_unwelcome(const struct kbr_conn *conn)
+{
+	return READ_ONCE(conn->server->broker->config.require_authentication) &&
+	       conn->listener->exposed && !(conn->tls && conn->tls->name[0]);
+}
+
 bool kbr_conn_is_stranger(const struct kbr_conn *conn)
 {
-	return conn->listener->params.sasl && !READ_ONCE(conn->user) && READ_ONCE(conn->peer_id) < 0;
+	return (conn->listener->params.sasl ? !READ_ONCE(conn->user) : kbr_conn_is_unwelcome(conn)) &&
+	       READ_ONCE(conn->peer_id) < 0;
 }
 KBR_EXPORT_IF_KUNIT(kbr_conn_is_stranger);
 
@@ -40,6 +48,14 @@ bool kbr_conn_is_user(const struct kbr_conn *conn, const char *name, u8 mechanis
 }
 KBR_EXPORT_IF_KUNIT(kbr_conn_is_user);
 
+static const char *kbr_conn_tell_stranger(const struct kbr_conn *conn)
+{
+	if (!conn->listener->params.sasl)
+		return "listeners.require.authentication is set, so this listener serves only the cluster's brokers";
+	return conn->tls ? "it does not authenticate: set security.protocol=SASL_SSL at the client" :
+			   "it does not authenticate: set security.protocol=SASL_PLAINTEXT at the client";
+}
+
 const char *kbr_conn_check_allowed(const struct kbr_conn *conn, s16 key)
 {
 	if (conn->proof_state != KBR_CONN_PROVES_NOTHING && !kbr_conn_is_of_node(conn) &&
@@ -49,9 +65,7 @@ const char *kbr_conn_check_allowed(const struct kbr_conn *conn, s16 key)
 	    key == KBR_API_SASL_AUTHENTICATE)
 		return NULL;
 	if (kbr_conn_is_stranger(conn))
-		return conn->tls ?
-			"it does not authenticate: set security.protocol=SASL_SSL at the client" :
-			"it does not authenticate: set security.protocol=SASL_PLAINTEXT at the client";
+		return kbr_conn_tell_stranger(conn);
 	if (conn->user_until != KTIME_MAX && ktime_after(ktime_get(), conn->user_until))
 		return "it has not authenticated again within connections.max.reauth.ms";
 	if (kbr_access_uses_acls(conn->server->broker) && READ_ONCE(conn->peer_id) < 0 &&

@@ -280,6 +280,7 @@ struct kbr_listener *kbr_listener_create(struct kbr_server *server,
 	spin_lock_init(&listener->cred_lock);
 	listener->server = server;
 	listener->params = *params;
+	listener->exposed = kbr_listener_is_exposed(params);
 	kbr_listener_params_hold(params);
 	listener->report.state = KBROKER_LISTENER_STATE_WAITING;
 	/* With TLS the daemon listens, as soon as it hears of this. */

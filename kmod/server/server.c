@@ -158,7 +158,8 @@ static void kbr_server_sweep_later(struct kbr_server *server, bool starved)
 	s64 ms = clamp_t(s64, kbr_server_idle_ms(server) / KBR_SWEEP_PART, KBR_SWEEP_MS_MIN,
 			 KBR_SWEEP_MS_MAX);
 
-	if (READ_ONCE(server->tls) || READ_ONCE(server->sasl))
+	if (READ_ONCE(server->tls) || READ_ONCE(server->sasl) ||
+	    READ_ONCE(server->broker->config.require_authentication))
 		ms = min_t(s64, ms, KBR_TLS_SWEEP_MS);
 	if (starved)
 		ms = min_t(s64, ms, KBR_STALL_SWEEP_MS);
@@ -330,6 +331,14 @@ static int kbr_server_listener_add(struct kbr_broker *broker,
 		err = kbr_entries_check_level(broker, why);
 		if (err)
 			goto unlock;
+	}
+	/* The brokers of a cluster need theirs, and prove who they are: kbr_conn_is_stranger(). */
+	if (READ_ONCE(broker->config.require_authentication) && kbr_listener_is_exposed(params) &&
+	    !kbr_cluster_is_member(broker)) {
+		err = kbr_refuse(why, -EACCES, 0,
+				 "listeners.require.authentication is set: a listener on %pISpc needs SASL or client certificates",
+				 &params->address);
+		goto unlock;
 	}
 	if (server->listeners_count >= KBR_LISTENERS_MAX) {
 		err = kbr_refuse(why, -E2BIG, 0, "a broker can have at most %u listeners",

@@ -93,6 +93,7 @@ struct kbr_server {
  * @server: its server
  * @id: rising, never 0
  * @params: with the port that it got
+ * @exposed: see kbr_listener_is_exposed()
  * @sock: the socket; NULL: closed, or the TLS daemon accepts (@server->lock)
  * @data_ready: the socket's own callback
  * @report: how the TLS daemon, which has the socket then, says that it is (@server->lock)
@@ -110,6 +111,7 @@ struct kbr_listener {
 	struct kbr_server *server;
 	u32 id;
 	struct kbr_listener_params params;
+	bool exposed;
 	struct socket *sock;
 	void (*data_ready)(struct sock *sk);
 	struct kbr_listener_report report;

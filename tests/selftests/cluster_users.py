@@ -61,6 +61,31 @@ def acls(nodes):
     say(wait_for(lambda: all(may_write(node, "alice", "changed") for node in nodes)), "without the authorizer they do not count")
 
 
+def required(nodes):
+    def is_served(client):
+        try:
+            served(client)
+            return True
+        except (EOFError, OSError):
+            return False
+    old = Connection((nodes[0].address, 9092))
+    say(is_served(old), "the listener of the brokers serves everybody")
+    nodes[0].run("broker", "alter", "--all-brokers", "--config", "listeners.require.authentication=true")
+    say(wait_for(lambda: not any(is_served(Connection((node.address, 9092))) for node in nodes)) and not is_served(old),
+        "until authentication is required")
+    restart(nodes[2])
+    say(all_serve(nodes, "carol", "third"), "a broker still starts with it, and users are served")
+    nodes[0].run("topic", "create", "copied", "--replication-factor", "3", "--config", "min.insync.replicas=3")
+
+    def is_stored(node):
+        client = Connection(at(node))
+        authenticate(client, "carol", "third")
+        return client.produce("copied", 0, batch())[0] == 0
+    say(wait_for(lambda: any(is_stored(node) for node in nodes)), "their records reach all replicas")
+    out = nodes[0].run("listener", "add", f"{nodes[0].address}:9099")
+    say("serves no Kafka clients that do not authenticate" in out, "the command warns of such a listener", out)
+
+
 def main(nodes):
     for node in nodes:
         listen(node)
@@ -114,6 +139,7 @@ def main(nodes):
     say(wait_for(lambda: nodes[0].status()), "a daemon starts again")
     add(nodes[0], "carol", "third")
     say(all_serve(nodes, "carol", "third") and all_serve(nodes, "alice", "changed"), "and goes on with them")
+    required(nodes)
 
 
 run(main)

@@ -411,12 +411,36 @@ static bool is_loopback(const char *address)
 	return !strncmp(address, "127.", 4) || !strcmp(address, "::1");
 }
 
+/* Say which listeners of a cluster's broker are closed to clients. true: all are */
+static bool warn_for_brokers(struct kb_nl *nl, const struct kb_listeners *listeners)
+{
+	const char *auth = kb_opt_get("client-auth");
+	bool certificates = auth ? !strcmp(auth, "required") : kb_opt_has("client-ca");
+	char *value = kb_config_value(nl, NULL, "listeners.require.authentication");
+	bool required = value && !strcmp(value, "true");
+	char at[KBROKER_ADDRESS_MAX + 16];
+	size_t i, count = 0;
+
+	free(value);
+	for (i = 0; required && i < listeners->count; i++) {
+		const struct kb_endpoint *end = &listeners->list[i];
+
+		if (end->sasl || (end->tls && certificates) || is_loopback(end->address))
+			continue;
+		kb_host_port(at, sizeof(at), end->address, end->port);
+		kb_warn("the listener on %s serves no Kafka clients that do not authenticate, because listeners.require.authentication is set",
+			at);
+		count++;
+	}
+	return count == listeners->count;
+}
+
 /**
- * kb_listeners_warn() - warn if listeners give access that file modes deny
+ * kb_listeners_warn() - warn if listeners serve no clients, or give access that file modes deny
  * @nl: connection
  * @listeners: listeners that were added
  *
- * Says nothing if --listener-user was given: then the user has thought of it. Nor with ACLs.
+ * Says nothing of modes if --listener-user was given: then the user has thought of it. Nor with ACLs.
  */
 void kb_listeners_warn(struct kb_nl *nl, const struct kb_listeners *listeners)
 {
@@ -426,7 +450,7 @@ void kb_listeners_warn(struct kb_nl *nl, const struct kb_listeners *listeners)
 	char user[32];
 	size_t i;
 
-	if (!listeners->count || kb_opt_has("listener-user"))
+	if (!listeners->count || warn_for_brokers(nl, listeners) || kb_opt_has("listener-user"))
 		return;
 	if (kb_nl_call(nl, kb_nl_request(nl, KBROKER_CMD_BROKER_GET, NLM_F_DUMP), take_broker, &closed) ||
 	    !closed.known)
