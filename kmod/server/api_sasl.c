@@ -24,6 +24,7 @@
 /* What clients show; Kafka's brokers say the same */
 #define KBR_SASL_FAILED \
 	"Authentication failed during authentication due to invalid credentials with SASL mechanism "
+#define KBR_SASL_CHANGED	"a connection must authenticate again with the same user and mechanism"
 
 static bool kbr_sasl_choose_proof(struct kbr_conn *conn, const struct kbr_str *mechanism, bool member,
 				  s16 *code)
@@ -206,6 +207,8 @@ static void kbr_sasl_put_answer(struct kbr_request *req, s16 code, const char *a
 	kbr_put_s16(w, code);
 	if (code == KBR_KAFKA_ILLEGAL_SASL_STATE)
 		kbr_put_string(w, "SaslHandshake must come first");
+	else if (conn->auth == KBR_CONN_AUTH_CHANGED)
+		kbr_put_string(w, KBR_SASL_CHANGED);
 	else
 		kbr_put_string(w, code ? message : NULL);
 	kbr_put_bytes(w, answer, strlen(answer));
@@ -219,7 +222,8 @@ static enum kbr_request_state kbr_sasl_fail(struct kbr_request *req)
 {
 	if (req->conn->auth_raw)
 		return KBR_REQUEST_CLOSE;
-	kbr_request_close_after(req, "authentication failed: the user does not exist, or the password is wrong");
+	kbr_request_close_after(req, req->conn->auth == KBR_CONN_AUTH_CHANGED ? KBR_SASL_CHANGED :
+				"authentication failed: the user does not exist, or the password is wrong");
 	return KBR_REQUEST_DONE;
 }
 

@@ -48,6 +48,21 @@ bool kbr_conn_is_user(const struct kbr_conn *conn, const char *name, u8 mechanis
 }
 KBR_EXPORT_IF_KUNIT(kbr_conn_is_user);
 
+/*
+ * Has its client not authenticated again in time? A limit that was set or lowered since counts, too: the
+ * client does not know of it, but connects again.
+ */
+static bool kbr_conn_has_expired(const struct kbr_conn *conn)
+{
+	s64 ms = READ_ONCE(conn->server->broker->config.connections_reauth_ms);
+	ktime_t now;
+
+	if (!conn->user || (!ms && conn->user_until == KTIME_MAX))
+		return false;
+	now = ktime_get();
+	return ktime_after(now, conn->user_until) || (ms && ktime_ms_delta(now, conn->user_at) > ms);
+}
+
 static const char *kbr_conn_tell_stranger(const struct kbr_conn *conn)
 {
 	if (!conn->listener->params.sasl)
@@ -61,13 +76,16 @@ const char *kbr_conn_check_allowed(const struct kbr_conn *conn, s16 key)
 	if (conn->proof_state != KBR_CONN_PROVES_NOTHING && !kbr_conn_is_of_node(conn) &&
 	    kbr_cluster_tls(conn->server->broker) == KBROKER_CLUSTER_TLS_REQUIRED)
 		return "this broker requires TLS from other brokers";
-	if (key == KBR_API_API_VERSIONS || key == KBR_API_SASL_HANDSHAKE ||
-	    key == KBR_API_SASL_AUTHENTICATE)
+	if (key == KBR_API_SASL_HANDSHAKE || key == KBR_API_SASL_AUTHENTICATE)
+		return NULL;
+	if (kbr_conn_has_expired(conn))
+		return "it has not authenticated again within connections.max.reauth.ms";
+	if (conn->user && conn->auth != KBR_CONN_AUTH_NONE)
+		return "it has sent another request while it was authenticating again";
+	if (key == KBR_API_API_VERSIONS)
 		return NULL;
 	if (kbr_conn_is_stranger(conn))
 		return kbr_conn_tell_stranger(conn);
-	if (conn->user_until != KTIME_MAX && ktime_after(ktime_get(), conn->user_until))
-		return "it has not authenticated again within connections.max.reauth.ms";
 	if (kbr_access_uses_acls(conn->server->broker) && READ_ONCE(conn->peer_id) < 0 &&
 	    !kbr_entries_known(conn->server->broker))
 		return kbr_entries_check_level(conn->server->broker, NULL) ?
@@ -198,8 +216,10 @@ s16 kbr_auth_accept(struct kbr_conn *conn, const char *name, enum kbr_scram_kind
 		       KBR_AUTH_SESSION_MS_MAX);
 	const char *user;
 
-	if (conn->user && (strcmp(conn->user, name) || conn->user_mechanism != conn->mechanism))
+	if (conn->user && (strcmp(conn->user, name) || conn->user_mechanism != conn->mechanism)) {
+		conn->auth = KBR_CONN_AUTH_CHANGED;
 		return KBR_KAFKA_SASL_AUTHENTICATION_FAILED;
+	}
 	if (!conn->user) {
 		user = kstrdup(name, GFP_KERNEL_ACCOUNT);
 		if (!user)
@@ -223,7 +243,8 @@ s16 kbr_auth_accept(struct kbr_conn *conn, const char *name, enum kbr_scram_kind
 		conn->user_until = 0;
 		return KBR_KAFKA_SASL_AUTHENTICATION_FAILED;
 	}
-	conn->user_until = ms ? ktime_add_ms(ktime_get(), ms) : KTIME_MAX;
+	conn->user_at = ktime_get();
+	conn->user_until = ms ? ktime_add_ms(conn->user_at, ms) : KTIME_MAX;
 	conn->auth = KBR_CONN_AUTH_NONE;
 	return KBR_KAFKA_NONE;
 }

@@ -154,6 +154,7 @@ enum kbr_conn_auth {
 	KBR_CONN_AUTH_NONE,
 	KBR_CONN_AUTH_CHOSE,	/* SaslHandshake named a mechanism */
 	KBR_CONN_AUTH_BEGAN,	/* its proof is awaited */
+	KBR_CONN_AUTH_CHANGED,	/* it has proved to be another user, or with another mechanism: it ends */
 };
 
 /**
@@ -218,7 +219,8 @@ struct kbr_conn_tls {
  * @identity: who it is for the ACLs; NULL: not needed yet
  * @user_kind: with which of its passwords it has last done so (READ_ONCE elsewhere)
  * @user_mechanism: and with which mechanism
- * @user_until: when it must have proved that again (ktime_get()), KTIME_MAX: never
+ * @user_at: when it has last proved that (ktime_get())
+ * @user_until: when it was told that it must have proved that again, KTIME_MAX: never
  * @peer_id: node.id of the broker that it is, -1 an ordinary client (READ_ONCE elsewhere)
  * @peer_epoch: that broker's epoch
  * @quotas: the quotas of its client
@@ -282,6 +284,7 @@ struct kbr_conn {
 	struct kbr_identity *identity;
 	enum kbr_scram_kind user_kind;
 	u8 user_mechanism;
+	ktime_t user_at;
 	ktime_t user_until;
 	s32 peer_id;
 	s64 peer_epoch;
@@ -411,7 +414,7 @@ s16 kbr_auth_step(struct kbr_conn *conn, const struct kbr_str *bytes, const char
 /**
  * kbr_auth_accept() - the client has proved that it knows @proved, the password of user @name for @kind
  *
- * Return: as kbr_auth_step().
+ * Return: as kbr_auth_step(); @conn->auth is KBR_CONN_AUTH_CHANGED if it had another user or mechanism.
  */
 s16 kbr_auth_accept(struct kbr_conn *conn, const char *name, enum kbr_scram_kind kind,
 		    const struct kbr_credential *proved);

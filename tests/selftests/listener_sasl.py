@@ -10,13 +10,13 @@ import struct
 import subprocess
 import time
 
-from device_lib import DIR, equal, kbroker, run, say, topic
-from listener_client import Connection, blob
+from device_lib import DIR, batch, equal, kbroker, run, say, topic
+from listener_client import Connection, blob, string
 from nlclient import TOP
-from sasl_lib import Failed, authenticate, exchange, handshake, salt, served, try_login
+from sasl_lib import HANDSHAKE, Failed, authenticate, exchange, handshake, salt, served, try_login
 
 HOST, PORT = "127.0.0.1", 9094
-METADATA = 3
+METADATA, API_VERSIONS = 3, 18
 PASSWORD = "/run/password"
 
 
@@ -134,12 +134,59 @@ def connections():
     equal("a user is removed", outcome("user", "remove", "alice"), (0, ""))
     say(clients[0].closed(), "and its connections are closed")
     say(login("alice", "new secret"), "it cannot come back")
-    kbroker("broker", "alter", "--config", "connections.max.reauth.ms=1000")
     add("alice", "secret")
-    equal("with a limit for sessions", login("alice", "secret", clients=clients), None)
-    time.sleep(1.2)
-    clients[-1].send(METADATA, 1, struct.pack(">i", -1))
-    say(clients[-1].closed(), "who does not authenticate again in time is refused")
+
+
+def again(client, *argv):
+    """None if the client is served after it has authenticated once more, else why it is not."""
+    try:
+        authenticate(client, *argv)
+        served(client)
+        return None
+    except Failed as error:
+        return str(error) if client.closed() else "still open"
+
+
+def sessions():
+    """KIP-368"""
+    def connect():
+        client = Connection((HOST, PORT))
+        authenticate(client, "alice", "secret")
+        return client
+
+    def limit(ms):
+        kbroker("broker", "alter", "--config", f"connections.max.reauth.ms={ms}")
+    early = connect()
+    equal("without a limit a session has no end", early.lifetime, 0)
+    limit(3600000)
+    served(early)
+    client = connect()
+    say(3500000 < client.lifetime <= 3600000, "a client learns how long its session lasts", str(client.lifetime))
+    for argv in ("terry", "typed"), ("alice", "secret", "SCRAM-SHA-512"):
+        why = again(connect(), *argv)
+        say("with the same user and mechanism" in why, f"it cannot go on as {argv}", why)
+    why = again(connect(), "terry", "wrong")
+    say("invalid credentials" in why, "which only those hear who know the password", why)
+    handshake(client, "SCRAM-SHA-256")
+    client.send(METADATA, 1, struct.pack(">i", -1))
+    say(client.closed(), "nor send other requests in between")
+    client = connect()
+    client.send_produce({"sessions": {0: batch()}})
+    client.send(HANDSHAKE, 1, string("SCRAM-SHA-256"))
+    equal("but earlier ones are answered first", (client.receive_produce()["sessions", 0][0], client.receive().take("h")), (0, 0))
+    limit(1000)
+    late, asks, renews, stale = (connect() for _ in range(4))
+    time.sleep(1.1)
+    for client, key, text in (early, METADATA, "a lower limit reaches an open connection"), (asks, API_VERSIONS, "ApiVersions does not keep one open"):
+        client.send(key, 1, struct.pack(">i", -1) if key == METADATA else b"")
+        say(client.closed(), text)
+    limit(3600000)
+    late.send(METADATA, 1, struct.pack(">i", -1))
+    say(late.closed(), "who does not authenticate again in the time that it was told is refused")
+    equal("who does so after that time goes on", again(renews, "alice", "secret"), None)
+    add("alice", "another")
+    say("invalid credentials" in again(stale, "alice", "secret"), "but not with a password that was changed")
+    add("alice", "secret")
     kbroker("broker", "alter", "--delete-config", "connections.max.reauth.ms")
 
 
@@ -190,12 +237,14 @@ def required():
 
 def main():
     topic("t")
+    topic("sessions")
     # the protocol's name does not take --sasl back
     kbroker("listener", "add", "--sasl", f"PLAINTEXT://{HOST}:{PORT}")
     users()
     terminal()
     logins()
     connections()
+    sessions()
     kcat()
     strangers()
     file_start()
