@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 // Login BOOTSTRAP MECHANISM USER PASSWORD COMMAND [ARGUMENT]...: run a command of Kafka's Java client as
-// a user, and print its result, or the first line of what is wrong.
+// a user, and print its result, or the first line of what is wrong. With KBROKER_CA it uses TLS: see logins.py.
 import java.util.*;
 import java.util.concurrent.*;
 import org.apache.kafka.clients.admin.*;
@@ -53,10 +53,22 @@ public class Login {
     public static void main(String[] args) throws Exception {
         Map<String, Object> config = new HashMap<>();
         config.put("bootstrap.servers", args[0]);
-        config.put("security.protocol", "SASL_PLAINTEXT");
-        config.put("sasl.mechanism", args[1]);
-        config.put("sasl.jaas.config", "org.apache.kafka.common.security.scram.ScramLoginModule required username=\""
-                   + args[2] + "\" password=\"" + args[3] + "\";");
+        String authority = System.getenv("KBROKER_CA");
+        if (authority != null) {
+            config.put("ssl.truststore.type", "PEM");
+            config.put("ssl.truststore.location", authority);
+        }
+        if (args[1].equals("SSL")) {
+            config.put("security.protocol", "SSL");
+            config.put("ssl.keystore.type", "PEM");
+            config.put("ssl.keystore.location", System.getenv("KBROKER_KEYSTORE"));
+        } else {
+            config.put("security.protocol", authority != null ? "SASL_SSL" : "SASL_PLAINTEXT");
+            config.put("sasl.mechanism", args[1]);
+            config.put("sasl.jaas.config", "org.apache.kafka.common.security."
+                       + (args[1].equals("PLAIN") ? "plain.PlainLoginModule" : "scram.ScramLoginModule")
+                       + " required username=\"" + args[2] + "\" password=\"" + args[3] + "\";");
+        }
         for (String kind : List.of("key", "value")) {
             config.put(kind + ".serializer", "org.apache.kafka.common.serialization.StringSerializer");
             config.put(kind + ".deserializer", "org.apache.kafka.common.serialization.StringDeserializer");

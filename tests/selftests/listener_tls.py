@@ -160,13 +160,7 @@ def work():
     topic("large")
     make_certificates()
     daemon = Daemon()
-    try:
-        listen(PORT)
-    except RuntimeError as error:
-        if "CONFIG_TLS" not in str(error):
-            raise
-        say(len(kbroker("listener", "list").splitlines()) <= 1, "a kernel without TLS refuses the listener, and says so")
-        return
+    listen(PORT)
     versions()
     large()
     ends()

@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# kernels: uml
 # timeout: 900
 """TLS listeners: files that cannot be used, clients with and without certificates, kcat, and a broker
 that is started with a configuration file.
@@ -168,10 +167,7 @@ def work():
     make_certificates()
     daemon = Daemon()
     # it stays, and the daemon with it
-    out = add(9091, "server")
-    if "CONFIG_TLS" in out:
-        say(True, "this kernel has no TLS, and the command says so")
-        return
+    listen(9091)
     files()
     clients()
     rules()

@@ -2,6 +2,8 @@
 """Shared by the tests of TLS listeners: certificates made with openssl, Kafka connections over TLS,
 and the daemon in the foreground, so that a test can read its messages.
 """
+import contextlib
+import fcntl
 import os
 import re
 import shutil
@@ -67,6 +69,10 @@ def make_certificates():
 
 # --- the daemon -------------------------------------------------------------
 
+def pid_file():
+    return f"/run/kbroker/tlsd-{os.stat('/proc/self/ns/net').st_ino}.pid"
+
+
 class Daemon:
     """kbroker-tlsd in the foreground."""
 
@@ -78,7 +84,7 @@ class Daemon:
 
     def is_running(self):
         try:
-            with open(f"/run/kbroker/tlsd-{os.stat('/proc/self/ns/net').st_ino}.pid", encoding="ascii") as file:
+            with open(pid_file(), encoding="ascii") as file:
                 return file.read().strip() == str(self.process.pid)
         except OSError:
             return False
@@ -136,4 +142,15 @@ class Client(Connection):
 
 
 def clean_up():
+    """The daemon would stay for some seconds, and keep that of the next test from starting."""
+    def is_gone(file):
+        try:
+            fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
+            return True
+        except BlockingIOError:
+            return False
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError), open(pid_file(), encoding="ascii") as pid:
+        if not is_gone(pid):
+            os.kill(int(pid.read()), signal.SIGTERM)
+            wait_for(lambda: is_gone(pid))
     shutil.rmtree(FOLDER, ignore_errors=True)

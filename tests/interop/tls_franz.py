@@ -1,0 +1,21 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-only
+# timeout: 1200
+# long
+"""franz-go over TLS, with each mechanism of SASL and with a certificate; it authenticates again."""
+import os
+
+from lib import say
+from logins import again, each_mechanism, run_logins
+
+
+def main():
+    program = os.path.join(os.environ.get("KBROKER_CLIENTS", ""), "franz-login")
+    if not os.path.exists(program):
+        say(True, "franz-go # SKIP it could not be built")
+        return
+    each_mechanism("franz-go", [program])
+    again("franz-go", [program])
+
+
+run_logins(main)

@@ -1,0 +1,22 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-2.0-only
+# timeout: 3000
+# long
+"""Kafka's Java client over TLS, with each mechanism of SASL and with a certificate; it authenticates again."""
+import os
+
+from lib import say
+from logins import again, each_mechanism, run_logins
+
+
+def main():
+    classes = os.environ.get("KBROKER_CLIENTS", "")
+    if not os.path.exists(os.path.join(classes, "Login.class")):
+        say(True, "Java # SKIP it is not installed, or Maven could not fetch Apache Kafka")
+        return
+    command = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m", "-cp", f"{classes}:{os.environ['KBROKER_KAFKA']}/*", "Login"]
+    each_mechanism("Java", command)
+    again("Java", command)
+
+
+run_logins(main)
