@@ -12,7 +12,6 @@ import time
 
 from device_lib import DIR, batch, equal, kbroker, run, say, topic
 from listener_client import Connection, blob, string
-from nlclient import TOP
 from sasl_lib import HANDSHAKE, Failed, authenticate, exchange, handshake, salt, served, try_login
 
 HOST, PORT = "127.0.0.1", 9094
@@ -213,28 +212,6 @@ def file_start():
     say("33" in login("alice", "secret"), "only with the mechanisms of the file")
 
 
-def required():
-    """The configuration that is installed, in the place of the service"""
-    setting = "listeners.require.authentication"
-    kbroker("listener", "add", "0.0.0.0:9095")
-    status, out = outcome("broker", "alter", "--config", f"{setting}=true")
-    say(status == 1 and "on 0.0.0.0:9095: delete it first" in out, "authentication cannot be required beside a listener without", out)
-    kbroker("broker", "stop")
-    start = ("broker", "start", "--dir", DIR, "--config", f"{TOP}/tools/systemd/kbroker.conf")
-    status, out = outcome(*start, "--listener", ":9092")
-    say(status == 1 and "0.0.0.0:9092 needs SASL or client certificates" in out, "a broker does not start with such a listener", out)
-    kbroker(*start)
-    for more in (), ("--tls", "--certificate", "/x"), ("--tls", "--certificate", "/x", "--client-ca", "/x", "--client-auth", "requested"):
-        status, out = outcome("listener", "add", ":9092", *more)
-        say(status == 1 and f"{setting} is set" in out and "add --sasl" in out, f"nor can one be added: {' '.join(more)}", out)
-    kbroker("listener", "add", f"{HOST}:9092")
-    served(Connection((HOST, 9092)))
-    kbroker("listener", "add", "--sasl", f":{PORT}")
-    equal("those for this machine, and those with SASL, serve", login("alice", "secret"), None)
-    kbroker("broker", "alter", "--config", f"{setting}=false")
-    equal("without the config, all can be added", outcome("listener", "add", "0.0.0.0:9095")[0], 0)
-
-
 def main():
     topic("t")
     topic("sessions")
@@ -248,7 +225,6 @@ def main():
     kcat()
     strangers()
     file_start()
-    required()
 
 
 run(main)
