@@ -7,7 +7,7 @@ disk: a write is on stable storage once a FLUSH follows it, or at once if it is 
 any subset of the pending writes may be there, in any order, and a write of several sectors may be
 cut between two of them.
 
-This file does not look at the contents: workload.py writes them, and verify.py checks them. Each
+This file does not judge the contents: workload.py writes them, and verify.py checks them. Each
 state is stored as its difference from the base image: a sequence of {u64 offset, u64 length, data}.
 """
 import argparse
@@ -20,6 +20,8 @@ import sys
 MAGIC = 0x6A736677736872
 FLUSH, FUA, DISCARD, MARK = 1, 2, 4, 8
 SECTOR = 512
+# entries from a write with a text of --after on, in which the power is cut more often
+AFTER_ENTRIES = 8
 
 
 def entries(path):
@@ -106,6 +108,13 @@ def acknowledgement(offset, data, area):
     return [json.loads(line[4:]) for line in data.split(b"\0")[0].splitlines() if line.startswith(b"ACK ")]
 
 
+def choose(rng, span, number, wanted):
+    """NUMBER entries of SPAN; three quarters of them from WANTED, as far as it has any."""
+    wanted = sorted(wanted.intersection(span))
+    chosen = set(rng.sample(wanted, min(len(wanted), number * 3 // 4)))
+    return sorted([*chosen, *rng.sample([index for index in span if index not in chosen], number - len(chosen))])
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--log", required=True)
@@ -114,13 +123,17 @@ def main():
     parser.add_argument("--out", required=True)
     parser.add_argument("--states", required=True, help="PHASE=NUMBER[,PHASE=NUMBER]...")
     parser.add_argument("--seed", type=int, required=True)
+    parser.add_argument("--after", action="append", default=[], metavar="TEXT",
+                        help="cut the power mostly right after writes with this text, such as part of a file's name")
     options = parser.parse_args()
     wanted = {k: int(v) for k, v in (w.split("=") for w in options.states.split(","))}
     rng = random.Random(options.seed)
 
     # first pass: where each phase lies
-    spans, count = {}, 0
+    spans, count, after = {}, 0, set()
     for index, (offset, data, _) in enumerate(entries(options.log)):
+        if any(text.encode() in data for text in options.after):
+            after.update(range(index, index + AFTER_ENTRIES))
         for ack in acknowledgement(offset, data, options.area) or []:
             first, _ = spans.get(ack["phase"], (index, index))
             spans[ack["phase"]] = (first, index)
@@ -132,7 +145,7 @@ def main():
         first, last = spans[phase]
         if last - first + 1 < number:
             raise SystemExit(f"phase {phase} has only {last - first + 1} entries for {number} crash points")
-        for n, index in enumerate(sorted(rng.sample(range(first, last + 1), number))):
+        for n, index in enumerate(choose(rng, range(first, last + 1), number, after)):
             points[index] = (phase, n % 2 == 1)
 
     # second pass: the states
