@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """replay.py DIR: runs in a machine. A compacted topic gets what Compact.java has written into Kafka's log. Its
 last values go into DIR/values, and the partition's directory into DIR/ours-0 when the log was compacted.
+The broker's meta.properties is copied, too.
 """
 import json
 import os
@@ -44,7 +45,9 @@ def main():
     share = sys.argv[1]
     subprocess.run(("insmod", os.environ["KBROKER_MODULES"] + "/kbroker.ko"), check=True)
     os.makedirs(DIR)
-    kbroker("broker", "start", "--dir", DIR, "--config", "log.cleaner.backoff.ms=50")
+    kbroker("broker", "start", "--dir", DIR, "--config", "log.cleaner.backoff.ms=50",
+            # only what a checkpoint has noted is compacted
+            "--config", "log.flush.offset.checkpoint.interval.ms=200")
     node = topic("ours", 1, "cleanup.policy=compact", "segment.bytes=16384", "min.cleanable.dirty.ratio=0", "delete.retention.ms=0",
                  "index.interval.bytes=512")
     replay(node, os.path.join(share, "written"))
@@ -56,6 +59,7 @@ def main():
         out.writelines(b"%s %s\n" % (key, value.strip()) for key, value in sorted(last.items()) if value is not None)
     kbroker("broker", "stop")
     shutil.copytree(os.path.join(DIR, "ours-0"), os.path.join(share, "ours-0"))
+    shutil.copy(os.path.join(DIR, "meta.properties"), share)
 
 
 main()
