@@ -21,7 +21,7 @@ END
 acls()
 {
 	"${java[@]}" org.apache.kafka.tools.AclCommand --bootstrap-server "$B" --command-config "$T_TMP/admin" "$@" \
-		>"$T_TMP/out" 2>&1 || sed 's/^/# /' "$T_TMP/out"
+		>"$T_TMP/said" 2>&1 || sed 's/^/# /' "$T_TMP/said"
 }
 
 broker_start
@@ -38,10 +38,10 @@ check_equal "kafka-acls.sh adds ACLs for a consumer" "$(kbroker acl list | awk '
 	"User:alice * allow describe topic:ord*
 User:alice * allow read group:readers*
 User:alice * allow read topic:ord*"
-check_equal "Kafka's client sees the topics that it may see" "$("${java[@]}" Login "$B" SCRAM-SHA-256 alice secret topics 2>&1)" "[orders]"
+check_equal "Kafka's client sees the topics that it may see" "$("${java[@]}" Login "$B" SCRAM-SHA-256 alice secret topics 2>"$T_TMP/login")" "[orders]"
 kbroker acl add alice write topic:secret --deny --host ::1
 acls --list --topic secret
-check "kafka-acls.sh shows the command's ACLs" grep -q "principal=User:alice, host=::1, operation=WRITE, permissionType=DENY" "$T_TMP/out"
+check "kafka-acls.sh shows the command's ACLs" grep -q "principal=User:alice, host=::1, operation=WRITE, permissionType=DENY" "$T_TMP/said"
 acls --remove --force --deny-principal User:alice --deny-host ::1 --operation Write --topic secret
 acls --remove --force --topic ord --resource-pattern-type prefixed
 check_equal "and removes them" "$(kbroker acl list | awk 'NR > 1 { print $4, $5 }')" "read group:readers*"
