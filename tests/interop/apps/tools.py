@@ -68,6 +68,7 @@ def records():
          "--max-messages", "3", "--group", group)
     tool("kafka-consumer-groups", f"^{group} .* 0 +3 +3 +0 ", TOOLS + "consumer.group.ConsumerGroupCommand",
          "--describe", "--group", group)
+    tool("kafka-groups", f"^{group} +Classic +consumer", TOOLS + "GroupsCommand", "--list")
     with Programs() as programs:
         with open(programs.path("delete.json"), "w", encoding="ascii") as out:
             json.dump({"version": 1, "partitions": [{"topic": topic, "partition": 0, "offset": 1}]}, out)
@@ -85,6 +86,29 @@ def records():
          "--max-messages", "5", "--group-id", "verify" + UNIQUE)
     tool("Kafka's compaction tester", "^Validated [1-9][0-9]* values, 0 mismatches", TOOLS + "LogCompactionTester", "--topics", "1",
          "--messages", "5000", "--duplicates", "5", "--percent-deletes", "10", "--sleep", "10")
+
+
+def refusals(server):
+    """Those for what kbroker does not have"""
+    no_share_groups = "The cluster does not support the share group protocol"
+    tool("kafka-delegation-tokens says why not", "does not support DESCRIBE_DELEGATION_TOKEN",
+         TOOLS + "DelegationTokenCommand", "--describe", "--command-config", os.devnull)
+    tool("kafka-streams-groups likewise", "does not support STREAMS_GROUP_DESCRIBE",
+         TOOLS + "streams.StreamsGroupCommand", "--describe", "--group", "g")
+    tool("kafka-share-groups", "does not support SHARE_GROUP_DESCRIBE",
+         TOOLS + "consumer.group.ShareGroupCommand", "--describe", "--group", "g")
+    tool("kafka-console-share-consumer", no_share_groups, TOOLS + "consumer.ConsoleShareConsumer", "--topic", TOPIC,
+         "--timeout-ms", "10000")
+    tool("kafka-share-consumer-perf-test", no_share_groups, TOOLS + "ShareConsumerPerformance", "--topic", TOPIC, "--num-records", "1")
+    tool("kafka-verifiable-share-consumer", no_share_groups, TOOLS + "VerifiableShareConsumer", "--topic", TOPIC, "--group-id", "s",
+         "--max-messages", "1")
+    tool("kafka-cluster unregister", "does not support the broker unregistration", TOOLS + "ClusterTool", "unregister", "--id", "7")
+    tool("kafka-client-metrics says what has configs", "has no configs; use topic", TOOLS + "ClientMetricsCommand",
+         "--alter", "--name", "m", "--metrics", "org.apache.kafka.", "--interval", "10000")
+    tool("kafka-acls says what there is instead", "owner, group and mode", TOOLS + "AclCommand", "--list")
+    tool("kafka-features likewise", "kbroker cluster upgrade",
+         TOOLS + "FeatureCommand", *server, "upgrade", "--feature", "metadata.version=7")
+    tool("kafka-metadata-quorum", "does not support", TOOLS + "MetadataQuorumCommand", *server, "describe", "--status")
 
 
 def main():
@@ -105,7 +129,6 @@ def main():
          TOOLS + "reassign.ReassignPartitionsCommand", "--list")
     tool("kafka-configs tells what a config does", "retention.ms=",
          "kafka.admin.ConfigCommand", "--describe", "--all", "--entity-type", "topics", "--entity-name", TOPIC)
-    tool("kafka-groups", "GROUP", TOOLS + "GroupsCommand", "--list")
     tool("kafka-cluster", "^Cluster ID: ", TOOLS + "ClusterTool", "cluster-id")
     tool("kafka-transactions", "ProducerId",
          TOOLS + "TransactionsCommand", *server, "describe-producers", "--topic", TOPIC, "--partition", "0")
@@ -117,12 +140,7 @@ def main():
          "--entity-type", "brokers", "--entity-default", "--add-config", "log.retention.ms=700000000")
     tool("and describes it", r"log\.retention\.ms=700000000.*DYNAMIC_DEFAULT", "kafka.admin.ConfigCommand", "--describe",
          "--entity-type", "brokers", "--entity-default")
-    tool("kafka-client-metrics says what has configs", "has no configs; use topic", TOOLS + "ClientMetricsCommand",
-         "--alter", "--name", "m", "--metrics", "org.apache.kafka.", "--interval", "10000")
-    tool("kafka-acls says what there is instead", "owner, group and mode", TOOLS + "AclCommand", "--list")
-    tool("kafka-features likewise", "kbroker cluster upgrade",
-         TOOLS + "FeatureCommand", *server, "upgrade", "--feature", "metadata.version=7")
-    tool("kafka-metadata-quorum", "does not support", TOOLS + "MetadataQuorumCommand", *server, "describe", "--status")
+    refusals(server)
     with Programs() as programs:
         programs.java("verification", TOOLS + "ReplicaVerificationTool", "--broker-list", BOOTSTRAP,
                       "--report-interval-ms", "1000")
