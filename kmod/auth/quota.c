@@ -1,16 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Stores the quotas of a broker and counts what its clients use; see quota.h. */
 #include <linux/ktime.h>
-#include <linux/math64.h>
 #include <linux/slab.h>
 #include <linux/string.h>
 
 #include "auth/quota.h"
 #include "base/kunit.h"
-
-#define KBR_QUOTA_BURST_NS	((s64)(KBR_QUOTA_BURST * NSEC_PER_SEC))
-/* 100 %, in the unit of KBR_QUOTA_REQUEST */
-#define KBR_QUOTA_WHOLE		100000
 
 /**
  * struct kbr_quota_rule - quotas of an entity
@@ -46,6 +41,7 @@ void kbr_quotas_init(struct kbr_broker *broker)
 {
 	struct kbr_quotas *quotas = broker->quotas;
 
+	kbr_cgroup_quotas_init(&quotas->cgroups);
 	mutex_init(&quotas->lock);
 	quotas->rules = RB_ROOT;
 	quotas->accounts = RB_ROOT;
@@ -62,6 +58,7 @@ void kbr_quotas_free(struct kbr_broker *broker)
 		kfree(rule);
 	rbtree_postorder_for_each_entry_safe(account, next_account, &broker->quotas->accounts, node)
 		kfree(account);
+	kbr_cgroup_quotas_free(&broker->quotas->cgroups);
 }
 
 /* ---- rules ---- */
@@ -84,40 +81,53 @@ static struct kbr_quota_rule *kbr_quotas_find(struct kbr_quotas *quotas, const c
 	return rb_entry_safe(node, struct kbr_quota_rule, node);
 }
 
-static void kbr_quotas_changed(struct kbr_quotas *quotas)
+/* There are @more rules for Kafka clients, or one has changed. */
+static void kbr_quotas_changed(struct kbr_quotas *quotas, int more)
 {
 	u32 next = quotas->generation + 1;
 
+	WRITE_ONCE(quotas->count, quotas->count + more);
 	WRITE_ONCE(quotas->generation, next ?: 1);
 }
 
-static int kbr_quotas_put(struct kbr_quotas *quotas, const char *text,
+/* @cgroup: the path, if @text is a cgroup; else "" */
+static int kbr_quotas_put(struct kbr_quotas *quotas, const char *text, const char *cgroup,
 			  const struct kbr_quota_limits *limits)
 {
-	struct kbr_quota_rule *rule = kbr_quotas_find(quotas, text);
+	struct kbr_quota_rule *rule = kbr_quotas_find(quotas, text), *new = NULL;
 	size_t size = strlen(text) + 1;
 
 	if (!rule) {
-		rule = kmalloc(struct_size(rule, text, size), GFP_KERNEL_ACCOUNT);
-		if (!rule)
+		new = kmalloc(struct_size(new, text, size), GFP_KERNEL_ACCOUNT);
+		if (!new)
 			return -ENOMEM;
-		memcpy(rule->text, text, size);
-		rb_add(&rule->node, &quotas->rules, kbr_quota_rule_less);
-		WRITE_ONCE(quotas->count, quotas->count + 1);
+		memcpy(new->text, text, size);
+		rule = new;
 	}
+	if (!*cgroup) {
+		kbr_quotas_changed(quotas, !!new);
+	} else if (kbr_cgroup_quota_set(&quotas->cgroups, cgroup, limits)) {
+		kfree(new);
+		return -ENOMEM;
+	}
+	if (new)
+		rb_add(&new->node, &quotas->rules, kbr_quota_rule_less);
 	rule->limits = *limits;
 	return 0;
 }
 
-static void kbr_quotas_del(struct kbr_quotas *quotas, const char *text)
+static void kbr_quotas_del(struct kbr_quotas *quotas, const char *text, const char *cgroup)
 {
 	struct kbr_quota_rule *rule = kbr_quotas_find(quotas, text);
 
 	if (!rule)
 		return;
 	rb_erase(&rule->node, &quotas->rules);
-	WRITE_ONCE(quotas->count, quotas->count - 1);
 	kfree(rule);
+	if (*cgroup)
+		kbr_cgroup_quota_set(&quotas->cgroups, cgroup, NULL);
+	else
+		kbr_quotas_changed(quotas, -1);
 }
 
 int kbr_quota_set_entry(struct kbr_broker *broker, char *name, char *value)
@@ -137,16 +147,13 @@ int kbr_quota_set_entry(struct kbr_broker *broker, char *name, char *value)
 	for (kind = 0; !err && value && kind < KBR_QUOTA_KINDS; kind++)
 		if (limits.limit[kind] && !kbr_quota_kind_fits(kind, entity->parts))
 			err = -EBADMSG;
-	kfree(entity);
-	if (err)
-		return err;
 	mutex_lock(&quotas->lock);
-	if (value)
-		err = kbr_quotas_put(quotas, name, &limits);
-	else
-		kbr_quotas_del(quotas, name);
-	kbr_quotas_changed(quotas);
+	if (!err && value)
+		err = kbr_quotas_put(quotas, name, entity->name[KBR_QUOTA_CGROUP], &limits);
+	else if (!err)
+		kbr_quotas_del(quotas, name, entity->name[KBR_QUOTA_CGROUP]);
 	mutex_unlock(&quotas->lock);
+	kfree(entity);
 	return err;
 }
 KBR_EXPORT_IF_KUNIT(kbr_quota_set_entry);
@@ -264,7 +271,7 @@ static struct kbr_quota_account *kbr_quotas_open(struct kbr_quotas *quotas, cons
 		return NULL;
 	memcpy(account->text, text, size);
 	for (kind = 0; kind < KBR_QUOTA_KINDS; kind++)
-		atomic64_set(&account->paid[kind], S64_MIN);
+		kbr_rate_forgive(&account->paid[kind]);
 	INIT_LIST_HEAD(&account->idle);
 	account->users = 1;
 	rb_add(&account->node, &quotas->accounts, kbr_quota_account_less);
@@ -348,7 +355,7 @@ static bool kbr_quota_take_rule(struct kbr_quotas *quotas, const struct kbr_quot
 			continue;
 		/* What was used at another rate is forgiven. */
 		account->limit[kind] = limits->limit[kind];
-		atomic64_set(&account->paid[kind], S64_MIN);
+		kbr_rate_forgive(&account->paid[kind]);
 	}
 	return true;
 }
@@ -414,35 +421,14 @@ void kbr_quota_release(struct kbr_broker *broker, struct kbr_quota_shares *share
 }
 KBR_EXPORT_IF_KUNIT(kbr_quota_release);
 
-/* For how long @amount uses all of the quota, ns */
-static s64 kbr_quota_cost(enum kbr_quota_kind kind, u64 amount, u64 limit)
-{
-	u64 unit = kind == KBR_QUOTA_REQUEST ? KBR_QUOTA_WHOLE : NSEC_PER_SEC;
-
-	/* The largest request has less: the product fits, and so does a sum of such times. */
-	return min(div64_u64(min(amount, 1ull << 33) * unit, limit), 1ull << 61);
-}
-
 /* @always: also what has to be waited for */
 static u32 kbr_quota_use(struct kbr_quota_shares *shares, enum kbr_quota_kind kind, u64 amount, bool always)
 {
 	struct kbr_quota_account *account = shares->account[kind];
-	s64 now, cost, old, next;
 
 	if (!account)
 		return 0;
-	now = ktime_get_ns();
-	cost = kbr_quota_cost(kind, amount, shares->limit[kind]);
-	old = atomic64_read(&account->paid[kind]);
-	do {
-		/* Time in which nothing was used counts up to the burst. */
-		next = min(max(old, now - KBR_QUOTA_BURST_NS) + cost, 1ll << 62);
-		if (!always && next > now)
-			break;
-	} while (!atomic64_try_cmpxchg(&account->paid[kind], &old, next));
-	if (next <= now)
-		return 0;
-	return min_t(u64, DIV_ROUND_UP_ULL(next - now, NSEC_PER_MSEC), S32_MAX);
+	return kbr_rate_charge(&account->paid[kind], kbr_rate_cost(kind, amount, shares->limit[kind]), always);
 }
 
 u32 kbr_quota_charge(struct kbr_quota_shares *shares, enum kbr_quota_kind kind, u64 amount)

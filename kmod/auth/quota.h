@@ -5,7 +5,7 @@
  * A quota is a rate. What somebody uses is paid for by time that passes: a client that has used more
  * than ten seconds' worth waits until it is paid. All connections of the same user, or of the same
  * client id, pay together; each broker counts for itself. Quotas are entries of the broker's
- * metadata (ops/entry_ops.h).
+ * metadata (ops/entry_ops.h). What cgroups use is counted in auth/cgroup_quota.h.
  */
 #ifndef _KBR_AUTH_QUOTA_H
 #define _KBR_AUTH_QUOTA_H
@@ -15,11 +15,10 @@
 #include <linux/rbtree.h>
 #include <linux/types.h>
 
+#include "auth/cgroup_quota.h"
+#include "auth/rate.h"
 #include "broker/broker.h"
 #include "codec/quota.h"
-
-/* For so many seconds a quota can be used at once after a pause: Kafka looks at as many */
-#define KBR_QUOTA_BURST	10
 
 /* The kind of the entries that are quotas */
 #define KBR_QUOTA_ENTRY	"quota"
@@ -28,15 +27,17 @@ struct kbr_quota_account;
 
 /**
  * struct kbr_quotas - the quotas of a broker
+ * @cgroups: those of @rules that are for cgroups; they have a lock of their own
  * @lock: guards all that follows
  * @rules: struct kbr_quota_rule by the text of its entity
- * @count: number of @rules (READ_ONCE)
- * @generation: changes with @rules; never 0 (READ_ONCE)
+ * @count: number of @rules for Kafka clients (READ_ONCE)
+ * @generation: changes with these; never 0 (READ_ONCE)
  * @accounts: struct kbr_quota_account by the text of its entity
  * @idle: those that no connection uses, longest first
  * @idle_count: entries of @idle
  */
 struct kbr_quotas {
+	struct kbr_cgroup_quotas cgroups;
 	struct mutex lock;
 	struct rb_root rules;
 	unsigned int count;
@@ -61,7 +62,7 @@ struct kbr_quota_shares {
 void kbr_quotas_init(struct kbr_broker *broker);
 void kbr_quotas_free(struct kbr_broker *broker);
 
-/** kbr_quotas_used() - does @broker have any quotas? */
+/** kbr_quotas_used() - does @broker have any quotas for Kafka clients? */
 static inline bool kbr_quotas_used(const struct kbr_broker *broker)
 {
 	return READ_ONCE(broker->quotas->count);
@@ -96,7 +97,7 @@ void kbr_quota_look_up(struct kbr_broker *broker, const struct kbr_quota_entity 
 void kbr_quota_release(struct kbr_broker *broker, struct kbr_quota_shares *shares);
 /**
  * kbr_quota_charge() - note that a client has used @amount
- * @amount: bytes, connections, or nanoseconds (KBR_QUOTA_REQUEST)
+ * @amount: bytes, connections, partitions, or nanoseconds (KBR_QUOTA_REQUEST)
  *
  * Return: milliseconds for which it has to wait; 0: none.
  */

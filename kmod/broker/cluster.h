@@ -28,7 +28,7 @@
 #include "broker/server_ops.h"
 
 /* Highest level of a cluster (tools/kbrokerd/state.h) whose netlink attributes this module knows */
-#define KBR_CLUSTER_LEVEL	3
+#define KBR_CLUSTER_LEVEL	4
 /* From this level on all brokers of a cluster compact their replicas */
 #define KBR_CLUSTER_COMPACTS	2
 /* From this level on all of them support transactions */
@@ -37,6 +37,8 @@
 #define KBR_CLUSTER_CONSUMERS	2
 /* From this level on the cluster has entries in its metadata: users, ACLs, quotas */
 #define KBR_CLUSTER_ENTRIES	3
+/* From this level on all of them know quotas for cgroups, and controller_mutation_rate */
+#define KBR_CLUSTER_CGROUPS	4
 /* Bytes of what kbr_cluster_prove() makes */
 #define KBR_CLUSTER_MAC_SIZE	32
 

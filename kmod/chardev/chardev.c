@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * The character devices: device numbers, open, close and the other file
- * operations. Only this file, splice.c and reopen.c wait.
+ * operations. Only this file, splice.c, quota.c and reopen.c wait.
  *
  * Documentation/ABI/testing/dev-kbroker is the contract; comments cite its
  * sentences by number. The formats are in lines.c, record.c and batch.c.
@@ -91,6 +91,7 @@ static int kbr_chardev_open(struct inode *inode, struct file *file)
 	if (node.partition >= 0)
 		open->part = kbr_topic_partition(node.topic, node.partition);
 	kbr_open_init_writer(open);
+	kbr_open_init_quota(open);
 	if (kbr_open_init_reader(open)) {
 		kbr_open_free(open);
 		goto out_put;
@@ -166,6 +167,7 @@ static int kbr_chardev_release(struct inode *inode, struct file *file)
 	}
 	for (; open; open = former) {
 		former = open->former;
+		kbr_open_end_quota(open);
 		kbr_reader_forget_far(open);
 		kbr_handle_del(&open->handle);
 		if (kbr_open_group(open))
@@ -185,7 +187,7 @@ static int kbr_open_lock(struct mutex *lock, bool nowait)
 	return mutex_lock_interruptible(lock) ? -ERESTARTSYS : 0;
 }
 
-static ssize_t kbr_open_read(struct kbr_open *open, struct iov_iter *to)
+static ssize_t kbr_open_read_format(struct kbr_open *open, struct iov_iter *to)
 {
 	if (unlikely(open->reader.overtaken)) {
 		open->reader.overtaken = false;
@@ -199,6 +201,20 @@ static ssize_t kbr_open_read(struct kbr_open *open, struct iov_iter *to)
 	default:
 		return kbr_lines_read(open, to);
 	}
+}
+
+/* Q6: a caller that must wait for a quota finds nothing, after a member has counted what it had. */
+static ssize_t kbr_open_read(struct kbr_open *open, struct iov_iter *to)
+{
+	bool limited = kbr_open_has_quotas(open);
+	ssize_t ret;
+
+	if (limited && kbr_open_poll_quota(open, KBR_QUOTA_FETCH))
+		return 0;
+	ret = kbr_open_read_format(open, to);
+	if (limited && ret > 0)
+		kbr_open_charge(open, KBR_QUOTA_FETCH, ret);
+	return ret;
 }
 
 /**
@@ -255,6 +271,8 @@ static ssize_t kbr_chardev_read_iter(struct kiocb *iocb, struct iov_iter *to)
 		ret = kbr_open_try_read(open, to, nowait, again);
 		if (ret != -EAGAIN || nonblock)
 			return ret;
+		if (kbr_open_has_quotas(open) && kbr_open_wait_quota(open, KBR_QUOTA_FETCH, false))
+			return -ERESTARTSYS;
 		/* What was ready may be no record (F4): then it comes round again. */
 		if (signal_pending(current))
 			return -ERESTARTSYS;
@@ -288,6 +306,8 @@ static ssize_t kbr_open_write(struct kbr_open *open, struct iov_iter *from,
 	}
 	if (unlikely(ret < 0))
 		kbr_open_fail_txn(open, ret);
+	else if (kbr_open_has_quotas(open))
+		kbr_open_charge(open, KBR_QUOTA_PRODUCE, ret);
 	kbr_writer_trim(&open->writer);
 	return ret;
 }
@@ -347,6 +367,14 @@ again:
 		if (err)
 			return err;
 		open = iocb->ki_filp->private_data;
+	}
+	/* Q4: splice() has waited already, before it locked its pipe. */
+	if (kbr_open_has_quotas(open) && !(iov_iter_is_bvec(from) && is_sync_kiocb(iocb))) {
+		err = kbr_open_wait_quota(open, KBR_QUOTA_PRODUCE, nonblock || nowait);
+		if (err)
+			return err;
+		if (kbr_topic_gone(kbr_open_topic(open)))
+			goto again;
 	}
 	/* Who polls it has been polling the old broker, and would not learn when to try again. */
 	if (unlikely(open->former))
@@ -420,6 +448,21 @@ static int kbr_chardev_fsync(struct file *file, loff_t start, loff_t end, int da
 	return lost ?: err;
 }
 
+/* Q5: what is left of @mask for this caller */
+static __poll_t kbr_open_limit_poll(struct kbr_open *open, __poll_t mask)
+{
+	if ((mask & EPOLLIN) && kbr_open_poll_quota(open, KBR_QUOTA_FETCH))
+		mask &= ~(EPOLLIN | EPOLLRDNORM);
+	if (!(open->handle.mode & FMODE_WRITE))
+		return mask;
+	if (kbr_open_poll_quota(open, KBR_QUOTA_PRODUCE))
+		return mask & ~(EPOLLOUT | EPOLLWRNORM);
+	/* It may have been told EAGAIN, and epoll does not hear of room at a restarted broker. */
+	if (open->former && !(mask & EPOLLOUT))
+		kbr_open_remind(open, 0);
+	return mask;
+}
+
 static __poll_t kbr_chardev_poll(struct file *file, poll_table *wait)
 {
 	struct kbr_broker *broker;
@@ -443,6 +486,8 @@ static __poll_t kbr_chardev_poll(struct file *file, poll_table *wait)
 		    kbr_writer_can_commit(open))
 			mask |= EPOLLOUT | EPOLLWRNORM;
 	}
+	if (kbr_open_has_quotas(open))
+		mask = kbr_open_limit_poll(open, mask);
 	if (kbr_topic_gone(kbr_open_topic(open))) {
 		mask |= EPOLLHUP;
 		if (file->f_mode & FMODE_WRITE)
@@ -545,7 +590,7 @@ static const struct file_operations kbr_chardev_fops = {
 	.unlocked_ioctl	= kbr_open_ioctl,
 	.compat_ioctl	= compat_ptr_ioctl,
 	.splice_read	= kbr_open_splice_read,
-	.splice_write	= iter_file_splice_write,
+	.splice_write	= kbr_open_splice_write,
 };
 
 struct kbr_open *kbr_open_of(struct file *file)

@@ -18,9 +18,11 @@
 #include <linux/sched/clock.h>
 #include <linux/types.h>
 #include <linux/uio.h>
+#include <linux/workqueue.h>
 #include <linux/xarray.h>
 #include <linux/kbroker.h>
 
+#include "auth/quota.h"
 #include "broker/handle.h"
 #include "broker/node.h"
 #include "broker/partition.h"
@@ -189,6 +191,8 @@ struct kbr_open_group {
  * @reader: reading side
  * @writer: writing side
  * @former: what the file had before its broker was restarted, or NULL; see reopen.c
+ * @cgroup: the quotas of its last caller; see quota.c
+ * @remind: wakes poll() for a caller that waits for a quota
  *
  * @handle.format changes with both locks held.
  */
@@ -199,6 +203,8 @@ struct kbr_open {
 	struct kbr_reader reader;
 	struct kbr_writer writer;
 	struct kbr_open *former;
+	struct kbr_cgroup_hint cgroup;
+	struct delayed_work remind;
 };
 
 /**
@@ -298,6 +304,22 @@ ssize_t kbr_open_try_read(struct kbr_open *open, struct iov_iter *to, bool nowai
 /* splice.c */
 ssize_t kbr_open_splice_read(struct file *file, loff_t *ppos, struct pipe_inode_info *pipe,
 			     size_t len, unsigned int flags);
+ssize_t kbr_open_splice_write(struct pipe_inode_info *pipe, struct file *file, loff_t *ppos,
+			      size_t len, unsigned int flags);
+
+/* quota.c */
+void kbr_open_init_quota(struct kbr_open *open);
+void kbr_open_end_quota(struct kbr_open *open);
+u32 kbr_open_charge(struct kbr_open *open, enum kbr_quota_kind kind, size_t bytes);
+bool kbr_open_poll_quota(struct kbr_open *open, enum kbr_quota_kind kind);
+void kbr_open_remind(struct kbr_open *open, u32 ms);
+int kbr_open_wait_quota(struct kbr_open *open, enum kbr_quota_kind kind, bool nonblock);
+
+/** kbr_open_has_quotas() - has any cgroup a quota at its broker? Otherwise calls skip quota.c */
+static inline bool kbr_open_has_quotas(const struct kbr_open *open)
+{
+	return unlikely(kbr_cgroup_quotas_used(&kbr_open_topic(open)->broker->quotas->cgroups));
+}
 
 /* reader.c */
 int kbr_open_init_reader(struct kbr_open *open);

@@ -137,6 +137,7 @@ static struct kbr_open *kbr_reopen_open(const struct kbr_open *old, struct kbr_t
 	if (old->part)
 		open->part = kbr_topic_partition(topic, old->part->index);
 	kbr_open_init_writer(open);
+	kbr_open_init_quota(open);
 	err = kbr_open_init_reader(open);
 	if (!err)
 		err = kbr_handle_add(&open->handle, topic, old->handle.partition,

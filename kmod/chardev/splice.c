@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * splice() from a device to a pipe: W15 and W16 of the ABI.
+ * splice() between a device and a pipe: W15, W16 and Q4 of the ABI.
  *
- * The kernel's generic functions would wait for records with the pipe locked,
- * even for a caller that must not wait.
+ * The kernel's generic functions would wait for records and quotas with the pipe
+ * locked, even for a caller that must not wait.
  */
 #include <linux/bvec.h>
 #include <linux/pipe_fs_i.h>
@@ -28,7 +28,9 @@ static int kbr_splice_wait(struct kbr_open *open, struct pipe_inode_info *pipe)
 	int err;
 
 	pipe_unlock(pipe);
-	err = wait_event_interruptible(*kbr_open_wait_queue(open), kbr_reader_ready(open));
+	err = kbr_open_has_quotas(open) ? kbr_open_wait_quota(open, KBR_QUOTA_FETCH, false) : 0;
+	if (!err)
+		err = wait_event_interruptible(*kbr_open_wait_queue(open), kbr_reader_ready(open));
 	pipe_lock(pipe);
 	while (!err && pipe->readers && kbr_splice_pipe_full(pipe)) {
 		pipe_unlock(pipe);
@@ -151,4 +153,26 @@ ssize_t kbr_open_splice_read(struct file *file, loff_t *ppos, struct pipe_inode_
 		if (err)
 			return err;
 	}
+}
+
+/**
+ * kbr_open_splice_write() - splice() or sendfile() to a device
+ * @pipe: not locked
+ * @file: the open file
+ * @ppos: not used
+ * @len: bytes at most
+ * @flags: SPLICE_F_*
+ *
+ * The call takes what the pipe has at most, so it waits for a quota only once.
+ * Return: as write().
+ */
+ssize_t kbr_open_splice_write(struct pipe_inode_info *pipe, struct file *file, loff_t *ppos,
+			      size_t len, unsigned int flags)
+{
+	struct kbr_open *open = file->private_data;
+	int err = 0;
+
+	if (kbr_open_has_quotas(open))
+		err = kbr_open_wait_quota(open, KBR_QUOTA_PRODUCE, file->f_flags & O_NONBLOCK);
+	return err ?: iter_file_splice_write(pipe, file, ppos, len, flags);
 }

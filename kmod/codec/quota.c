@@ -8,13 +8,11 @@
 #include "base/kunit.h"
 #include "codec/quota.h"
 
-/* What a limit of KBR_QUOTA_REQUEST counts: parts of a percent */
-#define KBR_QUOTA_FRACTION	1000
-
-static const char *const kbr_quota_part_names[] = { "user", "client-id", "ip" };
+static const char *const kbr_quota_part_names[] = { "user", "client-id", "ip", "cgroup" };
 
 static const char *const kbr_quota_kind_names[] = {
 	"producer_byte_rate", "consumer_byte_rate", "request_percentage", "connection_creation_rate",
+	"controller_mutation_rate",
 };
 
 const char *kbr_quota_part_name(enum kbr_quota_part part)
@@ -31,15 +29,43 @@ KBR_EXPORT_IF_KUNIT(kbr_quota_kind_name);
 
 bool kbr_quota_kind_fits(enum kbr_quota_kind kind, u8 parts)
 {
+	if (parts == 1 << KBR_QUOTA_CGROUP)
+		return kind == KBR_QUOTA_PRODUCE || kind == KBR_QUOTA_FETCH;
 	return (kind == KBR_QUOTA_CONNECT) == (parts == 1 << KBR_QUOTA_IP);
 }
 KBR_EXPORT_IF_KUNIT(kbr_quota_kind_fits);
 
 bool kbr_quota_is_entity(u8 parts)
 {
-	return parts && (parts == 1 << KBR_QUOTA_IP || parts < 1 << KBR_QUOTA_IP);
+	return parts && (parts <= 1 << KBR_QUOTA_IP || parts == 1 << KBR_QUOTA_CGROUP);
 }
 KBR_EXPORT_IF_KUNIT(kbr_quota_is_entity);
+
+bool kbr_quota_tidy_cgroup(char *path)
+{
+	const char *from = path;
+	unsigned int depth = 0;
+	char *to = path;
+	size_t len;
+
+	if (*from != '/')
+		return false;
+	for (; *from; from += len) {
+		while (*from == '/')
+			from++;
+		for (len = 0; from[len] && from[len] != '/'; len++)
+			;
+		if (!len)
+			break;
+		if (++depth > KBR_QUOTA_DEPTH_MAX || (len <= 2 && from[0] == '.' && from[len - 1] == '.'))
+			return false;
+		*to++ = '/';
+		memmove(to, from, len);
+		to += len;
+	}
+	to[!depth] = '\0';
+	return true;
+}
 
 /* ---- entities ---- */
 
@@ -156,6 +182,14 @@ static const char *kbr_quota_word(const char *text, const char **equals)
 	return end;
 }
 
+/* Each cgroup has one text only. */
+static bool kbr_quota_is_cgroup(char *path)
+{
+	size_t len = strlen(path);
+
+	return kbr_quota_tidy_cgroup(path) && strlen(path) == len;
+}
+
 int kbr_quota_parse_entity(const char *text, struct kbr_quota_entity *entity)
 {
 	const char *end, *equals;
@@ -172,6 +206,8 @@ int kbr_quota_parse_entity(const char *text, struct kbr_quota_entity *entity)
 			return -EBADMSG;
 		entity->parts |= 1 << part;
 	}
+	if (entity->parts >> KBR_QUOTA_CGROUP && !kbr_quota_is_cgroup(entity->name[KBR_QUOTA_CGROUP]))
+		return -EBADMSG;
 	return kbr_quota_is_entity(entity->parts) ? 0 : -EBADMSG;
 }
 KBR_EXPORT_IF_KUNIT(kbr_quota_parse_entity);
@@ -195,6 +231,7 @@ int kbr_quota_print_limits(const struct kbr_quota_limits *limits, char out[KBR_Q
 	unsigned int kind;
 
 	for (kind = 0; kind < KBR_QUOTA_KINDS; kind++) {
+		unsigned int per = kbr_quota_fraction(kind);
 		u64 limit = limits->limit[kind];
 
 		if (!limit)
@@ -203,14 +240,10 @@ int kbr_quota_print_limits(const struct kbr_quota_limits *limits, char out[KBR_Q
 			kbr_quota_put(&text, ' ');
 		kbr_quota_puts(&text, kbr_quota_kind_names[kind]);
 		kbr_quota_put(&text, '=');
-		if (kind != KBR_QUOTA_REQUEST) {
-			kbr_quota_put_number(&text, limit, 1);
-			continue;
-		}
-		kbr_quota_put_number(&text, limit / KBR_QUOTA_FRACTION, 1);
-		if (limit % KBR_QUOTA_FRACTION) {
+		kbr_quota_put_number(&text, limit / per, 1);
+		if (limit % per) {
 			kbr_quota_put(&text, '.');
-			kbr_quota_put_number(&text, limit % KBR_QUOTA_FRACTION, 3);
+			kbr_quota_put_number(&text, limit % per, 3);
 		}
 	}
 	*text.at = '\0';
@@ -238,8 +271,8 @@ static bool kbr_quota_get_limit(const char *text, const char *end, enum kbr_quot
 
 	if (!kbr_quota_get_number(&text, end, limit))
 		return false;
-	if (kind == KBR_QUOTA_REQUEST) {
-		*limit *= KBR_QUOTA_FRACTION;
+	if (kbr_quota_fraction(kind) > 1) {
+		*limit *= kbr_quota_fraction(kind);
 		if (text < end && *text == '.') {
 			dot = text++;
 			if (!kbr_quota_get_number(&text, end, &more) || text - dot != 4)
@@ -271,17 +304,17 @@ KBR_EXPORT_IF_KUNIT(kbr_quota_parse_limits);
 
 u64 kbr_quota_from_double(enum kbr_quota_kind kind, u64 bits)
 {
-	unsigned int exponent = bits >> 52, shift;
+	unsigned int per = kbr_quota_fraction(kind), exponent = bits >> 52, shift;
 	u64 number = (bits & ((1ull << 52) - 1)) | 1ull << 52, limit;
 
 	/* below 2^-11, from 2^53 on, negative ones, and what is no number */
 	if (exponent < 1023 - 11 || exponent >= 1023 + 53)
 		return 0;
 	shift = 1023 + 52 - exponent;
-	if (kind != KBR_QUOTA_REQUEST && shift > 52)
+	if (per == 1 && shift > 52)
 		return 0;
-	if (kind == KBR_QUOTA_REQUEST) {
-		number *= KBR_QUOTA_FRACTION;
+	if (per > 1) {
+		number *= per;
 		limit = shift ? (number + (1ull << (shift - 1))) >> shift : number;
 		return limit <= KBR_QUOTA_LIMIT_MAX ? limit : 0;
 	}
@@ -292,7 +325,7 @@ KBR_EXPORT_IF_KUNIT(kbr_quota_from_double);
 
 u64 kbr_quota_to_double(enum kbr_quota_kind kind, u64 limit)
 {
-	unsigned int per = kind == KBR_QUOTA_REQUEST ? KBR_QUOTA_FRACTION : 1;
+	unsigned int per = kbr_quota_fraction(kind);
 	u64 number = limit / per;
 	unsigned int rest = limit % per, exponent = 1023 + 53;
 

@@ -3,6 +3,7 @@
  * Quotas as text and as Kafka's requests have them:
  *
  *	user=alice client-id=app	producer_byte_rate=1048576 request_percentage=50.5
+ *	cgroup=/system.slice		consumer_byte_rate=1048576
  *
  * A part without a value applies to each user, client or address without a quota of its own. Spaces, "%" and control
  * characters in names are written as in URLs. Pure functions.
@@ -12,8 +13,10 @@
 
 #include <linux/types.h>
 
-/* Longest name of a user, client or address in a quota, bytes */
+/* Longest name of a user, client, address or cgroup in a quota, bytes */
 #define KBR_QUOTA_NAME_MAX	255
+/* Most levels of a cgroup's path below the root */
+#define KBR_QUOTA_DEPTH_MAX	16
 /* Longest text of an entity, bytes; longer ones are refused */
 #define KBR_QUOTA_TEXT_MAX	1000
 
@@ -25,17 +28,25 @@ enum kbr_quota_part {
 	KBR_QUOTA_USER,
 	KBR_QUOTA_CLIENT,
 	KBR_QUOTA_IP,
+	KBR_QUOTA_CGROUP,	/* Kafka does not know it; it always has a name */
 	KBR_QUOTA_PARTS,
 };
 
 /** enum kbr_quota_kind - what a quota limits */
 enum kbr_quota_kind {
-	KBR_QUOTA_PRODUCE,	/* bytes of Produce requests in a second */
-	KBR_QUOTA_FETCH,	/* bytes of Fetch responses in a second */
+	KBR_QUOTA_PRODUCE,	/* bytes of Produce requests, or of writes to devices, in a second */
+	KBR_QUOTA_FETCH,	/* bytes of Fetch responses, or of reads of devices, in a second */
 	KBR_QUOTA_REQUEST,	/* time that requests take, in thousandths of a percent of one CPU */
 	KBR_QUOTA_CONNECT,	/* new connections in a second */
+	KBR_QUOTA_MUTATE,	/* partitions that are created or deleted in a second, in thousandths */
 	KBR_QUOTA_KINDS,
 };
+
+/** kbr_quota_fraction() - how many parts of a limit of @kind are 1 in Kafka's requests */
+static inline unsigned int kbr_quota_fraction(enum kbr_quota_kind kind)
+{
+	return kind == KBR_QUOTA_REQUEST || kind == KBR_QUOTA_MUTATE ? 1000 : 1;
+}
 
 /**
  * struct kbr_quota_entity - whom a quota is for
@@ -61,8 +72,14 @@ const char *kbr_quota_part_name(enum kbr_quota_part part);
 const char *kbr_quota_kind_name(enum kbr_quota_kind kind);
 /** kbr_quota_kind_fits() - may an entity with @parts have that limit? */
 bool kbr_quota_kind_fits(enum kbr_quota_kind kind, u8 parts);
-/** kbr_quota_is_entity() - is it a user, a client, both, or an address? */
+/** kbr_quota_is_entity() - is it a user, a client, both, an address, or a cgroup? */
 bool kbr_quota_is_entity(u8 parts);
+/**
+ * kbr_quota_tidy_cgroup() - remove the slashes of a cgroup's path that are double, or at its end
+ *
+ * Return: false if it does not begin at the root, has "." or "..", or is too deep.
+ */
+bool kbr_quota_tidy_cgroup(char *path);
 
 /** kbr_quota_print_entity() - write @entity to @out, with a NUL; its length, or -ENAMETOOLONG */
 int kbr_quota_print_entity(const struct kbr_quota_entity *entity, char out[KBR_QUOTA_TEXT_MAX + 1]);

@@ -310,7 +310,7 @@ static const struct nla_policy kbroker_user_del_nl_policy[KBROKER_A_USER_MECHANI
 	[KBROKER_A_USER_MECHANISM] = NLA_POLICY_MASK(NLA_U8, 0x7),
 };
 
-static const struct nla_policy kbroker_quota_set_nl_policy[KBROKER_A_QUOTA_CONNECTION_CREATION_RATE + 1] = {
+static const struct nla_policy kbroker_quota_set_nl_policy[KBROKER_A_QUOTA_CONTROLLER_MUTATION_RATE + 1] = {
 	[KBROKER_A_QUOTA_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 	[KBROKER_A_QUOTA_USER] = { .type = NLA_NUL_STRING, .len = KBROKER_QUOTA_NAME_MAX, },
 	[KBROKER_A_QUOTA_CLIENT_ID] = { .type = NLA_NUL_STRING, .len = KBROKER_QUOTA_NAME_MAX, },
@@ -319,6 +319,8 @@ static const struct nla_policy kbroker_quota_set_nl_policy[KBROKER_A_QUOTA_CONNE
 	[KBROKER_A_QUOTA_CONSUMER_BYTE_RATE] = { .type = NLA_U64, },
 	[KBROKER_A_QUOTA_REQUEST_PERCENTAGE] = { .type = NLA_U64, },
 	[KBROKER_A_QUOTA_CONNECTION_CREATION_RATE] = { .type = NLA_U64, },
+	[KBROKER_A_QUOTA_CGROUP] = { .type = NLA_NUL_STRING, .len = KBROKER_QUOTA_NAME_MAX, },
+	[KBROKER_A_QUOTA_CONTROLLER_MUTATION_RATE] = { .type = NLA_U64, },
 };
 
 static const struct nla_policy kbroker_quota_get_nl_policy[KBROKER_A_QUOTA_BROKER + 1] = {
@@ -739,7 +741,7 @@ const struct genl_ops kbroker_nl_ops[56] = {
 		.cmd = KBROKER_CMD_QUOTA_SET,
 		.doit = kbroker_nl_quota_set_doit,
 		.policy = kbroker_quota_set_nl_policy,
-		.maxattr = KBROKER_A_QUOTA_CONNECTION_CREATION_RATE,
+		.maxattr = KBROKER_A_QUOTA_CONTROLLER_MUTATION_RATE,
 		.flags = GENL_ADMIN_PERM,
 	},
 	{

@@ -298,14 +298,19 @@ KBR_EXPORT_IF_KUNIT(kbr_entries_known);
 
 /* ---- requests to it ---- */
 
+int kbr_entries_refuse_level(struct kbr_refusal *why)
+{
+	return kbr_refuse(why, -EOPNOTSUPP, 0,
+			  "the cluster's level is too low for this: run 'kbroker cluster upgrade' once all nodes have this version");
+}
+
 int kbr_entries_check_level(struct kbr_broker *broker, struct kbr_refusal *why)
 {
 	/* The controller says the level together with the broker's epoch. */
 	if (!kbr_cluster_is_member(broker) || kbr_cluster_is_waiting(broker) ||
 	    kbr_cluster_level(broker) >= KBR_CLUSTER_ENTRIES)
 		return 0;
-	return kbr_refuse(why, -EOPNOTSUPP, 0,
-			  "the cluster's level is too low for this: run 'kbroker cluster upgrade' once all nodes have this version");
+	return kbr_entries_refuse_level(why);
 }
 KBR_EXPORT_IF_KUNIT(kbr_entries_check_level);
 

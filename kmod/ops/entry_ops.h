@@ -73,6 +73,8 @@ int kbr_entries_set(struct kbr_broker *broker, const struct kbr_entries_change *
 u64 kbr_entries_index(struct kbr_broker *broker);
 /** kbr_entries_known() - does @broker know all entries? A standalone one has none */
 bool kbr_entries_known(struct kbr_broker *broker);
+/** kbr_entries_refuse_level() - say that the cluster needs a higher level: -EOPNOTSUPP */
+int kbr_entries_refuse_level(struct kbr_refusal *why);
 /** kbr_entries_check_level() - can @broker's cluster have entries, as far as is known? 0, -EOPNOTSUPP */
 int kbr_entries_check_level(struct kbr_broker *broker, struct kbr_refusal *why);
 /** kbr_entries_check() - can entries be changed now? As kbr_entries_check_level(); -EAGAIN @broker may lack some */

@@ -12,21 +12,37 @@
 #include "ops/entry_ops.h"
 #include "ops/quota_ops.h"
 
+static bool kbr_quota_is_for_cgroup(const struct kbr_quota_change *change)
+{
+	return change->entity.parts == BIT(KBR_QUOTA_CGROUP);
+}
+
 static int kbr_quota_check(const struct kbr_quota_change *change, struct kbr_refusal *why)
 {
 	unsigned int kind;
 
 	if (!kbr_quota_is_entity(change->entity.parts))
 		return kbr_refuse(why, -EINVAL, 0,
-				  "a quota is for a user, a client id, a user with a client id, or an IP address");
+				  "a quota is for a user, a client id, a user with a client id, an IP address, or a cgroup");
 	if (!change->given)
 		return kbr_refuse(why, -EINVAL, 0, "the request changes no limit");
 	for (kind = 0; kind < KBR_QUOTA_KINDS; kind++)
 		if ((change->given & BIT(kind)) && !kbr_quota_kind_fits(kind, change->entity.parts))
-			return kbr_refuse(why, -EINVAL, 0, kind == KBR_QUOTA_CONNECT ?
-					  "%s is for IP addresses only" : "%s is not for IP addresses",
-					  kbr_quota_kind_name(kind));
+			return kbr_refuse(why, -EINVAL, 0, "%s is %s", kbr_quota_kind_name(kind),
+					  kind == KBR_QUOTA_CONNECT ? "for IP addresses only" :
+					  kbr_quota_is_for_cgroup(change) ? "not for cgroups" :
+					  "not for IP addresses");
 	return 0;
+}
+
+/* A broker of an older version would refuse the entry, and with it all users and ACLs. */
+static int kbr_quota_check_level(struct kbr_broker *broker, const struct kbr_quota_change *change,
+				 struct kbr_refusal *why)
+{
+	if (!kbr_cluster_is_member(broker) || kbr_cluster_level(broker) >= KBR_CLUSTER_CGROUPS ||
+	    (!kbr_quota_is_for_cgroup(change) && !change->limits.limit[KBR_QUOTA_MUTATE]))
+		return 0;
+	return kbr_entries_refuse_level(why);
 }
 
 /**
@@ -99,10 +115,15 @@ static int kbr_quota_prepare(struct kbr_broker *broker, struct kbr_quota_task *t
 {
 	struct kbr_quota_entity *entity = &todo->change.entity;
 	char tidy[KBR_HOST_TEXT_MAX + 1], *ip = entity->name[KBR_QUOTA_IP];
-	int err = kbr_entries_check(broker, why) ?: kbr_quota_check(&todo->change, why);
+	int err = kbr_entries_check(broker, why) ?: kbr_quota_check(&todo->change, why) ?:
+		  kbr_quota_check_level(broker, &todo->change, why);
 
 	if (err)
 		return err;
+	if (kbr_quota_is_for_cgroup(&todo->change) && !kbr_quota_tidy_cgroup(entity->name[KBR_QUOTA_CGROUP]))
+		return kbr_refuse(why, -EINVAL, 0,
+				  "the path of a cgroup must begin with \"/\", and have at most %d levels and no \".\" or \"..\"",
+				  KBR_QUOTA_DEPTH_MAX);
 	if (ip[0] && !kbr_host_tidy(ip, strlen(ip), tidy))
 		return kbr_refuse(why, -EINVAL, 0, "\"%.60s\" is not an IP address", ip);
 	if (ip[0])

@@ -403,6 +403,7 @@ static s16 kbr_metadata_create(struct kbr_request *req, struct kbr_admin *admin,
 	};
 	struct kbr_topic_key key;
 	struct kbr_topic *topic;
+	int err;
 
 	kbr_metadata_get_key(&req->body, req->header.version, &key);
 	if (key.by_id || kbr_str_copy(&key.name, admin->topic, sizeof(admin->topic)) ||
@@ -411,7 +412,12 @@ static s16 kbr_metadata_create(struct kbr_request *req, struct kbr_admin *admin,
 		return 0;
 	topic = kbr_topic_lookup(broker, admin->topic);
 	kbr_topic_put(topic);
-	return topic ? 0 : kbr_admin_code(kbr_topic_create(broker, &params, op_id, why));
+	if (topic)
+		return 0;
+	err = kbr_topic_create(broker, &params, op_id, why);
+	if (!err)
+		kbr_request_charge_mutation(req, READ_ONCE(broker->config.num_partitions));
+	return kbr_admin_code(err);
 }
 
 /* What comes of it is seen when the answer is written. */

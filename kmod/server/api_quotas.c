@@ -14,10 +14,10 @@ static unsigned int kbr_quotas_part(const struct kbr_str *type)
 {
 	unsigned int part;
 
-	for (part = 0; part < KBR_QUOTA_PARTS; part++)
+	for (part = 0; part < KBR_QUOTA_CGROUP; part++)
 		if (kbr_str_equal(type, kbr_quota_part_name(part)))
-			break;
-	return part;
+			return part;
+	return KBR_QUOTA_PARTS;
 }
 
 /* ---- DescribeClientQuotas ---- */
@@ -88,7 +88,8 @@ static bool kbr_quotas_matches(const struct kbr_quotas_filter *filter,
 {
 	unsigned int part;
 
-	if ((entity->parts & filter->parts) != filter->parts ||
+	/* Kafka's tools know no cgroups. */
+	if ((entity->parts & BIT(KBR_QUOTA_CGROUP)) || (entity->parts & filter->parts) != filter->parts ||
 	    (filter->strict && entity->parts != filter->parts))
 		return false;
 	for (part = 0; part < KBR_QUOTA_PARTS; part++) {
@@ -246,7 +247,7 @@ static s16 kbr_alter_quotas_get_limits(struct kbr_wire_reader *r, struct kbr_quo
 		if (!remove && !change->limits.limit[kind]) {
 			kbr_refuse(why, -EINVAL, 0, "%s must be above 0, below 2^53%s",
 				   kbr_quota_kind_name(kind),
-				   kind == KBR_QUOTA_REQUEST ? "" : ", and a whole number");
+				   kbr_quota_fraction(kind) > 1 ? "" : ", and a whole number");
 			code = KBR_KAFKA_INVALID_REQUEST;
 		}
 	}

@@ -240,11 +240,15 @@ static s16 kbr_create_topics_begin(struct kbr_request *req, struct kbr_admin *ad
 						    (s32)READ_ONCE(broker->config.num_partitions);
 	admin->replication_factor = params.replication_factor > 0 ? params.replication_factor :
 				    READ_ONCE(broker->config.default_replication_factor);
+	if (!code && !admin->validate_only)
+		code = kbr_request_check_mutation(req, why);
 	if (!code) {
 		err = admin->validate_only ? kbr_topic_check_create(broker, &params, why) :
 					     kbr_topic_create(broker, &params, op_id, why);
 		code = kbr_admin_code(err);
 	}
+	if (!code && !admin->validate_only)
+		kbr_request_charge_mutation(req, admin->partitions);
 	kbr_config_set_free(&params.configs);
 	kvfree(to.words);
 	return code;
@@ -402,8 +406,8 @@ static s16 kbr_delete_topics_begin(struct kbr_request *req, struct kbr_admin *ad
 				   struct kbr_refusal *why)
 {
 	struct kbr_topic *topic;
+	u32 partitions;
 	s16 code;
-	int err;
 
 	if (req->header.version >= KBR_DELETE_BY_ID)
 		code = kbr_delete_topics_get(req, admin, why);
@@ -423,9 +427,13 @@ static s16 kbr_delete_topics_begin(struct kbr_request *req, struct kbr_admin *ad
 		return KBR_KAFKA_UNKNOWN_TOPIC_ID;
 	}
 	memcpy(admin->topic_id, topic->id, sizeof(admin->topic_id));
+	partitions = kbr_topic_partitions(topic);
 	kbr_topic_put(topic);
-	err = kbr_topic_delete(kbr_request_broker(req), admin->topic, NULL, op_id, why);
-	return kbr_admin_code(err);
+	code = kbr_request_check_mutation(req, why) ?:
+	       kbr_admin_code(kbr_topic_delete(kbr_request_broker(req), admin->topic, NULL, op_id, why));
+	if (!code)
+		kbr_request_charge_mutation(req, partitions);
+	return code;
 }
 
 static void kbr_delete_topics_answer(struct kbr_request *req, struct kbr_admin *admin, s16 code,
@@ -497,6 +505,7 @@ static s16 kbr_create_partitions_begin(struct kbr_request *req, struct kbr_admin
 	struct kbr_topic *topic;
 	struct kbr_assignments to = {};
 	s32 i, count, assigned = 0;
+	u32 before;
 	s16 code;
 	int err;
 
@@ -517,7 +526,10 @@ static s16 kbr_create_partitions_begin(struct kbr_request *req, struct kbr_admin
 		goto free;
 	change.assignment = to.words;
 	change.assignment_len = to.used * sizeof(*to.words);
+	before = kbr_topic_partitions(topic);
 	code = kbr_create_partitions_check(topic, change.partitions, to.bad ? -1 : assigned, why);
+	if (!code && !admin->validate_only)
+		code = kbr_request_check_mutation(req, why);
 	if (!code) {
 		err = admin->validate_only ?
 			kbr_topic_check_alter(broker, topic->name, &change, why) :
@@ -525,6 +537,8 @@ static s16 kbr_create_partitions_begin(struct kbr_request *req, struct kbr_admin
 		/* what another request made of them meanwhile */
 		code = err == -EINVAL ? KBR_KAFKA_INVALID_PARTITIONS : kbr_admin_code(err);
 	}
+	if (!code && !admin->validate_only)
+		kbr_request_charge_mutation(req, change.partitions - before);
 	kbr_topic_put(topic);
 free:
 	kvfree(to.words);

@@ -12,6 +12,7 @@
 #include "base/host.h"
 #include "base/kunit.h"
 #include "broker/cluster.h"
+#include "codec/kafka_error.h"
 #include "server/server.h"
 
 /* Longest wait for having taken too much time, or come too early, as in Kafka, ms */
@@ -136,6 +137,43 @@ s64 kbr_request_fetch_max(struct kbr_request *req)
 	if (!quotas->account[KBR_QUOTA_FETCH] || !kbr_request_is_charged(req))
 		return S64_MAX;
 	return quotas->limit[KBR_QUOTA_FETCH] * KBR_QUOTA_BURST;
+}
+
+/* Do clients of this version try again after THROTTLING_QUOTA_EXCEEDED? Older ones only wait. */
+static bool kbr_request_may_be_refused(const struct kbr_request *req)
+{
+	switch (req->header.key) {
+	case KBR_API_CREATE_TOPICS:
+		return req->header.version >= 6;
+	case KBR_API_DELETE_TOPICS:
+		return req->header.version >= 5;
+	case KBR_API_CREATE_PARTITIONS:
+		return req->header.version >= 3;
+	default:
+		return false;
+	}
+}
+
+s16 kbr_request_check_mutation(struct kbr_request *req, struct kbr_refusal *why)
+{
+	u32 ms;
+
+	if (!kbr_request_is_charged(req) || !kbr_request_may_be_refused(req))
+		return 0;
+	ms = kbr_quota_charge(&req->conn->quotas, KBR_QUOTA_MUTATE, 0);
+	if (!ms)
+		return 0;
+	kbr_conn_mute(req->conn, ms);
+	kbr_refuse(why, -EAGAIN, 0,
+		   "the client has created or deleted more partitions than its controller_mutation_rate allows; try again in %u ms",
+		   ms);
+	return KBR_KAFKA_THROTTLING_QUOTA_EXCEEDED;
+}
+
+void kbr_request_charge_mutation(struct kbr_request *req, u32 partitions)
+{
+	if (kbr_request_is_charged(req))
+		kbr_conn_mute(req->conn, kbr_quota_charge(&req->conn->quotas, KBR_QUOTA_MUTATE, partitions));
 }
 
 void kbr_request_charge(struct kbr_request *req, bool answered)

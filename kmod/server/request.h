@@ -178,6 +178,10 @@ void kbr_request_address(const struct kbr_request *req, struct kbr_address *addr
 u16 kbr_request_tls_port(const struct kbr_request *req);
 /** kbr_request_fetch_max() - most bytes of records that a response may have for the client's quota (quota.c) */
 s64 kbr_request_fetch_max(struct kbr_request *req);
+/** kbr_request_check_mutation() - may its client create or delete partitions now? 0, or 89 and @why (quota.c) */
+s16 kbr_request_check_mutation(struct kbr_request *req, struct kbr_refusal *why);
+/** kbr_request_charge_mutation() - it has begun to create or delete @partitions (quota.c) */
+void kbr_request_charge_mutation(struct kbr_request *req, u32 partitions);
 /** kbr_request_client_host() - the client's address as groups tell it: "/192.0.2.1" */
 void kbr_request_client_host(const struct kbr_request *req, char *text, size_t size);
 /** kbr_request_set_software() - ApiVersions v3+: the client's name and version, for "connection list" */

@@ -76,8 +76,9 @@ def main(nodes):
     nodes[0].run("topic", "delete", "gone")
     say(refused(nodes[1], "topic", "undelete", "gone"), "and deleted topics do not come back")
     say(refused(nodes[1], "user", "remove", "alice"), "and there are no users")
+    say(refused(nodes[1], "quota", "set", "--cgroup", "/a", "--producer-byte-rate", "1M"), "and no quotas")
     say(make_offsets(nodes) and not compacted(nodes[0], OFFSETS), "committed offsets are not compacted")
-    say(wait_for(lambda: raised(nodes[2])) and "cluster level 3" in cluster(nodes[1], "status"), "it is upgraded")
+    say(wait_for(lambda: raised(nodes[2])) and "cluster level 4" in cluster(nodes[1], "status"), "it is upgraded")
 
     for argv in new:
         nodes[1].run(*argv)

@@ -123,6 +123,8 @@ def main(nodes):
 
     nodes[1].run("quota", "set", "--user", "alice", "--producer-byte-rate", "1M")
     say(wait_for(lambda: all("1 MiB" in node.run("quota", "list").replace("1.0", "1") for node in nodes)), "a quota holds at all brokers")
+    nodes[2].run("quota", "set", "--cgroup", "/a.slice", "--consumer-byte-rate", "1M")
+    say(wait_for(lambda: all("/a.slice" in node.run("quota", "list") for node in nodes)), "and so does one for a cgroup")
 
     nodes[2].run("user", "map", "CN=Ann Lee", "4001")
     say(wait_for(lambda: all("User:CN=Ann Lee" in node.run("user", "mappings") for node in nodes)), "so does a mapping")

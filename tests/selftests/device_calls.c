@@ -580,6 +580,40 @@ static void test_hammer(const char *path)
 	close(shared);
 }
 
+/* All processes are below the root cgroup. At 1 byte a second, the first call is paid for after minutes. */
+static void test_ring_quota(void)
+{
+	int reader = open(node, O_RDONLY), writer = open(node, O_WRONLY);
+	char line[1000], buf[sizeof(line)];
+	struct iovec vec = { line, sizeof(line) };
+	struct ring ring;
+
+	if (!ring_open(&ring)) {
+		printf("ok %d - Q1: io_uring # SKIP not in this kernel\n", ++tests);
+		goto out;
+	}
+	memset(line, 'x', sizeof(line));
+	line[sizeof(line) - 1] = '\n';
+	lseek(reader, 0, SEEK_END);
+	say(write(writer, line, sizeof(line)) > 0 &&
+	    !system("kbroker quota set --cgroup / --producer-byte-rate 1 --consumer-byte-rate 1"), "a quota");
+	ring_submit(&ring, IORING_OP_WRITE, writer, line, sizeof(line), -1, 0, 1);
+	ring_submit(&ring, IORING_OP_READ, reader, buf, sizeof(buf), -1, 0, 2);
+	say_equal(ring_wait(&ring, PATIENCE_MS, NULL) + ring_wait(&ring, PATIENCE_MS, NULL), 2 * sizeof(line),
+		  "Q3: a write and a read by io_uring take more than is left");
+	say_equal(error_of(pwritev2(writer, &vec, 1, -1, RWF_NOWAIT)), -EAGAIN, "Q5: RWF_NOWAIT is EAGAIN then");
+	ring_submit(&ring, IORING_OP_WRITE, writer, line, sizeof(line), -1, 0, 3);
+	ring_submit(&ring, IORING_OP_READ, reader, buf, sizeof(buf), -1, 0, 4);
+	say_equal(ring_wait(&ring, 200, NULL), -ETIME, "Q1: the next ones wait");
+	say(!system("kbroker quota remove --cgroup /"), "the quota is removed");
+	say_equal(ring_wait(&ring, PATIENCE_MS, NULL) + ring_wait(&ring, PATIENCE_MS, NULL), 2 * sizeof(line),
+		  "Q7: and they complete");
+	close(ring.fd);
+out:
+	close(reader);
+	close(writer);
+}
+
 int main(int argc, char **argv)
 {
 	if (argc != 4)
@@ -592,6 +626,7 @@ int main(int argc, char **argv)
 	test_eintr();
 	test_ring();
 	test_ring_sync();
+	test_ring_quota();
 	test_ring_group(argv[2]);
 	test_hammer(node);
 	test_hammer(argv[2]);

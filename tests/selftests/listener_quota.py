@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """Quotas: who produces, reads or connects too much is told to wait and has to, and others do not."""
 import json
+import struct
 import subprocess
 import time
 
@@ -9,7 +10,8 @@ from device_lib import DIR, batch, equal, kbroker, run, say, topic, wait_for
 from listener_client import Connection, array, string
 
 HOST, PORT = "127.0.0.1", 9094
-FETCH, METADATA = 1, 3
+FETCH, METADATA, CREATE_TOPICS, DELETE_TOPICS, CREATE_PARTITIONS, DESCRIBE_QUOTAS, ALTER_QUOTAS = 1, 3, 19, 20, 37, 48, 49
+INVALID_REQUEST, THROTTLED = 42, 89
 MANY = batch((b"x" * 100000,))
 
 
@@ -113,6 +115,70 @@ def connections():
     quota("remove", "--ip", HOST)
 
 
+def compact(data):
+    return bytes((len(data) + 1,)) + data
+
+
+def mutate(key, version, item, validate_only=False):
+    """One topic in a flexible version, from a new connection: its error, and the ms to wait"""
+    client = Client("admin")
+    tail = b"" if key == DELETE_TOPICS else bytes((validate_only,))
+    client.send(key, version, b"\0\2" + item + struct.pack(">i", 30000) + tail + b"\0")
+    reader = client.receive()
+    client.close()
+    reader.bytes(1)
+    ms = reader.take("i")
+    # an array of one, whose length may take several bytes
+    while reader.take("B") & 0x80:
+        pass
+    reader.bytes(reader.take("B") - 1)
+    return reader.take("h"), ms
+
+
+def create(name, partitions, version=6, **options):
+    return mutate(CREATE_TOPICS, version, compact(name) + struct.pack(">ih", partitions, 1) + b"\1\1\0", **options)
+
+
+def alter(kind, name, key, value):
+    client = Client("admin")
+    client.send(ALTER_QUOTAS, 0, array([array([string(kind) + string(name)]) + array([string(key) + struct.pack(">d?", value, False)])]) + b"\0")
+    return client.receive().take("iih")[2]
+
+
+def described():
+    client = Client("admin")
+    client.send(DESCRIBE_QUOTAS, 0, array([]) + b"\0")
+    reader = client.receive()
+    reader.take("ih")
+    reader.string()
+    return reader.array(lambda: (reader.array(lambda: (reader.string(), reader.string())), reader.array(lambda: (reader.string(), reader.take("d")))))
+
+
+def mutations():
+    equal("Kafka's request sets controller_mutation_rate", alter("client-id", "admin", "controller_mutation_rate", 0.01), 0)
+    equal("the command shows it", [row.get("controller_mutation_rate") for row in listed()], [0.01])
+    quota("set", "--cgroup", "/", "--producer-byte-rate", "1")
+    equal("Kafka's request shows it, but no cgroup", described(), [([("client-id", "admin")], [("controller_mutation_rate", 0.01)])])
+    equal("nor does it know that type", alter("cgroup", "/", "producer_byte_rate", 1), INVALID_REQUEST)
+    say(not any(Client("other").produce_throttled() for _ in range(2)), "the quota of a cgroup does not limit clients")
+    quota("remove", "--cgroup", "/")
+    equal("a topic that is only validated costs nothing", create(b"first", 3, validate_only=True), (0, 0))
+    code, ms = create(b"first", 3)
+    say(code == 0 and 200000 < ms <= 290001, "one with too many partitions is created, and its client has to wait", f"{code} {ms}")
+    code, ms = create(b"second", 1)
+    say(code == THROTTLED and ms > 0 and "second" not in kbroker("topic", "list"), "the next one is refused", f"{code} {ms}")
+    grow, delete = (CREATE_PARTITIONS, 3, compact(b"first") + struct.pack(">i", 5) + b"\0\0"), (DELETE_TOPICS, 5, compact(b"first"))
+    equal("and so are more partitions, and a deletion", (mutate(*grow)[0], mutate(*delete)[0]), (THROTTLED, THROTTLED))
+    code, ms = create(b"second", 1, version=5)
+    say(code == 0 and ms > 300000, "an older client is not refused, and waits longer", f"{code} {ms}")
+    for request, rate, seconds, name in (grow, "0.02", 90, "two more partitions"), (delete, "0.01", 490, "five that are deleted"):
+        quota("set", "--client-id", "admin", "--controller-mutation-rate", rate)
+        code, ms = mutate(*request)
+        say(code == 0 and seconds - 60 < ms / 1000 < seconds + 1, f"{name} count", f"{code} {ms}")
+    quota("remove", "--client-id", "admin")
+    equal("without the quota nobody waits for a topic", create(b"third", 3), (0, 0))
+
+
 def restart():
     quota("set", "--default-user", "--consumer-byte-rate", "1M")
     kbroker("broker", "stop")
@@ -127,6 +193,7 @@ def main():
     limits()
     gone()
     connections()
+    mutations()
     restart()
 
 

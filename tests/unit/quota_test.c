@@ -2,6 +2,7 @@
 /* Quotas as text, and their numbers compared with those of the processor. */
 #include <errno.h>
 #include <math.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "codec/quota.h"
@@ -11,10 +12,13 @@ static void quota_entities(void)
 {
 	static const char *const good[] = {
 		"user", "user=alice", "client-id=a%20b%25%7F", "user client-id=x=y", "user=b client-id", "ip=::1", "ip",
+		"cgroup=/", "cgroup=/a.slice/b%20c/...", "cgroup=/1/2/3/4/5/6/7/8/9/10/11/12/13/14/15/16",
 	};
 	static const char *const bad[] = {
 		"", " ", "users=a", "user=", "user=a  client-id",
 		"user=a user=b", "client-id user", "user=a ip", "user=%2", "user=%00", "user=%zz",
+		"cgroup", "cgroup=a", "cgroup=/a/", "cgroup=//a", "cgroup=/a/.", "cgroup=/../a", "user=a cgroup=/",
+		"ip cgroup=/", "cgroup=/1/2/3/4/5/6/7/8/9/10/11/12/13/14/15/16/17",
 	};
 	char text[KBR_QUOTA_TEXT_MAX + 1];
 	struct kbr_quota_entity entity;
@@ -43,11 +47,26 @@ static void quota_entities(void)
 	expect_eq(kbr_quota_print_entity(&entity, text), -ENAMETOOLONG);
 }
 
+static void quota_cgroups(void)
+{
+	static const char *const paths[][2] = {
+		{ "/", "/" }, { "///", "/" }, { "/a//b/", "/a/b" }, { "//.a/a./", "/.a/a." },
+	};
+	char path[20];
+	unsigned int i;
+
+	for (i = 0; i < sizeof(paths) / sizeof(*paths); i++) {
+		tap_context("%s", paths[i][0]);
+		snprintf(path, sizeof(path), "%s", paths[i][0]);
+		expect(kbr_quota_tidy_cgroup(path) && !strcmp(path, paths[i][1]));
+	}
+}
+
 static void quota_limits(void)
 {
 	static const char *const good[] = {
 		"", "producer_byte_rate=1", "consumer_byte_rate=9007199254740992 request_percentage=50.005",
-		"request_percentage=0.500", "connection_creation_rate=20",
+		"request_percentage=0.500", "connection_creation_rate=20", "controller_mutation_rate=0.250",
 	};
 	static const char *const bad[] = {
 		"producer_byte_rate", "producer_byte_rate=", "producer_byte_rate=0", "producer_byte_rate=1.5",
@@ -107,6 +126,7 @@ static void quota_doubles(void)
 
 const struct tap_case quota_cases[] = {
 	{ "quota: whom it is for, as text", quota_entities },
+	{ "quota: paths of cgroups", quota_cgroups },
 	{ "quota: limits as text", quota_limits },
 	{ "quota: numbers of requests", quota_doubles },
 	{ NULL, NULL }

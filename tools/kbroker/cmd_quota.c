@@ -1,18 +1,22 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* "kbroker quota": limits of what Kafka clients may use. */
+/* "kbroker quota": limits of what Kafka clients, and the processes of cgroups, may use. */
+#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "kbroker.h"
 #include "objects.h"
 
 /* Largest limit, as in the kernel */
 #define LIMIT_MAX	(1LL << 53)
-/* A limit of the time has so many parts of a percent. */
+/* Limits that need not be whole numbers are sent in so many parts. */
 #define FRACTION	1000
+/* Where systems have their cgroups of version 2 */
+#define CGROUP_DIR	"/sys/fs/cgroup"
 
 #define ENTITY_OPTS \
 	{ "user", 0, "NAME", "for this user; ANONYMOUS: who does not authenticate" }, \
@@ -20,14 +24,16 @@
 	{ "client-id", 0, "ID", "for clients with this client.id" }, \
 	{ "default-client-id", 0, NULL, "for each client.id without a quota of its own" }, \
 	{ "ip", 0, "ADDRESS", "for this IP address" }, \
-	{ "default-ip", 0, NULL, "for each IP address without a quota of its own" }
+	{ "default-ip", 0, NULL, "for each IP address without a quota of its own" }, \
+	{ "cgroup", 0, "PATH", "for the processes of this cgroup and those below it, at the devices" }
 
 static const struct kb_opt set_opts[] = {
 	ENTITY_OPTS,
-	{ "producer-byte-rate", 0, "SIZE", "bytes that clients may produce in a second; 0: no limit" },
+	{ "producer-byte-rate", 0, "SIZE", "bytes that they may produce in a second; 0: no limit" },
 	{ "consumer-byte-rate", 0, "SIZE", "bytes that they may fetch in a second; 0: no limit" },
 	{ "request-percentage", 0, "N", "percentage of one CPU that their requests may take; 0: no limit" },
 	{ "connection-creation-rate", 0, "N", "new connections in a second, for IP addresses; 0: no limit" },
+	{ "controller-mutation-rate", 0, "N", "partitions that they may create or delete in a second; 0: no limit" },
 	{ 0 }
 };
 
@@ -44,16 +50,19 @@ static const struct {
 	{ "user", "default-user", KBROKER_A_QUOTA_USER },
 	{ "client-id", "default-client-id", KBROKER_A_QUOTA_CLIENT_ID },
 	{ "ip", "default-ip", KBROKER_A_QUOTA_IP },
+	{ "cgroup", NULL, KBROKER_A_QUOTA_CGROUP },
 };
 
 static const struct {
 	const char *name;
 	int attr;
+	const char *fraction;	/* it is sent in thousandths: its name in JSON */
 } limits[] = {
 	{ "producer-byte-rate", KBROKER_A_QUOTA_PRODUCER_BYTE_RATE },
 	{ "consumer-byte-rate", KBROKER_A_QUOTA_CONSUMER_BYTE_RATE },
-	{ "request-percentage", KBROKER_A_QUOTA_REQUEST_PERCENTAGE },
+	{ "request-percentage", KBROKER_A_QUOTA_REQUEST_PERCENTAGE, "request_percentage" },
 	{ "connection-creation-rate", KBROKER_A_QUOTA_CONNECTION_CREATION_RATE },
+	{ "controller-mutation-rate", KBROKER_A_QUOTA_CONTROLLER_MUTATION_RATE, "controller_mutation_rate" },
 };
 
 /* ---- list ---- */
@@ -74,6 +83,8 @@ static void quota_row(struct kb_table *tab, const struct kb_nl_msg *msg)
 			kb_table_cell(tab, "-");
 		else if (limits[i].attr == KBROKER_A_QUOTA_REQUEST_PERCENTAGE)
 			kb_table_cell(tab, "%g %%", (double)kb_attr_u64(attr) / FRACTION);
+		else if (limits[i].fraction)
+			kb_table_cell(tab, "%g", (double)kb_attr_u64(attr) / FRACTION);
 		else if (limits[i].attr == KBROKER_A_QUOTA_CONNECTION_CREATION_RATE)
 			kb_table_cell(tab, "%" PRIu64, kb_attr_u64(attr));
 		else
@@ -83,16 +94,19 @@ static void quota_row(struct kb_table *tab, const struct kb_nl_msg *msg)
 
 static void quota_json(struct kb_json *js, const struct kb_nl_msg *msg)
 {
+	size_t i;
+
 	kb_attrs_json(js, kb_quota_attrs, msg);
-	if (msg->attrs[KBROKER_A_QUOTA_REQUEST_PERCENTAGE])
-		kb_json_double(js, "request_percentage",
-			       (double)kb_attr_u64(msg->attrs[KBROKER_A_QUOTA_REQUEST_PERCENTAGE]) / FRACTION);
+	for (i = 0; i < ARRAY_SIZE(limits); i++)
+		if (limits[i].fraction && msg->attrs[limits[i].attr])
+			kb_json_double(js, limits[i].fraction, (double)kb_attr_u64(msg->attrs[limits[i].attr]) / FRACTION);
 }
 
 static int cmd_list(int argc, char **argv)
 {
 	static const char *const heads[] = {
-		"USER", "CLIENT-ID", "IP", ">PRODUCE/S", ">CONSUME/S", ">REQUESTS", ">CONNECTIONS/S"
+		"USER", "CLIENT-ID", "IP", "CGROUP", ">PRODUCE/S", ">CONSUME/S", ">REQUESTS", ">CONNECTIONS/S",
+		">MUTATIONS/S"
 	};
 	static const struct kb_list quotas = { heads, ARRAY_SIZE(heads), quota_row, quota_json, kb_quota_attrs,
 		.of_broker = true };
@@ -104,12 +118,54 @@ static int cmd_list(int argc, char **argv)
 
 /* ---- set and remove ---- */
 
+/* --cgroup as a path from the root of all cgroups; people copy it from /proc/PID/cgroup, or give the directory */
+static int get_cgroup(char path[KBROKER_QUOTA_NAME_MAX + 1])
+{
+	const char *text = kb_opt_get("cgroup");
+	size_t len, dir = strlen(CGROUP_DIR);
+
+	while (isspace((unsigned char)*text))
+		text++;
+	for (len = strlen(text); len && isspace((unsigned char)text[len - 1]); len--)
+		;
+	if (!len)
+		return kb_usage("--cgroup: give a path such as /system.slice/cron.service");
+	if (strncmp(text, CGROUP_DIR, dir) || (len > dir && text[dir] != '/'))
+		dir = strncmp(text, "0::", 3) ? 0 : 3;
+	text += dir;
+	len -= dir;
+	if (snprintf(path, KBROKER_QUOTA_NAME_MAX + 1, "%s%.*s", *text == '/' ? "" : "/", (int)len, text) >
+	    KBROKER_QUOTA_NAME_MAX)
+		return kb_usage("--cgroup: a path has at most %d bytes", KBROKER_QUOTA_NAME_MAX);
+	return KB_OK;
+}
+
+/* A mistake in the path would go unnoticed. */
+static void note_missing_cgroup(void)
+{
+	char path[sizeof(CGROUP_DIR) + KBROKER_QUOTA_NAME_MAX] = CGROUP_DIR, *name = path + strlen(CGROUP_DIR);
+
+	if (get_cgroup(name) == KB_OK && !access(CGROUP_DIR "/cgroup.controllers", F_OK) && access(path, F_OK))
+		kb_note("There is no cgroup %s now; the quota holds once there is one. 'systemd-cgls' lists them.",
+			kb_disarm(name));
+}
+
+static int put_cgroup(struct nl_msg *msg, bool others)
+{
+	char path[KBROKER_QUOTA_NAME_MAX + 1];
+	int ret = others ? kb_usage("a quota is for a cgroup or for Kafka clients, not for both") : get_cgroup(path);
+
+	if (ret == KB_OK)
+		kb_put_text(msg, KBROKER_A_QUOTA_CGROUP, path);
+	return ret;
+}
+
 static int put_entity(struct nl_msg *msg)
 {
 	bool some = false;
 	size_t i;
 
-	for (i = 0; i < ARRAY_SIZE(parts); i++) {
+	for (i = 0; parts[i].all; i++) {
 		const char *name = kb_opt_get(parts[i].name);
 
 		if (name && kb_opt_has(parts[i].all))
@@ -123,22 +179,27 @@ static int put_entity(struct nl_msg *msg)
 		kb_put_text(msg, parts[i].attr, name ? name : "");
 		some = true;
 	}
-	return some ? KB_OK : kb_usage("for whom is the quota? Give --user, --client-id or --ip");
+	if (kb_opt_has("cgroup"))
+		return put_cgroup(msg, some);
+	return some ? KB_OK : kb_usage("for whom is the quota? Give --user, --client-id, --ip or --cgroup");
 }
 
-/* a percentage such as 50 or 12.5, in parts of a percent */
-static int get_percentage(const char *text, int64_t *val)
+/* a number such as 50 or 12.5, in thousandths */
+static int get_fraction(const char *name, int64_t *val)
 {
+	bool percent = !strcmp(name, "request-percentage");
+	const char *text = kb_opt_get(name);
 	char *rest;
 	double number = strtod(text, &rest);
+	bool none = rest == text;
 
-	while (*rest == ' ' || *rest == '%')
+	while (isspace((unsigned char)*rest) || (percent && *rest == '%'))
 		rest++;
-	if (rest == text || *rest || !(number >= 0 && number <= 1e9))
-		return kb_usage("--request-percentage: '%s' is not a percentage such as 12.5", text);
+	if (none || *rest || !(number >= 0 && number <= 1e9))
+		return kb_usage("--%s: '%s' is not a %s such as 12.5", name, text, percent ? "percentage" : "number");
 	*val = llround(number * FRACTION);
 	if (number > 0 && !*val)
-		return kb_usage("--request-percentage: %s is less than 0.001", text);
+		return kb_usage("--%s: %s is less than 0.001", name, text);
 	return KB_OK;
 }
 
@@ -154,7 +215,7 @@ static int put_limits(struct nl_msg *msg)
 
 		if (!text)
 			continue;
-		ret = limits[i].attr == KBROKER_A_QUOTA_REQUEST_PERCENTAGE ? get_percentage(text, &val) :
+		ret = limits[i].fraction ? get_fraction(limits[i].name, &val) :
 		      limits[i].attr == KBROKER_A_QUOTA_CONNECTION_CREATION_RATE ?
 		      kb_opt_s64(limits[i].name, 0, LIMIT_MAX, &val) :
 		      kb_opt_size(limits[i].name, 0, LIMIT_MAX, &val);
@@ -171,9 +232,12 @@ static int put_none(struct nl_msg *msg)
 	bool ip = kb_opt_has("ip") || kb_opt_has("default-ip");
 	size_t i;
 
-	for (i = 0; i < ARRAY_SIZE(limits); i++)
+	for (i = 0; i < ARRAY_SIZE(limits); i++) {
+		if (limits[i].fraction && kb_opt_has("cgroup"))
+			continue;
 		if (limits[i].attr == KBROKER_A_QUOTA_CONNECTION_CREATION_RATE ? ip : !ip)
 			kb_put_u64(msg, limits[i].attr, 0);
+	}
 	return KB_OK;
 }
 
@@ -203,9 +267,13 @@ static int change(int (*put)(struct nl_msg *msg))
 
 static int cmd_set(int argc, char **argv)
 {
+	int ret = change(put_limits);
+
 	(void)argc;
 	(void)argv;
-	return change(put_limits);
+	if (ret == KB_OK && kb_opt_has("cgroup"))
+		note_missing_cgroup();
+	return ret;
 }
 
 static int cmd_remove(int argc, char **argv)
@@ -217,7 +285,7 @@ static int cmd_remove(int argc, char **argv)
 
 const struct kb_cmd kb_cmds_quota[] = {
 	{ "list", NULL, "list the quotas", NULL, cmd_list },
-	{ "set", NULL, "limit what a user, client or address may use", set_opts, cmd_set },
-	{ "remove", NULL, "remove all limits of a user, client or address", remove_opts, cmd_remove },
+	{ "set", NULL, "limit what a user, client, address or cgroup may use", set_opts, cmd_set },
+	{ "remove", NULL, "remove all limits of a user, client, address or cgroup", remove_opts, cmd_remove },
 	{ 0 }
 };

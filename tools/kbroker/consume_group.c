@@ -284,6 +284,14 @@ static enum step read_one(struct group_consume *g)
 	return more && !reached_ends(g, &rec) ? STEP_RECORD : STEP_END;
 }
 
+/* A read is also EAGAIN while the process waits for a quota. */
+static bool has_record(const struct group_consume *g)
+{
+	struct kbroker_next next;
+
+	return !ioctl(g->fd, KBROKER_IOC_NEXT, &next) && next.partition >= 0;
+}
+
 /* @timeout_ms: stop after this time without a record; -1 never */
 static int consume(struct group_consume *g, int64_t timeout_ms)
 {
@@ -297,7 +305,7 @@ static int consume(struct group_consume *g, int64_t timeout_ms)
 		kb_progress_update(&pr, 0, 0, "%" PRIu64 " records", g->printer.printed);
 		if (step != STEP_WAIT)
 			continue;
-		if (g->stop)
+		if (g->stop && !has_record(g))
 			break;
 		if (kb_wait_input(g->fd, (int)timeout_ms) > 0)
 			step = STEP_RECORD;

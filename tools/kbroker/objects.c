@@ -308,6 +308,7 @@ const struct kb_attr_def kb_quota_attrs[] = {
 	{ KBROKER_A_QUOTA_USER, KB_ATTR_TEXT, "user" },
 	{ KBROKER_A_QUOTA_CLIENT_ID, KB_ATTR_TEXT, "client_id" },
 	{ KBROKER_A_QUOTA_IP, KB_ATTR_TEXT, "ip" },
+	{ KBROKER_A_QUOTA_CGROUP, KB_ATTR_TEXT, "cgroup" },
 	{ KBROKER_A_QUOTA_PRODUCER_BYTE_RATE, KB_ATTR_U64, "producer_byte_rate" },
 	{ KBROKER_A_QUOTA_CONSUMER_BYTE_RATE, KB_ATTR_U64, "consumer_byte_rate" },
 	{ KBROKER_A_QUOTA_CONNECTION_CREATION_RATE, KB_ATTR_U64, "connection_creation_rate" },

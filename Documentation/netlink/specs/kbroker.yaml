@@ -2211,7 +2211,8 @@ attribute-sets:
         doc: |
           Level that all nodes of the cluster have agreed on; 0 if the broker was not
           told since it started. From level 2 on, topics can be compacted; from
-          level 3 on, the cluster has users, ACLs and quotas. Not in events.
+          level 3 on, the cluster has users, ACLs and quotas; from level 4 on, also
+          quotas for cgroups and controller-mutation-rate. Not in events.
       -
         name: entries
         type: u64
@@ -3034,7 +3035,8 @@ attribute-sets:
     doc: |
       Limits for Kafka clients, in Kafka's words. They are for a user, a client id,
       a user with a client id, or an IP address. An empty name stands for all that
-      have no quota of their own.
+      have no quota of their own. A quota for a cgroup limits the processes that use
+      the devices instead.
     attributes:
       -
         name: broker
@@ -3087,6 +3089,22 @@ attribute-sets:
         type: u32
         byte-order: big-endian
         doc: Id of the operation that the request has started.
+      -
+        name: cgroup
+        type: string
+        doc: |
+          Path of a cgroup of version 2, from the root of the machine's hierarchy, at
+          most 16 levels deep. It can have producer-byte-rate and consumer-byte-rate:
+          bytes that its processes write to the devices, and read from them.
+        checks:
+          max-len: quota-name-max
+      -
+        name: controller-mutation-rate
+        type: u64
+        byte-order: big-endian
+        doc: |
+          Partitions that clients create and delete in a second, in thousandths. In
+          quota-set, 0 removes the limit.
   -
     name: acl
     doc: |
@@ -4302,6 +4320,8 @@ operations:
             - consumer-byte-rate
             - request-percentage
             - connection-creation-rate
+            - cgroup
+            - controller-mutation-rate
         reply:
           attributes: [ broker, op-id ]
     -
@@ -4324,6 +4344,8 @@ operations:
             - consumer-byte-rate
             - request-percentage
             - connection-creation-rate
+            - cgroup
+            - controller-mutation-rate
     -
       name: entry-set
       doc: |

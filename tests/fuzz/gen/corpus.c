@@ -263,7 +263,8 @@ static void save_quota(const char *top)
 		{ 0, "user=alice client-id=a%20b" }, { 0, "user client-id" }, { 0, "ip=::1" },
 		{ 1, "producer_byte_rate=1048576 consumer_byte_rate=1 request_percentage=50.500" },
 		{ 1, "connection_creation_rate=20" }, { 2, "\x01\x01\x01\x01\x01\x01\x50\x40" },
-		{ 5, "\x9a\x99\x99\x99\x99\x99\x29\x40" },
+		{ 5, "\x9a\x99\x99\x99\x99\x99\x29\x40" }, { 0, "cgroup=/a.slice/b%20c" },
+		{ 1, "controller_mutation_rate=0.250" },
 	};
 	size_t i;
 

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * Makes the callers of an open device keep the quotas of their cgroups: Q1 to Q9 of the ABI.
+ *
+ * Nobody wakes a caller that must wait when quotas change, its topic ends or it is moved to
+ * another cgroup: it looks again after KBR_OPEN_LOOK_MS at the latest.
+ */
+#include <linux/sched/signal.h>
+
+#include "chardev/open.h"
+#include "kbr_workqueue.h"
+
+/* Longest time between two looks at the quotas, ms */
+#define KBR_OPEN_LOOK_MS	1000u
+/* Shortest time between two wake-ups of poll(), whose wait queues others use, too, ms */
+#define KBR_OPEN_REMIND_MS	100u
+
+/*
+ * epoll joins wait queues once, perhaps before there is a quota, and io_uring joins two at most.
+ * So poll() has no queue of its own for quotas.
+ */
+static void kbr_open_remind_work(struct work_struct *work)
+{
+	struct kbr_open *open = container_of(to_delayed_work(work), struct kbr_open, remind);
+
+	if (open->handle.mode & FMODE_READ)
+		wake_up_all(kbr_open_wait_queue(open));
+	/* epoll may have joined the queue of the broker before its restart. */
+	for (; open && (open->handle.mode & FMODE_WRITE); open = open->former)
+		wake_up_all(&kbr_open_topic(open)->broker->unsynced_wait);
+}
+
+/** kbr_open_init_quota() - prepare a new open */
+void kbr_open_init_quota(struct kbr_open *open)
+{
+	spin_lock_init(&open->cgroup.lock);
+	INIT_DELAYED_WORK(&open->remind, kbr_open_remind_work);
+}
+
+/** kbr_open_end_quota() - the last close, while the open and its former ones still hold their topics */
+void kbr_open_end_quota(struct kbr_open *open)
+{
+	if (open->cgroup.generation)
+		cancel_delayed_work_sync(&open->remind);
+}
+
+/**
+ * kbr_open_charge() - count @bytes, which may be 0, for the caller's cgroups
+ * @open: the open
+ * @kind: KBR_QUOTA_PRODUCE or KBR_QUOTA_FETCH
+ * @bytes: what a call has written or read
+ *
+ * Context: process; any lock. Return: milliseconds until the caller may go on; 0: at once.
+ */
+u32 kbr_open_charge(struct kbr_open *open, enum kbr_quota_kind kind, size_t bytes)
+{
+	struct kbr_topic *topic = kbr_open_topic(open);
+	u32 ms = kbr_cgroup_quota_charge(&topic->broker->quotas->cgroups, &open->cgroup, kind, bytes);
+
+	return kbr_topic_gone(topic) ? 0 : ms;
+}
+
+/**
+ * kbr_open_poll_quota() - must the caller wait? Then poll() is woken when it is time to look again
+ * @open: the open
+ * @kind: KBR_QUOTA_PRODUCE or KBR_QUOTA_FETCH
+ *
+ * Context: process; any lock.
+ */
+bool kbr_open_poll_quota(struct kbr_open *open, enum kbr_quota_kind kind)
+{
+	u32 ms = kbr_open_charge(open, kind, 0);
+
+	if (ms)
+		kbr_open_remind(open, ms);
+	return ms;
+}
+
+/** kbr_open_remind() - wake poll() in about @ms, unless that is planned already; after kbr_open_charge() */
+void kbr_open_remind(struct kbr_open *open, u32 ms)
+{
+	queue_delayed_work(system_dfl_wq, &open->remind,
+			   msecs_to_jiffies(clamp(ms, KBR_OPEN_REMIND_MS, KBR_OPEN_LOOK_MS)) + 1);
+}
+
+/**
+ * kbr_open_wait_quota() - wait until the caller may go on, or the topic is gone
+ * @open: the open
+ * @kind: KBR_QUOTA_PRODUCE or KBR_QUOTA_FETCH
+ * @nonblock: do not sleep
+ *
+ * Context: no lock held. Return: 0; -EAGAIN; -ERESTARTSYS.
+ */
+int kbr_open_wait_quota(struct kbr_open *open, enum kbr_quota_kind kind, bool nonblock)
+{
+	u32 ms;
+
+	if (nonblock)
+		return kbr_open_poll_quota(open, kind) ? -EAGAIN : 0;
+	while ((ms = kbr_open_charge(open, kind, 0))) {
+		if (signal_pending(current))
+			return -ERESTARTSYS;
+		schedule_timeout_interruptible(msecs_to_jiffies(min(ms, KBR_OPEN_LOOK_MS)));
+	}
+	return 0;
+}

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* The calling process's cgroup of version 2. Without CONFIG_CGROUPS no process is in one. */
+#ifndef _KBR_COMPAT_CGROUP_H
+#define _KBR_COMPAT_CGROUP_H
+
+#include <linux/cgroup.h>
+#include <linux/sched.h>
+
+#ifdef CONFIG_CGROUPS
+
+/* kbr_cgroup_current() - the cgroup, which stays until the caller's RCU section ends */
+static inline struct cgroup *kbr_cgroup_current(void)
+{
+	return task_dfl_cgroup(current);
+}
+
+/*
+ * kbr_cgroup_path_at() - the path of its ancestor at @level, from the root (0) to @cgroup itself
+ *
+ * Return: false if there is no such level, or the path does not fit. 6.8: that is -E2BIG, not its length.
+ */
+static inline bool kbr_cgroup_path_at(struct cgroup *cgroup, int level, char *path, size_t size)
+{
+	int len = level <= cgroup->level ? cgroup_path(cgroup_ancestor(cgroup, level), path, size) : -ENOENT;
+
+	return len > 0 && len < size;
+}
+
+#else
+
+static inline struct cgroup *kbr_cgroup_current(void)
+{
+	return NULL;
+}
+
+static inline bool kbr_cgroup_path_at(struct cgroup *cgroup, int level, char *path, size_t size)
+{
+	return false;
+}
+
+#endif
+
+#endif /* _KBR_COMPAT_CGROUP_H */
