@@ -10,6 +10,7 @@
 #include "broker/broker.h"
 #include "broker/cluster.h"
 #include "broker/controller_request.h"
+#include "codec/crc32c.h"
 #include "ops/acl_ops.h"
 #include "ops/entry_ops.h"
 #include "ops/topic_ops.h"
@@ -17,7 +18,12 @@
 #include "storage/checkpoint.h"
 
 #define KBR_ENTRIES_FILE	".entries"
-#define KBR_ENTRIES_VERSION	"1"
+#define KBR_ENTRIES_VERSION	"2"
+/* The version without a checksum, which is still read */
+#define KBR_ENTRIES_UNCHECKED	"1"
+/* The first two lines: the version, and the checksum of what follows them */
+#define KBR_ENTRIES_HEAD	KBR_ENTRIES_VERSION "\n%08x\n"
+#define KBR_ENTRIES_HEAD_LEN	(sizeof(KBR_ENTRIES_VERSION) + 9)
 #define KBR_ENTRIES_BYTES_MAX	(64 + (size_t)KBR_ENTRIES_MAX * 2 * (KBROKER_ENTRY_MAX + 1))
 
 /**
@@ -370,17 +376,49 @@ static int kbr_entry_keep(struct kbr_broker *broker, const struct kbr_entry *ent
 	return 0;
 }
 
-static int kbr_entries_parse(struct kbr_broker *broker, char *text, struct kbr_refusal *why)
+/* What the file @text of @len bytes, with room for its head, has to begin with */
+static void kbr_entries_print_head(const char *text, size_t len, char head[KBR_ENTRIES_HEAD_LEN + 1])
 {
-	const char *version = strsep(&text, "\n");
-	unsigned int number = 1;
-	char *line;
-	int err = 0;
+	snprintf(head, KBR_ENTRIES_HEAD_LEN + 1, KBR_ENTRIES_HEAD,
+		 kbr_crc32c(0, text + KBR_ENTRIES_HEAD_LEN, len - KBR_ENTRIES_HEAD_LEN));
+}
 
-	if (strcmp(version, KBR_ENTRIES_VERSION))
+/* Check the file @text, and go to its first entry. Return: the lines before that, or -errno. */
+static int kbr_entries_skip_head(char **text, size_t len, struct kbr_refusal *why)
+{
+	size_t digits = strspn(*text, "0123456789");
+	char head[KBR_ENTRIES_HEAD_LEN + 1];
+
+	/* A zero would hide the entries behind it. */
+	if (!digits || (*text)[digits] != '\n' || memchr(*text, 0, len))
+		goto damaged;
+	if (str_has_prefix(*text, KBR_ENTRIES_UNCHECKED "\n")) {
+		*text += digits + 1;
+		return 1;
+	}
+	if (!str_has_prefix(*text, KBR_ENTRIES_VERSION "\n"))
 		return kbr_refuse(why, -EPROTONOSUPPORT, 0,
-				  KBR_ENTRIES_FILE " has version \"%.20s\", but this module only supports version "
-				  KBR_ENTRIES_VERSION, version);
+				  KBR_ENTRIES_FILE " was written by a newer version of kbroker");
+	if (len < KBR_ENTRIES_HEAD_LEN)
+		goto damaged;
+	kbr_entries_print_head(*text, len, head);
+	if (memcmp(*text, head, KBR_ENTRIES_HEAD_LEN))
+		goto damaged;
+	*text += KBR_ENTRIES_HEAD_LEN;
+	return 2;
+
+damaged:
+	return kbr_refuse(why, -EBADMSG, 0,
+			  KBR_ENTRIES_FILE " is damaged: restore it, or remove it and set quotas and mappings again");
+}
+
+static int kbr_entries_parse(struct kbr_broker *broker, char *text, size_t len, struct kbr_refusal *why)
+{
+	int number = kbr_entries_skip_head(&text, len, why), err = 0;
+	char *line;
+
+	if (number < 0)
+		return number;
 	while (!err && (line = strsep(&text, "\n"))) {
 		struct kbr_entry entry = { .name = strsep(&line, "\t"), .value = line };
 
@@ -392,8 +430,9 @@ static int kbr_entries_parse(struct kbr_broker *broker, char *text, struct kbr_r
 		cond_resched();
 	}
 	if (err == -EINVAL || err == -EOPNOTSUPP)
-		return kbr_refuse(why, err, 0, "line %u of " KBR_ENTRIES_FILE
-				  " is malformed; delete the line, or restore the file", number);
+		return kbr_refuse(why, err, 0, "line %d of " KBR_ENTRIES_FILE
+				  " is malformed: restore the file, or remove it and set the quotas and mappings again",
+				  number);
 	return err;
 }
 
@@ -411,14 +450,9 @@ int kbr_entries_load(struct kbr_broker *broker, struct kbr_refusal *why)
 		return 0;
 	if (err)
 		return kbr_refuse(why, err, 0, "cannot read " KBR_ENTRIES_FILE);
-	/* A zero would hide the entries behind it. */
-	if (memchr(text, 0, len)) {
-		err = kbr_refuse(why, -EBADMSG, 0, KBR_ENTRIES_FILE " is damaged: it has a zero byte");
-	} else {
-		mutex_lock(&broker->entries->lock);
-		err = kbr_entries_parse(broker, text, why);
-		mutex_unlock(&broker->entries->lock);
-	}
+	mutex_lock(&broker->entries->lock);
+	err = kbr_entries_parse(broker, text, len, why);
+	mutex_unlock(&broker->entries->lock);
 	kvfree(text);
 	return err;
 }
@@ -436,7 +470,8 @@ static bool kbr_entry_list_has(const struct kbr_entry_list *list, const char *na
 /* Write all entries as they are once @list is set. */
 static int kbr_entries_save(struct kbr_broker *broker, const struct kbr_entry_list *list)
 {
-	size_t size = sizeof(KBR_ENTRIES_VERSION) + 1;
+	size_t size = KBR_ENTRIES_HEAD_LEN + 1;
+	char head[KBR_ENTRIES_HEAD_LEN + 1];
 	const struct kbr_entry_name *entry;
 	struct rb_node *node;
 	char *text, *at;
@@ -453,7 +488,7 @@ static int kbr_entries_save(struct kbr_broker *broker, const struct kbr_entry_li
 	text = kvmalloc(size, GFP_KERNEL);
 	if (!text)
 		return -ENOMEM;
-	at = text + sprintf(text, KBR_ENTRIES_VERSION "\n");
+	at = text + KBR_ENTRIES_HEAD_LEN;
 	for (node = rb_first(&broker->entries->names); node; node = rb_next(node)) {
 		entry = rb_entry(node, struct kbr_entry_name, node);
 		if (!kbr_entry_list_has(list, entry->name))
@@ -462,6 +497,8 @@ static int kbr_entries_save(struct kbr_broker *broker, const struct kbr_entry_li
 	for (i = 0; i < list->count; i++)
 		if (list->entry[i].value)
 			at += sprintf(at, "%s\t%s\n", list->entry[i].name, list->entry[i].value);
+	kbr_entries_print_head(text, at - text, head);
+	memcpy(text, head, KBR_ENTRIES_HEAD_LEN);
 	err = kbr_checkpoint_replace_private(broker->dir, KBR_ENTRIES_FILE, text, at - text);
 	kvfree(text);
 	return err;

@@ -6,7 +6,7 @@ import struct
 import subprocess
 import time
 
-from device_lib import DIR, batch, equal, kbroker, run, say, topic, wait_for
+from device_lib import DIR, batch, crc32c, equal, kbroker, run, say, topic, wait_for
 from listener_client import Connection, array, string
 
 HOST, PORT = "127.0.0.1", 9094
@@ -186,6 +186,27 @@ def restart():
     equal("a broker that starts again has its quotas", [row.get("consumer_byte_rate") for row in listed()], [1 << 20])
 
 
+def start_with(data):
+    with open(f"{DIR}/.entries", "wb") as file:
+        file.write(data)
+    return subprocess.run(("kbroker", "broker", "start", "--dir", DIR), capture_output=True, text=True, check=False)
+
+
+def stored():
+    line = b"quota user\tconsumer_byte_rate=1048576\n"
+    head = b"2\n%08x\n" % crc32c(line)
+    kbroker("broker", "stop")
+    with open(f"{DIR}/.entries", "rb") as file:
+        equal("the file has a checksum", file.read(), head + line)
+    for name, data, text in (("another digit", head + line.replace(b"8", b"9"), "is damaged"), ("a line less", head, "is damaged"),
+                             ("half a head", head[:5], "is damaged"), ("nothing", b"", "is damaged"),
+                             ("the older version's number", b"1" + head[1:] + line, "line 2"), ("a later version", b"3\n", "newer version")):
+        done = start_with(data)
+        say(done.returncode == 1 and text in done.stderr, f"a file with {name} keeps the broker from starting", done.stderr)
+    equal("one of the version without a checksum does not", start_with(b"1\n" + line).stderr, "")
+    equal("and its quotas hold", [row.get("consumer_byte_rate") for row in listed()], [1 << 20])
+
+
 def main():
     topic("t")
     kbroker("listener", "add", f"{HOST}:{PORT}")
@@ -195,6 +216,7 @@ def main():
     connections()
     mutations()
     restart()
+    stored()
 
 
 run(main)
