@@ -48,9 +48,11 @@ s16 kbr_admin_entry_code(int err)
 	case -ENOENT:
 		return 0;
 	case -EINVAL:
-	case -E2BIG:
 	case -EOPNOTSUPP:
 		return KBR_KAFKA_INVALID_REQUEST;
+	/* too many, as Kafka's controller says it */
+	case -E2BIG:
+		return KBR_KAFKA_POLICY_VIOLATION;
 	/* nothing was changed, and one may try again */
 	case -EAGAIN:
 	case -ENOMEM:

@@ -225,10 +225,9 @@ static s16 kbr_change_acls_begin(struct kbr_request *req, struct kbr_admin *admi
 	s32 max = kbr_change_acls_deletes(req) ? KBR_ACL_FILTERS_MAX : KBR_ACLS_MAX;
 	s16 code = kbr_acls_check(req, KBR_ACL_ALTER, why);
 
-	if (!code && admin->inner_left > max) {
-		kbr_refuse(why, -E2BIG, 0, "a request can have at most %d of these", max);
-		code = KBR_KAFKA_INVALID_REQUEST;
-	}
+	if (!code && admin->inner_left > max)
+		code = kbr_admin_entry_code(kbr_refuse(why, -E2BIG, 0, "a request can have at most %d %s", max,
+						       kbr_change_acls_deletes(req) ? "filters" : "ACLs"));
 	admin->validate_only = code;
 	return code ?: kbr_admin_entry_code(kbr_change_acls_alter(req, admin, op_id, why));
 }

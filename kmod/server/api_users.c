@@ -220,17 +220,12 @@ static bool kbr_alter_users_next(struct kbr_request *req, struct kbr_admin *admi
 static s16 kbr_alter_users_code(int err)
 {
 	switch (err) {
-	case 0:
-		return 0;
 	case -ENOENT:
 		return KBR_KAFKA_RESOURCE_NOT_FOUND;
 	case -EINVAL:
-	case -E2BIG:
 		return KBR_KAFKA_UNACCEPTABLE_CREDENTIAL;
-	case -EOPNOTSUPP:
-		return KBR_KAFKA_INVALID_REQUEST;
 	default:
-		return kbr_admin_code(err);
+		return kbr_admin_entry_code(err);
 	}
 }
 

@@ -730,8 +730,8 @@ static const struct kbr_acl_test_rule kbr_acl_test_but_bob[3] = {
 static void kbr_acl_test_at_once(struct kunit *test)
 {
 	static const s16 good[3] = { 0, KBR_KAFKA_INVALID_REQUEST, 0 };
-	static const s16 full[3] = { KBR_KAFKA_INVALID_REQUEST, KBR_KAFKA_INVALID_REQUEST,
-				     KBR_KAFKA_INVALID_REQUEST };
+	static const s16 full[3] = { KBR_KAFKA_POLICY_VIOLATION, KBR_KAFKA_INVALID_REQUEST,
+				     KBR_KAFKA_POLICY_VIOLATION };
 	struct kbr_test_server *ts = kbr_test_server_begin(test);
 	struct kbr_acls *acls = ts->server.broker->acls;
 	u32 i, generation, op = 0;

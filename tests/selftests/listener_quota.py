@@ -11,7 +11,8 @@ from listener_client import Connection, array, string
 
 HOST, PORT = "127.0.0.1", 9094
 FETCH, METADATA, CREATE_TOPICS, DELETE_TOPICS, CREATE_PARTITIONS, DESCRIBE_QUOTAS, ALTER_QUOTAS = 1, 3, 19, 20, 37, 48, 49
-INVALID_REQUEST, THROTTLED = 42, 89
+CREATE_ACLS, DELETE_ACLS = 30, 31
+INVALID_REQUEST, POLICY_VIOLATION, THROTTLED = 42, 44, 89
 MANY = batch((b"x" * 100000,))
 
 
@@ -207,6 +208,21 @@ def stored():
     equal("and its quotas hold", [row.get("consumer_byte_rate") for row in listed()], [1 << 20])
 
 
+def too_many():
+    kbroker("broker", "stop")
+    start_with(b"1\n" + b"".join(b"quota user=%d\tconsumer_byte_rate=1\n" % number for number in range(10000)))
+    kbroker("listener", "add", f"{HOST}:{PORT}")
+    equal("one quota too many is a POLICY_VIOLATION", alter("user", "more", "consumer_byte_rate", 1), POLICY_VIOLATION)
+    equal("those that exist can still be changed", alter("user", "1", "consumer_byte_rate", 2), 0)
+    kbroker("broker", "alter", "--config", "authorizer.class.name=StandardAuthorizer", "--config", "super.users=User:ANONYMOUS")
+    for key, count, name in (CREATE_ACLS, 10001, "ACLs"), (DELETE_ACLS, 1001, "filters"):
+        client = Client("admin")
+        client.send(key, 1, array([b"\2" + string("t") + b"\3" + string("User:a") + string("*") + b"\3\3"] * count))
+        reader = client.receive()
+        equal(f"and so are too many {name} in a request", (reader.take("iih")[2], reader.string()),
+              (POLICY_VIOLATION, f"a request can have at most {count - 1} {name}"))
+
+
 def main():
     topic("t")
     kbroker("listener", "add", f"{HOST}:{PORT}")
@@ -217,6 +233,7 @@ def main():
     mutations()
     restart()
     stored()
+    too_many()
 
 
 run(main)
