@@ -21,6 +21,23 @@ struct kbr_identity *kbr_identity_alloc(const char *principal, const char *host)
 }
 KBR_EXPORT_IF_KUNIT(kbr_identity_alloc);
 
+/* The client was refused: tell the audit trail. Return: false. */
+static noinline bool kbr_client_fails(const struct kbr_client *client, enum kbr_acl_operation operation,
+				      enum kbr_acl_resource resource, const char *name, s32 len)
+{
+	const struct kbr_str text = { .at = name, .len = len };
+
+	if (!client->quiet)
+		kbr_audit_note_refusal(client->broker, client->user, client->peer, operation, resource, &text);
+	return false;
+}
+
+static bool kbr_client_fails_topic(const struct kbr_client *client, enum kbr_acl_operation operation,
+				   const char *name)
+{
+	return kbr_client_fails(client, operation, KBR_ACL_TOPIC, name, strlen(name));
+}
+
 /* @granted: the owner, group and mode of a topic allow it, and they count */
 static bool kbr_client_decide(const struct kbr_client *client, enum kbr_acl_operation operation,
 			      enum kbr_acl_resource resource, const char *name, s32 len, bool granted)
@@ -36,11 +53,7 @@ static bool kbr_client_decide(const struct kbr_client *client, enum kbr_acl_oper
 
 	if (!client->identity)
 		return false;
-	if (kbr_acl_allows(client->broker, &ask))
-		return true;
-	if (!client->quiet)
-		kbr_audit_note(&client->broker->acls->audit, &ask);
-	return false;
+	return kbr_acl_allows(client->broker, &ask) || kbr_client_fails(client, operation, resource, name, len);
 }
 
 static bool kbr_client_asks(const struct kbr_client *client, enum kbr_acl_operation operation,
@@ -81,7 +94,9 @@ bool kbr_client_may_admin(const struct kbr_client *client, enum kbr_acl_operatio
 	if (client->trusted)
 		return true;
 	if (!kbr_access_uses_acls(client->broker))
-		return kbr_client_is_owner(client);
+		return kbr_client_is_owner(client) ||
+		       kbr_client_fails(client, operation, KBR_ACL_CLUSTER, KBR_CLUSTER_NAME,
+					strlen(KBR_CLUSTER_NAME));
 	return kbr_client_asks_cluster(client, operation);
 }
 
@@ -90,9 +105,11 @@ bool kbr_client_may_create(const struct kbr_client *client, const char *name)
 	struct kbr_client quiet = *client;
 
 	quiet.quiet = true;
-	return kbr_client_may_admin(&quiet, KBR_ACL_CREATE) ||
-	       (kbr_access_uses_acls(client->broker) &&
-		kbr_client_asks(client, KBR_ACL_CREATE, KBR_ACL_TOPIC, name, strlen(name)));
+	if (kbr_client_may_admin(&quiet, KBR_ACL_CREATE))
+		return true;
+	if (!kbr_access_uses_acls(client->broker))
+		return kbr_client_fails_topic(client, KBR_ACL_CREATE, name);
+	return kbr_client_asks(client, KBR_ACL_CREATE, KBR_ACL_TOPIC, name, strlen(name));
 }
 
 /* ---- topics ---- */
@@ -125,6 +142,17 @@ static bool kbr_client_asks_topic(const struct kbr_client *client, const struct 
 	return grant->may & bit;
 }
 
+/* Without ACLs; as kbr_access_check() */
+static int kbr_client_check_mode(const struct kbr_client *client, const struct kbr_topic *topic,
+				 unsigned int what)
+{
+	int err = kbr_access_check(topic, client->cred, what);
+
+	if (unlikely(err))
+		kbr_client_fails_topic(client, kbr_access_operation(what), topic->name);
+	return err;
+}
+
 int kbr_client_use_topic(const struct kbr_client *client, const struct kbr_topic *topic,
 			 unsigned int what)
 {
@@ -132,7 +160,7 @@ int kbr_client_use_topic(const struct kbr_client *client, const struct kbr_topic
 	if (client->trusted && (!topic->internal || !(what & KBR_MAY_PRODUCE)))
 		return 0;
 	if (!kbr_access_uses_acls(client->broker))
-		return kbr_access_check(topic, client->cred, what);
+		return kbr_client_check_mode(client, topic, what);
 	if (topic->internal && (what & KBR_MAY_PRODUCE))
 		return -EROFS;
 	return kbr_client_asks_topic(client, topic, what) ? 0 : -EACCES;
@@ -174,7 +202,7 @@ bool kbr_client_may_change(const struct kbr_client *client, const struct kbr_top
 	if (client->trusted)
 		return true;
 	if (!kbr_access_uses_acls(client->broker))
-		return kbr_client_owns(client, topic);
+		return kbr_client_owns(client, topic) || kbr_client_fails_topic(client, operation, topic->name);
 	return kbr_client_decide(client, operation, KBR_ACL_TOPIC, topic->name, strlen(topic->name),
 				 kbr_client_mode_grants(client, topic, operation));
 }
@@ -185,7 +213,7 @@ bool kbr_client_may_see(const struct kbr_client *client, const struct kbr_topic 
 {
 	if (client->trusted || kbr_access_uses_acls(client->broker))
 		return kbr_client_may_change(client, topic, operation);
-	return kbr_client_mode_shows(client, topic);
+	return kbr_client_mode_shows(client, topic) || kbr_client_fails_topic(client, operation, topic->name);
 }
 KBR_EXPORT_IF_KUNIT(kbr_client_may_see);
 
@@ -197,7 +225,8 @@ bool kbr_client_may_group(const struct kbr_client *client, const struct kbr_str 
 	if (client->trusted)
 		return true;
 	if (!kbr_access_uses_acls(client->broker))
-		return operation != KBR_ACL_DELETE || kbr_client_is_owner(client);
+		return operation != KBR_ACL_DELETE || kbr_client_is_owner(client) ||
+		       kbr_client_fails(client, operation, KBR_ACL_GROUP, name->at, name->len);
 	return kbr_client_asks(client, operation, KBR_ACL_GROUP, name->at, max(name->len, 0));
 }
 

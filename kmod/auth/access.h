@@ -9,6 +9,7 @@
 #define _KBR_AUTH_ACCESS_H
 
 #include <linux/cred.h>
+#include <linux/socket.h>
 
 #include "auth/acl.h"
 #include "broker/access.h"
@@ -49,6 +50,8 @@ struct kbr_identity {
  * @broker: the broker
  * @cred: the user of its listener, or the Unix user to which its principal is mapped
  * @identity: NULL if no ACLs are used, or if there was no memory for it: then nothing is allowed
+ * @user: its principal without "User:", for the audit trail
+ * @peer: its address, likewise
  * @mapped: its principal is mapped (mapping.h): owner, group and mode count also with ACLs
  * @trusted: it is a broker of the cluster, which has checked its own clients
  * @quiet: it has not asked for this itself, so that a refusal is not reported
@@ -57,6 +60,8 @@ struct kbr_client {
 	struct kbr_broker *broker;
 	const struct cred *cred;
 	struct kbr_identity *identity;
+	const char *user;
+	const struct sockaddr_storage *peer;
 	bool mapped;
 	bool trusted;
 	bool quiet;

@@ -6,6 +6,7 @@
  * disk, the table replaces the old one in memory.
  */
 #include <linux/mm.h>
+#include <linux/slab.h>
 #include <linux/string.h>
 
 #include <linux/kbroker_netlink.h>
@@ -27,14 +28,18 @@ int kbr_acls_init(struct kbr_broker *broker)
 {
 	init_rwsem(&broker->acls->lock);
 	broker->acls->generation = 1;
-	kbr_audit_init(&broker->acls->audit);
+	kbr_audit_init(broker);
 	broker->acls->table = kbr_acl_table_add(NULL, NULL, 0);
 	return broker->acls->table ? 0 : -ENOMEM;
 }
 
 void kbr_acls_free(struct kbr_broker *broker)
 {
-	kbr_audit_free(&broker->acls->audit);
+	unsigned int i;
+
+	kbr_audit_free(broker);
+	for (i = 0; i < KBR_ACL_CONFIGS; i++)
+		kfree(broker->acls->configs[i]);
 	kbr_acl_table_free(broker->acls->table);
 }
 
@@ -51,24 +56,70 @@ void kbr_acls_ask_again(struct kbr_broker *broker)
 	up_write(&broker->acls->lock);
 }
 
+static const char *kbr_acls_config(struct kbr_broker *broker, const char *name)
+{
+	return kbr_config_set_get(&broker->config_set, name) ?: kbr_config_set_get(&broker->default_set, name);
+}
+
+/* With both locks. At a broker's start, all that are set are new. */
+static void kbr_acls_audit_configs(struct kbr_broker *broker)
+{
+	static const char *const names[] = {
+		"authorizer.class.name", "super.users", "allow.everyone.if.no.acl.found",
+		"listeners.require.authentication",
+	};
+	char **known = broker->acls->configs;
+	const char *text;
+	unsigned int i;
+
+	static_assert(ARRAY_SIZE(names) == KBR_ACL_CONFIGS);
+	for (i = 0; i < KBR_ACL_CONFIGS; i++) {
+		text = kbr_acls_config(broker, names[i]);
+		if (text && known[i] ? !strcmp(text, known[i]) : !text && !known[i])
+			continue;
+		kbr_audit_note_change(broker, "config", names[i], text);
+		kfree(known[i]);
+		known[i] = kstrdup(text, GFP_KERNEL);
+	}
+}
+
 void kbr_acls_configure(struct kbr_broker *broker)
 {
 	struct kbr_acls *acls = broker->acls;
 	const char *text;
 
 	down_read(&broker->topics_sem);
-	text = kbr_config_set_get(&broker->config_set, "super.users") ?:
-	       kbr_config_set_get(&broker->default_set, "super.users");
+	text = kbr_acls_config(broker, "super.users");
 	down_write(&acls->lock);
+	kbr_acls_audit_configs(broker);
 	strscpy(acls->super_users, text ?: "", sizeof(acls->super_users));
 	kbr_acls_outdate(acls);
 	up_write(&acls->lock);
 	up_read(&broker->topics_sem);
 }
 
-/* Use @table from now on. Return: the old one, which has no readers left. */
-static struct kbr_acl_table *kbr_acls_replace(struct kbr_acls *acls, struct kbr_acl_table *table)
+/* Note the ACLs that only one of the tables has. Both have the same order. */
+static void kbr_acls_audit(struct kbr_broker *broker, const struct kbr_acl_table *old,
+			   const struct kbr_acl_table *table)
 {
+	u32 i = 0, j = 0;
+	int order;
+
+	while (i < old->count || j < table->count) {
+		order = i == old->count ? 1 : j == table->count ? -1 : kbr_acl_order(&old->acl[i], &table->acl[j]);
+		if (order)
+			kbr_audit_note_acl(broker, order < 0 ? &old->acl[i] : &table->acl[j], order < 0);
+		i += order <= 0;
+		j += order >= 0;
+	}
+}
+
+/* Use @table from now on. Return: the old one, which has no readers left. */
+static struct kbr_acl_table *kbr_acls_replace(struct kbr_broker *broker, struct kbr_acl_table *table)
+{
+	struct kbr_acls *acls = broker->acls;
+
+	kbr_acls_audit(broker, acls->table, table);
 	down_write(&acls->lock);
 	swap(acls->table, table);
 	WRITE_ONCE(acls->count, acls->table->count);
@@ -79,7 +130,7 @@ static struct kbr_acl_table *kbr_acls_replace(struct kbr_acls *acls, struct kbr_
 
 void kbr_acls_set(struct kbr_broker *broker, struct kbr_acl_table *table)
 {
-	kbr_acl_table_free(kbr_acls_replace(broker->acls, table));
+	kbr_acl_table_free(kbr_acls_replace(broker, table));
 }
 
 /* ---- questions ---- */
@@ -185,7 +236,7 @@ int kbr_acl_apply(struct kbr_broker *broker, const struct kbr_acl_change *change
 		if (ret)
 			kbr_refuse(why, ret, 0, "cannot write " KBR_ACLS_FILE);
 		else
-			table = kbr_acls_replace(acls, table);
+			table = kbr_acls_replace(broker, table);
 	}
 	kvfree(text);
 	kbr_acl_table_free(table);
@@ -208,7 +259,7 @@ int kbr_acls_load(struct kbr_broker *broker, struct kbr_refusal *why)
 		kvfree(text);
 	}
 	if (!err)
-		kbr_acl_table_free(kbr_acls_replace(broker->acls, table));
+		kbr_acl_table_free(kbr_acls_replace(broker, table));
 	else if (err == -EPROTONOSUPPORT)
 		kbr_refuse(why, err, 0, KBR_ACLS_FILE " was written by a newer version of kbroker");
 	else if (err == -EBADMSG)

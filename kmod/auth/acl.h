@@ -17,6 +17,9 @@
 
 struct kbr_broker;
 
+/* Configs of a broker that give rights */
+#define KBR_ACL_CONFIGS	4
+
 /**
  * struct kbr_acls - the ACLs of a broker
  * @lock: guards all that follows; never held during disk I/O. Only the broker's ordered queue
@@ -25,7 +28,8 @@ struct kbr_broker;
  * @count: number of ACLs (READ_ONCE)
  * @super_users: super.users
  * @generation: changes whenever a decision may change; never 0 (READ_ONCE)
- * @audit: what they have refused; it has a lock of its own
+ * @configs: the texts of the configs that give rights, as last reported; NULL: not set
+ * @audit: the broker's audit trail; it has a lock of its own
  */
 struct kbr_acls {
 	struct rw_semaphore lock;
@@ -33,6 +37,7 @@ struct kbr_acls {
 	u32 count;
 	char super_users[KBR_CONFIG_VALUE_MAX + 1];
 	u32 generation;
+	char *configs[KBR_ACL_CONFIGS];
 	struct kbr_audit audit;
 };
 

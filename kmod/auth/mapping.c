@@ -5,6 +5,7 @@
 #include <linux/string.h>
 #include <linux/user_namespace.h>
 
+#include "auth/audit.h"
 #include "auth/mapping.h"
 #include "auth/user.h"
 #include "base/kunit.h"
@@ -147,13 +148,24 @@ const struct cred *kbr_mapping_next(struct kbr_broker *broker, char name[KBROKER
 	return cred;
 }
 
-/* @fresh, or none, in the place of the mapping of @name */
-static void kbr_mappings_replace(struct kbr_mappings *mappings, const char *name, struct kbr_mapping *fresh)
+static bool kbr_unix_cred_same(const struct cred *a, const struct cred *b)
+{
+	const struct group_info *groups = a->group_info;
+
+	return uid_eq(a->fsuid, b->fsuid) && gid_eq(a->fsgid, b->fsgid) &&
+	       groups->ngroups == b->group_info->ngroups &&
+	       !memcmp(groups->gid, b->group_info->gid, groups->ngroups * sizeof(*groups->gid));
+}
+
+/* @fresh, or none, in the place of the mapping of @name. Return: whether that is a change */
+static bool kbr_mappings_replace(struct kbr_mappings *mappings, const char *name, struct kbr_mapping *fresh)
 {
 	struct kbr_mapping *old;
+	bool differs;
 
 	spin_lock(&mappings->lock);
 	old = kbr_mapping_find(mappings, name);
+	differs = old && fresh ? !kbr_unix_cred_same(old->cred, fresh->cred) : old || fresh;
 	if (old)
 		rb_erase(&old->node, &mappings->names);
 	if (fresh)
@@ -161,6 +173,7 @@ static void kbr_mappings_replace(struct kbr_mappings *mappings, const char *name
 	WRITE_ONCE(mappings->generation, mappings->generation + 1 ?: 1);
 	spin_unlock(&mappings->lock);
 	kbr_mapping_free(old);
+	return differs;
 }
 
 /* ---- as entries ---- */
@@ -211,6 +224,17 @@ static bool kbr_mapping_parse(char *value, struct kbr_unix_user *user)
 	return !value && uid_valid(user->uid) && gid_valid(user->gid);
 }
 
+/* @user: NULL: the mapping was deleted. Without memory the record lacks the ids. */
+static void kbr_mapping_audit(struct kbr_broker *broker, const char *principal, const struct kbr_unix_user *user)
+{
+	char *value = user ? kmalloc(KBR_MAPPING_VALUE_SIZE, GFP_KERNEL) : NULL;
+
+	if (value)
+		kbr_mapping_print(user, value);
+	kbr_audit_note_entry(broker, KBR_MAPPING_ENTRY, principal, value, !user);
+	kfree(value);
+}
+
 int kbr_mapping_set_entry(struct kbr_broker *broker, char *principal, char *value)
 {
 	struct kbr_mapping *fresh = NULL;
@@ -233,7 +257,8 @@ int kbr_mapping_set_entry(struct kbr_broker *broker, char *principal, char *valu
 			return -ENOMEM;
 		}
 	}
-	kbr_mappings_replace(broker->mappings, name, fresh);
+	if (kbr_mappings_replace(broker->mappings, name, fresh))
+		kbr_mapping_audit(broker, principal, value ? &user : NULL);
 	return 0;
 }
 KBR_EXPORT_IF_KUNIT(kbr_mapping_set_entry);

@@ -4,6 +4,7 @@
 #include <linux/slab.h>
 #include <linux/string.h>
 
+#include "auth/audit.h"
 #include "auth/quota.h"
 #include "base/kunit.h"
 
@@ -120,8 +121,6 @@ static void kbr_quotas_del(struct kbr_quotas *quotas, const char *text, const ch
 {
 	struct kbr_quota_rule *rule = kbr_quotas_find(quotas, text);
 
-	if (!rule)
-		return;
 	rb_erase(&rule->node, &quotas->rules);
 	kfree(rule);
 	if (*cgroup)
@@ -130,12 +129,21 @@ static void kbr_quotas_del(struct kbr_quotas *quotas, const char *text, const ch
 		kbr_quotas_changed(quotas, -1);
 }
 
+/* Has the entity @text other limits than @limits (NULL: none)? A cluster also sends those that are known. */
+static bool kbr_quotas_differ(struct kbr_quotas *quotas, const char *text, const struct kbr_quota_limits *limits)
+{
+	const struct kbr_quota_rule *rule = kbr_quotas_find(quotas, text);
+
+	return rule && limits ? memcmp(&rule->limits, limits, sizeof(*limits)) : rule || limits;
+}
+
 int kbr_quota_set_entry(struct kbr_broker *broker, char *name, char *value)
 {
 	struct kbr_quotas *quotas = broker->quotas;
 	struct kbr_quota_limits limits;
 	struct kbr_quota_entity *entity;
 	unsigned int kind;
+	bool differs;
 	int err;
 
 	entity = kmalloc(sizeof(*entity), GFP_KERNEL);
@@ -148,11 +156,14 @@ int kbr_quota_set_entry(struct kbr_broker *broker, char *name, char *value)
 		if (limits.limit[kind] && !kbr_quota_kind_fits(kind, entity->parts))
 			err = -EBADMSG;
 	mutex_lock(&quotas->lock);
-	if (!err && value)
+	differs = !err && kbr_quotas_differ(quotas, name, value ? &limits : NULL);
+	if (differs && value)
 		err = kbr_quotas_put(quotas, name, entity->name[KBR_QUOTA_CGROUP], &limits);
-	else if (!err)
+	else if (differs)
 		kbr_quotas_del(quotas, name, entity->name[KBR_QUOTA_CGROUP]);
 	mutex_unlock(&quotas->lock);
+	if (differs && !err)
+		kbr_audit_note_entry(broker, "quota", name, value, !value);
 	kfree(entity);
 	return err;
 }

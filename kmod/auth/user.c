@@ -11,6 +11,7 @@
 #include <linux/slab.h>
 #include <linux/string.h>
 
+#include "auth/audit.h"
 #include "auth/user.h"
 #include "base/base64.h"
 #include "base/digest.h"
@@ -492,9 +493,28 @@ int kbr_user_check(struct kbr_broker *broker, const struct kbr_user_change *chan
 }
 KBR_EXPORT_IF_KUNIT(kbr_user_check);
 
-/* @fresh, or none, in the place of @old, or of none */
-static void kbr_users_replace(struct kbr_users *users, struct kbr_user *old, struct kbr_user *fresh)
+/* Note the passwords in which @old and @fresh differ; either may be NULL. */
+static void kbr_users_audit(struct kbr_broker *broker, const struct kbr_user *old, const struct kbr_user *fresh)
 {
+	unsigned int kind;
+	bool had, has;
+
+	for (kind = 0; kind < KBR_SCRAM_KINDS; kind++) {
+		had = old && old->credentials[kind].iterations;
+		has = fresh && fresh->credentials[kind].iterations;
+		if (had != has || (has && memcmp(old->credentials[kind].stored_key,
+						 fresh->credentials[kind].stored_key, kbr_scram_size(kind))))
+			kbr_audit_note_entry(broker, "user", has ? fresh->name : old->name,
+					     kbr_scram_kind_name(kind), !has);
+	}
+}
+
+/* @fresh, or none, in the place of @old, or of none */
+static void kbr_users_replace(struct kbr_broker *broker, struct kbr_user *old, struct kbr_user *fresh)
+{
+	struct kbr_users *users = broker->users;
+
+	kbr_users_audit(broker, old, fresh);
 	down_write(&users->lock);
 	if (old) {
 		rb_erase(&old->node, &users->names);
@@ -523,7 +543,7 @@ int kbr_user_apply(struct kbr_broker *broker, const struct kbr_user_change *chan
 		kfree_sensitive(fresh);
 		return kbr_refuse(why, err, 0, "cannot write " KBR_USERS_FILE);
 	}
-	kbr_users_replace(users, old, fresh);
+	kbr_users_replace(broker, old, fresh);
 	return 0;
 }
 KBR_EXPORT_IF_KUNIT(kbr_user_apply);
@@ -587,7 +607,7 @@ int kbr_user_take(struct kbr_broker *broker, const struct kbr_user_change *chang
 
 	fresh = kbr_user_merge(old, change, &err);
 	if (!err)
-		kbr_users_replace(users, old, fresh);
+		kbr_users_replace(broker, old, fresh);
 	return err;
 }
 KBR_EXPORT_IF_KUNIT(kbr_user_take);

@@ -47,9 +47,10 @@ static void kbr_broker_release_work(struct work_struct *work)
 	cleanup_srcu_struct(&broker->io);
 	kbr_config_set_free(&broker->config_set);
 	kbr_config_set_free(&broker->default_set);
-	kbr_net_put(broker->knet);
 	mem_cgroup_put(broker->memcg);
+	/* It reports the rest of the audit trail in the namespace. */
 	kbr_hooks.broker_free(broker);
+	kbr_net_put(broker->knet);
 	kbr_cluster_free(broker);
 	kbr_listener_params_free(broker->listeners, broker->listeners_count);
 	for (i = 0; i < ARRAY_SIZE(broker->latency); i++)

@@ -17,6 +17,7 @@
 #include <linux/slab.h>
 #include <linux/splice.h>
 
+#include "auth/audit.h"
 #include "base/kunit.h"
 #include "broker/access.h"
 #include "broker/broker.h"
@@ -47,12 +48,16 @@ static void kbr_open_free(struct kbr_open *open)
 static int kbr_open_check_access(const struct kbr_topic *topic, const struct file *file)
 {
 	unsigned int what = 0;
+	int err;
 
 	if (file->f_mode & FMODE_READ)
 		what |= KBR_MAY_CONSUME;
 	if (file->f_mode & FMODE_WRITE)
 		what |= KBR_MAY_PRODUCE;
-	return kbr_access_check(topic, file->f_cred, what);
+	err = kbr_access_check(topic, file->f_cred, what);
+	if (err)
+		kbr_audit_note_open(topic, what);
+	return err;
 }
 
 static int kbr_open_join(struct kbr_open *open, struct kbr_node *node)

@@ -53,7 +53,7 @@ bool kbr_event_has_daemon(struct kbr_net *knet, enum kbr_daemon daemon)
 void kbr_event_raise(struct kbr_net *knet, struct kbr_event *event)
 {
 	/* These change no object, and only root receives them. */
-	bool change = event->kind != KBR_EVENT_REFUSED && event->kind != KBR_EVENT_LINK;
+	bool change = event->kind != KBR_EVENT_AUDIT && event->kind != KBR_EVENT_LINK;
 
 	if (change)
 		atomic_inc(&knet->generation);

@@ -9,6 +9,7 @@
 #include <linux/types.h>
 #include "control/net.h"
 
+struct kbr_audit_record;
 struct kbr_broker;
 struct kbr_cluster_request;
 struct kbr_group;
@@ -17,7 +18,6 @@ struct kbr_listener_info;
 struct kbr_peer;
 struct kbr_topic;
 struct kbr_partition;
-struct kbr_refused;
 struct kbr_op;
 
 enum kbr_event_kind {
@@ -41,7 +41,7 @@ enum kbr_event_kind {
 	KBR_EVENT_LINK,		/* the daemon is to connect to a peer */
 	KBR_EVENT_REQUEST_NEW,
 	KBR_EVENT_REQUEST_DEL,	/* it is not open any more */
-	KBR_EVENT_REFUSED,	/* ACLs have refused something to clients */
+	KBR_EVENT_AUDIT,	/* a record of the audit trail */
 };
 
 /**
@@ -62,7 +62,7 @@ struct kbr_event {
 	const struct kbr_peer *peer;
 	const struct kbr_link_wish *link;
 	struct kbr_cluster_request *request;
-	const struct kbr_refused *refused;
+	const struct kbr_audit_record *record;
 };
 
 /** Listener: called in process context, may sleep, holds no lock of ours that is inner to the admin mutex */

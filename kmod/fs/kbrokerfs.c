@@ -19,6 +19,7 @@
 #include <linux/slab.h>
 #include <linux/statfs.h>
 
+#include "auth/audit.h"
 #include "broker/access.h"
 #include "broker/broker.h"
 #include "broker/node.h"
@@ -98,6 +99,7 @@ static void kbr_fs_refresh_root(struct inode *inode)
 static int kbr_fs_permission(struct mnt_idmap *idmap, struct inode *inode, int mask)
 {
 	struct kbr_topic *topic = kbr_fs_topic(inode);
+	int err;
 
 	/* A path walk under RCU holds the inode, but not its topic. */
 	if (topic && (mask & MAY_NOT_BLOCK))
@@ -108,7 +110,12 @@ static int kbr_fs_permission(struct mnt_idmap *idmap, struct inode *inode, int m
 	if (kbr_fs_is_group(inode) && (mask & MAY_WRITE))
 		return -EROFS;
 	kbr_fs_refresh(inode);
-	return generic_permission(idmap, inode, mask);
+	err = generic_permission(idmap, inode, mask);
+	/* N7a: the device never hears of this open. */
+	if (err && (mask & MAY_OPEN) && S_ISCHR(inode->i_mode))
+		kbr_audit_note_open(topic, (mask & MAY_READ ? KBR_MAY_CONSUME : 0) |
+					   (mask & MAY_WRITE ? KBR_MAY_PRODUCE : 0));
+	return err;
 }
 
 static int kbr_fs_getattr(struct mnt_idmap *idmap, const struct path *path, struct kstat *stat,
@@ -186,8 +193,10 @@ static struct dentry *kbr_fs_group_lookup(struct inode *dir, struct dentry *dent
 	if (len > KBR_GROUP_NAME_MAX)
 		return ERR_PTR(-ENAMETOOLONG);
 	err = kbr_access_check(topic, current_cred(), KBR_MAY_CONSUME);
-	if (err)
+	if (err) {
+		kbr_audit_note_open(topic, KBR_MAY_CONSUME);
 		return ERR_PTR(err);
+	}
 	group = kbr_node_create_group(topic, dentry->d_name.name + 1, len);
 	if (IS_ERR(group))
 		return ERR_CAST(group);

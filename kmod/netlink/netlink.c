@@ -425,6 +425,7 @@ int kbr_nl_answer_refuse(struct kbr_nl_answer *answer, struct genl_info *info, i
  */
 int kbr_nl_answer_send(struct kbr_nl_answer *answer, struct genl_info *info, int op_type)
 {
+	kbr_nl_audit_request(info, answer->op_id);
 	if (answer->op_id && kbr_nl_put_u32(answer->skb, op_type, answer->op_id)) {
 		nlmsg_free(answer->skb);
 		return -EMSGSIZE;

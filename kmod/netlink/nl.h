@@ -239,9 +239,12 @@ void kbr_nl_link_send(const struct kbr_event *event);
 int kbr_nl_cluster_fill(struct sk_buff *skb, void *obj);
 int kbr_nl_peer_fill(struct sk_buff *skb, void *obj);
 int kbr_nl_request_fill_hint(struct sk_buff *skb, const struct kbr_cluster_request *request);
-struct kbr_refused;
-void kbr_nl_refused_send(struct net *net, const struct kbr_broker *broker,
-			 const struct kbr_refused *refused);
+
+/* nl_audit.c */
+struct kbr_audit_record;
+void kbr_nl_audit_send(struct net *net, const struct kbr_broker *broker,
+		       const struct kbr_audit_record *record);
+void kbr_nl_audit_request(struct genl_info *info, u32 op_id);
 
 /**
  * struct kbr_nl_group - a consumer group for kbr_nl_group_fill()

@@ -41,44 +41,6 @@ static int kbr_nl_acl_fill(struct sk_buff *skb, void *obj)
 	return 0;
 }
 
-static int kbr_nl_refused_fill(struct sk_buff *skb, const struct kbr_broker *broker,
-			       const struct kbr_refused *refused)
-{
-	const struct kbr_acl_ask *ask = &refused->ask;
-
-	if (nla_put_string(skb, KBROKER_A_ACL_BROKER, broker->name) ||
-	    nla_put_string(skb, KBROKER_A_ACL_PRINCIPAL, ask->principal) ||
-	    nla_put_string(skb, KBROKER_A_ACL_HOST, ask->host) ||
-	    nla_put_u8(skb, KBROKER_A_ACL_OPERATION, ask->operation) ||
-	    nla_put_u8(skb, KBROKER_A_ACL_RESOURCE, ask->resource) ||
-	    kbr_nl_put_str(skb, KBROKER_A_ACL_NAME, &ask->name) ||
-	    kbr_nl_put_u32(skb, KBROKER_A_ACL_TIMES, refused->times) ||
-	    (refused->missed && kbr_nl_put_u32(skb, KBROKER_A_ACL_MISSED, refused->missed)))
-		return -EMSGSIZE;
-	return 0;
-}
-
-/** kbr_nl_refused_send() - tell programs that keep records for audits what was refused to a client */
-void kbr_nl_refused_send(struct net *net, const struct kbr_broker *broker,
-			 const struct kbr_refused *refused)
-{
-	struct sk_buff *skb;
-	void *hdr;
-
-	if (!genl_has_listeners(&kbr_nl_family, net, KBROKER_NLGRP_AUDIT))
-		return;
-	skb = nlmsg_new(NLMSG_GOODSIZE, GFP_KERNEL);
-	if (!skb)
-		return;
-	hdr = genlmsg_put(skb, 0, 0, &kbr_nl_family, 0, KBROKER_CMD_ACL_NTF);
-	if (!hdr || kbr_nl_refused_fill(skb, broker, refused)) {
-		nlmsg_free(skb);
-		return;
-	}
-	genlmsg_end(skb, hdr);
-	genlmsg_multicast_netns(&kbr_nl_family, net, skb, 0, KBROKER_NLGRP_AUDIT, GFP_KERNEL);
-}
-
 static bool kbr_nl_acl_put(const struct kbr_acl *acl, void *arg)
 {
 	struct kbr_nl_acls *acls = arg;

@@ -119,7 +119,7 @@ static const struct kbr_nl_event_form *kbr_nl_event_form(const struct kbr_event 
 		*reason = KBROKER_REASON_DELETED;
 		return &kbr_nl_event_request;
 	case KBR_EVENT_LINK:
-	case KBR_EVENT_REFUSED:
+	case KBR_EVENT_AUDIT:
 		break;
 	}
 	return NULL;
@@ -178,7 +178,7 @@ static int kbr_nl_event_fill(struct sk_buff *skb, const struct kbr_event *event)
 	case KBR_EVENT_REQUEST_DEL:
 		return kbr_nl_request_fill_hint(skb, event->request);
 	case KBR_EVENT_LINK:
-	case KBR_EVENT_REFUSED:
+	case KBR_EVENT_AUDIT:
 		break;
 	}
 	return -EINVAL;
@@ -219,8 +219,8 @@ void kbr_nl_event(const struct kbr_event *event)
 	size_t size;
 	u8 reason;
 
-	if (event->kind == KBR_EVENT_REFUSED) {
-		kbr_nl_refused_send(net, event->broker, event->refused);
+	if (event->kind == KBR_EVENT_AUDIT) {
+		kbr_nl_audit_send(net, event->broker, event->record);
 		return;
 	}
 	if (event->kind == KBR_EVENT_LINK) {

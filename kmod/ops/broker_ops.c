@@ -473,6 +473,9 @@ static int kbr_broker_alter_run(struct kbr_task *task)
 	err = kbr_metadata_put_broker(broker, &found);
 	if (err)
 		goto out;
+	if (found.uid != from_kuid(&init_user_ns, broker->uid) || found.gid != from_kgid(&init_user_ns, broker->gid) ||
+	    found.mode != broker->mode)
+		kbr_audit_note_owner(broker, "broker", broker->name, found.uid, found.gid, found.mode);
 	down_write(&broker->topics_sem);
 	WRITE_ONCE(broker->uid, make_kuid(&init_user_ns, found.uid));
 	WRITE_ONCE(broker->gid, make_kgid(&init_user_ns, found.gid));

@@ -3,6 +3,7 @@
 #include <linux/slab.h>
 #include <linux/string.h>
 
+#include "auth/audit.h"
 #include "auth/mapping.h"
 #include "auth/quota.h"
 #include "base/kunit.h"
@@ -266,6 +267,7 @@ static int kbr_entries_set_locked(struct kbr_broker *broker, const struct kbr_en
 		entries->sending = false;
 		entries->index = change->index;
 		WRITE_ONCE(entries->complete, true);
+		kbr_audit_loaded(broker);
 	}
 	return err;
 }
@@ -436,15 +438,12 @@ static int kbr_entries_parse(struct kbr_broker *broker, char *text, size_t len, 
 	return err;
 }
 
-int kbr_entries_load(struct kbr_broker *broker, struct kbr_refusal *why)
+static int kbr_entries_read(struct kbr_broker *broker, struct kbr_refusal *why)
 {
 	size_t len;
 	char *text;
 	int err;
 
-	if (kbr_cluster_is_member(broker))
-		return 0;
-	broker->entries->round = 1;
 	err = kbr_checkpoint_read(broker->dir, KBR_ENTRIES_FILE, KBR_ENTRIES_BYTES_MAX, &text, &len);
 	if (err == -ENOENT)
 		return 0;
@@ -454,6 +453,18 @@ int kbr_entries_load(struct kbr_broker *broker, struct kbr_refusal *why)
 	err = kbr_entries_parse(broker, text, len, why);
 	mutex_unlock(&broker->entries->lock);
 	kvfree(text);
+	return err;
+}
+
+int kbr_entries_load(struct kbr_broker *broker, struct kbr_refusal *why)
+{
+	int err;
+
+	if (kbr_cluster_is_member(broker))
+		return 0;
+	broker->entries->round = 1;
+	err = kbr_entries_read(broker, why);
+	kbr_audit_loaded(broker);
 	return err;
 }
 

@@ -80,7 +80,7 @@ int kbr_entries_check_level(struct kbr_broker *broker, struct kbr_refusal *why);
 /** kbr_entries_check() - can entries be changed now? As kbr_entries_check_level(); -EAGAIN @broker may lack some */
 int kbr_entries_check(struct kbr_broker *broker, struct kbr_refusal *why);
 
-/** kbr_entries_load() - read the file of a standalone broker, at its start */
+/** kbr_entries_load() - read the file of a standalone broker, at its start, after its users and ACLs */
 int kbr_entries_load(struct kbr_broker *broker, struct kbr_refusal *why);
 /** kbr_entries_next() - name of the first entry after @name, or NULL. Context: from kbr_entries_set() */
 const char *kbr_entries_next(struct kbr_broker *broker, const char *name);

@@ -12,6 +12,7 @@
 #include <linux/uuid.h>
 #include <linux/kbroker_netlink.h>
 
+#include "auth/audit.h"
 #include "base/kunit.h"
 #include "broker/access.h"
 #include "broker/broker_offsets.h"
@@ -959,6 +960,9 @@ static int kbr_topic_alter_one(struct kbr_topic *topic, const struct kbr_topic_c
 		kbr_topic_drop_grown(grown, before);
 		grown = NULL;
 	}
+	if (found.uid != from_kuid(&init_user_ns, topic->uid) || found.gid != from_kgid(&init_user_ns, topic->gid) ||
+	    found.mode != topic->mode)
+		kbr_audit_note_owner(broker, "topic", topic->name, found.uid, found.gid, found.mode);
 	kbr_topic_publish_change(topic, change, &merged, &config, grown);
 	kbr_topic_raise(topic, KBR_EVENT_TOPIC_SET);
 	kbr_config_set_free(&merged);	/* the old ones */

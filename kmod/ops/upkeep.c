@@ -9,7 +9,6 @@
 #include <linux/printk.h>
 #include <linux/srcu.h>
 
-#include "auth/acl.h"
 #include "base/clock.h"
 #include "broker/broker.h"
 #include "broker/broker_offsets.h"
@@ -181,7 +180,6 @@ void kbr_upkeep_work(struct work_struct *work)
 	kbr_log_env_trim(&broker->env, KBR_UPKEEP_FILE_IDLE_MS);
 	kbr_groups_upkeep(broker, expiry_ms);
 	kbr_txns_upkeep(broker, expiry_ms);
-	kbr_audit_report(broker);
 	kbr_scrub_run(broker, now_ms);
 	kbr_trash_tidy(broker, expiry_ms);
 	kbr_reserve_make(broker);

@@ -14,6 +14,7 @@
 #include "control/config_set.h"
 #include "control/op.h"
 #include "server/admin.h"
+#include "server/server.h"
 
 s16 kbr_admin_code(int err)
 {
@@ -141,6 +142,7 @@ static bool kbr_admin_begin(struct kbr_request *req, struct kbr_admin *admin)
 	if (!code && op_id) {
 		admin->op = kbr_op_lookup(broker->knet, op_id);
 		if (admin->op) {
+			kbr_audit_note_request(broker, admin->op, kbr_conn_user(req->conn), &req->conn->peer);
 			kbr_waiter_add_head(&req->waiter, &admin->op->wait);
 			return true;
 		}

@@ -179,6 +179,8 @@ static enum kbr_request_state kbr_sasl_authenticate_broker(struct kbr_request *r
 	if (req->header.version >= 1)
 		kbr_put_s64(w, 0);	/* session_lifetime_ms: as long as it likes */
 	kbr_put_tags(w);
+	if (code == KBR_KAFKA_SASL_AUTHENTICATION_FAILED)
+		kbr_audit_note_login(kbr_request_broker(req), NULL, &conn->peer, KBR_PROOF_MECHANISM);
 	if (code)
 		kbr_request_close_after(req, "authentication failed");
 	return KBR_REQUEST_DONE;
@@ -263,8 +265,10 @@ static enum kbr_request_state kbr_sasl_plain_start(struct kbr_request *req, cons
 	plain = kbr_plain_begin(conn->server->broker, conn->server->hasher, bytes, &conn->peer,
 				&req->waiter);
 	kbr_request_drop_frame(req);
-	if (PTR_ERR(plain) == -EPROTO)
+	if (PTR_ERR(plain) == -EPROTO) {
+		kbr_audit_note_login(conn->server->broker, NULL, &conn->peer, "PLAIN");
 		return kbr_sasl_answer(req, KBR_KAFKA_SASL_AUTHENTICATION_FAILED, NULL, true);
+	}
 	if (IS_ERR(plain))
 		return kbr_sasl_give_up(req, PTR_ERR(plain));
 	req->priv = plain;
@@ -289,6 +293,8 @@ static enum kbr_request_state kbr_sasl_plain_resume(struct kbr_request *req, boo
 		code = kbr_auth_accept(req->conn, plain->user, kind, &plain->credentials[kind]);
 	else if (kind != -EACCES)
 		return kbr_sasl_give_up(req, kind);
+	if (code == KBR_KAFKA_SASL_AUTHENTICATION_FAILED)
+		kbr_audit_note_login(kbr_request_broker(req), plain->user, &req->conn->peer, "PLAIN");
 	kbr_sasl_drop(req);
 	return kbr_sasl_answer(req, code, NULL, !expired);
 }

@@ -170,6 +170,8 @@ struct kbr_client kbr_request_client(const struct kbr_request *req)
 		.broker = broker,
 		.cred = req->conn->cred,
 		.identity = kbr_access_uses_acls(broker) ? kbr_conn_identity(req->conn) : NULL,
+		.user = kbr_conn_user(req->conn),
+		.peer = &req->conn->peer,
 		.mapped = req->conn->mapped,
 		.trusted = req->conn->peer_id >= 0,
 		.quiet = req->quiet,
@@ -267,15 +269,23 @@ static s16 kbr_auth_finish(struct kbr_conn *conn, const struct kbr_str *bytes, c
 
 s16 kbr_auth_step(struct kbr_conn *conn, const struct kbr_str *bytes, const char **answer)
 {
+	s16 code;
+
 	*answer = NULL;
 	switch (conn->auth) {
 	case KBR_CONN_AUTH_CHOSE:
-		return kbr_auth_begin(conn, bytes, answer);
+		code = kbr_auth_begin(conn, bytes, answer);
+		break;
 	case KBR_CONN_AUTH_BEGAN:
-		return kbr_auth_finish(conn, bytes, answer);
+		code = kbr_auth_finish(conn, bytes, answer);
+		break;
 	default:
 		return KBR_KAFKA_ILLEGAL_SASL_STATE;
 	}
+	if (code == KBR_KAFKA_SASL_AUTHENTICATION_FAILED)
+		kbr_audit_note_login(conn->server->broker, conn->scram->user, &conn->peer,
+				     kbr_auth_mechanism_name(conn->mechanism));
+	return code;
 }
 
 void kbr_auth_rest(struct kbr_conn *conn)

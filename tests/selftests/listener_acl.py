@@ -94,22 +94,22 @@ def connected():
 
 
 def audit():
-    """Refusals are reported to root; equal ones are counted."""
+    """Refusals are reported to root; equal ones are counted. Those of earlier steps may still come."""
     kbroker("broker", "alter", "--config", AUTHORIZER)
     monitor = subprocess.Popen(["kbroker", "monitor", "--no-state", "--json"], stdout=subprocess.PIPE, text=True)
     say("marker" in monitor.stdout.readline(), "the monitor listens")
     client = Connection((HOST, PLAIN))
-    client.fetch("orders", 0, 0, wait_ms=0)
-    client.producer_id("id")
-    client.producer_id("id")
+    client.fetch("audited", 0, 0, wait_ms=0)
+    client.producer_id("audited")
+    client.producer_id("audited")
     seen = {}
     while sum(seen.values()) < 3:
         event = json.loads(monitor.stdout.readline())
-        if event.get("event") == "refusal":
+        if event.get("event") == "refusal" and event["name"] == "audited":
             equal(f"who was refused {event['operation']}", (event["principal"], event["host"]), ("User:ANONYMOUS", HOST))
             what = (event["operation"], event["resource"], event["name"])
             seen[what] = seen.get(what, 0) + event["times"]
-    equal("what was refused", seen, {("read", "topic", "orders"): 1, ("write", "transactional-id", "id"): 2})
+    equal("what was refused", seen, {("read", "topic", "audited"): 1, ("write", "transactional-id", "audited"): 2})
     monitor.terminate()
     monitor.wait()
 

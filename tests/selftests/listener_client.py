@@ -15,7 +15,7 @@ ADDRESS = (HOST, int(PORT))
 
 
 def string(text):
-    return struct.pack(">h", -1) if text is None else struct.pack(">h", len(text)) + text.encode()
+    return struct.pack(">h", -1) if text is None else struct.pack(">h", len(text.encode())) + text.encode()
 
 
 def blob(data):

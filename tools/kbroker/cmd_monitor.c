@@ -12,6 +12,7 @@
 #include "objects.h"
 
 static const struct kb_opt monitor_opts[] = {
+	{ "audit", 0, NULL, "print the audit trail only: refusals and changes of rights" },
 	{ "count", 'c', "N", "stop after N changes" },
 	{ "no-state", 0, NULL, "print changes only" },
 	{ "timeout-ms", 0, "MS", "stop after this time without a change" },
@@ -34,8 +35,14 @@ static const struct {
 	{ "peer", KBROKER_CMD_PEER_GET, KBROKER_CMD_PEER_NTF, kb_peer_attrs },
 	{ "request", KBROKER_CMD_REQUEST_GET, KBROKER_CMD_REQUEST_NTF, kb_request_attrs },
 	{ "op", KBROKER_CMD_OP_GET, KBROKER_CMD_OP_NTF, kb_op_attrs },
-	/* no object: what ACLs have refused to a client */
-	{ "refusal", 0, KBROKER_CMD_ACL_NTF, kb_acl_attrs },
+};
+
+static const char *const audit_kinds[] = {
+	[KBROKER_AUDIT_KIND_REFUSAL] = "refusal",
+	[KBROKER_AUDIT_KIND_OPEN_REFUSAL] = "open-refusal",
+	[KBROKER_AUDIT_KIND_LOGIN_FAILURE] = "login-failure",
+	[KBROKER_AUDIT_KIND_REQUEST] = "rights-request",
+	[KBROKER_AUDIT_KIND_CHANGE] = "rights-change",
 };
 
 static void print(const char *kind, const char *name, const struct kb_attr_def *attrs,
@@ -72,7 +79,12 @@ static void print_change(const struct kb_nl_msg *msg, void *arg)
 	int64_t *left = arg;
 	size_t i;
 
-	for (i = 0; i < ARRAY_SIZE(objects) && *left > 0; i++) {
+	if (msg->cmd == KBROKER_CMD_AUDIT_NTF && *left > 0) {
+		i = kb_attr_u8(msg->attrs[KBROKER_A_AUDIT_KIND]);
+		print("event", i < ARRAY_SIZE(audit_kinds) ? audit_kinds[i] : "audit", kb_audit_attrs, msg);
+		(*left)--;
+	}
+	for (i = 0; i < ARRAY_SIZE(objects) && *left > 0 && !kb_opt_has("audit"); i++) {
 		if (objects[i].ntf != msg->cmd)
 			continue;
 		print("event", objects[i].name, objects[i].attrs, msg);
@@ -85,7 +97,7 @@ static int full_state(struct kb_nl *nl)
 	size_t i;
 	int ret;
 
-	for (i = 0; i < ARRAY_SIZE(objects) && objects[i].get && !kb_opt_has("no-state"); i++) {
+	for (i = 0; i < ARRAY_SIZE(objects) && !kb_opt_has("no-state") && !kb_opt_has("audit"); i++) {
 		ret = kb_nl_call(nl, kb_nl_request(nl, objects[i].get, NLM_F_DUMP), print_state, NULL);
 		/* without a broker there is nothing to print, and its start will be an event */
 		if (ret && ret != -ENODEV && ret != -ENOENT && ret != -EAGAIN)
@@ -134,9 +146,11 @@ static int cmd_monitor(int argc, char **argv)
 	ret = kb_nl_open_events(&events);
 	if (ret == KB_OK) {
 		/* for root only; and older modules do not have it */
-		kb_nl_subscribe(&events, KBROKER_MCGRP_AUDIT);
+		if (kb_nl_subscribe(&events, KBROKER_MCGRP_AUDIT) && kb_opt_has("audit"))
+			ret = kb_fail(EPERM, NULL, "cannot read the audit trail: only root may");
 		kb_signals_catch();
-		ret = full_state(&nl);
+		if (ret == KB_OK)
+			ret = full_state(&nl);
 		if (ret == KB_OK)
 			ret = follow(&nl, &events, left, (int)timeout_ms);
 		kb_nl_close(&events);

@@ -292,8 +292,24 @@ const struct kb_attr_def kb_acl_attrs[] = {
 	{ KBROKER_A_ACL_RESOURCE, KB_ATTR_WORD, "resource", WORDS(kb_acl_resources) },
 	{ KBROKER_A_ACL_NAME, KB_ATTR_TEXT, "name" },
 	{ KBROKER_A_ACL_PATTERN, KB_ATTR_WORD, "pattern", WORDS(acl_patterns) },
-	{ KBROKER_A_ACL_TIMES, KB_ATTR_U32, "times" },
-	{ KBROKER_A_ACL_MISSED, KB_ATTR_U32, "missed" },
+	{ 0 }
+};
+
+const struct kb_attr_def kb_audit_attrs[] = {
+	{ KBROKER_A_AUDIT_BROKER, KB_ATTR_TEXT, "broker" },
+	{ KBROKER_A_AUDIT_TIME_MS, KB_ATTR_U64, "time_ms" },
+	{ KBROKER_A_AUDIT_PRINCIPAL, KB_ATTR_FOREIGN, "principal" },
+	{ KBROKER_A_AUDIT_HOST, KB_ATTR_TEXT, "host" },
+	{ KBROKER_A_AUDIT_PID, KB_ATTR_U32, "pid" },
+	{ KBROKER_A_AUDIT_UID, KB_ATTR_U32, "uid" },
+	{ KBROKER_A_AUDIT_COMM, KB_ATTR_FOREIGN, "comm" },
+	{ KBROKER_A_AUDIT_OPERATION, KB_ATTR_TEXT, "operation" },
+	{ KBROKER_A_AUDIT_RESOURCE, KB_ATTR_TEXT, "resource" },
+	{ KBROKER_A_AUDIT_NAME, KB_ATTR_FOREIGN, "name" },
+	{ KBROKER_A_AUDIT_VALUE, KB_ATTR_FOREIGN, "value" },
+	{ KBROKER_A_AUDIT_OP_ID, KB_ATTR_U32, "op_id" },
+	{ KBROKER_A_AUDIT_TIMES, KB_ATTR_U32, "times" },
+	{ KBROKER_A_AUDIT_MISSED, KB_ATTR_U32, "missed" },
 	{ 0 }
 };
 
@@ -570,6 +586,7 @@ static void json_value(struct kb_json *js, const struct kb_attr_def *def, const 
 
 	switch (def->kind) {
 	case KB_ATTR_TEXT:
+	case KB_ATTR_FOREIGN:
 		kb_json_string(js, def->name, kb_attr_text(attr));
 		break;
 	case KB_ATTR_U8:
@@ -640,6 +657,18 @@ void kb_attrs_json(struct kb_json *js, const struct kb_attr_def *defs, const str
 	}
 }
 
+static void line_foreign(FILE *out, const char *name, const struct nlattr *attr)
+{
+	char *text = kb_disarm(kb_strdup(kb_attr_text(attr))), *at;
+	const char *quote = strpbrk(text, " \"'\\") ? "\"" : "";
+
+	fprintf(out, " %s=%s", name, quote);
+	for (at = text; *at; at++)
+		fprintf(out, *at == '"' || *at == '\\' ? "\\%c" : "%c", *at);
+	fputs(quote, out);
+	free(text);
+}
+
 /**
  * kb_attrs_line() - " name=value" for all attributes that are there
  * @out: where to
@@ -659,6 +688,10 @@ void kb_attrs_line(FILE *out, const struct kb_attr_def *defs, const struct kb_nl
 			continue;
 		if (defs->kind == KB_ATTR_FLAG) {
 			fprintf(out, " %s", defs->name);
+			continue;
+		}
+		if (defs->kind == KB_ATTR_FOREIGN) {
+			line_foreign(out, defs->name, attr);
 			continue;
 		}
 		if (defs->kind == KB_ATTR_TEXT) {

@@ -13,6 +13,7 @@
 
 enum kb_attr_kind {
 	KB_ATTR_TEXT,
+	KB_ATTR_FOREIGN,	/* text that anybody can choose: in a line it never looks like further attributes */
 	KB_ATTR_U8,
 	KB_ATTR_WORD,		/* u8, an index into @words */
 	KB_ATTR_BITS,		/* u8 or u64, bits named by @words */
@@ -65,6 +66,7 @@ extern const struct kb_attr_def kb_replica_attrs[];
 extern const struct kb_attr_def kb_user_attrs[];
 extern const struct kb_attr_def kb_quota_attrs[];
 extern const struct kb_attr_def kb_acl_attrs[];
+extern const struct kb_attr_def kb_audit_attrs[];
 /* words for enum kbroker_acl_resource and enum kbroker_acl_operation */
 extern const char *const kb_acl_resources[6];
 extern const char *const kb_acl_operations[13];

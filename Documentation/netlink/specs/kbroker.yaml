@@ -690,6 +690,26 @@ definitions:
       -
         name: allow
         doc: allow
+  -
+    type: enum
+    name: audit-kind
+    doc: kind of a record of the audit trail
+    entries:
+      -
+        name: refusal
+        doc: a Kafka client was refused something
+      -
+        name: open-refusal
+        doc: a process was refused to open a device
+      -
+        name: login-failure
+        doc: a Kafka client has failed to authenticate
+      -
+        name: request
+        doc: a process or a Kafka client has started an operation that can change rights
+      -
+        name: change
+        doc: rights have changed at this broker
 
 attribute-sets:
   -
@@ -3168,16 +3188,6 @@ attribute-sets:
         type: u32
         byte-order: big-endian
         doc: Id of the operation that the request has started.
-      -
-        name: times
-        type: u32
-        byte-order: big-endian
-        doc: How often this was refused since the last message about it.
-      -
-        name: missed
-        type: u32
-        byte-order: big-endian
-        doc: Number of other refusals that are not reported, if any.
   -
     name: credential
     doc: |
@@ -3271,6 +3281,86 @@ attribute-sets:
         type: u32
         byte-order: big-endian
         doc: Id of the operation that the request has started.
+  -
+    name: audit
+    doc: |
+      A record of the audit trail. Its texts may come from clients: they need not be
+      UTF-8, a zero byte in them is replaced by "?", and very long ones are cut.
+    attributes:
+      -
+        name: broker
+        type: string
+        doc: Name of the broker.
+      -
+        name: kind
+        type: u8
+        enum: audit-kind
+        doc: What has happened.
+      -
+        name: time-ms
+        type: u64
+        byte-order: big-endian
+        doc: When it happened first, in milliseconds since 1970.
+      -
+        name: principal
+        type: string
+        doc: The Kafka client that has done it, such as User:alice; after a failed login, who it claimed to be.
+      -
+        name: host
+        type: string
+        doc: IP address of that client.
+      -
+        name: pid
+        type: u32
+        byte-order: big-endian
+        doc: The process that has done it first, in the initial pid namespace.
+      -
+        name: uid
+        type: u32
+        byte-order: big-endian
+        doc: Its user, in the initial user namespace.
+      -
+        name: comm
+        type: string
+        doc: Its name.
+      -
+        name: operation
+        type: string
+        doc: |
+          What was refused, as in acl-operation, or read-write or authenticate. What was
+          requested or changed is set, alter or delete.
+      -
+        name: resource
+        type: string
+        doc: |
+          What was refused, as in acl-resource, or mechanism. What was requested or
+          changed is user, mapping, acl, quota, topic, broker or config.
+      -
+        name: name
+        type: string
+        doc: Name of the resource; of an ACL, its principal.
+      -
+        name: value
+        type: string
+        doc: |
+          Of a change, the rest of the ACL, the limits of the quota, owner, group and
+          mode, the config's value, the ids of a mapping, or the mechanism of the
+          user's password.
+      -
+        name: op-id
+        type: u32
+        byte-order: big-endian
+        doc: The operation that a request has started.
+      -
+        name: times
+        type: u32
+        byte-order: big-endian
+        doc: How often this was refused since the last message about it; otherwise 1.
+      -
+        name: missed
+        type: u32
+        byte-order: big-endian
+        doc: Number of other records of this kind that are not reported, if any.
 
 operations:
   list:
@@ -4392,15 +4482,30 @@ operations:
         reply:
           attributes: [ principal, op-id ]
     -
-      name: acl-ntf
+      name: audit-ntf
       doc: |
-        ACLs refused what a client has asked for. There are at most 16 such messages
-        a second. If a connection is refused the same use of a topic again, that is
-        not counted until the ACLs change.
-      attribute-set: acl
+        A record of the audit trail. In a second there are at most 16 of each kind of
+        refusal, 256 requests and 256 changes. If ACLs refuse a connection the same
+        use of a topic again, that is not counted until they change.
+      attribute-set: audit
       mcgrp: audit
       event:
-        attributes: [ broker, principal, host, operation, resource, name, times, missed ]
+        attributes:
+          - broker
+          - kind
+          - time-ms
+          - principal
+          - host
+          - pid
+          - uid
+          - comm
+          - operation
+          - resource
+          - name
+          - value
+          - op-id
+          - times
+          - missed
     -
       name: link-ntf
       doc: |
