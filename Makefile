@@ -140,6 +140,7 @@ coverage: setup-uml setup-coverage
 bench: setup-bench tools
 	@tests/bench/run
 	@tests/bench/listener
+	@tests/bench/access
 
 .PHONY: all help modules tools install uninstall deb docs clean demo shell check check-long check-install check-chaos check-debug check-static check-one \
 	kunit selftest interop interop-apps soak fuzz coverage bench

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """Shared by the benchmarks: building what runs in the virtual machine, running it there, and
 making sense of the instruction counter's output."""
+import bisect
+import collections
 import json
 import os
 import shutil
@@ -73,3 +75,17 @@ def brackets(counts: list[tuple[int, ...]], first: int, last: int) -> list[list[
             deltas.append([b - a for a, b in zip(begin, values)])
             begin = None
     return deltas
+
+
+def by_function(share: str, name: str) -> collections.Counter[str]:
+    """Instructions of the last round of a section, in a machine that was counted with a profile."""
+    with open(os.path.join(share, "kallsyms"), encoding="ascii") as text:
+        symbols = sorted((int(line.split()[0], 16), " ".join(line.split()[2:])) for line in text)
+    starts = [address for address, _ in symbols]
+    total: collections.Counter[str] = collections.Counter()
+    with open(os.path.join(share, f"profile-{name}"), encoding="ascii") as text:
+        for line in text:
+            address, count = line.split()
+            at = int(address, 16)
+            total[symbols[bisect.bisect(starts, at) - 1][1] if at >> 63 else "user space"] += int(count)
+    return total

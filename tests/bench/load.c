@@ -10,12 +10,15 @@
  *	load fetch HOST PORT TOPIC BYTES	in replies of 1 MiB, from offset 0
  *	load send HOST PORT CHUNK COUNT		to "sink", an answer awaited each
  *	load receive HOST PORT CHUNK COUNT	from "source"
+ *	load receive-tls HOST PORT CHUNK COUNT	from "source-tls"; nothing is decrypted
  *	load idle HOST PORT COUNT ASK FILE	open connections, ask for the
  *		versions on each if ASK is 1, make FILE, wait to be killed
  * Servers, until they are killed:
  *	load sink PORT FILE	receive a chunk (its length goes before it),
  *				checksum it, append it to FILE, answer
  *	load source PORT FILE	sendfile() as much of FILE as is asked for
+ *	load source-tls PORT FILE	the same through the kernel's TLS 1.3 with
+ *				AES-256-GCM; there is no handshake, the key is zero
  *	load accept PORT	accept connections, do nothing with them
  *	load marks PORT		for each byte received, a marker of the
  *				instruction counter: 'b' 1, 'e' 2; answered
@@ -25,6 +28,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <linux/tls.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -311,7 +315,25 @@ static int send_chunks(char **argv)
 	return 0;
 }
 
-static int receive_chunks(char **argv)
+/* Records of TLS 1.3 with @len bytes in all. Each has a head of 5 bytes, and 17 behind its data. */
+static int receive_records(int fd, long len)
+{
+	char record[1 << 16];
+
+	while (len > 0) {
+		uint16_t size;
+
+		if (!receive_all(fd, record, 5))
+			return 0;
+		size = get16(record + 3);
+		if (!receive_all(fd, record, size))
+			return 0;
+		len -= size - 17;
+	}
+	return !len;
+}
+
+static int receive_chunks(char **argv, int tls)
 {
 	int fd = dial(argv[0], argv[1]);
 	long chunk = atol(argv[2]), count = atol(argv[3]), i;
@@ -320,7 +342,7 @@ static int receive_chunks(char **argv)
 
 	for (i = 0; i < count; i++) {
 		send_all(fd, &len, 4);
-		if (!receive_all(fd, buf, chunk))
+		if (!(tls ? receive_records(fd, chunk) : receive_all(fd, buf, chunk)))
 			die("the source is gone");
 	}
 	printf("{\"bytes\": %ld}\n", chunk * count);
@@ -405,6 +427,16 @@ static void source(int fd, int file)
 	}
 }
 
+static void encrypt_sent(int fd)
+{
+	struct tls12_crypto_info_aes_gcm_256 keys = {
+		.info = { .version = TLS_1_3_VERSION, .cipher_type = TLS_CIPHER_AES_GCM_256 },
+	};
+
+	if (setsockopt(fd, IPPROTO_TCP, TCP_ULP, "tls", 3) || setsockopt(fd, SOL_TLS, TLS_TX, &keys, sizeof(keys)))
+		die("the kernel's TLS");
+}
+
 static void marks(int fd)
 {
 	char c;
@@ -426,7 +458,7 @@ static __attribute__((noreturn)) void server(const char *what, char **argv)
 
 	if (!strcmp(what, "sink"))
 		file = open(argv[1], O_WRONLY | O_CREAT | O_TRUNC, 0600);
-	else if (!strcmp(what, "source"))
+	else if (!strncmp(what, "source", 6))
 		file = open(argv[1], O_RDONLY);
 	for (;;) {
 		int fd = accept(listener, NULL, NULL);
@@ -436,9 +468,11 @@ static __attribute__((noreturn)) void server(const char *what, char **argv)
 		if (!strcmp(what, "accept"))
 			continue;
 		setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
+		if (!strcmp(what, "source-tls"))
+			encrypt_sent(fd);
 		if (!strcmp(what, "sink"))
 			sink(fd, file);
-		else if (!strcmp(what, "source"))
+		else if (!strncmp(what, "source", 6))
 			source(fd, file);
 		else
 			marks(fd);
@@ -456,9 +490,9 @@ int main(int argc, char **argv)
 		return fetch(argv + 2);
 	if (!strcmp(what, "send") && argc == 6)
 		return send_chunks(argv + 2);
-	if (!strcmp(what, "receive") && argc == 6)
-		return receive_chunks(argv + 2);
-	if ((!strcmp(what, "sink") || !strcmp(what, "source")) && argc == 4)
+	if ((!strcmp(what, "receive") || !strcmp(what, "receive-tls")) && argc == 6)
+		return receive_chunks(argv + 2, !strcmp(what, "receive-tls"));
+	if ((!strcmp(what, "sink") || !strcmp(what, "source") || !strcmp(what, "source-tls")) && argc == 4)
 		server(what, argv + 2);
 	if (!strcmp(what, "idle") && argc == 7)
 		return idle(argv + 2);
