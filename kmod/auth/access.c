@@ -5,7 +5,6 @@
 
 #include "auth/access.h"
 #include "base/kunit.h"
-#include "kbr_unaligned.h"
 
 struct kbr_identity *kbr_identity_alloc(const char *principal, const char *host)
 {
@@ -114,32 +113,12 @@ bool kbr_client_may_create(const struct kbr_client *client, const char *name)
 
 /* ---- topics ---- */
 
-/* The ACLs are asked once, until something changes. @what is one bit. */
+/* @what is one bit. */
 static bool kbr_client_asks_topic(const struct kbr_client *client, const struct kbr_topic *topic,
 				  unsigned int what)
 {
-	u64 id = get_unaligned((const u64 *)topic->id);
-	u32 generation = READ_ONCE(client->broker->acls->generation);
-	bool granted = client->mapped && !kbr_access_check(topic, client->cred, what);
-	/* Both cases are remembered, so that a change of a mode or of a mapping needs no new generation. */
-	unsigned int bit = granted ? what << 8 : what;
-	struct kbr_grant *grant;
-
-	if (!client->identity)
-		return false;
-	grant = &client->identity->grants[id % KBR_GRANTS];
-	if (grant->topic != id || grant->generation != generation)
-		*grant = (struct kbr_grant){ .topic = id, .generation = generation };
-	if (unlikely(!(grant->known & bit))) {
-		if (kbr_client_decide(client, kbr_access_operation(what), KBR_ACL_TOPIC, topic->name,
-				      strlen(topic->name), granted))
-			grant->may |= bit;
-		else if (client->quiet)
-			/* when the client asks for it itself, that is to be reported */
-			return false;
-		grant->known |= bit;
-	}
-	return grant->may & bit;
+	return kbr_client_decide(client, kbr_access_operation(what), KBR_ACL_TOPIC, topic->name,
+				 strlen(topic->name), client->mapped && !kbr_access_check(topic, client->cred, what));
 }
 
 /* Without ACLs; as kbr_access_check() */

@@ -3,7 +3,7 @@
  * What a client of the network may do. All handlers of requests ask here, and here alone ACLs and
  * the owner, group and mode of topics meet: Documentation/security.rst has the table.
  *
- * Connections remember the last decisions about topics until the ACLs or their configs change.
+ * Connections remember what they were allowed to do with topics: server/permit.c.
  */
 #ifndef _KBR_AUTH_ACCESS_H
 #define _KBR_AUTH_ACCESS_H
@@ -16,31 +16,12 @@
 #include "broker/broker.h"
 #include "broker/topic.h"
 
-/* Topics for which a connection remembers what it may do */
-#define KBR_GRANTS	16
-
-/**
- * struct kbr_grant - what a client may do with a topic
- * @topic: first bytes of its id
- * @generation: kbr_acls.generation of that time; 0: nothing is remembered
- * @known: KBR_MAY_* bits that were decided; eight bits higher, what was decided while the mode allowed it
- * @may: those of them that are allowed
- */
-struct kbr_grant {
-	u64 topic;
-	u32 generation;
-	u16 known;
-	u16 may;
-};
-
 /**
  * struct kbr_identity - who a client is for the ACLs
- * @grants: what was decided, by the topics' ids; only the connection's work uses it
  * @host: its address
  * @principal: like "User:alice"
  */
 struct kbr_identity {
-	struct kbr_grant grants[KBR_GRANTS];
 	char host[KBR_ACL_HOST_MAX + 1];
 	char principal[];
 };

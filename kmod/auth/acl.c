@@ -46,7 +46,8 @@ void kbr_acls_free(struct kbr_broker *broker)
 /* Decisions that connections remember are outdated. With the lock. */
 static void kbr_acls_outdate(struct kbr_acls *acls)
 {
-	WRITE_ONCE(acls->generation, acls->generation + 1 ?: 1);
+	/* Pairs with the acquire in server/permit.c. */
+	smp_store_release(&acls->generation, acls->generation + 1 ?: 1);
 }
 
 void kbr_acls_ask_again(struct kbr_broker *broker)

@@ -58,7 +58,7 @@ int kbr_acls_init(struct kbr_broker *broker);
 void kbr_acls_free(struct kbr_broker *broker);
 /** kbr_acls_load() - read the file when the broker starts */
 int kbr_acls_load(struct kbr_broker *broker, struct kbr_refusal *why);
-/** kbr_acls_ask_again() - a topic may have another name: what connections remember of it does not count */
+/** kbr_acls_ask_again() - a topic may have another name, owner or mode: what connections remember is outdated */
 void kbr_acls_ask_again(struct kbr_broker *broker);
 /** kbr_acls_configure() - apply the broker's configs, which may have changed */
 void kbr_acls_configure(struct kbr_broker *broker);

@@ -12,6 +12,7 @@
 #include <linux/uuid.h>
 #include <linux/kbroker_netlink.h>
 
+#include "auth/acl.h"
 #include "auth/audit.h"
 #include "base/kunit.h"
 #include "broker/access.h"
@@ -891,6 +892,8 @@ static void kbr_topic_publish_change(struct kbr_topic *topic, const struct kbr_t
 		rcu_assign_pointer(topic->partitions, grown);
 	}
 	up_write(&broker->topics_sem);
+	if (kbr_owner_given(owner))
+		kbr_acls_ask_again(broker);
 	if (grown) {
 		kvfree_rcu(old, rcu);
 		kbr_groups_topic_changed(broker);

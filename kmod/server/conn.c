@@ -887,6 +887,7 @@ static void kbr_conn_tear_down(struct kbr_conn *conn, bool reset)
 	put_cred(conn->cred);
 	kfree_sensitive(conn->proof);
 	kbr_auth_drop(conn);
+	kbr_conn_drop_permits(conn);
 	kbr_quota_release(server->broker, &conn->quotas);
 	atomic_dec(&conn->listener->connections);
 	kbr_listener_put(conn->listener);

@@ -150,14 +150,8 @@ static inline bool kbr_request_may_admin(const struct kbr_request *req,
 	return kbr_client_may_admin(&client, operation);
 }
 
-/** kbr_request_use_topic() - kbr_client_use_topic() */
-static inline int kbr_request_use_topic(const struct kbr_request *req, const struct kbr_topic *topic,
-					unsigned int what)
-{
-	const struct kbr_client client = kbr_request_client(req);
-
-	return kbr_client_use_topic(&client, topic, what);
-}
+/** kbr_request_use_topic() - kbr_client_use_topic() for one bit of @what, from memory if it can be (permit.c) */
+int kbr_request_use_topic(const struct kbr_request *req, const struct kbr_topic *topic, unsigned int what);
 
 /** struct kbr_address - where clients reach a broker */
 struct kbr_address {

@@ -173,6 +173,23 @@ struct kbr_conn_tls {
 	char subject[];
 };
 
+/* Topics for which a connection remembers what it may do */
+#define KBR_PERMITS	16
+
+/**
+ * struct kbr_permits - what a client was allowed to do with topics; see permit.c
+ * @cred: whom it acted as, a reference; NULL: nothing is remembered
+ * @generation: kbr_acls.generation of that time
+ * @may: KBR_MAY_* bits, for each of @topic
+ * @topic: first bytes of the ids of topics, each in the place that they choose
+ */
+struct kbr_permits {
+	const struct cred *cred;
+	u32 generation;
+	u8 may[KBR_PERMITS];
+	u64 topic[KBR_PERMITS];
+};
+
 /**
  * struct kbr_conn - one connection
  *
@@ -223,6 +240,7 @@ struct kbr_conn_tls {
  * @user_until: when it was told that it must have proved that again, KTIME_MAX: never
  * @peer_id: node.id of the broker that it is, -1 an ordinary client (READ_ONCE elsewhere)
  * @peer_epoch: that broker's epoch
+ * @permits: what its client was allowed
  * @quotas: the quotas of its client
  * @muted_until: the client has used too much: nothing is read before (ktime_get()), 0: it has not
  * @muted_by: kbr_quotas.generation of that time
@@ -288,6 +306,7 @@ struct kbr_conn {
 	ktime_t user_until;
 	s32 peer_id;
 	s64 peer_epoch;
+	struct kbr_permits permits;
 	struct kbr_quota_shares quotas;
 	ktime_t muted_until;
 	u32 muted_by;
@@ -422,6 +441,10 @@ s16 kbr_auth_accept(struct kbr_conn *conn, const char *name, enum kbr_scram_kind
 void kbr_auth_rest(struct kbr_conn *conn);
 /** kbr_auth_drop() - the connection ends */
 void kbr_auth_drop(struct kbr_conn *conn);
+
+/* permit.c */
+/** kbr_conn_drop_permits() - forget what its client was allowed */
+void kbr_conn_drop_permits(struct kbr_conn *conn);
 
 /* quota.c */
 /** kbr_conn_is_muted() - has its client to wait because it has used too much? */

@@ -308,6 +308,7 @@ static void kbr_acl_test_client(struct kunit *test)
 	KUNIT_ASSERT_EQ(test, kbr_test_create(ts->tb, "t", 1, NULL, NULL), 0);
 	KUNIT_EXPECT_EQ(test, kbr_acl_test_produce(ts), 0);
 	WRITE_ONCE(ts->server.broker->config.acl_enabled, true);
+	kbr_conn_drop_permits(&ts->conn);
 	for (i = 0; i < 3; i++) {
 		KUNIT_EXPECT_EQ(test, kbr_acl_test_produce(ts), KBR_KAFKA_TOPIC_AUTHORIZATION);
 		KUNIT_ASSERT_EQ(test, kbr_acl_test_alter(ts, &rules[0], false), 0);

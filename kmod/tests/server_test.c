@@ -38,6 +38,7 @@ struct kbr_test_server *kbr_test_server_begin(struct kunit *test)
 static void kbr_test_server_stop(struct kbr_test_server *ts)
 {
 	flush_work(&ts->conn.work);
+	kbr_conn_drop_permits(&ts->conn);
 	kbr_test_stop(ts->tb);
 	kbr_broker_put(ts->server.broker);
 	ts->server.broker = NULL;

@@ -4485,8 +4485,7 @@ operations:
       name: audit-ntf
       doc: |
         A record of the audit trail. In a second there are at most 16 of each kind of
-        refusal, 256 requests and 256 changes. If ACLs refuse a connection the same
-        use of a topic again, that is not counted until they change.
+        refusal, 256 requests and 256 changes.
       attribute-set: audit
       mcgrp: audit
       event:
