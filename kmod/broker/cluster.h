@@ -39,6 +39,8 @@
 #define KBR_CLUSTER_ENTRIES	3
 /* From this level on all of them know quotas for cgroups, and controller_mutation_rate */
 #define KBR_CLUSTER_CGROUPS	4
+/* From this level on all brokers serve transaction.version 2 */
+#define KBR_CLUSTER_TXNS_V2	4
 /* Bytes of what kbr_cluster_prove() makes */
 #define KBR_CLUSTER_MAC_SIZE	32
 

@@ -848,7 +848,7 @@ static const struct kbr_field add_partitions_to_txn_response[] = {
 	END
 };
 
-/* AddOffsetsToTxn 0-4, EndTxn 0-4 */
+/* AddOffsetsToTxn 0-4, EndTxn 0-5 */
 
 static const struct kbr_field add_offsets_to_txn_request[] = {
 	FIELD("transactional_id", STRING),
@@ -872,7 +872,15 @@ static const struct kbr_field txn_response[] = {
 	END
 };
 
-/* WriteTxnMarkers 1 */
+static const struct kbr_field end_txn_response[] = {
+	FIELD("throttle_time_ms", S32),
+	FIELD("error", S16),
+	FIELD_SINCE("producer_id", S64, 5),
+	FIELD_SINCE("producer_epoch", S16, 5),
+	END
+};
+
+/* WriteTxnMarkers 1-2 */
 
 static const struct kbr_field write_txn_markers_request_marker[] = {
 	FIELD("producer_id", S64),
@@ -880,6 +888,7 @@ static const struct kbr_field write_txn_markers_request_marker[] = {
 	FIELD("transaction_result", BOOL),
 	ARRAY("topics", add_partitions_to_txn_request_topic),
 	FIELD("coordinator_epoch", S32),
+	FIELD_SINCE("transaction_version", S8, 2),
 	END
 };
 
@@ -899,7 +908,7 @@ static const struct kbr_field write_txn_markers_response[] = {
 	END
 };
 
-/* TxnOffsetCommit 0-4 */
+/* TxnOffsetCommit 0-5 */
 
 static const struct kbr_field txn_offset_commit_request_partition[] = {
 	FIELD("partition", S32),
@@ -1961,10 +1970,10 @@ const struct kbr_api kbr_apis[] = {
 	    add_partitions_to_txn_response),
 	API(ADD_OFFSETS_TO_TXN, "AddOffsetsToTxn", 0, 0, 4, 3, add_offsets_to_txn_request,
 	    txn_response),
-	API(END_TXN, "EndTxn", 0, 0, 4, 3, end_txn_request, txn_response),
-	API(WRITE_TXN_MARKERS, "WriteTxnMarkers", 1, 1, 1, 1, write_txn_markers_request,
+	API(END_TXN, "EndTxn", 0, 0, 5, 3, end_txn_request, end_txn_response),
+	API(WRITE_TXN_MARKERS, "WriteTxnMarkers", 1, 1, 2, 1, write_txn_markers_request,
 	    write_txn_markers_response),
-	API(TXN_OFFSET_COMMIT, "TxnOffsetCommit", 0, 0, 4, 3, txn_offset_commit_request,
+	API(TXN_OFFSET_COMMIT, "TxnOffsetCommit", 0, 0, 5, 3, txn_offset_commit_request,
 	    txn_offset_commit_response),
 	API(DESCRIBE_ACLS, "DescribeAcls", 1, 1, 3, 2, acl_filter, describe_acls_response),
 	API(CREATE_ACLS, "CreateAcls", 1, 1, 3, 2, create_acls_request, create_acls_response),

@@ -20,12 +20,15 @@
  * @producer_epoch: of the producer from then on
  * @coordinator_epoch: of the coordinator that says so
  * @commit: its records are committed; else they were aborted
+ * @raised: it ends a transaction of the epoch before @producer_epoch, and never one of that epoch
+ *	(transaction.version 2). The batch does not say this
  */
 struct kbr_txn_marker {
 	s64 producer_id;
 	s16 producer_epoch;
 	s32 coordinator_epoch;
 	bool commit;
+	bool raised;
 };
 
 /**

@@ -6,11 +6,18 @@
 #include "base/kunit.h"
 #include "codec/txn_record.h"
 
-/* Version of keys, and of the values that are written */
+/* Version of keys, and of the values of the old protocol */
 #define KBR_TXN_KEY		0
 #define KBR_TXN_VALUE		0
-/* Newest version that is read, the first flexible one */
+/* Newest version of values, the first flexible one */
 #define KBR_TXN_VALUE_FLEXIBLE	1
+
+/* Its tagged fields */
+enum {
+	KBR_TXN_TAG_PREVIOUS_ID,
+	KBR_TXN_TAG_NEXT_ID,
+	KBR_TXN_TAG_VERSION,
+};
 
 int kbr_txn_key_decode(struct kbr_str *id, const void *buf, size_t len)
 {
@@ -49,6 +56,30 @@ s32 kbr_txn_value_get_topic(struct kbr_wire_reader *r, struct kbr_str *topic,
 	return count;
 }
 
+static void kbr_txn_value_get_tags(struct kbr_txn_value *value, struct kbr_wire_reader *r)
+{
+	struct kbr_wire_reader field;
+	u32 count;
+
+	value->previous_id = -1;
+	value->next_id = -1;
+	value->version = 0;
+	for (count = kbr_get_tag_count(r); count > 0 && !r->bad; count--) {
+		switch (kbr_get_tag(r, &field)) {
+		case KBR_TXN_TAG_PREVIOUS_ID:
+			value->previous_id = kbr_get_s64(&field);
+			break;
+		case KBR_TXN_TAG_NEXT_ID:
+			value->next_id = kbr_get_s64(&field);
+			break;
+		case KBR_TXN_TAG_VERSION:
+			value->version = kbr_get_s16(&field);
+			break;
+		}
+		r->bad |= field.bad;
+	}
+}
+
 int kbr_txn_value_decode(struct kbr_txn_value *value, struct kbr_wire_reader *r, const void *buf,
 			 size_t len)
 {
@@ -80,10 +111,11 @@ int kbr_txn_value_decode(struct kbr_txn_value *value, struct kbr_wire_reader *r,
 	}
 	value->update_ms = kbr_get_s64(&all);
 	value->start_ms = kbr_get_s64(&all);
-	kbr_get_tags(&all);
+	kbr_txn_value_get_tags(value, &all);
 	if (all.bad || kbr_wire_reader_left(&all) || state < 0 || state >= KBR_TXN_DEAD ||
 	    value->producer_id < 0 || value->producer_epoch < 0 || value->timeout_ms < 0 ||
-	    value->start_ms < -1)
+	    value->start_ms < -1 || value->version < 0 || value->previous_id < -1 ||
+	    value->next_id < -1)
 		return -EBADMSG;
 	value->state = state;
 	return 0;
@@ -92,7 +124,8 @@ KBR_EXPORT_IF_KUNIT(kbr_txn_value_decode);
 
 void kbr_txn_value_encode_head(struct kbr_wire_writer *w, const struct kbr_txn_value *value)
 {
-	kbr_put_s16(w, KBR_TXN_VALUE);
+	w->flexible = value->version;
+	kbr_put_s16(w, w->flexible ? KBR_TXN_VALUE_FLEXIBLE : KBR_TXN_VALUE);
 	kbr_put_s64(w, value->producer_id);
 	kbr_put_s16(w, value->producer_epoch);
 	kbr_put_s32(w, value->timeout_ms);
@@ -105,4 +138,18 @@ void kbr_txn_value_encode_tail(struct kbr_wire_writer *w, const struct kbr_txn_v
 {
 	kbr_put_s64(w, value->update_ms);
 	kbr_put_s64(w, value->start_ms);
+	if (!w->flexible)
+		return;
+	/* Fields with their default value are left out. */
+	kbr_put_uvarint(w, 1 + (value->previous_id >= 0) + (value->next_id >= 0));
+	if (value->previous_id >= 0) {
+		kbr_put_tag(w, KBR_TXN_TAG_PREVIOUS_ID, sizeof(s64));
+		kbr_put_s64(w, value->previous_id);
+	}
+	if (value->next_id >= 0) {
+		kbr_put_tag(w, KBR_TXN_TAG_NEXT_ID, sizeof(s64));
+		kbr_put_s64(w, value->next_id);
+	}
+	kbr_put_tag(w, KBR_TXN_TAG_VERSION, sizeof(s16));
+	kbr_put_s16(w, value->version);
 }

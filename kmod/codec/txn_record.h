@@ -13,7 +13,7 @@
 #include "codec/wire.h"
 
 /**
- * struct kbr_txn_value - state of a transactional id; versions 0 and 1 are read, 0 is written
+ * struct kbr_txn_value - state of a transactional id
  * @producer_id: of the producer that may use the id
  * @producer_epoch: likewise
  * @timeout_ms: how long a transaction may stay open
@@ -21,6 +21,10 @@
  * @topics: topics with partitions in the transaction
  * @update_ms: when it came to this state (wall clock)
  * @start_ms: when the transaction began, -1 there was none
+ * @version: transaction.version of the request that has led to it; 0 the old protocol, for which
+ *	the value is written in version 0, without this field and the next two
+ * @previous_id: @producer_id of the state before this one, -1 not known
+ * @next_id: the producer id after the transaction that is ending, whose epochs are used up; or -1
  */
 struct kbr_txn_value {
 	s64 producer_id;
@@ -30,6 +34,9 @@ struct kbr_txn_value {
 	s32 topics;
 	s64 update_ms;
 	s64 start_ms;
+	s16 version;
+	s64 previous_id;
+	s64 next_id;
 };
 
 /** kbr_txn_key_decode() - 0; -EBADMSG; -EOPNOTSUPP a key of another kind */
@@ -56,7 +63,7 @@ s32 kbr_txn_value_get_topic(struct kbr_wire_reader *r, struct kbr_str *topic,
 /**
  * kbr_txn_value_encode_head() - what comes before the topics
  *
- * Each topic follows: its name, the number of its partitions, each partition.
+ * Sets @w->flexible. Each topic follows: its name, the number of its partitions, each partition, tags.
  * kbr_txn_value_encode_tail() is last.
  */
 void kbr_txn_value_encode_head(struct kbr_wire_writer *w, const struct kbr_txn_value *value);

@@ -23,7 +23,7 @@ static const struct kbr_txn_state_row kbr_txn_states[KBR_TXN_STATES] = {
 	[KBR_TXN_EMPTY] = { "Empty", FROM(EMPTY) | COMPLETE },
 	[KBR_TXN_ONGOING] = { "Ongoing", FROM(ONGOING) | FROM(EMPTY) | COMPLETE },
 	[KBR_TXN_PREPARE_COMMIT] = { "PrepareCommit", FROM(ONGOING) },
-	[KBR_TXN_PREPARE_ABORT] = { "PrepareAbort", FROM(ONGOING) },
+	[KBR_TXN_PREPARE_ABORT] = { "PrepareAbort", FROM(ONGOING) | FROM(EMPTY) | COMPLETE },
 	[KBR_TXN_COMPLETE_COMMIT] = { "CompleteCommit", FROM(PREPARE_COMMIT) },
 	[KBR_TXN_COMPLETE_ABORT] = { "CompleteAbort", FROM(PREPARE_ABORT) },
 	[KBR_TXN_DEAD] = { "Dead", FROM(EMPTY) | COMPLETE },
@@ -62,6 +62,19 @@ enum kbr_txn_end kbr_txn_end_in(enum kbr_txn_state state, bool commit)
 	default:
 		return KBR_TXN_END_INVALID;
 	}
+}
+
+enum kbr_txn_end kbr_txn_end_v2(enum kbr_txn_state state, const struct kbr_txn_producer *now,
+				bool raised, s64 id, s16 epoch, bool commit)
+{
+	if (id == now->id && epoch == now->epoch && epoch <= KBR_TXN_EPOCH_LAST)
+		return state == KBR_TXN_ONGOING || !commit ? KBR_TXN_END_BEGIN : KBR_TXN_END_INVALID;
+	if (!raised || !(COMPLETE & 1u << state) || id != now->last_id || epoch != now->last_epoch)
+		return KBR_TXN_END_FENCED;
+	/* It was open for too long. Clients recover from this error as in the old protocol. */
+	if (state == KBR_TXN_COMPLETE_ABORT && commit)
+		return KBR_TXN_END_FENCED;
+	return kbr_txn_end_in(state, commit);
 }
 
 enum kbr_txn_init kbr_txn_init_next(const struct kbr_txn_producer *now, s64 id, s16 epoch,

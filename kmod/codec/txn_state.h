@@ -5,7 +5,9 @@
  *
  * A producer takes over a transactional id with InitProducerId, which raises the
  * id's producer epoch. Requests and batches of earlier epochs are refused
- * ("fenced").
+ * ("fenced"). In the protocol of transaction.version 2 (KIP-890) the end of each
+ * transaction raises the epoch, too, so that nothing that comes late can become a
+ * part of the next one.
  */
 #ifndef _KBR_CODEC_TXN_STATE_H
 #define _KBR_CODEC_TXN_STATE_H
@@ -29,6 +31,9 @@ enum kbr_txn_state {
 /* The last epoch that a producer can get; the next one gets another producer id */
 #define KBR_TXN_EPOCH_LAST	32766
 
+/* The transaction.version in which EndTxn raises the epoch, and partitions are added by writing to them */
+#define KBR_TXN_VERSION_2	2
+
 /** kbr_txn_state_name() - as ListTransactions has it ("CompleteCommit") */
 const char *kbr_txn_state_name(enum kbr_txn_state state);
 /** kbr_txn_state_find() - the state of that name, or KBR_TXN_STATES */
@@ -47,6 +52,7 @@ enum kbr_txn_end {
 	KBR_TXN_END_BEGIN,	/* end the transaction */
 	KBR_TXN_END_DONE,	/* it has ended so: the request is a repeat */
 	KBR_TXN_END_INVALID,
+	KBR_TXN_END_FENCED,	/* of kbr_txn_end_v2() alone */
 };
 
 /** kbr_txn_end_in() - what EndTxn does in @state; while a transaction is ending, it waits first */
@@ -56,7 +62,7 @@ enum kbr_txn_end kbr_txn_end_in(enum kbr_txn_state state, bool commit);
  * struct kbr_txn_producer - who may use a transactional id
  * @id: producer id
  * @epoch: its epoch, -1: nobody has one yet
- * @last_id: what the producer named when it asked for @epoch, -1: nothing
+ * @last_id: what the producer named in the request that gave it @epoch, -1: nothing
  * @last_epoch: likewise; a repeat of that request gets the same answer
  */
 struct kbr_txn_producer {
@@ -65,6 +71,18 @@ struct kbr_txn_producer {
 	s64 last_id;
 	s16 last_epoch;
 };
+
+/**
+ * kbr_txn_end_v2() - what EndTxn of transaction.version 2 does in @state, which is not an ending one
+ * @now: who may use the id
+ * @raised: the end of the last transaction has raised the epoch of @now for its producer
+ * @id: what the request names
+ * @epoch: likewise
+ *
+ * It may abort a transaction that has no partition yet: its first batch may be on the way.
+ */
+enum kbr_txn_end kbr_txn_end_v2(enum kbr_txn_state state, const struct kbr_txn_producer *now,
+				bool raised, s64 id, s16 epoch, bool commit);
 
 /** enum kbr_txn_init - what InitProducerId does */
 enum kbr_txn_init {

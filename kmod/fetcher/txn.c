@@ -6,6 +6,7 @@
  */
 #include "codec/proto.h"
 #include "fetcher/fetcher.h"
+#include "txn/txn.h"
 #include "txn/txn_post.h"
 
 static s16 kbr_link_txn_key(const struct kbr_link *link)
@@ -18,13 +19,16 @@ static bool kbr_link_put_txn(struct kbr_link *link)
 {
 	struct kbr_broker *broker = link->fetcher->broker;
 	s16 key = kbr_link_txn_key(link);
+	s16 version = KBR_TXN_QUESTIONS_VERSION;
 	size_t at;
 
 	if (!list_empty(&link->letters) || !kbr_txn_post_waits(broker, link->peer, key))
 		return false;
-	at = kbr_link_begin_request(link, key, key == KBR_API_WRITE_TXN_MARKERS ?
-				    KBR_TXN_MARKERS_VERSION : KBR_TXN_QUESTIONS_VERSION);
-	kbr_txn_post_take(broker, link->peer, key, &link->out, &link->letters);
+	if (key == KBR_API_WRITE_TXN_MARKERS)
+		version = kbr_txns_offer_v2(broker) ? KBR_TXN_MARKERS_VERSION :
+						      KBR_TXN_MARKERS_VERSION_OLD;
+	at = kbr_link_begin_request(link, key, version);
+	kbr_txn_post_take(broker, link->peer, key, version, &link->out, &link->letters);
 	kbr_link_end_request(link, at);
 	return true;
 }

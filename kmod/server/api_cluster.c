@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * DescribeCluster 0-2 and UpdateFeatures 0-2. A cluster has no features; the error names the command
- * that raises its level.
+ * DescribeCluster 0-2 and UpdateFeatures 0-2. Features follow the level of a cluster; the error names
+ * the command that raises it.
  */
 #include "broker/cluster.h"
 #include "server/admin.h"
@@ -10,7 +10,7 @@
 #define KBR_ENDPOINT_BROKERS	1
 
 #define KBR_NO_FEATURES \
-	"there are no features to set; to raise the level of a cluster, use kbroker cluster upgrade"
+	"features cannot be set; they follow the cluster's level, which kbroker cluster upgrade raises"
 #define KBR_NO_CONTROLLER \
 	"this is a broker: use --bootstrap-server instead of --bootstrap-controller"
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * OffsetCommit 2-10, TxnOffsetCommit 0-4 and OffsetDelete 0. A client that may
+ * OffsetCommit 2-10, TxnOffsetCommit 0-5 and OffsetDelete 0. A client that may
  * consume from a topic may also commit offsets of it.
  */
 #include <linux/sched.h>
@@ -19,6 +19,8 @@
 #define KBR_COMMIT_MISSING	9
 /* First version of OffsetCommit that members of the consumer group protocol may use */
 #define KBR_COMMIT_EPOCHS	9
+/* First version of TxnOffsetCommit that adds the group's partition to the transaction */
+#define KBR_COMMIT_ADDS		5
 /* How often a transaction's coordinator is asked about one TxnOffsetCommit */
 #define KBR_COMMIT_VERIFY_MAX	3
 /* Least bytes of a partition in an OffsetCommit, and in an OffsetDelete */
@@ -280,6 +282,26 @@ static void kbr_txn_commit_read(struct kbr_request *req, struct kbr_txn_commit *
 	txn->member.instance_id = kbr_get_nullable_string(&req->body);
 }
 
+static s16 kbr_txn_commit_ask(struct kbr_request *req, struct kbr_txn_commit *txn,
+			      const struct kbr_txn_item *item)
+{
+	struct kbr_broker *broker = kbr_request_broker(req);
+	struct kbr_txn_set *set;
+	s16 code;
+
+	if (req->header.version >= KBR_COMMIT_ADDS && !txn->entered) {
+		set = kbr_txn_set_merge(NULL, item, 1);
+		if (!set)
+			return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+		code = kbr_txn_enter(broker, &txn->ask, &txn->who, set);
+		kbr_txn_set_put(set);
+		txn->entered = code != KBR_TXN_WAIT;
+		if (code != KBR_KAFKA_INVALID_REQUEST)
+			return code;
+	}
+	return kbr_txn_verify(broker, &txn->ask, &txn->who, item);
+}
+
 /*
  * These are the first offsets that the transaction commits in the group's partition: does its
  * coordinator know that the partition belongs to it? 0, Kafka's error or KBR_TXN_WAIT
@@ -290,7 +312,7 @@ static s16 kbr_txn_commit_verify(struct kbr_request *req, struct kbr_txn_commit 
 		.topic = { .at = KBR_OFFSETS_TOPIC, .len = strlen(KBR_OFFSETS_TOPIC) },
 		.partition = kbr_group_log_index(txn->group),
 	};
-	s16 code = kbr_txn_verify(kbr_request_broker(req), &txn->ask, &txn->who, &item);
+	s16 code = kbr_txn_commit_ask(req, txn, &item);
 
 	switch (code) {
 	case KBR_KAFKA_NONE:
@@ -299,8 +321,10 @@ static s16 kbr_txn_commit_verify(struct kbr_request *req, struct kbr_txn_commit 
 		return code;
 	case KBR_KAFKA_PRODUCER_FENCED:
 		return KBR_KAFKA_INVALID_PRODUCER_EPOCH;
+	case KBR_KAFKA_POLICY_VIOLATION:
 	case KBR_KAFKA_TRANSACTION_ABORTABLE:
-		return req->header.version < 4 ? KBR_KAFKA_INVALID_TXN_STATE : code;
+		return req->header.version < 4 ? KBR_KAFKA_INVALID_TXN_STATE :
+						 KBR_KAFKA_TRANSACTION_ABORTABLE;
 	default:
 		return KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 	}

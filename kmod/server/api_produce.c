@@ -10,6 +10,10 @@
  * one partition after the other, since the response is sent after the last of
  * them anyway; meanwhile the requests behind it continue, and share the next
  * sync.
+ *
+ * The first batch of a transaction in a partition also waits for the transaction's
+ * coordinator. From version 12 on that adds the partition to the transaction, together
+ * with those behind it in the request, so that they cost one record and one sync.
  */
 #include <linux/ktime.h>
 #include <linux/mm.h>
@@ -23,6 +27,12 @@
 #include "server/txn_ask.h"
 #include "txn/txn_own.h"
 
+/* First version that knows TRANSACTION_ABORTABLE */
+#define KBR_PRODUCE_ABORTABLE	11
+/* First version that adds its partitions to the transaction */
+#define KBR_PRODUCE_ADDS	12
+/* Partitions that are added at a time, at most */
+#define KBR_PRODUCE_ADD_MAX	256
 /* First version that names topics by their ids */
 #define KBR_PRODUCE_BY_ID	13
 /* Partitions whose acks are waited for that there is room for at first */
@@ -66,6 +76,9 @@ struct kbr_produce_pending {
  * @asking: the transaction's coordinator must know of the partition first
  * @asked: how often it was asked
  * @ask: the question
+ * @abortable: its answer: the transaction cannot have the partition
+ * @adding: partitions that @ask adds to the transaction, a reference, or NULL
+ * @added: those that it has added last, likewise
  * @failed: a partition was refused
  * @entry: where it waits
  * @pending: appended
@@ -93,6 +106,9 @@ struct kbr_produce_state {
 	bool asking;
 	unsigned int asked;
 	struct kbr_txn_ask ask;
+	bool abortable;
+	struct kbr_txn_set *adding;
+	struct kbr_txn_set *added;
 	bool failed;
 	struct kbr_waiter_entry entry;
 	struct kbr_produce_pending *pending;
@@ -130,7 +146,10 @@ static size_t kbr_produce_answer(struct kbr_request *req, const struct kbr_produ
 
 	kbr_put_s32(w, state->index);
 	at = w->len;
-	kbr_put_s16(w, kbr_error_to_kafka(result->err));
+	if (unlikely(state->abortable) && req->header.version >= KBR_PRODUCE_ABORTABLE)
+		kbr_put_s16(w, KBR_KAFKA_TRANSACTION_ABORTABLE);
+	else
+		kbr_put_s16(w, kbr_error_to_kafka(result->err));
 	kbr_put_s64(w, good ? p->base_offset : -1);
 	kbr_put_s64(w, good ? p->log_append_time : -1);
 	if (req->header.version >= 5)
@@ -263,11 +282,104 @@ static void kbr_produce_count(const struct kbr_request *req, struct kbr_topic *t
 			ktime_to_ns(ktime_sub(now, req->received)));
 }
 
+/**
+ * struct kbr_produce_ahead - partitions of a request that are added to its transaction together
+ * @left: partitions and topics that may still be read
+ * @count: entries of @items in use
+ * @items: the partitions
+ * @topics: of each, a reference: it has the name
+ */
+struct kbr_produce_ahead {
+	s32 left;
+	u32 count;
+	struct kbr_txn_item items[KBR_PRODUCE_ADD_MAX];
+	struct kbr_topic *topics[KBR_PRODUCE_ADD_MAX];
+};
+
+/* @topic: NULL if the client may not write to it */
+static void kbr_produce_ahead_add(struct kbr_produce_ahead *ahead, struct kbr_topic *topic, s32 index)
+{
+	if (!topic || index < 0 || !kbr_topic_partition(topic, index))
+		return;
+	kbr_topic_get(topic);
+	ahead->topics[ahead->count] = topic;
+	ahead->items[ahead->count++] = (struct kbr_txn_item) {
+		.topic = { .at = topic->name, .len = strlen(topic->name) },
+		.partition = index,
+	};
+}
+
+/* The @partitions at @r, and the end of their topic, as far as @ahead->left allows */
+static void kbr_produce_ahead_read(struct kbr_produce_ahead *ahead, struct kbr_wire_reader *r,
+				   struct kbr_topic *topic, s32 partitions)
+{
+	for (; partitions > 0 && ahead->left > 0; partitions--, ahead->left--) {
+		kbr_produce_ahead_add(ahead, topic, kbr_get_s32(r));
+		kbr_get_nullable_bytes(r);
+		kbr_get_tags(r);
+	}
+	kbr_get_tags(r);
+}
+
+/* The partition that is being written, and some behind it; NULL on -ENOMEM */
+static struct kbr_txn_set *kbr_produce_look_ahead(struct kbr_request *req)
+{
+	struct kbr_produce_ahead *ahead = kvmalloc(sizeof(*ahead), GFP_KERNEL);
+	struct kbr_produce_state *state = req->priv;
+	s32 topics = state->topics;
+	struct kbr_wire_reader r = req->body;
+	struct kbr_topic_key key;
+	struct kbr_topic *topic;
+	struct kbr_txn_set *set;
+	int err;
+
+	if (!ahead)
+		return NULL;
+	ahead->left = KBR_PRODUCE_ADD_MAX - 1;
+	ahead->count = 0;
+	kbr_produce_ahead_add(ahead, state->topic, state->index);
+	kbr_produce_ahead_read(ahead, &r, state->topic, state->partitions);
+	for (; topics > 0 && ahead->left > 0; topics--, ahead->left--) {
+		kbr_get_topic_key(req, &r, KBR_PRODUCE_BY_ID, &key);
+		topic = kbr_request_topic_by_key(req, &key, KBR_MAY_PRODUCE, &err);
+		kbr_produce_ahead_read(ahead, &r, topic, kbr_get_count(&r));
+		kbr_topic_put(topic);
+	}
+	set = kbr_txn_set_add(NULL, ahead->items, ahead->count);
+	while (ahead->count)
+		kbr_topic_put(ahead->topics[--ahead->count]);
+	kvfree(ahead);
+	return set;
+}
+
+/* Have @item added to the transaction, or verified; what kbr_txn_verify() returns */
+static s16 kbr_produce_ask(struct kbr_request *req, const struct kbr_txn_who *who,
+			   const struct kbr_txn_item *item)
+{
+	struct kbr_broker *broker = kbr_request_broker(req);
+	struct kbr_produce_state *state = req->priv;
+	s16 code;
+
+	if (req->header.version < KBR_PRODUCE_ADDS || kbr_txn_set_find(state->added, item) >= 0)
+		return kbr_txn_verify(broker, &state->ask, who, item);
+	if (!state->adding)
+		state->adding = kbr_produce_look_ahead(req);
+	if (!state->adding)
+		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+	code = kbr_txn_enter(broker, &state->ask, who, state->adding);
+	if (code && code != KBR_KAFKA_INVALID_REQUEST)
+		return code;
+	kbr_txn_set_put(state->added);
+	state->added = state->adding;
+	state->adding = NULL;
+	return code ? kbr_txn_verify(broker, &state->ask, who, item) : 0;
+}
+
 /*
  * A batch begins a transaction in @part: does the coordinator know that? Otherwise nobody would end
  * it, and readers of committed records would wait for ever. -EAGAIN: it has not answered yet.
  */
-static int kbr_produce_verify(const struct kbr_request *req, const struct kbr_partition *part)
+static int kbr_produce_verify(struct kbr_request *req, const struct kbr_partition *part)
 {
 	struct kbr_produce_state *state = req->priv;
 	const struct kbr_batch *batch = &state->produce.verdict.batch;
@@ -281,15 +393,18 @@ static int kbr_produce_verify(const struct kbr_request *req, const struct kbr_pa
 		.partition = part->index,
 	};
 
-	switch (kbr_txn_verify(kbr_request_broker(req), &state->ask, &who, &item)) {
+	switch (kbr_produce_ask(req, &who, &item)) {
 	case KBR_KAFKA_NONE:
 		return 0;
 	case KBR_TXN_WAIT:
 		return -EAGAIN;
 	case KBR_KAFKA_PRODUCER_FENCED:
 		return -EKEYEXPIRED;
-	case KBR_KAFKA_INVALID_PRODUCER_ID_MAPPING:
+	case KBR_KAFKA_POLICY_VIOLATION:
 	case KBR_KAFKA_TRANSACTION_ABORTABLE:
+		state->abortable = true;
+		return -EUNATCH;
+	case KBR_KAFKA_INVALID_PRODUCER_ID_MAPPING:
 		return -EUNATCH;
 	default:
 		/* Clients try again, whatever their version. */
@@ -421,6 +536,16 @@ static void kbr_produce_next_topic(struct kbr_request *req)
 							&state->topic_err);
 }
 
+static void kbr_produce_end_asking(struct kbr_produce_state *state)
+{
+	state->asking = false;
+	state->asked = 0;
+	state->abortable = false;
+	kbr_txn_ask_drop(&state->ask);
+	kbr_txn_set_put(state->adding);
+	state->adding = NULL;
+}
+
 static void kbr_produce_next_partition(struct kbr_request *req)
 {
 	struct kbr_produce_state *state = req->priv;
@@ -431,9 +556,8 @@ static void kbr_produce_next_partition(struct kbr_request *req)
 	records = kbr_get_nullable_bytes(&req->body);
 	state->index_err = kbr_request_check_identity(req, state->topic);
 	state->again = false;
-	state->asking = false;
-	state->asked = 0;
-	kbr_txn_ask_drop(&state->ask);
+	if (unlikely(state->asked))
+		kbr_produce_end_asking(state);
 	state->produce = (struct kbr_produce) {
 		.buf = (void *)records.at,
 		.len = max(records.len, 0),
@@ -441,6 +565,7 @@ static void kbr_produce_next_partition(struct kbr_request *req)
 		.nowait = true,
 		.defer_sync = state->acks == KBR_ACKS_ALL,
 		.transactional = state->transactional_id.len >= 0,
+		.from_zero = req->header.version >= KBR_PRODUCE_ADDS,
 	};
 }
 
@@ -598,7 +723,8 @@ static void kbr_produce_drop(struct kbr_request *req)
 	for (; state->pending_done < state->pending_count; state->pending_done++)
 		kbr_topic_put(state->pending[state->pending_done].topic);
 	kvfree(state->pending);
-	kbr_txn_ask_drop(&state->ask);
+	kbr_produce_end_asking(state);
+	kbr_txn_set_put(state->added);
 	kbr_topic_put(state->topic);
 	kfree(state);
 	req->priv = NULL;

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * AddPartitionsToTxn 0-4, AddOffsetsToTxn 0-4 and EndTxn 0-4: requests of
+ * AddPartitionsToTxn 0-4, AddOffsetsToTxn 0-4 and EndTxn 0-5: requests of
  * transactional producers to the coordinator of their transactional id. Version 4 of
- * the first is a question of other brokers of the cluster.
+ * the first comes from other brokers of the cluster; see api_txn_peer.c.
  */
 #include <linux/mm.h>
 
 #include "base/error.h"
 #include "groups/group.h"
 #include "groups/group_lead.h"
+#include "server/api_txn_peer.h"
 #include "server/group_ask.h"
 #include "server/txn_ask.h"
 
@@ -16,15 +17,10 @@
 #define KBR_TXN_FENCED		2
 /* First version of AddPartitionsToTxn for brokers */
 #define KBR_ADD_BROKERS		4
+/* First version of EndTxn of transaction.version 2 */
+#define KBR_END_RAISES		5
 /* Partitions in one AddPartitionsToTxn */
 #define KBR_ADD_PARTITIONS_MAX	KBR_FETCH_PARTITIONS_MAX
-
-static void kbr_txn_get_who(struct kbr_request *req, struct kbr_txn_who *who)
-{
-	who->id = kbr_get_string(&req->body);
-	who->producer_id = kbr_get_s64(&req->body);
-	who->producer_epoch = kbr_get_s16(&req->body);
-}
 
 /* ---- AddPartitionsToTxn ---- */
 
@@ -138,63 +134,6 @@ static bool kbr_add_take(struct kbr_request *req, struct kbr_txn_request *tr)
 	return true;
 }
 
-/* Does each partition of one transaction belong to it? */
-static void kbr_add_verify(struct kbr_request *req)
-{
-	struct kbr_wire_reader *r = &req->body;
-	struct kbr_wire_writer *w = &req->reply;
-	struct kbr_txn_item item;
-	struct kbr_txn_who who;
-	bool verify_only;
-	s32 topics, count;
-	s16 code;
-
-	kbr_txn_get_who(req, &who);
-	verify_only = kbr_get_bool(r);
-	kbr_put_str(w, &who.id);
-	topics = kbr_get_count(r);
-	kbr_put_count(w, topics);
-	for (; topics > 0; topics--) {
-		item.topic = kbr_get_string(r);
-		kbr_put_str(w, &item.topic);
-		count = kbr_get_count(r);
-		kbr_put_count(w, count);
-		for (; count > 0; count--) {
-			item.partition = kbr_get_s32(r);
-			code = KBR_KAFKA_INVALID_REQUEST;
-			if (verify_only)
-				code = kbr_txn_verify_here(kbr_request_broker(req), &who, &item);
-			kbr_put_s32(w, item.partition);
-			kbr_put_s16(w, code);
-			kbr_put_tags(w);
-		}
-		kbr_get_tags(r);
-		kbr_put_tags(w);
-	}
-	kbr_get_tags(r);
-	kbr_put_tags(w);
-}
-
-static enum kbr_request_state kbr_add_for_broker(struct kbr_request *req)
-{
-	struct kbr_wire_writer *w = &req->reply;
-	s32 count = kbr_get_count(&req->body);
-	s64 epoch;
-
-	kbr_put_s32(w, 0);	/* throttle_time_ms */
-	if (kbr_request_peer(req, &epoch) < 0) {
-		kbr_put_s16(w, KBR_KAFKA_CLUSTER_AUTHORIZATION);
-		count = 0;
-	} else {
-		kbr_put_s16(w, KBR_KAFKA_NONE);
-	}
-	kbr_put_count(w, count);
-	for (; count > 0 && !kbr_request_is_futile(req); count--)
-		kbr_add_verify(req);
-	kbr_put_tags(w);
-	return KBR_REQUEST_DONE;
-}
-
 static const struct kbr_txn_request_calls kbr_add_calls = {
 	.ask = kbr_add_ask,
 	.answer = kbr_add_answer,
@@ -207,11 +146,11 @@ static enum kbr_request_state kbr_add_partitions_start(struct kbr_request *req)
 	u32 count;
 
 	if (req->header.version >= KBR_ADD_BROKERS)
-		return kbr_add_for_broker(req);
+		return kbr_txn_peer_start(req);
 	tr = kbr_txn_request_alloc(req, &kbr_add_calls);
 	if (!tr)
 		return KBR_REQUEST_CLOSE;
-	kbr_txn_get_who(req, &tr->who);
+	kbr_txn_get_who(&req->body, &tr->who);
 	tr->topics = req->body;
 	count = kbr_add_count(tr);
 	if (!kbr_txn_request_may(req, &tr->who.id))
@@ -233,16 +172,30 @@ static enum kbr_request_state kbr_add_partitions_start(struct kbr_request *req)
 	return kbr_txn_request_run(req, false);
 }
 
+static enum kbr_request_state kbr_add_partitions_resume(struct kbr_request *req, bool expired)
+{
+	return req->header.version >= KBR_ADD_BROKERS ? kbr_txn_peer_run(req, expired) :
+							kbr_txn_request_run(req, expired);
+}
+
+static void kbr_add_partitions_drop(struct kbr_request *req)
+{
+	if (req->header.version >= KBR_ADD_BROKERS)
+		kbr_txn_peer_drop(req);
+	else
+		kbr_txn_request_drop(req);
+}
+
 const struct kbr_handler kbr_handle_add_partitions_to_txn = {
 	.start = kbr_add_partitions_start,
-	.resume = kbr_txn_request_run,
-	.drop = kbr_txn_request_drop,
+	.resume = kbr_add_partitions_resume,
+	.drop = kbr_add_partitions_drop,
 	.lasting = true,
 };
 
 /* ---- AddOffsetsToTxn ---- */
 
-static void kbr_txn_answer(struct kbr_request *req, struct kbr_txn_request *tr, s16 code)
+static void kbr_add_offsets_answer(struct kbr_request *req, struct kbr_txn_request *tr, s16 code)
 {
 	kbr_txn_request_put_code(req, code, KBR_TXN_FENCED);
 	kbr_put_tags(&req->reply);
@@ -269,10 +222,10 @@ static s16 kbr_add_offsets_ask(struct kbr_request *req, struct kbr_txn_request *
 
 static const struct kbr_txn_request_calls kbr_add_offsets_calls = {
 	.ask = kbr_add_offsets_ask,
-	.answer = kbr_txn_answer,
+	.answer = kbr_add_offsets_answer,
 };
 
-/* All that begin with the producer, and are answered with a code alone */
+/* AddOffsetsToTxn and EndTxn */
 static enum kbr_request_state kbr_txn_start(struct kbr_request *req,
 					    const struct kbr_txn_request_calls *calls)
 {
@@ -282,7 +235,7 @@ static enum kbr_request_state kbr_txn_start(struct kbr_request *req,
 
 	if (!tr)
 		return KBR_REQUEST_CLOSE;
-	kbr_txn_get_who(req, &tr->who);
+	kbr_txn_get_who(&req->body, &tr->who);
 	if (ends)
 		tr->commit = kbr_get_bool(&req->body);
 	else
@@ -293,7 +246,7 @@ static enum kbr_request_state kbr_txn_start(struct kbr_request *req,
 		code = KBR_KAFKA_GROUP_AUTHORIZATION;
 	if (!code)
 		return kbr_txn_request_run(req, false);
-	kbr_txn_answer(req, tr, code);
+	calls->answer(req, tr, code);
 	return KBR_REQUEST_DONE;
 }
 
@@ -313,12 +266,26 @@ const struct kbr_handler kbr_handle_add_offsets_to_txn = {
 
 static s16 kbr_end_txn_ask(struct kbr_request *req, struct kbr_txn_request *tr)
 {
-	return kbr_txn_end(kbr_request_broker(req), &tr->ask, &tr->who, tr->commit);
+	struct kbr_broker *broker = kbr_request_broker(req);
+
+	if (req->header.version >= KBR_END_RAISES)
+		return kbr_txn_raise_end(broker, &tr->ask, &tr->who, tr->commit, &tr->next);
+	return kbr_txn_end(broker, &tr->ask, &tr->who, tr->commit);
+}
+
+static void kbr_end_txn_answer(struct kbr_request *req, struct kbr_txn_request *tr, s16 code)
+{
+	kbr_txn_request_put_code(req, code, KBR_TXN_FENCED);
+	if (req->header.version >= KBR_END_RAISES) {
+		kbr_put_s64(&req->reply, code ? -1 : tr->next.id);
+		kbr_put_s16(&req->reply, code ? -1 : tr->next.epoch);
+	}
+	kbr_put_tags(&req->reply);
 }
 
 static const struct kbr_txn_request_calls kbr_end_txn_calls = {
 	.ask = kbr_end_txn_ask,
-	.answer = kbr_txn_answer,
+	.answer = kbr_end_txn_answer,
 };
 
 static enum kbr_request_state kbr_end_txn_start(struct kbr_request *req)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * WriteTxnMarkers 1: ends transactions in partitions that this broker leads.
+ * WriteTxnMarkers 1-2: ends transactions in partitions that this broker leads.
  * Coordinators on other brokers of the cluster send it, and administrators who
  * abort a transaction that no coordinator will end (kafka-transactions.sh abort).
  */
@@ -10,10 +10,13 @@
 #include "base/error.h"
 #include "broker/partition_txn.h"
 #include "codec/kafka_error.h"
+#include "codec/txn_state.h"
 #include "server/request.h"
 
 /* How long the disks may take, until the coordinator is told to ask again, ms */
 #define KBR_WRITE_MARKERS_MS	5000
+/* First version in which a marker names its transaction.version */
+#define KBR_WRITE_MARKERS_TELLS	2
 /* Partitions in one request */
 #define KBR_WRITE_MARKERS_MAX	KBR_FETCH_PARTITIONS_MAX
 
@@ -137,6 +140,8 @@ static void kbr_write_markers_each(struct kbr_request *req, bool allowed)
 		r = req->body;
 		kbr_field_skip(&req->body, topics, req->header.version);
 		marker.coordinator_epoch = kbr_get_s32(&req->body);
+		marker.raised = req->header.version >= KBR_WRITE_MARKERS_TELLS &&
+				kbr_get_s8(&req->body) >= KBR_TXN_VERSION_2;
 		kbr_get_tags(&req->body);
 		kbr_put_s64(w, marker.producer_id);
 		kbr_write_marker_topics(req, &r, &marker, allowed);
@@ -165,6 +170,8 @@ static u64 kbr_write_markers_count(const struct kbr_request *req)
 			kbr_get_tags(&r);
 		}
 		kbr_get_s32(&r);
+		if (req->header.version >= KBR_WRITE_MARKERS_TELLS)
+			kbr_get_s8(&r);
 		kbr_get_tags(&r);
 	}
 	return sum;

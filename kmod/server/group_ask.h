@@ -83,6 +83,7 @@ struct kbr_group_ask {
  * @ask: the question whether the group's partition belongs to the transaction
  * @asking: it is not answered yet
  * @asked: how often it was asked
+ * @entered: the coordinator has added the partition (transaction.version 2)
  */
 struct kbr_txn_commit {
 	struct kbr_txn_who who;
@@ -92,6 +93,7 @@ struct kbr_txn_commit {
 	struct kbr_txn_ask ask;
 	bool asking;
 	unsigned int asked;
+	bool entered;
 };
 
 /** kbr_group_ask_start() - a handler's start(); the handler has its @group */

@@ -9,6 +9,13 @@
 /* How long the coordinator may take, until the client is told to ask again, ms */
 #define KBR_TXN_REQUEST_MS	2000
 
+void kbr_txn_get_who(struct kbr_wire_reader *r, struct kbr_txn_who *who)
+{
+	who->id = kbr_get_string(r);
+	who->producer_id = kbr_get_s64(r);
+	who->producer_epoch = kbr_get_s16(r);
+}
+
 bool kbr_txn_request_may(const struct kbr_request *req, const struct kbr_str *id)
 {
 	const struct kbr_client client = kbr_request_client(req);

@@ -34,7 +34,7 @@ struct kbr_txn_request_calls {
  * @deadline: when the client is told to ask again
  * @who: whose request
  * @timeout_ms: InitProducerId: transaction.timeout.ms
- * @next: InitProducerId: the answer
+ * @next: InitProducerId, EndTxn: the answer
  * @commit: EndTxn
  * @group: AddOffsetsToTxn
  * @topics: AddPartitionsToTxn: the body from its topics on
@@ -56,6 +56,8 @@ struct kbr_txn_request {
 	u32 count;
 };
 
+/** kbr_txn_get_who() - read transactional id, producer id and epoch */
+void kbr_txn_get_who(struct kbr_wire_reader *r, struct kbr_txn_who *who);
 /** kbr_txn_request_may() - may this client use transactional id @id? */
 bool kbr_txn_request_may(const struct kbr_request *req, const struct kbr_str *id);
 /** kbr_txn_request_alloc() - begin such a request: @req->priv; NULL on -ENOMEM */

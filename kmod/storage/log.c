@@ -628,8 +628,11 @@ static noinline int kbr_append_check_producers(struct kbr_log *log, struct kbr_l
 			kbr_producer_begin(log->producers);
 		begun = true;
 		err = kbr_producer_check(log->producers, batch, &hit);
-		if (!err && batch->attributes & KBR_BATCH_TRANSACTIONAL)
-			err = kbr_producer_check_txn(log->producers, batch, &append->txn_guard);
+		if (!err && batch->attributes & KBR_BATCH_TRANSACTIONAL) {
+			if (append->from_zero)
+				err = kbr_producer_check_first(log->producers, batch);
+			err = err ?: kbr_producer_check_txn(log->producers, batch, &append->txn_guard);
+		}
 		if (err == 1 && i == a->first) {
 			if (!i) {
 				append->base_offset = hit.base_offset;
@@ -729,14 +732,16 @@ static int kbr_append_make_room(struct kbr_log *log, struct kbr_log_appending *a
 	return a->end - 1 - seg->base > S32_MAX ? -EFBIG : 0;
 }
 
-/* A control batch lies in @seg; @buf is all of it. */
+/* A control batch lies in @seg; @buf is all of it. @given: kbr_append.marker */
 static void kbr_append_note_marker(struct kbr_log *log, struct kbr_segment *seg,
-				   const struct kbr_batch *batch, const void *buf)
+				   const struct kbr_batch *batch, const void *buf,
+				   const struct kbr_txn_marker *given)
 {
 	struct kbr_txn_marker marker;
 	bool known = kbr_txn_marker_parse(batch, buf, &marker) > 0;
 	s64 first;
 
+	marker.raised = given && given->raised;
 	if (kbr_producer_end(log->producers, batch, known ? &marker : NULL, &first) || first < 0 ||
 	    !known || marker.commit)
 		return;
@@ -767,7 +772,7 @@ static void kbr_append_note(struct kbr_log *log, struct kbr_segment *seg,
 		kbr_log_note_epoch_locked(log, batch->leader_epoch, min(batch->base_offset, begin));
 		if (batch->producer_id >= 0 && !kbr_append_need_producers(log)) {
 			if (unlikely(batch->attributes & KBR_BATCH_CONTROL))
-				kbr_append_note_marker(log, seg, batch, buf);
+				kbr_append_note_marker(log, seg, batch, buf, a->append->marker);
 			else
 				kbr_producer_update(log->producers, batch);
 		}

@@ -66,7 +66,7 @@ struct kbr_producer_batch {
  * @idle: in the table's list, latest append last
  * @id: producer id
  * @txn: its open transaction, or NULL
- * @changed: kbr_txn_open.changes when something of it was last appended
+ * @changed: kbr_txn_open.changes when something of it was last appended that voids guards
  * @timestamp: of what was last appended, -1 not known
  * @epoch: its epoch
  * @checked_epoch: epoch after the batches checked in this append
@@ -378,6 +378,13 @@ int kbr_producer_check_txn(struct kbr_producer_table *table, const struct kbr_ba
 }
 KBR_EXPORT_IF_KUNIT(kbr_producer_check_txn);
 
+int kbr_producer_check_first(const struct kbr_producer_table *table, const struct kbr_batch *batch)
+{
+	const struct kbr_producer *prod = kbr_producer_find(table, batch->producer_id);
+
+	return batch->base_sequence > 0 && (!prod || !prod->count) ? -EILSEQ : 0;
+}
+
 int kbr_producer_check_marker(struct kbr_producer_table *table, const struct kbr_txn_marker *marker)
 {
 	struct kbr_producer *prod = kbr_producer_get(table, marker->producer_id);
@@ -385,6 +392,8 @@ int kbr_producer_check_marker(struct kbr_producer_table *table, const struct kbr
 	if (!prod)
 		return -ENOMEM;
 	if (prod->known && marker->producer_epoch < prod->epoch)
+		return -EKEYEXPIRED;
+	if (marker->raised && prod->txn && marker->producer_epoch == prod->epoch)
 		return -EKEYEXPIRED;
 	if (marker->coordinator_epoch < prod->coordinator_epoch)
 		return -EKEYREVOKED;
@@ -459,7 +468,6 @@ static struct kbr_producer *kbr_producer_note(struct kbr_producer_table *table,
 		prod->count = 0;
 	}
 	prod->timestamp = batch->max_timestamp;
-	prod->changed = ++table->open->changes;
 	list_move_tail(&prod->idle, &table->idle);
 	return prod;
 }
@@ -493,6 +501,7 @@ int kbr_producer_update(struct kbr_producer_table *table, const struct kbr_batch
 
 	if (!prod)
 		return -ENOMEM;
+	prod->changed = ++table->open->changes;
 	if (batch->base_sequence >= 0)
 		kbr_producer_remember(prod, batch);
 	if (!(batch->attributes & KBR_BATCH_TRANSACTIONAL) || prod->txn)
@@ -509,6 +518,9 @@ int kbr_producer_end(struct kbr_producer_table *table, const struct kbr_batch *b
 	*first = -1;
 	if (!prod)
 		return -ENOMEM;
+	/* The first batch of the next transaction often waits for the coordinator meanwhile. */
+	if (!marker || !marker->raised)
+		prod->changed = ++table->open->changes;
 	if (marker)
 		prod->coordinator_epoch = max(prod->coordinator_epoch, marker->coordinator_epoch);
 	if (!prod->txn)

@@ -61,17 +61,25 @@ int kbr_producer_check(struct kbr_producer_table *table, const struct kbr_batch 
  *
  * A batch that comes late, after the marker, would open a transaction that nobody ends.
  * So whoever opens one has to ask its coordinator, between two calls with the same @guard:
- * it is void if anything else of the producer was appended meanwhile.
+ * it is void if anything else of the producer was appended meanwhile, except for a marker that
+ * is &kbr_txn_marker.raised.
  *
  * Return: 0; -ENOTCONN with a new @guard: ask, then try again; -ENOMEM.
  */
 int kbr_producer_check_txn(struct kbr_producer_table *table, const struct kbr_batch *batch,
 			   u64 *guard);
 /**
+ * kbr_producer_check_first() - in transaction.version 2 the first batch of each epoch has sequence 0
+ * @batch: kbr_producer_check() let it through, which accepts any if it knows none of the epoch
+ *
+ * Return: 0; -EILSEQ it has overtaken the first one.
+ */
+int kbr_producer_check_first(const struct kbr_producer_table *table, const struct kbr_batch *batch);
+/**
  * kbr_producer_check_marker() - may @marker be appended by a leader?
  *
- * Return: 0; -EKEYEXPIRED the producer's epoch is older than the known one; -EKEYREVOKED the
- * coordinator's is; -ENOMEM.
+ * Return: 0; -EKEYEXPIRED the producer's epoch is older than the known one, or the marker has come
+ * before and the next transaction is open; -EKEYREVOKED the coordinator's epoch is older; -ENOMEM.
  */
 int kbr_producer_check_marker(struct kbr_producer_table *table,
 			      const struct kbr_txn_marker *marker);

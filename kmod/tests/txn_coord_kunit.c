@@ -19,6 +19,7 @@
  * @producer_id: what it was given
  * @epoch: likewise
  * @sequence: of its next batch to partition 0 of "t"
+ * @v2: it writes as in transaction.version 2
  */
 struct kbr_tc {
 	struct kbr_test_server *ts;
@@ -26,6 +27,7 @@ struct kbr_tc {
 	s64 producer_id;
 	s16 epoch;
 	s32 sequence;
+	bool v2;
 };
 
 static struct kbr_test_server *kbr_tc_begin(struct kunit *test)
@@ -134,9 +136,25 @@ static s16 kbr_tc_code(struct kbr_test_request *tr)
 static s16 kbr_tc_end(struct kbr_tc *tc, s16 version, bool commit)
 {
 	struct kbr_test_request *tr = kbr_tc_request(tc, KBR_API_END_TXN, version);
+	s16 code, epoch;
+	s64 id;
 
 	kbr_put_bool(&tr->body, commit);
-	return kbr_tc_code(tr);
+	if (version < 5)
+		return kbr_tc_code(tr);
+	kbr_put_tags(&tr->body);
+	kbr_test_ask(tr);
+	kbr_get_s32(&tr->reply);
+	code = kbr_get_s16(&tr->reply);
+	id = kbr_get_s64(&tr->reply);
+	epoch = kbr_get_s16(&tr->reply);
+	kbr_test_expect_end(tr);
+	if (!code) {
+		tc->producer_id = id;
+		tc->epoch = epoch;
+		tc->sequence = 0;
+	}
+	return code;
 }
 
 static s16 kbr_tc_add_offsets(struct kbr_tc *tc, const char *group)
@@ -147,20 +165,31 @@ static s16 kbr_tc_add_offsets(struct kbr_tc *tc, const char *group)
 	return kbr_tc_code(tr);
 }
 
-/* A transactional record to partition @index of "t"; Kafka's error */
-static s16 kbr_tc_produce(struct kbr_tc *tc, s32 index)
+/* A Produce of @tc with @topics, which are yet to be written; @batch has one record */
+static struct kbr_test_request *kbr_tc_produce_begin(struct kbr_tc *tc, s16 version, s32 topics,
+						     struct kbr_test_batch *batch, s32 sequence)
 {
-	struct kbr_test_request *tr = kbr_test_request(tc->ts, KBR_API_PRODUCE, 8);
-	struct kbr_test_produced got;
-	struct kbr_test_batch batch;
+	struct kbr_test_request *tr = kbr_test_request(tc->ts, KBR_API_PRODUCE, version);
 
-	kbr_test_batch(&batch, "value", 1);
-	((struct kbr_batch_wire *)batch.buf)->attributes = cpu_to_be16(KBR_BATCH_TRANSACTIONAL);
-	kbr_test_batch_from(&batch, tc->producer_id, tc->epoch, index ? 0 : tc->sequence);
+	kbr_test_batch(batch, "value", 1);
+	((struct kbr_batch_wire *)batch->buf)->attributes = cpu_to_be16(KBR_BATCH_TRANSACTIONAL);
+	kbr_test_batch_from(batch, tc->producer_id, tc->epoch, sequence);
 	kbr_put_string(&tr->body, tc->id);
 	kbr_put_s16(&tr->body, KBR_ACKS_ALL);
 	kbr_put_s32(&tr->body, KBR_TEST_LONG_MS);
-	kbr_put_count(&tr->body, 1);
+	kbr_put_count(&tr->body, topics);
+	tr->topics = topics;
+	return tr;
+}
+
+/* A transactional record to partition @index of "t"; Kafka's error */
+static s16 kbr_tc_produce_in(struct kbr_tc *tc, s16 version, s32 index)
+{
+	struct kbr_test_produced got;
+	struct kbr_test_request *tr;
+	struct kbr_test_batch batch;
+
+	tr = kbr_tc_produce_begin(tc, version, 1, &batch, index ? 0 : tc->sequence);
 	kbr_test_produce_topic(tr, "t", 1);
 	kbr_test_produce_partition(tr, index, &batch);
 	kbr_test_ask(tr);
@@ -171,6 +200,11 @@ static s16 kbr_tc_produce(struct kbr_tc *tc, s32 index)
 	if (!got.error && !index)
 		tc->sequence++;
 	return got.error;
+}
+
+static s16 kbr_tc_produce(struct kbr_tc *tc, s32 index)
+{
+	return kbr_tc_produce_in(tc, tc->v2 ? 12 : 8, index);
 }
 
 /* Log end and last stable offset of partition 0 of "t" */
@@ -224,10 +258,10 @@ static enum kbr_txn_state kbr_tc_state(struct kbr_tc *tc)
 	return info.state;
 }
 
-/* Records that were ever appended to __transaction_state */
-static s64 kbr_tc_records(struct kbr_test_server *ts)
+/* Records that were ever appended to a topic, markers included */
+static s64 kbr_tc_records_in(struct kbr_test_server *ts, const char *name)
 {
-	struct kbr_topic *topic = kbr_test_topic(ts->tb, "__transaction_state");
+	struct kbr_topic *topic = kbr_test_topic(ts->tb, name);
 	s64 records = 0;
 	u32 i;
 
@@ -235,6 +269,11 @@ static s64 kbr_tc_records(struct kbr_test_server *ts)
 		records += kbr_log_end(&kbr_topic_partition(topic, i)->log);
 	kbr_topic_put(topic);
 	return records;
+}
+
+static s64 kbr_tc_records(struct kbr_test_server *ts)
+{
+	return kbr_tc_records_in(ts, "__transaction_state");
 }
 
 /* A whole transaction in every version of its requests */
@@ -542,7 +581,7 @@ static s16 kbr_tc_describe(struct kbr_tc *tc, s32 *partitions)
 /* WriteTxnMarkers, as an administrator aborts a transaction in partition @index of "t" */
 static s16 kbr_tc_write_marker(struct kbr_tc *tc, s16 epoch, s32 index)
 {
-	struct kbr_test_request *tr = kbr_test_request(tc->ts, KBR_API_WRITE_TXN_MARKERS, 1);
+	struct kbr_test_request *tr = kbr_test_request(tc->ts, KBR_API_WRITE_TXN_MARKERS, 1 + tc->v2);
 	struct kbr_wire_reader *r = &tr->reply;
 	s16 code;
 
@@ -556,6 +595,8 @@ static s16 kbr_tc_write_marker(struct kbr_tc *tc, s16 epoch, s32 index)
 	kbr_put_s32(&tr->body, index);
 	kbr_put_tags(&tr->body);
 	kbr_put_s32(&tr->body, 0);
+	if (tc->v2)
+		kbr_put_s8(&tr->body, 2);
 	kbr_put_tags(&tr->body);
 	kbr_put_tags(&tr->body);
 	kbr_test_ask(tr);
@@ -632,6 +673,310 @@ static void kbr_tc_test_own(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_tc_add_offsets(&tc, "group"), 53);
 	KUNIT_EXPECT_EQ(test, kbr_tc_end(&tc, 3, false), 53);
 	KUNIT_EXPECT_EQ(test, kbr_tc_state(&tc), KBR_TXN_ONGOING);
+	kbr_test_server_end(ts);
+}
+
+/* ---- transaction.version 2 ---- */
+
+/* TxnOffsetCommit for partition 0 of "t" */
+static s16 kbr_tc_commit_offset(struct kbr_tc *tc, s16 version)
+{
+	struct kbr_test_request *tr = kbr_test_request(tc->ts, KBR_API_TXN_OFFSET_COMMIT, version);
+	struct kbr_wire_writer *w = &tr->body;
+	s16 code;
+	int i;
+
+	kbr_put_string(w, tc->id);
+	kbr_put_string(w, "group");
+	kbr_put_s64(w, tc->producer_id);
+	kbr_put_s16(w, tc->epoch);
+	kbr_put_s32(w, -1);
+	kbr_put_string(w, "");
+	kbr_put_string(w, NULL);
+	kbr_put_count(w, 1);
+	kbr_put_string(w, "t");
+	kbr_put_count(w, 1);
+	kbr_put_s32(w, 0);
+	kbr_put_s64(w, 1);
+	kbr_put_s32(w, -1);
+	kbr_put_string(w, NULL);
+	for (i = 0; i < 3; i++)
+		kbr_put_tags(w);
+	kbr_test_ask(tr);
+	kbr_get_s32(&tr->reply);
+	kbr_get_count(&tr->reply);
+	KUNIT_EXPECT_EQ(tc->ts->test, kbr_test_read_topic(tr, "t"), 1);
+	kbr_get_s32(&tr->reply);
+	code = kbr_get_s16(&tr->reply);
+	kbr_test_release(tr);
+	return code;
+}
+
+/* EndTxn 5, and its repeat, which waits for the markers and must get the same answer */
+static void kbr_tc_end_twice(struct kbr_tc *tc, bool commit)
+{
+	struct kunit *test = tc->ts->test;
+	struct kbr_tc again = *tc;
+
+	KUNIT_ASSERT_EQ(test, kbr_tc_end(tc, 5, commit), 0);
+	KUNIT_EXPECT_EQ(test, kbr_tc_end(&again, 5, commit), 0);
+	KUNIT_EXPECT_EQ(test, again.producer_id, tc->producer_id);
+	KUNIT_EXPECT_EQ(test, again.epoch, tc->epoch);
+}
+
+/* Writes add their partitions, and each end raises the epoch. */
+static void kbr_tc_test_v2(struct kunit *test)
+{
+	struct kbr_test_server *ts = kbr_tc_begin(test);
+	struct kbr_tc tc = { .ts = ts, .id = "id", .v2 = true }, old;
+
+	KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 5, 60000, false), 0);
+	/* older versions add nothing */
+	KUNIT_EXPECT_EQ(test, kbr_tc_produce_in(&tc, 10, 0), 48);
+	KUNIT_EXPECT_EQ(test, kbr_tc_produce_in(&tc, 11, 0), 120);
+	KUNIT_EXPECT_EQ(test, kbr_tc_commit_offset(&tc, 4), 120);
+	KUNIT_EXPECT_EQ(test, kbr_tc_end(&tc, 5, true), 48);
+	KUNIT_ASSERT_EQ(test, kbr_tc_produce(&tc, 0), 0);
+	KUNIT_ASSERT_EQ(test, kbr_tc_produce_in(&tc, 13, 2), 0);
+	KUNIT_EXPECT_EQ(test, kbr_tc_commit_offset(&tc, 5), 0);
+	old = tc;
+	kbr_tc_end_twice(&tc, true);
+	KUNIT_EXPECT_EQ(test, tc.epoch, 1);
+	kbr_tc_expect_stable(ts, 2);
+
+	/* What comes late begins nothing, also where no marker says so. */
+	KUNIT_EXPECT_EQ(test, kbr_tc_produce(&old, 0), 47);
+	KUNIT_EXPECT_EQ(test, kbr_tc_produce(&old, 1), 47);
+	KUNIT_EXPECT_EQ(test, kbr_tc_commit_offset(&old, 5), 47);
+	KUNIT_EXPECT_EQ(test, kbr_tc_end(&old, 5, false), 48);
+	KUNIT_EXPECT_EQ(test, kbr_tc_state(&tc), KBR_TXN_COMPLETE_COMMIT);
+	/* The second batch does not overtake the first one. */
+	tc.sequence = 1;
+	KUNIT_EXPECT_EQ(test, kbr_tc_produce(&tc, 0), 45);
+	tc.sequence = 0;
+	KUNIT_ASSERT_EQ(test, kbr_tc_produce(&tc, 0), 0);
+	/* Neither the end of the last transaction nor its marker ends this one. */
+	KUNIT_EXPECT_EQ(test, kbr_tc_end(&old, 5, true), 90);
+	KUNIT_EXPECT_EQ(test, kbr_tc_write_marker(&tc, tc.epoch, 0), 47);
+	/* The next one waits for the markers. */
+	KUNIT_ASSERT_EQ(test, kbr_tc_end(&tc, 5, false), 0);
+	KUNIT_ASSERT_EQ(test, kbr_tc_produce(&tc, 0), 0);
+	kbr_tc_end_twice(&tc, true);
+	kbr_tc_expect_stable(ts, 6);
+
+	/* One without partitions can be aborted: its first batch may be on the way. */
+	old = tc;
+	kbr_tc_end_twice(&tc, false);
+	KUNIT_EXPECT_EQ(test, tc.epoch, 4);
+	KUNIT_EXPECT_EQ(test, kbr_tc_produce(&old, 0), 47);
+	kbr_test_server_restart(ts);
+	KUNIT_EXPECT_EQ(test, kbr_tc_end(&old, 5, false), 0);
+	KUNIT_EXPECT_EQ(test, old.epoch, 4);
+
+	/* A producer of the old protocol takes over. */
+	KUNIT_ASSERT_EQ(test, kbr_tc_produce(&tc, 0), 0);
+	old = tc;
+	tc.v2 = false;
+	KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 4, 60000, false), 0);
+	KUNIT_EXPECT_EQ(test, kbr_tc_end(&old, 5, false), 90);
+	KUNIT_ASSERT_EQ(test, kbr_tc_add(&tc, 3, 0), 0);
+	KUNIT_EXPECT_EQ(test, kbr_tc_produce(&tc, 0), 0);
+	KUNIT_EXPECT_EQ(test, kbr_tc_end(&tc, 4, true), 0);
+	kbr_tc_expect_stable(ts, 10);
+	kbr_test_server_end(ts);
+}
+
+/* After its time-out a transaction cannot be committed, but its producer can abort it and go on. */
+static void kbr_tc_test_v2_time(struct kunit *test)
+{
+	struct kbr_test_server *ts = kbr_tc_begin(test);
+	struct kbr_tc tc = { .ts = ts, .id = "id", .v2 = true };
+
+	KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 5, 50, false), 0);
+	KUNIT_ASSERT_EQ(test, kbr_tc_produce(&tc, 0), 0);
+	msleep(60);
+	kbr_tc_upkeep(ts, 0);
+	kbr_tc_expect_stable(ts, 2);
+	KUNIT_EXPECT_EQ(test, kbr_tc_produce(&tc, 0), 47);
+	KUNIT_EXPECT_EQ(test, kbr_tc_end(&tc, 5, true), 90);
+	KUNIT_EXPECT_EQ(test, kbr_tc_end(&tc, 5, false), 0);
+	KUNIT_EXPECT_EQ(test, tc.epoch, 1);
+	KUNIT_EXPECT_EQ(test, kbr_tc_produce(&tc, 0), 0);
+	kbr_test_server_end(ts);
+}
+
+/* As if @tc had written all transactions but its last one */
+static void kbr_tc_use_up(struct kbr_tc *tc)
+{
+	const struct kbr_str id = { .at = tc->id, .len = strlen(tc->id) };
+	struct kbr_txn *txn;
+	s16 code;
+
+	txn = kbr_txn_find(tc->ts->server.broker, &id, &code);
+	KUNIT_ASSERT_NOT_NULL(tc->ts->test, txn);
+	mutex_lock(&txn->lock);
+	txn->now.producer.epoch = KBR_TXN_EPOCH_LAST;
+	mutex_unlock(&txn->lock);
+	kbr_txn_put(txn);
+	tc->epoch = KBR_TXN_EPOCH_LAST;
+}
+
+/* After the last epoch comes another producer id, also if the broker restarts before it is noted. */
+static void kbr_tc_test_v2_last_epoch(struct kunit *test)
+{
+	struct kbr_test_server *ts = kbr_tc_begin(test);
+	struct kbr_tc tc = { .ts = ts, .id = "id", .v2 = true }, old;
+	s64 end = 0;
+	int round;
+
+	KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 5, 60000, false), 0);
+	for (round = 0; round < 4; round++) {
+		kbr_tc_use_up(&tc);
+		KUNIT_ASSERT_EQ(test, kbr_tc_produce(&tc, 0), 0);
+		old = tc;
+		/* Without its marker it stays as it was decided. */
+		if (round >= 2)
+			KUNIT_ASSERT_TRUE(test, kbr_ram_fail(ts->tb->dir, KBR_RAM_WRITE, 0, 1000,
+							     -ENOSPC, "t-0/"));
+		KUNIT_ASSERT_EQ(test, kbr_tc_end(&tc, 5, round % 2), 0);
+		KUNIT_EXPECT_NE(test, tc.producer_id, old.producer_id);
+		KUNIT_EXPECT_EQ(test, tc.epoch, 0);
+		if (round < 2)
+			kbr_tc_wait_stable(ts, end + 2);
+		else
+			KUNIT_EXPECT_TRUE(test, kbr_txn_state_ending(kbr_tc_state(&tc)));
+		kbr_test_server_restart(ts);
+		kbr_ram_heal(ts->tb->dir);
+		end = kbr_tc_wait_stable(ts, end + 2);
+		KUNIT_EXPECT_EQ(test, kbr_tc_produce(&old, 0), 47);
+		KUNIT_EXPECT_EQ(test, kbr_tc_end(&old, 5, round % 2), 0);
+		KUNIT_EXPECT_EQ(test, old.producer_id, tc.producer_id);
+		KUNIT_EXPECT_EQ(test, old.epoch, 0);
+	}
+
+	/* The epoch after the last one only fences: a transaction of it could not be aborted. */
+	KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 5, 50, false), 0);
+	kbr_tc_use_up(&tc);
+	KUNIT_ASSERT_EQ(test, kbr_tc_produce(&tc, 0), 0);
+	msleep(60);
+	kbr_tc_upkeep(ts, 0);
+	KUNIT_EXPECT_EQ(test, kbr_tc_end(&tc, 5, false), 90);
+	tc.epoch = S16_MAX;
+	KUNIT_EXPECT_EQ(test, kbr_tc_add(&tc, 3, 0), 90);
+	KUNIT_EXPECT_EQ(test, kbr_tc_init(&tc, 5, 50, false), 0);
+	KUNIT_EXPECT_EQ(test, tc.epoch, 0);
+	kbr_test_server_end(ts);
+}
+
+/* What Documentation/kafka.rst says a transaction costs: one Produce adds all its partitions together. */
+static void kbr_tc_test_v2_appends(struct kunit *test)
+{
+	struct kbr_test_server *ts = kbr_tc_begin(test);
+	struct kbr_tc tc = { .ts = ts, .id = "id", .v2 = true };
+	struct kbr_test_request *tr;
+	struct kbr_test_batch batch;
+	s32 round, i;
+
+	KUNIT_ASSERT_EQ(test, kbr_test_create(ts->tb, "u", 1, NULL, NULL), 0);
+	KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 5, 60000, false), 0);
+	for (round = 1; round <= 2; round++) {
+		tr = kbr_tc_produce_begin(&tc, 11 + round, 3, &batch, 0);
+		/* "t" has three */
+		kbr_test_produce_topic(tr, "t", 4);
+		for (i = 0; i < 4; i++)
+			kbr_test_produce_partition(tr, i, &batch);
+		kbr_test_produce_topic(tr, "none", 1);
+		kbr_test_produce_partition(tr, 0, &batch);
+		kbr_test_produce_topic(tr, "u", 1);
+		kbr_test_produce_partition(tr, 0, &batch);
+		kbr_test_ask(tr);
+		kbr_test_release(tr);
+		tc.sequence = 1;
+		KUNIT_ASSERT_EQ(test, kbr_tc_produce(&tc, 0), 0);
+		kbr_tc_end_twice(&tc, true);
+		/* the producer; and for each transaction its partitions, the decision, the end */
+		KUNIT_EXPECT_EQ(test, kbr_tc_records(ts), 1 + 3 * round);
+		KUNIT_EXPECT_EQ(test, kbr_tc_records_in(ts, "t"), (4 + 3) * round);
+		KUNIT_EXPECT_EQ(test, kbr_tc_records_in(ts, "u"), (1 + 1) * round);
+	}
+	kbr_test_server_end(ts);
+}
+
+/* One transaction of AddPartitionsToTxn 4, with partition @index of "t" */
+static void kbr_tc_put_question(struct kbr_wire_writer *w, const struct kbr_tc *tc, s32 index,
+				bool verify_only)
+{
+	kbr_put_string(w, tc->id);
+	kbr_put_s64(w, tc->producer_id);
+	kbr_put_s16(w, tc->epoch);
+	kbr_put_bool(w, verify_only);
+	kbr_put_count(w, 1);
+	kbr_put_string(w, "t");
+	kbr_put_count(w, 1);
+	kbr_put_s32(w, index);
+	kbr_put_tags(w);
+	kbr_put_tags(w);
+}
+
+static s16 kbr_tc_get_answer(struct kbr_wire_reader *r)
+{
+	s16 code;
+	int i;
+
+	kbr_get_string(r);
+	kbr_get_count(r);
+	kbr_get_string(r);
+	kbr_get_count(r);
+	kbr_get_s32(r);
+	code = kbr_get_s16(r);
+	for (i = 0; i < 3; i++)
+		kbr_get_tags(r);
+	return code;
+}
+
+/* Another broker adds and verifies partitions; an addition that must wait holds up no other for long. */
+static void kbr_tc_test_v2_peer(struct kunit *test)
+{
+	static const s16 codes[] = { 120, 51, 3, 90, 0 };
+	struct kbr_test_server *ts = kbr_tc_begin(test);
+	struct kbr_tc a = { .ts = ts, .id = "a", .v2 = true }, b = a, old;
+	struct kbr_test_request *tr;
+	int i, round;
+	s16 code;
+
+	b.id = "b";
+	KUNIT_ASSERT_EQ(test, kbr_tc_init(&a, 5, 60000, false), 0);
+	old = a;
+	KUNIT_ASSERT_EQ(test, kbr_tc_init(&a, 5, 60000, false), 0);
+	KUNIT_ASSERT_EQ(test, kbr_tc_init(&b, 5, 60000, false), 0);
+	KUNIT_ASSERT_EQ(test, kbr_tc_produce(&b, 0), 0);
+	KUNIT_ASSERT_TRUE(test, kbr_ram_fail(ts->tb->dir, KBR_RAM_WRITE, 0, 1000, -ENOSPC, "t-0/"));
+	KUNIT_ASSERT_EQ(test, kbr_tc_end(&b, 5, true), 0);
+	ts->conn.peer_id = 2;
+	/* On a slow machine the last one is not stored in time, either. */
+	for (round = 0, code = 51; code == 51 && round < 1000; round++) {
+		tr = kbr_test_request(ts, KBR_API_ADD_PARTITIONS_TO_TXN, 4);
+		kbr_put_count(&tr->body, ARRAY_SIZE(codes));
+		kbr_tc_put_question(&tr->body, &a, 2, true);
+		kbr_tc_put_question(&tr->body, &b, 1, false);
+		kbr_tc_put_question(&tr->body, &a, 3, false);
+		kbr_tc_put_question(&tr->body, &old, 2, false);
+		kbr_tc_put_question(&tr->body, &a, 1, false);
+		kbr_put_tags(&tr->body);
+		kbr_test_ask(tr);
+		kbr_get_s32(&tr->reply);
+		KUNIT_EXPECT_EQ(test, kbr_get_s16(&tr->reply), 0);
+		KUNIT_EXPECT_EQ(test, kbr_get_count(&tr->reply), (s32)ARRAY_SIZE(codes));
+		for (i = 0; i < ARRAY_SIZE(codes); i++) {
+			code = kbr_tc_get_answer(&tr->reply);
+			if (code != 51)
+				KUNIT_EXPECT_EQ(test, code, codes[i]);
+		}
+		kbr_test_expect_end(tr);
+	}
+	KUNIT_EXPECT_EQ(test, code, 0);
+	KUNIT_EXPECT_EQ(test, kbr_tc_produce_in(&a, 11, 1), 0);
+	kbr_ram_heal(ts->tb->dir);
 	kbr_test_server_end(ts);
 }
 
@@ -824,11 +1169,11 @@ static struct kbr_txn_letter *kbr_tc_question(struct kbr_broker *broker, struct 
 	struct kbr_wire_writer w;
 
 	letter = kbr_txn_post_question(broker, 2, &who,
-				       kbr_txn_set_add(NULL, items, ARRAY_SIZE(items)));
+				       kbr_txn_set_add(NULL, items, ARRAY_SIZE(items)), false);
 	if (!letter || !sent)
 		return letter;
 	kbr_wire_writer_init(&w, 1000, true);
-	kbr_txn_post_take(broker, 2, api->key, &w, sent);
+	kbr_txn_post_take(broker, 2, api->key, KBR_TXN_QUESTIONS_VERSION, &w, sent);
 	kbr_wire_reader_init(&r, w.buf, w.len, true);
 	WARN_ON(kbr_message_check(&r, api->request, KBR_TXN_QUESTIONS_VERSION));
 	kbr_wire_writer_free(&w);
@@ -900,6 +1245,11 @@ static struct kunit_case kbr_tc_cases[] = {
 	KUNIT_CASE(kbr_tc_test_memory),
 	KUNIT_CASE(kbr_tc_test_tools),
 	KUNIT_CASE(kbr_tc_test_own),
+	KUNIT_CASE(kbr_tc_test_v2),
+	KUNIT_CASE(kbr_tc_test_v2_time),
+	KUNIT_CASE(kbr_tc_test_v2_last_epoch),
+	KUNIT_CASE(kbr_tc_test_v2_appends),
+	KUNIT_CASE(kbr_tc_test_v2_peer),
 	KUNIT_CASE(kbr_tc_test_power),
 	KUNIT_CASE(kbr_tc_test_letters),
 	{}

@@ -317,15 +317,18 @@ void kbr_txns_forget(struct kbr_coord *coord, u32 index)
 
 /* ---- time ---- */
 
-int kbr_txn_abort_locked(struct kbr_txn *txn)
+int kbr_txn_abort_locked(struct kbr_txn *txn, bool fence)
 {
 	struct kbr_txn_status next = txn->now;
 
 	next.state = KBR_TXN_PREPARE_ABORT;
-	/* The markers carry the new epoch, which fences the producer. Nobody gets it. */
-	next.producer.epoch++;
-	next.producer.last_id = -1;
-	next.producer.last_epoch = -1;
+	kbr_txn_raise(&next);
+	/* The markers carry the new epoch. If nobody gets it, it fences the producer. */
+	if (fence || !txn->now.v2 || next.producer.epoch > KBR_TXN_EPOCH_LAST) {
+		next.v2 = false;
+		next.producer.last_id = -1;
+		next.producer.last_epoch = -1;
+	}
 	kbr_txn_set_get(next.set);
 	return kbr_txn_change_locked(txn, &next, NULL);
 }
@@ -342,7 +345,7 @@ static void kbr_txn_expire_locked(struct kbr_txn *txn, s64 now_ms)
 	if (txn->now.state == KBR_TXN_ONGOING) {
 		/* What fails is tried again the next time. */
 		if (kbr_clock_mono_ms() >= txn->deadline)
-			kbr_txn_abort_locked(txn);
+			kbr_txn_abort_locked(txn, false);
 		return;
 	}
 	/* Many clients make a new id at each start. */
@@ -395,6 +398,11 @@ bool kbr_txns_supported(const struct kbr_broker *broker)
 	       kbr_cluster_level(broker) >= KBR_CLUSTER_TXNS;
 }
 KBR_EXPORT_IF_KUNIT(kbr_txns_supported);
+
+bool kbr_txns_offer_v2(const struct kbr_broker *broker)
+{
+	return !kbr_cluster_is_member(broker) || kbr_cluster_level(broker) >= KBR_CLUSTER_TXNS_V2;
+}
 
 wait_queue_head_t *kbr_txns_wait_head(struct kbr_broker *broker)
 {

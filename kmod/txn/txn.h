@@ -55,6 +55,12 @@ void kbr_txns_upkeep(struct kbr_broker *broker, s64 now_ms);
 
 /** kbr_txns_supported() - may clients use transactions? In a cluster all brokers must support them */
 bool kbr_txns_supported(const struct kbr_broker *broker);
+/**
+ * kbr_txns_offer_v2() - should clients use transaction.version 2? In a cluster all brokers must serve it
+ *
+ * Its requests are served in any case: a client may have heard of it from a broker that knew it earlier.
+ */
+bool kbr_txns_offer_v2(const struct kbr_broker *broker);
 /** kbr_txns_ready() - as kbr_coord_ready(), with kbr_txns_wait_head() */
 int kbr_txns_ready(struct kbr_broker *broker, bool create);
 wait_queue_head_t *kbr_txns_wait_head(struct kbr_broker *broker);
@@ -158,6 +164,23 @@ s16 kbr_txn_add(struct kbr_broker *broker, struct kbr_txn_ask *ask, const struct
 /** kbr_txn_end() - commit or abort the transaction (EndTxn): 0 once that is certain */
 s16 kbr_txn_end(struct kbr_broker *broker, struct kbr_txn_ask *ask, const struct kbr_txn_who *who,
 		bool commit);
+/**
+ * kbr_txn_raise_end() - the same in transaction.version 2, where the end raises the epoch
+ * @next: out: producer id and epoch of the next transaction
+ */
+s16 kbr_txn_raise_end(struct kbr_broker *broker, struct kbr_txn_ask *ask,
+		      const struct kbr_txn_who *who, bool commit, struct kbr_txn_producer *next);
+/**
+ * kbr_txn_enter() - add partitions in transaction.version 2, whichever broker coordinates the id
+ *
+ * For their leader, before the first batch; an answer is also that of kbr_txn_verify(). Waits while the
+ * transaction before is ending. INVALID_REQUEST: the coordinator has an older version, and can only verify.
+ */
+s16 kbr_txn_enter(struct kbr_broker *broker, struct kbr_txn_ask *ask, const struct kbr_txn_who *who,
+		  struct kbr_txn_set *set);
+/** kbr_txn_enter_here() - the same, if this broker coordinates the id */
+s16 kbr_txn_enter_here(struct kbr_broker *broker, struct kbr_txn_ask *ask,
+		       const struct kbr_txn_who *who, const struct kbr_txn_set *set);
 /**
  * kbr_txn_verify() - does @item belong to the open transaction? TRANSACTION_ABORTABLE: it does not
  *

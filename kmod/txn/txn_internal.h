@@ -66,6 +66,9 @@ struct kbr_txns {
  * @start_ms: when the transaction began (wall clock), -1 none did
  * @update_ms: time of the record
  * @set: partitions of the transaction, a reference, or NULL
+ * @v2: a request of transaction.version 2 has led to it. If the transaction is ending or complete,
+ *	its end has raised the epoch, and the producer may go on with that one
+ * @next_id: while a transaction with the last epoch is ending: the next producer id; else -1
  */
 struct kbr_txn_status {
 	struct kbr_txn_producer producer;
@@ -74,6 +77,8 @@ struct kbr_txn_status {
 	s64 start_ms;
 	s64 update_ms;
 	struct kbr_txn_set *set;
+	bool v2;
+	s64 next_id;
 };
 
 /* Of an id without a record */
@@ -81,6 +86,7 @@ struct kbr_txn_status {
 	.producer = { .id = -1, .epoch = -1, .last_id = -1, .last_epoch = -1 }, \
 	.state = KBR_TXN_EMPTY, \
 	.start_ms = -1, \
+	.next_id = -1, \
 })
 
 /**
@@ -181,6 +187,26 @@ struct kbr_txn {
 	struct list_head gone;
 };
 
+/** kbr_txn_raise() - transaction.version 2: a transaction ends with the next epoch */
+static inline void kbr_txn_raise(struct kbr_txn_status *status)
+{
+	status->v2 = true;
+	status->producer.last_id = status->producer.id;
+	status->producer.last_epoch = status->producer.epoch++;
+}
+
+/** kbr_txn_successor() - who may use the id when the transaction of @status has ended */
+static inline struct kbr_txn_producer kbr_txn_successor(const struct kbr_txn_status *status)
+{
+	struct kbr_txn_producer producer = status->producer;
+
+	if (status->next_id >= 0) {
+		producer.id = status->next_id;
+		producer.epoch = 0;
+	}
+	return producer;
+}
+
 /* txn_own.c */
 /** kbr_txn_own_free() - free what is kept for the next transactions */
 void kbr_txn_own_free(struct kbr_txns *txns);
@@ -200,8 +226,11 @@ static inline size_t kbr_txns_reserve(const struct kbr_txns *txns)
 
 /** kbr_txn_wake_locked() - requests that wait for the id should ask again */
 void kbr_txn_wake_locked(struct kbr_txn *txn);
-/** kbr_txn_abort_locked() - abort the open transaction, whose producer is fenced */
-int kbr_txn_abort_locked(struct kbr_txn *txn);
+/**
+ * kbr_txn_abort_locked() - abort the open transaction, and raise the epoch
+ * @fence: its producer may not go on. One of the old protocol never may
+ */
+int kbr_txn_abort_locked(struct kbr_txn *txn, bool fence);
 /** kbr_txns_forget() - this broker no longer coordinates the ids of partition @index */
 void kbr_txns_forget(struct kbr_coord *coord, u32 index);
 

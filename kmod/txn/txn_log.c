@@ -44,7 +44,8 @@ void kbr_txn_change_put(struct kbr_txn_change *change)
 		kref_put(&change->ref, kbr_txn_change_release);
 }
 
-static void kbr_txn_encode(struct kbr_wire_writer *w, const struct kbr_txn_status *status)
+static void kbr_txn_encode(struct kbr_wire_writer *w, const struct kbr_txn_status *status,
+			   s64 previous_id)
 {
 	const struct kbr_txn_value value = {
 		.producer_id = status->producer.id,
@@ -54,6 +55,9 @@ static void kbr_txn_encode(struct kbr_wire_writer *w, const struct kbr_txn_statu
 		.topics = kbr_txn_set_topics(status->set),
 		.update_ms = status->update_ms,
 		.start_ms = status->start_ms,
+		.version = status->v2 ? KBR_TXN_VERSION_2 : 0,
+		.previous_id = previous_id,
+		.next_id = status->next_id,
 	};
 
 	kbr_txn_value_encode_head(w, &value);
@@ -132,7 +136,7 @@ static struct kbr_txn_change *kbr_txn_store_locked(struct kbr_txn *txn,
 	kbr_wire_writer_init(&value, KBR_TXN_RECORD_MAX, false);
 	kbr_txn_key_encode(&key, &txn->id);
 	if (next->state != KBR_TXN_DEAD)
-		kbr_txn_encode(&value, next);
+		kbr_txn_encode(&value, next, txn->now.producer.id);
 	err = txn->dead || !kbr_txn_leads(txn) ? -EREMOTE : key.err ?: value.err;
 	if (!err)
 		err = kbr_txn_append(txn, change, acks, &key, &value);
@@ -217,6 +221,8 @@ int kbr_txn_complete_locked(struct kbr_txn *txn)
 	next.state = next.state == KBR_TXN_PREPARE_COMMIT ? KBR_TXN_COMPLETE_COMMIT :
 							    KBR_TXN_COMPLETE_ABORT;
 	next.set = NULL;
+	next.producer = kbr_txn_successor(&next);
+	next.next_id = -1;
 	/* Whatever is synced next takes it along. */
 	change = kbr_txn_store_locked(txn, &next, KBR_ACKS_LEADER);
 	if (IS_ERR(change))
@@ -255,6 +261,20 @@ static int kbr_txn_load_set(struct kbr_txn_status *status, s32 topics, struct kb
 	return status->set ? 0 : -ENOMEM;
 }
 
+/* What a record of transaction.version 2 says besides: whose request would be a repeat of the end */
+static void kbr_txn_load_v2(struct kbr_txn_status *status, const struct kbr_txn_value *value)
+{
+	struct kbr_txn_producer *producer = &status->producer;
+
+	status->v2 = true;
+	if (value->state == KBR_TXN_EMPTY || value->state == KBR_TXN_ONGOING)
+		return;
+	if (kbr_txn_state_ending(value->state))
+		status->next_id = value->next_id;
+	producer->last_id = producer->epoch ? producer->id : value->previous_id;
+	producer->last_epoch = producer->epoch ? producer->epoch - 1 : KBR_TXN_EPOCH_LAST;
+}
+
 static int kbr_txn_load_record(struct kbr_coord *coord, u32 index, const struct kbr_batch *batch,
 			       const struct kbr_record *rec)
 {
@@ -283,6 +303,8 @@ static int kbr_txn_load_record(struct kbr_coord *coord, u32 index, const struct 
 		status.timeout_ms = value.timeout_ms;
 		status.start_ms = value.start_ms;
 		status.update_ms = value.update_ms;
+		if (value.version >= KBR_TXN_VERSION_2)
+			kbr_txn_load_v2(&status, &value);
 	}
 	txn = kbr_txn_get_in(txns, &id, true);
 	if (!txn) {

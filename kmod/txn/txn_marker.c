@@ -85,6 +85,7 @@ static void kbr_txn_marker(const struct kbr_txn *txn, struct kbr_txn_marker *mar
 		.producer_epoch = txn->now.producer.epoch,
 		.coordinator_epoch = kbr_txn_coordinator_epoch(txn),
 		.commit = txn->now.state == KBR_TXN_PREPARE_COMMIT,
+		.raised = txn->now.v2,
 	};
 }
 

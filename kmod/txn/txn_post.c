@@ -85,7 +85,8 @@ struct kbr_txn_letter *kbr_txn_post_markers(struct kbr_txn *txn, s32 to,
 }
 
 struct kbr_txn_letter *kbr_txn_post_question(struct kbr_broker *broker, s32 to,
-					     const struct kbr_txn_who *who, struct kbr_txn_set *set)
+					     const struct kbr_txn_who *who, struct kbr_txn_set *set,
+					     bool add)
 {
 	struct kbr_txn_letter *letter;
 
@@ -98,6 +99,7 @@ struct kbr_txn_letter *kbr_txn_post_question(struct kbr_broker *broker, s32 to,
 		return NULL;
 	}
 	letter->id.len = who->id.len;
+	letter->add = add;
 	letter->marker.producer_id = who->producer_id;
 	letter->marker.producer_epoch = who->producer_epoch;
 	kbr_txn_letter_queue(letter);
@@ -165,7 +167,8 @@ bool kbr_txn_post_waits(struct kbr_broker *broker, s32 to, s16 key)
 }
 KBR_EXPORT_IF_KUNIT(kbr_txn_post_waits);
 
-static void kbr_txn_letter_write(struct kbr_wire_writer *w, const struct kbr_txn_letter *letter)
+static void kbr_txn_letter_write(struct kbr_wire_writer *w, const struct kbr_txn_letter *letter,
+				 s16 version)
 {
 	const struct kbr_txn_marker *marker = &letter->marker;
 
@@ -173,17 +176,19 @@ static void kbr_txn_letter_write(struct kbr_wire_writer *w, const struct kbr_txn
 		kbr_put_str(w, &letter->id);
 	kbr_put_s64(w, marker->producer_id);
 	kbr_put_s16(w, marker->producer_epoch);
-	/* questions: only verify */
-	kbr_put_bool(w, letter->key == KBR_API_ADD_PARTITIONS_TO_TXN || marker->commit);
+	/* questions: verify_only */
+	kbr_put_bool(w, letter->key == KBR_API_ADD_PARTITIONS_TO_TXN ? !letter->add : marker->commit);
 	kbr_put_count(w, kbr_txn_set_topics(letter->set));
 	kbr_txn_set_encode(w, letter->set);
 	if (letter->key == KBR_API_WRITE_TXN_MARKERS)
 		kbr_put_s32(w, marker->coordinator_epoch);
+	if (letter->key == KBR_API_WRITE_TXN_MARKERS && version >= KBR_TXN_MARKERS_VERSION)
+		kbr_put_s8(w, marker->raised ? KBR_TXN_VERSION_2 : 0);
 	kbr_put_tags(w);
 }
 
-void kbr_txn_post_take(struct kbr_broker *broker, s32 to, s16 key, struct kbr_wire_writer *w,
-		       struct list_head *sent)
+void kbr_txn_post_take(struct kbr_broker *broker, s32 to, s16 key, s16 version,
+		       struct kbr_wire_writer *w, struct list_head *sent)
 {
 	struct kbr_txns *txns = broker->txns;
 	u32 partitions = 0, count = 0;
@@ -204,7 +209,7 @@ void kbr_txn_post_take(struct kbr_broker *broker, s32 to, s16 key, struct kbr_wi
 	}
 	kbr_put_count(w, count);
 	list_for_each_entry(letter, sent, node)
-		kbr_txn_letter_write(w, letter);
+		kbr_txn_letter_write(w, letter, version);
 	kbr_put_tags(w);
 }
 KBR_EXPORT_IF_KUNIT(kbr_txn_post_take);

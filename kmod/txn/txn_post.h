@@ -2,9 +2,9 @@
 /*
  * What the brokers of a cluster say to each other about transactions: coordinators
  * send markers to the leaders of partitions (WriteTxnMarkers), and leaders ask
- * coordinators which partitions belong to a transaction (AddPartitionsToTxn 4). Each is
- * a letter. The fetcher has the connections, and sends all letters that wait for a
- * broker in one request; see txn_post.c.
+ * coordinators which partitions belong to a transaction, or to add some
+ * (AddPartitionsToTxn 4). Each is a letter. The fetcher has the connections, and sends
+ * all letters that wait for a broker in one request; see txn_post.c.
  */
 #ifndef _KBR_TXN_TXN_POST_H
 #define _KBR_TXN_TXN_POST_H
@@ -22,7 +22,8 @@ struct kbr_txn_set;
 struct kbr_txn_who;
 
 /* Versions of both requests */
-#define KBR_TXN_MARKERS_VERSION		1
+#define KBR_TXN_MARKERS_VERSION_OLD	1
+#define KBR_TXN_MARKERS_VERSION		2
 #define KBR_TXN_QUESTIONS_VERSION	4
 
 /**
@@ -36,6 +37,7 @@ struct kbr_txn_who;
  * @since: when it was written (jiffies)
  * @queued: it was not sent yet (kbr_txns.post_lock)
  * @answered: @codes are there (release/acquire); then kbr_txns.answers is woken
+ * @add: a question: the partitions are to be added, not only verified
  * @txn: markers: whose, a reference; its work runs then
  * @id: a question: transactional id, owned
  * @marker: what the markers say; a question has the producer alone
@@ -52,6 +54,7 @@ struct kbr_txn_letter {
 	unsigned long since;
 	bool queued;
 	bool answered;
+	bool add;
 	struct kbr_txn *txn;
 	struct kbr_str id;
 	struct kbr_txn_marker marker;
@@ -68,9 +71,10 @@ struct kbr_txn_letter {
 struct kbr_txn_letter *kbr_txn_post_markers(struct kbr_txn *txn, s32 to,
 					    const struct kbr_txn_marker *marker,
 					    struct kbr_txn_set *set);
-/** kbr_txn_post_question() - ask broker @to whether @set belongs to the transaction of @who; likewise */
+/** kbr_txn_post_question() - ask broker @to whether @set belongs to the transaction of @who, or to @add it; likewise */
 struct kbr_txn_letter *kbr_txn_post_question(struct kbr_broker *broker, s32 to,
-					     const struct kbr_txn_who *who, struct kbr_txn_set *set);
+					     const struct kbr_txn_who *who, struct kbr_txn_set *set,
+					     bool add);
 /** kbr_txn_letter_recall() - take @letter out of the queue; false: it was sent already */
 bool kbr_txn_letter_recall(struct kbr_txn_letter *letter);
 /** kbr_txn_letter_answered() - are there @letter->codes? */
@@ -89,8 +93,8 @@ void kbr_txn_post_stop(struct kbr_broker *broker);
 /** kbr_txn_post_waits() - is there something to say to @to? */
 bool kbr_txn_post_waits(struct kbr_broker *broker, s32 to, s16 key);
 /** kbr_txn_post_take() - write the body of the next request to @to; its letters go to @sent */
-void kbr_txn_post_take(struct kbr_broker *broker, s32 to, s16 key, struct kbr_wire_writer *w,
-		       struct list_head *sent);
+void kbr_txn_post_take(struct kbr_broker *broker, s32 to, s16 key, s16 version,
+		       struct kbr_wire_writer *w, struct list_head *sent);
 /**
  * kbr_txn_post_answered() - the answer to @sent
  *

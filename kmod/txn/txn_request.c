@@ -123,15 +123,24 @@ static bool kbr_txn_has_room(struct kbr_txn_ask *ask)
 	return false;
 }
 
+static s16 kbr_txn_take_id(struct kbr_txn_ask *ask, s64 *id)
+{
+	struct kbr_broker *broker = ask->txn->txns->broker;
+	int err = kbr_producer_id_take(broker, id);
+
+	return err == -EAGAIN ? kbr_txn_wait_for(ask, &broker->producer_ids->wait) :
+				kbr_txn_code(ask, err);
+}
+
 /* ---- InitProducerId ---- */
 
 static s16 kbr_txn_init_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who *who,
 			       s32 timeout_ms, struct kbr_txn_producer *answer)
 {
 	struct kbr_txn *txn = ask->txn;
-	struct kbr_broker *broker = txn->txns->broker;
 	struct kbr_txn_status next = KBR_TXN_NOTHING;
 	enum kbr_txn_init how;
+	s16 code;
 	int err;
 
 	how = kbr_txn_init_next(&txn->now.producer, who->producer_id, who->producer_epoch,
@@ -143,16 +152,15 @@ static s16 kbr_txn_init_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who
 		return KBR_KAFKA_NONE;
 	}
 	if (txn->now.state == KBR_TXN_ONGOING) {
-		err = kbr_txn_abort_locked(txn);
+		err = kbr_txn_abort_locked(txn, true);
 		return err ? kbr_txn_code(ask, err) : kbr_txn_wait_for(ask, &txn->wait);
 	}
 	if (!kbr_txn_has_room(ask))
 		return KBR_TXN_WAIT;
 	if (how == KBR_TXN_INIT_NEW_ID || next.producer.id < 0) {
-		err = kbr_producer_id_take(broker, &next.producer.id);
-		if (err)
-			return err == -EAGAIN ? kbr_txn_wait_for(ask, &broker->producer_ids->wait) :
-						kbr_txn_code(ask, err);
+		code = kbr_txn_take_id(ask, &next.producer.id);
+		if (code)
+			return code;
 	}
 	next.timeout_ms = timeout_ms;
 	return kbr_txn_code(ask, kbr_txn_change_locked(txn, &next, &ask->change));
@@ -189,11 +197,13 @@ static s16 kbr_txn_check_locked(const struct kbr_txn *txn, const struct kbr_txn_
 
 	if (now->epoch < 0 || now->id != who->producer_id)
 		return KBR_KAFKA_INVALID_PRODUCER_ID_MAPPING;
-	return now->epoch == who->producer_epoch ? 0 : KBR_KAFKA_PRODUCER_FENCED;
+	/* The epoch after the last one only fences: no transaction of it could be aborted. */
+	return now->epoch == who->producer_epoch && now->epoch <= KBR_TXN_EPOCH_LAST ? 0 :
+	       KBR_KAFKA_PRODUCER_FENCED;
 }
 
 static s16 kbr_txn_add_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who *who,
-			      struct kbr_txn_item *items, u32 count)
+			      const struct kbr_txn_item *items, u32 count, bool v2)
 {
 	struct kbr_txn *txn = ask->txn;
 	struct kbr_txn_status next = txn->now;
@@ -204,7 +214,7 @@ static s16 kbr_txn_add_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who 
 		return code;
 	if (!kbr_txn_has_room(ask))
 		return KBR_TXN_WAIT;
-	next.set = kbr_txn_set_add(open ? next.set : NULL, items, count);
+	next.set = kbr_txn_set_merge(open ? next.set : NULL, items, count);
 	if (!next.set)
 		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	if (open && next.set->count == txn->now.set->count) {
@@ -220,6 +230,7 @@ static s16 kbr_txn_add_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who 
 		return code;
 	}
 	next.state = KBR_TXN_ONGOING;
+	next.v2 = v2;
 	if (!open)
 		next.start_ms = kbr_clock_now_ms();
 	return kbr_txn_code(ask, kbr_txn_change_locked(txn, &next, &ask->change));
@@ -231,9 +242,23 @@ s16 kbr_txn_add(struct kbr_broker *broker, struct kbr_txn_ask *ask, const struct
 	bool done;
 	s16 code = kbr_txn_ask_lock(broker, ask, &who->id, false, &done);
 
-	return done ? code : kbr_txn_ask_unlock(ask, kbr_txn_add_locked(ask, who, items, count));
+	if (done)
+		return code;
+	kbr_txn_items_sort(items, count);
+	return kbr_txn_ask_unlock(ask, kbr_txn_add_locked(ask, who, items, count, false));
 }
 KBR_EXPORT_IF_KUNIT(kbr_txn_add);
+
+s16 kbr_txn_enter_here(struct kbr_broker *broker, struct kbr_txn_ask *ask,
+		       const struct kbr_txn_who *who, const struct kbr_txn_set *set)
+{
+	bool done;
+	s16 code = kbr_txn_ask_lock(broker, ask, &who->id, false, &done);
+
+	if (done)
+		return code;
+	return kbr_txn_ask_unlock(ask, kbr_txn_add_locked(ask, who, set->items, set->count, true));
+}
 
 static s16 kbr_txn_end_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who *who, bool commit)
 {
@@ -246,6 +271,7 @@ static s16 kbr_txn_end_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who 
 	switch (kbr_txn_end_in(next.state, commit)) {
 	case KBR_TXN_END_BEGIN:
 		next.state = commit ? KBR_TXN_PREPARE_COMMIT : KBR_TXN_PREPARE_ABORT;
+		next.v2 = false;
 		kbr_txn_set_get(next.set);
 		return kbr_txn_code(ask, kbr_txn_change_locked(txn, &next, &ask->change));
 	case KBR_TXN_END_DONE:
@@ -265,7 +291,57 @@ s16 kbr_txn_end(struct kbr_broker *broker, struct kbr_txn_ask *ask, const struct
 }
 KBR_EXPORT_IF_KUNIT(kbr_txn_end);
 
-/* ---- verification ---- */
+static s16 kbr_txn_raise_end_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who *who,
+				    bool commit, struct kbr_txn_producer *answer)
+{
+	struct kbr_txn *txn = ask->txn;
+	struct kbr_txn_status next = txn->now;
+	s16 code;
+
+	if (next.producer.epoch < 0)
+		return KBR_KAFKA_INVALID_PRODUCER_ID_MAPPING;
+	switch (kbr_txn_end_v2(next.state, &next.producer, next.v2, who->producer_id,
+			       who->producer_epoch, commit)) {
+	case KBR_TXN_END_BEGIN:
+		break;
+	case KBR_TXN_END_DONE:
+		*answer = next.producer;
+		return KBR_KAFKA_NONE;
+	case KBR_TXN_END_FENCED:
+		return kbr_txn_check_locked(txn, who);
+	default:
+		return KBR_KAFKA_INVALID_TXN_STATE;
+	}
+	if (next.state != KBR_TXN_ONGOING) {
+		/* It gives no room back. */
+		if (!kbr_txn_has_room(ask))
+			return KBR_TXN_WAIT;
+		next.start_ms = kbr_clock_now_ms();
+		next.set = NULL;
+	}
+	code = next.producer.epoch == KBR_TXN_EPOCH_LAST ? kbr_txn_take_id(ask, &next.next_id) : 0;
+	if (code)
+		return code;
+	next.state = commit ? KBR_TXN_PREPARE_COMMIT : KBR_TXN_PREPARE_ABORT;
+	kbr_txn_raise(&next);
+	kbr_txn_set_get(next.set);
+	return kbr_txn_code(ask, kbr_txn_change_locked(txn, &next, &ask->change));
+}
+
+s16 kbr_txn_raise_end(struct kbr_broker *broker, struct kbr_txn_ask *ask,
+		      const struct kbr_txn_who *who, bool commit, struct kbr_txn_producer *next)
+{
+	bool done;
+	s16 code = kbr_txn_ask_lock(broker, ask, &who->id, false, &done);
+
+	if (!done)
+		code = kbr_txn_ask_unlock(ask, kbr_txn_raise_end_locked(ask, who, commit, next));
+	else if (!code)
+		*next = kbr_txn_successor(&ask->change->status);
+	return code;
+}
+
+/* ---- what the leaders of partitions ask ---- */
 
 s16 kbr_txn_verify_here(struct kbr_broker *broker, const struct kbr_txn_who *who,
 			const struct kbr_txn_item *item)
@@ -291,25 +367,13 @@ s16 kbr_txn_verify_here(struct kbr_broker *broker, const struct kbr_txn_who *who
 }
 KBR_EXPORT_IF_KUNIT(kbr_txn_verify_here);
 
-s16 kbr_txn_verify(struct kbr_broker *broker, struct kbr_txn_ask *ask,
-		   const struct kbr_txn_who *who, const struct kbr_txn_item *item)
+/* What another broker says to @ask->letter; that is gone then */
+static s16 kbr_txn_read_answer(struct kbr_broker *broker, struct kbr_txn_ask *ask)
 {
-	struct kbr_txn_item copy = *item;
-	struct kbr_txn_set *set;
 	s16 code;
-	s32 id;
 
-	if (!ask->letter) {
-		if (kbr_txns_coordinator(broker, &who->id, &id))
-			return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
-		if (id == READ_ONCE(broker->id))
-			return kbr_txn_verify_here(broker, who, item);
-		set = kbr_txn_set_add(NULL, &copy, 1);
-		if (set)
-			ask->letter = kbr_txn_post_question(broker, id, who, set);
-		if (!ask->letter)
-			return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
-	}
+	if (!ask->letter)
+		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	if (!kbr_txn_letter_answered(ask->letter))
 		return kbr_txn_wait_for(ask, &broker->txns->answers);
 	code = ask->letter->codes[0];
@@ -317,4 +381,58 @@ s16 kbr_txn_verify(struct kbr_broker *broker, struct kbr_txn_ask *ask,
 	ask->letter = NULL;
 	return code;
 }
+
+s16 kbr_txn_verify(struct kbr_broker *broker, struct kbr_txn_ask *ask,
+		   const struct kbr_txn_who *who, const struct kbr_txn_item *item)
+{
+	struct kbr_txn_set *set;
+	s32 id;
+
+	if (!ask->letter) {
+		if (kbr_txns_coordinator(broker, &who->id, &id))
+			return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+		if (id == READ_ONCE(broker->id))
+			return kbr_txn_verify_here(broker, who, item);
+		set = kbr_txn_set_merge(NULL, item, 1);
+		if (set)
+			ask->letter = kbr_txn_post_question(broker, id, who, set, false);
+	}
+	return kbr_txn_read_answer(broker, ask);
+}
 KBR_EXPORT_IF_KUNIT(kbr_txn_verify);
+
+static s16 kbr_txn_enter_once(struct kbr_broker *broker, struct kbr_txn_ask *ask,
+			      const struct kbr_txn_who *who, struct kbr_txn_set *set)
+{
+	s16 code;
+	s32 id;
+
+	if (ask->letter)
+		return kbr_txn_read_answer(broker, ask);
+	if (!ask->change) {
+		if (kbr_txns_coordinator(broker, &who->id, &id))
+			return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+		if (id != READ_ONCE(broker->id)) {
+			ask->letter = kbr_txn_post_question(broker, id, who, kbr_txn_set_get(set), true);
+			return kbr_txn_read_answer(broker, ask);
+		}
+	}
+	code = kbr_txn_enter_here(broker, ask, who, set);
+	/* The caller may ask about others, and may still be in the id's wait queue. */
+	if (code != KBR_TXN_WAIT) {
+		kbr_txn_change_put(ask->change);
+		ask->change = NULL;
+	}
+	return code;
+}
+
+s16 kbr_txn_enter(struct kbr_broker *broker, struct kbr_txn_ask *ask, const struct kbr_txn_who *who,
+		  struct kbr_txn_set *set)
+{
+	s16 code = kbr_txn_enter_once(broker, ask, who, set);
+
+	/* Another broker has waited for a while, and had to answer the questions of others. */
+	if (code == KBR_KAFKA_CONCURRENT_TRANSACTIONS)
+		code = kbr_txn_enter_once(broker, ask, who, set);
+	return code;
+}

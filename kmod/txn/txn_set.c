@@ -46,8 +46,13 @@ static const struct kbr_txn_item *kbr_txn_merge_next(struct kbr_txn_merge *merge
 	return item;
 }
 
-struct kbr_txn_set *kbr_txn_set_add(const struct kbr_txn_set *set, struct kbr_txn_item *more,
-				    u32 count)
+void kbr_txn_items_sort(struct kbr_txn_item *items, u32 count)
+{
+	sort(items, count, sizeof(*items), kbr_txn_item_cmp, NULL);
+}
+
+struct kbr_txn_set *kbr_txn_set_merge(const struct kbr_txn_set *set,
+				      const struct kbr_txn_item *more, u32 count)
 {
 	const struct kbr_txn_merge both = {
 		.at = { set ? set->items : NULL, more },
@@ -60,7 +65,6 @@ struct kbr_txn_set *kbr_txn_set_add(const struct kbr_txn_set *set, struct kbr_tx
 	u32 items = 0;
 	char *at;
 
-	sort(more, count, sizeof(*more), kbr_txn_item_cmp, NULL);
 	for (last = NULL; (item = kbr_txn_merge_next(&merge, last)); last = item, items++)
 		if (!last || kbr_str_cmp(&item->topic, &last->topic))
 			text += item->topic.len + 1;
@@ -87,6 +91,13 @@ struct kbr_txn_set *kbr_txn_set_add(const struct kbr_txn_set *set, struct kbr_tx
 		at += item->topic.len + 1;
 	}
 	return sum;
+}
+
+struct kbr_txn_set *kbr_txn_set_add(const struct kbr_txn_set *set, struct kbr_txn_item *more,
+				    u32 count)
+{
+	kbr_txn_items_sort(more, count);
+	return kbr_txn_set_merge(set, more, count);
 }
 KBR_EXPORT_IF_KUNIT(kbr_txn_set_add);
 

@@ -41,6 +41,11 @@ struct kbr_txn_set {
  */
 struct kbr_txn_set *kbr_txn_set_add(const struct kbr_txn_set *set, struct kbr_txn_item *more,
 				    u32 count);
+/** kbr_txn_set_merge() - the same, if @more is sorted already */
+struct kbr_txn_set *kbr_txn_set_merge(const struct kbr_txn_set *set,
+				      const struct kbr_txn_item *more, u32 count);
+/** kbr_txn_items_sort() - into the order of sets */
+void kbr_txn_items_sort(struct kbr_txn_item *items, u32 count);
 /** kbr_txn_set_find() - number of @item in @set, which may be NULL; -1: it is not there */
 s32 kbr_txn_set_find(const struct kbr_txn_set *set, const struct kbr_txn_item *item);
 /** kbr_txn_set_topics() - topics of @set, which may be NULL */

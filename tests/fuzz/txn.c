@@ -45,6 +45,7 @@ static void fuzz_topics(struct kbr_wire_writer *w, struct kbr_wire_reader *r, in
 			FUZZ_HOLDS(partition >= 0);
 			kbr_put_s32(w, partition);
 		}
+		kbr_put_tags(w);
 		FUZZ_HOLDS(!partitions.bad);
 	}
 }
@@ -69,7 +70,9 @@ static void fuzz_value(const uint8_t *data, size_t size)
 	FUZZ_HOLDS(again.producer_id == value.producer_id && again.state == value.state);
 	FUZZ_HOLDS(again.producer_epoch == value.producer_epoch && again.topics == value.topics);
 	FUZZ_HOLDS(again.update_ms == value.update_ms && again.start_ms == value.start_ms);
-	FUZZ_HOLDS(again.timeout_ms == value.timeout_ms);
+	FUZZ_HOLDS(again.timeout_ms == value.timeout_ms && again.version == value.version);
+	FUZZ_HOLDS(!value.version ||
+		   (again.previous_id == value.previous_id && again.next_id == value.next_id));
 	kbr_wire_writer_free(&w);
 }
 

@@ -9,6 +9,7 @@ import json
 from cluster_nodes import PORT, Producer, check_readback, run, whole
 from device_lib import say, wait_for
 from listener_client import Connection, string
+from txn_client import transaction_version
 
 FIND_COORDINATOR = 10
 OFFSETS = "__consumer_offsets"
@@ -77,8 +78,10 @@ def main(nodes):
     say(refused(nodes[1], "topic", "undelete", "gone"), "and deleted topics do not come back")
     say(refused(nodes[1], "user", "remove", "alice"), "and there are no users")
     say(refused(nodes[1], "quota", "set", "--cgroup", "/a", "--producer-byte-rate", "1M"), "and no quotas")
+    say(not transaction_version((nodes[1].address, PORT)), "nor is transaction.version announced")
     say(make_offsets(nodes) and not compacted(nodes[0], OFFSETS), "committed offsets are not compacted")
     say(wait_for(lambda: raised(nodes[2])) and "cluster level 4" in cluster(nodes[1], "status"), "it is upgraded")
+    say(wait_for(lambda: all(transaction_version((node.address, PORT)) == 2 for node in nodes)), "all announce transaction.version 2")
 
     for argv in new:
         nodes[1].run(*argv)

@@ -128,16 +128,52 @@ static void test_values(void)
 	kbr_wire_writer_free(&w);
 }
 
+/* What Kafka 4.3 writes when a transaction with the last epoch is being committed */
+static const u8 value_tagged[] = {
+	0, 1, 0, 0, 0, 0, 0, 0, 0, 7, 0x7f, 0xff, 0, 0, 0xea, 0x60, 2,
+	2, 2, 't', 2, 0, 0, 0, 3, 0,
+	0, 0, 0, 0, 0, 0, 0, 9, 0, 0, 0, 0, 0, 0, 0, 8,
+	3, 0, 8, 0, 0, 0, 0, 0, 0, 0, 7, 1, 8, 0, 0, 0, 0, 0, 0, 0, 11, 2, 2, 0, 2,
+};
+
+static void test_tags(void)
+{
+	struct kbr_txn_value value = {
+		.producer_id = 7, .producer_epoch = 32767, .timeout_ms = 60000,
+		.state = KBR_TXN_PREPARE_COMMIT, .topics = 1, .update_ms = 9, .start_ms = 8,
+		.version = KBR_TXN_VERSION_2, .previous_id = 7, .next_id = 11,
+	};
+	struct kbr_wire_reader r;
+	struct kbr_wire_writer w;
+
+	kbr_wire_writer_init(&w, 100, false);
+	kbr_txn_value_encode_head(&w, &value);
+	kbr_put_string(&w, "t");
+	kbr_put_count(&w, 1);
+	kbr_put_s32(&w, 3);
+	kbr_put_tags(&w);
+	kbr_txn_value_encode_tail(&w, &value);
+	expect_bytes(w.buf, w.len, value_tagged, sizeof(value_tagged));
+	expect_eq(kbr_txn_value_decode(&value, &r, value_v1, sizeof(value_v1)), 0);
+	expect(value.previous_id == 6 && value.next_id == -1 && !value.version);
+	expect_eq(kbr_txn_value_decode(&value, &r, w.buf, w.len), 0);
+	expect(value.previous_id == 7 && value.next_id == 11 && value.version == 2);
+	tap_context("a field that is too short for its type");
+	w.buf[w.len - 3] = 1;
+	expect_eq(kbr_txn_value_decode(&value, &r, w.buf, w.len - 1), -EBADMSG);
+	kbr_wire_writer_free(&w);
+}
+
 /* A row for each state that an id leaves, with a letter for each state that may follow */
 static void test_states(void)
 {
 	static const char * const rows[KBR_TXN_STATES] = {
-		[KBR_TXN_EMPTY]			= "yy....y",
+		[KBR_TXN_EMPTY]			= "yy.y..y",
 		[KBR_TXN_ONGOING]		= ".yyy...",
 		[KBR_TXN_PREPARE_COMMIT]	= "....y..",
 		[KBR_TXN_PREPARE_ABORT]		= ".....y.",
-		[KBR_TXN_COMPLETE_COMMIT]	= "yy....y",
-		[KBR_TXN_COMPLETE_ABORT]	= "yy....y",
+		[KBR_TXN_COMPLETE_COMMIT]	= "yy.y..y",
+		[KBR_TXN_COMPLETE_ABORT]	= "yy.y..y",
 		[KBR_TXN_DEAD]			= ".......",
 	};
 	struct kbr_str name;
@@ -170,6 +206,35 @@ static void test_end(void)
 	for (state = 0; state < KBR_TXN_STATES; state++)
 		for (commit = 0; commit < 2; commit++)
 			expect_eq(kbr_txn_end_in(state, commit), rows[state][commit]);
+}
+
+static void test_end_v2(void)
+{
+	/* Begin, done, invalid or fenced: abort and commit of the epoch before, then of the present one */
+	static const char * const rows[KBR_TXN_STATES] = {
+		[KBR_TXN_EMPTY]			= "ffbi",
+		[KBR_TXN_ONGOING]		= "ffbb",
+		[KBR_TXN_COMPLETE_COMMIT]	= "idbi",
+		[KBR_TXN_COMPLETE_ABORT]	= "dfbi",
+	};
+	const struct kbr_txn_producer now = { 7, 5, 7, 4 }, next = { 8, 0, 7, 32766 };
+	const struct kbr_txn_producer fenced = { 7, 32767, -1, -1 };
+	int state, i;
+
+	for (state = 0; state < KBR_TXN_STATES; state++) {
+		for (i = 0; rows[state] && i < 4; i++) {
+			tap_context("%s, column %d", kbr_txn_state_name(state), i);
+			expect_eq("bdif"[kbr_txn_end_v2(state, &now, true, 7, 4 + i / 2, i % 2)],
+				  rows[state][i]);
+			expect_eq("bdif"[kbr_txn_end_v2(state, &next, true, 7 + i / 2,
+							i / 2 ? 0 : 32766, i % 2)], rows[state][i]);
+			expect_eq(kbr_txn_end_v2(state, &now, false, 7, 4, i % 2), KBR_TXN_END_FENCED);
+			expect_eq(kbr_txn_end_v2(state, &now, true, 6, 4 + i / 2, i % 2),
+				  KBR_TXN_END_FENCED);
+			expect_eq(kbr_txn_end_v2(state, &fenced, false, 7, 32767, i % 2),
+				  KBR_TXN_END_FENCED);
+		}
+	}
 }
 
 static void test_init(void)
@@ -210,8 +275,10 @@ static void test_init(void)
 const struct tap_case txn_record_cases[] = {
 	{ "transactions: keys", test_keys },
 	{ "transactions: values of both versions", test_values },
+	{ "transactions: tagged fields", test_tags },
 	{ "transactions: which state follows which", test_states },
 	{ "transactions: what EndTxn does", test_end },
+	{ "transactions: what EndTxn does in version 2", test_end_v2 },
 	{ "transactions: what InitProducerId does", test_init },
 	{ NULL, NULL }
 };

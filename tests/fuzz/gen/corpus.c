@@ -126,12 +126,16 @@ static void save_txns(const char *top)
 		.topics = 1, .update_ms = 9, .start_ms = 8,
 	};
 	const struct kbr_txn_value empty = { .producer_id = 7, .start_ms = -1 };
+	const struct kbr_txn_value tagged = {
+		.producer_id = 7, .producer_epoch = 32767, .state = KBR_TXN_PREPARE_ABORT,
+		.version = KBR_TXN_VERSION_2, .previous_id = 7, .next_id = 8,
+	};
 	const struct kbr_str id = TEXT("id"), topic = TEXT("topic");
 	struct kbr_wire_writer w;
 	int number;
 
-	for (number = 0; number < 3; number++) {
-		const struct kbr_txn_value *this = number == 1 ? &value : &empty;
+	for (number = 0; number < 4; number++) {
+		const struct kbr_txn_value *this = number == 1 ? &value : number == 3 ? &tagged : &empty;
 
 		kbr_wire_writer_init(&w, SIZE_MAX, false);
 		if (!number)

@@ -1,0 +1,283 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * AddPartitionsToTxn 4: the leader of partitions asks the coordinator about any number
+ * of transactions. It either verifies that partitions belong to one, or adds them
+ * (transaction.version 2). All additions of a request begin together and share a sync.
+ *
+ * The leader sends its next request only after this one's response. So an addition that
+ * takes long is answered with CONCURRENT_TRANSACTIONS, and the leader asks again.
+ */
+#include <linux/mm.h>
+#include <linux/overflow.h>
+
+#include "server/api_txn_peer.h"
+#include "server/txn_ask.h"
+
+/* How long an addition may hold up the other questions of its broker, ms */
+#define KBR_TXN_PEER_MS		100
+/* Transactions in one request, and partitions of each */
+#define KBR_TXN_PEER_MAX	KBR_FETCH_PARTITIONS_MAX
+
+/**
+ * struct kbr_txn_addition - partitions that are added to one transaction
+ * @who: its producer
+ * @set: the partitions, a reference
+ * @ask: where the coordinator is with them
+ * @code: its answer, or KBR_TXN_WAIT
+ */
+struct kbr_txn_addition {
+	struct kbr_txn_who who;
+	struct kbr_txn_set *set;
+	struct kbr_txn_ask ask;
+	s16 code;
+};
+
+/**
+ * struct kbr_txn_peer - such a request under way
+ * @deadline: when it is answered at the latest
+ * @entries: of its waiter, one for each of @additions
+ * @count: entries of @additions in use
+ * @additions: in the order of the request
+ */
+struct kbr_txn_peer {
+	ktime_t deadline;
+	struct kbr_waiter_entry *entries;
+	u32 count;
+	struct kbr_txn_addition additions[];
+};
+
+/* Read the topics of one transaction into @items, unless that is NULL; how many partitions they have */
+static u32 kbr_txn_peer_get_topics(struct kbr_wire_reader *r, struct kbr_txn_item *items)
+{
+	struct kbr_txn_item item;
+	s32 topics, count;
+	u32 sum = 0;
+
+	for (topics = kbr_get_count(r); topics > 0; topics--) {
+		item.topic = kbr_get_string(r);
+		for (count = kbr_get_count(r); count > 0; count--, sum++) {
+			item.partition = kbr_get_s32(r);
+			if (items)
+				items[sum] = item;
+		}
+		kbr_get_tags(r);
+	}
+	return sum;
+}
+
+/*
+ * The leader may have heard of a partition before this broker has. The coordinator writes no marker to
+ * one that it does not know, so no transaction may begin there yet.
+ */
+static bool kbr_txn_peer_knows(struct kbr_broker *broker, const struct kbr_txn_item *item)
+{
+	char name[KBR_TOPIC_NAME_MAX + 1];
+	struct kbr_topic *topic;
+	bool known;
+
+	if (item->partition < 0 || kbr_str_copy(&item->topic, name, sizeof(name)))
+		return false;
+	topic = kbr_topic_lookup(broker, name);
+	known = topic && kbr_topic_partition(topic, item->partition);
+	kbr_topic_put(topic);
+	return known;
+}
+
+/* The @count partitions at @r become @add->set. KBR_TXN_WAIT, or why they cannot be added */
+static s16 kbr_txn_peer_take(struct kbr_broker *broker, struct kbr_txn_addition *add,
+			     struct kbr_wire_reader r, u32 count)
+{
+	s16 code = KBR_TXN_WAIT;
+	struct kbr_txn_item *items;
+	u32 i;
+
+	if (!count || count > KBR_TXN_PEER_MAX)
+		return KBR_KAFKA_INVALID_REQUEST;
+	items = kvmalloc_array(count, sizeof(*items), GFP_KERNEL);
+	if (!items)
+		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+	kbr_txn_peer_get_topics(&r, items);
+	for (i = 0; i < count; i++)
+		if (!kbr_txn_peer_knows(broker, &items[i]))
+			code = KBR_KAFKA_UNKNOWN_TOPIC;
+	if (code == KBR_TXN_WAIT) {
+		add->set = kbr_txn_set_add(NULL, items, count);
+		if (!add->set)
+			code = KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+	}
+	kvfree(items);
+	return code;
+}
+
+/* Read the additions of the request into @peer, unless that is NULL; how many there are */
+static u32 kbr_txn_peer_read(struct kbr_request *req, struct kbr_txn_peer *peer)
+{
+	struct kbr_wire_reader r = req->body, topics;
+	struct kbr_txn_addition *add;
+	struct kbr_txn_who who;
+	u32 found = 0, partitions;
+	bool verify_only;
+	s32 count;
+
+	for (count = kbr_get_count(&r); count > 0; count--) {
+		kbr_txn_get_who(&r, &who);
+		verify_only = kbr_get_bool(&r);
+		topics = r;
+		partitions = kbr_txn_peer_get_topics(&r, NULL);
+		kbr_get_tags(&r);
+		found += !verify_only;
+		if (verify_only || !peer)
+			continue;
+		add = &peer->additions[peer->count++];
+		add->who = who;
+		add->code = kbr_txn_peer_take(kbr_request_broker(req), add, topics, partitions);
+		req->pinned += add->set ? add->set->bytes : 0;
+		cond_resched();
+	}
+	return found;
+}
+
+/* The response for one transaction. @next: the first addition that has none yet */
+static void kbr_txn_peer_put(struct kbr_request *req, const struct kbr_txn_addition **next)
+{
+	struct kbr_broker *broker = kbr_request_broker(req);
+	struct kbr_wire_reader *r = &req->body;
+	struct kbr_wire_writer *w = &req->reply;
+	struct kbr_txn_item item;
+	struct kbr_txn_who who;
+	bool verify_only;
+	s32 topics, count;
+	s16 code;
+
+	kbr_txn_get_who(r, &who);
+	verify_only = kbr_get_bool(r);
+	code = verify_only ? 0 : (*next)++->code;
+	if (code == KBR_TXN_WAIT)
+		code = KBR_KAFKA_CONCURRENT_TRANSACTIONS;
+	kbr_put_str(w, &who.id);
+	topics = kbr_get_count(r);
+	kbr_put_count(w, topics);
+	for (; topics > 0; topics--) {
+		item.topic = kbr_get_string(r);
+		kbr_put_str(w, &item.topic);
+		count = kbr_get_count(r);
+		kbr_put_count(w, count);
+		for (; count > 0; count--) {
+			item.partition = kbr_get_s32(r);
+			if (verify_only)
+				code = kbr_txn_peer_knows(broker, &item) ?
+				       kbr_txn_verify_here(broker, &who, &item) :
+				       KBR_KAFKA_UNKNOWN_TOPIC;
+			kbr_put_s32(w, item.partition);
+			kbr_put_s16(w, code);
+			kbr_put_tags(w);
+		}
+		kbr_get_tags(r);
+		kbr_put_tags(w);
+	}
+	kbr_get_tags(r);
+	kbr_put_tags(w);
+}
+
+/* @peer: NULL if nothing is added */
+static enum kbr_request_state kbr_txn_peer_answer(struct kbr_request *req,
+						  const struct kbr_txn_peer *peer, s16 code)
+{
+	const struct kbr_txn_addition *next = peer ? peer->additions : NULL;
+	s32 count = code ? 0 : kbr_get_count(&req->body);
+	struct kbr_wire_writer *w = &req->reply;
+
+	kbr_put_s32(w, 0);	/* throttle_time_ms */
+	kbr_put_s16(w, code);
+	kbr_put_count(w, count);
+	for (; count > 0 && !kbr_request_is_futile(req); count--)
+		kbr_txn_peer_put(req, &next);
+	kbr_put_tags(w);
+	return KBR_REQUEST_DONE;
+}
+
+/* Ask about the additions that wait. True: one of them waits for something else now, or not at all. */
+static bool kbr_txn_peer_ask(struct kbr_request *req, struct kbr_txn_peer *peer)
+{
+	struct kbr_txn_addition *add;
+	wait_queue_head_t *head;
+	bool changed = false;
+
+	for (add = peer->additions; add < peer->additions + peer->count; add++) {
+		if (add->code != KBR_TXN_WAIT)
+			continue;
+		head = add->ask.head;
+		add->code = kbr_txn_enter_here(kbr_request_broker(req), &add->ask, &add->who,
+					       add->set);
+		changed |= add->code != KBR_TXN_WAIT || add->ask.head != head;
+		cond_resched();
+	}
+	return changed;
+}
+
+/* Wait for the additions that have no answer; false: there are none */
+static bool kbr_txn_peer_park(struct kbr_request *req, struct kbr_txn_peer *peer)
+{
+	u32 i;
+
+	kbr_waiter_drop(&req->waiter);
+	kbr_request_park(req, peer->entries,
+			 max_t(s64, ktime_ms_delta(peer->deadline, ktime_get()), 0) + 1);
+	for (i = 0; i < peer->count; i++)
+		if (peer->additions[i].code == KBR_TXN_WAIT)
+			kbr_waiter_add_head(&req->waiter, peer->additions[i].ask.head);
+	return req->waiter.count;
+}
+
+enum kbr_request_state kbr_txn_peer_run(struct kbr_request *req, bool expired)
+{
+	struct kbr_txn_peer *peer = req->priv;
+
+	kbr_txn_peer_ask(req, peer);
+	while (!expired && kbr_txn_peer_park(req, peer))
+		/* once more: it may have come before it was waited for */
+		if (!kbr_txn_peer_ask(req, peer))
+			return KBR_REQUEST_PARKED;
+	return kbr_txn_peer_answer(req, peer, 0);
+}
+
+enum kbr_request_state kbr_txn_peer_start(struct kbr_request *req)
+{
+	struct kbr_txn_peer *peer;
+	s64 epoch;
+	u32 count;
+
+	if (kbr_request_peer(req, &epoch) < 0)
+		return kbr_txn_peer_answer(req, NULL, KBR_KAFKA_CLUSTER_AUTHORIZATION);
+	count = kbr_txn_peer_read(req, NULL);
+	if (!count || count > KBR_TXN_PEER_MAX)
+		return kbr_txn_peer_answer(req, NULL, count ? KBR_KAFKA_INVALID_REQUEST : 0);
+	peer = kvzalloc(struct_size(peer, additions, count), GFP_KERNEL);
+	if (!peer)
+		return KBR_REQUEST_CLOSE;
+	req->priv = peer;
+	req->pinned = struct_size(peer, additions, count) + count * sizeof(*peer->entries);
+	peer->entries = kvcalloc(count, sizeof(*peer->entries), GFP_KERNEL);
+	if (!peer->entries)
+		return KBR_REQUEST_CLOSE;
+	peer->deadline = ktime_add_ms(ktime_get(), KBR_TXN_PEER_MS);
+	kbr_txn_peer_read(req, peer);
+	return kbr_txn_peer_run(req, false);
+}
+
+void kbr_txn_peer_drop(struct kbr_request *req)
+{
+	struct kbr_txn_peer *peer = req->priv;
+	u32 i;
+
+	if (!peer)
+		return;
+	kbr_waiter_drop(&req->waiter);
+	for (i = 0; i < peer->count; i++) {
+		kbr_txn_ask_drop(&peer->additions[i].ask);
+		kbr_txn_set_put(peer->additions[i].set);
+	}
+	kvfree(peer->entries);
+	kvfree(peer);
+	req->priv = NULL;
+}
