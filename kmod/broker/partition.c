@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/kunit.h"
 #include "broker/partition.h"
+#include "broker/partition_txn.h"
 #include "broker/replica.h"
 
 /* With so much free on the disk nobody looks closer whether a line fits, bytes */
@@ -415,6 +416,11 @@ int kbr_partition_produce(struct kbr_partition *part, struct kbr_produce *p)
 	p->fault = KBR_FAULT_NONE;
 	if (unlikely(topic->internal && !p->internal))
 		return -EROFS;
+	if (unlikely(p->transactional && READ_ONCE(part->returned))) {
+		err = kbr_partition_abort_left(part);
+		if (err)
+			return err;
+	}
 	if (unlikely(p->acks == KBR_ACKS_ALL &&
 		     (READ_ONCE(topic->config.min_insync_replicas) > 1 ||
 		      (part->replicas && READ_ONCE(part->replicas->state.min_isr) > 1)))) {

@@ -48,7 +48,7 @@ enum kbr_partition_state {
  * @damaged_end: where what the scrub found ends (before @damaged)
  * @hw: high watermark (release/acquire), see kbr_partition_hw()
  * @returned: log end when its topic came back after it was deleted: nobody ends the transactions
- *	that began below; 0 there are none (READ_ONCE)
+ *	that began below; 0 there are none; negative: they are being aborted (READ_ONCE)
  * @hw_noted: the last one for its checkpoint file (kbr_broker.checkpoint_lock)
  * @wait: readers at the end and writers that wait for their acks
  * @repair: work item

@@ -8,8 +8,8 @@
 #include "broker/partition_txn.h"
 #include "control/hooks.h"
 
-int kbr_partition_end_txn(struct kbr_partition *part, const struct kbr_txn_marker *marker,
-			  struct kbr_produce *p)
+static int kbr_partition_append_marker(struct kbr_partition *part,
+				       const struct kbr_txn_marker *marker, struct kbr_produce *p)
 {
 	u8 buf[KBR_TXN_MARKER_BYTES];
 	int err;
@@ -40,6 +40,12 @@ int kbr_partition_end_txn(struct kbr_partition *part, const struct kbr_txn_marke
 		kbr_hooks.txn_ended(part, marker, p);
 	return err;
 }
+
+int kbr_partition_end_txn(struct kbr_partition *part, const struct kbr_txn_marker *marker,
+			  struct kbr_produce *p)
+{
+	return kbr_partition_abort_left(part) ?: kbr_partition_append_marker(part, marker, p);
+}
 KBR_EXPORT_IF_KUNIT(kbr_partition_end_txn);
 
 int kbr_partition_marked(const struct kbr_partition *part, s64 offset, u32 failures)
@@ -53,7 +59,8 @@ int kbr_partition_marked(const struct kbr_partition *part, s64 offset, u32 failu
 }
 KBR_EXPORT_IF_KUNIT(kbr_partition_marked);
 
-void kbr_partition_abort_left(struct kbr_partition *part)
+/* Abort the open transactions that began below @end; true: some are left */
+static bool kbr_partition_abort_below(struct kbr_partition *part, s64 end)
 {
 	struct kbr_produce p = { .defer_sync = true };
 	struct kbr_producer_view view;
@@ -63,23 +70,40 @@ void kbr_partition_abort_left(struct kbr_partition *part)
 	size_t len;
 	u32 i;
 
-	if (READ_ONCE(part->state) != KBR_PARTITION_LEADER ||
-	    kbr_partition_producers(part, &producers, &len))
-		return;
+	if (kbr_partition_producers(part, &producers, &len))
+		return true;
 	for (i = 0; kbr_producer_view(producers, len, i, &view); i++) {
-		if (view.txn_first < 0 || view.txn_first >= part->returned)
+		if (view.txn_first < 0 || view.txn_first >= end)
 			continue;
 		marker = (struct kbr_txn_marker) {
 			.producer_id = view.id,
 			.producer_epoch = view.epoch,
 			.coordinator_epoch = view.coordinator_epoch,
 		};
-		left |= kbr_partition_end_txn(part, &marker, &p);
+		left |= kbr_partition_append_marker(part, &marker, &p);
 	}
 	kvfree(producers);
 	kbr_partition_sync_markers(part);
-	if (!left)
-		WRITE_ONCE(part->returned, 0);
+	return left;
+}
+
+int kbr_partition_abort_left(struct kbr_partition *part)
+{
+	s64 end = READ_ONCE(part->returned);
+	bool left;
+	int err;
+
+	if (likely(!end))
+		return 0;
+	err = kbr_partition_check_leader(part);
+	if (err)
+		return err;
+	/* One at a time: a second marker could end the producer's next transaction. */
+	if (end < 0 || cmpxchg64(&part->returned, end, -end) != end)
+		return -ENOLINK;
+	left = kbr_partition_abort_below(part, end);
+	WRITE_ONCE(part->returned, left ? end : 0);
+	return left ? -ENOLINK : 0;
 }
 
 int kbr_partition_aborted(struct kbr_partition *part, s64 from, const struct kbr_log_slice *slice,

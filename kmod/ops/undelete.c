@@ -15,6 +15,7 @@
 #include "control/op.h"
 #include "ops/topic_ops.h"
 #include "ops/undelete.h"
+#include "txn/txn.h"
 
 /**
  * struct kbr_undelete_task - either operation
@@ -102,6 +103,7 @@ static int kbr_undelete_run(struct kbr_task *task)
 	kept = kbr_trash_pull(broker, todo->name, todo->has_id ? todo->id : NULL, false);
 	if (!kept)
 		return kbr_undelete_refuse_none(todo->name, &task->op->why);
+	kbr_txns_topic_returns(broker, todo->as);
 	err = kbr_undelete_topic(broker, kept, todo->as, NULL, 0, task->op);
 	if (err)
 		kbr_trash_end(broker, kept);
@@ -117,6 +119,7 @@ int kbr_undelete_told(struct kbr_broker *broker, struct kbr_topic_record *found,
 	struct kbr_kept *kept = kbr_trash_pull(broker, NULL, found->id, false);
 	int err = -EBADMSG;
 
+	kbr_txns_topic_returns(broker, found->name);
 	if (kept)
 		err = kbr_undelete_topic(broker, kept, found->name, found, partitions, op);
 	if (kept && err)

@@ -8,6 +8,7 @@
 
 #include "broker/partition_txn.h"
 #include "control/config_set.h"
+#include "ops/undelete.h"
 #include "server_test.h"
 #include "txn/txn_internal.h"
 #include "txn/txn_post.h"
@@ -487,6 +488,56 @@ static void kbr_tc_test_deleted(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_tc_end(&tc, 3, true), 0);
 	KUNIT_EXPECT_EQ(test, kbr_tc_state(&tc), KBR_TXN_COMPLETE_COMMIT);
 	kbr_tc_expect_stable(ts, 2);
+	kbr_test_server_end(ts);
+}
+
+/* A topic that comes back has aborted what was open in it: the rest must not be committed. */
+static void kbr_tc_test_undeleted(struct kunit *test)
+{
+	struct kbr_test_server *ts = kbr_tc_begin(test);
+	struct kbr_tc tc = { .ts = ts, .id = "id" };
+	s16 version;
+	u32 op = 0;
+	int err;
+
+	for (version = 4; version <= 5; version++) {
+		tc.v2 = version == 5;
+		KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 4, 60000, false), 0);
+		KUNIT_ASSERT_EQ(test, tc.v2 ? 0 : kbr_tc_add(&tc, 3, 0), 0);
+		KUNIT_ASSERT_EQ(test, kbr_tc_produce(&tc, 0), 0);
+		KUNIT_ASSERT_EQ(test, kbr_test_delete(ts->tb, "t"), 0);
+		err = kbr_topic_undelete(ts->server.broker, "t", NULL, NULL, &op, &ts->tb->why);
+		KUNIT_ASSERT_EQ(test, kbr_test_wait_op(ts->tb, err, op), 0);
+		KUNIT_EXPECT_EQ(test, kbr_tc_end(&tc, version, true), 90);
+		KUNIT_EXPECT_EQ(test, kbr_tc_state(&tc), KBR_TXN_COMPLETE_ABORT);
+	}
+	/* The next one is not affected. */
+	KUNIT_ASSERT_EQ(test, kbr_tc_end(&tc, 5, false), 0);
+	KUNIT_ASSERT_EQ(test, kbr_tc_produce(&tc, 0), 0);
+	KUNIT_EXPECT_EQ(test, kbr_tc_end(&tc, 5, true), 0);
+	kbr_test_server_end(ts);
+}
+
+/* In a cluster it comes back before it has a leader, who aborts what is left before anything else. */
+static void kbr_tc_test_left(struct kunit *test)
+{
+	struct kbr_test_server *ts = kbr_tc_begin(test);
+	struct kbr_tc tc = { .ts = ts, .id = "id" };
+	struct kbr_partition *part;
+	struct kbr_topic *topic;
+
+	KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 4, 60000, false), 0);
+	KUNIT_ASSERT_EQ(test, kbr_tc_add(&tc, 3, 0), 0);
+	KUNIT_ASSERT_EQ(test, kbr_tc_produce(&tc, 0), 0);
+	topic = kbr_test_topic(ts->tb, "t");
+	part = kbr_topic_partition(topic, 0);
+	WRITE_ONCE(part->returned, 1);
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(kbr_tc_produce(&tc, 0) != 19));
+	KUNIT_EXPECT_EQ(test, READ_ONCE(part->returned), 0LL);
+	kbr_topic_put(topic);
+	KUNIT_EXPECT_EQ(test, kbr_tc_end(&tc, 3, true), 0);
+	/* each record has a marker of its own */
+	kbr_tc_expect_stable(ts, 4);
 	kbr_test_server_end(ts);
 }
 
@@ -1242,6 +1293,8 @@ static struct kunit_case kbr_tc_cases[] = {
 	KUNIT_CASE(kbr_tc_test_restart),
 	KUNIT_CASE(kbr_tc_test_syncs),
 	KUNIT_CASE(kbr_tc_test_deleted),
+	KUNIT_CASE(kbr_tc_test_undeleted),
+	KUNIT_CASE(kbr_tc_test_left),
 	KUNIT_CASE(kbr_tc_test_memory),
 	KUNIT_CASE(kbr_tc_test_tools),
 	KUNIT_CASE(kbr_tc_test_own),

@@ -344,7 +344,7 @@ static void kbr_txn_expire_locked(struct kbr_txn *txn, s64 now_ms)
 		return;
 	if (txn->now.state == KBR_TXN_ONGOING) {
 		/* What fails is tried again the next time. */
-		if (kbr_clock_mono_ms() >= txn->deadline)
+		if (txn->doomed || kbr_clock_mono_ms() >= txn->deadline)
 			kbr_txn_abort_locked(txn, false);
 		return;
 	}
@@ -354,6 +354,33 @@ static void kbr_txn_expire_locked(struct kbr_txn *txn, s64 now_ms)
 	if (now_ms - txn->now.update_ms >= keep_ms) {
 		next.state = KBR_TXN_DEAD;
 		kbr_txn_change_locked(txn, &next, NULL);
+	}
+}
+
+void kbr_txns_topic_returns(struct kbr_broker *broker, const char *name)
+{
+	struct kbr_topic *topic = kbr_topic_lookup(broker, name);
+	struct kbr_str none = { .len = -1 };
+	struct kbr_txn *txn, *next;
+
+	/* Then they have that one, and the other does not come back. */
+	if (topic) {
+		kbr_topic_put(topic);
+		return;
+	}
+	for (txn = kbr_txn_next(broker, &none); txn; txn = next) {
+		mutex_lock(&txn->lock);
+		kbr_txn_settle_locked(txn);
+		if (txn->now.state == KBR_TXN_ONGOING && kbr_txn_set_has_topic(txn->now.set, name)) {
+			txn->doomed = true;
+			/* At once if possible: another coordinator would not know. */
+			if (kbr_coord_is_here(&txn->txns->coord, txn->partition))
+				kbr_txn_expire_locked(txn, kbr_clock_now_ms());
+		}
+		mutex_unlock(&txn->lock);
+		next = kbr_txn_next(broker, &txn->id);
+		kbr_txn_put(txn);
+		cond_resched();
 	}
 }
 

@@ -50,6 +50,12 @@ void kbr_txns_free(struct kbr_broker *broker);
 void kbr_txns_topic_told(struct kbr_broker *broker, const char *name, int err);
 /** kbr_txns_moved() - as kbr_coord_moved() */
 void kbr_txns_moved(struct kbr_partition *part);
+/**
+ * kbr_txns_topic_returns() - deleted topic @name is about to come back: abort the open transactions that have it
+ *
+ * Its partitions abort what was open in them, so a commit would leave out these records.
+ */
+void kbr_txns_topic_returns(struct kbr_broker *broker, const char *name);
 /** kbr_txns_upkeep() - abort transactions that are open for too long; forget ids that nobody uses */
 void kbr_txns_upkeep(struct kbr_broker *broker, s64 now_ms);
 

@@ -148,6 +148,7 @@ enum kbr_txn_mark_step {
  * @bytes: memory accounted to it in kbr_txns.bytes
  * @record_bytes: size of its newest record
  * @deadline: when its transaction is aborted (monotonic)
+ * @doomed: its open transaction has lost records, and cannot be committed
  * @work: completes @change, writes markers
  * @later: runs @work again, after a failure
  * @later_ms: how long that waits
@@ -174,6 +175,7 @@ struct kbr_txn {
 	size_t bytes;
 	u32 record_bytes;
 	s64 deadline;
+	bool doomed;
 	struct work_struct work;
 	struct delayed_work later;
 	unsigned int later_ms;

@@ -158,6 +158,7 @@ static void kbr_txn_apply_locked(struct kbr_txn *txn, struct kbr_txn_status *sta
 	txn->record_bytes = bytes;
 	if (status->state == KBR_TXN_ONGOING && txn->now.state != KBR_TXN_ONGOING)
 		txn->deadline = kbr_clock_mono_ms() + status->timeout_ms;
+	txn->doomed &= status->state == KBR_TXN_ONGOING;
 	kbr_txn_set_put(txn->now.set);
 	txn->now = *status;
 	status->set = NULL;

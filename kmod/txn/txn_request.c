@@ -132,6 +132,14 @@ static s16 kbr_txn_take_id(struct kbr_txn_ask *ask, s64 *id)
 				kbr_txn_code(ask, err);
 }
 
+/* Abort the open transaction, and answer the request after that. */
+static s16 kbr_txn_abort_first(struct kbr_txn_ask *ask, bool fence)
+{
+	int err = kbr_txn_abort_locked(ask->txn, fence);
+
+	return err ? kbr_txn_code(ask, err) : kbr_txn_wait_for(ask, &ask->txn->wait);
+}
+
 /* ---- InitProducerId ---- */
 
 static s16 kbr_txn_init_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who *who,
@@ -141,7 +149,6 @@ static s16 kbr_txn_init_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who
 	struct kbr_txn_status next = KBR_TXN_NOTHING;
 	enum kbr_txn_init how;
 	s16 code;
-	int err;
 
 	how = kbr_txn_init_next(&txn->now.producer, who->producer_id, who->producer_epoch,
 				&next.producer);
@@ -151,10 +158,8 @@ static s16 kbr_txn_init_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who
 		*answer = txn->now.producer;
 		return KBR_KAFKA_NONE;
 	}
-	if (txn->now.state == KBR_TXN_ONGOING) {
-		err = kbr_txn_abort_locked(txn, true);
-		return err ? kbr_txn_code(ask, err) : kbr_txn_wait_for(ask, &txn->wait);
-	}
+	if (txn->now.state == KBR_TXN_ONGOING)
+		return kbr_txn_abort_first(ask, true);
 	if (!kbr_txn_has_room(ask))
 		return KBR_TXN_WAIT;
 	if (how == KBR_TXN_INIT_NEW_ID || next.producer.id < 0) {
@@ -270,6 +275,8 @@ static s16 kbr_txn_end_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who 
 		return code;
 	switch (kbr_txn_end_in(next.state, commit)) {
 	case KBR_TXN_END_BEGIN:
+		if (commit && txn->doomed)
+			return kbr_txn_abort_first(ask, true);
 		next.state = commit ? KBR_TXN_PREPARE_COMMIT : KBR_TXN_PREPARE_ABORT;
 		next.v2 = false;
 		kbr_txn_set_get(next.set);
@@ -303,6 +310,8 @@ static s16 kbr_txn_raise_end_locked(struct kbr_txn_ask *ask, const struct kbr_tx
 	switch (kbr_txn_end_v2(next.state, &next.producer, next.v2, who->producer_id,
 			       who->producer_epoch, commit)) {
 	case KBR_TXN_END_BEGIN:
+		if (commit && txn->doomed)
+			return kbr_txn_abort_first(ask, false);
 		break;
 	case KBR_TXN_END_DONE:
 		*answer = next.producer;

@@ -131,6 +131,16 @@ static u32 kbr_txn_set_alike(const struct kbr_txn_set *set, u32 first)
 	return end - first;
 }
 
+bool kbr_txn_set_has_topic(const struct kbr_txn_set *set, const char *name)
+{
+	u32 i;
+
+	for (i = 0; set && i < set->count; i += kbr_txn_set_alike(set, i))
+		if (kbr_str_equal(&set->items[i].topic, name))
+			return true;
+	return false;
+}
+
 s32 kbr_txn_set_topics(const struct kbr_txn_set *set)
 {
 	s32 topics = 0;

@@ -48,6 +48,8 @@ struct kbr_txn_set *kbr_txn_set_merge(const struct kbr_txn_set *set,
 void kbr_txn_items_sort(struct kbr_txn_item *items, u32 count);
 /** kbr_txn_set_find() - number of @item in @set, which may be NULL; -1: it is not there */
 s32 kbr_txn_set_find(const struct kbr_txn_set *set, const struct kbr_txn_item *item);
+/** kbr_txn_set_has_topic() - is a partition of topic @name in @set, which may be NULL? */
+bool kbr_txn_set_has_topic(const struct kbr_txn_set *set, const char *name);
 /** kbr_txn_set_topics() - topics of @set, which may be NULL */
 s32 kbr_txn_set_topics(const struct kbr_txn_set *set);
 /** kbr_txn_set_encode() - each topic: its name, the number of its partitions, each partition, tags */
