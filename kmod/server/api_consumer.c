@@ -310,44 +310,62 @@ static void kbr_consumer_put_member(struct kbr_request *req, const struct kbr_gr
 	kbr_put_tags(w);
 }
 
-static bool kbr_consumer_may_see_parts(struct kbr_request *req, const struct kbr_group_parts *parts)
+/* Add one partition of each topic of @parts to @topics, unless that is NULL; how many there are */
+static u32 kbr_consumer_note_topics(const struct kbr_group_parts *parts,
+				    struct kbr_group_parts *topics)
 {
-	const u8 *last = NULL;
+	const size_t size = sizeof(parts->at->topic);
+	u32 i, count = 0;
+
+	for (i = 0; i < parts->count; i++) {
+		if (i && !memcmp(parts->at[i].topic, parts->at[i - 1].topic, size))
+			continue;
+		count++;
+		if (!topics)
+			continue;
+		topics->at[topics->count] = parts->at[i];
+		topics->at[topics->count++].partition = 0;
+	}
+	return count;
+}
+
+/* The same for all that the members of @group have and should have */
+static u32 kbr_consumer_note_group(struct kbr_group *group, struct kbr_group_parts *topics)
+{
+	const struct kbr_group_member *member;
+	u32 count = 0;
+
+	list_for_each_entry(member, &group->members, node) {
+		count += kbr_consumer_note_topics(&member->consumer->assigned, topics);
+		count += kbr_consumer_note_topics(&member->consumer->target, topics);
+		cond_resched();
+	}
+	return count;
+}
+
+/*
+ * With ACLs, as in Kafka, a client sees a group only if it may describe all topics that the group reads.
+ * Many ACLs take long, so they are asked without the group's lock, which its members need.
+ */
+static bool kbr_consumer_may_see(struct kbr_request *req, struct kbr_group_parts *topics)
+{
 	struct kbr_topic *topic;
 	bool may = true;
 	u32 i;
 
-	for (i = 0; i < parts->count && may; i++) {
-		const u8 *id = parts->at[i].topic;
-
-		if (last && !memcmp(id, last, sizeof(parts->at[i].topic)))
-			continue;
-		last = id;
-		topic = kbr_topic_lookup_id(kbr_request_broker(req), id);
+	kbr_group_parts_sort(topics);
+	for (i = 0; i < topics->count && may; i++) {
+		topic = kbr_topic_lookup_id(kbr_request_broker(req), topics->at[i].topic);
 		may = !topic || !kbr_request_use_topic(req, topic, KBR_MAY_LOOK);
 		kbr_topic_put(topic);
+		cond_resched();
 	}
 	return may;
 }
 
-/* With ACLs, as in Kafka, a client sees a group only if it may describe all topics that the group reads. */
-static bool kbr_consumer_may_see(struct kbr_request *req, struct kbr_group *group)
-{
-	const struct kbr_group_member *member;
-
-	if (!kbr_access_uses_acls(kbr_request_broker(req)))
-		return true;
-	list_for_each_entry(member, &group->members, node) {
-		if (!kbr_consumer_may_see_parts(req, &member->consumer->assigned) ||
-		    !kbr_consumer_may_see_parts(req, &member->consumer->target))
-			return false;
-		cond_resched();
-	}
-	return true;
-}
-
-/* Behind the group's name; else Kafka's error: it is no such group, or the client may not see it */
-static s16 kbr_consumer_put_group(struct kbr_request *req, struct kbr_group *group)
+/* Its part of the response, or Kafka's error. @topics: out: what the ACLs are to be asked about */
+static s16 kbr_consumer_put_group_locked(struct kbr_request *req, struct kbr_group *group,
+					 struct kbr_group_parts *topics)
 {
 	struct kbr_wire_writer *w = &req->reply;
 	const struct kbr_group_member *member;
@@ -356,8 +374,11 @@ static s16 kbr_consumer_put_group(struct kbr_request *req, struct kbr_group *gro
 	kbr_group_info_locked(group, &info);
 	if (info.kind != KBR_GROUP_CONSUMER)
 		return KBR_KAFKA_GROUP_ID_NOT_FOUND;
-	if (!kbr_consumer_may_see(req, group))
-		return KBR_KAFKA_TOPIC_AUTHORIZATION;
+	if (kbr_access_uses_acls(kbr_request_broker(req))) {
+		if (!kbr_group_parts_alloc(topics, kbr_consumer_note_group(group, NULL)))
+			return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+		kbr_consumer_note_group(group, topics);
+	}
 	kbr_put_s16(w, 0);
 	kbr_put_string(w, NULL);
 	kbr_put_str(w, &group->name);
@@ -371,6 +392,24 @@ static s16 kbr_consumer_put_group(struct kbr_request *req, struct kbr_group *gro
 		cond_resched();
 	}
 	return 0;
+}
+
+/* The same; else Kafka's error: it is no such group, or the client may not see it */
+static s16 kbr_consumer_put_group(struct kbr_request *req, struct kbr_group *group)
+{
+	struct kbr_group_parts topics = {};
+	size_t at = req->reply.len;
+	s16 code;
+
+	kbr_group_lock(group);
+	code = kbr_consumer_put_group_locked(req, group, &topics);
+	kbr_group_unlock(group);
+	if (!code && !kbr_consumer_may_see(req, &topics)) {
+		req->reply.len = at;
+		code = KBR_KAFKA_TOPIC_AUTHORIZATION;
+	}
+	kbr_group_parts_free(&topics);
+	return code;
 }
 
 static void kbr_consumer_put_missing(struct kbr_request *req, const struct kbr_str *name, s16 code)
@@ -410,9 +449,7 @@ static bool kbr_consumer_describe_begin(struct kbr_request *req, struct kbr_grou
 		name = kbr_get_string(&req->body);
 		group = kbr_group_ask_find(req, &name, false, KBR_KAFKA_GROUP_ID_NOT_FOUND, &code);
 		if (group) {
-			kbr_group_lock(group);
 			code = kbr_consumer_put_group(req, group);
-			kbr_group_unlock(group);
 			kbr_group_put(group);
 		}
 		if (code)

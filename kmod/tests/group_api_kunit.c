@@ -11,6 +11,7 @@
 
 #include "control/config_set.h"
 #include "groups/group_internal.h"
+#include "ops/acl_ops.h"
 #include "server_test.h"
 
 /* A fixture whose rebalances begin at once, with a topic */
@@ -682,6 +683,45 @@ static void kbr_gapi_test_delete_offsets(struct kunit *test)
 	kbr_test_server_end(ts);
 }
 
+/* ConsumerGroupDescribe for "modern"; its error */
+static s16 kbr_gapi_describe_modern(struct kbr_test_server *ts)
+{
+	struct kbr_test_request *tr = kbr_test_request(ts, KBR_API_CONSUMER_DESCRIBE, 1);
+	struct kbr_wire_reader all;
+	s16 code;
+
+	kbr_put_count(&tr->body, 1);
+	kbr_put_string(&tr->body, "modern");
+	kbr_put_bool(&tr->body, false);
+	kbr_put_tags(&tr->body);
+	kbr_test_ask(tr);
+	all = tr->reply;
+	KUNIT_EXPECT_EQ(ts->test, kbr_message_check(&all, tr->req.header.api->response, 1), 0);
+	kbr_get_s32(&tr->reply);
+	KUNIT_EXPECT_EQ(ts->test, kbr_get_count(&tr->reply), 1);
+	code = kbr_get_s16(&tr->reply);
+	kbr_test_release(tr);
+	return code;
+}
+
+/* Everybody may describe all resources of one kind. */
+static void kbr_gapi_allow(struct kbr_test_server *ts, u8 resource)
+{
+	const struct kbr_acl acl = {
+		.resource = resource,
+		.operation = KBR_ACL_DESCRIBE,
+		.pattern = KBR_ACL_LITERAL,
+		.permission = KBR_ACL_ALLOW,
+		.name = { .at = "*", .len = 1 },
+		.principal = { .at = "User:*", .len = 6 },
+		.host = { .at = "*", .len = 1 },
+	};
+	u32 op = 0;
+	int err = kbr_acl_alter(ts->server.broker, &acl, 1, false, &op, NULL);
+
+	KUNIT_ASSERT_EQ(ts->test, kbr_test_wait_op(ts->tb, err, op), 0);
+}
+
 /* A group of the consumer protocol is none for DescribeGroups, as in Kafka. */
 static void kbr_gapi_test_modern(struct kunit *test)
 {
@@ -708,6 +748,13 @@ static void kbr_gapi_test_modern(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_gapi_list(ts, 4), 1);
 	for (version = 0; version <= 6; version++)
 		kbr_gapi_describe(ts, version, "modern", "Dead", 0);
+	KUNIT_EXPECT_EQ(test, kbr_gapi_describe_modern(ts), 0);
+	/* Nothing of it is left in the response for a client that may not see its topics. */
+	WRITE_ONCE(ts->server.broker->config.acl_enabled, true);
+	kbr_gapi_allow(ts, KBR_ACL_GROUP);
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(kbr_gapi_describe_modern(ts) == 29));
+	kbr_gapi_allow(ts, KBR_ACL_TOPIC);
+	KUNIT_EXPECT_EQ(test, kbr_gapi_describe_modern(ts), 0);
 	kbr_test_server_end(ts);
 }
 
