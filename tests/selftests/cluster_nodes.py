@@ -61,6 +61,7 @@ class Node:
     program = "kbrokerd"
     # The nodes use TLS with each other from the start.
     tls = bool(os.environ.get("KBROKER_CLUSTER_TLS"))
+    configs = ()    # NAME=VALUE, for each start of its broker
 
     def __init__(self, number, witness=False, disk=0):
         self.id, self.name, self.net = number, f"kbc{number}", f"kbc{number}"
@@ -103,7 +104,8 @@ class Node:
     def start_broker(self, listen=True):
         os.makedirs(self.dir, exist_ok=True)
         listener = ("--listener", f"{self.address}:{PORT}") if listen else ()
-        kbroker("--netns", self.net, "broker", "start", "--dir", self.dir, "--name", self.name, "--id", str(self.id), *listener)
+        kbroker("--netns", self.net, "broker", "start", "--dir", self.dir, "--name", self.name, "--id", str(self.id), *listener,
+                *(word for config in self.configs for word in ("--config", config)))
 
     def stop_broker(self, *options):
         return subprocess.run(("kbroker", "--netns", self.net, "--broker", self.name, "broker", "stop", *options),
