@@ -194,8 +194,7 @@ install: all
 	for unit in kbroker.service kbrokerd.service kbroker-tlsd.service; do \
 		sed -e 's|@SBINDIR@|$(SBINDIR)|' -e 's|@CONFDIR@|$(CONFDIR)|' $(TOP)/tools/systemd/$$unit >$(DESTDIR)$(UNITDIR)/$$unit || exit 1; \
 	done
-	[ -e $(DESTDIR)$(CONFDIR)/kbroker.conf ] || \
-		install -D -m 0644 $(TOP)/tools/systemd/kbroker.conf $(DESTDIR)$(CONFDIR)/kbroker.conf
+	$(TOP)/tools/systemd/first-conf $(TOP)/tools/systemd/kbroker.conf $(DESTDIR)$(CONFDIR)/kbroker.conf $(DESTDIR)
 	for page in $(notdir $(MAN)); do \
 		install -D -m 0644 $(BUILD)/man/$$page $(DESTDIR)$(MANDIR)/man$${page##*.}/$$page || exit 1; \
 	done
