@@ -88,7 +88,7 @@ static const struct {
 	{ "ssl.*", "GnuTLS makes the handshakes, see kbroker-tlsd(8)" },
 	{ "sasl.mechanism.inter.broker.protocol", BY_DAEMON },
 	{ "sasl.*", BY_USERS },
-	{ "security.inter.broker.protocol", "brokers do not encrypt what they send each other" },
+	{ "security.inter.broker.protocol", "'kbroker cluster tls' sets whether brokers use TLS with each other" },
 	{ "security.*", "GnuTLS makes the handshakes, see kbroker-tlsd(8)" },
 	{ "listener.name.*", "all TLS listeners of this file use ssl.*; 'kbroker listener add' adds others" },
 	{ "principal.builder.class", "a principal is a user, or what ssl.principal.mapping.rules make of a certificate" },
@@ -140,7 +140,11 @@ static void set_where(struct kb_server_file *file, unsigned int line)
 static void ignore(struct kb_server_file *file, const struct kb_property *prop, const char *why)
 {
 	set_where(file, prop->line);
-	kb_remark("%s has no effect: %s", prop->name, why);
+	/* It may be a line of a private key that was pasted into the file. */
+	if (!strchr(prop->name, '.') && prop->name[strspn(prop->name, "abcdefghijklmnopqrstuvwxyz_")])
+		kb_remark("this line has no effect: it is no setting");
+	else
+		kb_remark("%s has no effect: %s", prop->name, why);
 	set_where(file, 0);
 }
 
@@ -467,7 +471,7 @@ static int take_pem(struct kb_server_file *file, const char *name, const char *o
 	if (!prop || kb_opt_has(option))
 		return KB_OK;
 	set_where(file, prop->line);
-	if (!prop->value[0] || prop->value[0] == '-')
+	if (!prop->value[0] || prop->value[0] == '-' || strstr(prop->value, "-----BEGIN"))
 		return kb_fail(EINVAL, NULL, "%s must be the path of a PEM file", name);
 	kb_opt_set(option, prop->value);
 	return KB_OK;
