@@ -495,7 +495,8 @@ static int kbr_partition_last_fate(const struct kbr_partition *part, s64 offset,
 		return -EIO;
 	if (synced)
 		return 1;
-	return leads ? 0 : -ENODEV;
+	/* The next start may still find it. */
+	return leads ? 0 : -EIO;
 }
 
 /*

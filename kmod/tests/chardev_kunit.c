@@ -465,7 +465,7 @@ static void kbr_chardev_test_stop_fails(struct kunit *test)
 {
 	struct kbr_chardev_test *ct = kbr_chardev_test_begin(test, 1, NULL, NULL);
 
-	KUNIT_EXPECT_EQ(test, kbr_chardev_test_stop_during(test, ct, -EIO), (long)-ENODEV);
+	KUNIT_EXPECT_EQ(test, kbr_chardev_test_stop_during(test, ct, -EIO), (long)-EIO);
 	kbr_chardev_test_end(ct);
 }
 
