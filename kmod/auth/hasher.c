@@ -24,7 +24,7 @@
  * struct kbr_hasher - the passwords of one broker
  * @ref: the server holds one, and the open file
  * @lock: guards all that follows
- * @waiting: those that the daemon has not read yet, oldest first
+ * @waiting: those that the daemon has not read yet, by rank and then oldest first
  * @taken: those that it has read
  * @count: entries of both
  * @last_id: of the newest job
@@ -91,15 +91,38 @@ static u64 kbr_hash_origin(const struct sockaddr_storage *peer)
 	return ipv6_addr_v4mapped(in6) ? ntohl(in6->s6_addr32[3]) : get_unaligned_be64(in6);
 }
 
-static bool kbr_hasher_has_room_locked(struct kbr_hasher *hasher, u64 origin)
+static void kbr_hash_remove_locked(struct kbr_hasher *hasher, struct kbr_hash *hash, int err)
 {
-	const struct kbr_hash *hash;
-	unsigned int same = 0;
+	lockdep_assert_held(&hasher->lock);
+	list_del(&hash->node);
+	hasher->count--;
+	hash->err = err;
+}
+
+/* Origins take turns, so that a few of them can neither hold up the others nor take all places. */
+static bool kbr_hasher_queue_locked(struct kbr_hasher *hasher, struct kbr_hash *hash)
+{
+	struct kbr_hash *other;
 
 	lockdep_assert_held(&hasher->lock);
-	list_for_each_entry(hash, &hasher->waiting, node)
-		same += hash->origin == origin;
-	return hasher->count < KBR_HASHES_MAX && same < KBR_HASHES_HOST_MAX;
+	hash->rank = 0;
+	list_for_each_entry(other, &hasher->waiting, node)
+		hash->rank += other->origin == hash->origin;
+	if (hash->rank >= KBR_HASHES_HOST_MAX)
+		return false;
+	if (hasher->count >= KBR_HASHES_MAX) {
+		other = list_last_entry(&hasher->waiting, struct kbr_hash, node);
+		if (list_empty(&hasher->waiting) || other->rank <= hash->rank)
+			return false;
+		kbr_hash_remove_locked(hasher, other, -EUSERS);
+		kbr_waiter_kick(other->waiter);
+	}
+	list_for_each_entry_reverse(other, &hasher->waiting, node)
+		if (other->rank <= hash->rank)
+			break;
+	list_add(&hash->node, &other->node);
+	hasher->count++;
+	return true;
 }
 
 int kbr_hash_start(struct kbr_hasher *hasher, struct kbr_hash *hash, struct kbroker_hash_job *job,
@@ -109,7 +132,7 @@ int kbr_hash_start(struct kbr_hasher *hasher, struct kbr_hash *hash, struct kbro
 	hash->waiter = waiter;
 	hash->err = -EINPROGRESS;
 	spin_lock(&hasher->lock);
-	if (!kbr_hasher_has_room_locked(hasher, hash->origin)) {
+	if (!kbr_hasher_queue_locked(hasher, hash)) {
 		spin_unlock(&hasher->lock);
 		kfree_sensitive(job);
 		return -EUSERS;
@@ -117,8 +140,6 @@ int kbr_hash_start(struct kbr_hasher *hasher, struct kbr_hash *hash, struct kbro
 	job->id = ++hasher->last_id;
 	hash->result.id = job->id;
 	hash->job = job;
-	list_add_tail(&hash->node, &hasher->waiting);
-	hasher->count++;
 	spin_unlock(&hasher->lock);
 	wake_up(&hasher->wait);
 	return 0;
@@ -135,14 +156,6 @@ int kbr_hash_result(struct kbr_hasher *hasher, const struct kbr_hash *hash)
 	return err;
 }
 
-static void kbr_hash_remove_locked(struct kbr_hasher *hasher, struct kbr_hash *hash, int err)
-{
-	lockdep_assert_held(&hasher->lock);
-	list_del(&hash->node);
-	hasher->count--;
-	hash->err = err;
-}
-
 void kbr_hash_end(struct kbr_hasher *hasher, struct kbr_hash *hash)
 {
 	spin_lock(&hasher->lock);
@@ -156,7 +169,7 @@ KBR_EXPORT_IF_KUNIT(kbr_hash_end);
 
 /* ---- the daemon's side ---- */
 
-/* The oldest job, which the caller frees; NULL: there is none */
+/* The next job, which the caller frees; NULL: there is none */
 static struct kbroker_hash_job *kbr_hasher_take(struct kbr_hasher *hasher)
 {
 	struct kbroker_hash_job *job = NULL;

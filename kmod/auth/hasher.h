@@ -23,14 +23,16 @@ struct kbr_waiter;
  * @job: what the daemon will read, from kmalloc(); NULL once it has
  * @result: its id is the job's
  * @origin: the client's IPv4 address, or its IPv6 network
+ * @rank: how many of that origin were waiting when it came
  * @waiter: kicked when it ends
- * @err: -EINPROGRESS; 0: @result is there; -EPIPE: the daemon has gone
+ * @err: -EINPROGRESS; 0: @result is there; -EPIPE: the daemon has gone; -EUSERS: it has made room
  */
 struct kbr_hash {
 	struct list_head node;
 	struct kbroker_hash_job *job;
 	struct kbroker_hash_result result;
 	u64 origin;
+	unsigned int rank;
 	struct kbr_waiter *waiter;
 	int err;
 };

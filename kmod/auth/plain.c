@@ -58,16 +58,17 @@ struct kbr_plain *kbr_plain_begin(struct kbr_broker *broker, struct kbr_hasher *
 	return ERR_PTR(err);
 }
 
-int kbr_plain_finish(struct kbr_plain *plain)
+int kbr_plain_finish(struct kbr_plain *plain, u8 mechanisms)
 {
 	int err = kbr_hash_result(plain->hasher, &plain->hash), match = -EACCES;
+	u8 kinds = mechanisms & KBR_SCRAM_ALL ?: KBR_SCRAM_ALL;
 	struct kbr_credential given;
 	unsigned int kind;
 
 	for (kind = 0; !err && kind < KBR_SCRAM_KINDS; kind++) {
 		err = kbr_scram_derive(&given, kind, plain->hash.result.salted[kind]);
 		if (!err && !crypto_memneq(given.stored_key, plain->credentials[kind].stored_key,
-					   kbr_scram_size(kind)))
+					   kbr_scram_size(kind)) && kinds & BIT(kind))
 			match = kind;
 	}
 	memzero_explicit(&given, sizeof(given));

@@ -42,11 +42,14 @@ struct kbr_plain *kbr_plain_begin(struct kbr_broker *broker, struct kbr_hasher *
 				  struct kbr_waiter *waiter);
 /**
  * kbr_plain_finish() - is it the password of @plain->user?
+ * @plain: the login
+ * @mechanisms: those of the listener. If it offers some kinds of SCRAM, only these passwords count:
+ *	another one may be an old one that nobody has removed.
  *
  * Return: the enum kbr_scram_kind for which it is; -EACCES it is not, or the user does not exist;
- * -EINPROGRESS; -EPIPE the daemon has gone; the error of the kernel's crypto.
+ * -EINPROGRESS; -EPIPE, -EUSERS see struct kbr_hash; the error of the kernel's crypto.
  */
-int kbr_plain_finish(struct kbr_plain *plain);
+int kbr_plain_finish(struct kbr_plain *plain, u8 mechanisms);
 /** kbr_plain_free() - end it in any state; @plain may be NULL */
 void kbr_plain_free(struct kbr_plain *plain);
 

@@ -402,7 +402,8 @@ static s16 kbr_configs_change_list(struct kbr_request *req, struct kbr_admin *ad
 static bool kbr_configs_is_of_access(const char *name)
 {
 	return !strcmp(name, "authorizer.class.name") || !strcmp(name, "super.users") ||
-	       !strcmp(name, "allow.everyone.if.no.acl.found");
+	       !strcmp(name, "allow.everyone.if.no.acl.found") ||
+	       !strcmp(name, "listeners.require.authentication");
 }
 
 /* Has the broker @value for the config @admin->key? Who replaces all of them sends that, too. */

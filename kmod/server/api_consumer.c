@@ -6,6 +6,7 @@
 #include <linux/mm.h>
 #include <linux/sched.h>
 
+#include "auth/mapping.h"
 #include "base/clock.h"
 #include "broker/access.h"
 #include "groups/group_consumer.h"
@@ -202,7 +203,8 @@ static bool kbr_beat_begin(struct kbr_request *req, struct kbr_group_ask *ask)
 	struct kbr_consumer_beat beat = {
 		.client_id = req->header.client_id,
 		.may_read = kbr_beat_may_read,
-		.access = READ_ONCE(kbr_request_broker(req)->acls->generation),
+		.access = READ_ONCE(kbr_request_broker(req)->acls->generation) +
+			  READ_ONCE(kbr_request_broker(req)->mappings->generation),
 		.ctx = req,
 	};
 	bool answered = true;

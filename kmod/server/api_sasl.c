@@ -285,7 +285,7 @@ static enum kbr_request_state kbr_sasl_plain_resume(struct kbr_request *req, boo
 {
 	s16 code = KBR_KAFKA_SASL_AUTHENTICATION_FAILED;
 	struct kbr_plain *plain = req->priv;
-	int kind = kbr_plain_finish(plain);
+	int kind = kbr_plain_finish(plain, req->conn->listener->params.sasl);
 
 	if (kind == -EINPROGRESS && !expired)
 		return KBR_REQUEST_PARKED;

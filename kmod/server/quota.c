@@ -100,7 +100,7 @@ static bool kbr_request_is_charged(const struct kbr_request *req)
 {
 	const struct kbr_conn *conn = req->conn;
 
-	return !kbr_conn_is_stranger(conn) && conn->proof_state == KBR_CONN_PROVES_NOTHING &&
+	return !kbr_conn_is_stranger(conn) && conn->peer_id < 0 &&
 	       req->header.key != KBR_API_API_VERSIONS && req->header.key != KBR_API_SASL_HANDSHAKE &&
 	       req->header.key != KBR_API_SASL_AUTHENTICATE;
 }

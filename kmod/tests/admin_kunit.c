@@ -556,6 +556,7 @@ static void kbr_admin_test_config_access(struct kunit *test)
 	struct kbr_test_server *ts = kbr_admin_test_begin(test);
 	const s8 broker = KBR_ADMIN_TEST_BROKER;
 	const char *key = "super.users", *value = "User:root";
+	const char *required = "listeners.require.authentication";
 	struct kbr_broker_change change = {};
 	char id[12];
 	u32 op = 0;
@@ -563,6 +564,7 @@ static void kbr_admin_test_config_access(struct kunit *test)
 
 	snprintf(id, sizeof(id), "%d", ts->server.broker->id);
 	KUNIT_ASSERT_EQ(test, kbr_config_set_put(&change.set, key, value), 0);
+	KUNIT_ASSERT_EQ(test, kbr_config_set_put(&change.set, required, "true"), 0);
 	err = kbr_broker_alter(ts->server.broker->knet, &change, &op, NULL);
 	KUNIT_ASSERT_EQ(test, kbr_test_wait_op(ts->tb, err, op), 0);
 	kbr_config_set_free(&change.set);
@@ -573,7 +575,10 @@ static void kbr_admin_test_config_access(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_admin_test_alter(ts, broker, id, 1, key, NULL, false), KBR_KAFKA_INVALID_REQUEST);
 	KUNIT_EXPECT_EQ(test, kbr_admin_test_alter(ts, broker, id, 1, "authorizer.class.name", NULL, false),
 			KBR_KAFKA_INVALID_REQUEST);
+	KUNIT_EXPECT_EQ(test, kbr_admin_test_alter(ts, broker, id, 0, required, "false", false),
+			KBR_KAFKA_INVALID_REQUEST);
 	KUNIT_EXPECT_EQ(test, kbr_admin_test_alter(ts, broker, id, -1, "num.partitions", "2", false), 0);
+	kbr_admin_test_expect(ts, broker, id, required, "true", 2);
 	KUNIT_EXPECT_EQ(test, kbr_admin_test_alter(ts, broker, id, -1, key, value, false), 0);
 	kbr_admin_test_expect(ts, broker, id, key, value, 2);
 	kbr_test_server_end(ts);

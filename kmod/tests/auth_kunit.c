@@ -443,6 +443,13 @@ static void kbr_auth_test_requests(struct kunit *test)
 	kbr_test_server_end(ts);
 }
 
+static void kbr_auth_test_ignore(struct work_struct *work)
+{
+}
+
+static DECLARE_WORK(kbr_auth_test_work, kbr_auth_test_ignore);
+static struct kbr_waiter kbr_auth_test_waiter = { .work = &kbr_auth_test_work };
+
 static int kbr_auth_test_queue(struct kbr_hasher *hasher, struct kbr_hash *hash, u32 host)
 {
 	struct kbroker_hash_job *job = kzalloc(sizeof(*job), GFP_KERNEL);
@@ -453,10 +460,10 @@ static int kbr_auth_test_queue(struct kbr_hasher *hasher, struct kbr_hash *hash,
 	address->s6_addr32[0] = htonl(0x20010db8);
 	address->s6_addr32[1] = htonl(host);
 	address->s6_addr32[3] = htonl(get_random_u32());
-	return job ? kbr_hash_start(hasher, hash, job, &peer, NULL) : -ENOMEM;
+	return job ? kbr_hash_start(hasher, hash, job, &peer, &kbr_auth_test_waiter) : -ENOMEM;
 }
 
-/* Only so many passwords wait for the daemon, and one network cannot take all places. */
+/* Only so many passwords wait for the daemon, and some networks cannot take all places. */
 static void kbr_auth_test_hasher(struct kunit *test)
 {
 	struct kbr_hash *hashes = kunit_kcalloc(test, KBR_HASHES_MAX + 1, sizeof(*hashes), GFP_KERNEL);
@@ -465,15 +472,18 @@ static void kbr_auth_test_hasher(struct kunit *test)
 	unsigned int i;
 
 	KUNIT_ASSERT_TRUE(test, hashes && hasher);
+	kbr_auth_test_waiter.wq = system_long_wq;
 	for (i = 0; i < KBR_HASHES_MAX; i++) {
 		KUNIT_ASSERT_EQ(test, kbr_auth_test_queue(hasher, &hashes[i], i / KBR_HASHES_HOST_MAX), 0);
 		if (i == KBR_HASHES_HOST_MAX - 1)
 			KUNIT_ASSERT_EQ(test, kbr_auth_test_queue(hasher, spare, 0), -EUSERS);
 	}
-	KUNIT_ASSERT_EQ(test, kbr_auth_test_queue(hasher, spare, 99), -EUSERS);
-	kbr_hash_end(hasher, &hashes[0]);
-	KUNIT_ASSERT_EQ(test, kbr_auth_test_queue(hasher, spare, 0), 0);
-	for (i = 1; i <= KBR_HASHES_MAX; i++)
+	KUNIT_ASSERT_EQ(test, kbr_auth_test_queue(hasher, spare, 99), 0);
+	KUNIT_EXPECT_EQ(test, hashes[KBR_HASHES_MAX - 1].err, -EUSERS);
+	/* behind the first one of each other network */
+	KUNIT_EXPECT_PTR_EQ(test, spare->node.next, &hashes[1].node);
+	flush_work(&kbr_auth_test_work);
+	for (i = 0; i <= KBR_HASHES_MAX; i++)
 		kbr_hash_end(hasher, &hashes[i]);
 	kbr_hasher_put(hasher);
 }

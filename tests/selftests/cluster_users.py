@@ -3,10 +3,10 @@
 """Users, quotas and ACLs of a cluster: made at any broker, known to all of them, also after one was away."""
 import subprocess
 
-from cluster_nodes import run, whole
+from cluster_nodes import METADATA, run, whole
 from device_lib import batch, equal, say, wait_for
-from listener_client import Connection
-from sasl_lib import authenticate, salt, served, try_login
+from listener_client import Connection, array
+from sasl_lib import authenticate, handshake, salt, served, try_login
 
 PORT = 9093
 DENIED = 29
@@ -125,6 +125,17 @@ def main(nodes):
     say(wait_for(lambda: all("1 MiB" in node.run("quota", "list").replace("1.0", "1") for node in nodes)), "a quota holds at all brokers")
     nodes[2].run("quota", "set", "--cgroup", "/a.slice", "--consumer-byte-rate", "1M")
     say(wait_for(lambda: all("/a.slice" in node.run("quota", "list") for node in nodes)), "and so does one for a cgroup")
+    nodes[1].run("quota", "set", "--user", "alice", "--request-percentage", "0.001")
+    client = Connection(at(nodes[1]))
+    authenticate(client, "alice", "changed")
+    handshake(client, "KBROKER-CLUSTER")
+
+    def is_throttled():
+        client.send(METADATA, 3, array([]))
+        return client.receive().take("i") > 0
+    say(wait_for(is_throttled), "also for a client that begins the proof of a broker")
+    client.close()
+    nodes[1].run("quota", "set", "--user", "alice", "--request-percentage", "0")
 
     nodes[2].run("user", "map", "CN=Ann Lee", "4001")
     say(wait_for(lambda: all("User:CN=Ann Lee" in node.run("user", "mappings") for node in nodes)), "so does a mapping")
