@@ -91,7 +91,8 @@ static const struct {
 	{ "security.inter.broker.protocol", "'kbroker cluster tls' sets whether brokers use TLS with each other" },
 	{ "security.*", "GnuTLS makes the handshakes, see kbroker-tlsd(8)" },
 	{ "listener.name.*", "all TLS listeners of this file use ssl.*; 'kbroker listener add' adds others" },
-	{ "principal.builder.class", "a principal is a user, or what ssl.principal.mapping.rules make of a certificate" },
+	{ "principal.builder.class",
+	  "a principal is a user, or what ssl.principal.mapping.rules make of a certificate" },
 	{ "password.encoder.*", "kbroker stores no passwords" },
 	{ "delegation.token.*", NO_TOKENS },
 	{ "transaction*", "kbroker needs no such setting for transactions" },
@@ -591,7 +592,8 @@ static int take(struct kb_server_file *file, const struct kb_property *prop)
 	if (!strcmp(prop->name, "listeners"))
 		return take_listeners(file, prop);
 	if (asks_for_certificates(prop))
-		return kb_fail(EINVAL, "all TLS listeners of the file have the same ssl.client.auth, truststore and rules",
+		return kb_fail(EINVAL,
+			       "all TLS listeners of the file have the same ssl.client.auth, truststore and rules",
 			       "%s is not supported", prop->name);
 	/* take_listeners() and take_tls() look into the others */
 	for (i = 0; i < ARRAY_SIZE(own); i++)
