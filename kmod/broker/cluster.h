@@ -37,6 +37,8 @@
 #define KBR_CLUSTER_CONSUMERS	2
 /* From this level on the cluster has entries in its metadata: users, ACLs, quotas */
 #define KBR_CLUSTER_ENTRIES	3
+/* From this level on all of them know principals that are mapped to Unix users */
+#define KBR_CLUSTER_MAPPINGS	4
 /* From this level on all of them know quotas for cgroups, and controller_mutation_rate */
 #define KBR_CLUSTER_CGROUPS	4
 /* From this level on all brokers serve transaction.version 2 */
