@@ -78,18 +78,24 @@ static void kbr_audit_report(struct kbr_audit *audit, struct kbr_audit_queue *qu
 	}
 }
 
+static void kbr_audit_report_all(struct kbr_audit *audit)
+{
+	unsigned int kind;
+
+	for (kind = 0; kind < KBR_AUDIT_KINDS; kind++)
+		kbr_audit_report(audit, &audit->queue[kind]);
+}
+
 static void kbr_audit_work(struct work_struct *work)
 {
 	struct kbr_audit *audit = container_of(to_delayed_work(work), struct kbr_audit, work);
-	unsigned int kind;
 
 	spin_lock(&audit->lock);
 	audit->reported = get_jiffies_64();
 	/* What was noted since this run began is part of it. */
 	cancel_delayed_work(&audit->work);
 	spin_unlock(&audit->lock);
-	for (kind = 0; kind < KBR_AUDIT_KINDS; kind++)
-		kbr_audit_report(audit, &audit->queue[kind]);
+	kbr_audit_report_all(audit);
 }
 
 void kbr_audit_init(struct kbr_broker *broker)
@@ -107,7 +113,11 @@ void kbr_audit_init(struct kbr_broker *broker)
 
 void kbr_audit_free(struct kbr_broker *broker)
 {
-	flush_delayed_work(&kbr_audit_of(broker)->work);
+	struct kbr_audit *audit = kbr_audit_of(broker);
+
+	/* A flush could return while a run that has cancelled the next one still goes on. */
+	cancel_delayed_work_sync(&audit->work);
+	kbr_audit_report_all(audit);
 }
 
 void kbr_audit_loaded(struct kbr_broker *broker)

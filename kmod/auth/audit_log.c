@@ -49,8 +49,8 @@ void kbr_audit_log(const char *name, const struct kbr_audit_record *record)
 	if (!audit_enabled)
 		return;
 	room = kmalloc(KBR_AUDIT_FIELD_MAX, GFP_KERNEL);
-	/* The kernel counts a record for which its backlog has no room as lost. */
-	log = audit_log_start(NULL, GFP_NOWAIT, AUDIT_KERNEL_OTHER);
+	/* The backlog is shorter than a report can be: wait for room. */
+	log = audit_log_start(NULL, GFP_KERNEL, AUDIT_KERNEL_OTHER);
 	if (!log)
 		goto out;
 	audit_log_format(log, "module=kbroker event=%s broker=\"%s\"", kbr_audit_kinds[record->kind], name);

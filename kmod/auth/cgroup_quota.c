@@ -117,7 +117,7 @@ int kbr_cgroup_quota_set(struct kbr_cgroup_quotas *quotas, const char *path,
 static void kbr_cgroup_quotas_find(struct kbr_cgroup_quotas *quotas, struct cgroup *cgroup,
 				   struct kbr_cgroup_hint *hint)
 {
-	char path[KBR_QUOTA_NAME_MAX + 1];
+	char path[KBR_QUOTA_NAME_MAX + 2];
 	struct kbr_cgroup_quota *quota;
 	int level;
 

@@ -193,6 +193,7 @@ struct kbr_open_group {
  * @former: what the file had before its broker was restarted, or NULL; see reopen.c
  * @cgroup: the quotas of its last caller; see quota.c
  * @remind: wakes poll() for a caller that waits for a quota
+ * @remind_tick: when that is due, in ticks of quota.c (READ_ONCE)
  *
  * @handle.format changes with both locks held.
  */
@@ -205,6 +206,7 @@ struct kbr_open {
 	struct kbr_open *former;
 	struct kbr_cgroup_hint cgroup;
 	struct delayed_work remind;
+	u64 remind_tick;
 };
 
 /**

@@ -5,6 +5,8 @@
  * Nobody wakes a caller that must wait when quotas change, its topic ends or it is moved to
  * another cgroup: it looks again after KBR_OPEN_LOOK_MS at the latest.
  */
+#include <linux/hash.h>
+#include <linux/math64.h>
 #include <linux/sched/signal.h>
 
 #include "chardev/open.h"
@@ -14,6 +16,31 @@
 #define KBR_OPEN_LOOK_MS	1000u
 /* Shortest time between two wake-ups of poll(), whose wait queues others use, too, ms */
 #define KBR_OPEN_REMIND_MS	100u
+#define KBR_OPEN_WOKEN_BITS	6
+
+/* Reminders are due at multiples of that time, its ticks. */
+static u64 kbr_open_tick(u64 at_jiffies)
+{
+	return div_u64(at_jiffies, msecs_to_jiffies(KBR_OPEN_REMIND_MS));
+}
+
+/* One wake-up serves all opens on a queue whose reminders are due in this tick, however many they are. */
+static void kbr_open_wake_once(wait_queue_head_t *queue)
+{
+	static struct { const void *queue; u64 tick; } woken[1 << KBR_OPEN_WOKEN_BITS];
+	static DEFINE_SPINLOCK(lock);
+	u32 i = hash_ptr(queue, KBR_OPEN_WOKEN_BITS);
+	u64 tick = kbr_open_tick(get_jiffies_64());
+	bool done;
+
+	spin_lock(&lock);
+	done = woken[i].queue == queue && woken[i].tick == tick;
+	woken[i].queue = queue;
+	woken[i].tick = tick;
+	spin_unlock(&lock);
+	if (!done)
+		wake_up_all(queue);
+}
 
 /*
  * epoll joins wait queues once, perhaps before there is a quota, and io_uring joins two at most.
@@ -24,10 +51,10 @@ static void kbr_open_remind_work(struct work_struct *work)
 	struct kbr_open *open = container_of(to_delayed_work(work), struct kbr_open, remind);
 
 	if (open->handle.mode & FMODE_READ)
-		wake_up_all(kbr_open_wait_queue(open));
+		kbr_open_wake_once(kbr_open_wait_queue(open));
 	/* epoll may have joined the queue of the broker before its restart. */
 	for (; open && (open->handle.mode & FMODE_WRITE); open = open->former)
-		wake_up_all(&kbr_open_topic(open)->broker->unsynced_wait);
+		kbr_open_wake_once(&kbr_open_topic(open)->broker->unsynced_wait);
 }
 
 /** kbr_open_init_quota() - prepare a new open */
@@ -76,11 +103,16 @@ bool kbr_open_poll_quota(struct kbr_open *open, enum kbr_quota_kind kind)
 	return ms;
 }
 
-/** kbr_open_remind() - wake poll() in about @ms, unless that is planned already; after kbr_open_charge() */
+/** kbr_open_remind() - wake poll() in about @ms, unless that is planned for sooner; after kbr_open_charge() */
 void kbr_open_remind(struct kbr_open *open, u32 ms)
 {
-	queue_delayed_work(system_dfl_wq, &open->remind,
-			   msecs_to_jiffies(clamp(ms, KBR_OPEN_REMIND_MS, KBR_OPEN_LOOK_MS)) + 1);
+	u64 now = get_jiffies_64(), planned = READ_ONCE(open->remind_tick);
+	u64 tick = kbr_open_tick(now + msecs_to_jiffies(min(ms, KBR_OPEN_LOOK_MS - KBR_OPEN_REMIND_MS))) + 1;
+
+	if (planned > kbr_open_tick(now) && planned <= tick)
+		return;
+	WRITE_ONCE(open->remind_tick, tick);
+	mod_delayed_work(system_dfl_wq, &open->remind, tick * msecs_to_jiffies(KBR_OPEN_REMIND_MS) - now);
 }
 
 /**

@@ -173,6 +173,7 @@ ssize_t kbr_open_splice_write(struct pipe_inode_info *pipe, struct file *file, l
 	int err = 0;
 
 	if (kbr_open_has_quotas(open))
-		err = kbr_open_wait_quota(open, KBR_QUOTA_PRODUCE, file->f_flags & O_NONBLOCK);
+		err = kbr_open_wait_quota(open, KBR_QUOTA_PRODUCE,
+					  (file->f_flags & O_NONBLOCK) || (flags & SPLICE_F_NONBLOCK));
 	return err ?: iter_file_splice_write(pipe, file, ppos, len, flags);
 }

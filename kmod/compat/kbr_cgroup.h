@@ -17,13 +17,14 @@ static inline struct cgroup *kbr_cgroup_current(void)
 /*
  * kbr_cgroup_path_at() - the path of its ancestor at @level, from the root (0) to @cgroup itself
  *
- * Return: false if there is no such level, or the path does not fit. 6.8: that is -E2BIG, not its length.
+ * Return: false if there is no such level, or the path does not leave a byte of @size free: some
+ * kernels cut a longer one without saying so.
  */
 static inline bool kbr_cgroup_path_at(struct cgroup *cgroup, int level, char *path, size_t size)
 {
 	int len = level <= cgroup->level ? cgroup_path(cgroup_ancestor(cgroup, level), path, size) : -ENOENT;
 
-	return len > 0 && len < size;
+	return len > 0 && len < size - 1;
 }
 
 #else

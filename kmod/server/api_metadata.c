@@ -440,14 +440,15 @@ static enum kbr_request_state kbr_metadata_end(struct kbr_request *req,
 
 static enum kbr_request_state kbr_metadata_start(struct kbr_request *req)
 {
+	/* Most producers allow it for topics that exist, which is no refusal. */
+	const struct kbr_client client = kbr_request_quiet_client(req);
 	struct kbr_metadata_ask ask;
 	struct kbr_admin *admin;
 
 	kbr_metadata_read(req, &ask);
 	/* With ACLs it depends on the names. */
 	if (ask.all || !ask.count || !ask.create ||
-	    (!kbr_access_uses_acls(kbr_request_broker(req)) &&
-	     !kbr_request_may_admin(req, KBR_ACL_CREATE))) {
+	    (!kbr_access_uses_acls(client.broker) && !kbr_client_may_admin(&client, KBR_ACL_CREATE))) {
 		kbr_metadata_answer(req);
 		return KBR_REQUEST_DONE;
 	}

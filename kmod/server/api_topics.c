@@ -300,7 +300,7 @@ static void kbr_create_topics_put_configs(struct kbr_request *req, struct kbr_ad
 static void kbr_create_topics_put_created(struct kbr_request *req, struct kbr_admin *admin,
 					  struct kbr_topic *topic)
 {
-	const struct kbr_client client = kbr_request_client(req);
+	const struct kbr_client client = kbr_request_quiet_client(req);
 	struct kbr_wire_writer *w = &req->reply;
 
 	if (kbr_client_may_see(&client, topic, KBR_ACL_DESCRIBE_CONFIGS)) {

@@ -108,6 +108,12 @@ def cgroups():
         for path in "/", "/qq":
             enter(path)
             say(may_write(fd) and ready(fd), f"Q2: a process in {path} writes through the same open")
+        longest = "/" + "l" * 254
+        enter(longest + "/below")
+        limit(longest, WRITE, 1)
+        os.write(fd, LINE)
+        say(not may_write(fd), "Q2: a quota with the longest path holds below it")
+        kbroker("quota", "remove", "--cgroup", longest)
         limit("/q/one", WRITE, "1G")
         enter("/q/one")
         say(not may_write(fd), "Q2: a larger quota further down does not lift it")
