@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # kernels: uml 6.1
-"""A cluster that has TLS from its beginning, made with the commands that a user types."""
+"""A cluster that has TLS and users from its beginning, made with the commands that a user types."""
 import os
 import shlex
 import ssl
@@ -11,6 +11,7 @@ from cluster_nodes import PORT, Node, run
 from cluster_tls_lib import all_are, all_encrypted, cluster_command, refused
 from device_lib import batch, equal, say, wait_for
 from listener_client import Connection
+from sasl_lib import authenticate
 
 
 class TypedNode(Node):
@@ -49,7 +50,10 @@ def produces(node, trusted):
         cluster_command(node, "elect")
         conn = client(node, trusted)
         try:
+            authenticate(conn, "alice", "secret")
             return conn.produce("t", 0, batch((b"client",)))[0] == 0
+        except (OSError, EOFError):  # it has not heard of the users yet
+            return False
         finally:
             conn.close()
     return wait_for(once)
@@ -60,11 +64,11 @@ def main(nodes):
     say(refused(one, "need --tls", "init", "--plaintext-clients"), "options of TLS need --tls")
     say(refused(one, "cannot read /nowhere", "init", "--address", one.address, "--dir", one.dir, "--tls", "--certificate", "/nowhere",
                 "--ca", "/nowhere") and not os.path.exists(one.daemon_dir), "a certificate that cannot be used leaves no node behind")
-    status, said = cluster_command(one, "init", "--address", one.address, "--dir", one.dir, "--tls")
+    status, said = cluster_command(one, "init", "--address", one.address, "--dir", one.dir, "--tls", "--sasl")
     trusted = f"{one.daemon_dir}/tls-ca.pem"
     say(not status and trusted in said, "init says what clients need")
     join = shlex.split(said.splitlines()[-1])[2:]
-    equal("and how others join", join[:-1], ["join", one.address, "--tls", "--token"])
+    equal("and how others join", join[:-1], ["join", one.address, "--sasl", "--tls", "--token"])
     equal("token says the same", cluster_command(one, "token")[1].split()[2:], join)
     one.be_patient()
 
@@ -93,12 +97,19 @@ def main(nodes):
         with open(f"/dev/{node.name}/t/0", "wb", buffering=0) as device:
             device.write(b"device\n")
     say(all_encrypted(nodes), "records are replicated, and all connections are encrypted")
-    kcat = ("kcat", "-b", f"{one.address}:{PORT}", "-X", "security.protocol=ssl", "-X", f"ssl.ca.location={trusted}",
-            "-X", "ssl.endpoint.identification.algorithm=https")
+    subprocess.run(("kbroker", "--netns", one.net, "--broker", one.name, "user", "add", "alice", "--password-file", "-"),
+                   input="secret", text=True, timeout=100, check=True)
+    one.run("acl", "add", "alice", "write", "topic:t")
+    one.run("broker", "alter", "--all-brokers", "--config", "authorizer.class.name=StandardAuthorizer")
+    kcat = ("kcat", "-b", f"{one.address}:{PORT}", "-X", "security.protocol=sasl_ssl", "-X", f"ssl.ca.location={trusted}",
+            "-X", "ssl.endpoint.identification.algorithm=https", "-X", "sasl.mechanism=SCRAM-SHA-512",
+            "-X", "sasl.username=alice", "-X", "sasl.password=secret")
+    say(not subprocess.run(kcat + ("-P", "-t", "t"), input=b"hello\n", timeout=100, check=False).returncode, "a user with the right writes")
+    one.run("acl", "add", "alice", "read", "topic:t")
     listed = subprocess.run(kcat + ("-L", "-m", "60"), stdout=subprocess.PIPE, text=True, timeout=100, check=False).stdout
     say(f"{one.address}:{PORT}" in listed and f"{two.address}:9099" in listed, "kcat learns the port of each broker", listed)
     got = subprocess.run(kcat + ("-C", "-t", "t", "-e", "-q"), stdout=subprocess.PIPE, text=True, timeout=100, check=False).stdout
-    equal("and reads with the cluster's authority", got, "device\ndevice\n")
+    equal("and reads with the cluster's authority", got, "device\ndevice\nhello\n")
     say(refused(one, "this node needs TLS", "tls", "off", "--force"), "such a node cannot do without")
 
     for node in (one, two):

@@ -137,7 +137,8 @@ static char *broker_conf(const struct kb_setup *setup)
 	struct kb_running running;
 
 	if (setup->witness)
-		return kb_asprintf("witness=1\n%s", setup->listener_tls ? "broker.tls=1\n" : "");
+		return kb_asprintf("witness=1\n%s%s", setup->sasl ? "broker.sasl=1\n" : "",
+				   setup->listener_tls ? "broker.tls=1\n" : "");
 	kb_running_get(kb_broker_name(), &running);
 	return kb_asprintf("broker=%s\nbroker.dir=%s\nbroker.address=%s\nbroker.port=%" PRId64 "\n%s%s%s%s%s",
 			   kb_broker_name(), running.dir, setup->address, setup->port,
