@@ -71,6 +71,7 @@ $(FUZZED_OBJ): MORE_CFLAGS = -I$(TOP) -Wno-shadow -DLLVMFuzzerTestOneInput=fuzz_
 $(BUILD)/gcc/tests/fuzz/gen/corpus.o: MORE_CFLAGS = -I$(TOP) -I$(TOP)/tests/fuzz -Wno-shadow
 SHARED_OBJ := $(patsubst $(TOP)/%.c,$(BUILD)/gcc/%.o,$(TOP)/tests/unit/message.c \
 	$(filter $(TOP)/kmod/codec/% $(TOP)/tools/lib/kernel-compat/% %/reader.c %/lib/message.c %/tlsd/principal.c,$(SOURCES)))
+-include $(wildcard $(addprefix $(BUILD)/gcc/tests/,fuzz/*.d fuzz/gen/*.d unit/gen/*.d))
 
 $(BUILD)/gcc/replay: $(BUILD)/gcc/tests/fuzz/replay.o $(FUZZED_OBJ) $(SHARED_OBJ)
 	@gcc -fsanitize=address,undefined -o $@ $^ $(UNIT_LIBS)
