@@ -19,9 +19,10 @@ settings num.partitions=0
 status 1 "a value out of range is refused" start
 check "the line is named" grep -q "server.properties line 3: .*num.partitions must be between" "$T_TMP/said"
 
-settings num.partitions=3 AUTO=x auto.create.topics.enable=False log.retention.hours=48
+settings num.partitions=3 auto.x=y auto.create.topics.enable=False log.retention.hours=48 MIIEvQ=
 check "a broker starts" start
-check "and says what has no effect" grep -q "line 4: AUTO has no effect" "$T_TMP/said"
+check "and says what has no effect" grep -q "line 4: auto.x has no effect" "$T_TMP/said"
+check "without showing what may be a part of a key" grep -q "line 7: this line has no effect" "$T_TMP/said"
 check_equal "its configs" "$(config num.partitions) $(config auto.create.topics.enable) $(config log.retention.hours)" "3 false 48"
 check_equal "its listener" "$(json 'd[0]["address"], d[0]["port"]' kbroker listener list --json)" "127.0.0.1 9092"
 
