@@ -561,7 +561,9 @@ static void kbr_broker_test_stop_open(struct kunit *test)
 	KUNIT_EXPECT_TRUE(test, kbr_topic_gone(topic));
 	KUNIT_EXPECT_EQ(test, kbr_test_produce(part, "y", KBR_ACKS_ALL), -ENODEV);
 	KUNIT_EXPECT_EQ(test, kbr_test_read(part, 0, value, sizeof(value)), -ENODATA);
-	KUNIT_EXPECT_EQ(test, kbr_partition_wait_acks(part, 5, 0, 1000), -ENODEV);
+	/* The last sync has decided: what it did not store is lost. */
+	KUNIT_EXPECT_EQ(test, kbr_partition_wait_acks(part, 0, 0, 1000), 0);
+	KUNIT_EXPECT_EQ(test, kbr_partition_wait_acks(part, 5, 0, 1000), -EIO);
 	kbr_partition_describe(part, &info);
 	/* and another may start meanwhile */
 	KUNIT_EXPECT_EQ(test, kbr_test_start(tb), 0);
