@@ -125,8 +125,12 @@ void kbr_partition_follow_hw(struct kbr_partition *part, s64 hw)
 
 void kbr_partition_cutting(struct kbr_partition *part, s64 offset)
 {
-	s64 hw = READ_ONCE(part->hw);
+	s64 hw = READ_ONCE(part->hw), returned = READ_ONCE(part->returned);
 
+	/* What takes its place was written after the topic came back, and must not be aborted. */
+	while (abs(returned) > offset &&
+	       !try_cmpxchg64(&part->returned, &returned, returned < 0 ? -offset : offset))
+		;
 	part->failed_from = offset;
 	/* Pairs with the acquire in kbr_partition_lost(): failed_from is set before. */
 	smp_store_release(&part->sync_failures, part->sync_failures + 1);

@@ -102,7 +102,10 @@ int kbr_partition_abort_left(struct kbr_partition *part)
 	if (end < 0 || cmpxchg64(&part->returned, end, -end) != end)
 		return -ENOLINK;
 	left = kbr_partition_abort_below(part, end);
-	WRITE_ONCE(part->returned, left ? end : 0);
+	/* kbr_partition_cutting() may have lowered it. */
+	end = -end;
+	while (!try_cmpxchg64(&part->returned, &end, left ? -end : 0))
+		;
 	return left ? -ENOLINK : 0;
 }
 

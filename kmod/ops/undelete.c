@@ -90,6 +90,15 @@ static int kbr_undelete_topic(struct kbr_broker *broker, struct kbr_kept *kept, 
 	return err;
 }
 
+/* Transactions know a topic by its name, which is the old one if it comes back under another. */
+static void kbr_undelete_abort_txns(struct kbr_broker *broker, const struct kbr_kept *kept,
+				    const char *as)
+{
+	kbr_txns_topic_returns(broker, as);
+	if (kept && strcmp(kept->name, as))
+		kbr_txns_topic_returns(broker, kept->name);
+}
+
 static int kbr_undelete_run(struct kbr_task *task)
 {
 	struct kbr_undelete_task *todo = kbr_undelete_task_of(task);
@@ -103,7 +112,7 @@ static int kbr_undelete_run(struct kbr_task *task)
 	kept = kbr_trash_pull(broker, todo->name, todo->has_id ? todo->id : NULL, false);
 	if (!kept)
 		return kbr_undelete_refuse_none(todo->name, &task->op->why);
-	kbr_txns_topic_returns(broker, todo->as);
+	kbr_undelete_abort_txns(broker, kept, todo->as);
 	err = kbr_undelete_topic(broker, kept, todo->as, NULL, 0, task->op);
 	if (err)
 		kbr_trash_end(broker, kept);
@@ -119,7 +128,7 @@ int kbr_undelete_told(struct kbr_broker *broker, struct kbr_topic_record *found,
 	struct kbr_kept *kept = kbr_trash_pull(broker, NULL, found->id, false);
 	int err = -EBADMSG;
 
-	kbr_txns_topic_returns(broker, found->name);
+	kbr_undelete_abort_txns(broker, kept, found->name);
 	if (kept)
 		err = kbr_undelete_topic(broker, kept, found->name, found, partitions, op);
 	if (kept && err)

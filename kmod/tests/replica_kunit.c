@@ -618,6 +618,20 @@ static void kbr_rep_begin_with(struct kunit *test, struct kbr_rep_test *rt, int 
 	kbr_rep_wait_synced(test, rt, records);
 }
 
+/* After an undeletion, a follower that was cut does not take the leader's new records for old ones. */
+static void kbr_replica_test_cut_returned(struct kunit *test)
+{
+	struct kbr_replica_diverging diverging = { .epoch = 2, .end = 1 };
+	struct kbr_rep_test rt;
+
+	kbr_rep_begin_with(test, &rt, 3);
+	KUNIT_ASSERT_EQ(test, kbr_rep_elect(&rt, 2), 0);
+	WRITE_ONCE(rt.part->returned, 3);
+	KUNIT_EXPECT_EQ(test, kbr_replica_truncate(rt.part, rt.state.leader_epoch, &diverging), 0);
+	KUNIT_EXPECT_EQ(test, READ_ONCE(rt.part->returned), 1LL);
+	kbr_rep_end(&rt);
+}
+
 /* A follower that was cut below its recovery point, and then loses power, is not damaged. */
 static void kbr_replica_test_cut(struct kunit *test)
 {
@@ -1120,6 +1134,7 @@ static struct kunit_case kbr_replica_cases[] = {
 	KUNIT_CASE(kbr_replica_test_in_the_way),
 	KUNIT_CASE(kbr_replica_test_told_again),
 	KUNIT_CASE(kbr_replica_test_cut),
+	KUNIT_CASE(kbr_replica_test_cut_returned),
 	KUNIT_CASE(kbr_replica_test_added_again),
 	KUNIT_CASE(kbr_replica_test_added_twice),
 	KUNIT_CASE(kbr_replica_test_cut_committed),

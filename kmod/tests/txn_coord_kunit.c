@@ -518,6 +518,24 @@ static void kbr_tc_test_undeleted(struct kunit *test)
 	kbr_test_server_end(ts);
 }
 
+/* The transaction has the topic under its old name. */
+static void kbr_tc_test_renamed(struct kunit *test)
+{
+	struct kbr_test_server *ts = kbr_tc_begin(test);
+	struct kbr_tc tc = { .ts = ts, .id = "id" };
+	u32 op = 0;
+	int err;
+
+	KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 4, 60000, false), 0);
+	KUNIT_ASSERT_EQ(test, kbr_tc_add(&tc, 3, 0), 0);
+	KUNIT_ASSERT_EQ(test, kbr_tc_produce(&tc, 0), 0);
+	KUNIT_ASSERT_EQ(test, kbr_test_delete(ts->tb, "t"), 0);
+	err = kbr_topic_undelete(ts->server.broker, "t", NULL, "other", &op, &ts->tb->why);
+	KUNIT_ASSERT_EQ(test, kbr_test_wait_op(ts->tb, err, op), 0);
+	KUNIT_EXPECT_EQ(test, kbr_tc_end(&tc, 4, true), 90);
+	kbr_test_server_end(ts);
+}
+
 /* In a cluster it comes back before it has a leader, who aborts what is left before anything else. */
 static void kbr_tc_test_left(struct kunit *test)
 {
@@ -1294,6 +1312,7 @@ static struct kunit_case kbr_tc_cases[] = {
 	KUNIT_CASE(kbr_tc_test_syncs),
 	KUNIT_CASE(kbr_tc_test_deleted),
 	KUNIT_CASE(kbr_tc_test_undeleted),
+	KUNIT_CASE(kbr_tc_test_renamed),
 	KUNIT_CASE(kbr_tc_test_left),
 	KUNIT_CASE(kbr_tc_test_memory),
 	KUNIT_CASE(kbr_tc_test_tools),
