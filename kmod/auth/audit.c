@@ -61,7 +61,7 @@ static void kbr_audit_report(struct kbr_audit *audit, struct kbr_audit_queue *qu
 	LIST_HEAD(records);
 
 	spin_lock(&audit->lock);
-	/* Those that were missed for want of memory are told with the next record. */
+	/* Records that were lost for lack of memory are reported with the next one. */
 	if (queue->count) {
 		list_last_entry(&queue->records, struct kbr_audit_record, node)->missed = queue->missed;
 		list_splice_init(&queue->records, &records);

@@ -50,7 +50,7 @@ enum kbr_audit_text {
  * @op_id: of a request: its operation
  * @pid: the process that has done it first, in the initial namespace; 0: it was no process
  * @uid: its user
- * @login_uid: the user who has logged in and started it
+ * @login_uid: the login user of that process
  * @text: each is in @room, or NULL
  * @room: see @text
  */
@@ -99,7 +99,7 @@ struct kbr_audit {
 };
 
 void kbr_audit_init(struct kbr_broker *broker);
-/** kbr_audit_free() - report what is left; nothing is noted any more. Context: as kbr_event_raise() */
+/** kbr_audit_free() - report the pending records, and stop the trail. Context: as kbr_event_raise() */
 void kbr_audit_free(struct kbr_broker *broker);
 /** kbr_audit_loaded() - @broker has its users, ACLs and quotas, from its disk or its cluster */
 void kbr_audit_loaded(struct kbr_broker *broker);

@@ -81,7 +81,7 @@ void kbr_hasher_stop(struct kbr_hasher *hasher)
 
 /* ---- the clients' side ---- */
 
-/* Whoever has one address of an IPv6 network usually has all of them. */
+/* A host with one address of an IPv6 network can usually use all of them. */
 static u64 kbr_hash_origin(const struct sockaddr_storage *peer)
 {
 	const struct in6_addr *in6 = &((const struct sockaddr_in6 *)peer)->sin6_addr;

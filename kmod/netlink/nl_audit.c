@@ -34,7 +34,7 @@ static int kbr_nl_audit_fill(struct sk_buff *skb, const struct kbr_broker *broke
 	return 0;
 }
 
-/** kbr_nl_audit_send() - send @record to the programs that keep the trail; ENOBUFS tells them of a loss */
+/** kbr_nl_audit_send() - send @record to the programs that keep the trail; they get ENOBUFS after a loss */
 void kbr_nl_audit_send(struct net *net, const struct kbr_broker *broker,
 		       const struct kbr_audit_record *record)
 {

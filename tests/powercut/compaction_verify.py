@@ -112,7 +112,7 @@ def unsynced_segment():
 
 
 def early_checkpoint():
-    """As if the checkpoint had been written before the pass that it tells of"""
+    """As if the checkpoint had been written before the pass that it records"""
     with open(f"{BROKER}/{compacted.CHECKPOINT}", "w", encoding="ascii") as out:
         out.write(f"0\n{history.PARTITIONS}\n")
         for number in range(history.PARTITIONS):

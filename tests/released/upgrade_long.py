@@ -22,7 +22,7 @@ RELOADS = 3
 
 
 class Program(threading.Thread):
-    """Works until it is told to end; done has the records that were acknowledged to it, or that it has read."""
+    """Runs until it is stopped; done has the records that were acknowledged to it, or that it has read."""
 
     def __init__(self, name):
         super().__init__(name=name, daemon=True)
@@ -45,7 +45,7 @@ class Program(threading.Thread):
 
 
 class Writer(Program):
-    """After an error it opens the device again and repeats the write, as the ABI tells it to."""
+    """After an error it opens the device again and repeats the write, as the ABI requires."""
 
     def __init__(self, name, flags):
         super().__init__(name)

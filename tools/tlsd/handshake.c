@@ -364,7 +364,7 @@ static void advance(struct kt_source *source)
 
 /* ---- bounds ---- */
 
-/* Whoever has one address of an IPv6 network usually has all of them. */
+/* A host with one address of an IPv6 network can usually use all of them. */
 static bool same_host(const struct sockaddr_storage *a, const struct sockaddr_storage *b)
 {
 	if (a->ss_family != b->ss_family)
