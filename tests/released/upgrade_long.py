@@ -5,12 +5,20 @@
 """A single broker of each released version is upgraded with "kbroker upgrade", while programs write and read
 through devices and Kafka clients produce and consume. Then the current module replaces itself in the same way.
 """
+import errno
 import glob
 import itertools
+import os
 import re
+import select
+import shutil
+import subprocess
+import sys
+import threading
+import time
 
 import content  # noqa: F401 finds the modules of the selftests
-from device_lib import *
+from device_lib import DEV, DIR, equal, kbroker, run, say, wait_for
 
 RELEASED = os.environ["KBROKER_RELEASED"]
 SERIES = ".".join(os.uname().release.split(".")[:2])
