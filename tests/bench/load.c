@@ -7,6 +7,9 @@
  *		COUNT produce requests of one batch of about BATCH bytes with
  *		100-byte records, from BUSY connections in turn, while IDLE
  *		more are open
+ *	load transact HOST PORT TOPIC RECORDS ROUNDS ID
+ *		RECORDS in batches of 125, in a transaction of ID, until its
+ *		marker is on disk; with the ID "-" as an idempotent producer
  *	load fetch HOST PORT TOPIC BYTES	in replies of 1 MiB, from offset 0
  *	load send HOST PORT CHUNK COUNT		to "sink", an answer awaited each
  *	load receive HOST PORT CHUNK COUNT	from "source"
@@ -46,6 +49,7 @@
 #include "icount.h"
 
 #define RECORD_BYTES	100
+#define BATCH_RECORDS	125
 #define REPLY_BYTES	(1 << 20)
 
 static void die(const char *what)
@@ -178,6 +182,17 @@ static size_t reply(int fd, char *buf, size_t size)
 
 /* ---- clients ---- */
 
+static uint32_t crc32c(const unsigned char *at, size_t len)
+{
+	uint64_t crc = ~0u;
+
+	for (; len >= 8; at += 8, len -= 8)
+		__asm__("crc32q %1, %0" : "+r" (crc) : "rm" (*(const uint64_t *)at));
+	for (; len; at++, len--)
+		__asm__("crc32b %1, %k0" : "+r" (crc) : "rm" (*at));
+	return ~(uint32_t)crc;
+}
+
 static int produce(char **argv)
 {
 	const char *host = argv[0], *port = argv[1], *topic = argv[2];
@@ -233,6 +248,138 @@ static int produce(char **argv)
 	icount_mark(2);
 	printf("{\"requests\": %ld, \"records\": %ld, \"bytes\": %zu}\n", count, count * records,
 	       count * req.len);
+	return 0;
+}
+
+/* Of flexible versions */
+static void put_unsigned(struct request *req, size_t number)
+{
+	do {
+		unsigned char byte = (number & 127) | (number > 127 ? 128 : 0);
+
+		put(req, &byte, 1);
+	} while (number >>= 7);
+}
+
+static void put_compact(struct request *req, const void *bytes, size_t len)
+{
+	put_unsigned(req, bytes ? len + 1 : 0);
+	if (bytes)
+		put(req, bytes, len);
+}
+
+/* @id: transactional id, or NULL; @who: producer id and epoch, as they are in messages */
+struct producer {
+	const char *id;
+	char who[10];
+	int32_t sequence;
+};
+
+/* A flexible request that begins with the transactional id */
+static void begin_for(struct request *req, int key, int version, const struct producer *producer)
+{
+	req->len = 0;
+	begin(req, key, version);
+	put_unsigned(req, 0);
+	put_compact(req, producer->id, producer->id ? strlen(producer->id) : 0);
+}
+
+/* InitProducerId or EndTxn: correlation 4, tags 1, throttle 4, error 2, and who the producer is then */
+static void ask_coordinator(int fd, struct request *req, struct producer *producer)
+{
+	char answer[64];
+
+	put_unsigned(req, 0);
+	end(req);
+	do {
+		send_all(fd, req->buf, req->len);
+		reply(fd, answer, sizeof(answer));
+		/* It is being loaded, or the last transaction is ending. */
+	} while (get16(answer + 9) == 14 || get16(answer + 9) == 51);
+	if (get16(answer + 9))
+		die("the coordinator refused a request");
+	memcpy(producer->who, answer + 11, sizeof(producer->who));
+}
+
+/* Produce 12 with @batch, which becomes the producer's next one */
+static void make_produce(struct request *req, struct producer *producer, const char *topic,
+			 unsigned char *batch, size_t len)
+{
+	uint32_t number = htobe32(producer->sequence);
+
+	batch[22] = producer->id ? 0x10 : 0;
+	memcpy(batch + 43, producer->who, sizeof(producer->who));
+	memcpy(batch + 53, &number, 4);
+	number = htobe32(crc32c(batch + 21, len - 21));
+	memcpy(batch + 17, &number, 4);
+	producer->sequence += BATCH_RECORDS;
+	begin_for(req, 0, 12, producer);
+	put16(req, -1);
+	put32(req, 30000);
+	put_unsigned(req, 2);
+	put_compact(req, topic, strlen(topic));
+	put_unsigned(req, 2);
+	put32(req, 0);
+	put_compact(req, batch, len);
+	put(req, "\0\0\0", 3);
+	end(req);
+}
+
+/* The second request is answered when the marker is on disk. */
+static void commit(int fd, struct request *req, struct producer *producer)
+{
+	struct producer before = *producer;
+
+	for (int i = 0; i < 2; i++) {
+		begin_for(req, 26, 5, producer);
+		put(req, before.who, sizeof(before.who));
+		put(req, "\1", 1);
+		ask_coordinator(fd, req, producer);
+	}
+	producer->sequence = 0;
+}
+
+static int transact(char **argv)
+{
+	struct producer producer = { .id = strcmp(argv[5], "-") ? argv[5] : NULL };
+	struct kbroker_message message = KBROKER_MESSAGE_INIT;
+	long count = atol(argv[3]) / BATCH_RECORDS, i;
+	struct request *produces = calloc(count, sizeof(*produces)), req = { 0 }, copy = { 0 };
+	int fd = dial(argv[0], argv[1]), rounds = atoi(argv[4]);
+	char value[RECORD_BYTES], answer[512];
+	struct kbroker_batch *batch;
+	const void *encoded;
+	size_t len;
+
+	memset(value, 'x', sizeof(value));
+	message.value = value;
+	message.value_len = sizeof(value);
+	if (!produces || kbroker_batch_new(&batch, 2 * BATCH_RECORDS * RECORD_BYTES, 0, 0))
+		die("memory");
+	for (i = 0; i < BATCH_RECORDS; i++)
+		if (kbroker_batch_add(batch, &message))
+			die("batch");
+	if (kbroker_batch_finish(batch, &encoded, &len))
+		die("batch");
+	put(&copy, encoded, len);
+	begin_for(&req, 22, 2, &producer);
+	put32(&req, 600000);
+	ask_coordinator(fd, &req, &producer);
+	while (rounds--) {
+		for (i = 0; i < count; i++)
+			make_produce(&produces[i], &producer, argv[2], (unsigned char *)copy.buf, len);
+		icount_mark(1);
+		for (i = 0; i < count; i++) {
+			send_all(fd, produces[i].buf, produces[i].len);
+			reply(fd, answer, sizeof(answer));
+			/* correlation, tags, topics, name, partitions, index, error */
+			if (get16(answer + 12 + strlen(argv[2])))
+				die("the broker refused a batch");
+		}
+		if (producer.id)
+			commit(fd, &req, &producer);
+		icount_mark(2);
+	}
 	return 0;
 }
 
@@ -374,17 +521,6 @@ static int idle(char **argv)
 
 /* ---- servers ---- */
 
-static uint32_t crc32c(const unsigned char *at, size_t len)
-{
-	uint64_t crc = ~0u;
-
-	for (; len >= 8; at += 8, len -= 8)
-		__asm__("crc32q %1, %0" : "+r" (crc) : "rm" (*(const uint64_t *)at));
-	for (; len; at++, len--)
-		__asm__("crc32b %1, %k0" : "+r" (crc) : "rm" (*at));
-	return ~(uint32_t)crc;
-}
-
 static void sink(int fd, int file)
 {
 	static uint32_t sum;
@@ -486,6 +622,8 @@ int main(int argc, char **argv)
 
 	if (!strcmp(what, "produce") && argc == 10)
 		return produce(argv + 2);
+	if (!strcmp(what, "transact") && argc == 8)
+		return transact(argv + 2);
 	if (!strcmp(what, "fetch") && argc == 6)
 		return fetch(argv + 2);
 	if (!strcmp(what, "send") && argc == 6)
