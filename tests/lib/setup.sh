@@ -50,7 +50,7 @@ packages_for()
 	checks)     echo sparse perl shellcheck python3 python3-yaml python3-jsonschema linux-source-6.12 xz-utils ;;
 	selftests)  echo dmsetup python3 util-linux strace xfsprogs btrfs-progs ;;
 	docs)       echo python3-sphinx python3-docutils man-db ;;
-	bench)      echo redis-server redis-tools gcc libc6-dev python3 python3-confluent-kafka ;;
+	bench)      echo redis-server redis-tools nats-server gcc libc6-dev python3 python3-confluent-kafka ;;
 	coverage)   echo lcov ;;
 	model)      echo spin gcc libc6-dev ;;
 	interop)    echo kcat python3-kafka python3-lz4 python3-snappy python3-zstandard python3-confluent-kafka ;;
