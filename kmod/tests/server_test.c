@@ -53,6 +53,7 @@ void kbr_test_server_restart(struct kbr_test_server *ts)
 void kbr_test_server_end(struct kbr_test_server *ts)
 {
 	kbr_test_server_stop(ts);
+	kbr_auth_drop(&ts->conn);
 	kbr_test_exit(ts->tb);
 }
 
