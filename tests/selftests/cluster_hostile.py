@@ -183,8 +183,14 @@ def main(one, two, three):
     more = led(batch((b"four",)), 3)
     leader.say(answer(correlation, more, 99))
     say(wait_for(lambda: one.log() == RECORDS + more), "and has all in the end")
-    peer = parse(one.client.ask(K["KBROKER_CMD_PEER_GET"], s32(K["KBROKER_A_PEER_ID"], HOSTILE))[0][1])
-    equal("bytes that netlink tells of", be(peer[K["KBROKER_A_PEER_BYTES"]]), len(RECORDS + more))
+
+    def fetched():
+        peer = parse(one.client.ask(K["KBROKER_CMD_PEER_GET"], s32(K["KBROKER_A_PEER_ID"], HOSTILE))[0][1])
+        return be(peer[K["KBROKER_A_PEER_BYTES"]])
+
+    # they are counted after the append
+    wait_for(lambda: fetched() >= len(RECORDS + more))
+    equal("bytes that netlink reports", fetched(), len(RECORDS + more))
     leader.close()
     leader.socket.close()
 
