@@ -124,6 +124,20 @@ def ask(daemon, cluster=CLUSTER, secret=None):
                           timeout=DEADLINE)
 
 
+def asks_again(secret):
+    """Does --ask connect a second time to a daemon that is too slow for the first?"""
+    with socket.create_server(("127.0.0.1", 0)) as slow:
+        slow.settimeout(DEADLINE)
+        with subprocess.Popen((PROGRAM, "--ask", f"127.0.0.1:{slow.getsockname()[1]}", "--cluster-id", CLUSTER,
+                               "--secret-file", secret)) as asker:
+            try:
+                with slow.accept()[0], slow.accept()[0]:
+                    asker.kill()
+                    return True
+            except TimeoutError:
+                return False
+
+
 def members(daemon):
     """Voters by id, and the controller's id"""
     lines = [line.split() for line in ask(daemon).stdout.splitlines()]
@@ -329,6 +343,7 @@ def run():
     ok(wait_for(lambda: members(three) == ({1, 2, 3}, 1)), "who is not the controller passes a question on")
     ok("different cluster id or secret" in ask(two, secret=secret_file(f"{TOP}/wrong", WRONG)).stderr, "another secret is refused")
     ok("different cluster id or secret" in ask(two, cluster=OTHER).stderr, "another cluster is refused")
+    ok(asks_again(f"{one.dir}/secret"), "a question is repeated after a time-out")
     again = subprocess.run((PROGRAM, "--dir", one.dir), capture_output=True, text=True, check=False, timeout=DEADLINE)
     ok(again.returncode == 3 and "already running" in again.stderr, "a directory has one daemon")
     ok(refusals(), "what is wrong with a configuration is said")

@@ -10,14 +10,19 @@
 #include "state.h"
 #include "tls_files.h"
 
+/* A daemon tries again by itself if a busy machine is too slow for KBD_LINK_MS; a command must, too. */
+#define TRIES	3
+
 /**
  * struct ask - a request to a daemon
  * @address: the daemon's address
+ * @tries: connections that may still be begun
  * @done: it has answered
  * @exit_code: see kbd_ask_status()
  */
 struct ask {
 	const char *address;
+	unsigned int tries;
 	bool done;
 	int exit_code;
 };
@@ -95,6 +100,9 @@ static void linked(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer, int 
 	struct kbd_buf buf = { 0 };
 	struct kbd_frames *conn;
 
+	if (status == -ETIMEDOUT && ask->tries)
+		return;
+	ask->tries = 0;
 	if (status) {
 		fprintf(stderr, "%s: %s\n", ask->address,
 			status == -EACCES ? "the daemon has a different cluster id or secret" : peer->why);
@@ -110,25 +118,30 @@ static void linked(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer, int 
 
 int kbd_ask_status(const struct kbd_identity *self, const char *address)
 {
-	struct ask ask = { .address = address, .exit_code = 1 };
+	struct ask ask = { .address = address, .tries = TRIES, .exit_code = 1 };
 	uv_loop_t loop;
 
 	uv_loop_init(&loop);
-	if (!kbd_link_connect(&loop, self, address, KBD_FOR_REQUESTS, linked, &ask)) {
-		fprintf(stderr, "'%s' is not ADDRESS:PORT\n", address);
-		return 1;
+	while (ask.tries) {
+		ask.tries--;
+		if (!kbd_link_connect(&loop, self, address, KBD_FOR_REQUESTS, linked, &ask)) {
+			fprintf(stderr, "'%s' is not ADDRESS:PORT\n", address);
+			return 1;
+		}
+		uv_run(&loop, UV_RUN_DEFAULT);
 	}
-	uv_run(&loop, UV_RUN_DEFAULT);
 	uv_loop_close(&loop);
 	return ask.exit_code;
 }
 
 /**
  * struct probe - a daemon that is asked about TLS
+ * @late: the last attempt has timed out
  * @reached: there was a connection
  * @peer: what it has shown
  */
 struct probe {
+	bool late;
 	bool reached;
 	struct kbd_proved peer;
 };
@@ -137,6 +150,7 @@ static void probed(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer, int 
 {
 	struct probe *probe = arg;
 
+	probe->late = status == -ETIMEDOUT;
 	probe->reached = !status && peer->tls <= KBROKER_CLUSTER_TLS_REQUIRED;
 	probe->peer = *peer;
 	if (tcp)
@@ -148,17 +162,20 @@ int kbd_ask_tls(const struct kbd_identity *self, char *const addresses[], unsign
 	static const char *const modes[] = KBD_TLS_MODES;
 	struct probe *probes = calloc(count + 1, sizeof(*probes));
 	uv_loop_t loop;
-	unsigned int i;
+	unsigned int i, try;
 
 	if (!probes || uv_loop_init(&loop)) {
 		fprintf(stderr, "out of memory\n");
 		free(probes);
 		return 1;
 	}
-	for (i = 0; i < count; i++)
-		if (!kbd_link_connect(&loop, self, addresses[i], KBD_FOR_REQUESTS, probed, &probes[i]))
-			strcpy(probes[i].peer.why, "this machine cannot connect to such an address");
-	uv_run(&loop, UV_RUN_DEFAULT);
+	for (try = 0; try < TRIES; try++) {
+		for (i = 0; i < count; i++)
+			if ((!try || probes[i].late) &&
+			    !kbd_link_connect(&loop, self, addresses[i], KBD_FOR_REQUESTS, probed, &probes[i]))
+				strcpy(probes[i].peer.why, "this machine cannot connect to such an address");
+		uv_run(&loop, UV_RUN_DEFAULT);
+	}
 	uv_loop_close(&loop);
 	for (i = 0; i < count; i++) {
 		const struct kbd_proved *peer = &probes[i].peer;
