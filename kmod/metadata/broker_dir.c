@@ -6,6 +6,7 @@
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
+#include <linux/ctype.h>
 #include <linux/kernel.h>
 #include <linux/mm.h>
 #include <linux/printk.h>
@@ -17,6 +18,7 @@
 #include "broker/broker.h"
 #include "broker/cluster.h"
 #include "broker/disk_reserve.h"
+#include "broker/topic.h"
 #include "metadata/broker_dir.h"
 #include "storage/checkpoint.h"
 #include "storage/file.h"
@@ -36,6 +38,7 @@ struct kbr_meta {
 	const char *cluster_id;
 	const char *directory_id;
 	bool for_kafka;
+	bool comment;	/* Kafka writes the date into one; kbroker writes none */
 };
 
 /*
@@ -50,6 +53,7 @@ static int kbr_meta_line(struct kbr_meta *meta, char *line)
 	const char *key;
 
 	line = strim(line);
+	meta->comment |= *line == '#';
 	if (!*line || *line == '#' || *line == '!')
 		return 0;
 	if (!value)
@@ -135,11 +139,52 @@ static int kbr_dir_check_empty(struct kbr_broker *broker, s32 wanted_id, struct 
 	return 0;
 }
 
+/* What a directory has beside its meta.properties */
+struct kbr_dir_content {
+	bool partitions;
+	bool metadata;
+};
+
+static int kbr_dir_look(void *arg, const struct kbr_dirent *ent)
+{
+	struct kbr_dir_content *content = arg;
+	const char *dash = strrchr(ent->name, '-');
+
+	if (!strcmp(ent->name, KBR_METADATA_TOPIC "-0"))
+		content->metadata = true;
+	else if (ent->is_dir && dash && isdigit(dash[1]))
+		content->partitions = true;
+	return 0;
+}
+
+/*
+ * Has Apache Kafka used this directory? Its topics are unknown here, so a start would set all of its
+ * partitions aside. With KRaft it has a metadata log of the same name, unless that is elsewhere.
+ */
+static bool kbr_dir_is_kafkas(struct kbr_broker *broker, const struct kbr_meta *meta)
+{
+	struct kbr_dir_content content = { };
+	struct kbr_file *file;
+
+	if (!meta->comment || kbr_dir_list(broker->dir, "", kbr_dir_look, &content))
+		return false;
+	if (!content.metadata)
+		return content.partitions;
+	if (kbr_file_open(broker->dir, KBR_METADATA_TOPIC "-0/quorum-state", KBR_FILE_RDONLY, &file))
+		return false;
+	kbr_file_close(file);
+	return true;
+}
+
 static int kbr_dir_check_meta(struct kbr_broker *broker, const struct kbr_meta *meta,
 			      s32 wanted_id, bool *fresh, struct kbr_refusal *why)
 {
 	u8 cluster[16];
 
+	if (kbr_dir_is_kafkas(broker, meta))
+		return kbr_refuse(why, -ENOTEMPTY, 0,
+				  "%.80s has the partitions of an Apache Kafka broker: give kbroker an empty directory",
+				  broker->dir_path);
 	if (meta->version > 1)
 		return kbr_refuse(why, -EPROTONOSUPPORT, 0,
 				  "meta.properties in %.80s has version %d, but this module only supports version 1",

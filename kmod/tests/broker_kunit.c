@@ -164,6 +164,23 @@ static void kbr_broker_test_directories(struct kunit *test)
 	}
 }
 
+/* With ZooKeeper, and with KRaft: a start would rename Kafka's partitions, or remove them if they are empty. */
+static void kbr_broker_test_kafkas_directory(struct kunit *test)
+{
+	struct kbr_test_broker *tb = kbr_test_init(test);
+
+	kbr_test_put_file(tb, "meta.properties", "#\n#Fri Dec 25 2026\nversion=1\nnode.id=7\n");
+	KUNIT_ASSERT_EQ(test, kbr_dir_mkdir(tb->dir, "orders-0"), 0);
+	KUNIT_EXPECT_EQ(test, kbr_test_start(tb), -ENOTEMPTY);
+	KUNIT_ASSERT_EQ(test, kbr_dir_mkdir(tb->dir, "__cluster_metadata-0"), 0);
+	kbr_test_put_file(tb, "__cluster_metadata-0/quorum-state", "{}");
+	KUNIT_EXPECT_EQ(test, kbr_test_start(tb), -ENOTEMPTY);
+	KUNIT_EXPECT_TRUE_MSG(test, strstr(tb->why.text, "Apache Kafka"), "it says: %s", tb->why.text);
+	KUNIT_EXPECT_EQ(test, kbr_dir_rmdir(tb->dir, "orders-0"), 0);
+	KUNIT_EXPECT_FALSE(test, kbr_test_exists(tb, ".lock"));
+	kbr_test_exit(tb);
+}
+
 /* What an older version wrote is completed for Kafka's tools, unless the disk is full. */
 static void kbr_broker_test_old_directory(struct kunit *test)
 {
@@ -733,6 +750,7 @@ static struct kunit_case kbr_broker_test_cases[] = {
 	KUNIT_CASE(kbr_broker_test_clean),
 	KUNIT_CASE(kbr_broker_test_epochs),
 	KUNIT_CASE(kbr_broker_test_directories),
+	KUNIT_CASE(kbr_broker_test_kafkas_directory),
 	KUNIT_CASE(kbr_broker_test_old_directory),
 	KUNIT_CASE(kbr_broker_test_locked),
 	KUNIT_CASE(kbr_broker_test_one_each),
