@@ -18,11 +18,25 @@ kbroker broker stop --all >/dev/null 2>&1
 settings num.partitions=0
 status 1 "a value out of range is refused" start
 check "the line is named" grep -q "server.properties line 3: .*num.partitions must be between" "$T_TMP/said"
+settings default.replication.factor=3
+status 1 "so is one that needs a cluster" start
+check "with its line" grep -q "server.properties line 3: .*default.replication.factor must be 1" "$T_TMP/said"
+settings listeners=PLAINTEXT://:9092 listeners.require.authentication=true
+status 1 "and a listener that serves everybody" start
+check "with its line" grep -q "server.properties line 3: .*needs SASL or client certificates" "$T_TMP/said"
 
-settings num.partitions=3 auto.x=y auto.create.topics.enable=False log.retention.hours=48 MIIEvQ=
+mkdir -p "$T_DIR.kafka/orders-0"
+printf '#\n#Fri Dec 25 12:00:00 UTC 2026\nversion=0\nbroker.id=7\n' >"$T_DIR.kafka/meta.properties"
+settings "log.dirs=$T_DIR.kafka"
+status 1 "the directory of a Kafka broker is refused" start
+check "with its line" grep -q "server.properties line 3: .*has the partitions of an Apache Kafka broker" "$T_TMP/said"
+check_equal "and left as it is" "$(ls -A "$T_DIR.kafka" | xargs)" "meta.properties orders-0"
+rm -r "$T_DIR.kafka"
+
+settings listeners.require.authentication=false num.partitions=3 auto.x=y auto.create.topics.enable=False log.retention.hours=48 MIIEvQ=
 check "a broker starts" start
-check "and says what has no effect" grep -q "line 4: auto.x has no effect" "$T_TMP/said"
-check "without showing what may be a part of a key" grep -q "line 7: this line has no effect" "$T_TMP/said"
+check "and says what has no effect" grep -q "line 5: auto.x has no effect" "$T_TMP/said"
+check "without showing what may be a part of a key" grep -q "line 8: this line has no effect" "$T_TMP/said"
 check_equal "its configs" "$(config num.partitions) $(config auto.create.topics.enable) $(config log.retention.hours)" "3 false 48"
 check_equal "its listener" "$(json 'd[0]["address"], d[0]["port"]' kbroker listener list --json)" "127.0.0.1 9092"
 

@@ -91,7 +91,8 @@ static int start_dir(char **real)
 	free(*real);
 	*real = NULL;
 	if (err == ENOENT) {
-		hint = kb_asprintf("'mkdir -p %s' creates it", dir);
+		hint = strstr(dir, " #") ? kb_strdup("a comment needs a line of its own") :
+		       kb_asprintf("'mkdir -p %s' creates it", dir);
 		kb_fail(err, hint, "cannot start the broker: directory %s does not exist", dir);
 		free(hint);
 		return KB_REFUSED;
@@ -254,9 +255,8 @@ static int print_start(void)
 }
 
 static int request_start(struct kb_nl *nl, const char *dir, const char *name, int64_t id,
-			 const struct kb_listeners *listeners, struct kb_server_file *file, uint32_t *op)
+			 const struct kb_listeners *listeners, uint32_t *op)
 {
-	char reason[KB_NL_REASON_SIZE];
 	struct nl_msg *msg = kb_nl_request(nl, KBROKER_CMD_BROKER_NEW, 0);
 	struct nlattr *nest;
 	size_t i;
@@ -276,7 +276,6 @@ static int request_start(struct kb_nl *nl, const char *dir, const char *name, in
 	ret = kb_nl_call(nl, msg, kb_op_take_id, op);
 	if (!ret)
 		return KB_OK;
-	kb_server_file_blame(file, kb_nl_reason(nl, ret, reason));
 	return kb_nl_refused(nl, ret, start_hint(ret), "cannot start broker %s", name);
 }
 
@@ -358,7 +357,7 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 		free(dir);
 		return ret;
 	}
-	ret = request_start(&nl, dir, name, id, &listeners, file, &op);
+	ret = request_start(&nl, dir, name, id, &listeners, &op);
 	if (ret == KB_OK) {
 		what = kb_asprintf("cannot start broker %s", name);
 		ret = kb_op_finish(&nl, op, what);

@@ -29,6 +29,8 @@ static void report(const char *kind, int err, const char *hint, const char *fmt,
 
 	if (vasprintf(&text, fmt, ap) < 0)
 		abort();
+	if (kb.blame && !strcmp(kind, "error"))
+		kb.blame(kb.blame_arg, text);
 	if (kb.where) {
 		char *whole = kb_asprintf("%s%s", kb.where, text);
 

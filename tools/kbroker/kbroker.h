@@ -91,6 +91,8 @@ struct kb_object {
  * @color: colour on standard output
  * @err_color: colour on standard error
  * @where: place in a file that errors and remarks are about, as they begin; or NULL
+ * @blame: sets @where for an error that has this text; or NULL
+ * @blame_arg: its argument
  */
 struct kb_state {
 	const struct kb_object *object;
@@ -104,6 +106,8 @@ struct kb_state {
 	bool color;
 	bool err_color;
 	const char *where;
+	void (*blame)(void *arg, const char *text);
+	void *blame_arg;
 };
 
 extern struct kb_state kb;

@@ -56,6 +56,7 @@ static const char *const own[] = {
 #define NO_MUTATIONS	"there is no limit for changes of topics"
 #define BY_QUOTAS	"'kbroker quota' limits clients, over ten seconds"
 #define OLD_ADDRESS	"Kafka has removed it; set listeners"
+#define NO_CERTIFICATES	"no listener asks for certificates (ssl.client.auth)"
 #define ONE_FORMAT	"record batches always have format version 2"
 
 /* Kafka's settings without an effect; "*" at the end stands for the rest of a name, the first match counts */
@@ -229,10 +230,14 @@ static int check_value(const struct known *config, const char *value)
 	return KB_OK;
 }
 
-static int take_config(const struct kb_property *prop, const struct known *config)
+static int take_config(struct kb_server_file *file, const struct kb_property *prop, const struct known *config)
 {
 	const char *value = prop->value;
 
+	if (!value[0] && (!strcmp(prop->name, "authorizer.class.name") || !strcmp(prop->name, "super.users"))) {
+		ignore(file, prop, "it is empty");
+		return KB_OK;
+	}
 	if (!strcasecmp(value, "true"))
 		value = "true";
 	else if (!strcasecmp(value, "false"))
@@ -263,8 +268,12 @@ static int take_dir(struct kb_server_file *file, const struct kb_property *prop)
 		return kb_fail(EINVAL, "combine the disks, for example with LVM",
 			       "%s must name one directory: a broker has only one", prop->name);
 	}
-	if (!kb_opt_has("dir"))
-		kb_opt_set("dir", dir);
+	if (kb_opt_has("dir")) {
+		free(dir);
+		return KB_OK;
+	}
+	kb_opt_set("dir", dir);
+	file->dir_line = prop->line;
 	return KB_OK;
 }
 
@@ -289,22 +298,40 @@ static int take_id(struct kb_server_file *file, const struct kb_property *prop)
 
 /* ---- listeners ---- */
 
+/* what @item, "KEY SEPARATOR VALUE" with or without blanks, has for @key; NULL: it is about another key */
+static const char *value_of(const char *item, const char *key, const char *separator)
+{
+	if (strncasecmp(item, key, strlen(key)))
+		return NULL;
+	item += strlen(key);
+	item += strspn(item, " \t");
+	if (strncmp(item, separator, strlen(separator)))
+		return NULL;
+	item += strlen(separator);
+	return item + strspn(item, " \t");
+}
+
 /* the value of @key in a setting such as "CONTROLLER:PLAINTEXT,EXTERNAL:SSL"; NULL without it */
 static char *mapped(const struct kb_server_file *file, const char *setting, const char *key, const char *separator)
 {
 	const struct kb_property *prop = kb_properties_find(&file->props, setting);
 	const char *next = prop ? prop->value : "";
-	char *item, *sep;
+	const char *value;
+	char *item;
 
 	while ((item = take_item(next, &next))) {
-		sep = strstr(item, separator);
-		if (sep && (size_t)(sep - item) == strlen(key) && !strncasecmp(item, key, strlen(key))) {
-			memmove(item, sep + strlen(separator), strlen(sep + strlen(separator)) + 1);
-			return item;
-		}
+		value = value_of(item, key, separator);
+		if (value)
+			return memmove(item, value, strlen(value) + 1);
 		free(item);
 	}
 	return NULL;
+}
+
+/* the NAME of a listener NAME://HOST:PORT, to be freed */
+static char *name_of(const char *listener)
+{
+	return kb_asprintf("%.*s", (int)strcspn(listener, ": \t"), listener);
 }
 
 static bool is_controllers(const struct kb_server_file *file, const char *name)
@@ -414,7 +441,7 @@ static int take_listener(struct kb_server_file *file, const char *text, bool adv
 
 	if (!sep || sep == text)
 		return kb_fail(EINVAL, NULL, "'%s' is not a listener like PLAINTEXT://:9092", text);
-	name = kb_asprintf("%.*s", (int)(sep - text), text);
+	name = name_of(text);
 	protocol = mapped(file, "listener.security.protocol.map", name, ":");
 	public = mapped(file, "advertised.listeners", name, "://");
 	as = protocol ? protocol : name;
@@ -433,6 +460,9 @@ static int take_listener(struct kb_server_file *file, const char *text, bool adv
 	} else if (is_clusters(file, sep + 3) &&
 		   (!strcasecmp(as, "SASL_PLAINTEXT") || kb_node_listens_with_tls(file->daemon))) {
 		file->sasl |= !strncasecmp(as, "SASL_", 5);
+		if (public && !advertised)
+			kb_remark("advertised address %s has no effect: this is the cluster's listener, whose address "
+				  "'kbroker cluster init' or 'join' has set", public);
 	} else if (advertised == !!public) {
 		kb_opt_set("listener", kb_asprintf("%s%s", prefix_of(as), sep + 3));
 		if (public)
@@ -452,6 +482,7 @@ static int take_listeners(struct kb_server_file *file, const struct kb_property 
 
 	if (kb_opt_has("listener"))
 		return KB_OK;
+	file->listeners_line = prop->line;
 	for (advertised = 1; advertised >= 0; advertised--) {
 		next = prop->value;
 		while (ret == KB_OK && (item = take_item(next, &next))) {
@@ -533,7 +564,7 @@ static void take_principal_rules(struct kb_server_file *file)
 	if (kb_opt_has("client-ca"))
 		kb_opt_set("principal-rules", prop->value);
 	else
-		ignore(file, prop, "no listener asks for certificates (ssl.client.auth)");
+		ignore(file, prop, NO_CERTIFICATES);
 }
 
 /* the settings of TLS, once the listeners are known */
@@ -567,6 +598,69 @@ static bool asks_for_certificates(const struct kb_property *prop)
 	       (strstr(prop->name, auth) && strcasecmp(prop->value, "none"));
 }
 
+/* ---- settings that belong to others ---- */
+
+/* each address to advertise needs a listener of its name */
+static void check_advertised(struct kb_server_file *file, const struct kb_property *prop)
+{
+	const char *next = prop->value;
+	char *item, *name, *listener;
+
+	set_where(file, prop->line);
+	while ((item = take_item(next, &next))) {
+		name = name_of(item);
+		listener = mapped(file, "listeners", name, "://");
+		if (!listener)
+			kb_remark("advertised address %s has no effect: listeners has no listener %s", item, name);
+		free(listener);
+		free(name);
+		free(item);
+	}
+}
+
+static bool has_sasl(const struct kb_server_file *file)
+{
+	const char *text;
+	size_t i;
+
+	for (i = 0; (text = kb_opt_nth("listener", i)); i++)
+		if (!strncasecmp(text, "SASL_", 5))
+			return true;
+	/* a member's own listener is added later */
+	return file->daemon;
+}
+
+/* why @name, one of own[], is left without a listener to apply to; NULL: it is not */
+static const char *lacks_listener(const struct kb_server_file *file, const char *name)
+{
+	if (matches("ssl.*", name) && !kb_listeners_have_tls() && !kb_node_listens_with_tls(file->daemon))
+		return "no listener has TLS";
+	if (matches("ssl.truststore.*", name) && !kb_opt_has("client-ca"))
+		return NO_CERTIFICATES;
+	if (matches("sasl.*", name) && !has_sasl(file))
+		return "no listener has SASL";
+	if (strstr(name, "listener") && !kb_properties_find(&file->props, "listeners"))
+		return "listeners is not set, and unlike Kafka, kbroker has no listener by default";
+	return NULL;
+}
+
+static void check_dependent(struct kb_server_file *file)
+{
+	const struct kb_property *prop;
+	size_t i;
+
+	for (i = 0; i < ARRAY_SIZE(own); i++) {
+		prop = kb_properties_find(&file->props, own[i]);
+		/* take_principal_rules() has seen to that one */
+		if (!prop || !strcmp(own[i], "ssl.principal.mapping.rules"))
+			continue;
+		if (lacks_listener(file, own[i]))
+			ignore(file, prop, lacks_listener(file, own[i]));
+		else if (!strcmp(own[i], "advertised.listeners"))
+			check_advertised(file, prop);
+	}
+}
+
 /* ---- files ---- */
 
 static int take(struct kb_server_file *file, const struct kb_property *prop)
@@ -584,7 +678,7 @@ static int take(struct kb_server_file *file, const struct kb_property *prop)
 	}
 	set_where(file, prop->line);
 	if (config)
-		return take_config(prop, config);
+		return take_config(file, prop, config);
 	if (!strcmp(prop->name, "log.dirs") || !strcmp(prop->name, "log.dir"))
 		return take_dir(file, prop);
 	if (!strcmp(prop->name, "node.id") || !strcmp(prop->name, "broker.id"))
@@ -634,11 +728,40 @@ static int read_file(struct kb_server_file *file)
 	return KB_OK;
 }
 
+/* Does @text name the setting, and not only one whose name begins the same way? */
+static bool mentions(const char *text, const char *name)
+{
+	const char *at = strstr(text, name);
+
+	if (!at)
+		return false;
+	at += strlen(name);
+	return !isalnum((unsigned char)at[at[0] == '.']);
+}
+
+/* kb.blame: the line that the error @text is about */
+static void blame(void *arg, const char *text)
+{
+	struct kb_server_file *file = arg;
+	unsigned int line = 0;
+	size_t i;
+
+	if (file->dir_line && strstr(text, kb_opt_get("dir")))
+		line = file->dir_line;
+	else if (file->listeners_line && strstr(text, "listen"))
+		line = file->listeners_line;
+	for (i = 0; !line && i < file->props.count; i++)
+		if (find_known(file->props.list[i].name) && mentions(text, file->props.list[i].name))
+			line = kb_properties_find(&file->props, file->props.list[i].name)->line;
+	set_where(file, line);
+}
+
 /**
  * kb_server_file_load() - turn the file of --config into options
  * @file: result, to be freed after an error, too
  * @daemon: directory of the daemon if this broker belongs to a cluster, or NULL
  *
+ * Until it is freed, errors that are about one of its lines begin with that line's number.
  * Return: KB_OK, also without a file, or KB_USAGE or KB_REFUSED (reported).
  */
 int kb_server_file_load(struct kb_server_file *file, const char *daemon)
@@ -668,38 +791,20 @@ int kb_server_file_load(struct kb_server_file *file, const char *daemon)
 		take_mechanisms(file);
 	if (ret == KB_OK)
 		ret = take_tls(file);
-	if (ret == KB_OK)
+	if (ret == KB_OK) {
 		take_principal_rules(file);
-	set_where(file, 0);
-	return ret;
-}
-
-/**
- * kb_server_file_blame() - name the line that a refusal is about, in the next error
- * @file: file
- * @reason: why the kernel has refused the request
- */
-void kb_server_file_blame(struct kb_server_file *file, const char *reason)
-{
-	const struct kb_property *found = NULL;
-	const char *at;
-	size_t i, len;
-
-	for (i = 0; i < file->props.count; i++) {
-		const struct kb_property *prop = &file->props.list[i];
-
-		len = strlen(prop->name);
-		at = strstr(reason, prop->name);
-		/* a name may begin another one */
-		if (at && !isalnum((unsigned char)at[len]) && (at[len] != '.' || !isalnum((unsigned char)at[len + 1])))
-			found = prop;
+		check_dependent(file);
 	}
-	if (found)
-		set_where(file, found->line);
+	set_where(file, 0);
+	kb.blame = blame;
+	kb.blame_arg = file;
+	return ret;
 }
 
 void kb_server_file_free(struct kb_server_file *file)
 {
+	if (kb.blame_arg == file)
+		kb.blame = NULL;
 	set_where(file, 0);
 	kb_properties_free(&file->props);
 	free(file->path);
@@ -742,6 +847,20 @@ int kb_server_file_of(struct kb_server_file *file, const char *broker)
 	ret = file->path ? read_file(file) : KB_REFUSED;
 	set_where(file, 0);
 	return ret;
+}
+
+/** kb_server_file_is_true() - whether the file @path exists and turns the config @name on */
+bool kb_server_file_is_true(const char *path, const char *name)
+{
+	struct kb_server_file file = { .path = kb_strdup(path) };
+	const struct kb_property *prop = NULL;
+	bool on;
+
+	if (!access(path, R_OK) && read_file(&file) == KB_OK)
+		prop = kb_properties_find(&file.props, name);
+	on = prop && !strcasecmp(prop->value, "true");
+	kb_server_file_free(&file);
+	return on;
 }
 
 /**
