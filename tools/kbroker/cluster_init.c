@@ -13,6 +13,7 @@
 #include "listener.h"
 #include "modprobe.h"
 #include "objects.h"
+#include "server_file.h"
 
 #define BROKER_PORT	9092
 /* How long the broker may take to become an active member */
@@ -259,6 +260,17 @@ static int check_certificate(struct kb_setup *setup)
 		       "cannot join the cluster: its Kafka clients %s TLS", setup->listener_tls ? "do not use" : "use");
 }
 
+/* kbroker.service starts the broker with a file that these commands do not apply. */
+static void warn_of_file(const struct kb_setup *setup)
+{
+	static const char name[] = "listeners.require.authentication";
+
+	if (!setup->witness && !setup->sasl && !strcmp(kb_broker_name(), "kbroker") &&
+	    kb_server_file_is_true(KB_SERVICE_FILE, name))
+		kb_warn("%s sets %s: once kbroker.service starts this broker, it refuses Kafka clients of other machines; set it to false there to serve them",
+			KB_SERVICE_FILE, name);
+}
+
 /* What both commands do once they have the token */
 static int set_up(struct kb_setup *setup)
 {
@@ -285,8 +297,10 @@ static int set_up(struct kb_setup *setup)
 		ret = kb_daemon_start(setup->dir);
 	if (ret == KB_OK) {
 		ret = wait_member(setup);
-		if (ret == KB_OK)
+		if (ret == KB_OK) {
+			warn_of_file(setup);
 			return missing ? kb_setup_add_listener(setup) : KB_OK;
+		}
 		/* The daemon keeps trying. */
 		if (kb_daemon_pid(setup->dir))
 			return ret;
