@@ -23,6 +23,7 @@
 #include "device.h"
 #include "json.h"
 #include "kbroker.h"
+#include "server_file.h"
 
 /* Bytes of one command's output, and how long it may take */
 #define OUT_MAX		(1 << 20)
@@ -36,6 +37,7 @@ static const char *const commands[] = {
 	"grep -s . /proc/pressure/*",
 	"dpkg-query -W 'kbroker*' 'libkbroker*' 'linux-image-*' 'linux-headers-*'",
 	"dkms status kbroker; modinfo kbroker",
+	"find /var/lib/dkms/kbroker -path '*/build/make.log' -exec tail -v -n 50 {} +",
 	"kbroker module",
 	"grep -s . /sys/module/kbroker/parameters/*",
 	"kbroker broker describe",
@@ -63,6 +65,7 @@ static const char *const commands[] = {
 	"journalctl --no-hostname -q -n 1000 -u kbroker -u kbrokerd -u kbroker-tlsd",
 	"tail -n 1000 \"$daemon/log\"",
 	"journalctl --no-hostname -q -n 3000 -k || dmesg | tail -n 3000",
+	"journalctl --no-hostname -q -n 500 -k -b -1",
 };
 
 /* The end of a setting's name that has a secret, as in "ssl.keystore.password" */
@@ -182,11 +185,11 @@ static void set_variables(void)
 	ssize_t n = readlink("/proc/self/exe", exe, sizeof(exe) - 1);
 
 	exe[n < 0 ? 0 : n] = '\0';
-	kb_read_key("/", access(conf, R_OK) ? "etc/kbroker/kbroker.conf" : conf, "log.dirs", dir, sizeof(dir));
+	kb_read_key("", access(conf, R_OK) ? KB_SERVICE_FILE : conf, "log.dirs", dir, sizeof(dir));
 	setenv("exe", exe, 1);
 	setenv("broker", kb_broker_name(), 1);
 	setenv("daemon", daemon, 1);
-	setenv("conf", access(conf, R_OK) ? "/etc/kbroker/kbroker.conf" : conf, 1);
+	setenv("conf", access(conf, R_OK) ? KB_SERVICE_FILE : conf, 1);
 	setenv("dir", dir[0] ? dir : "/var/lib/kbroker", 1);
 	setenv("LC_ALL", "C", 1);
 	free(conf);
