@@ -72,9 +72,6 @@ uninstall:
 	DESTDIR=$(DESTDIR) tools/dkms/module uninstall
 	$(MAKE) --no-print-directory -C tools BUILD=$(KBROKER_BUILD)/tools uninstall
 	$(reload_units)
-	@for dir in $(DESTDIR)/var/lib/kbroker $(DESTDIR)/var/lib/kbrokerd; do \
-		[ ! -d $$dir ] || echo "$$dir still has your records or settings; delete it if you do not need them"; \
-	done
 
 deb: setup-deb
 	@tools/build/deb

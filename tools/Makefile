@@ -200,15 +200,19 @@ install: all
 	done
 
 # What install has put there, and the directories that are empty then. A configuration file with
-# changes stays.
+# changes stays, and so does one that the package uses.
 uninstall:
+	@! dpkg-query -S $(DESTDIR)$(SBINDIR)/kbroker >/dev/null 2>&1 || { \
+		echo "$(SBINDIR)/kbroker belongs to a package: 'apt purge kbroker' removes it" >&2; exit 1; }
 	rm -f $(DESTDIR)$(SBINDIR)/kbroker $(DESTDIR)$(SBINDIR)/kbrokerd $(DESTDIR)$(SBINDIR)/kbroker-tlsd
 	rm -f $(DESTDIR)$(LIBDIR)/libkbroker.a $(DESTDIR)$(LIBDIR)/libkbroker.so $(DESTDIR)$(LIBDIR)/libkbroker.so.0
 	rm -f $(DESTDIR)$(LIBDIR)/pkgconfig/libkbroker.pc $(DESTDIR)$(COMPDIR)/kbroker
 	rm -f $(patsubst %,$(DESTDIR)$(INCDIR)/kbroker/%,$(notdir $(wildcard $(TOP)/tools/lib/kbroker/*.h)))
 	rm -f $(patsubst %,$(DESTDIR)$(INCDIR)/linux/%,$(notdir $(wildcard $(TOP)/uapi/linux/*.h)))
 	rm -f $(DESTDIR)$(UNITDIR)/kbroker.service $(DESTDIR)$(UNITDIR)/kbrokerd.service $(DESTDIR)$(UNITDIR)/kbroker-tlsd.service
-	! cmp -s $(TOP)/tools/systemd/kbroker.conf $(DESTDIR)$(CONFDIR)/kbroker.conf || rm $(DESTDIR)$(CONFDIR)/kbroker.conf
+	@conf=$(DESTDIR)$(CONFDIR)/kbroker.conf root=$(DESTDIR) sh $(TOP)/tools/systemd/data-left
+	[ -e $(DESTDIR)/usr/share/kbroker/kbroker.conf ] || \
+		! cmp -s $(TOP)/tools/systemd/kbroker.conf $(DESTDIR)$(CONFDIR)/kbroker.conf || rm $(DESTDIR)$(CONFDIR)/kbroker.conf
 	for page in $(notdir $(MAN_SRC:.rst=)); do rm -f $(DESTDIR)$(MANDIR)/man$${page##*.}/$$page || exit 1; done
 	rmdir --ignore-fail-on-non-empty $(DESTDIR)$(INCDIR)/kbroker $(DESTDIR)$(INCDIR)/linux $(DESTDIR)$(CONFDIR) 2>/dev/null || true
 
