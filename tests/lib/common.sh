@@ -24,12 +24,13 @@ kb_die() { printf '%s: %s\n' "${0##*/}" "$*" >&2; exit 1; }
 
 # kb_headers 6.1|6.12: the directory that modules for Debian's stock kernel of that
 # series are built in: the newest of those installed and of those that setup.sh has
-# unpacked. Fails if there is none.
+# unpacked. Fails if there is none. "trixie" is the kernel of the Debian 13 in the cache.
 kb_headers()
 {
 	local dir
 
-	dir=$(for dir in {,"$KB_CACHE"/headers/*}/usr/src/linux-headers-"$1".[0-9]*-amd64; do
+	dir=$(for dir in {,"$KB_CACHE"/headers/*}/usr/src/linux-headers-"$1".[0-9]*-amd64 \
+		"$KB_CACHE/debian/$1"/usr/src/linux-headers-*-amd64; do
 		[ ! -d "$dir" ] || printf '%s %s\n' "${dir##*/}" "$dir"
 	done | sort -V | tail -n 1)
 	[ -n "$dir" ] && printf '%s\n' "${dir#* }"
@@ -52,6 +53,8 @@ kb_kernel_root()
 		printf '/\n'
 	elif [ -e "$KB_CACHE/kernel/$1/boot/vmlinuz-$1" ]; then
 		printf '%s\n' "$KB_CACHE/kernel/$1"
+	elif [ -e "$KB_CACHE/debian/trixie/boot/vmlinuz-$1" ]; then
+		printf '%s\n' "$KB_CACHE/debian/trixie"
 	else
 		return 1
 	fi
