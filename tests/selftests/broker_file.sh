@@ -30,7 +30,7 @@ printf '#\n#Fri Dec 25 12:00:00 UTC 2026\nversion=0\nbroker.id=7\n' >"$T_DIR.kaf
 settings "log.dirs=$T_DIR.kafka"
 status 1 "the directory of a Kafka broker is refused" start
 check "with its line" grep -q "server.properties line 3: .*has the partitions of an Apache Kafka broker" "$T_TMP/said"
-check_equal "and left as it is" "$(ls -A "$T_DIR.kafka" | xargs)" "meta.properties orders-0"
+check_equal "and left as it is" "$(ls -A "$T_DIR.kafka" | paste -sd ' ')" "meta.properties orders-0"
 rm -r "$T_DIR.kafka"
 
 settings listeners.require.authentication=false num.partitions=3 auto.x=y auto.create.topics.enable=False log.retention.hours=48 MIIEvQ=
