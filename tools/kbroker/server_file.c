@@ -461,7 +461,7 @@ static int take_listener(struct kb_server_file *file, const char *text, bool adv
 		   (!strcasecmp(as, "SASL_PLAINTEXT") || kb_node_listens_with_tls(file->daemon))) {
 		file->sasl |= !strncasecmp(as, "SASL_", 5);
 		if (public && !advertised)
-			kb_remark("advertised address %s has no effect: 'kbroker cluster init' or 'join' has set that of this listener",
+			kb_remark("advertised address %s has no effect: the cluster keeps that of this listener",
 				  public);
 	} else if (advertised == !!public) {
 		kb_opt_set("listener", kb_asprintf("%s%s", prefix_of(as), sep + 3));
