@@ -141,6 +141,7 @@ enum kbr_broker_state {
  * @scrub_topic: topic that the scrub is in
  * @scrub_index: partition that the scrub is in
  * @expiry_ms: the time by which records expire, as of the last upkeep (READ_ONCE; upkeep)
+ * @latest_ms: the same, but the later of the two times while the clock is in doubt (likewise)
  * @cleaner: compaction
  * @cleaner_topic: topic that is being compacted, "" none (@cleaner)
  * @cleaner_index: partition of it (@cleaner)
@@ -241,6 +242,7 @@ struct kbr_broker {
 	char scrub_topic[KBR_TOPIC_NAME_MAX + 1];
 	u32 scrub_index;
 	s64 expiry_ms;
+	s64 latest_ms;
 	struct delayed_work cleaner;
 	char cleaner_topic[KBR_TOPIC_NAME_MAX + 1];
 	u32 cleaner_index;

@@ -88,6 +88,7 @@ s64 kbr_expiry_now_ms(struct kbr_broker *broker)
 	if (clock->until_ms > until_ms && clock->seen_ms > max(seen_ms, clock->believed_ms))
 		pr_warn("%s: the clock jumped ahead by %lld seconds; if it is wrong, correct it within a day, before old records are deleted\n",
 			broker->name, div_s64(clock->seen_ms - seen_ms, MSEC_PER_SEC));
+	WRITE_ONCE(broker->latest_ms, now_ms + abs(clock->seen_ms - clock->believed_ms));
 	if (unlikely(clock->unsaved))
 		kbr_expiry_save(broker);
 	return now_ms;

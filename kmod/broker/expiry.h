@@ -12,7 +12,7 @@ struct kbr_broker;
 
 /** kbr_expiry_start() - compare the clock with when the broker last ran; before any file is written */
 void kbr_expiry_start(struct kbr_broker *broker);
-/** kbr_expiry_now_ms() - the time by which records expire now; reports a jump. Context: upkeep */
+/** kbr_expiry_now_ms() - the time by which records expire now; sets latest_ms, reports a jump. Context: upkeep */
 s64 kbr_expiry_now_ms(struct kbr_broker *broker);
 
 #endif /* _KBR_BROKER_EXPIRY_H */

@@ -326,7 +326,7 @@ static bool kbr_clean_starts_clock(const struct kbr_clean_rules *rules,
 				   const struct kbr_batch *batch, unsigned int flags,
 				   const struct kbr_clean_plan *plan)
 {
-	if (rules->now == S64_MIN || batch->attributes & KBR_BATCH_DELETE_HORIZON)
+	if (batch->attributes & KBR_BATCH_DELETE_HORIZON)
 		return false;
 	if (batch->attributes & KBR_BATCH_CONTROL)
 		return flags & KBR_CLEAN_UNNEEDED || plan->tombstones;

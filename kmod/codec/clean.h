@@ -25,8 +25,7 @@
  * @context: for @newest
  * @mapped_end: the pass has looked for keys up to here, exclusive; later records
  *	stay, and a batch that reaches beyond gets no delete horizon
- * @now: ms; S64_MIN while the clock can't be trusted: then no tombstone goes, and
- *	no delete horizon is set
+ * @now: ms; delete horizons up to this time have passed
  * @delete_retention: ms from @now to a new delete horizon
  * @tombstones_below: tombstones and transaction markers from this offset on stay,
  *	whatever their delete horizon

@@ -38,6 +38,7 @@ static void kbr_cleaner_limits(struct kbr_partition *part, struct kbr_log_clean_
 		/* after a crash the log is read from the saved recovery point on */
 		.end = min(kbr_partition_hw(part), kbr_log_saved_point(&part->log)),
 		.now_ms = READ_ONCE(broker->expiry_ms),
+		.latest_ms = max(READ_ONCE(broker->latest_ms), kbr_clock_now_ms()),
 		.tombstones_below = kbr_replica_tombstones_below(part),
 		.map_bytes = READ_ONCE(broker->config.cleaner_map_bytes),
 		.keep_epochs = part->replicas,

@@ -279,7 +279,6 @@ static int kbr_clean_look(struct kbr_log *log, const struct kbr_log_clean_limits
 		dirt->clean_bytes += kbr_segment_size(seg);
 		return 1;
 	}
-	/* while the clock is in doubt no record is old enough */
 	if (lag && kbr_log_largest_timestamp(log, seg) > limits->now_ms - min(lag, limits->now_ms))
 		return 0;
 	if (READ_ONCE(log->config->compaction_lag_ms_max) < S64_MAX) {
@@ -426,6 +425,14 @@ static int kbr_clean_load_txns(struct kbr_log *log, struct kbr_cleaning *c)
 	return err ?: kbr_txns_load(&c->txns, log);
 }
 
+/* How long after @limits->now_ms the tombstones that a pass finds may go */
+static s64 kbr_clean_retention(const struct kbr_log *log, const struct kbr_log_clean_limits *limits)
+{
+	s64 doubt = max(limits->latest_ms, limits->now_ms) - limits->now_ms;
+
+	return min(READ_ONCE(log->config->delete_retention_ms), S64_MAX - doubt) + doubt;
+}
+
 /* 1 a pass has begun; 0 there is nothing to do; or an error */
 static int kbr_clean_begin(struct kbr_log *log, const struct kbr_log_clean_limits *limits)
 {
@@ -458,7 +465,7 @@ static int kbr_clean_begin(struct kbr_log *log, const struct kbr_log_clean_limit
 		.context = c->map,
 		.mapped_end = dirt.to,
 		.now = limits->now_ms,
-		.delete_retention = READ_ONCE(log->config->delete_retention_ms),
+		.delete_retention = kbr_clean_retention(log, limits),
 		.tombstones_below = limits->tombstones_below,
 	};
 	return kbr_clean_load_txns(log, c) ?: 1;

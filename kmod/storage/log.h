@@ -791,7 +791,10 @@ int kbr_log_scrub(struct kbr_log *log, struct kbr_log_pos *pos, size_t budget,
 /**
  * struct kbr_log_clean_limits - what compaction may touch, and with what means
  * @end: nothing at or above: the high watermark, or a recovery point that is on the disk
- * @now_ms: clock; S64_MIN while it is in doubt: no tombstone goes then
+ * @now_ms: the time by which records and tombstones expire. While the clock is in doubt, it is the
+ *	earliest time that may be right, and it may jump ahead later
+ * @latest_ms: the latest time that may be right; delete horizons count from it, or from @now_ms if
+ *	that is later
  * @tombstones_below: tombstones and transaction markers from here on stay however old they are
  * @map_bytes: memory for keys
  * @keep_epochs: the first batch of each leader epoch stays, without records if need be, so that
@@ -801,6 +804,7 @@ int kbr_log_scrub(struct kbr_log *log, struct kbr_log_pos *pos, size_t budget,
 struct kbr_log_clean_limits {
 	s64 end;
 	s64 now_ms;
+	s64 latest_ms;
 	s64 tombstones_below;
 	u64 map_bytes;
 	bool keep_epochs;

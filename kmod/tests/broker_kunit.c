@@ -12,6 +12,7 @@
 #include "base/expiry_clock.h"
 #include "broker/broker_offsets.h"
 #include "broker_test.h"
+#include "codec/record.h"
 #include "control/config_set.h"
 #include "control/net.h"
 #include "ops/broker_ops.h"
@@ -560,6 +561,62 @@ static void kbr_broker_test_clock_ahead(struct kunit *test)
 	kbr_clock_set_fake(NULL);
 }
 
+/* Write a tombstone to the empty topic @name and compact it; returns its delete horizon. */
+static s64 kbr_broker_test_horizon_of(struct kbr_test_broker *tb, const char *name)
+{
+	struct kbr_record rec = { .timestamp = kbr_clock_now_ms(), .key = "k", .key_len = 1 };
+	struct kbr_topic *topic = kbr_test_topic(tb, name);
+	struct kbr_partition *part = kbr_topic_partition(topic, 0);
+	struct kvec vec = { kunit_kzalloc(tb->test, 256, GFP_KERNEL), 256 };
+	struct kbr_produce p = { .buf = vec.iov_base, .acks = KBR_ACKS_ALL };
+	struct kbr_log_pos pos = { .offset = 0 };
+	struct kbr_batch batch = { .size = 0 };
+	struct kunit *test = tb->test;
+	struct kbr_batch_builder bld;
+	struct iov_iter iter;
+	size_t room;
+
+	KUNIT_ASSERT_NOT_NULL(test, p.buf);
+	kbr_batch_builder_init(&bld, p.buf, vec.iov_len);
+	KUNIT_EXPECT_EQ(test, kbr_batch_builder_add(&bld, &rec), 0);
+	p.len = kbr_batch_builder_finish(&bld);
+	KUNIT_EXPECT_EQ(test, kbr_partition_produce(part, &p), 0);
+	KUNIT_EXPECT_EQ(test, kbr_partition_wait_acks(part, 0, p.failures, KBR_TEST_PATIENCE_MS), 0);
+	kbr_test_compact(test, part);
+	iov_iter_kvec(&iter, ITER_DEST, &vec, 1, vec.iov_len);
+	KUNIT_EXPECT_GT(test, kbr_partition_read(part, &pos, &iter, &room), (ssize_t)0);
+	KUNIT_EXPECT_EQ(test, kbr_batch_decode(&batch, vec.iov_base, vec.iov_len), 0);
+	KUNIT_EXPECT_TRUE(test, batch.attributes & KBR_BATCH_DELETE_HORIZON);
+	kbr_topic_put(topic);
+	return batch.base_timestamp;
+}
+
+/* While the clock is in doubt, a tombstone gets its whole time, whichever clock turns out right. */
+static void kbr_broker_test_clock_tombstones(struct kunit *test)
+{
+	const s64 retention_ms = 24 * 3600 * 1000LL, jump_ms = 8 * KBR_CLOCK_DOUBT_MS;
+	struct kbr_test_broker *tb = kbr_test_init(test);
+	s64 now_ms = 1700000000000;
+
+	kbr_clock_set_fake(&now_ms);
+	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "ahead", 1, "cleanup.policy", "compact"), 0);
+	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "back", 1, "cleanup.policy", "compact"), 0);
+	/* the broker was off for eight days */
+	kbr_test_stop(tb);
+	kbr_clock_set_error(jump_ms);
+	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+	KUNIT_EXPECT_EQ(test, kbr_broker_test_horizon_of(tb, "ahead"), now_ms + jump_ms + retention_ms);
+	/* a clock that is behind will be corrected */
+	kbr_clock_set_error(0);
+	kbr_broker_test_upkeep(tb);
+	kbr_clock_set_error(-jump_ms);
+	kbr_broker_test_upkeep(tb);
+	KUNIT_EXPECT_EQ(test, kbr_broker_test_horizon_of(tb, "back"), now_ms + retention_ms);
+	kbr_test_exit(tb);
+	kbr_clock_set_fake(NULL);
+}
+
 /* A stop does not wait for open devices, which find out. */
 static void kbr_broker_test_stop_open(struct kunit *test)
 {
@@ -762,6 +819,7 @@ static struct kunit_case kbr_broker_test_cases[] = {
 	KUNIT_CASE(kbr_broker_test_clock_back),
 	KUNIT_CASE(kbr_broker_test_expiry_clock),
 	KUNIT_CASE(kbr_broker_test_clock_ahead),
+	KUNIT_CASE(kbr_broker_test_clock_tombstones),
 	KUNIT_CASE(kbr_broker_test_stop_open),
 	KUNIT_CASE(kbr_broker_test_save_offsets),
 	KUNIT_CASE(kbr_broker_test_metadata_rewrite),

@@ -5,6 +5,7 @@
 #include <linux/uio.h>
 
 #include "broker/partition_txn.h"
+#include "broker/broker_offsets.h"
 #include "broker_test.h"
 #include "codec/record.h"
 #include "control/config_set.h"
@@ -321,6 +322,21 @@ s64 kbr_test_read(struct kbr_partition *part, s64 offset, char *value, size_t si
 out:
 	kvfree(vec.iov_base);
 	return ret;
+}
+
+void kbr_test_compact(struct kunit *test, struct kbr_partition *part)
+{
+	struct kbr_broker *broker = part->topic->broker;
+	unsigned int i;
+
+	WRITE_ONCE(part->topic->config.log.dirty_ratio_min, 0);
+	KUNIT_ASSERT_EQ(test, kbr_log_roll(&part->log, 0), 0);
+	/* The cleaner learns only of checkpoints that are written after it first looked at the log. */
+	for (i = 0; i < 2; i++) {
+		KUNIT_ASSERT_EQ(test, kbr_broker_write_checkpoints(broker), 0);
+		mod_delayed_work(broker->work_wq, &broker->cleaner, 0);
+		flush_delayed_work(&broker->cleaner);
+	}
 }
 
 bool kbr_test_wait_state(struct kbr_partition *part, enum kbr_partition_state state)

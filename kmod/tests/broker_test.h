@@ -89,6 +89,8 @@ s64 kbr_test_produce_txn(struct kbr_partition *part, s64 producer, s32 sequence,
 s64 kbr_test_end_txn(struct kbr_partition *part, s64 producer, bool commit);
 /** kbr_test_read() - the value at @offset into @value; its offset, -ENODATA at the end, or an error */
 s64 kbr_test_read(struct kbr_partition *part, s64 offset, char *value, size_t size);
+/** kbr_test_compact() - close the last segment of a small log, and let the broker's cleaner make a pass */
+void kbr_test_compact(struct kunit *test, struct kbr_partition *part);
 /** kbr_test_wait_state() - until the partition is in @state; false after the patience */
 bool kbr_test_wait_state(struct kbr_partition *part, enum kbr_partition_state state);
 

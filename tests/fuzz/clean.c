@@ -76,7 +76,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	flags = data[0] >> 4 & (KBR_CLEAN_MUST_STAY | KBR_CLEAN_UNNEEDED);
 	if (data[0] & 0x40)
-		rules.now = S64_MIN;
+		rules.now = 0;
 	if (data[0] & 0x80)
 		rules.delete_retention = S64_MAX;
 	size--;

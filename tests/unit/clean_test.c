@@ -224,11 +224,6 @@ static void test_tombstones(void)
 	struct kbr_batch batch;
 	u8 *buf = some_batch("aBc", 100, &batch);
 
-	/* not while the clock is in doubt */
-	rules.now = S64_MIN;
-	expect_eq(kbr_clean_batch(&rules, &batch, buf, 0, &first, &result), 0);
-	expect_eq(result, KBR_CLEAN_SAME);
-	rules.now = NOW;
 	expect_eq(kbr_clean_batch(&rules, &batch, buf, 0, &first, &result), 0);
 	expect_eq(result, KBR_CLEAN_REWRITTEN);
 	expect_letters(&first, "aBc");
@@ -254,11 +249,7 @@ static void test_tombstones(void)
 	rules.tombstones_below = 101;
 	expect_eq(kbr_clean_batch(&rules, &first.batch, first.data, 0, &second, &result), 0);
 	expect_eq(result, KBR_CLEAN_SAME);
-	rules.now = S64_MIN;
 	rules.tombstones_below = 102;
-	expect_eq(kbr_clean_batch(&rules, &first.batch, first.data, 0, &second, &result), 0);
-	expect_eq(result, KBR_CLEAN_SAME);
-	rules.now = NOW + RETENTION;
 	expect_eq(kbr_clean_batch(&rules, &first.batch, first.data, 0, &second, &result), 0);
 	expect_eq(result, KBR_CLEAN_REWRITTEN);
 	expect_letters(&second, "ac");
@@ -358,7 +349,8 @@ static void test_append_time(void)
 	expect_letters(&buffer, "aB");
 	expect_eq(buffer.batch.attributes, KBR_BATCH_APPEND_TIME | KBR_BATCH_DELETE_HORIZON);
 	expect_eq(buffer.batch.max_timestamp, TIME + 5000);
-	rules.now = S64_MIN;
+	/* a batch that reaches beyond the mapped end gets no horizon */
+	rules.mapped_end = 102;
 	expect_eq(kbr_clean_batch(&rules, &batch, buf, 0, &buffer, &result), 0);
 	expect_letters(&buffer, "aB");
 	expect_eq(buffer.batch.base_timestamp, TIME + 5000);
@@ -511,8 +503,7 @@ static s32 model_clean(struct model *m, struct model_batch *b, const struct kbr_
 		left += r->left;
 		tombstones |= r->left && !r->rec.value;
 	}
-	if (tombstones && b->horizon == S64_MIN && rules->now != S64_MIN &&
-	    b->first + b->count <= rules->mapped_end)
+	if (tombstones && b->horizon == S64_MIN && b->first + b->count <= rules->mapped_end)
 		b->horizon = rules->now + rules->delete_retention;
 	return left;
 }
@@ -619,7 +610,7 @@ static void test_model(void)
 			tap_context("round %d, pass %d", round, pass);
 			m->mapped_end += tap_random_below(end - m->mapped_end + 1);
 			now += tap_random_below(RETENTION);
-			rules.now = tap_random_below(4) ? now : S64_MIN;
+			rules.now = now;
 			rules.mapped_end = m->mapped_end;
 			rules.tombstones_below = tap_random_below(2) ? S64_MAX : (s64)tap_random_below(end);
 			model_pass(m, &rules, &buffer);
