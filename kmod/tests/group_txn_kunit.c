@@ -110,9 +110,74 @@ static void kbr_gtx_test_restart(struct kunit *test)
 	kbr_gt_end(gt);
 }
 
+/* A pass over the group's log, in which markers that are of no use go at once; returns where it ended. */
+static s64 kbr_gtx_compact(struct kbr_group_test *gt)
+{
+	struct kbr_partition *part = kbr_gt_log(gt);
+
+	WRITE_ONCE(part->topic->config.log.delete_retention_ms, 0);
+	kbr_test_compact(gt->tb->test, part);
+	return kbr_log_cleaned(&part->log);
+}
+
+/* Compaction stops at an open commit, which supersedes nothing before its marker has committed it. */
+static void kbr_gtx_compact_open(struct kunit *test, bool commit)
+{
+	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
+	s64 open, i;
+	u64 size;
+
+	gt->compact = true;
+	kbr_gt_restart(gt, false);
+	for (i = 1; i <= 5; i++)
+		KUNIT_ASSERT_EQ(test, kbr_gt_commit(gt, NULL, "t", 0, i), 0);
+	KUNIT_ASSERT_EQ(test, kbr_gtx_commit(gt, 8, 1, 11), 0);
+	KUNIT_ASSERT_EQ(test, kbr_gtx_commit(gt, 9, 1, 12), 0);
+	kbr_gtx_end(gt, 8, true);
+	kbr_gtx_end(gt, 9, false);
+	KUNIT_ASSERT_EQ(test, kbr_log_roll(&kbr_gt_log(gt)->log, 0), 0);
+	open = kbr_log_end(&kbr_gt_log(gt)->log);
+	KUNIT_ASSERT_EQ(test, kbr_gtx_commit(gt, 7, 0, 6), 0);
+	KUNIT_ASSERT_EQ(test, kbr_gt_commit(gt, NULL, "t", 2, 20), 0);
+	size = kbr_log_size(&kbr_gt_log(gt)->log);
+	KUNIT_EXPECT_EQ(test, kbr_gtx_compact(gt), open);
+	KUNIT_EXPECT_LT(test, kbr_log_size(&kbr_gt_log(gt)->log), size);
+	for (i = 0; i < 2; i++) {
+		kbr_gt_restart(gt, i);
+		KUNIT_EXPECT_EQ(test, kbr_gt_committed(gt, 0), 5LL);
+		KUNIT_EXPECT_TRUE(test, kbr_gtx_unstable(gt, 0));
+		KUNIT_EXPECT_EQ(test, kbr_gt_committed(gt, 1), 11LL);
+		KUNIT_EXPECT_EQ(test, kbr_gt_committed(gt, 2), 20LL);
+	}
+	kbr_gtx_end(gt, 7, commit);
+	/* One pass removes data, the next gives its marker a delete horizon, the third removes that. */
+	for (i = 21; i <= 24; i++) {
+		KUNIT_ASSERT_EQ(test, kbr_gt_commit(gt, NULL, "t", 2, i), 0);
+		KUNIT_EXPECT_EQ(test, kbr_gtx_compact(gt), kbr_log_end(&kbr_gt_log(gt)->log));
+		kbr_gt_restart(gt, i & 1);
+		KUNIT_EXPECT_EQ(test, kbr_gt_committed(gt, 0), commit ? 6LL : 5LL);
+		KUNIT_EXPECT_FALSE(test, kbr_gtx_unstable(gt, 0));
+		KUNIT_EXPECT_EQ(test, kbr_gt_committed(gt, 1), 11LL);
+		KUNIT_EXPECT_EQ(test, kbr_gt_committed(gt, 2), i);
+	}
+	kbr_gt_end(gt);
+}
+
+static void kbr_gtx_test_compact_commit(struct kunit *test)
+{
+	kbr_gtx_compact_open(test, true);
+}
+
+static void kbr_gtx_test_compact_abort(struct kunit *test)
+{
+	kbr_gtx_compact_open(test, false);
+}
+
 static struct kunit_case kbr_gtx_cases[] = {
 	KUNIT_CASE(kbr_gtx_test_markers),
 	KUNIT_CASE(kbr_gtx_test_restart),
+	KUNIT_CASE(kbr_gtx_test_compact_commit),
+	KUNIT_CASE(kbr_gtx_test_compact_abort),
 	{}
 };
 
