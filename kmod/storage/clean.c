@@ -15,7 +15,8 @@
  *
  *  1. The files are renamed to ".swap", the log last. From then on a start finishes what
  *     follows (found.c); before, it removes them, and the old segments are all there.
- *  2. The old files are removed, and the new ones get their names, the log last.
+ *  2. The old files are removed, and the new ones get their names: the indexes, the log, and
+ *     then the list of aborted transactions.
  *
  * If that fails, it is tried again before anything else is removed from the log. Otherwise a
  * crash could bring back records that were cut off or deleted. See kbr_clean_begin_cut() and
@@ -374,8 +375,11 @@ static void kbr_clean_close(struct kbr_cleaning *c)
 	c->seg = NULL;
 }
 
-/* What was written is not used; @unlink: its files go, too. */
-static void kbr_clean_drop_out(struct kbr_log *log, struct kbr_cleaning *c, bool unlink)
+/*
+ * What was written is not used; @unlink: its files go, too. If that fails, the pass must end: with
+ * these files there, a start would take its later results for incomplete ones.
+ */
+static int kbr_clean_drop_out(struct kbr_log *log, struct kbr_cleaning *c, bool unlink)
 {
 	struct kbr_cleaned *out = c->out;
 	s64 base;
@@ -384,13 +388,12 @@ static void kbr_clean_drop_out(struct kbr_log *log, struct kbr_cleaning *c, bool
 	while (c->sources)
 		kbr_segment_put(c->source[--c->sources]);
 	if (!out)
-		return;
+		return 0;
 	c->out = NULL;
 	base = out->seg->base;
 	kbr_cleaned_destroy(out);
-	/* what stays the next start removes */
-	if (unlink)
-		kbr_log_unlink_segment(log, base, KBR_SUFFIX_CLEANED);
+	/* what stays the next pass or start removes */
+	return unlink ? kbr_log_unlink_segment(log, base, KBR_SUFFIX_CLEANED) : 0;
 }
 
 static void kbr_clean_free(struct kbr_log *log, bool unlink)
@@ -787,18 +790,15 @@ static int kbr_clean_finish(struct kbr_log *log, struct kbr_cleaning *c)
 	int err;
 
 	if (!c->changed && c->sources == 1) {
-		kbr_clean_drop_out(log, c, true);
 		c->at = next;
-		return 1;
+		return kbr_clean_drop_out(log, c, true) ?: 1;
 	}
 	err = kbr_cleaned_finish(c->out);
 	if (!err)
 		err = kbr_clean_publish(log, c);
 	/* retention was faster: look what is left */
-	if (err == -ESTALE) {
-		kbr_clean_drop_out(log, c, true);
-		return 1;
-	}
+	if (err == -ESTALE)
+		return kbr_clean_drop_out(log, c, true) ?: 1;
 	if (err)
 		return err;
 	kbr_clean_drop_out(log, c, false);
@@ -837,10 +837,8 @@ static int kbr_clean_write(struct kbr_log *log, struct kbr_cleaning *c, size_t *
 		seg = c->source[c->reading];
 		kref_get(&seg->ref);
 		err = kbr_clean_open(log, c, seg, seg->base);
-		if (err == -ESTALE) {
-			kbr_clean_drop_out(log, c, true);
-			return 1;
-		}
+		if (err == -ESTALE)
+			return kbr_clean_drop_out(log, c, true) ?: 1;
 		if (err)
 			return err;
 	}

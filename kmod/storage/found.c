@@ -177,69 +177,97 @@ static bool kbr_found_replaced(const struct kbr_found_all *all, size_t i, s64 fr
 	return true;
 }
 
-int kbr_found_replace(struct kbr_log *log, const struct kbr_found_all *all, s64 from, s64 to)
+/* The ".swap" files of @kind get their names. Returns how many there were, or an error. */
+static int kbr_found_name_swaps(struct kbr_log *log, const struct kbr_found_all *all, u8 kind)
 {
-	int err = 0;
+	int err = 0, count = 0;
 	size_t i;
 
-	for (i = 0; i < all->count && !err; i++)
-		if (kbr_found_replaced(all, i, from, to))
-			err = kbr_found_unlink(log, &all->file[i]);
-	for (i = 0; i < all->count && !err; i++)
-		if (all->file[i].state == KBR_FOUND_SWAP && all->file[i].kind != KBR_FOUND_LOG)
-			err = kbr_found_rename(log, &all->file[i], KBR_FOUND_SWAP, KBR_FOUND_LIVE);
-	/* a .log.swap says that the rest is still to be done: what was done must be on the disk */
-	if (!err)
-		err = kbr_dir_sync(log->env->dir, log->name);
-	for (i = 0; i < all->count && !err; i++)
-		if (all->file[i].state == KBR_FOUND_SWAP && all->file[i].kind == KBR_FOUND_LOG)
-			err = kbr_found_rename(log, &all->file[i], KBR_FOUND_SWAP, KBR_FOUND_LIVE);
-	return err ?: kbr_dir_sync(log->env->dir, log->name);
+	for (i = 0; i < all->count && !err; i++) {
+		if (all->file[i].state != KBR_FOUND_SWAP || all->file[i].kind != kind)
+			continue;
+		err = kbr_found_rename(log, &all->file[i], KBR_FOUND_SWAP, KBR_FOUND_LIVE);
+		count++;
+	}
+	return err ?: count;
 }
 
 /*
- * A cleaner's complete results take the place of what they were made from:
- * [first base, end of the last). Those not below the oldest unfinished result
- * belong to a group that was not complete.
+ * While there is a .log.swap, a start takes each live file of its segment for an old one, and removes
+ * it. Offset and time indexes are then rebuilt, but a .txnindex is not: it gets its name last.
  */
-static int kbr_found_swap(struct kbr_log *log, struct kbr_found_all *all, s64 unfinished)
+int kbr_found_replace(struct kbr_log *log, const struct kbr_found_all *all, s64 from, s64 to)
+{
+	int ret = 0;
+	size_t i;
+	u8 kind;
+
+	for (i = 0; i < all->count && !ret; i++)
+		if (kbr_found_replaced(all, i, from, to))
+			ret = kbr_found_unlink(log, &all->file[i]);
+	for (kind = 0; kind < KBR_FOUND_KINDS && ret >= 0; kind++)
+		if (kind != KBR_FOUND_LOG && kind != KBR_FOUND_TXN)
+			ret = kbr_found_name_swaps(log, all, kind);
+	/* a .log.swap says that the rest is still to be done: what was done must be on the disk */
+	if (ret >= 0)
+		ret = kbr_dir_sync(log->env->dir, log->name) ?: kbr_found_name_swaps(log, all, KBR_FOUND_LOG);
+	if (ret >= 0)
+		ret = kbr_dir_sync(log->env->dir, log->name) ?: kbr_found_name_swaps(log, all, KBR_FOUND_TXN);
+	return ret > 0 ? kbr_dir_sync(log->env->dir, log->name) : ret;
+}
+
+/*
+ * The ".swap" files that are not below the oldest unfinished result belong to a group that was not
+ * complete. They are gone for good before the ".cleaned" files go, since only these tell that.
+ */
+static int kbr_found_drop_incomplete(struct kbr_log *log, struct kbr_found_all *all)
+{
+	s64 unfinished = S64_MAX;
+	bool dropped = false;
+	int err = 0;
+	size_t i;
+
+	for (i = 0; i < all->count; i++)
+		if (all->file[i].state == KBR_FOUND_CLEANED)
+			unfinished = min(unfinished, all->file[i].base);
+	for (i = 0; i < all->count && !err; i++) {
+		if (all->file[i].state != KBR_FOUND_SWAP || all->file[i].base < unfinished)
+			continue;
+		err = kbr_found_unlink(log, &all->file[i]);
+		dropped = true;
+	}
+	if (err || !dropped)
+		return err;
+	return kbr_dir_sync(log->env->dir, log->name) ?: kbr_found_list(log, all);
+}
+
+/* A cleaner's complete results take the place of what they were made from: [first base, end of the last). */
+static int kbr_found_swap(struct kbr_log *log, const struct kbr_found_all *all)
 {
 	s64 from = S64_MAX, to = S64_MIN, next;
-	size_t i, kept = 0;
+	size_t i;
 	int err;
 
 	for (i = 0; i < all->count; i++) {
-		struct kbr_found *f = &all->file[i];
+		const struct kbr_found *f = &all->file[i];
 
-		if (f->state == KBR_FOUND_SWAP && f->base >= unfinished) {
-			err = kbr_found_unlink(log, f);
-			if (err)
-				return err;
+		if (f->state != KBR_FOUND_SWAP || f->kind != KBR_FOUND_LOG)
 			continue;
-		}
-		if (f->state == KBR_FOUND_SWAP && f->kind == KBR_FOUND_LOG) {
-			err = kbr_found_next_offset(log, f, &next);
-			if (err)
-				return err;
-			from = min(from, f->base);
-			to = max(to, next);
-		}
-		all->file[kept++] = *f;
+		err = kbr_found_next_offset(log, f, &next);
+		if (err)
+			return err;
+		from = min(from, f->base);
+		to = max(to, next);
 	}
-	all->count = kept;
 	return kbr_found_replace(log, all, from, to);
 }
 
 int kbr_found_tidy(struct kbr_log *log, struct kbr_found_all *all)
 {
-	s64 unfinished = S64_MAX;
 	bool changed = false, swap = false, live = false;
+	int err = kbr_found_drop_incomplete(log, all);
 	size_t i;
-	int err = 0;
 
-	for (i = 0; i < all->count; i++)
-		if (all->file[i].state == KBR_FOUND_CLEANED)
-			unfinished = min(unfinished, all->file[i].base);
 	for (i = 0; i < all->count && !err; i++) {
 		struct kbr_found *f = &all->file[i];
 
@@ -251,7 +279,7 @@ int kbr_found_tidy(struct kbr_log *log, struct kbr_found_all *all)
 		changed = true;
 	}
 	if (!err && swap)
-		err = kbr_found_swap(log, all, unfinished);
+		err = kbr_found_swap(log, all);
 	if (!err && (changed || swap))
 		err = kbr_found_list(log, all);
 	for (i = 0; i < all->count && !err; i++) {

@@ -17,6 +17,7 @@
 #include "codec/record.h"
 #include "storage/clean.h"
 #include "storage/keymap.h"
+#include "storage/txn_skip.h"
 #include "tests/log_fixture.h"
 
 static unsigned long clean_seed;
@@ -31,10 +32,25 @@ MODULE_PARM_DESC(clean_seeds, "how many seeds the compaction's simulation runs")
 #define CLEAN_KEYS		40
 #define CLEAN_DAY_MS		(24LL * 3600 * 1000)
 
-/* one record that was written; its value is its offset */
+/* How a transaction has ended; the first two are also the keys of markers */
+enum clean_fate {
+	CLEAN_ABORTED,
+	CLEAN_COMMITTED,
+	CLEAN_OPEN,
+};
+
+/**
+ * struct clean_record - one record that was written; its value is its offset
+ * @key: its key
+ * @tombstone: it has no value
+ * @marker: it ends a transaction
+ * @producer: of its transaction, -1 it is in none
+ */
 struct clean_record {
 	u8 key;
 	bool tombstone;
+	bool marker;
+	s16 producer;
 };
 
 /**
@@ -177,6 +193,8 @@ static int clean_append(struct clean *c, const struct clean_batch *b)
 	for (i = 0; i < b->count; i++) {
 		c->model[c->end + i].key = b->keys[i];
 		c->model[c->end + i].tombstone = b->tombstones & BIT(i);
+		c->model[c->end + i].marker = control;
+		c->model[c->end + i].producer = b->attributes & KBR_BATCH_TRANSACTIONAL ? b->producer : -1;
 	}
 	if (control) {
 		/* only a replica has markers to append: those of its leader */
@@ -195,6 +213,35 @@ static int clean_append(struct clean *c, const struct clean_batch *b)
 		return err ?: 1;
 	c->end = kbr_log_end(&c->fix->log);
 	return 0;
+}
+
+/* What became of the transaction of the record at @offset; one that is in none counts as committed. */
+static enum clean_fate clean_fate(const struct clean *c, s64 offset)
+{
+	s16 producer = c->model[offset].producer;
+
+	if (producer < 0)
+		return CLEAN_COMMITTED;
+	for (; offset < c->end; offset++)
+		if (c->model[offset].marker && c->model[offset].producer == producer)
+			return c->model[offset].key;
+	return CLEAN_OPEN;
+}
+
+/* Is the record at @offset one that readers of committed records get? */
+static bool clean_counts(const struct clean *c, s64 offset)
+{
+	return !c->model[offset].marker && clean_fate(c, offset) == CLEAN_COMMITTED;
+}
+
+static int clean_end_txn(struct clean *c, s64 producer, enum clean_fate fate)
+{
+	const struct clean_batch marker = {
+		.count = 1, .keys = { fate }, .producer = producer,
+		.attributes = KBR_BATCH_TRANSACTIONAL | KBR_BATCH_CONTROL,
+	};
+
+	return clean_append(c, &marker);
 }
 
 /* @count records in batches of one, with the keys 0 to @keys - 1 again and again */
@@ -280,6 +327,22 @@ static void clean_check_record(struct clean *c, const struct kbr_record *rec,
 	found->records++;
 }
 
+/* The log lists the transaction of @batch, which may be emptied, as aborted if and only if it was. */
+static void clean_check_txn(struct clean *c, const struct kbr_batch *batch)
+{
+	s64 last = kbr_batch_last_offset(batch);
+	struct kbr_aborted_list list = { .txn = NULL };
+	enum clean_fate fate = clean_fate(c, last);
+	int err;
+
+	err = kbr_aborts_list(&c->fix->log, last, S64_MAX, &list);
+	kbr_aborted_list_sort(&list);
+	clean_expect(c, !err, "aborted transactions can't be read", last, err);
+	clean_expect(c, !!kbr_aborted_list_find(&list, batch) == (fate == CLEAN_ABORTED),
+		     "the list of aborted transactions is wrong", last, fate);
+	kvfree(list.txn);
+}
+
 /* Read the log in pieces of @max bytes: what is there was written there. */
 static void clean_read(struct clean *c, size_t max, struct clean_found *found)
 {
@@ -311,6 +374,8 @@ static void clean_read(struct clean *c, size_t max, struct clean_found *found)
 			found->emptied += !batch.records_count;
 			if (batch.attributes & KBR_BATCH_CONTROL)
 				continue;
+			if (batch.attributes & KBR_BATCH_TRANSACTIONAL)
+				clean_check_txn(c, &batch);
 			kbr_record_iter_init(&it, &batch, c->fix->out + at + KBR_BATCH_HEADER_LEN,
 					     batch.size - KBR_BATCH_HEADER_LEN);
 			while ((ret = kbr_record_next(&it, &rec)) > 0)
@@ -339,14 +404,15 @@ static void clean_check(struct clean *c)
 	clean_read(c, 64 + clean_below(c, 40000), found);
 	memset(newest, -1, sizeof(newest));
 	for (at = start; at < c->end && !c->what; at++)
-		newest[c->model[at].key] = at;
+		if (clean_counts(c, at))
+			newest[c->model[at].key] = at;
 	for (key = 0; key < CLEAN_KEYS && !c->what; key++)
 		if (newest[key] >= 0 && !test_bit(newest[key], found->there))
 			clean_expect(c, c->model[newest[key]].tombstone, "a key is lost", key,
 				     newest[key]);
 	for (at = start; at < c->end && !c->what; at++) {
 		key = c->model[at].key;
-		if (test_bit(at, found->there) && newest[key] != at)
+		if (test_bit(at, found->there) && newest[key] != at && clean_counts(c, at))
 			clean_expect(c, test_bit(newest[key], found->there),
 				     "a deleted key is back", key, at);
 	}
@@ -864,6 +930,24 @@ static void clean_reopen(struct clean *c, bool clean)
 		clean_opened(c);
 }
 
+/* Mostly end the oldest open transaction; and make @b a part of one. Producers retire in turn. */
+static void clean_make_txn(struct clean *c, struct clean_batch *b)
+{
+	s64 at;
+
+	for (at = 0; at < c->end && clean_fate(c, at) != CLEAN_OPEN; at++)
+		;
+	if (at < c->end && clean_below(c, 4)) {
+		clean_end_txn(c, c->model[at].producer, clean_below(c, 2));
+		if (clean_below(c, 4))
+			return;
+	}
+	b->attributes = KBR_BATCH_TRANSACTIONAL;
+	b->producer = c->end / 64 + clean_below(c, 2);
+	for (at = 0; at < c->end; at++)
+		b->sequence += c->model[at].producer == b->producer && !c->model[at].marker;
+}
+
 static void clean_step_append(struct clean *c)
 {
 	struct clean_batch b = { .count = 1 + clean_below(c, 8), .producer = -1 };
@@ -875,6 +959,8 @@ static void clean_step_append(struct clean *c)
 		b.keys[i] = clean_below(c, CLEAN_KEYS);
 	b.tombstones = clean_below(c, 4) ? 0 : clean_below(c, 256);
 	b.pad = clean_below(c, clean_below(c, 4) ? 100 : 3000);
+	if (!clean_below(c, 3))
+		clean_make_txn(c, &b);
 	clean_append(c, &b);
 }
 
@@ -1007,6 +1093,80 @@ static void clean_test_power(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, bad, 0U);
 }
 
+/* From its change number @after on, the disk takes none. */
+static void clean_fail_names(struct clean *c, unsigned int after)
+{
+	kbr_ram_fail(c->fix->dir, KBR_RAM_RENAME | KBR_RAM_UNLINK | KBR_RAM_SYNC_DIR, after, 0, -EIO, NULL);
+}
+
+/*
+ * The power fails at step @in_pass of a swap, and at step @in_start of the start after it. Returns
+ * how many of the two came to their end before that: 0, 1 the start, or 2.
+ */
+static int clean_cut_swap(struct kunit *test, unsigned int in_pass, unsigned int in_start)
+{
+	struct clean_batch data = { .count = 1, .pad = 2000, .attributes = KBR_BATCH_TRANSACTIONAL };
+	struct clean *c = clean_begin(test, 3, 1);
+	bool passed, started;
+
+	/* The last batch of each producer stays, emptied, and with it the entry of its transaction. */
+	data.producer = 5;
+	KUNIT_ASSERT_EQ(test, clean_append(c, &data), 0);
+	KUNIT_ASSERT_EQ(test, clean_end_txn(c, 5, CLEAN_ABORTED), 0);
+	KUNIT_ASSERT_EQ(test, kbr_log_roll(&c->fix->log, 0), 0);
+	data.producer = 6;
+	KUNIT_ASSERT_EQ(test, clean_append(c, &data), 0);
+	KUNIT_ASSERT_EQ(test, clean_end_txn(c, 6, CLEAN_ABORTED), 0);
+	clean_fill(test, c, 6, 3);
+	KUNIT_ASSERT_EQ(test, kbr_log_roll(&c->fix->log, 0), 0);
+	clean_fill(test, c, 1, 1);
+	KUNIT_ASSERT_EQ(test, kbr_log_roll(&c->fix->log, 0), 0);
+	clean_fill(test, c, 1, 1);
+	clean_checkpoint(c);
+	clean_fail_names(c, in_pass);
+	passed = !clean_pass(c, 100000);
+	KUNIT_ASSERT_EQ(test, fix_crash(c->fix, U64_MAX), 0);
+	clean_fail_names(c, in_start);
+	started = !fix_open(c->fix, false, c->point, 0);
+	KUNIT_ASSERT_EQ(test, fix_crash(c->fix, U64_MAX), 0);
+	clean_reopen(c, false);
+	KUNIT_ASSERT_NULL_MSG(test, c->what, "steps %u, %u: %s (%lld, %lld)", in_pass, in_start, c->what,
+			      c->detail[0], c->detail[1]);
+	test->priv = NULL;
+	clean_free(c);
+	return started ? 1 + passed : 0;
+}
+
+/* Wherever a swap and the start that completes it are interrupted, a segment has its own indexes. */
+static void clean_test_cut_swap(struct kunit *test)
+{
+	unsigned int in_pass = 0, in_start = 0;
+	int ended;
+
+	while ((ended = clean_cut_swap(test, in_pass, in_start)) < 2) {
+		in_pass += ended;
+		in_start = ended ? 0 : in_start + 1;
+	}
+	KUNIT_EXPECT_GT(test, in_pass, 10U);
+}
+
+/* No segment is swapped while the files of one that did not change are in the way. */
+static void clean_test_failed_unlink(struct kunit *test)
+{
+	struct clean *c = clean_begin(test, 0, 1);
+	struct clean_batch b = { .count = 1, .keys = { 20 }, .pad = 16000, .producer = -1 };
+
+	KUNIT_ASSERT_EQ(test, clean_append(c, &b), 0);
+	clean_fill(test, c, 100, 10);
+	clean_checkpoint(c);
+	kbr_ram_fail(c->fix->dir, KBR_RAM_UNLINK, 0, 1, -EIO, ".log.cleaned");
+	KUNIT_EXPECT_EQ(test, clean_pass(c, 100000), -EIO);
+	KUNIT_EXPECT_EQ(test, clean_pass(c, 100000), 0);
+	KUNIT_EXPECT_FALSE(test, fix_exists(c->fix, "00000000000000000000.log.cleaned"));
+	clean_check(c);
+	clean_ok(test, c);
+}
+
 /* Syncs of a pass that writes 1.3 MB, beside writers or not */
 static u64 clean_count_syncs(struct kunit *test, struct clean *c, struct kbr_clean_pace *pace)
 {
@@ -1061,6 +1221,8 @@ static struct kunit_case clean_cases[] = {
 	KUNIT_CASE(clean_test_old_position),
 	KUNIT_CASE(clean_test_pieces),
 	KUNIT_CASE(clean_test_power),
+	KUNIT_CASE(clean_test_cut_swap),
+	KUNIT_CASE(clean_test_failed_unlink),
 	{}
 };
 
