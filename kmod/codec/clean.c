@@ -74,8 +74,19 @@ static void kbr_clean_buffer_trim(struct kbr_clean_buffer *buffer)
 	kbr_area_trim(&buffer->kept);
 }
 
+static int kbr_clean_unpack(const struct kbr_batch *batch, const void *buf,
+			    struct kbr_unpacked *unpacked, u64 *expanded)
+{
+	int err = kbr_unpack(batch, buf, KBR_UNPACKED_BYTES_MAX, unpacked);
+
+	if (!err && kbr_batch_codec(batch) != KBR_CODEC_NONE)
+		*expanded += unpacked->len;
+	return err;
+}
+
 int kbr_clean_keys(const struct kbr_batch *batch, const void *buf,
-		   int (*put)(void *context, const u8 *key, u32 len, s64 offset), void *context)
+		   int (*put)(void *context, const u8 *key, u32 len, s64 offset), void *context,
+		   u64 *expanded)
 {
 	struct kbr_unpacked unpacked;
 	struct kbr_record_iter it;
@@ -85,7 +96,7 @@ int kbr_clean_keys(const struct kbr_batch *batch, const void *buf,
 	err = kbr_batch_check_crc(buf, batch->size);
 	if (err || batch->attributes & KBR_BATCH_CONTROL || !batch->records_count)
 		return err;
-	err = kbr_unpack(batch, buf, KBR_UNPACKED_BYTES_MAX, &unpacked);
+	err = kbr_clean_unpack(batch, buf, &unpacked, expanded);
 	if (err)
 		return err;
 	kbr_record_iter_init(&it, batch, unpacked.data, unpacked.len);
@@ -379,7 +390,7 @@ static int kbr_clean_records(const struct kbr_clean_rules *rules, const struct k
 	struct kbr_batch cleaned;
 	int err;
 
-	err = kbr_unpack(batch, buf, KBR_UNPACKED_BYTES_MAX, &unpacked);
+	err = kbr_clean_unpack(batch, buf, &unpacked, &buffer->expanded);
 	if (err)
 		return err;
 	err = kbr_clean_plan(rules, batch, &unpacked, &buffer->kept, &plan);

@@ -68,6 +68,7 @@ enum kbr_clean_result {
  * struct kbr_clean_buffer - the batch that replaces another, and memory to make it
  * @batch: its header
  * @data: its bytes, @batch.size of them
+ * @expanded: raised by the bytes that compressed records have expanded to
  * @out: memory of @data
  * @plain: its records before they are compressed
  * @work: memory of the compressor
@@ -80,6 +81,7 @@ enum kbr_clean_result {
 struct kbr_clean_buffer {
 	struct kbr_batch batch;
 	const u8 *data;
+	u64 expanded;
 	struct kbr_area out;
 	struct kbr_area plain;
 	struct kbr_area work;
@@ -95,6 +97,7 @@ void kbr_clean_buffer_release(struct kbr_clean_buffer *buffer);
  * @put: called for each record with a key, in the order of their offsets; what is
  *	not 0 ends the walk
  * @context: for @put
+ * @expanded: raised by the bytes that compressed records have expanded to
  *
  * The caller skips batches of aborted transactions.
  *
@@ -102,7 +105,8 @@ void kbr_clean_buffer_release(struct kbr_clean_buffer *buffer);
  * Return: 0; what @put returned; an error as kbr_clean_batch().
  */
 int kbr_clean_keys(const struct kbr_batch *batch, const void *buf,
-		   int (*put)(void *context, const u8 *key, u32 len, s64 offset), void *context);
+		   int (*put)(void *context, const u8 *key, u32 len, s64 offset), void *context,
+		   u64 *expanded);
 
 /**
  * kbr_clean_batch() - remove superseded records and expired tombstones from a batch

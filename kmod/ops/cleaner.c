@@ -23,7 +23,7 @@
 #include "broker/topic.h"
 #include "ops/cleaner.h"
 
-/* Bytes read and written in one step */
+/* Bytes read, unpacked and written in one step */
 #define KBR_CLEANER_STEP_BYTES	(1u << 20)
 /* Steps before others on the same queue get their turn */
 #define KBR_CLEANER_STEPS	16

@@ -49,6 +49,8 @@
 #define KBR_CLEANING_CHUNK	(512U << 10)
 /* Segments that become one */
 #define KBR_CLEANING_SOURCES	256
+/* What a new segment takes of a step's budget for its files and syncs, however small it is */
+#define KBR_CLEANING_SWAP_BYTES	(64U << 10)
 
 /**
  * struct kbr_cleaning - a pass
@@ -71,6 +73,7 @@
  * @reading: number of @seg among them
  * @out: what they become, NULL nothing yet
  * @changed: it differs from them
+ * @finished: new segments that this step has finished
  */
 struct kbr_cleaning {
 	struct kbr_clean_rules rules;
@@ -92,6 +95,7 @@ struct kbr_cleaning {
 	unsigned int reading;
 	struct kbr_cleaned *out;
 	bool changed;
+	unsigned int finished;
 };
 
 /**
@@ -544,7 +548,7 @@ static int kbr_clean_map(struct kbr_log *log, struct kbr_cleaning *c, size_t *by
 	if (err > 0) {
 		err = kbr_scan_body(&c->scan, &batch, &body);
 		if (!err && !kbr_aborted_list_find(&c->txns.aborted, &batch))
-			err = kbr_clean_keys(&batch, body, kbr_clean_put_key, c);
+			err = kbr_clean_keys(&batch, body, kbr_clean_put_key, c, &c->buffer.expanded);
 		kbr_scan_next(&c->scan, &batch);
 		*bytes += batch.size;
 		if (!err)
@@ -789,6 +793,7 @@ static int kbr_clean_finish(struct kbr_log *log, struct kbr_cleaning *c)
 	s64 next = c->next, start;
 	int err;
 
+	c->finished++;
 	if (!c->changed && c->sources == 1) {
 		c->at = next;
 		return kbr_clean_drop_out(log, c, true) ?: 1;
@@ -859,6 +864,20 @@ static int kbr_clean_write(struct kbr_log *log, struct kbr_cleaning *c, size_t *
 
 /* ---- steps ---- */
 
+/* Small batches may expand to much, and small segments take their syncs: both count beside @bytes. */
+static int kbr_clean_step(struct kbr_log *log, struct kbr_cleaning *c, size_t budget, size_t *bytes)
+{
+	int ret = 1;
+
+	c->buffer.expanded = 0;
+	c->finished = 0;
+	while (ret > 0 && *bytes + c->buffer.expanded + c->finished * KBR_CLEANING_SWAP_BYTES < budget) {
+		ret = c->mapping ? kbr_clean_map(log, c, bytes) : kbr_clean_write(log, c, bytes);
+		cond_resched();
+	}
+	return ret;
+}
+
 int kbr_log_clean(struct kbr_log *log, const struct kbr_log_clean_limits *limits, size_t budget,
 		  size_t *bytes)
 {
@@ -873,11 +892,8 @@ int kbr_log_clean(struct kbr_log *log, const struct kbr_log_clean_limits *limits
 	/* while the log is being cut, what kbr_log_find_cut() has found must stay */
 	if (!ret && READ_ONCE(log->checkpoint_max) == S64_MAX)
 		ret = cleaner->pass ? 1 : kbr_clean_begin(log, limits);
-	while (ret > 0 && *bytes < budget) {
-		ret = cleaner->pass->mapping ? kbr_clean_map(log, cleaner->pass, bytes) :
-					       kbr_clean_write(log, cleaner->pass, bytes);
-		cond_resched();
-	}
+	if (ret > 0)
+		ret = kbr_clean_step(log, cleaner->pass, budget, bytes);
 	WRITE_ONCE(cleaner->done, cleaner->done + *bytes);
 	if (cleaner->pass)
 		kbr_clean_note_reads(cleaner->pass);

@@ -834,7 +834,7 @@ int kbr_log_get_dirt(struct kbr_log *log, const struct kbr_log_clean_limits *lim
 /**
  * kbr_log_clean() - a step of compaction
  * @limits: those of the first step hold for the whole pass
- * @budget: read and write about so many bytes
+ * @budget: read, unpack and write about so many bytes; one batch at least
  * @bytes: out: how many bytes were read and written
  *
  * A pass looks for the newest record of each key among those that were not compacted yet,

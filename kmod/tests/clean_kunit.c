@@ -14,6 +14,7 @@
 #include <linux/slab.h>
 
 #include "base/clock.h"
+#include "codec/pack.h"
 #include "codec/record.h"
 #include "storage/clean.h"
 #include "storage/keymap.h"
@@ -133,7 +134,7 @@ static u32 clean_below(struct clean *c, u32 n)
  * @pad: bytes of each value
  * @producer: -1 none
  * @sequence: of the first record
- * @attributes: KBR_BATCH_*
+ * @attributes: KBR_BATCH_*, and the codec
  */
 struct clean_batch {
 	unsigned int count;
@@ -145,6 +146,22 @@ struct clean_batch {
 	u16 attributes;
 };
 
+/* Compress the records of @batch, which is in the fixture's buffer; returns its new size or an error. */
+static ssize_t clean_pack(struct clean *c, struct kbr_batch *batch)
+{
+	u8 *records = c->fix->buf + KBR_BATCH_HEADER_LEN;
+	struct kbr_area work = { };
+	ssize_t len;
+
+	len = kbr_pack(kbr_batch_codec(batch), records, batch->size - KBR_BATCH_HEADER_LEN, c->fix->out, &work);
+	kbr_area_release(&work);
+	if (len < 0)
+		return len;
+	memcpy(records, c->fix->out, len);
+	batch->size = KBR_BATCH_HEADER_LEN + len;
+	return batch->size;
+}
+
 static int clean_append(struct clean *c, const struct clean_batch *b)
 {
 	struct kbr_batch_verdict *v = &c->fix->verdicts[0];
@@ -155,7 +172,7 @@ static int clean_append(struct clean *c, const struct clean_batch *b)
 	struct kbr_append append;
 	u8 *value = kzalloc(b->pad + sizeof(s64), GFP_KERNEL);
 	unsigned int i;
-	size_t size;
+	ssize_t size;
 	s64 offset;
 	int err = value ? 0 : -ENOMEM;
 
@@ -178,6 +195,10 @@ static int clean_append(struct clean *c, const struct clean_batch *b)
 	if (kbr_batch_decode(&v->batch, c->fix->buf, size))
 		return -EINVAL;
 	v->batch.attributes |= b->attributes;
+	if (kbr_batch_codec(&v->batch) != KBR_CODEC_NONE)
+		size = clean_pack(c, &v->batch);
+	if (size < 0)
+		return size;
 	v->batch.producer_id = b->producer;
 	v->batch.producer_epoch = b->producer < 0 ? -1 : 0;
 	v->batch.base_sequence = b->producer < 0 || control ? -1 : b->sequence;
@@ -594,6 +615,47 @@ static void clean_test_little_memory(struct kunit *test)
 		clean_ok(test, c);
 	}
 	KUNIT_EXPECT_GE(test, cleaned, 900LL);
+}
+
+static unsigned int clean_count_steps(struct kunit *test, struct clean *c, size_t budget)
+{
+	struct kbr_log_clean_limits limits;
+	unsigned int steps = 1;
+	size_t bytes;
+	int ret;
+
+	KUNIT_ASSERT_EQ(test, kbr_log_roll(&c->fix->log, 0), 0);
+	clean_checkpoint(c);
+	clean_limits(c, &limits);
+	while ((ret = kbr_log_clean(&c->fix->log, &limits, budget, &bytes)) > 0)
+		steps++;
+	KUNIT_EXPECT_EQ(test, ret, 0);
+	KUNIT_EXPECT_EQ(test, kbr_log_cleaned(&c->fix->log), c->end);
+	return steps;
+}
+
+/* Batches that are small on the disk and large when unpacked take a step each, for keys and to be written. */
+static void clean_test_steps_unpacked(struct kunit *test)
+{
+	const struct clean_batch b = { .count = 1, .pad = 100000, .producer = -1, .attributes = KBR_CODEC_SNAPPY };
+	struct clean *c = clean_begin(test, 0, 1);
+	unsigned int i;
+
+	c->fix->config.segment_bytes = 1 << 20;
+	for (i = 0; i < 6; i++)
+		KUNIT_ASSERT_EQ(test, clean_append(c, &b), 0);
+	KUNIT_ASSERT_LT(test, 3 * kbr_log_size(&c->fix->log), 100000ULL);
+	KUNIT_EXPECT_GE(test, clean_count_steps(test, c, 100000), 12U);
+}
+
+/* Nor does one step swap any number of small segments. */
+static void clean_test_steps_segments(struct kunit *test)
+{
+	struct clean *c = clean_begin(test, 0, 1);
+
+	c->fix->config.segment_bytes = 600;
+	clean_fill(test, c, 20, 1);
+	KUNIT_EXPECT_GE(test, clean_count_steps(test, c, 100000), 10U);
 }
 
 /* A producer's last batch stays, so that its repeats are known even without a snapshot. */
@@ -1210,6 +1272,8 @@ static struct kunit_case clean_cases[] = {
 	KUNIT_CASE(clean_test_newest),
 	KUNIT_CASE(clean_test_tombstones),
 	KUNIT_CASE(clean_test_little_memory),
+	KUNIT_CASE(clean_test_steps_unpacked),
+	KUNIT_CASE(clean_test_steps_segments),
 	KUNIT_CASE(clean_test_producers),
 	KUNIT_CASE(clean_test_transactions),
 	KUNIT_CASE(clean_test_old_txnindex),

@@ -148,7 +148,7 @@ static void count_codec(enum kind kind, const char *validated)
 	COUNTED(validated, RECORDS, expect(!kbr_batch_validate(data, len, &unit_rules, &verdict)));
 	if (kind == KEYED)
 		COUNTED("compaction-keys", RECORDS,
-			expect(!kbr_clean_keys(&verdict.batch, data, ignore_key, NULL)));
+			expect(!kbr_clean_keys(&verdict.batch, data, ignore_key, NULL, &(u64){ 0 })));
 	kbroker_batch_free(batch);
 }
 

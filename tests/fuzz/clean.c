@@ -86,7 +86,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	wire->length = cpu_to_be32(size - KBR_BATCH_PREFIX_LEN);
 	kbr_batch_seal(buf, size);
 	if (!kbr_batch_decode(&batch, buf, size)) {
-		ret = kbr_clean_keys(&batch, buf, put, &last);
+		ret = kbr_clean_keys(&batch, buf, put, &last, &buffer.expanded);
 		FUZZ_HOLDS(!ret || ret == -EBADMSG || ret == -EFBIG || ret == -EOPNOTSUPP);
 		ret = kbr_clean_batch(&rules, &batch, buf, flags, &buffer, &result);
 		FUZZ_HOLDS(!ret || ret == -EBADMSG || ret == -EFBIG || ret == -EOPNOTSUPP);

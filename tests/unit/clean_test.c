@@ -376,10 +376,10 @@ static void test_damage(void)
 
 	buf[batch.size - 1] ^= 1;
 	expect_eq(kbr_clean_batch(&rules, &batch, buf, 0, &buffer, &result), -EBADMSG);
-	expect_eq(kbr_clean_keys(&batch, buf, keys_put, &keys), -EBADMSG);
+	expect_eq(kbr_clean_keys(&batch, buf, keys_put, &keys, &buffer.expanded), -EBADMSG);
 	expect_eq(keys.last[0], 0);
 	buf[batch.size - 1] ^= 1;
-	expect_eq(kbr_clean_keys(&batch, buf, keys_put, &keys), 0);
+	expect_eq(kbr_clean_keys(&batch, buf, keys_put, &keys, &buffer.expanded), 0);
 	expect_eq(keys.last[0], 102);
 
 	/* a count that the records do not have, below a right checksum */
@@ -388,7 +388,7 @@ static void test_damage(void)
 	kbr_batch_encode_header(&batch, buf);
 	kbr_batch_seal(buf, batch.size);
 	expect_eq(kbr_clean_batch(&rules, &batch, buf, 0, &buffer, &result), -EBADMSG);
-	expect_eq(kbr_clean_keys(&batch, buf, keys_put, &keys), -EBADMSG);
+	expect_eq(kbr_clean_keys(&batch, buf, keys_put, &keys, &buffer.expanded), -EBADMSG);
 	batch.attributes = 5;
 	kbr_batch_encode_header(&batch, buf);
 	kbr_batch_seal(buf, batch.size);
@@ -555,7 +555,7 @@ static void model_pass(struct model *m, const struct kbr_clean_rules *rules,
 	memset(&m->keys, 0, sizeof(m->keys));
 	for (b = m->batches; b < m->batches + BATCHES; b++)
 		if (b->buf)
-			expect_eq(kbr_clean_keys(&b->header, b->buf, model_put, m), 0);
+			expect_eq(kbr_clean_keys(&b->header, b->buf, model_put, m, &buffer->expanded), 0);
 	for (b = m->batches; b < m->batches + BATCHES; b++) {
 		const struct kbr_batch old = b->header;
 		const bool must_stay = tap_random_below(2);
