@@ -196,6 +196,9 @@ struct kbr_log_border {
  * @snapshot_durable: the newest that was synced, -1 none (@lock)
  * @snapshot_behind: bytes appended since it was taken (@lock)
  * @snapshots_stale: there are others that nobody needs any more (@lock)
+ * @may_gap: records may be missing between two segments, or at the recovery point, without
+ *	damage: the log was found compacted on a standalone broker. Kafka's compaction leaves such
+ *	gaps, that of this module does not (constant)
  * @cuts: counts truncations (READ_ONCE; written under @lock)
  * @half_made: base of a segment that could not be made and whose file did not
  *	go either, -1 none (@lock)
@@ -247,6 +250,7 @@ struct kbr_log {
 	bool epochs_dirty;
 	bool snapshots_stale;
 	bool aborted;
+	bool may_gap;
 	u16 cuts;
 	s64 snapshot;
 	s64 snapshot_wanted;

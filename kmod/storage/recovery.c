@@ -47,15 +47,6 @@ struct kbr_recovery {
 	bool markers;		/* of transactions are behind the recovery point */
 };
 
-/*
- * May records be missing between two segments, or at the recovery point, without damage? Kafka's
- * compaction leaves such gaps, that of this module does not.
- */
-static bool kbr_recovery_may_gap(const struct kbr_recovery *rec)
-{
-	return rec->log->config->compact && !rec->replica;
-}
-
 /* the segment's size, and that nothing else is known of it yet */
 static int kbr_recovery_add_segment(struct kbr_log *log, struct kbr_segment *seg)
 {
@@ -525,7 +516,7 @@ static int kbr_recovery_check_segment(struct kbr_recovery *rec, unsigned int at)
 		err = kbr_recovery_find_point(rec, seg, files, &pos);
 		damaged = !err && rec->offset < rec->recovery_point && pos < seg->size;
 		/* a compacted log may have no record at the recovery point */
-		if (kbr_recovery_may_gap(rec))
+		if (rec->log->may_gap)
 			damaged = false;
 	} else {
 		err = kbr_segment_cut_index(rec->log, seg, files, seg->base, 0, &pos);
@@ -547,7 +538,7 @@ static int kbr_recovery_check_segment(struct kbr_recovery *rec, unsigned int at)
 			return err;
 	}
 	if (rec->offset < rec->recovery_point &&
-	    (damaged || pos < seg->size || !next || !kbr_recovery_may_gap(rec)))
+	    (damaged || pos < seg->size || !next || !rec->log->may_gap))
 		return kbr_recovery_damaged(rec, at, pos);
 	/*
 	 * A hole before the next segment: what was between was never acknowledged, so is what
@@ -555,7 +546,7 @@ static int kbr_recovery_check_segment(struct kbr_recovery *rec, unsigned int at)
 	 */
 	if (pos < seg->size || !next ||
 	    (rec->offset != next->base &&
-	     (!kbr_recovery_may_gap(rec) || next->base > rec->recovery_point)))
+	     (!rec->log->may_gap || next->base > rec->recovery_point)))
 		return kbr_recovery_cut(rec, at, pos);
 	/* its entries are written before the next segment's begin */
 	kbr_segment_seal_index(rec->log, seg);
@@ -1045,6 +1036,7 @@ int kbr_log_open(struct kbr_log *log, struct kbr_log_env *env, const char *name,
 	err = kbr_log_init(log, env, name, config);
 	if (err)
 		return err;
+	log->may_gap = READ_ONCE(config->compact) && !rec.replica;
 	err = kbr_log_check_metadata(log, topic_id);
 	if (!err) {
 		mutex_lock(&log->lock);

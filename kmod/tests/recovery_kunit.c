@@ -707,6 +707,18 @@ static void rec_lost_first(struct kunit *test)
 	KUNIT_EXPECT_FALSE(test, fix_exists(fix, SEG("0140") ".log"));
 }
 
+/* The first damage that the scrub finds, -1 none */
+static s64 rec_scrub(struct kunit *test)
+{
+	struct kbr_log_damage damage = { .offset = -1 };
+	struct kbr_log_pos pos = { };
+	struct fix *fix = test->priv;
+
+	while (pos.offset != S64_MAX && damage.offset < 0)
+		KUNIT_ASSERT_EQ(test, kbr_log_scrub(&fix->log, &pos, 1 << 20, &damage), 0);
+	return damage.offset;
+}
+
 /* Compaction leaves no gap between segments: one in a replica is damage, but not in Kafka's logs. */
 static void rec_gap(struct kunit *test)
 {
@@ -718,8 +730,13 @@ static void rec_gap(struct kunit *test)
 	rec_truncate(test, PATH(SEG("0420") ".log"), rec_size(test, PATH(SEG("0420") ".log")) / 14 * 13);
 	KUNIT_ASSERT_EQ(test, fix_open(fix, false, 560, 0), 0);
 	KUNIT_EXPECT_EQ(test, kbr_log_end(&fix->log), 600LL);
+	KUNIT_EXPECT_EQ(test, rec_scrub(test), -1LL);
 	rec_crash(test);
 	fix->replica = true;
+	/* a start that does not read so far back leaves it to the scrub */
+	KUNIT_ASSERT_EQ(test, fix_open(fix, false, 600, 0), 0);
+	KUNIT_EXPECT_EQ(test, rec_scrub(test), 550LL);
+	rec_crash(test);
 	KUNIT_ASSERT_EQ(test, fix_open(fix, false, 560, 0), 0);
 	KUNIT_EXPECT_EQ(test, fix->report.damaged_offset, 550LL);
 }
