@@ -847,6 +847,13 @@ int kbr_reader_next(struct kbr_open *open)
 	return ret;
 }
 
+/* May compaction have left a gap at @position of the log here? A copy has gaps before its first pass. */
+static bool kbr_reader_may_gap(const struct kbr_partition *part, s64 position)
+{
+	return (READ_ONCE(part->topic->config.log.compact) || position < kbr_log_cleaned(&part->log)) &&
+	       !kbr_reader_is_far(part, position);
+}
+
 /**
  * kbr_reader_skip_gap() - after a seek: go on to the next record where compaction has left none
  * @open: an open of one partition
@@ -859,7 +866,7 @@ s64 kbr_reader_skip_gap(struct kbr_open *open)
 	s64 position = kbr_reader_position(open, 0);
 	int ret;
 
-	if (likely(position >= kbr_log_cleaned(&open->part->log)) ||
+	if (likely(!kbr_reader_may_gap(open->part, position)) ||
 	    open->handle.format == KBROKER_FORMAT_BATCH)
 		return position;
 	ret = kbr_reader_next(open);

@@ -154,6 +154,23 @@ def restart(wanted):
     say(describe("c1")["compacted_end"] > 90 * KEYS, "and it is known what was compacted")
 
 
+def unnoted():
+    """A copy of a compacted log has gaps, too, though its broker has never compacted it."""
+    kbroker("topic", "alter", "c1", "--config", "min.cleanable.dirty.ratio=1")
+    kbroker("broker", "stop")
+    os.unlink(f"{DIR}/cleaner-offset-checkpoint")
+    kbroker("broker", "start", "--dir", DIR)
+    quick()
+    offsets = [r["offset"] for r in records_of(f"{DEV}/c1/0")]
+    gap = next(o for o in range(100 * KEYS) if o not in offsets)
+    fd = open_(f"{DEV}/c1/0", os.O_RDONLY, RECORD)
+    equal("P15: lseek() skips a gap that this broker does not know of",
+          (compacted_end("c1"), os.lseek(fd, gap, os.SEEK_SET)), (0, next(o for o in offsets if o > gap)))
+    equal("P15: and stays at a record, and at the end",
+          [os.lseek(fd, o, os.SEEK_SET) for o in (offsets[-1], 100 * KEYS)], [offsets[-1], 100 * KEYS])
+    os.close(fd)
+
+
 def tombstones():
     node = topic("c2", 1, *COMPACT, "delete.retention.ms=0")
     fill(node, 2)
@@ -233,6 +250,7 @@ def main():
     wanted = newest(Connection())
     refused()
     restart(wanted)
+    unnoted()
     tombstones()
     policies()
     busy()
