@@ -472,6 +472,7 @@ static bool kbr_replica_note(struct kbr_partition *part, const struct kbr_replic
 		reps->epoch_start = role == KBROKER_REPLICA_ROLE_LEADER ? kbr_log_end(&part->log) : 0;
 		reps->unsynced_end = 0;
 		reps->cleaned = 0;
+		reps->inherited = S64_MAX;
 	}
 	if (followers)
 		kbr_replica_begin_progress(part, progress, kbr_clock_mono_ms(), anew);

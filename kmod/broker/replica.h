@@ -120,6 +120,8 @@ struct kbr_replica_progress {
  * @progress: leader: of its followers; there may be tens of thousands of partitions, so it has no
  *	room for others
  * @cleaned: follower: up to where all replicas are compacted, as its leader said; 0 not known
+ * @inherited: follower: its log below this offset is not from the present leadership; S64_MAX
+ *	until the first append (the fetcher's, while it follows)
  * @no_room_for: size of the last append that failed because the disk was full; 0: none (READ_ONCE)
  * @unsynced_end: leader: its end at @unsynced_ms, which its disk is to have by now
  * @unsynced_ms: monotonic
@@ -142,6 +144,7 @@ struct kbr_replicas {
 	unsigned int followers;
 	struct kbr_replica_progress *progress;
 	s64 cleaned;
+	s64 inherited;
 	u32 no_room_for;
 	s64 unsynced_end;
 	s64 unsynced_ms;

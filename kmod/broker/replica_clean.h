@@ -9,6 +9,13 @@
  * smallest of these offsets: below, no replica has anything that a tombstone still has to delete.
  * A replica that has not fetched since the leader changed counts as 0, also if it is dead. What is
  * copied later comes from a leader whose log is compacted up to there.
+ *
+ * That is not enough for markers. One replica may have removed a transaction and its marker, while
+ * another, which is compacted less far or has other segments, still has a batch of it. A new replica
+ * that copies the batch from the one and goes on with the other would never get the marker. So a
+ * follower accepts no gap while a transaction is open that it does not have from its present leader:
+ * it cuts its log before that transaction and copies it again (replica_follow.c). Gaps lie below the
+ * high watermark, so this happens to no replica that has all committed records.
  */
 #ifndef _KBR_BROKER_REPLICA_CLEAN_H
 #define _KBR_BROKER_REPLICA_CLEAN_H

@@ -157,6 +157,42 @@ static int kbr_replica_begin_anew(struct kbr_partition *part, s64 start)
 	return err;
 }
 
+/* Cuts after which a log that still ends within a transaction is copied as a whole */
+#define KBR_REPLICA_REWINDS	8
+
+/*
+ * May the leader's compaction have removed, at @batch or before it, the marker of a transaction that
+ * this log has from another leader? See replica_clean.h. @end: where the batch before ends.
+ */
+static bool kbr_replica_may_miss_marker(struct kbr_partition *part, const struct kbr_batch *batch, s64 end)
+{
+	if (likely(batch->base_offset == end && (batch->records_count || !(batch->attributes & KBR_BATCH_CONTROL))))
+		return false;
+	return kbr_txn_open_first(&part->log.txns) < part->replicas->inherited;
+}
+
+/* Cut the log where no transaction is open. Each cut may open those whose markers it removes. */
+static int kbr_replica_rewind(struct kbr_partition *part)
+{
+	s64 start = kbr_log_start(&part->log);
+	struct kbr_replica_cut cut = { .anew = false };
+	unsigned int cuts = 0;
+	int err = 0;
+
+	while (!err && (cut.to = kbr_txn_open_first(&part->log.txns)) != S64_MAX) {
+		if (cut.to <= start || cuts++ == KBR_REPLICA_REWINDS) {
+			err = kbr_replica_begin_anew(part, start);
+			break;
+		}
+		err = kbr_replica_cut(part, &cut);
+	}
+	if (!err)
+		pr_info_ratelimited("%s: %s-%u: the leader may have compacted the end of an open transaction; copying the log again from offset %lld\n",
+				    part->topic->broker->name, part->topic->name, part->index,
+				    kbr_log_end(&part->log));
+	return err;
+}
+
 /* One append for all of them keeps the lock for too long, one for each costs too much. */
 #define KBR_REPLICA_APPEND_BATCHES	64
 
@@ -191,6 +227,7 @@ static int kbr_replica_append_some(struct kbr_partition *part, void *buf, size_t
 	};
 	int size, err;
 
+	part->replicas->inherited = min(part->replicas->inherited, *end);
 	while (append.batches < KBR_REPLICA_APPEND_BATCHES && append.len < len) {
 		struct kbr_batch_verdict *verdict = &verdicts[append.batches];
 
@@ -205,6 +242,12 @@ static int kbr_replica_append_some(struct kbr_partition *part, void *buf, size_t
 		/* They go into one segment, and a compacted log has large gaps. */
 		if (append.len && kbr_batch_last_offset(&verdict->batch) - append.follows > S32_MAX)
 			break;
+		if (kbr_replica_may_miss_marker(part, &verdict->batch, *end)) {
+			/* The batches before it may end the transaction. */
+			if (append.len)
+				break;
+			return kbr_replica_rewind(part) ?: -EAGAIN;
+		}
 		append.len += size;
 		append.batches++;
 		*end = kbr_batch_last_offset(&verdict->batch) + 1;

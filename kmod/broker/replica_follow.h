@@ -22,7 +22,8 @@ int kbr_replica_get_position(struct kbr_partition *part, struct kbr_replica_posi
  *
  * Context: process.
  * Return: 0; -ESTALE the role or the epoch is another one now; -EBADMSG damage,
- * or not what was asked for; -ENOSPC, -EIO, -ENOMEM; -ENODATA gone.
+ * or not what was asked for; -EAGAIN the log was cut instead (replica_clean.h), and answers
+ * to earlier requests must be dropped; -ENOSPC, -EIO, -ENOMEM; -ENODATA gone.
  */
 int kbr_replica_append(struct kbr_partition *part, void *buf, size_t len, s32 leader_epoch,
 		       s64 hw, s64 start);

@@ -5,6 +5,7 @@
  * node 1; the test plays nodes 2 and 3.
  */
 #include <kunit/test.h>
+#include <linux/ctype.h>
 #include <linux/delay.h>
 #include <linux/slab.h>
 
@@ -17,6 +18,7 @@
 #include "broker/replica_resign.h"
 #include "broker_test.h"
 #include "codec/record.h"
+#include "codec/txn_marker.h"
 #include "control/fetcher_ops.h"
 #include "storage/log_internal.h"
 
@@ -713,6 +715,110 @@ static void kbr_replica_test_added_twice(struct kunit *test)
 	kbr_rep_end(&rt);
 }
 
+/*
+ * The leader sends a batch for each character of @text, from @offset on: "." a record; "a" to "z" a
+ * record in the transaction of that producer, "A" to "Z" its marker; "_" nothing. A "0" before
+ * one of them: compaction has emptied it.
+ */
+static int kbr_rep_send(struct kunit *test, struct kbr_rep_test *rt, s64 offset, const char *text)
+{
+	struct kbr_txn_marker marker = { .commit = true };
+	struct kbr_batch batch;
+	size_t len = 0;
+	bool emptied;
+
+	for (; *text; text++, offset++) {
+		if (*text == '_')
+			continue;
+		emptied = *text == '0';
+		text += emptied;
+		KUNIT_ASSERT_LE(test, len + KBR_TXN_MARKER_BYTES, (size_t)1024);
+		marker.producer_id = tolower(*text);
+		if (isupper(*text))
+			kbr_txn_marker_build(rt->buf + len, &marker, 1, &batch);
+		else
+			KUNIT_ASSERT_EQ(test, kbr_batch_decode(&batch, rt->buf + len,
+							       kbr_rep_batch(rt, len, offset, 1, 1)), 0);
+		if (islower(*text)) {
+			batch.attributes |= KBR_BATCH_TRANSACTIONAL;
+			batch.producer_id = *text;
+			batch.producer_epoch = 0;
+			batch.base_sequence = offset;
+		}
+		if (emptied) {
+			batch.size = KBR_BATCH_HEADER_LEN;
+			batch.records_count = 0;
+		}
+		kbr_batch_encode_header(&batch, rt->buf + len);
+		kbr_batch_seal(rt->buf + len, batch.size);
+		kbr_batch_stamp(rt->buf + len, offset, 1);
+		len += batch.size;
+	}
+	return kbr_replica_append(rt->part, rt->buf, len, rt->state.leader_epoch, 1000, 0);
+}
+
+/* A copy that is begun with one leader and finished with another has the marker of each transaction. */
+static void kbr_replica_test_two_leaders(struct kunit *test)
+{
+	static const struct {
+		const char *first;	/* what the first leader has sent */
+		s64 at;			/* where that ends */
+		const char *second;	/* what the second one has from there on */
+		s64 end;		/* of the log after that */
+	} rows[] = {
+		{ "..0a", 3, "__.", 2 },		/* the marker is gone */
+		{ "..a", 3, ".__.", 2 },		/* the records of it, too, which the first still had */
+		{ "..a", 3, "0A.", 2 },			/* it was emptied */
+		{ ".a.bA", 5, "_.", 1 },		/* the cut opens another transaction */
+		{ "a.", 2, "_.", 0 },
+		{ "..a", 3, ".A_b_B", 9 },		/* no gap before the marker */
+		{ ".a_A", 4, "_b_B", 8 },		/* gaps within what one leader sends */
+	};
+	struct kbr_rep_test rt;
+	unsigned int i;
+
+	for (i = 0; i < ARRAY_SIZE(rows); i++) {
+		kbr_rep_begin(test, &rt, "cleanup.policy", "compact");
+		rt.state.isr = (struct kbr_id_set) { 2, { 2, 3 } };
+		KUNIT_ASSERT_EQ(test, kbr_rep_elect(&rt, 2), 0);
+		KUNIT_EXPECT_EQ(test, kbr_rep_send(test, &rt, 0, rows[i].first), 0);
+		/* every other time its broker is started again in between */
+		if (i & 1) {
+			KUNIT_ASSERT_TRUE(test, kbr_test_until(kbr_log_synced(&rt.part->log) == rows[i].at));
+			kbr_rep_crash(test, &rt);
+		}
+		KUNIT_ASSERT_EQ(test, kbr_rep_elect(&rt, 3), 0);
+		KUNIT_EXPECT_EQ_MSG(test, kbr_rep_send(test, &rt, rows[i].at, rows[i].second),
+				    rows[i].end < rows[i].at ? -EAGAIN : 0, "row %u", i);
+		KUNIT_EXPECT_EQ_MSG(test, kbr_log_end(&rt.part->log), rows[i].end, "row %u", i);
+		/* It goes on with this leader, whose transactions may have gaps. */
+		KUNIT_EXPECT_EQ(test, kbr_rep_send(test, &rt, kbr_log_end(&rt.part->log), "c_C"), 0);
+		KUNIT_EXPECT_EQ_MSG(test, kbr_log_stable(&rt.part->log, kbr_partition_hw(rt.part)),
+				    kbr_log_end(&rt.part->log), "row %u", i);
+		kbr_rep_end(&rt);
+	}
+}
+
+/* Where one transaction or another is always open, it does not go back through them one by one. */
+static void kbr_replica_test_two_leaders_overlap(struct kunit *test)
+{
+	struct kbr_rep_test rt;
+	s64 at;
+
+	kbr_rep_begin(test, &rt, "cleanup.policy", "compact");
+	rt.state.isr = (struct kbr_id_set) { 2, { 2, 3 } };
+	KUNIT_ASSERT_EQ(test, kbr_rep_elect(&rt, 2), 0);
+	KUNIT_EXPECT_EQ(test, kbr_rep_send(test, &rt, 0, ".a"), 0);
+	for (at = 2; at < 22; at += 4)
+		KUNIT_EXPECT_EQ(test, kbr_rep_send(test, &rt, at, "bAaB"), 0);
+	KUNIT_ASSERT_EQ(test, kbr_rep_elect(&rt, 3), 0);
+	KUNIT_EXPECT_EQ(test, kbr_rep_send(test, &rt, at, "_."), -EAGAIN);
+	KUNIT_EXPECT_EQ(test, kbr_log_end(&rt.part->log), 0LL);
+	KUNIT_EXPECT_EQ(test, kbr_rep_send(test, &rt, 0, "._."), 0);
+	KUNIT_EXPECT_EQ(test, kbr_log_stable(&rt.part->log, kbr_partition_hw(rt.part)), 3LL);
+	kbr_rep_end(&rt);
+}
+
 /* What comes behind a cut is not committed because something else was there. */
 static void kbr_replica_test_cut_committed(struct kunit *test)
 {
@@ -1129,6 +1235,8 @@ static struct kunit_case kbr_replica_cases[] = {
 	KUNIT_CASE(kbr_replica_test_follow),
 	KUNIT_CASE(kbr_replica_test_diverging),
 	KUNIT_CASE(kbr_replica_test_cleaned),
+	KUNIT_CASE(kbr_replica_test_two_leaders),
+	KUNIT_CASE(kbr_replica_test_two_leaders_overlap),
 	KUNIT_CASE(kbr_replica_test_refused),
 	KUNIT_CASE(kbr_replica_test_moved),
 	KUNIT_CASE(kbr_replica_test_in_the_way),
