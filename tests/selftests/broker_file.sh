@@ -18,6 +18,9 @@ kbroker broker stop --all >/dev/null 2>&1
 settings num.partitions=0
 status 1 "a value out of range is refused" start
 check "the line is named" grep -q "server.properties line 3: .*num.partitions must be between" "$T_TMP/said"
+settings num.partitions=1 offsets.topic.num.partitions=0
+start
+check "and not one whose name is the end of its name" grep -q "server.properties line 4: " "$T_TMP/said"
 settings default.replication.factor=3
 status 1 "so is one that needs a cluster" start
 check "with its line" grep -q "server.properties line 3: .*default.replication.factor must be 1" "$T_TMP/said"

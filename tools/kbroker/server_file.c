@@ -728,12 +728,12 @@ static int read_file(struct kb_server_file *file)
 	return KB_OK;
 }
 
-/* Does @text name the setting, and not only one whose name begins the same way? */
+/* Does @text name the setting, and not only one whose name begins or ends the same way? */
 static bool mentions(const char *text, const char *name)
 {
 	const char *at = strstr(text, name);
 
-	if (!at)
+	if (!at || (at > text && at[-1] == '.'))
 		return false;
 	at += strlen(name);
 	return !isalnum((unsigned char)at[at[0] == '.']);
@@ -743,12 +743,16 @@ static bool mentions(const char *text, const char *name)
 static void blame(void *arg, const char *text)
 {
 	struct kb_server_file *file = arg;
+	const struct kb_property *advertised = kb_properties_find(&file->props, "advertised.listeners");
 	unsigned int line = 0;
 	size_t i;
 
 	if (file->dir_line && strstr(text, kb_opt_get("dir")))
 		line = file->dir_line;
-	else if (file->listeners_line && strstr(text, "listen"))
+	else if (file->listeners_line && advertised && strstr(text, "--advertised-listener:"))
+		line = advertised->line;
+	else if (file->listeners_line &&
+		 (strstr(text, "listen") || strstr(text, "cannot resolve") || strstr(text, "is not HOST:PORT")))
 		line = file->listeners_line;
 	for (i = 0; !line && i < file->props.count; i++)
 		if (find_known(file->props.list[i].name) && mentions(text, file->props.list[i].name))
