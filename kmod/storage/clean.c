@@ -15,8 +15,7 @@
  *
  *  1. The files are renamed to ".swap", the log last. From then on a start finishes what
  *     follows (found.c); before, it removes them, and the old segments are all there.
- *  2. The old files are removed, and the new ones get their names: the indexes, the log, and
- *     then the list of aborted transactions.
+ *  2. The old files are removed, and the new ones get their names, the log first.
  *
  * If that fails, it is tried again before anything else is removed from the log. Otherwise a
  * crash could bring back records that were cut off or deleted. See kbr_clean_begin_cut() and

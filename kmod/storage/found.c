@@ -177,43 +177,32 @@ static bool kbr_found_replaced(const struct kbr_found_all *all, size_t i, s64 fr
 	return true;
 }
 
-/* The ".swap" files of @kind get their names. Returns how many there were, or an error. */
-static int kbr_found_name_swaps(struct kbr_log *log, const struct kbr_found_all *all, u8 kind)
+/* The ".swap" files of @logs, or else of indexes, get their names, for good. */
+static int kbr_found_name_swaps(struct kbr_log *log, const struct kbr_found_all *all, bool logs)
 {
-	int err = 0, count = 0;
+	int err = 0;
 	size_t i;
 
-	for (i = 0; i < all->count && !err; i++) {
-		if (all->file[i].state != KBR_FOUND_SWAP || all->file[i].kind != kind)
-			continue;
-		err = kbr_found_rename(log, &all->file[i], KBR_FOUND_SWAP, KBR_FOUND_LIVE);
-		count++;
-	}
-	return err ?: count;
+	for (i = 0; i < all->count && !err; i++)
+		if (all->file[i].state == KBR_FOUND_SWAP && (all->file[i].kind == KBR_FOUND_LOG) == logs)
+			err = kbr_found_rename(log, &all->file[i], KBR_FOUND_SWAP, KBR_FOUND_LIVE);
+	return err ?: kbr_dir_sync(log->env->dir, log->name);
 }
 
-/*
- * While there is a .log.swap, a start takes each live file of its segment for an old one, and removes
- * it. Offset and time indexes are then rebuilt, but a .txnindex is not: it gets its name last.
- */
 int kbr_found_replace(struct kbr_log *log, const struct kbr_found_all *all, s64 from, s64 to)
 {
-	int ret = 0;
+	int err = 0;
 	size_t i;
-	u8 kind;
 
-	for (i = 0; i < all->count && !ret; i++)
+	for (i = 0; i < all->count && !err; i++)
 		if (kbr_found_replaced(all, i, from, to))
-			ret = kbr_found_unlink(log, &all->file[i]);
-	for (kind = 0; kind < KBR_FOUND_KINDS && ret >= 0; kind++)
-		if (kind != KBR_FOUND_LOG && kind != KBR_FOUND_TXN)
-			ret = kbr_found_name_swaps(log, all, kind);
-	/* a .log.swap says that the rest is still to be done: what was done must be on the disk */
-	if (ret >= 0)
-		ret = kbr_dir_sync(log->env->dir, log->name) ?: kbr_found_name_swaps(log, all, KBR_FOUND_LOG);
-	if (ret >= 0)
-		ret = kbr_dir_sync(log->env->dir, log->name) ?: kbr_found_name_swaps(log, all, KBR_FOUND_TXN);
-	return ret > 0 ? kbr_dir_sync(log->env->dir, log->name) : ret;
+			err = kbr_found_unlink(log, &all->file[i]);
+	/*
+	 * A .log.swap says that the live files of its offsets are old ones. So these are gone before
+	 * it gets its name, and the new indexes get theirs after it.
+	 */
+	return err ?: kbr_dir_sync(log->env->dir, log->name) ?: kbr_found_name_swaps(log, all, true) ?:
+	       kbr_found_name_swaps(log, all, false);
 }
 
 /*

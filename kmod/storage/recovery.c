@@ -222,7 +222,31 @@ static int kbr_recovery_rebuild_index(struct kbr_recovery *rec, struct kbr_segme
 	return err == -EBADMSG ? 0 : err;
 }
 
-/* indexes that are missing below what is read anyway */
+/* What was cut, the indexes made anew, and names: durable before anybody builds on them. */
+static int kbr_recovery_sync(struct kbr_recovery *rec, unsigned int from, unsigned int to)
+{
+	struct kbr_segment_list *list = kbr_log_list_locked(rec->log);
+	int err = 0;
+
+	for (; from < to && !err; from++) {
+		struct kbr_files *files = kbr_files_get(rec->log, list->seg[from]);
+		struct kbr_file *file[3];
+		int errs[3];
+
+		if (IS_ERR(files))
+			return PTR_ERR(files);
+		file[0] = files->log;
+		file[1] = kbr_files_index(rec->log, list->seg[from], files);
+		file[2] = kbr_files_time(rec->log, list->seg[from], files);
+		err = PTR_ERR_OR_ZERO(file[1]) ?: PTR_ERR_OR_ZERO(file[2]);
+		if (!err)
+			err = kbr_file_sync_many(rec->log->env->dir, file, errs, 3);
+		kbr_files_put(files);
+	}
+	return err ?: kbr_dir_sync(rec->log->env->dir, rec->log->name);
+}
+
+/* Indexes that are missing below what is read anyway. The next start trusts them, so they are synced. */
 static int kbr_recovery_missing_indexes(struct kbr_recovery *rec, unsigned int to)
 {
 	struct kbr_segment_list *list = kbr_log_list_locked(rec->log);
@@ -235,7 +259,7 @@ static int kbr_recovery_missing_indexes(struct kbr_recovery *rec, unsigned int t
 		if (kbr_found_has(&rec->found, base, KBR_FOUND_INDEX) &&
 		    kbr_found_has(&rec->found, base, KBR_FOUND_TIME))
 			continue;
-		err = kbr_recovery_rebuild_index(rec, list->seg[i]);
+		err = kbr_recovery_rebuild_index(rec, list->seg[i]) ?: kbr_recovery_sync(rec, i, i + 1);
 		if (err)
 			return err;
 	}
@@ -463,30 +487,6 @@ static int kbr_recovery_cut(struct kbr_recovery *rec, unsigned int at, u32 pos)
 	return err;
 }
 
-/* What was cut, the indexes made anew, and names: durable before anybody builds on them. */
-static int kbr_recovery_sync(struct kbr_recovery *rec, unsigned int from)
-{
-	struct kbr_segment_list *list = kbr_log_list_locked(rec->log);
-	int err = 0;
-
-	for (; from < list->count && !err; from++) {
-		struct kbr_files *files = kbr_files_get(rec->log, list->seg[from]);
-		struct kbr_file *file[3];
-		int errs[3];
-
-		if (IS_ERR(files))
-			return PTR_ERR(files);
-		file[0] = files->log;
-		file[1] = kbr_files_index(rec->log, list->seg[from], files);
-		file[2] = kbr_files_time(rec->log, list->seg[from], files);
-		err = PTR_ERR_OR_ZERO(file[1]) ?: PTR_ERR_OR_ZERO(file[2]);
-		if (!err)
-			err = kbr_file_sync_many(rec->log->env->dir, file, errs, 3);
-		kbr_files_put(files);
-	}
-	return err ?: kbr_dir_sync(rec->log->env->dir, rec->log->name);
-}
-
 /*
  * A sync that failed earlier in this boot has left in the page cache what is
  * not on the disk, and marked it clean: no later sync would tell. Only the disk
@@ -588,7 +588,7 @@ static int kbr_recovery_unclean(struct kbr_recovery *rec)
 	/* nothing above the recovery point: nothing to make durable */
 	if (rec->log->stopped || (!rec->report->scanned_bytes && rec->report->cut_offset < 0))
 		return 0;
-	return kbr_recovery_sync(rec, first);
+	return kbr_recovery_sync(rec, first, list->count);
 }
 
 static int kbr_recovery_clean(struct kbr_recovery *rec)

@@ -1190,6 +1190,7 @@ static int clean_cut_swap(struct kunit *test, unsigned int in_pass, unsigned int
 	KUNIT_ASSERT_EQ(test, fix_crash(c->fix, U64_MAX), 0);
 	clean_fail_names(c, in_start);
 	started = !fix_open(c->fix, false, c->point, 0);
+	KUNIT_EXPECT_EQ(test, c->fix->report.rebuilt_indexes, 0U);
 	KUNIT_ASSERT_EQ(test, fix_crash(c->fix, U64_MAX), 0);
 	clean_reopen(c, false);
 	KUNIT_ASSERT_NULL_MSG(test, c->what, "steps %u, %u: %s (%lld, %lld)", in_pass, in_start, c->what,

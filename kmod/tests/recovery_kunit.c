@@ -212,6 +212,11 @@ static void rec_rebuilds_indexes(struct kunit *test)
 	KUNIT_ASSERT_EQ(test, kbr_dir_unlink(fix->dir, PATH(SEG("0280") ".timeindex")), 0);
 	KUNIT_ASSERT_EQ(test, fix_open(fix, true, 600, 0), 0);
 	KUNIT_EXPECT_EQ(test, fix->report.rebuilt_indexes, 2U);
+	/* they are on the disk at once */
+	KUNIT_ASSERT_EQ(test, fix_crash(fix, 0), 0);
+	KUNIT_ASSERT_EQ(test, fix_open(fix, false, 600, 0), 0);
+	KUNIT_EXPECT_EQ(test, fix->report.rebuilt_indexes, 0U);
+	KUNIT_EXPECT_GT(test, rec_size(test, PATH(SEG("0280") ".timeindex")), (loff_t)0);
 	KUNIT_EXPECT_STREQ(test, fix_check_indexes(fix) ?: "", "");
 	KUNIT_EXPECT_EQ(test, fix_walk(fix, FIX_BUF_SIZE), 600LL);
 	KUNIT_ASSERT_EQ(test, fix_close(fix), 0);
