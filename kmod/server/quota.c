@@ -139,8 +139,8 @@ s64 kbr_request_fetch_max(struct kbr_request *req)
 	return quotas->limit[KBR_QUOTA_FETCH] * KBR_QUOTA_BURST;
 }
 
-/* Do clients of this version try again after THROTTLING_QUOTA_EXCEEDED? Older ones only wait. */
-static bool kbr_request_may_be_refused(const struct kbr_request *req)
+/* Do clients of this version try again after THROTTLING_QUOTA_EXCEEDED? */
+static bool kbr_request_knows_throttling(const struct kbr_request *req)
 {
 	switch (req->header.key) {
 	case KBR_API_CREATE_TOPICS:
@@ -154,26 +154,43 @@ static bool kbr_request_may_be_refused(const struct kbr_request *req)
 	}
 }
 
-s16 kbr_request_check_mutation(struct kbr_request *req, struct kbr_refusal *why)
+/*
+ * Return: milliseconds until the client has paid for its partitions. Metadata does not make its connection
+ * wait, since the same one carries the records of other topics.
+ */
+static u32 kbr_request_pay_mutation(struct kbr_request *req, u32 partitions)
 {
 	u32 ms;
 
-	if (!kbr_request_is_charged(req) || !kbr_request_may_be_refused(req))
+	if (!kbr_request_is_charged(req))
 		return 0;
-	ms = kbr_quota_charge(&req->conn->quotas, KBR_QUOTA_MUTATE, 0);
+	ms = kbr_quota_charge(&req->conn->quotas, KBR_QUOTA_MUTATE, partitions);
+	if (req->header.key != KBR_API_METADATA)
+		kbr_conn_mute(req->conn, ms);
+	return ms;
+}
+
+/*
+ * An old client does not try again, so its request is carried out whole or not at all. On one connection it
+ * has waited until it owes nothing; only with another one can it come too early.
+ */
+s16 kbr_request_check_mutation(struct kbr_request *req, struct kbr_refusal *why)
+{
+	bool is_old = req->header.key != KBR_API_METADATA && !kbr_request_knows_throttling(req);
+	u32 ms = is_old && req->mutated ? 0 : kbr_request_pay_mutation(req, 0);
+
 	if (!ms)
 		return 0;
-	kbr_conn_mute(req->conn, ms);
 	kbr_refuse(why, -EAGAIN, 0,
 		   "the client has created or deleted more partitions than its controller_mutation_rate allows; try again in %u ms",
 		   ms);
-	return KBR_KAFKA_THROTTLING_QUOTA_EXCEEDED;
+	return is_old ? KBR_KAFKA_TIMED_OUT : KBR_KAFKA_THROTTLING_QUOTA_EXCEEDED;
 }
 
 void kbr_request_charge_mutation(struct kbr_request *req, u32 partitions)
 {
-	if (kbr_request_is_charged(req))
-		kbr_conn_mute(req->conn, kbr_quota_charge(&req->conn->quotas, KBR_QUOTA_MUTATE, partitions));
+	req->mutated = true;
+	kbr_request_pay_mutation(req, partitions);
 }
 
 void kbr_request_charge(struct kbr_request *req, bool answered)

@@ -95,6 +95,7 @@ struct kbr_handler {
  * @worked: for how long its handler has run, if there are quotas, ns
  * @refused: why the connection ends with this answer, NULL: it does not
  * @quiet: the handler looks what the client may see or do: refusals are not reported
+ * @mutated: it has begun to create or delete partitions (quota.c)
  * @priv: the handler's
  */
 struct kbr_request {
@@ -122,6 +123,7 @@ struct kbr_request {
 	u64 worked;
 	const char *refused;
 	bool quiet;
+	bool mutated;
 	void *priv;
 };
 
@@ -172,7 +174,7 @@ void kbr_request_address(const struct kbr_request *req, struct kbr_address *addr
 u16 kbr_request_tls_port(const struct kbr_request *req);
 /** kbr_request_fetch_max() - most bytes of records that a response may have for the client's quota (quota.c) */
 s64 kbr_request_fetch_max(struct kbr_request *req);
-/** kbr_request_check_mutation() - may its client create or delete partitions now? 0, or 89 and @why (quota.c) */
+/** kbr_request_check_mutation() - may its client create or delete partitions now? 0, or a code and @why (quota.c) */
 s16 kbr_request_check_mutation(struct kbr_request *req, struct kbr_refusal *why);
 /** kbr_request_charge_mutation() - it has begun to create or delete @partitions (quota.c) */
 void kbr_request_charge_mutation(struct kbr_request *req, u32 partitions);

@@ -12,7 +12,7 @@ from listener_client import Connection, array, string
 HOST, PORT = "127.0.0.1", 9094
 FETCH, METADATA, CREATE_TOPICS, DELETE_TOPICS, CREATE_PARTITIONS, DESCRIBE_QUOTAS, ALTER_QUOTAS = 1, 3, 19, 20, 37, 48, 49
 CREATE_ACLS, DELETE_ACLS = 30, 31
-INVALID_REQUEST, POLICY_VIOLATION, THROTTLED = 42, 44, 89
+NO_LEADER, TIMED_OUT, INVALID_REQUEST, POLICY_VIOLATION, THROTTLED = 5, 7, 42, 44, 89
 MANY = batch((b"x" * 100000,))
 
 
@@ -140,6 +140,14 @@ def create(name, partitions, version=6, **options):
     return mutate(CREATE_TOPICS, version, compact(name) + struct.pack(">ih", partitions, 1) + b"\1\1\0", **options)
 
 
+def use(client, name):
+    """The topic's error in a Metadata that may create it"""
+    client.send(METADATA, 1, array([string(name)]))
+    reader = client.receive()
+    reader.array(lambda: (reader.take("i"), reader.string(), reader.take("i"), reader.string()))
+    return reader.take("iih")[2]
+
+
 def alter(kind, name, key, value):
     client = Client("admin")
     client.send(ALTER_QUOTAS, 0, array([array([string(kind) + string(name)]) + array([string(key) + struct.pack(">d?", value, False)])]) + b"\0")
@@ -170,8 +178,20 @@ def mutations():
     say(code == THROTTLED and ms > 0 and "second" not in kbroker("topic", "list"), "the next one is refused", f"{code} {ms}")
     grow, delete = (CREATE_PARTITIONS, 3, compact(b"first") + struct.pack(">i", 5) + b"\0\0"), (DELETE_TOPICS, 5, compact(b"first"))
     equal("and so are more partitions, and a deletion", (mutate(*grow)[0], mutate(*delete)[0]), (THROTTLED, THROTTLED))
-    code, ms = create(b"second", 1, version=5)
-    say(code == 0 and ms > 300000, "an older client is not refused, and waits longer", f"{code} {ms}")
+    older = create(b"second", 1, version=5), mutate(grow[0], 2, grow[2]), mutate(delete[0], 4, delete[2])
+    equal("an older client gains nothing by a new connection", [code for code, _ in older], [TIMED_OUT] * 3)
+    client = Client("admin")
+    equal("nor one that creates a topic by its use, whose connection goes on", [use(client, "second") for _ in range(2)], [NO_LEADER] * 2)
+    say("second" not in kbroker("topic", "list"), "none of them has created it")
+    quota("set", "--client-id", "admin", "--controller-mutation-rate", "0.03")
+    say(wait_for(lambda: not use(client, "second")), "a topic is created by its use if the client owes nothing")
+    equal("and that counts", create(b"third", 1)[0], THROTTLED)
+    quota("set", "--client-id", "admin", "--controller-mutation-rate", "0.04")
+    client.send(CREATE_TOPICS, 4, array([string(name) + struct.pack(">ihii", 1, 1, 0, 0) for name in "ab"]) + struct.pack(">i?", 30000, False))
+    reader = client.receive()
+    reader.take("i")
+    equal("an older client that owes nothing has its whole request carried out",
+          reader.array(lambda: (reader.string(), reader.take("h"), reader.string())), [("a", 0, None), ("b", 0, None)])
     for request, rate, seconds, name in (grow, "0.02", 90, "two more partitions"), (delete, "0.01", 490, "five that are deleted"):
         quota("set", "--client-id", "admin", "--controller-mutation-rate", rate)
         code, ms = mutate(*request)

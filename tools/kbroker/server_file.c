@@ -53,7 +53,6 @@ static const char *const own[] = {
 #define NO_TOKENS	"there are no delegation tokens"
 #define BY_KERNEL	"the kernel manages threads, queues and buffers"
 #define NO_JMX		"there is no JMX; 'kbroker monitor' reports changes"
-#define NO_MUTATIONS	"there is no limit for changes of topics"
 #define BY_QUOTAS	"'kbroker quota' limits clients, over ten seconds"
 #define OLD_ADDRESS	"Kafka has removed it; set listeners"
 #define NO_CERTIFICATES	"no listener asks for certificates (ssl.client.auth)"
@@ -65,7 +64,7 @@ static const struct {
 	const char *why;
 } ignored[] = {
 	{ "process.roles", BY_DAEMON },
-	{ "controller.quota.*", NO_MUTATIONS },
+	{ "controller.quota.*", BY_QUOTAS },
 	{ "controller.*", BY_DAEMON },
 	{ "zookeeper.*", BY_DAEMON },
 	{ "metadata.*", BY_DAEMON },
