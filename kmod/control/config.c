@@ -278,7 +278,8 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	/*
 	 * How long the client of a listener with SASL may use a connection before it has to
 	 * authenticate again. Current clients do so by themselves; the connections of others are
-	 * closed at their next request, and so are those that are older than a new limit. 0: no limit.
+	 * closed at their next request, or after 30 to 40 seconds without one, and so are those that
+	 * are older than a new limit. 0: no limit.
 	 */
 	{ "connections.max.reauth.ms", NULL, KBR_CONFIG_S64, BROKER(connections_reauth_ms),
 	  0, S64_MAX, 0 },

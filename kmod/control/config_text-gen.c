@@ -26,7 +26,7 @@ const struct kbr_config_text kbr_config_texts[] = {
 	{ "connections.max.idle.ms", KBR_CONFIG_TYPE_LONG,
 	  "A connection without traffic for this long is closed, unless the client waits for a response." },
 	{ "connections.max.reauth.ms", KBR_CONFIG_TYPE_LONG,
-	  "How long the client of a listener with SASL may use a connection before it has to authenticate again. Current clients do so by themselves; the connections of others are closed at their next request, and so are those that are older than a new limit. 0: no limit." },
+	  "How long the client of a listener with SASL may use a connection before it has to authenticate again. Current clients do so by themselves; the connections of others are closed at their next request, or after 30 to 40 seconds without one, and so are those that are older than a new limit. 0: no limit." },
 	{ "controlled.shutdown.timeout.ms", KBR_CONFIG_TYPE_INT,
 	  "How long the stop of a cluster's member waits until other brokers lead its partitions. 0: it does not wait." },
 	{ "default.replication.factor", KBR_CONFIG_TYPE_INT,

@@ -4,7 +4,7 @@
  * then. The requests are in api_sasl.c, the exchanges in auth/scram.c and auth/plain.c.
  *
  * A client that has not authenticated holds one small request and one exchange at most, and is
- * closed after KBR_AUTH_MS_MAX.
+ * closed after KBR_AUTH_MS_MAX. One whose session has expired has as long to authenticate again.
  */
 #include <crypto/algapi.h>
 #include <linux/random.h>
@@ -52,15 +52,27 @@ KBR_EXPORT_IF_KUNIT(kbr_conn_is_user);
  * Has its client not authenticated again in time? A limit that was set or lowered since counts, too: the
  * client does not know of it, but connects again.
  */
-static bool kbr_conn_has_expired(const struct kbr_conn *conn)
+static bool kbr_conn_has_expired(const struct kbr_conn *conn, s64 grace_ms)
 {
 	s64 ms = READ_ONCE(conn->server->broker->config.connections_reauth_ms);
-	ktime_t now;
+	ktime_t until, then;
 
-	if (!conn->user || (!ms && conn->user_until == KTIME_MAX))
+	/* Pairs with the release in kbr_auth_accept(). */
+	if (!smp_load_acquire(&conn->user))
 		return false;
-	now = ktime_get();
-	return ktime_after(now, conn->user_until) || (ms && ktime_ms_delta(now, conn->user_at) > ms);
+	until = READ_ONCE(conn->user_until);
+	if (!ms && until == KTIME_MAX)
+		return false;
+	then = ktime_sub_ms(ktime_get(), grace_ms);
+	return ktime_after(then, until) || (ms && ktime_ms_delta(then, READ_ONCE(conn->user_at)) > ms);
+}
+
+bool kbr_conn_is_late(const struct kbr_conn *conn)
+{
+	if (kbr_conn_is_stranger(conn))
+		return time_after(jiffies, conn->created + msecs_to_jiffies(KBR_AUTH_MS_MAX));
+	/* Clients authenticate again before their next request, so not while one is waiting. */
+	return kbr_conn_has_expired(conn, KBR_AUTH_MS_MAX) && !kbr_conn_waits_for_us(conn);
 }
 
 static const char *kbr_conn_tell_stranger(const struct kbr_conn *conn)
@@ -78,7 +90,7 @@ const char *kbr_conn_check_allowed(const struct kbr_conn *conn, s16 key)
 		return "this broker requires TLS from other brokers";
 	if (key == KBR_API_SASL_HANDSHAKE || key == KBR_API_SASL_AUTHENTICATE)
 		return NULL;
-	if (kbr_conn_has_expired(conn))
+	if (kbr_conn_has_expired(conn, 0))
 		return "it has not authenticated again within connections.max.reauth.ms";
 	if (conn->user && conn->auth != KBR_CONN_AUTH_NONE)
 		return "it has sent another request while it was authenticating again";
@@ -231,7 +243,8 @@ s16 kbr_auth_accept(struct kbr_conn *conn, const char *name, enum kbr_scram_kind
 		kfree(conn->identity);
 		conn->identity = NULL;
 		conn->mapped_by = 0;
-		/* Whoever sees the user, sees the mechanism. */
+		conn->user_at = ktime_get();
+		/* Whoever sees the user, sees the mechanism and the time. */
 		smp_store_release(&conn->user, user);
 		kbr_quota_release(conn->server->broker, &conn->quotas);
 	}
@@ -242,11 +255,11 @@ s16 kbr_auth_accept(struct kbr_conn *conn, const char *name, enum kbr_scram_kind
 	 * What the client has sent already is not served, either.
 	 */
 	if (!kbr_auth_is_current(conn, kind, proved)) {
-		conn->user_until = 0;
+		WRITE_ONCE(conn->user_until, 0);
 		return KBR_KAFKA_SASL_AUTHENTICATION_FAILED;
 	}
-	conn->user_at = ktime_get();
-	conn->user_until = ms ? ktime_add_ms(conn->user_at, ms) : KTIME_MAX;
+	WRITE_ONCE(conn->user_at, ktime_get());
+	WRITE_ONCE(conn->user_until, ms ? ktime_add_ms(conn->user_at, ms) : KTIME_MAX);
 	conn->auth = KBR_CONN_AUTH_NONE;
 	return KBR_KAFKA_NONE;
 }

@@ -192,8 +192,7 @@ static void kbr_server_sweep(struct work_struct *work)
 	xa_for_each(&server->conns, id, conn) {
 		bool hoards = starved && kbr_conn_hoards(conn);
 		bool is_deserted = kbr_conn_is_of_node(conn) ? misses_daemon : misses_tls && conn->tls;
-		bool is_late = kbr_conn_is_stranger(conn) &&
-			       time_after(jiffies, conn->created + msecs_to_jiffies(KBR_AUTH_MS_MAX));
+		bool is_late = kbr_conn_is_late(conn);
 
 		if (!hoards && !is_deserted && !is_late && !kbr_conn_is_still(conn, idle_ms))
 			continue;

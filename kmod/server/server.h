@@ -236,8 +236,8 @@ struct kbr_permits {
  * @identity: who it is for the ACLs; NULL: not needed yet
  * @user_kind: with which of its passwords it has last done so (READ_ONCE elsewhere)
  * @user_mechanism: and with which mechanism
- * @user_at: when it has last proved that (ktime_get())
- * @user_until: when it was told that it must have proved that again, KTIME_MAX: never
+ * @user_at: when it has last proved that (ktime_get(); READ_ONCE elsewhere)
+ * @user_until: when it was told that it must have proved that again, KTIME_MAX: never (likewise)
  * @peer_id: node.id of the broker that it is, -1 an ordinary client (READ_ONCE elsewhere)
  * @peer_epoch: that broker's epoch
  * @permits: what its client was allowed
@@ -405,6 +405,8 @@ void kbr_conn_charge(struct kbr_conn *conn, s64 bytes);
 /* auth.c */
 /** kbr_conn_is_stranger() - must its client still prove who it is? */
 bool kbr_conn_is_stranger(const struct kbr_conn *conn);
+/** kbr_conn_is_late() - has its client taken too long to prove that, or to do so again? With kbr_server.conns' lock */
+bool kbr_conn_is_late(const struct kbr_conn *conn);
 /** kbr_conn_check_allowed() - may its client send a request of API @key now? NULL, or why not */
 const char *kbr_conn_check_allowed(const struct kbr_conn *conn, s16 key);
 /** kbr_conn_user() - its user, the name of its certificate, or ANONYMOUS, as in Kafka. Context: its work */
