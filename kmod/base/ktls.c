@@ -20,15 +20,28 @@ static bool kbr_tls_is_on(struct sock *sk)
 	return on;
 }
 
-int kbr_tls_check(struct socket *sock, struct kbr_refusal *why)
+int kbr_tls_claim(struct socket *sock, struct kbr_refusal *why)
 {
-	if (!sk_is_inet(sock->sk) || !sk_is_tcp(sock->sk) || !kbr_tls_is_on(sock->sk))
+	struct sock *sk = sock->sk;
+	bool used;
+
+	if (!sk_is_inet(sk) || !sk_is_tcp(sk) || !kbr_tls_is_on(sk))
 		return kbr_refuse(why, -EINVAL, 0,
 				  "the socket is no TCP connection that the kernel encrypts and decrypts");
-	/* It may be a connection of ours already. */
-	if (READ_ONCE(sock->sk->sk_user_data))
-		return kbr_refuse(why, -EBUSY, 0, "the socket is already in use by the kernel");
-	return 0;
+	/* No callback looks at the mark: its owner replaces both at once. */
+	write_lock_bh(&sk->sk_callback_lock);
+	used = sk->sk_user_data;
+	if (!used)
+		sk->sk_user_data = sock;
+	write_unlock_bh(&sk->sk_callback_lock);
+	return used ? kbr_refuse(why, -EBUSY, 0, "the socket is already in use by the kernel") : 0;
+}
+
+void kbr_tls_unclaim(struct socket *sock)
+{
+	write_lock_bh(&sock->sk->sk_callback_lock);
+	sock->sk->sk_user_data = NULL;
+	write_unlock_bh(&sock->sk->sk_callback_lock);
 }
 
 int kbr_tls_recv(struct socket *sock, void *buf, size_t len)

@@ -24,8 +24,14 @@ struct socket;
  */
 #define KBR_TLS_AWAY_MS		60000
 
-/** kbr_tls_check() - does the kernel encrypt and decrypt @sock, and is it unused? 0, -EINVAL, -EBUSY */
-int kbr_tls_check(struct socket *sock, struct kbr_refusal *why);
+/**
+ * kbr_tls_claim() - reserve @sock for the caller, who sets its sk_user_data or calls kbr_tls_unclaim()
+ *
+ * Return: 0; -EINVAL the kernel does not encrypt and decrypt it; -EBUSY it is in use, or claimed.
+ */
+int kbr_tls_claim(struct socket *sock, struct kbr_refusal *why);
+/** kbr_tls_unclaim() - nobody has taken @sock after kbr_tls_claim() */
+void kbr_tls_unclaim(struct socket *sock);
 /** kbr_tls_recv() - as kernel_recvmsg(), without waiting; -EKEYEXPIRED: the other side wants new keys */
 int kbr_tls_recv(struct socket *sock, void *buf, size_t len);
 /** kbr_socket_put() - end a connection, whether the kernel has made its socket or a daemon */

@@ -8,7 +8,6 @@
 #include <linux/rculist.h>
 #include <linux/slab.h>
 
-#include "base/ktls.h"
 #include "codec/proto.h"
 #include "control/fetcher_ops.h"
 #include "fetcher/fetcher.h"
@@ -211,19 +210,17 @@ static int kbr_fetcher_connected(struct kbr_broker *broker, u64 id, struct socke
 	struct kbr_fetcher *fetcher = kbr_fetcher_get(broker, false);
 	struct kbr_link *link;
 	bool taken = false;
-	int err;
 
 	if (!fetcher)
 		goto unwanted;
 	mutex_lock(&fetcher->lock);
-	err = sock ? kbr_tls_check(sock, why) : 0;
 	list_for_each_entry(link, &fetcher->links, node)
-		if (!err && id && READ_ONCE(link->wish) == id)
+		if (id && READ_ONCE(link->wish) == id)
 			taken = kbr_link_take_socket(link, id, sock);
 	mutex_unlock(&fetcher->lock);
 	kbr_fetcher_put(fetcher);
-	if (err || taken)
-		return err;
+	if (taken)
+		return 0;
 unwanted:
 	return kbr_refuse(why, -ENOENT, 0, "the broker does not wait for connection %llu", id);
 }

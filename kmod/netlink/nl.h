@@ -233,6 +233,7 @@ struct kbr_nl_peer {
 
 /* nl_connection.c, nl_link.c */
 struct socket *kbr_nl_get_socket(struct genl_info *info, const struct nlattr *fd);
+void kbr_nl_put_socket(struct socket *sock);
 void kbr_nl_link_send(const struct kbr_event *event);
 
 /* nl_cluster.c, nl_request.c */

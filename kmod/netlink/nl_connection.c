@@ -8,6 +8,7 @@
 #include <net/sock.h>
 
 #include "auth/user.h"
+#include "base/ktls.h"
 #include "netlink/nl.h"
 
 /* "User:", and the longest name or subject */
@@ -180,10 +181,14 @@ int kbroker_nl_connection_del_doit(struct sk_buff *skb, struct genl_info *info)
  * @info: request, whose handler runs in that process' system call
  * @fd: attribute with the descriptor
  *
- * Return: the socket, for sockfd_put(), or an error pointer.
+ * Requests run in parallel, and listeners and links have locks of their own: the claim keeps a socket
+ * from getting two owners.
+ *
+ * Return: the socket, claimed (kbr_tls_claim()), or an error pointer. If nobody takes it: kbr_nl_put_socket().
  */
 struct socket *kbr_nl_get_socket(struct genl_info *info, const struct nlattr *fd)
 {
+	struct kbr_refusal why = {};
 	struct socket *sock;
 	int err;
 
@@ -191,10 +196,20 @@ struct socket *kbr_nl_get_socket(struct genl_info *info, const struct nlattr *fd
 	if (!sock)
 		return ERR_PTR(kbr_nl_refuse(info->extack, fd, err, "this process has no such socket"));
 	if (net_eq(sock_net(sock->sk), genl_info_net(info)))
+		err = kbr_tls_claim(sock, &why);
+	else
+		err = kbr_refuse(&why, -EXDEV, 0, "the socket belongs to another network namespace");
+	if (!err)
 		return sock;
 	sockfd_put(sock);
-	return ERR_PTR(kbr_nl_refuse(info->extack, fd, -EXDEV,
-				     "the socket belongs to another network namespace"));
+	return ERR_PTR(kbr_nl_refused(info, err, &why, fd, 0));
+}
+
+/** kbr_nl_put_socket() - give back the result of kbr_nl_get_socket() */
+void kbr_nl_put_socket(struct socket *sock)
+{
+	kbr_tls_unclaim(sock);
+	sockfd_put(sock);
 }
 
 /** kbroker_nl_connection_new_doit() - serve a client or a broker that a daemon has accepted */
@@ -236,7 +251,7 @@ int kbroker_nl_connection_new_doit(struct sk_buff *skb, struct genl_info *info)
 					   &client, &conn.id, &why);
 	if (!err)
 		return kbr_nl_reply(info, kbr_nl_connection_fill_id, &conn);
-	sockfd_put(sock);
+	kbr_nl_put_socket(sock);
 	return kbr_nl_refused(info, err, &why, NULL, 0);
 }
 

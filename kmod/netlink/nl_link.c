@@ -53,6 +53,6 @@ int kbroker_nl_link_set_doit(struct sk_buff *skb, struct genl_info *info)
 	if (!err)
 		return kbr_nl_reply(info, kbr_nl_link_fill_id, info);
 	if (sock)
-		sockfd_put(sock);
+		kbr_nl_put_socket(sock);
 	return kbr_nl_refused(info, err, &why, err == -ENOENT ? id : fd, 0);
 }

@@ -542,10 +542,7 @@ static int kbr_server_connection_add_locked(struct kbr_server *server, u32 id, s
 {
 	struct kbr_listener *listener = client->node >= 0 ? kbr_server_find_members_listener(server) :
 							    kbr_server_find_listener(server, id);
-	int err = kbr_tls_check(sock, why);
 
-	if (err)
-		return err;
 	if (!listener)
 		return kbr_server_lacks_listener(id, client, why);
 	if (!listener->params.tls && client->node < 0)
@@ -569,7 +566,7 @@ static int kbr_server_connection_add(struct kbr_broker *broker, u32 id, struct s
 	int err;
 
 	if (!server)
-		return kbr_tls_check(sock, why) ?: kbr_server_lacks_listener(id, client, why);
+		return kbr_server_lacks_listener(id, client, why);
 	mutex_lock(&server->lock);
 	err = kbr_server_connection_add_locked(server, id, sock, client, conn_id, why);
 	mutex_unlock(&server->lock);

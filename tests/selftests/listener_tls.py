@@ -5,6 +5,7 @@
 """TLS listeners: all versions and ciphers, large requests and responses, clients that read slowly, the
 end of a connection, renewed certificates, and a daemon that is away.
 """
+import errno
 import os
 import socket
 import ssl
@@ -14,6 +15,7 @@ import time
 
 from device_lib import batch, equal, kbroker, run, say, topic, wait_for
 from listener_client import LIST_OFFSETS, Connection
+from nlclient import Client as Netlink, K, Refused, s64, u32
 from tls_lib import HOST, Client, Daemon, certificate, clean_up, context, listen, log_text, logged, make_certificates, path
 
 PORT = 9093
@@ -155,6 +157,30 @@ def silent():
         c.close()
 
 
+def hand_over(sock, listener=None):
+    """As a daemon does it, to a listener or else to a link; 0 or an errno"""
+    if listener:
+        command, attrs = "CONNECTION_NEW", u32(K["KBROKER_A_CONNECTION_LISTENER"], listener) + u32(K["KBROKER_A_CONNECTION_FD"], sock.fileno())
+    else:
+        command, attrs = "LINK_SET", s64(K["KBROKER_A_LINK_ID"], 1) + u32(K["KBROKER_A_LINK_FD"], sock.fileno())
+    try:
+        Netlink().ask(K["KBROKER_CMD_" + command], attrs)
+        return 0
+    except Refused as error:
+        return error.errno
+
+
+def handed_twice():
+    tcp_ulp, sol_tls, tls_tx, tls_rx, aes_gcm_128 = 31, 282, 1, 2, 51
+    with socket.create_server((HOST, 0)) as door, socket.create_connection(door.getsockname()), door.accept()[0] as sock:
+        equal("a socket without TLS is not taken", hand_over(sock, 1), errno.EINVAL)
+        sock.setsockopt(socket.IPPROTO_TCP, tcp_ulp, b"tls")
+        for direction in tls_tx, tls_rx:
+            sock.setsockopt(sol_tls, direction, struct.pack("=HH", ssl.TLSVersion.TLSv1_2, aes_gcm_128) + os.urandom(36))
+        equal("one that nobody wants stays free", [hand_over(sock, 99), hand_over(sock), hand_over(sock, 1)], [errno.ENOENT, errno.ENOENT, 0])
+        equal("one that the broker has gets no second owner", [hand_over(sock, 1), hand_over(sock), hand_over(sock, 1)], [errno.EBUSY] * 3)
+
+
 def work():
     topic("t")
     topic("large")
@@ -165,6 +191,7 @@ def work():
     large()
     ends()
     mistaken()
+    handed_twice()
     old = renewal(daemon)
     daemon = away(daemon, old)
     silent()

@@ -4307,6 +4307,7 @@ operations:
         Serve the client of a connected TCP socket on which the kernel encrypts and
         decrypts (setsockopt TLS_TX and TLS_RX). Sent by the TLS daemon after the
         handshake. The broker keeps the socket open after the daemon has closed it.
+        A socket that the module has already is refused (EBUSY).
         The daemon of a cluster gives node instead of listener: the connection then
         belongs to the listener at which the cluster knows this broker.
         The default of principal is "User:" and the subject.
