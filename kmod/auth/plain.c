@@ -16,11 +16,13 @@ static int kbr_plain_find_params(struct kbr_broker *broker, struct kbr_plain *pl
 {
 	struct kbr_credential *credential = &plain->credentials[kind];
 	int err = kbr_user_credential(broker, plain->user, kind, credential);
+	u32 most = kbr_users_iterations_max(broker, kind);
 
 	if (err)
 		return err;
 	params->iterations = credential->iterations;
-	params->padding = kbr_users_iterations_max(broker, kind) - credential->iterations + 1;
+	/* The user may have been deleted since. */
+	params->padding = max(most, credential->iterations) - credential->iterations + 1;
 	params->salt_len = credential->salt_len;
 	memcpy(params->salt, credential->salt, credential->salt_len);
 	return 0;

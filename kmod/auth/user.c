@@ -112,6 +112,19 @@ static void kbr_users_note_iterations(struct kbr_users *users, const struct kbr_
 						  user->credentials[kind].iterations);
 }
 
+/* A password with @gone iterations was replaced or deleted: it may have been the slowest one. */
+static void kbr_users_lower_iterations(struct kbr_users *users, enum kbr_scram_kind kind, u32 gone)
+{
+	struct rb_node *node;
+	u32 most = 0;
+
+	if (gone != users->iterations_max[kind] || gone <= KBROKER_ITERATIONS_MIN)
+		return;
+	for (node = rb_first(&users->names); node && most < gone; node = rb_next(node))
+		most = max(most, rb_entry(node, struct kbr_user, node)->credentials[kind].iterations);
+	users->iterations_max[kind] = most;
+}
+
 void kbr_users_init(struct kbr_broker *broker)
 {
 	init_rwsem(&broker->users->lock);
@@ -513,6 +526,7 @@ static void kbr_users_audit(struct kbr_broker *broker, const struct kbr_user *ol
 static void kbr_users_replace(struct kbr_broker *broker, struct kbr_user *old, struct kbr_user *fresh)
 {
 	struct kbr_users *users = broker->users;
+	unsigned int kind;
 
 	kbr_users_audit(broker, old, fresh);
 	down_write(&users->lock);
@@ -524,6 +538,8 @@ static void kbr_users_replace(struct kbr_broker *broker, struct kbr_user *old, s
 		kbr_users_insert(users, fresh);
 		kbr_users_note_iterations(users, fresh);
 	}
+	for (kind = 0; old && kind < KBR_SCRAM_KINDS; kind++)
+		kbr_users_lower_iterations(users, kind, old->credentials[kind].iterations);
 	up_write(&users->lock);
 	kfree_sensitive(old);
 }

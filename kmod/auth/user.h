@@ -64,7 +64,7 @@ struct kbr_credential {
  *	ordered queue alone, or in a cluster by ops/entry_ops.c alone, which read without it
  * @names: by name
  * @count: how many
- * @iterations_max: by mechanism: the most that a password has had since the broker's start
+ * @iterations_max: by mechanism: the most that a password has; not exact up to KBROKER_ITERATIONS_MIN
  * @decoy_key: makes salts for users that do not exist; never changes once there are users
  */
 struct kbr_users {
@@ -133,7 +133,7 @@ int kbr_user_take(struct kbr_broker *broker, const struct kbr_user_change *chang
  */
 int kbr_user_credential(struct kbr_broker *broker, const char *name, enum kbr_scram_kind kind,
 			struct kbr_credential *credential);
-/** kbr_users_iterations_max() - at least the iterations of each result that kbr_user_credential() has had */
+/** kbr_users_iterations_max() - the most iterations that a result of kbr_user_credential() has now */
 u32 kbr_users_iterations_max(struct kbr_broker *broker, enum kbr_scram_kind kind);
 /** kbr_user_next() - the first user after @name ("": of all); false: there is none */
 bool kbr_user_next(struct kbr_broker *broker, const char *name, struct kbr_user_info *info);

@@ -141,7 +141,7 @@ def read_job(file):
 
 def the_file(daemon):
     equal("no other process gets the file while the daemon has it", open_file(), errno.EBUSY)
-    clients = [Client(PORT) for _ in range(6)]
+    clients = [Client(PORT) for _ in range(8)]
     for client in clients:
         handshake(client, "PLAIN")
     daemon.kill()
@@ -156,6 +156,17 @@ def the_file(daemon):
         equal(f"{user}: the job has the password, and its result decides", (got, ending(client) is None), (password.encode(), user != "nobody"))
     equal("all names take the same work", work, [[4097, 8193]] * 3)
     equal("a result counts once", errno_of(file.write, result), errno.ENOENT)
+    add_slow("slower", "x")
+    work = []
+    for user in "slow", "slower":
+        kbroker("user", "remove", user)
+        client = begin(clients.pop(), "\0nobody\0guess")
+        _, iterations, result = read_job(file)
+        work.append(iterations)
+        file.write(result)
+        ending(client)
+    equal("the work falls when the last slow user is removed", work, [[4097, 8193], [4097, 4097]])
+    add_slow("slow", "pass\u00e9")
     client = begin(clients.pop(), "\0alice\0secret")
     result = read_job(file)[2]
     add("alice", "another")
