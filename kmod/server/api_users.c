@@ -339,19 +339,9 @@ static enum kbr_request_state kbr_alter_users_start(struct kbr_request *req)
 	return kbr_admin_run(req, KBR_USERS_TIMEOUT_MS);
 }
 
-/* The request has salted passwords, with which one can log in. */
-static void kbr_alter_users_drop(struct kbr_request *req)
-{
-	struct kbr_admin *admin = req->priv;
-
-	if (admin)
-		memzero_explicit((void *)admin->body.at, admin->body.end - admin->body.at);
-	kbr_admin_drop(req);
-}
-
 const struct kbr_handler kbr_handle_alter_users = {
 	.start = kbr_alter_users_start,
 	.resume = kbr_admin_resume,
-	.drop = kbr_alter_users_drop,
+	.drop = kbr_admin_drop,
 	.lasting = true,
 };

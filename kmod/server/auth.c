@@ -17,6 +17,7 @@
 #include "base/kunit.h"
 #include "broker/cluster.h"
 #include "codec/kafka_error.h"
+#include "kbr_unaligned.h"
 #include "ops/entry_ops.h"
 #include "server/server.h"
 
@@ -39,6 +40,17 @@ bool kbr_conn_is_stranger(const struct kbr_conn *conn)
 	       READ_ONCE(conn->peer_id) < 0;
 }
 KBR_EXPORT_IF_KUNIT(kbr_conn_is_stranger);
+
+/* Also if the request is refused, or never complete. With a salted password one can log in, too. */
+bool kbr_conn_frame_is_secret(const struct kbr_conn *conn)
+{
+	s16 key = conn->frame_got >= sizeof(key) ? get_unaligned_be16(conn->frame) : -1;
+
+	/* After version 0 of SaslHandshake a message has no header, and may come even if that has failed. */
+	return key == KBR_API_SASL_AUTHENTICATE || key == KBR_API_ALTER_USERS ||
+	       conn->auth != KBR_CONN_AUTH_NONE || kbr_conn_is_stranger(conn);
+}
+KBR_EXPORT_IF_KUNIT(kbr_conn_frame_is_secret);
 
 bool kbr_conn_is_user(const struct kbr_conn *conn, const char *name, u8 mechanisms)
 {

@@ -216,10 +216,9 @@ static bool kbr_conn_starves(struct kbr_conn *conn)
 
 /* ---- requests ---- */
 
-/* After SaslHandshake, what has come of a frame may be a password. */
 static void kbr_conn_free_frame(struct kbr_conn *conn)
 {
-	if (conn->auth != KBR_CONN_AUTH_NONE)
+	if (conn->frame && kbr_conn_frame_is_secret(conn))
 		kvfree_sensitive(conn->frame, conn->frame_got);
 	else
 		kvfree(conn->frame);
@@ -431,6 +430,7 @@ static int kbr_conn_take_frame(struct kbr_conn *conn)
 	req->conn = conn;
 	req->frame = conn->frame;
 	req->frame_len = conn->frame_len;
+	req->secret = kbr_conn_frame_is_secret(conn);
 	req->received = ktime_get();
 	req->began = req->received;
 	kbr_wire_writer_init(&req->reply, KBR_REPLY_BYTES_MAX, false);

@@ -241,8 +241,7 @@ void kbr_request_set_software(struct kbr_request *req, const struct kbr_str *nam
 
 void kbr_request_drop_frame(struct kbr_request *req)
 {
-	/* It may have a password. */
-	if (req->header.key == KBR_API_SASL_AUTHENTICATE)
+	if (req->secret)
 		kvfree_sensitive(req->frame, req->frame_len);
 	else
 		kvfree(req->frame);

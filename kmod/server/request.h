@@ -95,6 +95,7 @@ struct kbr_handler {
  * @worked: for how long its handler has run, if there are quotas, ns
  * @refused: why the connection ends with this answer, NULL: it does not
  * @quiet: the handler looks what the client may see or do: refusals are not reported
+ * @secret: @frame may have a password, and is wiped
  * @mutated: it has begun to create or delete partitions (quota.c)
  * @priv: the handler's
  */
@@ -123,6 +124,7 @@ struct kbr_request {
 	u64 worked;
 	const char *refused;
 	bool quiet;
+	bool secret;
 	bool mutated;
 	void *priv;
 };

@@ -407,6 +407,8 @@ void kbr_conn_charge(struct kbr_conn *conn, s64 bytes);
 bool kbr_conn_is_stranger(const struct kbr_conn *conn);
 /** kbr_conn_is_late() - has its client taken too long to prove that, or to do so again? With kbr_server.conns' lock */
 bool kbr_conn_is_late(const struct kbr_conn *conn);
+/** kbr_conn_frame_is_secret() - may what has come of @conn->frame have a password? */
+bool kbr_conn_frame_is_secret(const struct kbr_conn *conn);
 /** kbr_conn_check_allowed() - may its client send a request of API @key now? NULL, or why not */
 const char *kbr_conn_check_allowed(const struct kbr_conn *conn, s16 key);
 /** kbr_conn_user() - its user, the name of its certificate, or ANONYMOUS, as in Kafka. Context: its work */

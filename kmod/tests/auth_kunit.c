@@ -566,6 +566,38 @@ static void kbr_auth_test_api(struct kunit *test)
 	kbr_test_server_end(ts);
 }
 
+static bool kbr_auth_test_is_wiped(struct kbr_conn *conn, const char *bytes, size_t len)
+{
+	bool secret;
+
+	conn->frame = (u8 *)bytes;
+	conn->frame_got = len;
+	secret = kbr_conn_frame_is_secret(conn);
+	conn->frame = NULL;
+	conn->frame_got = 0;
+	return secret;
+}
+
+/* Passwords are wiped whatever becomes of their requests, and records are not. */
+static void kbr_auth_test_wiped(struct kunit *test)
+{
+	struct kbr_test_server *ts = kbr_test_server_begin(test);
+	static const char plain[] = "\0Alice\0secret";
+	struct kbr_conn *conn = &ts->conn;
+
+	KUNIT_EXPECT_FALSE(test, kbr_auth_test_is_wiped(conn, (char[]){ 0, KBR_API_PRODUCE }, 2));
+	KUNIT_EXPECT_FALSE(test, kbr_auth_test_is_wiped(conn, (char[]){ 0 }, 1));
+	KUNIT_EXPECT_TRUE(test, kbr_auth_test_is_wiped(conn, (char[]){ 0, KBR_API_SASL_AUTHENTICATE }, 2));
+	KUNIT_EXPECT_TRUE(test, kbr_auth_test_is_wiped(conn, (char[]){ 0, KBR_API_ALTER_USERS }, 2));
+	/* without a header: after a handshake, and after one that has failed */
+	conn->auth = KBR_CONN_AUTH_CHOSE;
+	KUNIT_EXPECT_TRUE(test, kbr_auth_test_is_wiped(conn, plain, sizeof(plain) - 1));
+	conn->auth = KBR_CONN_AUTH_NONE;
+	ts->listener.params.sasl = KBR_SCRAM_ALL;
+	KUNIT_EXPECT_TRUE(test, kbr_auth_test_is_wiped(conn, plain, sizeof(plain) - 1));
+	kbr_test_server_end(ts);
+}
+
 static struct kunit_case kbr_auth_test_cases[] = {
 	KUNIT_CASE(kbr_auth_test_vectors),
 	KUNIT_CASE(kbr_auth_test_unknown),
@@ -575,6 +607,7 @@ static struct kunit_case kbr_auth_test_cases[] = {
 	KUNIT_CASE(kbr_auth_test_requests),
 	KUNIT_CASE(kbr_auth_test_hasher),
 	KUNIT_CASE(kbr_auth_test_api),
+	KUNIT_CASE(kbr_auth_test_wiped),
 	{}
 };
 

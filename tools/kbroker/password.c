@@ -67,8 +67,9 @@ static int read_file(const char *path, char password[KB_PASSWORD_MAX + 1])
 	if (fd > STDIN_FILENO)
 		close(fd);
 	if (len < 0)
-		return kb_fail((int)-len, NULL, "cannot read %s: %s", path, strerror((int)-len));
-	ret = take_password(text, (size_t)len, password);
+		ret = kb_fail((int)-len, NULL, "cannot read %s: %s", path, strerror((int)-len));
+	else
+		ret = take_password(text, (size_t)len, password);
 	explicit_bzero(text, sizeof(text));
 	return ret;
 }
@@ -91,8 +92,9 @@ static int ask(int tty, const char *prompt, char password[KB_PASSWORD_MAX + 1])
 	tcsetattr(tty, TCSADRAIN, &old);
 	dprintf(tty, "\n");
 	if (len < 0)
-		return kb_fail((int)-len, NULL, "no password was entered");
-	ret = take_password(text, (size_t)len, password);
+		ret = kb_fail((int)-len, NULL, "no password was entered");
+	else
+		ret = take_password(text, (size_t)len, password);
 	explicit_bzero(text, sizeof(text));
 	return ret;
 }
