@@ -6,9 +6,20 @@
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "cluster_setup.h"
 #include "kbrokerd/rpc.h"
+#include "server_file.h"
+
+/* The broker of kbroker.service */
+#define SERVICE_BROKER	"kbroker"
+
+const struct kb_opt kb_cluster_start_opts[] = {
+	{ "config", 0, "FILE", "the broker's configuration file (default: that of kbroker.service, for its broker)" },
+	KB_OPT_DAEMON_DIR,
+	{ 0 }
+};
 
 const struct kb_opt kb_cluster_daemon_opts[] = {
 	KB_OPT_DAEMON_DIR,
@@ -80,20 +91,36 @@ int kb_daemon_restart(const char *dir)
 	return ret == KB_OK && !next ? kb_daemon_start(dir) : ret;
 }
 
-/* Start the broker as it was when this node joined the cluster; a witness has none. */
+/* Without its file a broker may serve clients that the file keeps out. Return: a path to be freed, or NULL. */
+static char *find_config(const char *name)
+{
+	if (kb_opt_has("config"))
+		return kb_full_path(kb_opt_get("config"));
+	if (kb_opt_has("daemon-dir") || strcmp(name, SERVICE_BROKER) ||
+	    (access(KB_SERVICE_FILE, F_OK) && errno == ENOENT))
+		return NULL;
+	return kb_strdup(KB_SERVICE_FILE);
+}
+
+/* Start the broker with the directory that it had when this node joined the cluster; a witness has none. */
 static int start_broker(const char *daemon)
 {
-	char name[KBROKER_BROKER_NAME_MAX + 1], dir[PATH_MAX];
-	const char *const argv[] = { "kbroker", "broker", "start", "--name", name, "--dir", dir,
-				     "--daemon-dir", daemon, NULL };
+	char name[KBROKER_BROKER_NAME_MAX + 1], dir[PATH_MAX], *file;
 	struct kb_running running;
+	int ret;
 
 	kb_read_key(daemon, "daemon.conf", "broker", name, sizeof(name));
 	kb_read_key(daemon, "daemon.conf", "broker.dir", dir, sizeof(dir));
 	if (!name[0] || !dir[0])
 		return KB_OK;
 	kb_running_get(name, &running);
-	return running.found ? KB_OK : kb_run_self(argv);
+	if (running.found)
+		return KB_OK;
+	file = find_config(name);
+	ret = kb_run_self((const char *const[]){ "kbroker", "broker", "start", "--name", name, "--dir", dir,
+						 "--daemon-dir", daemon, file ? "--config" : NULL, file, NULL });
+	free(file);
+	return ret;
 }
 
 /** kb_cluster_start() - "cluster start" */
