@@ -4,11 +4,12 @@
 """A cluster that has TLS and users from its beginning, made with the commands that a user types."""
 import os
 import shlex
+import shutil
 import ssl
 import subprocess
 
-from cluster_nodes import PORT, Node, run
-from cluster_tls_lib import all_are, all_encrypted, cluster_command, refused
+from cluster_nodes import PORT, ROOT, Node, run
+from cluster_tls_lib import all_are, all_encrypted, cluster_command, refused, shown
 from device_lib import batch, equal, say, wait_for
 from listener_client import Connection
 from sasl_lib import authenticate
@@ -57,6 +58,38 @@ def produces(node, trusted):
         finally:
             conn.close()
     return wait_for(once)
+
+
+def trusts(node, trusted):
+    try:
+        client(node, trusted).close()
+        return True
+    except ssl.SSLCertVerificationError:
+        return False
+
+
+def rekey(nodes, trusted, join):
+    """The procedure of security.rst"""
+    one, two, witness = nodes
+    leaked = shutil.copy(trusted, f"{ROOT}/leaked.pem")
+    say(refused(one, "broker is running", "rekey", "--new") and refused(witness, "daemon is running", "rekey", "--new"),
+        "a node that runs keeps its token")
+    for node in (one, two):
+        node.stop_broker("--now")
+        node.kill_daemon()
+    status, said = cluster_command(one, "rekey", "--new")
+    again = shlex.split(said.splitlines()[-1])[2:]
+    say(not status and again[-1] != join[-1] and not cluster_command(two, *again)[0], "one that is stopped gets a new one")
+    say(not cluster_command(one, "start")[0] and not cluster_command(two, "start")[0], "the nodes start again")
+    wait_for(lambda: not cluster_command(one, "reassign", "t/0", "--replicas", "1,2")[0])
+    say(produces(one, trusted), "a strict client writes at the same listener, with the new authority")
+    say(not trusts(one, leaked), "the old one has not issued the broker's certificate")
+    say(wait_for(lambda: [row["tls"] for row in shown(one).values()] == ["required", "required", "unreachable"]),
+        "a node with the old token is refused")
+    witness.kill_daemon()
+    say(not cluster_command(witness, *again)[0] and not cluster_command(witness, "start")[0] and all_are(nodes, "required"),
+        "until it has the new one")
+    say(wait_for(lambda: one.log("t", 0) == two.log("t", 0)), "the brokers replicate again")
 
 
 def main(nodes):
@@ -112,12 +145,9 @@ def main(nodes):
     equal("and reads with the cluster's authority", got, "device\ndevice\nhello\n")
     say(refused(one, "this node needs TLS", "tls", "off", "--force"), "such a node cannot do without")
 
-    for node in (one, two):
-        node.stop_broker("--now")
-        node.kill_daemon()
-    say(not cluster_command(one, "start")[0] and not cluster_command(two, "start")[0], "the nodes start again")
-    wait_for(lambda: not cluster_command(one, "reassign", "t/0", "--replicas", "1,2")[0])
-    say(produces(one, trusted), "a strict client writes at the same listener")
+    rekey(nodes, trusted, join)
+    got = subprocess.run(kcat + ("-C", "-t", "t", "-c", "3", "-q"), stdout=subprocess.PIPE, text=True, timeout=100, check=False).stdout
+    equal("records, users and ACLs are kept", got, "device\ndevice\nhello\n")
     say(not cluster_command(witness, "leave")[0] and not os.path.exists(witness.daemon_dir), "a node that leaves keeps no key")
 
 

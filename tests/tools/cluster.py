@@ -333,6 +333,15 @@ def directory():
     token = done.stdout.split()[-1] if done.stdout else ""
     expect("the token names a daemon", done, 0, "kbroker cluster join 192.0.2.3 --token ")
     ok(len(token) == 64 and token.startswith(CLUSTER[:20]), "and has cluster and secret", done.stdout)
+    rekey = ("cluster", "rekey", *there)
+    expect("rekey without a token", run(*rekey), 2, "give --new")
+    expect("or with two", run(*rekey, "--new", "--token", token), 2, "give --new")
+    expect("rekey with the same token", run(*rekey, "--token", token), 1, "has that token already")
+    expect("or with another cluster's", run(*rekey, "--token", "B" + token[1:]), 1, "another cluster")
+    made = run(*rekey, "--new").stdout.split()[-1]
+    ok(made[:21] == token[:21] and made != token and made in run("cluster", "token", *there).stdout, "rekey makes a new secret", made)
+    expect("or takes one", run(*rekey, "--token", "-", input=token + "\n"), 0, "")
+    expect("which the node then has", run("cluster", "token", *there), 0, token)
     with open(f"{where}/secret", "w", encoding="ascii") as secret:
         secret.write("no" * 32 + "\n")
     expect("a secret that is none", run("cluster", "token", *there), 1, "64 hexadecimal digits")

@@ -12,9 +12,11 @@
 #include "cluster_setup.h"
 #include "device.h"
 
+#define NEW_SECRET	"secret.new"
+
 /* Files of a daemon's directory */
 static const char *const names[] = { "daemon.conf", "secret", "pid", "socket", "log", "joined", "raft",
-				     KBD_TLS_CONF, KBD_TLS_NODE, KBD_TLS_AUTHORITY };
+				     NEW_SECRET, KBD_TLS_CONF, KBD_TLS_NODE, KBD_TLS_AUTHORITY };
 
 /* Also takes copies that somebody has kept, like "log.1" */
 static bool is_daemons(const char *name)
@@ -115,7 +117,26 @@ int kb_daemon_file_write(const char *dir, const char *name, const char *text)
 }
 
 /**
- * kb_setup_write_secret() - write the cluster's secret to the daemon's directory
+ * kb_daemon_file_rename() - put a file in the place of another one, durably
+ * @dir: the daemon's directory
+ * @from: name of a file from kb_daemon_file_write()
+ * @to: its new name
+ *
+ * Return: KB_OK or KB_REFUSED (reported).
+ */
+int kb_daemon_file_rename(const char *dir, const char *from, const char *to)
+{
+	int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), ret = KB_OK;
+
+	if (fd < 0 || renameat(fd, from, fd, to) || fsync(fd))
+		ret = kb_fail(errno, NULL, "cannot write %s/%s: %s", dir, to, strerror(errno));
+	if (fd >= 0)
+		close(fd);
+	return ret;
+}
+
+/**
+ * kb_setup_write_secret() - write the cluster's secret to the daemon's directory, or replace it
  * @setup: has both
  *
  * Return: KB_OK or KB_REFUSED (reported).
@@ -124,11 +145,15 @@ int kb_setup_write_secret(const struct kb_setup *setup)
 {
 	char text[2 * KBD_SECRET_SIZE + 2];
 	unsigned int i;
+	int ret;
 
 	for (i = 0; i < KBD_SECRET_SIZE; i++)
 		snprintf(text + 2 * i, 3, "%02x", setup->token.secret[i]);
 	strcat(text, "\n");
-	return kb_daemon_file_write(setup->dir, "secret", text);
+	ret = kb_daemon_file_write(setup->dir, NEW_SECRET, text) ?:
+	      kb_daemon_file_rename(setup->dir, NEW_SECRET, "secret");
+	explicit_bzero(text, sizeof(text));
+	return ret;
 }
 
 /* The lines about the broker; it is running, so its directory is known. */

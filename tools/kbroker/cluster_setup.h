@@ -119,6 +119,7 @@ int kb_setup_find_listener(struct kb_setup *setup, bool *missing);
 int kb_daemon_dir_make(const char *path);
 void kb_daemon_dir_remove(const char *dir, bool log);
 int kb_daemon_file_write(const char *dir, const char *name, const char *text);
+int kb_daemon_file_rename(const char *dir, const char *from, const char *to);
 void kb_daemon_address(const char *dir, char address[KB_HOST_PORT_SIZE]);
 int kb_setup_write_secret(const struct kb_setup *setup);
 int kb_setup_write_conf(const struct kb_setup *setup);

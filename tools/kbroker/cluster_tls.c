@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* "kbroker cluster tls": show which nodes use TLS with each other, and change it for this one. */
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -216,17 +215,6 @@ static int check_others(const char *dir, const struct kb_node_tls *tls, struct n
 	return KB_OK;
 }
 
-static int replace_conf(const char *dir)
-{
-	int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), ret = KB_OK;
-
-	if (fd < 0 || renameat(fd, NEW_CONF, fd, KBD_TLS_CONF) || fsync(fd))
-		ret = kb_fail(errno, NULL, "cannot write %s/" KBD_TLS_CONF ": %s", dir, strerror(errno));
-	if (fd >= 0)
-		close(fd);
-	return ret;
-}
-
 /* The daemon looks at its settings when somebody connects, and then tells its broker. */
 static int wait_for_change(const char *dir, uint8_t mode)
 {
@@ -271,7 +259,8 @@ static int change(const char *dir, const char *mode, struct nodes *nodes)
 	ret = kb_node_tls_take_options(&tls) ?: kb_daemon_check(dir) ?: check_node(dir, &tls);
 	if (ret != KB_OK)
 		return ret;
-	ret = kb_node_tls_write(dir, NEW_CONF, &tls) ?: check_others(dir, &tls, nodes) ?: replace_conf(dir);
+	ret = kb_node_tls_write(dir, NEW_CONF, &tls) ?: check_others(dir, &tls, nodes) ?:
+	      kb_daemon_file_rename(dir, NEW_CONF, KBD_TLS_CONF);
 	path = kb_asprintf("%s/" NEW_CONF, dir);
 	unlink(path);
 	free(path);

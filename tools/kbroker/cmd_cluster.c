@@ -188,6 +188,7 @@ const struct kb_cmd kb_cmds_cluster[] = {
 	{ "status", NULL, "show the brokers and daemons of the cluster", kb_cluster_daemon_opts, kb_cluster_status },
 	{ "token", NULL, "print the command with which another machine joins the cluster", kb_cluster_daemon_opts,
 	  kb_cluster_token },
+	{ "rekey", NULL, "replace the token of a node that is stopped", kb_cluster_rekey_opts, kb_cluster_rekey },
 	{ "start", NULL, "start this node's daemon and broker, as after a boot", kb_cluster_start_opts,
 	  kb_cluster_start },
 	{ "stop", NULL, "stop this node's daemon", kb_cluster_daemon_opts, kb_cluster_stop },
