@@ -6,7 +6,10 @@
  * operations in that order anyway, and a request then holds only one operation
  * at a time, however many items it has.
  */
+#define pr_fmt(fmt) "kbroker: " fmt
+
 #include <linux/cred.h>
+#include <linux/printk.h>
 #include <linux/slab.h>
 
 #include "base/error.h"
@@ -170,6 +173,12 @@ enum kbr_request_state kbr_admin_run(struct kbr_request *req, s32 timeout_ms)
 {
 	struct kbr_admin *admin = req->priv;
 
+	/* The cluster may have turned its ACLs on while this broker was away, and would carry the change out. */
+	if (kbr_cluster_is_waiting(kbr_request_broker(req)) && req->conn->peer_id < 0) {
+		pr_info_ratelimited("%s: clients cannot change anything yet: the controller has not sent the cluster's configs\n",
+				    kbr_request_broker(req)->name);
+		return KBR_REQUEST_CLOSE;
+	}
 	/* Such a client wants the changes begun, not their ends. */
 	admin->nowait = timeout_ms <= 0;
 	kbr_request_park(req, &admin->entry, timeout_ms);

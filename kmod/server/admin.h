@@ -99,7 +99,7 @@ struct kbr_admin {
  * Return: NULL without memory.
  */
 struct kbr_admin *kbr_admin_alloc(struct kbr_request *req, const struct kbr_admin_calls *calls);
-/** kbr_admin_run() - go on with its items, from start() */
+/** kbr_admin_run() - go on with its items, from start(); a member without a broker epoch closes the connection */
 enum kbr_request_state kbr_admin_run(struct kbr_request *req, s32 timeout_ms);
 /** kbr_admin_resume() - a handler's resume() */
 enum kbr_request_state kbr_admin_resume(struct kbr_request *req, bool expired);

@@ -447,7 +447,7 @@ static enum kbr_request_state kbr_metadata_start(struct kbr_request *req)
 
 	kbr_metadata_read(req, &ask);
 	/* With ACLs it depends on the names. */
-	if (ask.all || !ask.count || !ask.create ||
+	if (ask.all || !ask.count || !ask.create || kbr_cluster_is_waiting(client.broker) ||
 	    (!kbr_access_uses_acls(client.broker) && !kbr_client_may_admin(&client, KBR_ACL_CREATE))) {
 		kbr_metadata_answer(req);
 		return KBR_REQUEST_DONE;

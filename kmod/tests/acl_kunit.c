@@ -823,6 +823,39 @@ static void kbr_acl_test_cluster(struct kunit *test)
 	kbr_test_server_end(ts);
 }
 
+/* A member that has not heard of the controller does not know whether the cluster uses ACLs. */
+static void kbr_acl_test_waiting(struct kunit *test)
+{
+	struct kbr_cluster_change change = { .has_id = true, .id = { 1 }, .epoch = -1 };
+	struct kbr_test_server *ts = kbr_test_server_begin(test);
+	struct kbr_cluster_info info;
+	struct kbr_test_request *tr;
+	u32 op = 0;
+	int err = kbr_cluster_set(ts->server.broker, &change, &op, NULL);
+
+	KUNIT_ASSERT_EQ(test, kbr_test_wait_op(ts->tb, err, op), 0);
+	tr = kbr_test_request(ts, KBR_API_CREATE_TOPICS, 4);
+	kbr_put_count(&tr->body, 1);
+	kbr_put_string(&tr->body, "t");
+	kbr_put_s32(&tr->body, 1);
+	kbr_put_s16(&tr->body, 1);
+	kbr_put_count(&tr->body, 0);
+	kbr_put_count(&tr->body, 0);
+	kbr_put_s32(&tr->body, 0);
+	kbr_put_bool(&tr->body, false);
+	KUNIT_EXPECT_EQ(test, (int)kbr_test_send(tr), (int)KBR_REQUEST_CLOSE);
+	kbr_test_release(tr);
+	/* Metadata is answered, but creates nothing. */
+	tr = kbr_test_request(ts, KBR_API_METADATA, 1);
+	kbr_put_count(&tr->body, 1);
+	kbr_put_string(&tr->body, "t");
+	KUNIT_EXPECT_EQ(test, (int)kbr_test_send(tr), (int)KBR_REQUEST_DONE);
+	kbr_test_release(tr);
+	kbr_cluster_describe(ts->server.broker, &info);
+	KUNIT_EXPECT_EQ(test, info.requests, 0U);
+	kbr_test_server_end(ts);
+}
+
 static struct kunit_case kbr_acl_test_cases[] = {
 	KUNIT_CASE(kbr_acl_test_order),
 	KUNIT_CASE(kbr_acl_test_some),
@@ -837,7 +870,7 @@ static struct kunit_case kbr_acl_test_cases[] = {
 	KUNIT_CASE(kbr_acl_test_api),
 	KUNIT_CASE(kbr_acl_test_at_once),
 	KUNIT_CASE(kbr_acl_test_cluster),
-	{}
+	KUNIT_CASE(kbr_acl_test_waiting),
 };
 
 static struct kunit_suite kbr_acl_test_suite = {
