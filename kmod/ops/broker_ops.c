@@ -471,7 +471,11 @@ static int kbr_broker_alter_run(struct kbr_task *task)
 	found.configs = merged.own;
 	found.defaults = merged.defaults;
 	err = kbr_metadata_put_broker(broker, &found);
-	if (err)
+	/*
+	 * What the controller has decided may keep clients out: a member obeys it though it cannot record it.
+	 * After a restart it is sent that again before it gets its epoch.
+	 */
+	if (err && !(change->decided && kbr_cluster_is_member(broker)))
 		goto out;
 	if (found.uid != from_kuid(&init_user_ns, broker->uid) || found.gid != from_kgid(&init_user_ns, broker->gid) ||
 	    found.mode != broker->mode)
@@ -561,7 +565,7 @@ static int kbr_broker_ask_defaults(struct kbr_broker *broker, const struct kbr_b
 
 static int kbr_broker_change_copy(struct kbr_broker_change *to, const struct kbr_broker_change *from)
 {
-	*to = (struct kbr_broker_change){ .owner = from->owner };
+	*to = (struct kbr_broker_change){ .owner = from->owner, .decided = from->decided };
 	return kbr_config_set_copy(&to->set, &from->set) ?:
 	       kbr_config_set_copy(&to->del, &from->del) ?:
 	       kbr_config_set_copy(&to->default_set, &from->default_set) ?:

@@ -629,6 +629,36 @@ static void kbr_request_test_unrecorded(struct kunit *test)
 	kbr_test_exit(tb);
 }
 
+static int kbr_request_test_alter_broker(struct kbr_test_broker *tb, const struct kbr_broker_change *change)
+{
+	u32 op = 0;
+	int err = kbr_broker_alter(tb->knet, change, &op, &tb->why);
+
+	return kbr_test_wait_op(tb, err, op);
+}
+
+/* It also obeys the configs of all brokers, which may keep clients out; its own ones fail as a whole. */
+static void kbr_request_test_unrecorded_defaults(struct kunit *test)
+{
+	struct kbr_test_broker *tb = kbr_test_member(test, NULL, NULL);
+	struct kbr_broker_change own = {}, all = { .decided = true };
+	static const char name[] = "listeners.require.authentication";
+	struct kbr_broker *broker = kbr_test_get(tb);
+
+	KUNIT_EXPECT_EQ(test, kbr_config_set_put(&own.set, name, "true"), 0);
+	KUNIT_EXPECT_EQ(test, kbr_config_set_put(&all.default_set, name, "true"), 0);
+	kbr_ram_fail(tb->dir, KBR_RAM_WRITE, 0, 0, -ENOSPC, "__cluster_metadata");
+	KUNIT_EXPECT_EQ(test, kbr_request_test_alter_broker(tb, &own), -ENOSPC);
+	KUNIT_EXPECT_FALSE(test, broker->config.require_authentication);
+	KUNIT_EXPECT_EQ(test, kbr_request_test_alter_broker(tb, &all), -ENOSPC);
+	KUNIT_EXPECT_TRUE(test, broker->config.require_authentication);
+	kbr_ram_heal(tb->dir);
+	kbr_config_set_free(&own.set);
+	kbr_config_set_free(&all.default_set);
+	kbr_broker_put(broker);
+	kbr_test_exit(tb);
+}
+
 static void kbr_request_test_isr(struct kunit *test)
 {
 	struct kbr_test_broker *tb = kbr_test_member(test, NULL, NULL);
@@ -1199,6 +1229,7 @@ static struct kunit_case kbr_cluster_cases[] = {
 	KUNIT_CASE(kbr_request_test_undelete),
 	KUNIT_CASE(kbr_cluster_test_undelete),
 	KUNIT_CASE(kbr_request_test_unrecorded),
+	KUNIT_CASE(kbr_request_test_unrecorded_defaults),
 	KUNIT_CASE(kbr_request_test_isr),
 	KUNIT_CASE(kbr_request_test_join),
 	KUNIT_CASE(kbr_request_test_lags),
