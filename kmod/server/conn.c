@@ -295,8 +295,7 @@ static __printf(2, 3) void kbr_conn_refuse(struct kbr_conn *conn, const char *fm
 static void kbr_conn_settle_request(struct kbr_conn *conn, struct kbr_request *req,
 				    enum kbr_request_state state)
 {
-	if (state == KBR_REQUEST_DONE || state == KBR_REQUEST_NO_REPLY)
-		kbr_request_charge(req, state == KBR_REQUEST_DONE);
+	kbr_request_charge(req, state == KBR_REQUEST_DONE);
 	if (state == KBR_REQUEST_DONE) {
 		kbr_response_end(&req->reply, req->slices_bytes);
 		if (kbr_request_is_futile(req))
@@ -416,6 +415,7 @@ static void kbr_conn_start_request(struct kbr_conn *conn, struct kbr_request *re
 	}
 	kbr_conn_note_request(conn, header);
 	kbr_request_find_quotas(req);
+	kbr_request_charge_frame(req);
 	kbr_response_begin(&req->reply, header);
 	kbr_conn_settle_request(conn, req, kbr_conn_handle(req, true, false));
 }

@@ -193,21 +193,32 @@ void kbr_request_charge_mutation(struct kbr_request *req, u32 partitions)
 	kbr_request_pay_mutation(req, partitions);
 }
 
+/* At once: while a Produce waits, the next request may bring another client id, or the connection may end. */
+void kbr_request_charge_frame(struct kbr_request *req)
+{
+	struct kbr_conn *conn = req->conn;
+
+	if (conn->quotas.account[KBR_QUOTA_PRODUCE] && req->header.key == KBR_API_PRODUCE &&
+	    kbr_request_is_charged(req))
+		kbr_conn_mute(conn, kbr_quota_charge(&conn->quotas, KBR_QUOTA_PRODUCE, req->frame_len));
+}
+
 void kbr_request_charge(struct kbr_request *req, bool answered)
 {
 	struct kbr_conn *conn = req->conn;
 	s64 left;
 
-	if (!conn->quotas.generation || !kbr_request_is_charged(req))
+	if ((!conn->quotas.generation && !conn->muted_until) || !kbr_request_is_charged(req))
 		return;
-	if (req->header.key == KBR_API_PRODUCE)
-		kbr_conn_mute(conn, kbr_quota_charge(&conn->quotas, KBR_QUOTA_PRODUCE, req->frame_len));
-	else if (req->header.key == KBR_API_FETCH)
-		kbr_conn_mute(conn, kbr_quota_charge(&conn->quotas, KBR_QUOTA_FETCH,
-						     req->reply.len + req->slices_bytes));
 	kbr_conn_mute(conn, min(kbr_quota_charge(&conn->quotas, KBR_QUOTA_REQUEST, req->worked),
 				KBR_QUOTA_WAIT_MS));
-	if (!answered || !kbr_conn_is_muted(conn))
+	req->worked = 0;
+	if (!answered)
+		return;
+	if (req->header.key == KBR_API_FETCH)
+		kbr_conn_mute(conn, kbr_quota_charge(&conn->quotas, KBR_QUOTA_FETCH,
+						     req->reply.len + req->slices_bytes));
+	if (!kbr_conn_is_muted(conn))
 		return;
 	left = ktime_ms_delta(conn->muted_until, ktime_get()) + 1;
 	kbr_response_set_throttle(&req->reply, &req->header, clamp(left, 1, S32_MAX));

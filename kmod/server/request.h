@@ -92,7 +92,7 @@ struct kbr_handler {
  * @received: when its last byte came (ktime_get())
  * @began: from when on its time is counted: @received, or when the records came that a Fetch
  *	waited for; 0: it is not counted
- * @worked: for how long its handler has run, if there are quotas, ns
+ * @worked: for how long its handler has run since that was charged, if there are quotas, ns
  * @refused: why the connection ends with this answer, NULL: it does not
  * @quiet: the handler looks what the client may see or do: refusals are not reported
  * @secret: @frame may have a password, and is wiped

@@ -459,7 +459,9 @@ ktime_t kbr_conn_look_muted(struct kbr_conn *conn);
 void kbr_conn_charge_start(struct kbr_conn *conn);
 /** kbr_request_find_quotas() - its head was read: find out which quotas its client has */
 void kbr_request_find_quotas(struct kbr_request *req);
-/** kbr_request_charge() - it is done, and its reply complete, if the client gets one (@answered) */
+/** kbr_request_charge_frame() - its handler is about to begin: count the bytes of a Produce */
+void kbr_request_charge_frame(struct kbr_request *req);
+/** kbr_request_charge() - its handler has run: count the time, and the reply if that is complete (@answered) */
 void kbr_request_charge(struct kbr_request *req, bool answered);
 
 /* tls.c */

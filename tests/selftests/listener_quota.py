@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """Quotas: who produces, reads or connects too much is told to wait and has to, and others do not."""
 import json
+import socket
 import struct
 import subprocess
 import time
@@ -11,7 +12,7 @@ from listener_client import Connection, array, string
 
 HOST, PORT = "127.0.0.1", 9094
 FETCH, METADATA, CREATE_TOPICS, DELETE_TOPICS, CREATE_PARTITIONS, DESCRIBE_QUOTAS, ALTER_QUOTAS = 1, 3, 19, 20, 37, 48, 49
-CREATE_ACLS, DELETE_ACLS = 30, 31
+API_VERSIONS, CREATE_ACLS, DELETE_ACLS = 18, 30, 31
 NO_LEADER, TIMED_OUT, INVALID_REQUEST, POLICY_VIOLATION, THROTTLED = 5, 7, 42, 44, 89
 MANY = batch((b"x" * 100000,))
 
@@ -93,6 +94,26 @@ def limits():
     say(greedy.seconds() < 5 and not greedy.produce_throttled(), "with a larger quota nobody pays for what was used before")
     quota("remove", "--client-id", "greedy")
     say(not Client("greedy").produce_throttled(), "without the quota nobody waits")
+
+
+def evasions():
+    def renamed(client):
+        client.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 1)
+        client.send_produce({"t": {0: MANY}})
+        client.client_id = "other"
+        client.send(API_VERSIONS, 0, b"")
+        client.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 0)
+        client.receive()
+
+    def failed(client):
+        client.send_produce({"t": {0: MANY, 99: batch()}}, acks=0)
+        wait_for(lambda: Client("other").offset("t", 0, -1)[2] > end)
+    for name, way in ("another client id follows", renamed), ("it ends its connection", failed):
+        quota("set", "--client-id", way.__name__, "--producer-byte-rate", "100")
+        end = Client("other").offset("t", 0, -1)[2]
+        way(Client(way.__name__))
+        say(Client(way.__name__).produce_throttled(batch()) > 500000, f"a Produce counts though {name}")
+        quota("remove", "--client-id", way.__name__)
 
 
 def gone():
@@ -248,6 +269,7 @@ def main():
     kbroker("listener", "add", f"{HOST}:{PORT}")
     commands()
     limits()
+    evasions()
     gone()
     connections()
     mutations()
