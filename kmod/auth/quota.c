@@ -386,6 +386,7 @@ static void kbr_quotas_give_back(struct kbr_quotas *quotas, struct kbr_quota_sha
 		}
 	}
 	shares->generation = 0;
+	shares->fetched = false;
 }
 
 void kbr_quota_look_up(struct kbr_broker *broker, const struct kbr_quota_entity *who,

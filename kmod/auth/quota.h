@@ -52,11 +52,13 @@ struct kbr_quotas {
  * @generation: kbr_quotas.generation when they were looked up; 0: never
  * @account: who pays, by kind; a reference, or NULL: there is no limit
  * @limit: by kind
+ * @fetched: the connection has sent a Fetch since they were looked up
  */
 struct kbr_quota_shares {
 	u32 generation;
 	struct kbr_quota_account *account[KBR_QUOTA_KINDS];
 	u64 limit[KBR_QUOTA_KINDS];
+	bool fetched;
 };
 
 void kbr_quotas_init(struct kbr_broker *broker);

@@ -48,6 +48,7 @@
  * @replica: node.id of the follower that fetches, as it says, -1 a consumer
  * @replica_epoch: its broker epoch, as it has proved
  * @refused: it says to be a replica and has not proved it
+ * @owes: its client has to wait for its quota first, and gets no records
  * @err: of the request as a whole
  * @want_session: the client would like to have one
  * @by_id: topics are named by their ids
@@ -66,6 +67,7 @@
 struct kbr_fetch_state {
 	bool committed;
 	bool refused;
+	bool owes;
 	bool want_session;
 	bool by_id;
 	s32 replica;
@@ -319,7 +321,7 @@ static int kbr_fetch_map(struct kbr_request *req, struct kbr_fetch_answer *answe
 		ret = kbr_fetch_check(req, fp);
 	if (ret)
 		return ret;
-	if (answer->left <= 0 && req->slices_bytes)
+	if (answer->left <= 0 && (req->slices_bytes || state->owes))
 		return kbr_partition_get_bounds(fp->part, &fp->now);
 	kbr_waiter_mark(&fp->mark, fp->part);
 	fp->pos.offset = fp->offset;
@@ -1025,6 +1027,7 @@ static int kbr_fetch_parse(struct kbr_request *req)
 	struct kbr_broker *broker = kbr_request_broker(req);
 	struct kbr_fetch_state *state = req->priv;
 	struct kbr_wire_reader *r = &req->body;
+	s64 allowed = kbr_request_fetch_max(req);
 	s32 max_wait_ms, id, epoch;
 	int err;
 
@@ -1039,7 +1042,8 @@ static int kbr_fetch_parse(struct kbr_request *req)
 	state->min_bytes = kbr_get_s32(r);
 	state->max_bytes = min_t(s64, max(kbr_get_s32(r), 0),
 				 READ_ONCE(broker->config.fetch_bytes_max));
-	state->max_bytes = min_t(s64, state->max_bytes, kbr_request_fetch_max(req));
+	state->max_bytes = min_t(s64, state->max_bytes, allowed);
+	state->owes = !allowed;
 	state->min_bytes = min(state->min_bytes, state->max_bytes);
 	state->committed = kbr_get_s8(r) == KBR_ISOLATION_COMMITTED;
 	if (req->header.version >= 7) {

@@ -132,10 +132,16 @@ KBR_EXPORT_IF_KUNIT(kbr_request_find_quotas);
 
 s64 kbr_request_fetch_max(struct kbr_request *req)
 {
-	const struct kbr_quota_shares *quotas = &req->conn->quotas;
+	struct kbr_quota_shares *quotas = &req->conn->quotas;
 
 	if (!quotas->account[KBR_QUOTA_FETCH] || !kbr_request_is_charged(req))
 		return S64_MAX;
+	/* Later ones have waited for their turn, and would starve if another connection were always quicker. */
+	if (!quotas->fetched) {
+		quotas->fetched = true;
+		if (kbr_quota_charge(quotas, KBR_QUOTA_FETCH, 0))
+			return 0;
+	}
 	return quotas->limit[KBR_QUOTA_FETCH] * KBR_QUOTA_BURST;
 }
 

@@ -174,7 +174,7 @@ bool kbr_request_is_futile(const struct kbr_request *req);
 void kbr_request_address(const struct kbr_request *req, struct kbr_address *address);
 /** kbr_request_tls_port() - the port of that address at a TLS listener that the cluster does not know; else 0 */
 u16 kbr_request_tls_port(const struct kbr_request *req);
-/** kbr_request_fetch_max() - most bytes of records that a response may have for the client's quota (quota.c) */
+/** kbr_request_fetch_max() - most bytes of records that the quota allows; 0: not even one batch (quota.c) */
 s64 kbr_request_fetch_max(struct kbr_request *req);
 /** kbr_request_check_mutation() - may its client create or delete partitions now? 0, or a code and @why (quota.c) */
 s16 kbr_request_check_mutation(struct kbr_request *req, struct kbr_refusal *why);

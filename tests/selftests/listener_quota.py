@@ -114,6 +114,12 @@ def evasions():
         way(Client(way.__name__))
         say(Client(way.__name__).produce_throttled(batch()) > 500000, f"a Produce counts though {name}")
         quota("remove", "--client-id", way.__name__)
+    quota("set", "--client-id", "reader", "--consumer-byte-rate", "100")
+    first, second = Client("reader"), Client("reader")
+    equal("a new connection gets no records while its client owes something",
+          [bool(client.fetch("t", 0, 0)[2]) for client in (first, second)], [True, False])
+    quota("remove", "--client-id", "reader")
+    say(second.fetch("t", 0, 0)[2], "but afterwards")
 
 
 def gone():
