@@ -28,6 +28,7 @@
  * @taken: those that it has read
  * @count: entries of both
  * @last_id: of the newest job
+ * @round: rank of the one that was read last
  * @open: the file is open
  * @stopped: the broker stops
  * @wait: readers, and the stop
@@ -39,6 +40,7 @@ struct kbr_hasher {
 	struct list_head taken;
 	unsigned int count;
 	u64 last_id;
+	u64 round;
 	bool open;
 	bool stopped;
 	wait_queue_head_t wait;
@@ -103,12 +105,17 @@ static void kbr_hash_remove_locked(struct kbr_hasher *hasher, struct kbr_hash *h
 static bool kbr_hasher_queue_locked(struct kbr_hasher *hasher, struct kbr_hash *hash)
 {
 	struct kbr_hash *other;
+	unsigned int same = 0;
 
 	lockdep_assert_held(&hasher->lock);
-	hash->rank = 0;
-	list_for_each_entry(other, &hasher->waiting, node)
-		hash->rank += other->origin == hash->origin;
-	if (hash->rank >= KBR_HASHES_HOST_MAX)
+	hash->rank = hasher->round + 1;
+	list_for_each_entry(other, &hasher->waiting, node) {
+		if (other->origin != hash->origin)
+			continue;
+		hash->rank = other->rank + 1;
+		same++;
+	}
+	if (same >= KBR_HASHES_HOST_MAX)
 		return false;
 	if (hasher->count >= KBR_HASHES_MAX) {
 		other = list_last_entry(&hasher->waiting, struct kbr_hash, node);
@@ -169,8 +176,7 @@ KBR_EXPORT_IF_KUNIT(kbr_hash_end);
 
 /* ---- the daemon's side ---- */
 
-/* The next job, which the caller frees; NULL: there is none */
-static struct kbroker_hash_job *kbr_hasher_take(struct kbr_hasher *hasher)
+struct kbroker_hash_job *kbr_hasher_take(struct kbr_hasher *hasher)
 {
 	struct kbroker_hash_job *job = NULL;
 	struct kbr_hash *hash;
@@ -179,11 +185,13 @@ static struct kbroker_hash_job *kbr_hasher_take(struct kbr_hasher *hasher)
 	hash = list_first_entry_or_null(&hasher->waiting, struct kbr_hash, node);
 	if (hash) {
 		list_move_tail(&hash->node, &hasher->taken);
+		hasher->round = hash->rank;
 		swap(job, hash->job);
 	}
 	spin_unlock(&hasher->lock);
 	return job;
 }
+KBR_EXPORT_IF_KUNIT(kbr_hasher_take);
 
 static ssize_t kbr_hasher_read(struct file *file, char __user *buf, size_t size, loff_t *pos)
 {

@@ -23,7 +23,7 @@ struct kbr_waiter;
  * @job: what the daemon will read, from kmalloc(); NULL once it has
  * @result: its id is the job's
  * @origin: the client's IPv4 address, or its IPv6 network
- * @rank: how many of that origin were waiting when it came
+ * @rank: the round in which it is read; each origin has one job in a round
  * @waiter: kicked when it ends
  * @err: -EINPROGRESS; 0: @result is there; -EPIPE: the daemon has gone; -EUSERS: it has made room
  */
@@ -32,7 +32,7 @@ struct kbr_hash {
 	struct kbroker_hash_job *job;
 	struct kbroker_hash_result result;
 	u64 origin;
-	unsigned int rank;
+	u64 rank;
 	struct kbr_waiter *waiter;
 	int err;
 };
@@ -61,5 +61,7 @@ int kbr_hash_start(struct kbr_hasher *hasher, struct kbr_hash *hash, struct kbro
 int kbr_hash_result(struct kbr_hasher *hasher, const struct kbr_hash *hash);
 /** kbr_hash_end() - take @hash out of the queue, if it is still there */
 void kbr_hash_end(struct kbr_hasher *hasher, struct kbr_hash *hash);
+/** kbr_hasher_take() - the next job for the daemon, which the caller frees; NULL: there is none */
+struct kbroker_hash_job *kbr_hasher_take(struct kbr_hasher *hasher);
 
 #endif /* _KBR_AUTH_HASHER_H */

@@ -488,6 +488,28 @@ static void kbr_auth_test_hasher(struct kunit *test)
 	kbr_hasher_put(hasher);
 }
 
+/* A network that always has one password waiting gets every other turn, not all of them. */
+static void kbr_auth_test_turns(struct kunit *test)
+{
+	struct kbr_hash *many = kunit_kcalloc(test, 20, sizeof(*many), GFP_KERNEL), *steady = many + 10;
+	struct kbr_hasher *hasher = kbr_hasher_alloc();
+	unsigned int i, sent = 0;
+
+	KUNIT_ASSERT_TRUE(test, many && hasher);
+	for (i = 0; i < 10; i++)
+		KUNIT_ASSERT_EQ(test, kbr_auth_test_queue(hasher, &many[i], 1), 0);
+	for (i = 0; i < 10; i++) {
+		if (!sent || !steady[sent - 1].job)
+			KUNIT_ASSERT_EQ(test, kbr_auth_test_queue(hasher, &steady[sent++], 2), 0);
+		kfree(kbr_hasher_take(hasher));
+	}
+	KUNIT_EXPECT_EQ(test, sent, 5U);
+	KUNIT_EXPECT_TRUE(test, !many[4].job && many[5].job);
+	for (i = 0; i < 10 + sent; i++)
+		kbr_hash_end(hasher, &many[i]);
+	kbr_hasher_put(hasher);
+}
+
 /* ---- AlterUserScramCredentials, DescribeUserScramCredentials ---- */
 
 static void kbr_auth_test_put_password(struct kbr_test_request *tr, const char *name, s8 kind,
@@ -606,6 +628,7 @@ static struct kunit_case kbr_auth_test_cases[] = {
 	KUNIT_CASE(kbr_auth_test_file),
 	KUNIT_CASE(kbr_auth_test_requests),
 	KUNIT_CASE(kbr_auth_test_hasher),
+	KUNIT_CASE(kbr_auth_test_turns),
 	KUNIT_CASE(kbr_auth_test_api),
 	KUNIT_CASE(kbr_auth_test_wiped),
 	{}
