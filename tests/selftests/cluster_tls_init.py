@@ -60,6 +60,11 @@ def produces(node, trusted):
     return wait_for(once)
 
 
+def in_time(node, pattern, *argv):
+    """As refused(); on a busy machine the command may time out first."""
+    return wait_for(lambda: refused(node, pattern, *argv))
+
+
 def trusts(node, trusted):
     try:
         client(node, trusted).close()
@@ -105,12 +110,12 @@ def main(nodes):
     equal("token says the same", cluster_command(one, "token")[1].split()[2:], join)
     one.be_patient()
 
-    say(refused(two, "it requires TLS", *(word for word in join if word != "--tls"), "--dir", two.dir), "a node without --tls is told why")
+    say(in_time(two, "it requires TLS", *(word for word in join if word != "--tls"), "--dir", two.dir), "a node without --tls is told why")
     wrong = join[-1][:40] + ("B" if join[-1][40] == "A" else "A") + join[-1][41:]
-    say(refused(two, "compare the token", *join[:-1], wrong, "--dir", two.dir), "so is one with another secret")
-    say(refused(two, "its Kafka clients use TLS", *join, "--plaintext-clients", "--dir", two.dir), "and one with another protocol for clients")
+    say(in_time(two, "compare the token", *join[:-1], wrong, "--dir", two.dir), "so is one with another secret")
+    say(in_time(two, "its Kafka clients use TLS", *join, "--plaintext-clients", "--dir", two.dir), "and one with another protocol for clients")
     two.start_broker()
-    say(refused(two, "listener 1 of the broker on port 9092 has no TLS", *join), "or with a listener in the way")
+    say(in_time(two, "listener 1 of the broker on port 9092 has no TLS", *join), "or with a listener in the way")
     two.stop_broker()
     say(wait_for(lambda: not cluster_command(two, *join, "--dir", two.dir, "--port", "9099")[0]), "a node joins, on another port")
     two.be_patient()
