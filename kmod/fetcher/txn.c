@@ -4,9 +4,9 @@
  * over a link for each, since markers are answered when the partition's replicas
  * have them. txn/txn_post.h has the contents.
  */
+#include "base/kunit.h"
 #include "codec/proto.h"
 #include "fetcher/fetcher.h"
-#include "txn/txn.h"
 #include "txn/txn_post.h"
 
 static s16 kbr_link_txn_key(const struct kbr_link *link)
@@ -25,8 +25,8 @@ static bool kbr_link_put_txn(struct kbr_link *link)
 	if (!list_empty(&link->letters) || !kbr_txn_post_waits(broker, link->peer, key))
 		return false;
 	if (key == KBR_API_WRITE_TXN_MARKERS)
-		version = kbr_txns_offer_v2(broker) ? KBR_TXN_MARKERS_VERSION :
-						      KBR_TXN_MARKERS_VERSION_OLD;
+		version = kbr_link_speaks(link, key, KBR_TXN_MARKERS_VERSION) ?
+			  KBR_TXN_MARKERS_VERSION : KBR_TXN_MARKERS_VERSION_OLD;
 	at = kbr_link_begin_request(link, key, version);
 	kbr_txn_post_take(broker, link->peer, key, version, &link->out, &link->letters);
 	kbr_link_end_request(link, at);
@@ -67,11 +67,13 @@ static bool kbr_link_questions_wait(struct kbr_broker *broker, s32 peer)
 
 const struct kbr_link_ops kbr_txn_marker_ops = {
 	.what = "ending transactions on",
+	.versions = true,
 	.waits = kbr_link_markers_wait,
 	.put = kbr_link_put_txn,
 	.take = kbr_link_take_txn,
 	.closed = kbr_link_txn_closed,
 };
+KBR_EXPORT_IF_KUNIT(kbr_txn_marker_ops);
 
 const struct kbr_link_ops kbr_txn_question_ops = {
 	.what = "asking about transactions",

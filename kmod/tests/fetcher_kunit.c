@@ -21,6 +21,9 @@
 #include "fetcher/fetcher.h"
 #include "forward/call.h"
 #include "forward/remote_read.h"
+#include "txn/txn.h"
+#include "txn/txn_post.h"
+#include "txn/txn_set.h"
 
 #define KBR_LNK_SESSION		7
 #define KBR_LNK_BUF		4096
@@ -1229,6 +1232,34 @@ static void kbr_lnk_test_call(struct kunit *test)
 	kbr_lnk_end(lt);
 }
 
+/* Markers go in the newest version that the other broker serves, whatever this one offers to its clients. */
+static void kbr_lnk_test_markers(struct kunit *test)
+{
+	const struct kbr_txn_who who = { .id = { .at = "id", .len = 2 }, .producer_id = -1, .producer_epoch = -1 };
+	const struct kbr_txn_marker marker = { .producer_id = 7, .producer_epoch = 1, .raised = true };
+	struct kbr_txn_item item = { .topic = { .at = "t", .len = 1 } };
+	struct kbr_lnk_test *lt = kbr_lnk_begin(test);
+	struct kbr_txn_producer producer;
+	struct kbr_txn_letter *letter;
+	struct kbr_txn_ask ask = {};
+	struct kbr_link *link;
+	s16 newest;
+
+	KUNIT_EXPECT_TRUE(test, kbr_txn_marker_ops.versions);
+	KUNIT_ASSERT_TRUE(test, kbr_test_until(!kbr_txn_init(lt->topic->broker, &ask, &who, 1000, &producer)));
+	for (newest = 1; newest <= 3; newest++) {
+		link = kbr_lnk_greeted(lt, &kbr_txn_marker_ops, KBR_API_WRITE_TXN_MARKERS, newest);
+		letter = kbr_txn_post_markers(ask.txn, 2, &marker, kbr_txn_set_add(NULL, &item, 1));
+		KUNIT_ASSERT_NOT_NULL(test, letter);
+		kbr_lnk_sent(lt, link, KBR_API_WRITE_TXN_MARKERS, min_t(s16, newest, 2));
+		link->ops->closed(link);
+		kbr_txn_letter_put(letter);
+		kbr_link_free(link);
+	}
+	kbr_txn_ask_drop(&ask);
+	kbr_lnk_end(lt);
+}
+
 /* A device's reader asks for committed records, and is told which transactions were aborted. */
 static void kbr_lnk_test_read_committed(struct kunit *test)
 {
@@ -1477,6 +1508,7 @@ static struct kunit_case kbr_lnk_cases[] = {
 	KUNIT_CASE(kbr_lnk_test_mutations),
 	KUNIT_CASE(kbr_lnk_test_forward),
 	KUNIT_CASE(kbr_lnk_test_call),
+	KUNIT_CASE(kbr_lnk_test_markers),
 	KUNIT_CASE(kbr_lnk_test_read_committed),
 	KUNIT_CASE(kbr_lnk_test_find_time),
 	KUNIT_CASE(kbr_lnk_test_abort),

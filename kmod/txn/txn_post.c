@@ -83,6 +83,7 @@ struct kbr_txn_letter *kbr_txn_post_markers(struct kbr_txn *txn, s32 to,
 	kbr_txn_letter_queue(letter);
 	return letter;
 }
+KBR_EXPORT_IF_KUNIT(kbr_txn_post_markers);
 
 struct kbr_txn_letter *kbr_txn_post_question(struct kbr_broker *broker, s32 to,
 					     const struct kbr_txn_who *who, struct kbr_txn_set *set,
