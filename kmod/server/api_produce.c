@@ -59,6 +59,20 @@ struct kbr_produce_pending {
 };
 
 /**
+ * struct kbr_produce_added - partitions that were added to a transaction, or could not be
+ * @set: the partitions, a reference, or NULL
+ * @producer_id: whose transaction
+ * @producer_epoch: likewise
+ * @code: Kafka's error if they could not; it is the answer for each of them
+ */
+struct kbr_produce_added {
+	struct kbr_txn_set *set;
+	s64 producer_id;
+	s16 producer_epoch;
+	s16 code;
+};
+
+/**
  * struct kbr_produce_state - a Produce under way
  * @acks: as asked for
  * @transactional_id: of the producer, null: none
@@ -78,7 +92,7 @@ struct kbr_produce_pending {
  * @ask: the question
  * @abortable: its answer: the transaction cannot have the partition
  * @adding: partitions that @ask adds to the transaction, a reference, or NULL
- * @added: those that it has added last, likewise
+ * @added: the last addition that has ended
  * @failed: a partition was refused
  * @entry: where it waits
  * @pending: appended
@@ -108,7 +122,7 @@ struct kbr_produce_state {
 	struct kbr_txn_ask ask;
 	bool abortable;
 	struct kbr_txn_set *adding;
-	struct kbr_txn_set *added;
+	struct kbr_produce_added added;
 	bool failed;
 	struct kbr_waiter_entry entry;
 	struct kbr_produce_pending *pending;
@@ -352,27 +366,45 @@ static struct kbr_txn_set *kbr_produce_look_ahead(struct kbr_request *req)
 	return set;
 }
 
+/* The addition under way has ended with @code. */
+static void kbr_produce_end_adding(struct kbr_produce_state *state, s16 code)
+{
+	const struct kbr_batch *batch = &state->produce.verdict.batch;
+
+	kbr_txn_set_put(state->added.set);
+	state->added = (struct kbr_produce_added) {
+		.set = state->adding,
+		.producer_id = batch->producer_id,
+		.producer_epoch = batch->producer_epoch,
+		.code = code,
+	};
+	state->adding = NULL;
+}
+
 /* Have @item added to the transaction, or verified; what kbr_txn_verify() returns */
 static s16 kbr_produce_ask(struct kbr_request *req, const struct kbr_txn_who *who,
 			   const struct kbr_txn_item *item)
 {
 	struct kbr_broker *broker = kbr_request_broker(req);
 	struct kbr_produce_state *state = req->priv;
+	const struct kbr_produce_added *added = &state->added;
 	s16 code;
 
-	if (req->header.version < KBR_PRODUCE_ADDS || kbr_txn_set_find(state->added, item) >= 0)
+	if (req->header.version < KBR_PRODUCE_ADDS)
 		return kbr_txn_verify(broker, &state->ask, who, item);
+	if (added->producer_id == who->producer_id && added->producer_epoch == who->producer_epoch &&
+	    kbr_txn_set_find(added->set, item) >= 0)
+		return added->code ?: kbr_txn_verify(broker, &state->ask, who, item);
 	if (!state->adding)
 		state->adding = kbr_produce_look_ahead(req);
 	if (!state->adding)
 		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	code = kbr_txn_enter(broker, &state->ask, who, state->adding);
-	if (code && code != KBR_KAFKA_INVALID_REQUEST)
+	if (code == KBR_TXN_WAIT)
 		return code;
-	kbr_txn_set_put(state->added);
-	state->added = state->adding;
-	state->adding = NULL;
-	return code ? kbr_txn_verify(broker, &state->ask, who, item) : 0;
+	/* A coordinator of an older version can only verify. */
+	kbr_produce_end_adding(state, code == KBR_KAFKA_INVALID_REQUEST ? 0 : code);
+	return code == KBR_KAFKA_INVALID_REQUEST ? kbr_txn_verify(broker, &state->ask, who, item) : code;
 }
 
 /*
@@ -467,6 +499,8 @@ static int kbr_produce_partition(struct kbr_request *req, bool expired)
 		p->trusted = true;
 		if (!expired)
 			return -EAGAIN;
+		if (state->adding)
+			kbr_produce_end_adding(state, KBR_KAFKA_TIMED_OUT);
 		result.err = state->asking ? -ENOLINK : -ETIMEDOUT;
 		result.why = state->asking ? "the transaction's coordinator does not answer" :
 			     "the disk is too slow: too many records are waiting to be written";
@@ -724,7 +758,7 @@ static void kbr_produce_drop(struct kbr_request *req)
 		kbr_topic_put(state->pending[state->pending_done].topic);
 	kvfree(state->pending);
 	kbr_produce_end_asking(state);
-	kbr_txn_set_put(state->added);
+	kbr_txn_set_put(state->added.set);
 	kbr_topic_put(state->topic);
 	kfree(state);
 	req->priv = NULL;

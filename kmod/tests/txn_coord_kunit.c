@@ -971,6 +971,48 @@ static void kbr_tc_test_v2_appends(struct kunit *test)
 	kbr_test_server_end(ts);
 }
 
+/* One Produce to the three partitions of "t"; the first batch has an epoch that is @behind. Expect these errors. */
+static void kbr_tc_produce_three(struct kbr_tc *tc, s16 behind, s16 first, s16 others)
+{
+	struct kbr_test_produced got;
+	struct kbr_test_request *tr;
+	struct kbr_test_batch batch;
+	s32 i;
+
+	tr = kbr_tc_produce_begin(tc, 12, 1, &batch, 0);
+	kbr_test_produce_topic(tr, "t", 3);
+	for (i = 0; i < 3; i++) {
+		kbr_test_batch_from(&batch, tc->producer_id, tc->epoch - (i ? 0 : behind), 0);
+		kbr_test_produce_partition(tr, i, &batch);
+	}
+	kbr_test_ask(tr);
+	kbr_get_count(&tr->reply);
+	KUNIT_EXPECT_EQ(tc->ts->test, kbr_test_read_topic(tr, "t"), 3);
+	for (i = 0; i < 3; i++) {
+		kbr_test_produce_read(tr, &got);
+		KUNIT_EXPECT_EQ(tc->ts->test, got.error, i ? others : first);
+	}
+	kbr_test_release(tr);
+}
+
+/* An addition that fails is the answer for all of its partitions: the coordinator is not asked for each. */
+static void kbr_tc_test_v2_failed_addition(struct kunit *test)
+{
+	struct kbr_test_server *ts = kbr_tc_begin(test);
+	struct kbr_tc tc = { .ts = ts, .id = "id", .v2 = true };
+
+	KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 5, 60000, false), 0);
+	KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 5, 60000, false), 0);
+	/* A second try would succeed. */
+	kbr_ram_fail(ts->tb->dir, KBR_RAM_WRITE, 0, 1, -ENOSPC, KBR_TXN_TOPIC);
+	kbr_tc_produce_three(&tc, 0, 19, 19);
+	KUNIT_EXPECT_EQ(test, kbr_tc_records(ts), 2);
+	/* It is not the answer for another epoch, or for the next request. */
+	kbr_tc_produce_three(&tc, 1, 47, 0);
+	KUNIT_EXPECT_EQ(test, kbr_tc_records(ts), 3);
+	kbr_test_server_end(ts);
+}
+
 /* One transaction of AddPartitionsToTxn 4, with partition @index of "t" */
 static void kbr_tc_put_question(struct kbr_wire_writer *w, const struct kbr_tc *tc, s32 index,
 				bool verify_only)
@@ -1321,6 +1363,7 @@ static struct kunit_case kbr_tc_cases[] = {
 	KUNIT_CASE(kbr_tc_test_v2_time),
 	KUNIT_CASE(kbr_tc_test_v2_last_epoch),
 	KUNIT_CASE(kbr_tc_test_v2_appends),
+	KUNIT_CASE(kbr_tc_test_v2_failed_addition),
 	KUNIT_CASE(kbr_tc_test_v2_peer),
 	KUNIT_CASE(kbr_tc_test_power),
 	KUNIT_CASE(kbr_tc_test_letters),
