@@ -518,6 +518,31 @@ static void kbr_tc_test_undeleted(struct kunit *test)
 	kbr_test_server_end(ts);
 }
 
+/* A deleted topic gets no marker. What was committed meanwhile comes back aborted, and holds up no reader. */
+static void kbr_tc_test_committed_meanwhile(struct kunit *test)
+{
+	struct kbr_test_server *ts = kbr_tc_begin(test);
+	struct kbr_tc tc = { .ts = ts, .id = "id" };
+	struct kbr_topic *topic;
+	u32 op = 0;
+	int err;
+
+	KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 4, 60000, false), 0);
+	KUNIT_ASSERT_EQ(test, kbr_tc_add(&tc, 3, 0), 0);
+	KUNIT_ASSERT_EQ(test, kbr_tc_produce(&tc, 0), 0);
+	KUNIT_ASSERT_EQ(test, kbr_test_delete(ts->tb, "t"), 0);
+	/* The second one waits until the transaction is complete. */
+	KUNIT_EXPECT_EQ(test, kbr_tc_end(&tc, 3, true), 0);
+	KUNIT_EXPECT_EQ(test, kbr_tc_end(&tc, 3, true), 0);
+	err = kbr_topic_undelete(ts->server.broker, "t", NULL, NULL, &op, &ts->tb->why);
+	KUNIT_ASSERT_EQ(test, kbr_test_wait_op(ts->tb, err, op), 0);
+	kbr_tc_expect_stable(ts, 2);
+	topic = kbr_test_topic(ts->tb, "t");
+	KUNIT_EXPECT_TRUE(test, READ_ONCE(kbr_topic_partition(topic, 0)->log.aborted));
+	kbr_topic_put(topic);
+	kbr_test_server_end(ts);
+}
+
 /* The transaction has the topic under its old name. */
 static void kbr_tc_test_renamed(struct kunit *test)
 {
@@ -1354,6 +1379,7 @@ static struct kunit_case kbr_tc_cases[] = {
 	KUNIT_CASE(kbr_tc_test_syncs),
 	KUNIT_CASE(kbr_tc_test_deleted),
 	KUNIT_CASE(kbr_tc_test_undeleted),
+	KUNIT_CASE(kbr_tc_test_committed_meanwhile),
 	KUNIT_CASE(kbr_tc_test_renamed),
 	KUNIT_CASE(kbr_tc_test_left),
 	KUNIT_CASE(kbr_tc_test_memory),
