@@ -22,7 +22,7 @@
 #define KBR_DEVTXN_END_MS	60000
 /* How long the end may take to reach all partitions, whose leaders may be missing, ms */
 #define KBR_DEVTXN_MARKERS_MS	10000
-/* How soon the coordinator is asked again if it could not write, ms */
+/* How soon the coordinator is asked again if it could not write, or had no partition, ms */
 #define KBR_DEVTXN_AGAIN_MS	100
 
 /* Ends that are under way at a time. Each may sleep for long, so one user gets a quarter of them. */
@@ -117,6 +117,19 @@ int kbr_devtxn_errno(const struct kbr_broker *broker, const struct kbr_txn_ask *
 	}
 }
 
+/* Nothing wakes the caller when this broker has caught up with a partition, and can ask to lead it. */
+static int kbr_devtxn_wait_init(struct kbr_devtxn_init *init, s16 *code)
+{
+	unsigned long deadline = jiffies + msecs_to_jiffies(KBR_DEVTXN_BEGIN_MS);
+	int err;
+
+	do {
+		err = kbr_txn_call_wait(init->txn->broker, &init->call, TASK_INTERRUPTIBLE,
+					KBR_DEVTXN_AGAIN_MS, code);
+	} while (err == -ETIMEDOUT && time_before(jiffies, deadline));
+	return err;
+}
+
 /* Get a producer for @txn. */
 static int kbr_devtxn_take_producer(struct kbr_devtxn *txn, u32 timeout_ms)
 {
@@ -137,8 +150,7 @@ static int kbr_devtxn_take_producer(struct kbr_devtxn *txn, u32 timeout_ms)
 			.producer_id = -1,
 			.producer_epoch = -1,
 		};
-		err = kbr_txn_call_wait(txn->broker, &init.call, TASK_INTERRUPTIBLE,
-					KBR_DEVTXN_BEGIN_MS, &code);
+		err = kbr_devtxn_wait_init(&init, &code);
 		if (!err)
 			err = kbr_devtxn_errno(txn->broker, &init.call.ask, code);
 		else if (err == -ETIMEDOUT && !txn->who.id.len)

@@ -45,6 +45,7 @@
  * @letters: to other brokers, that were not sent, oldest first
  * @answers: woken when a letter is answered
  * @own: ids of the broker's own that no transaction uses now, see txn_own.c (@post_lock)
+ * @elect_ms: the controller is not asked for a partition for such ids before (monotonic)
  */
 struct kbr_txns {
 	struct kref ref;
@@ -56,6 +57,7 @@ struct kbr_txns {
 	struct list_head letters;
 	wait_queue_head_t answers;
 	struct list_head own;
+	atomic64_t elect_ms;
 };
 
 /**

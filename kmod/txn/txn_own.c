@@ -6,20 +6,28 @@
  *
  * An id is used again after its transaction. So a script with a transaction every second
  * leaves neither thousands of ids in __transaction_state nor as many producers in each log.
+ *
+ * A broker that has restarted leads no partition of __transaction_state until the controller
+ * elects preferred leaders, minutes later. If a device needs one, the broker asks for it at once.
  */
 #include <linux/random.h>
 #include <linux/sched.h>
 #include <linux/slab.h>
 #include <linux/string.h>
 
+#include "base/clock.h"
 #include "base/kunit.h"
+#include "broker/controller_request.h"
+#include "broker/replica.h"
 #include "codec/group_record.h"
 #include "coord/coord_lead.h"
 #include "txn/txn_internal.h"
 #include "txn/txn_own.h"
 
-/* Names for each partition that are tried: missing all partitions of one broker is out of the question */
+/* Names for each partition that are tried: that all of them miss one partition is out of the question */
 #define KBR_TXN_OWN_TRIES	64
+/* How long the controller may take to elect this broker, until it is asked again, ms */
+#define KBR_TXN_OWN_ELECT_MS	1000
 
 /**
  * struct kbr_txn_own - an id that no transaction uses
@@ -31,11 +39,11 @@ struct kbr_txn_own {
 	char id[KBR_TXN_OWN_ID_SIZE];
 };
 
-static bool kbr_txn_own_is_here(struct kbr_coord *coord, const char *id)
+static u32 kbr_txn_own_partition(const struct kbr_coord *coord, const char *id)
 {
 	const struct kbr_str name = { .at = id, .len = strlen(id) };
 
-	return kbr_coord_is_here(coord, kbr_group_partition(&name, coord->partitions));
+	return kbr_group_partition(&name, coord->partitions);
 }
 
 /* One that was used before; false: there is none */
@@ -48,11 +56,86 @@ static bool kbr_txn_own_take_kept(struct kbr_txns *txns, char id[KBR_TXN_OWN_ID_
 	while (!found && (own = list_first_entry_or_null(&txns->own, struct kbr_txn_own, node))) {
 		list_del(&own->node);
 		memcpy(id, own->id, KBR_TXN_OWN_ID_SIZE);
-		found = kbr_txn_own_is_here(&txns->coord, id);
+		found = kbr_coord_is_here(&txns->coord, kbr_txn_own_partition(&txns->coord, id));
 		kfree(own);
 	}
 	spin_unlock(&txns->post_lock);
 	return found;
+}
+
+/* Would an election of preferred leaders give @part to this broker, or leave it there? */
+static bool kbr_txn_own_is_preferred(struct kbr_partition *part)
+{
+	s32 id = READ_ONCE(part->topic->broker->id);
+	enum kbroker_replica_role role;
+	struct kbr_replica_state state;
+
+	return !part->replicas ||
+	       (kbr_replica_get(part, &state, &role) && state.replicas.id[0] == id && !state.adding &&
+		kbr_id_set_has(&state.isr, id));
+}
+
+/*
+ * A partition that this broker coordinates, looked for from @first on; -EHOSTDOWN: none. If possible
+ * one that it keeps when another broker comes back, since a change of the coordinator aborts.
+ */
+static int kbr_txn_own_choose(struct kbr_coord *coord, struct kbr_topic *topic, u32 first)
+{
+	int found = -EHOSTDOWN;
+	u32 i, index;
+
+	for (i = 0; i < coord->partitions; i++) {
+		index = (first + i) % coord->partitions;
+		if (!kbr_coord_is_here(coord, index))
+			continue;
+		found = index;
+		if (kbr_txn_own_is_preferred(kbr_topic_partition(topic, index)))
+			break;
+	}
+	return found;
+}
+
+/* Ask the controller for the first partition of which this broker is the preferred leader. */
+static void kbr_txn_own_elect(struct kbr_txns *txns, struct kbr_topic *topic)
+{
+	s64 now_ms = kbr_clock_mono_ms(), next_ms = atomic64_read(&txns->elect_ms);
+	struct kbr_cluster_request *request;
+	struct kbr_partition *part;
+	struct kbr_refusal why;
+	u32 i = 0;
+
+	while ((part = kbr_topic_partition(topic, i)) && !kbr_txn_own_is_preferred(part))
+		i++;
+	/* If it leads already, it is loading the partition. */
+	if (!part || !kbr_partition_check_leader(part) || now_ms < next_ms ||
+	    !atomic64_try_cmpxchg(&txns->elect_ms, &next_ms, now_ms + KBR_TXN_OWN_ELECT_MS))
+		return;
+	request = kbr_cluster_request_alloc(txns->broker, KBR_REQUEST_ELECT);
+	if (!request)
+		return;
+	strscpy(request->topic.name, topic->name, sizeof(request->topic.name));
+	/* Without the id it would be an election for all partitions. */
+	request->topic.has_id = true;
+	memcpy(request->topic.id, topic->id, sizeof(request->topic.id));
+	request->topic.partition = i;
+	/* Whatever becomes of it, the caller looks again. */
+	kbr_cluster_request_open(request, KBR_TXN_OWN_ELECT_MS, &why);
+	kbr_cluster_request_put(request);
+}
+
+/* The partition for a new id, or an error */
+static int kbr_txn_own_place(struct kbr_txns *txns)
+{
+	struct kbr_topic *topic = kbr_coord_get_topic(&txns->coord);
+	int index;
+
+	if (!topic)
+		return -ENODEV;
+	index = kbr_txn_own_choose(&txns->coord, topic, get_random_u32() % txns->coord.partitions);
+	if (index < 0)
+		kbr_txn_own_elect(txns, topic);
+	kbr_topic_put(topic);
+	return index;
 }
 
 int kbr_txn_own_take(struct kbr_broker *broker, char id[KBR_TXN_OWN_ID_SIZE])
@@ -60,17 +143,21 @@ int kbr_txn_own_take(struct kbr_broker *broker, char id[KBR_TXN_OWN_ID_SIZE])
 	int err = kbr_txns_ready(broker, true);
 	char uuid[KBR_UUID_TEXT_LEN + 1];
 	u8 random[16];
+	int index;
 	u32 left;
 
 	if (err)
 		return err;
 	if (kbr_txn_own_take_kept(broker->txns, id))
 		return 0;
+	index = kbr_txn_own_place(broker->txns);
+	if (index < 0)
+		return index;
 	get_random_bytes(random, sizeof(random));
 	kbr_uuid_print(random, uuid);
 	for (left = KBR_TXN_OWN_TRIES * broker->txns->coord.partitions; left; left--) {
 		snprintf(id, KBR_TXN_OWN_ID_SIZE, KBR_TXN_OWN_PREFIX "%s-%u", uuid, left);
-		if (kbr_txn_own_is_here(&broker->txns->coord, id))
+		if (kbr_txn_own_partition(&broker->txns->coord, id) == index)
 			return 0;
 		cond_resched();
 	}

@@ -19,7 +19,7 @@ struct kbr_broker;
  * @id: out: terminated; for kbr_txn_init()
  *
  * Return: 0; what kbr_txns_ready() does, which creates the topic; -EHOSTDOWN: this broker coordinates
- * none now.
+ * none now. It has asked the controller for a partition if it can have one: call again.
  */
 int kbr_txn_own_take(struct kbr_broker *broker, char id[KBR_TXN_OWN_ID_SIZE]);
 /** kbr_txn_own_return() - the transaction of @id has ended: another one may use the id */

@@ -8,12 +8,13 @@ brokers, and so do markers. Readers see the committed ones, and nothing else.
 import os
 import random
 
-from cluster_nodes import leader_of, run, whole
+from cluster_nodes import leader_of, metadata, run, whole
 from device_lib import equal, say, txn_begin, txn_commit, txn_join, wait_for
 from txn_lib import ABORTED, COMMITTED, DOUBT, Writer, read, wrong
 
 SEED = int(os.environ.get("KBROKER_TXN_SEED", random.SystemRandom().randrange(1 << 32)))
 PARTITIONS = 4
+STATE = "__transaction_state"
 
 
 def paths_of(node):
@@ -39,9 +40,23 @@ def first(nodes):
         os.close(fd)
 
 
+def restarted(nodes, node):
+    """It has lost all its leaderships, and the controller would give them back only after minutes."""
+    def coordinated():
+        return sum(leader == node.id for leader, _ in metadata(nodes[0], [STATE]).values())
+    equal("it coordinates nothing", coordinated(), 0)
+    fd = os.open(f"/dev/{node.name}/t/0", os.O_WRONLY)
+    txn = txn_begin(fd)
+    os.write(fd, b"first 1 1 0\n")
+    txn_commit(txn)
+    os.close(txn)
+    os.close(fd)
+    say(wait_for(lambda: coordinated() == 1), "T14: its devices commit a transaction, for which it takes one partition")
+
+
 class First:
-    """What first() has written"""
-    name_, fates = "first", {0: COMMITTED}
+    """What first() and restarted() have written"""
+    name_, fates = "first", {0: COMMITTED, 1: COMMITTED}
 
 
 def main(nodes):
@@ -69,6 +84,8 @@ def main(nodes):
     equal("it stops", nodes[2].stop_broker().returncode, 0)
     go_on("and they go on")
     nodes[2].start_broker()
+    say(wait_for(lambda: os.path.exists(f"/dev/{nodes[2].name}/t/0")), "it starts")
+    restarted(nodes, nodes[2])
     say(all(whole(nodes, "t", p) for p in range(PARTITIONS)), "it is back, too")
     go_on("they still go on")
     say(all([writer.stop() for writer in writers]), "the writers end")
