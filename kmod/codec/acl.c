@@ -519,7 +519,7 @@ static bool kbr_acls_get(const char **at, const char *end, char last, struct kbr
 			return false;
 		*numbers[i] = number;
 	}
-	return kbr_acls_get_str(at, end, '\t', &acl->host) &&
+	return kbr_acls_get_str(at, end, '\t', &acl->host) && kbr_acl_is_text(&acl->host, KBR_ACL_HOST_MAX) &&
 	       kbr_acls_get_str(at, end, '\t', &acl->principal) &&
 	       kbr_acls_get_str(at, end, last, &acl->name) && !kbr_acl_check(acl, false);
 }
