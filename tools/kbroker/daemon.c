@@ -38,13 +38,13 @@ char *kb_daemon_dir(void)
 
 void kb_read_key(const char *dir, const char *name, const char *key, char *value, size_t size)
 {
-	char *path = kb_asprintf("%s/%s", dir, name), line[PATH_MAX + 64];
+	char *path = kb_asprintf("%s/%s", dir, name), *line = NULL;
 	FILE *file = fopen(path, "re");
-	size_t len = strlen(key);
+	size_t len = strlen(key), room = 0;
 
 	value[0] = '\0';
 	free(path);
-	while (file && fgets(line, sizeof(line), file)) {
+	while (file && getline(&line, &room, file) >= 0) {
 		const char *at = line + strspn(line, BLANKS BOM);
 		size_t end = strlen(line);
 
@@ -56,6 +56,7 @@ void kb_read_key(const char *dir, const char *name, const char *key, char *value
 		if (*at == '=')
 			snprintf(value, size, "%s", at + 1 + strspn(at + 1, BLANKS));
 	}
+	free(line);
 	if (file)
 		fclose(file);
 }

@@ -173,14 +173,16 @@ static int take_line(taker take, void *conf, char *line, const char *path, unsig
 /* Read and close @file. */
 static int take_lines(taker take, void *conf, FILE *file, const char *path, char *why)
 {
-	char line[KBROKER_DIR_MAX + 64];
 	unsigned int at = 0;
+	char *line = NULL;
+	size_t size = 0;
 	int err = 0;
 
-	while (!err && fgets(line, sizeof(line), file))
+	while (!err && getline(&line, &size, file) >= 0)
 		err = take_line(take, conf, line, path, ++at, why);
-	if (!err && ferror(file))
+	if (!err && (ferror(file) || !feof(file)))
 		err = refuse(why, -EIO, "cannot read %s: %s", path, strerror(errno));
+	free(line);
 	fclose(file);
 	return err;
 }
