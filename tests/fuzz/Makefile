@@ -12,7 +12,12 @@ SECONDS	?= 60
 CLANG	?= clang
 CCACHE	?= $(shell command -v ccache)
 PKG_CONFIG ?= pkg-config
-TARGETS	:= header records validate unpack clean reader proto group fetched devgroup groupview txn scram principal quota
+# tests/unit runs these over their corpora, too
+PLAIN	:= header records validate unpack clean reader proto group fetched devgroup groupview txn scram principal quota \
+	acl
+# The parsers of these are in sources of the module beyond the codec
+MODULE	:= users entries mapping
+TARGETS	:= $(PLAIN) $(MODULE) tlsconf
 
 FUZZ_CFLAGS := -O1 -g -std=gnu11 -D_GNU_SOURCE -Wall -Wextra -Wno-sign-compare \
 	-Wno-missing-field-initializers -Werror -fno-omit-frame-pointer -MMD -MP \
@@ -26,6 +31,15 @@ SOURCES	:= $(filter-out %pack_lib.c,$(wildcard $(TOP)/kmod/codec/*.c)) \
 	$(TOP)/tools/tlsd/principal.c $(TOP)/tests/unit/message.c
 OBJECTS	:= $(SOURCES:$(TOP)/%.c=$(BUILD)/%.o)
 
+MODULE_OBJECTS := $(addprefix $(BUILD)/,kmod/auth/user.o kmod/auth/mapping.o kmod/ops/entry_ops.o kmod/broker/entry.o \
+	kmod/base/refusal.o tests/fuzz/module/kernel.o tests/fuzz/module/broker.o)
+# Headers that module/kernel.h and module/broker.h replace
+REPLACED := $(addprefix $(BUILD)/replaced/,auth/audit.h auth/quota.h broker/broker.h broker/cluster.h \
+	broker/controller_request.h ops/acl_ops.h ops/topic_ops.h ops/user_ops.h storage/checkpoint.h \
+	$(patsubst %,linux/%.h,cred init_task mm mutex random rbtree rwsem spinlock uio user_namespace))
+MODULE_ALL := $(MODULE_OBJECTS) $(MODULE:%=$(BUILD)/tests/fuzz/module/%.o)
+DAEMON_ALL := $(BUILD)/tools/kbrokerd/conf.o $(BUILD)/tests/fuzz/daemon/tlsconf.o
+
 all: $(TARGETS:%=$(BUILD)/%) $(BUILD)/corpus
 
 list:
@@ -37,8 +51,20 @@ check:
 fuzz:
 	@$(TOP)/tests/fuzz/run --seconds $(SECONDS) --seed 0
 
-$(TARGETS:%=$(BUILD)/%): $(BUILD)/%: $(BUILD)/tests/fuzz/%.o $(OBJECTS)
+$(PLAIN:%=$(BUILD)/%): $(BUILD)/%: $(BUILD)/tests/fuzz/%.o
+$(MODULE:%=$(BUILD)/%): $(BUILD)/%: $(BUILD)/tests/fuzz/module/%.o $(MODULE_OBJECTS) $(BUILD)/kmod/base/base64.o
+$(BUILD)/tlsconf: $(DAEMON_ALL) $(BUILD)/kmod/base/base64.o
+$(TARGETS:%=$(BUILD)/%): $(OBJECTS)
 	@$(CLANG) -fsanitize=fuzzer,address,undefined -o $@ $^ $(FUZZ_LIBS)
+
+$(MODULE_ALL): FUZZ_CFLAGS := -I$(BUILD)/replaced $(FUZZ_CFLAGS) -include $(TOP)/tests/fuzz/module/broker.h \
+	-Wno-unused-parameter -Wno-c2x-extensions -Wno-pointer-sign
+$(MODULE_ALL): | $(REPLACED)
+$(DAEMON_ALL): FUZZ_CFLAGS += -I$(TOP)/tools -Wno-unused-parameter
+
+$(REPLACED):
+	@mkdir -p $(dir $@)
+	@touch $@
 
 $(BUILD)/corpus: $(BUILD)/gen-corpus
 	@$< $@
@@ -56,4 +82,4 @@ clean:
 	rm -rf $(BUILD)
 
 .PHONY: all list check fuzz clean
--include $(OBJECTS:.o=.d) $(TARGETS:%=$(BUILD)/tests/fuzz/%.d)
+-include $(OBJECTS:.o=.d) $(PLAIN:%=$(BUILD)/tests/fuzz/%.d) $(MODULE_ALL:.o=.d) $(DAEMON_ALL:.o=.d)

@@ -46,7 +46,8 @@ packages_for()
 			    echo "linux-headers-$(uname -r)" ;;
 	debootstrap) echo debootstrap debian-archive-keyring util-linux ;;
 	deb)        echo build-essential debhelper dh-dkms dpkg-dev lintian python3-docutils ;;
-	fuzz)       echo clang libclang-rt-14-dev llvm make libc6-dev pkg-config libzstd-dev liblz4-dev zlib1g-dev libpcre2-dev ;;
+	fuzz)       echo clang libclang-rt-14-dev llvm make libc6-dev pkg-config libzstd-dev liblz4-dev zlib1g-dev libpcre2-dev
+		    echo libuv1-dev libgnutls28-dev ;;
 	checks)     echo sparse perl shellcheck python3 python3-yaml python3-jsonschema linux-source-6.12 xz-utils ;;
 	selftests)  echo dmsetup python3 util-linux strace xfsprogs btrfs-progs ;;
 	docs)       echo python3-sphinx python3-docutils man-db ;;

@@ -5,6 +5,7 @@
  * messages about device groups. The argument is the directory.
  */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -305,6 +306,72 @@ static void save_principal(const char *top)
 	save(top, "principal", 0, 'R', (const u8 *)text, sizeof(text) - 1);
 }
 
+/* A text in which "{N}" repeats the byte before it until there are N of them, and "|" is a NUL */
+static void save_text(const char *top, const char *target, int first, const char *text)
+{
+	static u8 buf[8192];
+	static int number;
+	size_t len = 0, count;
+	char *end;
+
+	for (; *text; text++) {
+		if (*text != '{') {
+			buf[len++] = *text == '|' ? 0 : *text;
+			continue;
+		}
+		count = strtoul(text + 1, &end, 10) - 1;
+		memset(buf + len, buf[len - 1], count);
+		len += count;
+		text = end;
+	}
+	save(top, target, number++, first, buf, len);
+}
+
+#define PASSWORD_256	"4096 c2FsdA A{43} B{42}A"
+#define PASSWORD_512	"16384 s{43} C{85}A D{85}A"
+#define EIGHT_GROUPS	" 4000000001 4000000002 4000000003 4000000004 4000000005 4000000006 4000000007 4000000008"
+#define FOUR_TIMES(s)	s s s s
+
+/* Rights and settings as a broker and a node store them, also with texts that are as long as they can be */
+static void save_rights(const char *top)
+{
+	static const struct {
+		const char *target;
+		int first;
+		const char *text;
+	} texts[] = {
+		{ "acl", 0, "3\t4\t2\t3\t*\tUser:alice\torders" },
+		{ "acl", 0, "2\t12\t5\t4\tf{45}\tUser:p{511}\tn{1024}" },
+		{ "acl", 0, "2\t12\t5\t4\tf{400}\tUser:p{511}\tn{1024}" },
+		{ "acl", 1, "1\n0 0\n" },
+		{ "acl", 2, "2\t2\t2\t3\t::1\tUser:*\t*\n2\t3\t2\t4\t192.0.2.1\tUser:CN=a b\tord\n"
+			    "3\t3\t3\t3\t*\tUser:bob\tbilling\n3\t7\t4\t3\t*\tUser:admin\tkafka-cluster\n" },
+		{ "acl", 2, "2\t12\t5\t4\tf{45}\tUser:p{511}\tn{1024}\n" },
+		{ "users", 0, "1\ndecoy k{42}A\nSCRAM-SHA-256 " PASSWORD_256 " alice\nSCRAM-SHA-512 " PASSWORD_512
+			      " alice\n\nSCRAM-SHA-256 " PASSWORD_256 " a b\n" },
+		{ "users", 1, "SCRAM-SHA-256 alice|" PASSWORD_256 },
+		{ "users", 1, "SCRAM-SHA-512 n{249}|4294967295 s{170}A C{85}A D{85}A" },
+		{ "users", 1, "SCRAM-SHA-512 alice" },
+		{ "entries", 0, "1\nquota user=alice\tproducer_byte_rate=1048576\nmapping User:alice\t1000 1000\n" },
+		{ "entries", 0, "2\n00000000\n" },
+		{ "entries", 1, "mapping User:CN=a b\t1000 1000 27 44\nquota ip=::1\tconnection_creation_rate=20\n\n"
+				"mapping User:bob\t0 0\nmapping User:bob\t1 2 3\n" },
+		{ "entries", 1, "user SCRAM-SHA-256 bob\t" PASSWORD_256 "\nacl 3\t4\t2\t3\t*\tUser:bob\tt\n" },
+		{ "entries", 1, "user SCRAM-SHA-512 bob\t" PASSWORD_512 "\n" },
+		{ "mapping", -1, "User:alice|1000 1000 44 27" },
+		{ "mapping", -1, "User:CN=root,O=Example|0 0" },
+		{ "mapping", -1, "User:n{511}|4294967294 4294967294" FOUR_TIMES(FOUR_TIMES(EIGHT_GROUPS)) },
+		{ "mapping", -1, "User:alice" },
+		{ "tlsconf", -1, "# a comment\nmode=required\ncertificate=/a.pem\nkey=/a.key\nca=/ca.pem\n" },
+		{ "tlsconf", -1, "\xef\xbb\xbfmode = OPTIONAL\r\n\r\n\tca = /c{1022}\r\n" },
+		{ "tlsconf", -1, "mode=required\n# {4158}mode=off\n" },
+	};
+	size_t i;
+
+	for (i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+		save_text(top, texts[i].target, texts[i].first, texts[i].text);
+}
+
 int main(int argc, char **argv)
 {
 	static u8 buf[1 << 16];
@@ -348,5 +415,6 @@ int main(int argc, char **argv)
 	save_scram(argv[1]);
 	save_principal(argv[1]);
 	save_quota(argv[1]);
+	save_rights(argv[1]);
 	return status;
 }
