@@ -105,7 +105,8 @@ static __attribute__((format(printf, 2, 3))) void explain(struct kt_listener *li
 	listener->told = false;
 }
 
-static void read_files(struct kt_listener *listener)
+/* @again: the same files were tried before, so only another reason is news */
+static void read_files(struct kt_listener *listener, bool again)
 {
 	struct kt_creds *creds;
 	char why[KT_WHY_SIZE];
@@ -113,7 +114,9 @@ static void read_files(struct kt_listener *listener)
 	kt_stamps_take(&listener->files, listener->tried);
 	creds = kt_creds_load(&listener->files, why);
 	if (!creds && listener->creds) {
-		kt_log("%s: keeping the present certificate: %s", listener->name, why);
+		if (!again || strcmp(listener->kept, why))
+			kt_log("%s: keeping the present certificate: %s", listener->name, why);
+		strcpy(listener->kept, why);
 	} else if (!creds) {
 		explain(listener, "%s", why);
 	} else {
@@ -121,6 +124,7 @@ static void read_files(struct kt_listener *listener)
 			kt_log("%s: new connections use the new certificate", listener->name);
 		kt_creds_put(listener->creds);
 		listener->creds = creds;
+		listener->kept[0] = '\0';
 		listener->told = false;
 	}
 }
@@ -173,9 +177,10 @@ void kt_listener_refresh(struct kt_listener *listener, bool force)
 		return;
 	}
 	kt_stamps_take(&listener->files, now);
-	/* A clock that was wrong may be right now. */
-	if (force || !listener->creds || memcmp(now, listener->tried, sizeof(now)))
-		read_files(listener);
+	force |= memcmp(now, listener->tried, sizeof(now)) != 0;
+	/* A certificate that was not valid yet may be so now. */
+	if (force || !listener->creds || listener->kept[0])
+		read_files(listener, !force);
 	if (listener->source.fd < 0 && listener->creds)
 		open_listener(listener);
 }

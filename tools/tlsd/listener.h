@@ -27,6 +27,7 @@
  * @rules: the same, compiled; NULL: it has none, or they are wrong
  * @creds: what the files have; NULL: they could not be used yet
  * @tried: stamps of the files that were tried last
+ * @kept: why those could not take the place of @creds, or ""
  * @why: why it is not open, or ""
  */
 struct kt_listener {
@@ -44,6 +45,7 @@ struct kt_listener {
 	struct kt_rules *rules;
 	struct kt_creds *creds;
 	struct kt_stamp tried[3];
+	char kept[KT_WHY_SIZE];
 	char why[KT_WHY_SIZE];
 };
 
@@ -51,7 +53,7 @@ struct kt_listener {
 const char *kt_address_text(const struct sockaddr_storage *address, char *text, size_t size);
 
 /**
- * kt_listener_refresh() - read its files again if they have changed, and open its socket if it is closed
+ * kt_listener_refresh() - read its files if they have changed or were refused, and open its socket if it is closed
  * @force: read them in any case
  *
  * What cannot be used leaves an open listener as it is. Call it again later.
