@@ -286,7 +286,9 @@ static void hand_over(struct handshake *hs)
 
 	kt_ktls_cipher(hs->session, cipher, sizeof(cipher));
 	err = kt_ktls_start(hs->source.fd, hs->session);
-	if (err)
+	if (err == -ENOTCONN)
+		snprintf(why, sizeof(why), "it has closed the connection right after the handshake");
+	else if (err)
 		snprintf(why, sizeof(why), "the kernel cannot encrypt this connection: %s", strerror(-err));
 	else
 		err = kt_kernel_serve(hs->listener, hs->source.fd, cipher, hs->subject, hs->name, why);
