@@ -38,6 +38,7 @@
  * @until_ms: when it is over
  * @writes: it waits for room to write
  * @refused: the client was told why, and has to read that before the end
+ * @alert: what was read last, if that looks like a fatal alert that is not encrypted; else 0
  * @status: what is wrong with the client's certificate
  * @missing: the client has sent none
  * @subject: of the client's certificate, or ""
@@ -56,6 +57,7 @@ struct handshake {
 	int64_t until_ms;
 	bool writes;
 	bool refused;
+	gnutls_alert_description_t alert;
 	unsigned int status;
 	bool missing;
 	bool is_long;
@@ -170,6 +172,11 @@ static void fail(struct handshake *hs, int err)
 	char why[160];
 	int level;
 
+	/* In TLS 1.3 OpenSSL does not encrypt the alert with which it refuses a certificate. */
+	if (err == GNUTLS_E_DECRYPTION_FAILED && hs->alert)
+		err = GNUTLS_E_FATAL_ALERT_RECEIVED;
+	else if (err == GNUTLS_E_FATAL_ALERT_RECEIVED)
+		hs->alert = gnutls_alert_get(hs->session);
 	switch (err) {
 	case GNUTLS_E_CERTIFICATE_ERROR:
 	case GNUTLS_E_CERTIFICATE_REQUIRED:
@@ -180,7 +187,7 @@ static void fail(struct handshake *hs, int err)
 		return;
 	case GNUTLS_E_FATAL_ALERT_RECEIVED:
 		snprintf(why, sizeof(why), "it has refused the handshake: %s",
-			 gnutls_alert_get_name(gnutls_alert_get(hs->session)));
+			 gnutls_alert_get_name(hs->alert) ?: "an unknown alert");
 		log_refusal(hs, why);
 		end(hs);
 		return;
@@ -258,6 +265,18 @@ static int check_client(gnutls_session_t session)
 
 /* ---- progress ---- */
 
+/* GnuTLS reads the head of a record, then its content. That of an alert is its level and its number. */
+static ssize_t pull(gnutls_transport_ptr_t arg, void *data, size_t size)
+{
+	struct handshake *hs = arg;
+	const unsigned char *bytes = data;
+	ssize_t n = recv(hs->source.fd, data, size, 0);
+
+	if (n > 0)
+		hs->alert = n == 2 && bytes[0] == GNUTLS_AL_FATAL ? bytes[1] : 0;
+	return n;
+}
+
 static int begin_session(struct handshake *hs)
 {
 	int err = gnutls_init(&hs->session, GNUTLS_SERVER | GNUTLS_NONBLOCK | GNUTLS_NO_SIGNAL | GNUTLS_NO_TICKETS);
@@ -265,7 +284,8 @@ static int begin_session(struct handshake *hs)
 	if (err < 0)
 		return err;
 	gnutls_session_set_ptr(hs->session, hs);
-	gnutls_transport_set_int(hs->session, hs->source.fd);
+	gnutls_transport_set_ptr2(hs->session, hs, (gnutls_transport_ptr_t)(intptr_t)hs->source.fd);
+	gnutls_transport_set_pull_function(hs->session, pull);
 	gnutls_handshake_set_max_packet_length(hs->session, MESSAGE_MAX);
 	err = gnutls_priority_set(hs->session, priorities);
 	if (err >= 0)
