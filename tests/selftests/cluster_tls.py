@@ -2,7 +2,6 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """TLS between the nodes of a cluster that runs: switched on and off node by node while a client writes, through
 failures, with certificates that are renewed, and with those of the operator, good and bad."""
-import contextlib
 import errno
 import os
 import random
@@ -13,6 +12,7 @@ import subprocess
 import time
 
 import tls_lib
+from clock_lib import DAY, later
 from cluster_nodes import PORT, Producer, check_readback, leader_of, run, simulated, whole
 from cluster_tls_lib import all_are, all_encrypted, cluster_command, inside, logs, refused, set_tls, shown, sockets
 from device_lib import equal, say, wait_for
@@ -20,7 +20,6 @@ from listener_client import Connection, string
 from tls_lib import openssl, path
 
 SASL_HANDSHAKE, SASL_AUTHENTICATE = 17, 36
-DAY = 86400
 
 
 def read(name):
@@ -32,15 +31,6 @@ def write(name, text):
     with open(f"{name}.new", "w", encoding="utf-8") as file:
         file.write(text)
     os.rename(f"{name}.new", name)
-
-
-@contextlib.contextmanager
-def later(days):
-    time.clock_settime(time.CLOCK_REALTIME, time.time() + days * DAY)
-    try:
-        yield
-    finally:
-        time.clock_settime(time.CLOCK_REALTIME, time.time() - days * DAY)
 
 
 def answers_plain_broker(node):

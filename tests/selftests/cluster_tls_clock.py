@@ -1,0 +1,71 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+# long
+# timeout: 900
+"""Nodes with the operator's certificates, and a clock by which one of these is not valid yet, or not any more."""
+import re
+
+import tls_lib
+from clock_lib import later
+from cluster_nodes import Node, Producer, run, whole
+from cluster_tls_lib import all_are, logs, refused, set_tls, shown
+from device_lib import say, wait_for
+from tls_lib import path
+
+
+def issue(name, node, days):
+    with open(path("config"), "a", encoding="ascii") as out:
+        out.write(f"[{name}]\nsubjectAltName = IP:{node.address}\nextendedKeyUsage = serverAuth, clientAuth\n")
+    tls_lib.certificate(name, name, days=days)
+    return "--certificate", path(f"{name}.pem"), "--key", path(f"{name}.key")
+
+
+def own_certificates(nodes):
+    """That of node 3 is valid from now on for five days, the others for ten days more at both ends."""
+    with later(-10):
+        tls_lib.make_certificates()
+        files = [issue(f"node{node.id}", node, 25) for node in nodes[:2]]
+    files.append(issue("node3", nodes[2], 5))
+    with open(path("both.pem"), "w", encoding="ascii") as out:
+        for name in (path("ca.pem"), f"{nodes[0].daemon_dir}/tls-ca.pem"):
+            with open(name, encoding="ascii") as authority:
+                out.write(authority.read())
+    for node in nodes:
+        set_tls(node, "required", "--ca", path("ca.pem"))
+    for node, own in zip(nodes, files):
+        set_tls(node, "required", *own, "--ca", path("both.pem"))
+
+
+def wrong_clock(nodes, producer, days, text):
+    with later(days):
+        say(wait_for(lambda: shown(nodes[0]).get(3, {}).get("message") == text), f"{days} days off: 'cluster tls' says: {text}")
+        say(producer.writes(), "old connections go on")
+        before = len(nodes[2].daemon_log())
+        nodes[0].kill_daemon()
+        nodes[0].start_daemon()
+        say(logs(nodes[0], text), "a daemon that needs a new connection logs the same")
+        say(wait_for(lambda: re.search("has refused the handshake.*: Certificate is expired", nodes[2].daemon_log()[before:])),
+            "the other end logs the alert")
+    say(all_are(nodes, "required"), "with the right clock all nodes are reached again")
+
+
+def main(nodes):
+    try:
+        own_certificates(nodes)
+        nodes[0].run("topic", "create", "t", "--replication-factor", "3")
+        say(all_are(nodes, "required") and whole(nodes, "t"), "a cluster has the operator's certificates")
+        with later(2):
+            early = issue("early", nodes[0], 5)
+        say(refused(nodes[0], "is not valid before .* UTC: check this machine's clock", "tls", "required", *early, "--ca", path("ca.pem")),
+            "a node does not take a certificate that is not valid yet")
+        producer = Producer(nodes, "t", 0)
+        producer.start()
+        wrong_clock(nodes, producer, -2, "its certificate is not valid yet: compare the clocks of both machines")
+        wrong_clock(nodes, producer, 7, "its certificate has expired, or a clock is wrong")
+        producer.stop()
+    finally:
+        tls_lib.clean_up()
+
+
+Node.tls = True
+run(main)
