@@ -183,9 +183,12 @@ static int kbr_found_name_swaps(struct kbr_log *log, const struct kbr_found_all 
 	int err = 0;
 	size_t i;
 
-	for (i = 0; i < all->count && !err; i++)
-		if (all->file[i].state == KBR_FOUND_SWAP && (all->file[i].kind == KBR_FOUND_LOG) == logs)
+	for (i = 0; i < all->count && !err; i++) {
+		bool is_log = all->file[i].kind == KBR_FOUND_LOG;
+
+		if (all->file[i].state == KBR_FOUND_SWAP && is_log == logs)
 			err = kbr_found_rename(log, &all->file[i], KBR_FOUND_SWAP, KBR_FOUND_LIVE);
+	}
 	return err ?: kbr_dir_sync(log->env->dir, log->name);
 }
 
