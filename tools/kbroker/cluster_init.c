@@ -260,7 +260,7 @@ static int check_certificate(struct kb_setup *setup)
 		       "cannot join the cluster: its Kafka clients %s TLS", setup->listener_tls ? "do not use" : "use");
 }
 
-/* kbroker.service starts the broker with a file that these commands do not apply. */
+/* kbroker.service and "cluster start" start the broker with a file that these commands do not apply. */
 static void warn_of_file(const struct kb_setup *setup)
 {
 	static const char name[] = "listeners.require.authentication";
