@@ -7,7 +7,7 @@ import struct
 
 from device_lib import kbroker, run, say, wait_for
 from group_client import Groups, compact, compact_array, compact_string
-from listener_client import ADDRESS
+from listener_client import HOST, PORT
 
 CONSUMER_HEARTBEAT = 68
 
@@ -37,7 +37,7 @@ class Member(Groups):
 def main():
     kbroker("topic", "create", "t1", "--partitions", "1", "--mode", "0644")
     kbroker("topic", "create", "t2", "--partitions", "2", "--mode", "0640")
-    kbroker("listener", "add", "%s:%d" % ADDRESS, "--listener-user", "nobody")
+    kbroker("listener", "add", f"{HOST}:{PORT}", "--listener-user", "nobody")
     member = Member()
     say(wait_for(lambda: member.beat() == 1), "a member gets the topics that it may read")
     for name, change, count in ("t2", ("--mode", "0644"), 3), ("t1", ("--mode", "0600"), 2), ("t1", ("--owner", "nobody"), 3):
