@@ -129,6 +129,7 @@ void kbr_coord_init(struct kbr_coord *coord, struct kbr_broker *broker,
 {
 	coord->ops = ops;
 	coord->broker = broker;
+	coord->wq = broker->work_wq;
 	init_rwsem(&coord->lock);
 	init_waitqueue_head(&coord->wait);
 	INIT_WORK(&coord->load, kbr_coord_load_work);

@@ -88,6 +88,7 @@ struct kbr_coord_ops {
  * struct kbr_coord - the log of a coordinator
  * @ops: the coordinator's functions
  * @broker: its broker; valid until it is STOPPED
+ * @wq: runs @move and the works of transactional ids; a simulation replaces it, to choose when they run
  * @lock: guards changes of @state, and the coordinator's table of objects
  * @state: enum kbr_coord_state (READ_ONCE)
  * @err: why the topic could not be created or loaded, until somebody was told (@lock)
@@ -102,6 +103,7 @@ struct kbr_coord_ops {
 struct kbr_coord {
 	const struct kbr_coord_ops *ops;
 	struct kbr_broker *broker;
+	struct workqueue_struct *wq;
 	struct rw_semaphore lock;
 	enum kbr_coord_state state;
 	int err;

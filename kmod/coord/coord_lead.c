@@ -92,14 +92,14 @@ void kbr_coord_move_work(struct work_struct *work)
 		again |= !kbr_coord_move(coord, i);
 	if (!again || kbr_coord_stopped(coord))
 		return;
-	queue_delayed_work(coord->broker->work_wq, &coord->move, msecs_to_jiffies(coord->again_ms));
+	queue_delayed_work(coord->wq, &coord->move, msecs_to_jiffies(coord->again_ms));
 	coord->again_ms = min(2 * coord->again_ms, KBR_COORD_AGAIN_MAX_MS);
 }
 
 void kbr_coord_move_now(struct kbr_coord *coord)
 {
 	WRITE_ONCE(coord->again_ms, KBR_COORD_AGAIN_MIN_MS);
-	mod_delayed_work(coord->broker->work_wq, &coord->move, 0);
+	mod_delayed_work(coord->wq, &coord->move, 0);
 }
 
 void kbr_coord_moved(struct kbr_coord *coord, const struct kbr_partition *part)

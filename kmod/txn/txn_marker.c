@@ -24,7 +24,7 @@
 void kbr_txn_kick_locked(struct kbr_txn *txn)
 {
 	if (!txn->dead)
-		queue_work(txn->txns->broker->work_wq, &txn->work);
+		queue_work(txn->txns->coord.wq, &txn->work);
 }
 
 void kbr_txn_later_work(struct work_struct *work)
@@ -39,7 +39,7 @@ void kbr_txn_later_work(struct work_struct *work)
 static void kbr_txn_retry_locked(struct kbr_txn *txn)
 {
 	txn->later_ms = clamp(2 * txn->later_ms, KBR_TXN_LATER_MIN_MS, KBR_TXN_LATER_MAX_MS);
-	mod_delayed_work(txn->txns->broker->work_wq, &txn->later, msecs_to_jiffies(txn->later_ms));
+	mod_delayed_work(txn->txns->coord.wq, &txn->later, msecs_to_jiffies(txn->later_ms));
 }
 
 /* ---- markers ---- */
@@ -243,7 +243,7 @@ static bool kbr_txn_read_letters(struct kbr_txn *txn)
 
 	list_for_each_entry_safe(letter, next, &txn->letters, own) {
 		if (!kbr_txn_letter_answered(letter) &&
-		    (time_before(jiffies, letter->since + msecs_to_jiffies(KBR_TXN_RECALL_MS)) ||
+		    (kbr_clock_mono_ms() < letter->since_ms + KBR_TXN_RECALL_MS ||
 		     !kbr_txn_letter_recall(letter)))
 			continue;
 		refused |= kbr_txn_read_letter(txn, letter);
@@ -319,7 +319,7 @@ static bool kbr_txn_watch_locked(struct kbr_txn *txn, struct kbr_partition *part
 	if (txn->waiter.count && txn->entry.part == part && txn->entry.offset == offset)
 		return true;
 	kbr_waiter_drop(&txn->waiter);
-	kbr_waiter_init(&txn->waiter, txn->txns->broker->work_wq, &txn->work, &txn->entry);
+	kbr_waiter_init(&txn->waiter, txn->txns->coord.wq, &txn->work, &txn->entry);
 	kbr_waiter_add_partition(&txn->waiter, part, offset);
 	return false;
 }
@@ -351,7 +351,7 @@ static int kbr_txn_step_locked(struct kbr_txn *txn)
 		return kbr_txn_watch_locked(txn, mark->part, mark->last);
 	}
 	if (err == -EALREADY) {
-		mod_delayed_work(txn->txns->broker->work_wq, &txn->later,
+		mod_delayed_work(txn->txns->coord.wq, &txn->later,
 				 msecs_to_jiffies(KBR_TXN_RECALL_MS) + 1);
 		return 1;
 	}

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Letters about transactions to other brokers; see txn_post.h. */
-#include <linux/jiffies.h>
 #include <linux/mm.h>
 #include <linux/overflow.h>
 #include <linux/slab.h>
 #include <linux/string.h>
 
+#include "base/clock.h"
 #include "base/kunit.h"
 #include "codec/proto.h"
 #include "control/fetcher_ops.h"
@@ -50,7 +50,7 @@ static struct kbr_txn_letter *kbr_txn_letter_new(struct kbr_broker *broker, s32 
 	letter->to = to;
 	letter->key = key;
 	letter->set = set;
-	letter->since = jiffies;
+	letter->since_ms = kbr_clock_mono_ms();
 	return letter;
 }
 
@@ -302,6 +302,7 @@ void kbr_txn_post_unreached(struct kbr_broker *broker, s32 to, s16 key)
 	if (broker->txns)
 		kbr_txn_post_give_up(broker->txns, to, key);
 }
+KBR_EXPORT_IF_KUNIT(kbr_txn_post_unreached);
 
 void kbr_txn_post_stop(struct kbr_broker *broker)
 {

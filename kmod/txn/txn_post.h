@@ -34,7 +34,7 @@ struct kbr_txn_who;
  * @broker: this broker
  * @to: node.id
  * @key: KBR_API_WRITE_TXN_MARKERS or KBR_API_ADD_PARTITIONS_TO_TXN
- * @since: when it was written (jiffies)
+ * @since_ms: when it was written (monotonic)
  * @queued: it was not sent yet (kbr_txns.post_lock)
  * @answered: @codes are there (release/acquire); then kbr_txns.answers is woken
  * @add: a question: the partitions are to be added, not only verified
@@ -51,7 +51,7 @@ struct kbr_txn_letter {
 	struct kbr_broker *broker;
 	s32 to;
 	s16 key;
-	unsigned long since;
+	s64 since_ms;
 	bool queued;
 	bool answered;
 	bool add;
