@@ -17,13 +17,10 @@ static void kbr_test_server_start(struct kbr_test_server *ts)
 	ts->server.broker = kbr_test_get(ts->tb);
 }
 
-struct kbr_test_server *kbr_test_server_begin(struct kunit *test)
+void kbr_test_server_init(struct kbr_test_server *ts, struct kbr_test_broker *tb)
 {
-	struct kbr_test_server *ts = kunit_kzalloc(test, sizeof(*ts), GFP_KERNEL);
-
-	KUNIT_ASSERT_NOT_NULL(test, ts);
-	ts->test = test;
-	ts->tb = kbr_test_init(test);
+	ts->test = tb->test;
+	ts->tb = tb;
 	init_completion(&ts->ran);
 	INIT_WORK(&ts->conn.work, kbr_test_conn_work);
 	ts->conn.server = &ts->server;
@@ -31,6 +28,14 @@ struct kbr_test_server *kbr_test_server_begin(struct kunit *test)
 	ts->conn.cred = current_cred();
 	ts->conn.peer_id = -1;
 	ts->server.wq = system_unbound_wq;
+}
+
+struct kbr_test_server *kbr_test_server_begin(struct kunit *test)
+{
+	struct kbr_test_server *ts = kunit_kzalloc(test, sizeof(*ts), GFP_KERNEL);
+
+	KUNIT_ASSERT_NOT_NULL(test, ts);
+	kbr_test_server_init(ts, kbr_test_init(test));
 	kbr_test_server_start(ts);
 	return ts;
 }

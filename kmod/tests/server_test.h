@@ -55,6 +55,8 @@ struct kbr_test_request {
 	s32 partitions;
 };
 
+/** kbr_test_server_init() - a connection in the zeroed @ts; the caller runs @tb, and sets @ts->server.broker */
+void kbr_test_server_init(struct kbr_test_server *ts, struct kbr_test_broker *tb);
 /** kbr_test_server_begin() - a broker that runs, and a connection */
 struct kbr_test_server *kbr_test_server_begin(struct kunit *test);
 /** kbr_test_server_restart() - stop it and start it anew, with the configs of its fixture */

@@ -5,7 +5,8 @@
  * clock and metadata log. One seed determines everything that happens.
  *
  * Real are all parts of a broker except its sockets: logs, recovery, checkpoints,
- * retention, roles, high watermarks, and requests to the controller.
+ * retention, roles, high watermarks, and requests to the controller. In clusters with
+ * transactions (sim_txn.h) so are the coordinators and the handlers of their requests.
  *
  * Simulated are Fetches and their responses (with the functions that server/api_fetch.c and
  * fetcher/fetch.c call), the daemons (what a session sends to its kernel, and their log), the
@@ -24,6 +25,7 @@
  *	sim_daemon.c		the log that the daemons replicate
  *	sim_net.c		messages on their way
  *	sim_node.c		brokers and their disks
+ *	sim_txn.h		lists the files about transactions
  */
 #ifndef _KBR_TESTS_SIM_H
 #define _KBR_TESTS_SIM_H
@@ -42,6 +44,9 @@
 #define SIM_NODES	4
 #define SIM_PARTS	2
 #define SIM_REPLICAS	3
+/* In a cluster with transactions the only partition of __transaction_state follows the others */
+#define SIM_TXN_LOG	SIM_PARTS
+#define SIM_LOGS	(SIM_PARTS + 1)
 #define SIM_RECORDS_MAX	1024
 #define SIM_EPOCHS_MAX	512
 #define SIM_PENDING_MAX	32
@@ -79,6 +84,11 @@ enum sim_bug {
 	SIM_BUG_COPY,		/* a daemon whose directory is an old copy votes */
 	SIM_BUG_TOMBSTONES,	/* tombstones expire though a replica was not compacted up to them */
 	SIM_BUG_UNHEARD,	/* they do if it has not fetched since the leader changed */
+	SIM_BUG_UNDECIDED,	/* a coordinator writes markers before its decision is committed */
+	SIM_BUG_UNMARKED,	/* a leader answers for markers that are not committed */
+	SIM_BUG_UNVERIFIED,	/* a batch begins a transaction whatever its coordinator says */
+	SIM_BUG_UNLOADED,	/* a new coordinator loads its log before it knows what is committed */
+	SIM_BUG_ABORTS,		/* a restart forgets which transactions were aborted */
 };
 
 /* Rare things that may happen */
@@ -142,8 +152,8 @@ struct sim_fetched {
  * @fenced: who has no session
  */
 struct sim_state {
-	struct kbd_partition part[SIM_PARTS];
-	u32 nth[SIM_PARTS];
+	struct kbd_partition part[SIM_LOGS];
+	u32 nth[SIM_LOGS];
 	s64 epoch[SIM_NODES];
 	bool fenced[SIM_NODES];
 };
@@ -201,7 +211,7 @@ struct sim_msg {
 	s64 life;
 	unsigned int late;
 	u32 conn;
-	struct sim_fetched part[SIM_PARTS];
+	struct sim_fetched part[SIM_LOGS];
 	struct sim_state state;
 	struct sim_wish wish;
 };
@@ -289,7 +299,7 @@ struct sim_node {
 	struct kbr_dir *image;
 	struct kbr_broker *broker;
 	struct kbr_syncer *syncer;
-	struct sim_replica replica[SIM_PARTS];
+	struct sim_replica replica[SIM_LOGS];
 	struct sim_link link[SIM_NODES];
 	s64 life;
 	unsigned int since;
@@ -347,6 +357,7 @@ struct sim_persistent {
  * @timestamp: largest of that batch
  * @key: in a compacted topic: its key
  * @dead: likewise: it deletes the key
+ * @value: in a cluster with transactions: what was read or promised there; 0: nothing
  */
 struct sim_record {
 	u32 hash;
@@ -354,6 +365,7 @@ struct sim_record {
 	s64 timestamp;
 	u8 key;
 	bool dead;
+	u32 value;
 };
 
 /**
@@ -400,6 +412,7 @@ struct sim_part {
  * @level: of the cluster; from 1 on no leader epoch comes again with a topic's name or with
  *	a replica, and a leader is told the minimum of in-sync replicas
  * @compact: the last partition is compacted
+ * @txns: there are transactions
  * @mixed: brokers run two versions, at level 0. What only the newer one survives does not happen
  *	then: that a topic is deleted and created again, or a replica removed and added again
  */
@@ -420,6 +433,7 @@ struct sim_habits {
 	bool slow;
 	unsigned int level;
 	bool compact;
+	bool txns;
 	bool mixed;
 };
 
@@ -434,6 +448,8 @@ struct sim_habits {
  * @habits: of this cluster
  * @node: the brokers
  * @part: the partitions
+ * @logs: how many of them there are: SIM_PARTS, with transactions SIM_LOGS
+ * @txns: all about transactions, or NULL
  * @calm: nothing goes wrong any more
  * @stalled: the controller decides nothing
  * @cut: @cut[a][b]: what a sends does not reach b
@@ -475,7 +491,9 @@ struct sim {
 	bool verbose;
 	struct sim_habits habits;
 	struct sim_node node[SIM_NODES];
-	struct sim_part part[SIM_PARTS];
+	struct sim_part part[SIM_LOGS];
+	unsigned int logs;
+	struct sim_txns *txns;
 	bool calm;
 	bool stalled;
 	bool cut[SIM_NODES][SIM_NODES];
@@ -535,9 +553,15 @@ static inline u32 sim_home(u32 nth, unsigned int p)
 void sim_event(struct sim *s, unsigned int busy);
 /** sim_meanwhile() - node @i waits for its disk: other things happen */
 void sim_meanwhile(struct sim *s, unsigned int i);
+/** sim_recover() - node @i may start again, and its daemon does what is due; no node waits for its disk */
+void sim_recover(struct sim *s, unsigned int i);
+/** sim_cut_power() - node @i, which does not wait for its disk, loses power if the cluster must survive that */
+void sim_cut_power(struct sim *s, unsigned int i);
 
 /* ---- sim_client.c ---- */
 
+/** sim_make_batch() - a batch of @count new values for the topic @home; its length */
+size_t sim_make_batch(struct sim *s, u32 home, void *buf, size_t size, unsigned int count);
 /** sim_produce() - some records for partition @p at node @i, from somebody who does not try again */
 void sim_produce(struct sim *s, unsigned int i, unsigned int p, int acks);
 /** sim_persist() - what the persistent producer has to say, to node @i: again, if nobody is known to have it */
@@ -552,6 +576,8 @@ void sim_poll(struct sim *s);
  * @hash: of the batch
  */
 void sim_saw(struct sim *s, unsigned int p, s64 base, s64 last, u32 hash, bool acked);
+/** sim_look_at() - a reader of @p that stood at @next was given @len bytes of batches in sim.buf */
+void sim_look_at(struct sim *s, unsigned int p, size_t len, s64 next);
 /** sim_check() - after each event */
 void sim_check(struct sim *s);
 /** sim_check_end() - when all is well again */
@@ -566,6 +592,8 @@ static inline bool sim_is_compacted(const struct sim *s, unsigned int p)
 }
 
 void sim_clean_begin(struct sim *s);
+/** sim_clean_node() - broker @i compacts its log of @p as far as it can; true: further than before */
+bool sim_clean_node(struct sim *s, unsigned int i, unsigned int p);
 /** sim_clean_event() - in a cluster with compaction: somebody writes, and a broker compacts its logs */
 void sim_clean_event(struct sim *s, unsigned int busy);
 /** sim_clean_misses() - in a cluster with compaction: is another broker than @i down, maybe for long? */

@@ -5,7 +5,7 @@
 
 #include "codec/crc32c.h"
 #include "codec/record.h"
-#include "sim.h"
+#include "sim_txn.h"
 
 void sim_saw(struct sim *s, unsigned int p, s64 base, s64 last, u32 hash, bool acked)
 {
@@ -27,8 +27,7 @@ void sim_saw(struct sim *s, unsigned int p, s64 base, s64 last, u32 hash, bool a
 
 /* ---- readers ---- */
 
-/* @len bytes of batches in sim.buf, which a reader that stood at @next was given */
-static void sim_look_at(struct sim *s, unsigned int p, size_t len, s64 next)
+void sim_look_at(struct sim *s, unsigned int p, size_t len, s64 next)
 {
 	struct kbr_batch batch;
 	size_t at = 0;
@@ -128,12 +127,17 @@ static void sim_check_replica(struct sim *s, unsigned int i, unsigned int p)
 	/* it still has a topic that is deleted */
 	if (!sim_is_current(s, i, p))
 		return;
+	sim_check_leader(s, i, p);
+	/* Its records are checked by what the coordinators make of them. */
+	if (p == SIM_TXN_LOG)
+		return;
 	if (start != rep->gap)
 		sim_check_start(s, p, start);
 	/* one that is ahead of this log waits, as it does at a follower that has lost something */
 	while (rep->open.offset != hw && !s->what && sim_read(s, p, rep->part, &rep->open))
 		;
-	sim_check_leader(s, i, p);
+	if (s->txns)
+		sim_reader_read(s, i, p);
 }
 
 void sim_check(struct sim *s)
@@ -142,7 +146,7 @@ void sim_check(struct sim *s)
 
 	sim_poll(s);
 	for (i = 0; i < SIM_NODES; i++)
-		for (p = 0; p < SIM_PARTS; p++)
+		for (p = 0; p < s->logs; p++)
 			sim_check_replica(s, i, p);
 }
 
@@ -166,6 +170,8 @@ static void sim_check_whole(struct sim *s, unsigned int i, unsigned int p)
 				   sim_at(i, p), offset, end);
 	if (sim_is_compacted(s, p))
 		sim_clean_check(s, i, p);
+	if (s->txns)
+		sim_reader_check_whole(s, i, p);
 }
 
 /* The records of the batch in sim.buf: no value that is in @there already, and each where it was promised */
@@ -177,7 +183,8 @@ static void sim_check_values(struct sim *s, unsigned int p, size_t len, unsigned
 	struct kbr_record rec;
 	u32 value;
 
-	if (!sim_expect(s, !kbr_batch_decode(&batch, s->buf, len), "damage in the end", p, len, 0))
+	if (!sim_expect(s, !kbr_batch_decode(&batch, s->buf, len), "damage in the end", p, len, 0) ||
+	    batch.attributes & KBR_BATCH_CONTROL)
 		return;
 	kbr_record_iter_init(&it, &batch, s->buf + KBR_BATCH_HEADER_LEN,
 			     batch.size - KBR_BATCH_HEADER_LEN);

@@ -53,11 +53,10 @@ static void sim_clean_spoil(struct sim *s, struct kbr_partition *part)
 	spin_unlock(&reps->lock);
 }
 
-/* The broker's cleaner works until it finds nothing more to do. */
-static void sim_clean_node(struct sim *s, unsigned int i)
+bool sim_clean_node(struct sim *s, unsigned int i, unsigned int p)
 {
 	struct sim_node *node = &s->node[i];
-	struct sim_replica *rep = &node->replica[SIM_PARTS - 1];
+	struct sim_replica *rep = &node->replica[p];
 	s64 before = kbr_log_cleaned(&rep->part->log), now;
 
 	sim_clean_spoil(s, rep->part);
@@ -67,9 +66,8 @@ static void sim_clean_node(struct sim *s, unsigned int i)
 	cancel_delayed_work_sync(&node->broker->cleaner);
 	WRITE_ONCE(node->broker->config.cleaner_enable, false);
 	now = kbr_log_cleaned(&rep->part->log);
-	s->cleaned += now > before;
-	sim_trace(s, "compact", sim_at(i, SIM_PARTS - 1), now,
-		  kbr_replica_tombstones_below(rep->part));
+	sim_trace(s, "compact", sim_at(i, p), now, kbr_replica_tombstones_below(rep->part));
+	return now > before;
 }
 
 /* Somebody writes to the leader: without many records there is nothing to compact. */
@@ -120,7 +118,7 @@ void sim_clean_event(struct sim *s, unsigned int busy)
 	/* it notes how much is on the disk, which is what may be compacted */
 	sim_node_upkeep(s, i);
 	if (sim_opened(&s->node[i], SIM_PARTS - 1))
-		sim_clean_node(s, i);
+		s->cleaned += sim_clean_node(s, i, SIM_PARTS - 1);
 }
 
 /* ---- checks ---- */

@@ -15,8 +15,7 @@ static bool sim_has_room(const struct sim *s, const struct sim_node *node, unsig
 	       s->values <= SIM_VALUES_MAX - 8;
 }
 
-/* A batch of @count new values for the topic @home; its length */
-static size_t sim_make_batch(struct sim *s, u32 home, void *buf, size_t size, unsigned int count)
+size_t sim_make_batch(struct sim *s, u32 home, void *buf, size_t size, unsigned int count)
 {
 	/* clients' clocks are not ours */
 	s64 wrong = sim_below(s, 8) ? 0 : sim_below(s, 2000) - 1000LL;

@@ -18,7 +18,7 @@ static bool sim_is_news(const struct sim_state *state, const struct sim_state *l
 {
 	unsigned int i, p;
 
-	for (p = 0; p < SIM_PARTS; p++)
+	for (p = 0; p < SIM_LOGS; p++)
 		if (state->nth[p] != last->nth[p] ||
 		    state->part[p].min_isr != last->part[p].min_isr ||
 		    state->part[p].partition_epoch != last->part[p].partition_epoch)
@@ -42,7 +42,7 @@ static void sim_decide(struct sim *s)
 	if (!s->part[0].decided.replicas.count)
 		return;
 	state = &s->history[(s->index + 1) % SIM_HISTORY];
-	for (p = 0; p < SIM_PARTS; p++) {
+	for (p = 0; p < s->logs; p++) {
 		struct kbd_partition *part = &s->part[p].decided;
 
 		kbd_partition_update(part, &s->brokers);
@@ -84,7 +84,7 @@ static enum kbd_refusal sim_create(struct sim *s, unsigned int p, unsigned int f
 	if (s->habits.level >= 1)
 		next.leader_epoch = part->leader_epoch + !!part->replicas.count;
 	*part = next;
-	part->async = s->habits.async;
+	part->async = s->habits.async && p != SIM_TXN_LOG;
 	s->part[p].before = replicas;
 	return ret;
 }
@@ -94,7 +94,7 @@ void sim_begin_parts(struct sim *s)
 	unsigned int first = sim_below(s, SIM_NODES), p;
 	enum kbd_refusal ret;
 
-	for (p = 0; p < SIM_PARTS; p++) {
+	for (p = 0; p < s->logs; p++) {
 		ret = sim_create(s, p, first + p);
 		sim_expect(s, ret == KBD_OK, "no partition", p, ret, 0);
 	}
@@ -144,7 +144,7 @@ void sim_balance(struct sim *s)
 {
 	unsigned int p;
 
-	for (p = 0; p < SIM_PARTS; p++) {
+	for (p = 0; p < s->logs; p++) {
 		struct kbd_partition *part = &s->part[p].decided;
 		s32 to = kbd_partition_preferred(part, &s->brokers);
 
@@ -239,7 +239,7 @@ void sim_register(struct sim *s, unsigned int i)
 	/* another disk: not before the session of the old one is over */
 	if (other && known->epoch >= 0 && !known->fenced)
 		return sim_expire(s, i);
-	for (p = 0; p < SIM_PARTS; p++) {
+	for (p = 0; p < s->logs; p++) {
 		if (known->epoch >= 0 &&
 		    (other || !READ_ONCE(node->broker->clean) || info.previous_epoch != known->epoch))
 			kbd_partition_forget(&s->part[p].decided, i + 1, other);
@@ -377,7 +377,7 @@ static void sim_tell_topics(struct sim *s, unsigned int i, const struct sim_stat
 {
 	unsigned int p;
 
-	for (p = 0; p < SIM_PARTS && !s->what; p++) {
+	for (p = 0; p < s->logs && !s->what; p++) {
 		struct sim_replica *rep = &s->node[i].replica[p];
 		u8 min_isr = state->part[p].min_isr;
 
@@ -420,13 +420,13 @@ static void sim_tell_added(const struct sim *s, const struct kbd_partition *part
 
 static int sim_tell_parts(struct sim *s, struct sim_node *node, const struct sim_state *state)
 {
-	struct kbr_replica_item *items = kvcalloc(SIM_PARTS, sizeof(*items), GFP_KERNEL);
+	struct kbr_replica_item *items = kvcalloc(s->logs, sizeof(*items), GFP_KERNEL);
 	unsigned int p;
 	u32 op = 0;
 	int err;
 
 	KUNIT_ASSERT_NOT_NULL(s->test, items);
-	for (p = 0; p < SIM_PARTS; p++) {
+	for (p = 0; p < s->logs; p++) {
 		const struct kbd_partition *part = &state->part[p];
 
 		strscpy(items[p].topic, node->replica[p].topic->name, sizeof(items[p].topic));
@@ -440,7 +440,7 @@ static int sim_tell_parts(struct sim *s, struct sim_node *node, const struct sim
 		items[p].state.min_isr = s->habits.level >= 1 ? part->min_isr : 0;
 		sim_tell_added(s, part, node->tb->id, &items[p].state);
 	}
-	err = kbr_replica_set(node->broker, items, SIM_PARTS, &op, &node->tb->why);
+	err = kbr_replica_set(node->broker, items, s->logs, &op, &node->tb->why);
 	if (err)
 		kvfree(items);
 	return kbr_test_wait_op(node->tb, err, op);
@@ -461,9 +461,9 @@ static void sim_cut_at_hw(struct kbr_partition *part)
 void sim_tell(struct sim *s, const struct sim_msg *msg)
 {
 	struct sim_node *node = &s->node[msg->to];
-	s32 epoch[SIM_PARTS];
-	bool lost[SIM_PARTS];
-	s64 end[SIM_PARTS];
+	s32 epoch[SIM_LOGS];
+	bool lost[SIM_LOGS];
+	s64 end[SIM_LOGS];
 	unsigned int p;
 	int err;
 
@@ -471,14 +471,14 @@ void sim_tell(struct sim *s, const struct sim_msg *msg)
 	if (!node->up || msg->life != node->life || !sim_may_follow(node, &msg->state))
 		return;
 	sim_tell_topics(s, msg->to, &msg->state);
-	for (p = 0; p < SIM_PARTS; p++) {
+	for (p = 0; p < s->logs; p++) {
 		lost[p] = kbr_partition_is_lost(node->replica[p].part);
 		epoch[p] = kbr_partition_leader_epoch(node->replica[p].part);
 		end[p] = sim_opened(node, p) ? kbr_log_end(&node->replica[p].part->log) : 0;
 	}
 	sim_tell_brokers(s, node, msg);
 	err = sim_tell_parts(s, node, &msg->state);
-	for (p = 0; p < SIM_PARTS; p++) {
+	for (p = 0; p < s->logs; p++) {
 		struct sim_replica *rep = &node->replica[p];
 
 		if (!READ_ONCE(rep->part->opened))
@@ -517,7 +517,7 @@ bool sim_may_lose(const struct sim *s, unsigned int i)
 	/* what one has is enough then, and that may be this one yet */
 	if (s->habits.min_isr < 2)
 		return false;
-	for (p = 0; p < SIM_PARTS; p++) {
+	for (p = 0; p < s->logs; p++) {
 		other = false;
 		for (j = 0; j < SIM_NODES; j++) {
 			/* two are no minority */

@@ -3,7 +3,7 @@
 #include "base/clock.h"
 #include "base/expiry_clock.h"
 #include "broker/partition_life.h"
-#include "sim.h"
+#include "sim_txn.h"
 
 /* ---- what may not ---- */
 
@@ -15,7 +15,7 @@ static bool sim_may_refuse(const struct sim *s, unsigned int i)
 {
 	unsigned int p;
 
-	for (p = 0; p < SIM_PARTS; p++)
+	for (p = 0; p < s->logs; p++)
 		if ((!sim_opened(&s->node[i], p) || !sim_is_current(s, i, p)) && sim_counts(s, i, p))
 			return false;
 	return true;
@@ -49,7 +49,7 @@ static bool sim_is_needed(const struct sim *s, unsigned int i)
 {
 	unsigned int j, p;
 
-	for (p = 0; p < SIM_PARTS; p++)
+	for (p = 0; p < s->logs; p++)
 		for (j = 0; j < SIM_NODES && sim_counts(s, i, p); j++)
 			if (j != i && s->node[j].up && sim_counts(s, j, p) &&
 			    kbr_partition_is_lost(s->node[j].replica[p].part))
@@ -137,6 +137,15 @@ static void sim_come_back(struct sim *s, unsigned int i)
 	sim_heartbeat(s, i);
 }
 
+void sim_cut_power(struct sim *s, unsigned int i)
+{
+	if (!sim_may_crash(s, i))
+		return;
+	sim_node_crash(s, i);
+	if (s->habits.hasty)
+		sim_come_back(s, i);
+}
+
 /* @i goes or comes. */
 static void sim_life(struct sim *s, unsigned int i)
 {
@@ -147,11 +156,7 @@ static void sim_life(struct sim *s, unsigned int i)
 	if (!node->up) {
 		sim_come_back(s, i);
 	} else if (sim_below(s, 3)) {
-		if (!sim_may_crash(s, i))
-			return;
-		sim_node_crash(s, i);
-		if (s->habits.hasty)
-			sim_come_back(s, i);
+		sim_cut_power(s, i);
 	} else if (kbd_broker_find(&s->brokers, i + 1)->stopping || s->stalled || !node->linked ||
 		   node->life < 0 || sim_below(s, 3)) {
 		if (!sim_is_needed(s, i))
@@ -159,6 +164,24 @@ static void sim_life(struct sim *s, unsigned int i)
 	} else {
 		sim_stopping(s, i);
 	}
+}
+
+void sim_recover(struct sim *s, unsigned int i)
+{
+	struct sim_node *node = &s->node[i];
+
+	if (!node->up && !sim_below(s, 2))
+		sim_come_back(s, i);
+	if (s->what || s->stalled || !node->linked)
+		return;
+	if (!node->up)
+		return sim_expire(s, i);
+	if (node->life < 0)
+		sim_register(s, i);
+	if (node->joined < 0)
+		return sim_net_push(s, i, s->index);
+	sim_heartbeat(s, i);
+	sim_net_ask(s, i);
 }
 
 /* ---- clients ---- */
@@ -244,7 +267,7 @@ static void sim_set_clock(struct sim *s, struct sim_node *node)
 static void sim_trouble(struct sim *s, unsigned int i, unsigned int busy)
 {
 	enum sim_trouble what = sim_below(s, SIM_TROUBLES);
-	unsigned int p = sim_below(s, SIM_PARTS);
+	unsigned int p = sim_below(s, s->logs);
 	struct sim_node *node = &s->node[i];
 
 	if (s->habits.often != SIM_TROUBLES && sim_below(s, 2))
@@ -286,7 +309,8 @@ static void sim_trouble(struct sim *s, unsigned int i, unsigned int busy)
 			sim_node_refuse(s, i);
 		break;
 	case SIM_TROUBLE_DELETE:
-		sim_delete_records(s, i, p);
+		if (p != SIM_TXN_LOG)
+			sim_delete_records(s, i, p);
 		break;
 	case SIM_TROUBLE_REASSIGN:
 		if (!s->stalled && !s->habits.mixed)
@@ -297,7 +321,7 @@ static void sim_trouble(struct sim *s, unsigned int i, unsigned int busy)
 			sim_balance(s);
 		break;
 	case SIM_TROUBLE_RENEW:
-		if (!s->stalled && s->habits.orderly && !s->habits.mixed)
+		if (!s->stalled && s->habits.orderly && !s->habits.mixed && p != SIM_TXN_LOG)
 			sim_renew(s, p);
 		break;
 	case SIM_TROUBLE_ALTER:
@@ -326,6 +350,8 @@ void sim_event(struct sim *s, unsigned int busy)
 	s->step++;
 	sim_daemons_event(s);
 	sim_clean_event(s, busy);
+	if (s->txns)
+		sim_txn_event(s, busy);
 	if (dice >= 100 - s->habits.trouble) {
 		sim_trouble(s, i, busy);
 	} else if (dice < 45) {
@@ -354,7 +380,8 @@ void sim_event(struct sim *s, unsigned int busy)
 
 void sim_meanwhile(struct sim *s, unsigned int i)
 {
-	unsigned int events = sim_below(s, 2) ? sim_below(s, 8) : 0;
+	/* With transactions there are many more syncs. */
+	unsigned int events = sim_below(s, 2) ? sim_below(s, s->txns ? 3 : 8) : 0;
 	unsigned int others = 0, j;
 
 	/* not within another one's, too: nobody else syncs then */

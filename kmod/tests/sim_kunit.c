@@ -13,10 +13,13 @@
  *	- no leader epoch has two leaders
  *	- in a compacted topic, each replica has the newest record of each key, and deleted keys
  *	  do not come back
- *	- after the last fault all replicas get in sync, and accept records
+ *	- readers of committed records get all records of a committed transaction, once and in
+ *	  order, and none of any other
+ *	- after the last fault all replicas get in sync and accept records, and all transactions end
  *
  * A failure prints its seed. sim_seed=N runs only that seed and logs all events to the
- * kernel's log; sim_seeds=N runs N seeds from sim_first on.
+ * kernel's log; sim_seeds=N runs N seeds from sim_first on. With sim_all_txns=1 every cluster
+ * has transactions.
  */
 #include <kunit/test.h>
 #include <linux/mm.h>
@@ -27,7 +30,7 @@
 #include "base/clock.h"
 #include "codec/crc32c.h"
 #include "control/fetcher_ops.h"
-#include "sim.h"
+#include "sim_txn.h"
 
 static unsigned long sim_seed;
 module_param(sim_seed, ulong, 0444);
@@ -35,7 +38,7 @@ MODULE_PARM_DESC(sim_seed, "run this seed of the cluster simulation only, and pr
 
 static unsigned int sim_kind;
 module_param(sim_kind, uint, 0444);
-MODULE_PARM_DESC(sim_kind, "run sim_seed in the kind of cluster that this planted bug harms (enum sim_bug)");
+MODULE_PARM_DESC(sim_kind, "run the seeds in the kind of cluster that this planted bug harms (enum sim_bug)");
 
 static unsigned long sim_first = 1;
 module_param(sim_first, ulong, 0444);
@@ -45,6 +48,10 @@ static unsigned int sim_seeds = 10;
 module_param(sim_seeds, uint, 0444);
 MODULE_PARM_DESC(sim_seeds, "how many seeds the cluster simulation runs");
 
+static bool sim_all_txns;
+module_param(sim_all_txns, bool, 0444);
+MODULE_PARM_DESC(sim_all_txns, "all clusters of the simulation have transactions");
+
 static unsigned int sim_search = 1000;
 module_param(sim_search, uint, 0444);
 MODULE_PARM_DESC(sim_search, "in how many seeds the cluster simulation must find a planted bug");
@@ -53,6 +60,7 @@ MODULE_PARM_DESC(sim_search, "in how many seeds the cluster simulation must find
 #define SIM_CALM_ROUNDS	100
 
 static const char sim_stuck[] = "the cluster does not come back";
+static const char sim_open[] = "a transaction never ends";
 static const char sim_full[] = "a full disk stops a partition's writers";
 
 u32 sim_below(struct sim *s, u32 n)
@@ -98,11 +106,16 @@ static void sim_follow_broker(struct kbr_broker *broker)
 {
 }
 
+static void sim_follow_txn(struct kbr_broker *broker, s32 peer, s16 key)
+{
+}
+
 static const struct kbr_fetcher_ops sim_follow_ops = {
 	.follow = sim_follow,
 	.unfollow = sim_follow_part,
 	.synced = sim_follow_part,
 	.forward = sim_follow_peer,
+	.txn = sim_follow_txn,
 	.peer_changed = sim_follow_peer,
 	.abort = sim_follow_broker,
 	.stop = sim_follow_broker,
@@ -133,7 +146,7 @@ static bool sim_is_calm(struct sim *s)
 {
 	unsigned int i, p;
 
-	for (p = 0; p < SIM_PARTS; p++) {
+	for (p = 0; p < s->logs; p++) {
 		const struct kbd_partition *decided = &s->part[p].decided;
 		s64 end = -1;
 
@@ -182,6 +195,8 @@ static void sim_calm_node(struct sim *s, unsigned int i)
 	for (p = 0; p < SIM_PARTS; p++)
 		if (s->part[p].persistent.len && s->part[p].decided.leader == (s32)i + 1)
 			sim_persist(s, i, p);
+	if (s->txns)
+		sim_txn_calm(s, i);
 	sim_net_hang_up(s, i);
 	sim_net_fetch(s, i);
 	sim_deliver_all(s);
@@ -210,10 +225,12 @@ static void sim_calm(struct sim *s)
 		s->node[i].linked = true;
 	for (round = 0; round < SIM_CALM_ROUNDS && !s->what; round++) {
 		sim_calm_all(s);
-		if (!s->what && sim_is_calm(s))
+		if (!s->what && sim_is_calm(s) && (!s->txns || sim_txn_is_calm(s)))
 			return;
 	}
-	sim_expect(s, false, sim_stuck, s->part[0].decided.leader, s->part[1].decided.leader, 0);
+	if (!s->what)
+		sim_expect(s, false, sim_is_calm(s) ? sim_open : sim_stuck, s->part[0].decided.leader,
+			   s->part[1].decided.leader, 0);
 }
 
 /* The disk of the leader of @p is full, others have room: its writers go on before long. */
@@ -313,6 +330,19 @@ static void sim_help_bug(struct sim_habits *habits, enum sim_bug bug)
 		habits->compact = true;
 		habits->level = 2;
 		break;
+	case SIM_BUG_UNDECIDED:
+	case SIM_BUG_UNMARKED:
+	case SIM_BUG_UNVERIFIED:
+	case SIM_BUG_UNLOADED:
+	case SIM_BUG_ABORTS:
+		/* leaders and coordinators that change, and records that stay */
+		habits->often = SIM_TROUBLE_LIFE;
+		habits->eager = true;
+		habits->retention_ms = -1;
+		habits->retention_bytes = -1;
+		habits->txns = true;
+		habits->level = 2;
+		break;
 	default:
 		break;
 	}
@@ -336,11 +366,15 @@ static void sim_draw_habits(struct sim *s)
 	habits->hasty = !sim_below(s, 4);
 	habits->eager = !sim_below(s, 4);
 	habits->orderly = sim_below(s, 4) || s->help;
-	habits->mixed = !sim_below(s, 8) && !s->help;
+	habits->mixed = !sim_below(s, 8) && !s->help && !sim_all_txns;
 	/* what the planted bugs undo is all that there is at level 0 */
 	habits->level = sim_below(s, 4) && !s->help && !habits->mixed;
-	habits->compact = habits->level && !(s->seed % 3);
-	if (habits->compact)
+	habits->txns = sim_all_txns || (habits->level && s->seed % 6 == 1);
+	habits->compact = habits->level && !habits->txns && !(s->seed % 3);
+	/* A transaction needs a cluster that works for some time. */
+	if (habits->txns)
+		habits->trouble = 1 + habits->trouble / 4;
+	if (habits->compact || habits->txns)
 		habits->level = 2;
 	habits->slow = false;
 	habits->often = SIM_TROUBLES;
@@ -358,14 +392,17 @@ static const char *sim_play(struct sim *s)
 	INIT_LIST_HEAD(&s->msgs);
 	sim_daemons_begin(s);
 	sim_clean_begin(s);
-	for (p = 0; p < SIM_PARTS; p++) {
+	s->logs = s->habits.txns ? SIM_LOGS : SIM_PARTS;
+	if (s->habits.txns)
+		sim_txn_begin(s);
+	for (p = 0; p < s->logs; p++) {
 		memset(s->part[p].leader, -1, sizeof(s->part[p].leader));
 		s->part[p].nth = 1;
 		s->part[p].decided.min_isr = s->habits.min_isr;
 	}
 	sim_begin(s);
-	/* compaction takes its time */
-	steps = (200 + sim_below(s, 300)) * (s->habits.compact ? 3 : 1);
+	/* compaction and transactions take their time */
+	steps = (200 + sim_below(s, 300)) * (s->habits.compact || s->txns ? 3 : 1);
 	for (; steps && !s->what; steps--) {
 		sim_event(s, SIM_NODES);
 		sim_check(s);
@@ -375,9 +412,12 @@ static const char *sim_play(struct sim *s)
 	/* and it takes records */
 	for (p = 0; p < SIM_PARTS && !s->what; p++)
 		sim_produce(s, s->part[p].decided.leader - 1, p, KBR_ACKS_ALL);
+	if (s->txns)
+		sim_writer_commit_one(s);
 	if (!s->what)
 		sim_calm(s);
-	if (!s->what)
+	/* That takes long, and the other clusters try it. */
+	if (!s->what && !s->txns)
 		sim_fill_leader(s, sim_below(s, SIM_PARTS));
 	if (!s->what)
 		sim_calm(s);
@@ -398,6 +438,7 @@ static const char *sim_play(struct sim *s)
  * @acks: records that were acknowledged
  * @cleaned: passes of compaction that got further
  * @elections: leader epochs
+ * @txns: what became of transactions
  */
 struct sim_result {
 	const char *what;
@@ -406,6 +447,7 @@ struct sim_result {
 	unsigned int acks;
 	unsigned int cleaned;
 	s32 elections;
+	struct sim_txn_counts txns;
 };
 
 /* @help: the cluster is one that @bug would harm, if it were there */
@@ -428,6 +470,8 @@ static struct sim_result sim_run(struct kunit *test, u64 seed, enum sim_bug bug,
 	kbr_fetcher_register(&sim_follow_ops);
 	kbr_clock_set_fake(&s->now);
 	result.what = sim_play(s);
+	if (s->txns)
+		result.txns = sim_txn_end(s);
 	kbr_clock_set_fake(NULL);
 	kbr_fetcher_register(follow);
 	result.safe = !result.what || result.what == sim_stuck ||
@@ -450,6 +494,7 @@ static struct sim_result sim_run(struct kunit *test, u64 seed, enum sim_bug bug,
 static void sim_test_seeds(struct kunit *test)
 {
 	unsigned int n, bad = 0, acks = 0, elections = 0, cleaned = 0;
+	struct sim_txn_counts txns = {};
 	struct sim_result result;
 
 	if (sim_seed) {
@@ -457,20 +502,28 @@ static void sim_test_seeds(struct kunit *test)
 		return;
 	}
 	for (n = 0; n < sim_seeds && bad < 10; n++) {
-		result = sim_run(test, sim_first + n, SIM_BUG_NONE, SIM_BUG_NONE, false);
+		result = sim_run(test, sim_first + n, SIM_BUG_NONE, sim_kind, false);
 		bad += !!result.what;
 		acks += result.acks;
 		cleaned += result.cleaned;
 		elections += result.elections;
+		txns.committed += result.txns.committed;
+		txns.aborted += result.txns.aborted;
+		txns.cuts += result.txns.cuts;
 		cond_resched();
 	}
 	KUNIT_EXPECT_EQ(test, bad, 0U);
 	kunit_info(test, "%u clusters: %u records acknowledged, %u elections, %u compactions\n", n,
 		   acks, elections, cleaned);
+	kunit_info(test, "%u clusters: %u transactions committed, %u aborted, %u power cuts within commits\n",
+		   n, txns.committed, txns.aborted, txns.cuts);
 	/* else it tries nothing */
 	KUNIT_EXPECT_GT(test, acks, n);
 	KUNIT_EXPECT_GT(test, elections, n);
-	KUNIT_EXPECT_GT(test, cleaned, n / 4);
+	KUNIT_EXPECT_TRUE(test, sim_all_txns || cleaned > n / 4);
+	KUNIT_EXPECT_GT(test, txns.committed, n / 4);
+	KUNIT_EXPECT_GT(test, txns.aborted, n / 20);
+	KUNIT_EXPECT_GE(test, txns.cuts, n / 20);
 }
 
 /* What a seed does it does again. */
@@ -573,6 +626,31 @@ static void sim_test_unheard(struct kunit *test)
 	sim_find(test, SIM_BUG_UNHEARD, 1);
 }
 
+static void sim_test_undecided(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_UNDECIDED, 21);
+}
+
+static void sim_test_unmarked(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_UNMARKED, 2);
+}
+
+static void sim_test_unverified(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_UNVERIFIED, 9);
+}
+
+static void sim_test_unloaded(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_UNLOADED, 4);
+}
+
+static void sim_test_aborts(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_ABORTS, 1);
+}
+
 static struct kunit_case sim_cases[] = {
 	KUNIT_CASE_SLOW(sim_test_seeds),
 	KUNIT_CASE(sim_test_again),
@@ -591,6 +669,11 @@ static struct kunit_case sim_cases[] = {
 	KUNIT_CASE_SLOW(sim_test_copy),
 	KUNIT_CASE_SLOW(sim_test_tombstones),
 	KUNIT_CASE_SLOW(sim_test_unheard),
+	KUNIT_CASE_SLOW(sim_test_undecided),
+	KUNIT_CASE_SLOW(sim_test_unmarked),
+	KUNIT_CASE_SLOW(sim_test_unverified),
+	KUNIT_CASE_SLOW(sim_test_unloaded),
+	KUNIT_CASE_SLOW(sim_test_aborts),
 	{}
 };
 

@@ -44,7 +44,7 @@ static void sim_msg_free(struct sim_msg *msg)
 {
 	unsigned int p;
 
-	for (p = 0; p < SIM_PARTS; p++)
+	for (p = 0; p < SIM_LOGS; p++)
 		kfree(msg->part[p].buf);
 	kfree(msg);
 }
@@ -91,13 +91,13 @@ static bool sim_ask_for(struct sim *s, struct sim_node *node, unsigned int leade
 
 static void sim_fetch_from(struct sim *s, unsigned int i, unsigned int leader)
 {
-	struct sim_fetched part[SIM_PARTS] = {};
+	struct sim_fetched part[SIM_LOGS] = {};
 	struct sim_node *node = &s->node[i];
 	struct sim_msg *msg;
 	unsigned int p;
 	bool any = false;
 
-	for (p = 0; p < SIM_PARTS; p++)
+	for (p = 0; p < s->logs; p++)
 		any |= sim_ask_for(s, node, leader, p, &part[p]);
 	msg = any ? sim_msg_new(s, SIM_FETCH, i, leader, node->life) : NULL;
 	if (!msg)
@@ -105,7 +105,7 @@ static void sim_fetch_from(struct sim *s, unsigned int i, unsigned int leader)
 	msg->conn = node->link[leader].conn;
 	memcpy(msg->part, part, sizeof(part));
 	node->link[leader].in_flight = true;
-	for (p = 0; p < SIM_PARTS; p++)
+	for (p = 0; p < s->logs; p++)
 		if (part[p].asked)
 			sim_trace(s, "fetch", sim_at(i, p), part[p].fetch.offset,
 				  part[p].fetch.synced);
@@ -191,7 +191,7 @@ static void sim_take_fetch(struct sim *s, const struct sim_msg *msg)
 	if (!answer)
 		return;
 	answer->conn = msg->conn;
-	for (p = 0; p < SIM_PARTS; p++) {
+	for (p = 0; p < s->logs; p++) {
 		answer->part[p] = msg->part[p];
 		if (!msg->part[p].asked)
 			continue;
@@ -259,7 +259,7 @@ static void sim_take_answer(struct sim *s, const struct sim_msg *msg)
 	if (!node->up || node->life != msg->life || link->conn != msg->conn)
 		return;
 	link->in_flight = false;
-	for (p = 0; p < SIM_PARTS; p++) {
+	for (p = 0; p < s->logs; p++) {
 		const struct sim_fetched *fetched = &msg->part[p];
 		struct sim_replica *rep = &node->replica[p];
 
@@ -366,7 +366,7 @@ void sim_net_push(struct sim *s, unsigned int i, unsigned int index)
 	if (!msg)
 		return;
 	msg->state = s->history[index % SIM_HISTORY];
-	for (p = 0; p < SIM_PARTS && s->habits.slow; p++)
+	for (p = 0; p < s->logs && s->habits.slow; p++)
 		if (sim_would_remove(s, msg, p))
 			msg->late = s->step + 150 + sim_below(s, 250);
 }
@@ -377,7 +377,7 @@ static bool sim_would_wait(const struct sim *s, const struct sim_msg *msg)
 	const struct sim_node *node = &s->node[msg->to];
 	unsigned int p;
 
-	for (p = 0; p < SIM_PARTS && node->syncing && node->up; p++)
+	for (p = 0; p < s->logs && node->syncing && node->up; p++)
 		if (sim_would_remove(s, msg, p))
 			return true;
 	return false;

@@ -9,13 +9,13 @@
 #include "control/config_set.h"
 #include "ops/cluster_join.h"
 #include "ops/topic_ops.h"
-#include "sim.h"
+#include "sim_txn.h"
 
 static const u8 sim_cluster_id[16] = "a simulated one";
 
 /* The topics, and the directories of their logs */
-static const char * const sim_topics[SIM_PARTS] = { "t0", "t1" };
-static const char * const sim_dirs[SIM_PARTS] = { "t0-0/", "t1-0/" };
+static const char * const sim_topics[SIM_LOGS] = { "t0", "t1", KBR_TXN_TOPIC };
+static const char * const sim_dirs[SIM_LOGS] = { "t0-0/", "t1-0/", KBR_TXN_TOPIC "-0/" };
 /* Where a topic's id says which of its name it is */
 #define SIM_ID_NTH	15
 
@@ -83,7 +83,7 @@ void sim_node_init(struct sim *s, unsigned int i)
 	/* compaction runs when the seed says so */
 	if (!err)
 		err = kbr_config_set_put(&node->tb->configs, "log.cleaner.enable", "false");
-	if (s->habits.compact && !err)
+	if ((s->habits.compact || s->habits.txns) && !err)
 		err = kbr_config_set_put(&node->tb->configs,
 					 "log.flush.offset.checkpoint.interval.ms", "10") ?:
 		      kbr_config_set_put(&node->tb->configs, "log.cleaner.backoff.ms", "10");
@@ -112,9 +112,10 @@ static int sim_node_put_compact(struct kbr_config_set *set)
 }
 
 /* Segments end by age, and go when their time is over. */
-static int sim_node_put_configs(const struct sim_habits *habits, u8 min_isr,
+static int sim_node_put_configs(const struct sim_habits *habits, unsigned int p, u8 min_isr,
 				struct kbr_config_set *set)
 {
+	bool own = p == SIM_TXN_LOG;
 	const struct {
 		const char *name;
 		s64 value;
@@ -122,8 +123,8 @@ static int sim_node_put_configs(const struct sim_habits *habits, u8 min_isr,
 		{ "min.insync.replicas", min_isr },
 		{ "segment.ms", habits->segment_ms },
 		{ "file.delete.delay.ms", 100 },
-		{ "retention.ms", habits->retention_ms },
-		{ "retention.bytes", habits->retention_bytes },
+		{ "retention.ms", own ? -1 : habits->retention_ms },
+		{ "retention.bytes", own ? -1 : habits->retention_bytes },
 	};
 	char text[24];
 	unsigned int n;
@@ -133,7 +134,7 @@ static int sim_node_put_configs(const struct sim_habits *habits, u8 min_isr,
 		snprintf(text, sizeof(text), "%lld", configs[n].value);
 		err = kbr_config_set_put(set, configs[n].name, text);
 	}
-	return err ?: kbr_config_set_put(set, "flush.policy", habits->async ? "async" : "sync");
+	return err ?: kbr_config_set_put(set, "flush.policy", habits->async && !own ? "async" : "sync");
 }
 
 static int sim_node_create_topic(struct sim *s, struct sim_node *node, unsigned int p, u32 nth,
@@ -145,12 +146,13 @@ static int sim_node_create_topic(struct sim *s, struct sim_node *node, unsigned 
 		.partitions = 1,
 		.replication_factor = SIM_REPLICAS,
 		.id = id,
+		.internal = p == SIM_TXN_LOG,
 	};
 	u32 op = 0;
 	int err;
 
-	err = sim_node_put_configs(&s->habits, min_isr, &params.configs);
-	if (sim_is_compacted(s, p) && !err)
+	err = sim_node_put_configs(&s->habits, p, min_isr, &params.configs);
+	if ((sim_is_compacted(s, p) || p == SIM_TXN_LOG) && !err)
 		err = sim_node_put_compact(&params.configs);
 	if (!err)
 		err = kbr_topic_create(node->broker, &params, &op, &node->tb->why);
@@ -175,8 +177,8 @@ static void sim_node_still(struct sim_node *node)
 {
 	unsigned int p;
 
-	for (p = 0; p < SIM_PARTS; p++)
-		if (READ_ONCE(node->replica[p].part->opened))
+	for (p = 0; p < SIM_LOGS; p++)
+		if (node->replica[p].topic && READ_ONCE(node->replica[p].part->opened))
 			kbr_syncer_flush(node->syncer, &node->replica[p].part->log.sync);
 	node->broker->env.syncer = NULL;
 }
@@ -202,7 +204,7 @@ static void sim_node_drop(struct sim_node *node)
 {
 	unsigned int p;
 
-	for (p = 0; p < SIM_PARTS; p++) {
+	for (p = 0; p < SIM_LOGS; p++) {
 		kbr_topic_put(node->replica[p].topic);
 		node->replica[p].topic = NULL;
 	}
@@ -225,9 +227,9 @@ void sim_node_start(struct sim *s, unsigned int i)
 		return;
 	node->broker = kbr_test_get(node->tb);
 	kbr_cluster_describe(node->broker, &info);
-	if (info.state == KBR_CLUSTER_STANDALONE || s->habits.compact)
+	if (info.state == KBR_CLUSTER_STANDALONE || s->habits.level >= 2)
 		err = sim_node_join(s, node);
-	for (p = 0; p < SIM_PARTS && !err; p++) {
+	for (p = 0; p < s->logs && !err; p++) {
 		/* Its daemon would tell it of those that it lacks. */
 		if (!sim_node_find_topic(node, p))
 			err = sim_node_create_topic(s, node, p, s->part[p].nth,
@@ -251,24 +253,28 @@ void sim_node_start(struct sim *s, unsigned int i)
 	node->life = -1;
 	node->joined = -1;
 	sim_net_hang_up(s, i);
-	for (p = 0; p < SIM_PARTS; p++)
+	for (p = 0; p < s->logs; p++)
 		sim_node_begin(s, i, p);
+	if (s->txns)
+		sim_txn_node_start(s, i);
 }
 
 /* It can stop, and its syncer is its own again. */
-static void sim_node_leave(struct sim_node *node)
+static void sim_node_leave(struct sim *s, struct sim_node *node)
 {
+	if (s->txns)
+		sim_txn_node_leave(s, node - s->node);
 	node->broker->env.syncer = node->syncer;
 	sim_node_drop(node);
 	node->up = false;
 }
 
-static void sim_node_bury(struct sim_node *node)
+static void sim_node_bury(struct sim *s, struct sim_node *node)
 {
 	node->aborted = false;
 	node->fails = 0;
 	sim_node_heal(node);
-	sim_node_leave(node);
+	sim_node_leave(s, node);
 	kbr_test_stop(node->tb);
 	kbr_test_set_disk(node->tb, node->image);
 	node->image = NULL;
@@ -280,7 +286,7 @@ void sim_node_crash(struct sim *s, unsigned int i)
 	u64 seed = sim_below(s, 3) ? 1 + sim_below(s, U32_MAX) : 0;
 	unsigned int p;
 
-	for (p = 0; p < SIM_PARTS; p++) {
+	for (p = 0; p < s->logs; p++) {
 		struct sim_replica *rep = &node->replica[p];
 
 		rep->left = !READ_ONCE(rep->part->opened);
@@ -288,13 +294,15 @@ void sim_node_crash(struct sim *s, unsigned int i)
 		sim_trace(s, "crash", sim_at(i, p), kbr_log_synced(&rep->part->log),
 			  kbr_log_end(&rep->part->log));
 	}
+	if (s->txns)
+		s->txns->counts.cuts += sim_coord_commits(s);
 	node->lost |= s->habits.async;
 	node->image = kbr_ram_crash(node->tb->dir, seed);
 	KUNIT_ASSERT_NOT_NULL(s->test, node->image);
 	node->up = false;
 	/* It is in the middle of a sync: sim_node_sync() goes on. */
 	if (!node->syncing)
-		sim_node_bury(node);
+		sim_node_bury(s, node);
 }
 
 void sim_node_stop(struct sim *s, unsigned int i)
@@ -305,12 +313,12 @@ void sim_node_stop(struct sim *s, unsigned int i)
 	if (s->node[i].aborted)
 		return sim_node_crash(s, i);
 	sim_trace(s, "stop", i, 0, 0);
-	for (p = 0; p < SIM_PARTS; p++) {
+	for (p = 0; p < s->logs; p++) {
 		s->node[i].replica[p].left = false;
 		s->node[i].replica[p].start = S64_MAX;
 	}
 	sim_node_heal(&s->node[i]);
-	sim_node_leave(&s->node[i]);
+	sim_node_leave(s, &s->node[i]);
 	kbr_clock_set_error(s->node[i].clock_error);
 	kbr_test_stop(s->node[i].tb);
 	kbr_clock_set_error(0);
@@ -330,7 +338,7 @@ void sim_node_free(struct sim *s, unsigned int i)
 	struct sim_node *node = &s->node[i];
 
 	if (node->broker)
-		sim_node_leave(node);
+		sim_node_leave(s, node);
 	kbr_test_exit(node->tb);
 	kunit_kfree(s->test, node->tb);
 	node->tb = NULL;
@@ -348,7 +356,7 @@ void sim_node_damage(struct sim *s, unsigned int i, unsigned int p)
 void sim_node_refuse(struct sim *s, unsigned int i)
 {
 	int err = sim_below(s, 2) ? -ENOSPC : -EIO;
-	unsigned int p = sim_below(s, SIM_PARTS);
+	unsigned int p = sim_below(s, s->logs);
 
 	sim_trace(s, "refuse", sim_at(i, p), err, 0);
 	kbr_ram_fail(s->node[i].tb->dir, KBR_RAM_WRITE, 0, 1 + sim_below(s, 4), err, sim_dirs[p]);
@@ -391,7 +399,7 @@ static unsigned int sim_node_collect(struct sim *s, struct sim_node *node, unsig
 	unsigned int n = 0, p;
 	int ret;
 
-	for (p = 0; p < SIM_PARTS; p++) {
+	for (p = 0; p < s->logs; p++) {
 		struct kbr_sync_target *target = &node->replica[p].part->log.sync;
 
 		owner[p] = n;
@@ -431,14 +439,14 @@ static void sim_node_synced(struct sim *s, unsigned int i, unsigned int p, int e
 void sim_node_sync(struct sim *s, unsigned int i, bool fail)
 {
 	struct sim_node *node = &s->node[i];
-	unsigned int owner[SIM_PARTS + 1], n, p;
-	bool opened[SIM_PARTS];
-	int err[SIM_PARTS];
+	unsigned int owner[SIM_LOGS + 1], n, p;
+	bool opened[SIM_LOGS];
+	int err[SIM_LOGS];
 
 	if (fail)
 		kbr_ram_fail(node->tb->dir, KBR_RAM_SYNC, 0, 1, -EIO,
-			     sim_dirs[sim_below(s, SIM_PARTS)]);
-	for (p = 0; p < SIM_PARTS; p++)
+			     sim_dirs[sim_below(s, s->logs)]);
+	for (p = 0; p < s->logs; p++)
 		opened[p] = sim_opened(node, p);
 	n = sim_node_collect(s, node, owner, err);
 	node->syncing = true;
@@ -447,15 +455,15 @@ void sim_node_sync(struct sim *s, unsigned int i, bool fail)
 		kbr_file_sync_many(node->tb->dir, node->files, node->errs, n);
 	node->yields = false;
 	node->syncing = false;
-	for (p = 0; p < SIM_PARTS; p++)
+	for (p = 0; p < s->logs; p++)
 		for (n = owner[p]; n < owner[p + 1] && !err[p]; n++)
 			err[p] = node->errs[n];
 	sim_node_heal(node);
-	for (p = 0; p < SIM_PARTS; p++)
+	for (p = 0; p < s->logs; p++)
 		if (opened[p])
 			sim_node_synced(s, i, p, node->image ? 0 : err[p]);
 	if (node->image)
-		sim_node_bury(node);
+		sim_node_bury(s, node);
 }
 
 void sim_node_upkeep(struct sim *s, unsigned int i)
@@ -466,7 +474,7 @@ void sim_node_upkeep(struct sim *s, unsigned int i)
 	sim_trace(s, "upkeep", i, node->clock_error, 0);
 	if (s->bug == SIM_BUG_CLOCK)
 		kbr_expiry_clock_init(&node->broker->expiry, s->now + node->clock_error, s->now, 0, 0);
-	for (p = 0; p < SIM_PARTS && s->bug == SIM_BUG_FULL; p++)
+	for (p = 0; p < s->logs && s->bug == SIM_BUG_FULL; p++)
 		WRITE_ONCE(node->replica[p].part->replicas->no_room_for, 0);
 	kbr_clock_set_error(node->clock_error);
 	mod_delayed_work(node->broker->work_wq, &node->broker->upkeep, 0);
@@ -474,7 +482,7 @@ void sim_node_upkeep(struct sim *s, unsigned int i)
 	cancel_delayed_work_sync(&node->broker->upkeep);
 	flush_work(&node->broker->checkpoint);
 	kbr_clock_set_error(0);
-	for (p = 0; p < SIM_PARTS; p++)
+	for (p = 0; p < s->logs; p++)
 		flush_work(&node->replica[p].part->repair);
 }
 
@@ -505,12 +513,14 @@ void sim_node_renew(struct sim *s, unsigned int i, unsigned int p, u32 nth, u8 m
 	memcpy(id, rep->topic->id, sizeof(id));
 	kbr_topic_put(rep->topic);
 	*rep = (struct sim_replica) { .told = -1 };
+	if (s->txns)
+		sim_reader_open(s, i, p);
 	/* It waits for its syncer, which writes what it notes. */
 	node->broker->env.syncer = node->syncer;
 	err = kbr_topic_delete(node->broker, sim_topics[p], id, &op, &node->tb->why);
 	err = kbr_test_wait_op(node->tb, err, op);
 	/* where checkpoints are written often, a restart may find that a wrong clock is no news */
-	any &= !s->habits.compact || !node->clock_error;
+	any &= !(s->habits.compact || s->txns) || !node->clock_error;
 	sim_expect(s, err || !any || sim_node_keeps(node, id), "the records of a deleted topic are gone",
 		   sim_at(i, p), nth, 0);
 	if (!err)

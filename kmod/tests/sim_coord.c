@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* Runs the coordinators of a simulated cluster, and carries their letters as fetcher/txn.c does; see sim_txn.h. */
+#include "base/clock.h"
+#include "sim_txn.h"
+#include "txn/txn_internal.h"
+#include "txn/txn_post.h"
+
+/* The id behind @txn, whose reference is dropped; NULL: the first one */
+static struct kbr_txn *sim_coord_next(struct kbr_broker *broker, struct kbr_txn *txn)
+{
+	const struct kbr_str none = { .len = -1 };
+	struct kbr_txn *next = kbr_txn_next(broker, txn ? &txn->id : &none);
+
+	kbr_txn_put(txn);
+	return next;
+}
+
+/* ---- letters ---- */
+
+static void sim_post_end(struct sim *s, void *owner, struct kbr_wire_reader *answer)
+{
+	struct sim_post *post = owner;
+
+	post->call = NULL;
+	if (answer)
+		sim_expect(s, !kbr_txn_post_answered(&post->sent, post->key, answer),
+			   "a broker does not understand the answer to its letters", post->key, 0, 0);
+	kbr_txn_post_lost(&post->sent);
+}
+
+static void sim_post_send(struct sim *s, unsigned int i, unsigned int to, struct sim_post *post)
+{
+	bool markers = post->key == KBR_API_WRITE_TXN_MARKERS;
+	s16 version = markers ? KBR_TXN_MARKERS_VERSION : KBR_TXN_QUESTIONS_VERSION;
+	struct kbr_broker *broker = s->node[i].broker;
+	struct kbr_txn_letter *letter;
+	struct sim_call *call;
+
+	if (post->call || !kbr_txn_post_waits(broker, to + 1, post->key))
+		return;
+	if (!s->node[to].up) {
+		/* It takes some time to find that out. */
+		if (!sim_below(s, 8))
+			kbr_txn_post_unreached(broker, to + 1, post->key);
+		return;
+	}
+	call = sim_call_new(s, i, to, post->key, version);
+	if (!call)
+		return;
+	kbr_txn_post_take(broker, to + 1, post->key, version, &call->tr->body, &post->sent);
+	call->end = sim_post_end;
+	call->owner = post;
+	/* In the old protocol a late marker of the same coordinator may end the producer's next transaction. */
+	call->lingers = true;
+	list_for_each_entry(letter, &post->sent, node)
+		call->lingers &= !markers || letter->marker.raised;
+	post->call = call;
+	sim_trace(s, "letters", i, to, post->key);
+}
+
+/* ---- life ---- */
+
+void sim_coord_start(struct sim *s, unsigned int i)
+{
+	static const s16 keys[SIM_POSTS] = { KBR_API_WRITE_TXN_MARKERS, KBR_API_ADD_PARTITIONS_TO_TXN };
+	struct kbr_coord *coord = &s->node[i].broker->txns->coord;
+	struct sim_post *post;
+	unsigned int to, n;
+
+	/* It leads nothing yet, so these works find nothing to load. */
+	flush_work(&coord->load);
+	flush_delayed_work(&coord->move);
+	sim_expect(s, coord->state == KBR_COORD_READY, "a coordinator does not start", i, coord->state,
+		   coord->err);
+	coord->wq = s->txns->wq;
+	for (to = 0; to < SIM_NODES; to++)
+		for (n = 0; n < SIM_POSTS; n++) {
+			post = &s->txns->node[i].post[to][n];
+			post->key = keys[n];
+			INIT_LIST_HEAD(&post->sent);
+		}
+}
+
+void sim_coord_leave(struct sim *s, unsigned int i)
+{
+	struct sim_post *post;
+	unsigned int to, n;
+
+	for (to = 0; to < SIM_NODES; to++)
+		for (n = 0; n < SIM_POSTS; n++) {
+			post = &s->txns->node[i].post[to][n];
+			if (!post->call)
+				continue;
+			/* What it has sent may arrive long after another coordinator has taken over. */
+			sim_call_forget(s, post->call);
+			sim_post_end(s, post, NULL);
+		}
+}
+
+/* ---- works ---- */
+
+/* Whether the timer of a work has run out does not count: that would depend on the real time. */
+static void sim_coord_run_delayed(struct delayed_work *dwork)
+{
+	if (delayed_work_pending(dwork) && cancel_delayed_work_sync(dwork))
+		dwork->work.func(&dwork->work);
+}
+
+/* It loads and forgets ids as its leadership comes and goes. */
+static void sim_coord_move(struct sim *s, struct sim_node *node)
+{
+	struct kbr_replicas *reps = node->replica[SIM_TXN_LOG].part->replicas;
+	s64 epoch_start = reps->epoch_start;
+
+	if (s->bug == SIM_BUG_UNLOADED)
+		reps->epoch_start = 0;
+	sim_coord_run_delayed(&node->broker->txns->coord.move);
+	reps->epoch_start = epoch_start;
+}
+
+static void sim_coord_run(struct sim *s, unsigned int i, struct kbr_txn *txn)
+{
+	if (s->calm || !sim_below(s, 4))
+		sim_coord_run_delayed(&txn->later);
+	if (!work_pending(&txn->work) || !cancel_work_sync(&txn->work))
+		return;
+	if (s->bug == SIM_BUG_UNDECIDED && txn->change && kbr_txn_state_ending(txn->change->status.state))
+		txn->change->last = -1;
+	txn->work.func(&txn->work);
+	sim_trace(s, "coordinate", sim_at(i, txn->id.at[txn->id.len - 1] - '0'), txn->now.state,
+		  txn->now.producer.epoch);
+}
+
+void sim_coord_work(struct sim *s, unsigned int i)
+{
+	struct sim_node *node = &s->node[i];
+	struct kbr_txn *txn = NULL;
+	unsigned int to, n;
+
+	kbr_clock_set_error(node->clock_error);
+	/* A broker that no longer leads may go on for a while as if it did. */
+	if (s->calm || sim_below(s, 2))
+		sim_coord_move(s, node);
+	while ((txn = sim_coord_next(node->broker, txn)))
+		sim_coord_run(s, i, txn);
+	kbr_clock_set_error(0);
+	for (to = 0; to < SIM_NODES; to++)
+		for (n = 0; n < SIM_POSTS && to != i; n++)
+			sim_post_send(s, i, to, &s->txns->node[i].post[to][n]);
+}
+
+/* ---- states ---- */
+
+/* The states that ids have or are about to have at any coordinator, as bits */
+static unsigned long sim_coord_states(struct sim *s)
+{
+	unsigned long states = 0;
+	struct kbr_txn *txn = NULL;
+	unsigned int i;
+
+	for (i = 0; i < SIM_NODES; i++) {
+		if (!s->node[i].up)
+			continue;
+		while ((txn = sim_coord_next(s->node[i].broker, txn)))
+			states |= BIT(txn->now.state) | (txn->change ? BIT(txn->change->status.state) : 0);
+	}
+	return states;
+}
+
+bool sim_coord_commits(struct sim *s)
+{
+	return sim_coord_states(s) & BIT(KBR_TXN_PREPARE_COMMIT);
+}
+
+bool sim_coord_is_idle(struct sim *s)
+{
+	return !(sim_coord_states(s) &
+		 (BIT(KBR_TXN_ONGOING) | BIT(KBR_TXN_PREPARE_COMMIT) | BIT(KBR_TXN_PREPARE_ABORT)));
+}
