@@ -76,7 +76,7 @@ const struct kbr_link_ops kbr_txn_marker_ops = {
 KBR_EXPORT_IF_KUNIT(kbr_txn_marker_ops);
 
 const struct kbr_link_ops kbr_txn_question_ops = {
-	.what = "asking about transactions",
+	.what = "asking about transactions at",
 	.waits = kbr_link_questions_wait,
 	.put = kbr_link_put_txn,
 	.take = kbr_link_take_txn,
