@@ -13,8 +13,9 @@ REQUEST, RESPONSE = struct.pack(">ihhih", 10, 18, 0, 7, -1), struct.pack(">ih", 
 
 
 class Handshake:
-    """A client sends two flights of messages, and hears from the server between them. This one stops after so many
-    bytes of flight 0 or 1, but before its last byte: signatures, and so flights, differ in length."""
+    """A client sends flights of messages, and hears from the server between them: two, or three if the server asks
+    for another ClientHello. This one stops after so many bytes of a flight, counted from 0, but before its last byte:
+    signatures, and so flights, differ in length. The flight after the last one has the length 0."""
 
     def __init__(self, port, tls, flight, count):
         self.began = time.monotonic()
@@ -23,7 +24,7 @@ class Handshake:
         self.incoming, self.outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
         self.tls = tls.wrap_bio(self.incoming, self.outgoing, server_hostname="localhost")
         data = self.next_flight()
-        if flight:
+        for _ in range(flight):
             self.socket.sendall(data)
             data = self.next_flight()
         self.length = len(data)
@@ -41,6 +42,7 @@ class Handshake:
         while True:
             with contextlib.suppress(ssl.SSLWantReadError):
                 self.tls.do_handshake()
+                return self.outgoing.read()
             if self.outgoing.pending:
                 return self.outgoing.read()
             self.listen()

@@ -66,7 +66,7 @@ def renew(daemon, writers, number):
     os.rename(path("next.key"), path("server.key"))
     daemon.renew()
     kept = wait_for(lambda: log_text().count("keeping the present certificate") > refusals) and go_on(writers)
-    begun = Handshake(PORT, context(), number % 2, 5)
+    begun = Handshake(PORT, context(), number % 3, 5)
     os.rename(path("next.pem"), path("server.pem"))
     daemon.renew()
     say(kept and have(writers, number) and go_on(writers), f"renewal {number}: new connections have the new certificate",

@@ -4,6 +4,7 @@
 # timeout: 2400
 """Clients with certificates that stall at every byte of a handshake with kbroker-tlsd, in TLS 1.2 and 1.3. They go on,
 leave, or wait for the daemon to end them. Meanwhile others are served, and the broker has no connection for them."""
+import itertools
 import json
 import os
 import signal
@@ -22,11 +23,12 @@ LIMIT, CROWD = 10, 200
 def places(tls):
     """(flight, bytes of it) for each byte; a signature may be some bytes longer than this one"""
     found = []
-    for flight in (0, 1):
+    for flight in itertools.count():
         whole = Handshake(PORT, tls, flight, 0)
-        found += [(flight, count) for count in range(whole.length + 3 * flight)]
         whole.close()
-    return found
+        if not whole.length:
+            return found
+        found += [(flight, count) for count in range(whole.length + 3)]
 
 
 def crowds(tls, everywhere, size):
@@ -87,14 +89,16 @@ def stay(name, tls, everywhere, old):
 
 def hangs_up(daemon):
     """A health check leaves with the last byte of its handshake."""
-    check = Handshake(PORT, context("alice", ssl.TLSVersion.TLSv1_3), 1, 0)
+    tls = context("alice", ssl.TLSVersion.TLSv1_3)
+    check = Handshake(PORT, tls, places(tls)[-1][0], 0)
+    port = check.socket.getsockname()[1]
     daemon.process.send_signal(signal.SIGSTOP)
     os.waitid(os.P_PID, daemon.process.pid, os.WSTOPPED)
     check.socket.sendall(check.rest)
     check.close()
     daemon.process.send_signal(signal.SIGCONT)
-    say(logged("it has closed the connection right after the handshake"), "the kernel is not blamed for a client that has left",
-        log_text())
+    say(logged(f":{port}: it has closed the connection right after the handshake"),
+        "the kernel is not blamed for a client that has left", log_text())
 
 
 def work():
@@ -113,6 +117,7 @@ def work():
     for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
         tls = context("alice", version)
         everywhere = places(tls)
+        print(f"# {version.name}: the client sends {everywhere[-1][0] + 1} flights")
         for fate in (go_on, leave, stay):
             fate(version.name, tls, everywhere, old)
     say(wait_for(lambda: files() <= before and connections() == 1), "nothing is left of them")
