@@ -106,7 +106,8 @@ def refusals(server):
     tool("kafka-client-metrics says what has configs", "has no configs; use topic", TOOLS + "ClientMetricsCommand",
          "--alter", "--name", "m", "--metrics", "org.apache.kafka.", "--interval", "10000")
     tool("kafka-acls says what there is instead", "owner, group and mode", TOOLS + "AclCommand", "--list")
-    tool("kafka-features likewise", "kbroker cluster upgrade",
+    tool("kafka-features describes", "transaction.version", TOOLS + "FeatureCommand", *server, "describe")
+    tool("and says what raises them", "kbroker cluster upgrade",
          TOOLS + "FeatureCommand", *server, "upgrade", "--feature", "metadata.version=7")
     tool("kafka-metadata-quorum", "does not support", TOOLS + "MetadataQuorumCommand", *server, "describe", "--status")
 
