@@ -871,6 +871,7 @@ static struct kunit_case kbr_acl_test_cases[] = {
 	KUNIT_CASE(kbr_acl_test_at_once),
 	KUNIT_CASE(kbr_acl_test_cluster),
 	KUNIT_CASE(kbr_acl_test_waiting),
+	{}
 };
 
 static struct kunit_suite kbr_acl_test_suite = {
