@@ -267,7 +267,7 @@ static void warn_of_file(const struct kb_setup *setup)
 
 	if (!setup->witness && !setup->sasl && !strcmp(kb_broker_name(), "kbroker") &&
 	    kb_server_file_is_true(KB_SERVICE_FILE, name))
-		kb_warn("%s sets %s: once kbroker.service starts this broker, it refuses Kafka clients of other machines; set it to false there to serve them",
+		kb_warn("%s sets %s: once kbroker.service or 'cluster start' starts this broker, it refuses Kafka clients of other machines; set it to false there to serve them",
 			KB_SERVICE_FILE, name);
 }
 
