@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* What a client of the network may do; see access.h. */
+/* What a client of the network or a process may do; see access.h. */
+#include <linux/sched/signal.h>
 #include <linux/slab.h>
 #include <linux/string.h>
 
 #include "auth/access.h"
+#include "auth/mapping.h"
+#include "auth/user.h"
 #include "base/kunit.h"
+#include "broker/cluster.h"
 
 struct kbr_identity *kbr_identity_alloc(const char *principal, const char *host)
 {
@@ -233,4 +237,90 @@ bool kbr_client_may_be_idempotent(const struct kbr_client *client)
 	       kbr_acl_allows_some(client->broker, &ask) ||
 	       /* once more, to report the refusal */
 	       kbr_client_asks_cluster(client, KBR_ACL_IDEMPOTENT_WRITE);
+}
+
+/* ---- processes ---- */
+
+/*
+ * Does an ACL deny it to a principal that is mapped to the user of @cred, or to all principals? The
+ * process has no address, so only ACLs for all hosts count.
+ */
+static bool kbr_process_is_denied(const struct cred *cred, struct kbr_broker *broker,
+				  enum kbr_acl_operation operation, enum kbr_acl_resource resource,
+				  const struct kbr_str *name)
+{
+	char principal[KBR_ACL_PRINCIPAL_MAX + 1] = KBR_USER_PREFIX;
+	struct kbr_acl_ask ask = {
+		.principal = principal,
+		.host = "",
+		.operation = operation,
+		.resource = resource,
+		.name = *name,
+		.granted = true,
+	};
+	bool mapped = false, same;
+	const struct cred *user;
+
+	if (!kbr_access_uses_acls(broker) || kbr_access_is_root(cred))
+		return false;
+	while ((user = kbr_mapping_next(broker, principal + strlen(KBR_USER_PREFIX)))) {
+		same = uid_eq(user->fsuid, cred->fsuid);
+		put_cred(user);
+		if (same && !kbr_acl_allows(broker, &ask))
+			return true;
+		mapped |= same;
+		cond_resched();
+	}
+	ask.principal = KBR_USER_PREFIX KBR_EVERYTHING;
+	return !mapped && !kbr_acl_allows(broker, &ask);
+}
+
+/* Does @broker use ACLs that its cluster has not sent yet? A cluster of a lower level has none. */
+static bool kbr_access_lacks_acls(struct kbr_broker *broker)
+{
+	return kbr_access_uses_acls(broker) && !READ_ONCE(broker->acls->audit.loaded) &&
+	       (kbr_cluster_is_waiting(broker) || kbr_cluster_level(broker) >= KBR_CLUSTER_ENTRIES);
+}
+
+/* This happens only in the moments after a start, and no single event ends it, so it looks again and again. */
+static int kbr_process_wait_acls(const struct kbr_topic *topic, bool nowait)
+{
+	while (kbr_access_lacks_acls(topic->broker)) {
+		if (kbr_topic_gone(topic))
+			return -ENXIO;
+		if (nowait)
+			return -EAGAIN;
+		if (signal_pending(current))
+			return -ERESTARTSYS;
+		schedule_timeout_interruptible(HZ / 10);
+	}
+	return 0;
+}
+
+int kbr_process_use_topic(const struct cred *cred, const struct kbr_topic *topic, unsigned int what, bool nowait)
+{
+	const struct kbr_str name = { .at = topic->name, .len = strlen(topic->name) };
+	int err = kbr_access_check(topic, cred, what);
+
+	if (!err && !kbr_access_is_root(cred)) {
+		err = kbr_process_wait_acls(topic, nowait);
+		if (err)
+			return err;
+		if (((what & KBR_MAY_CONSUME) &&
+		     kbr_process_is_denied(cred, topic->broker, KBR_ACL_READ, KBR_ACL_TOPIC, &name)) ||
+		    ((what & KBR_MAY_PRODUCE) &&
+		     kbr_process_is_denied(cred, topic->broker, KBR_ACL_WRITE, KBR_ACL_TOPIC, &name)))
+			err = -EACCES;
+	}
+	if (err)
+		kbr_audit_note_open(topic, what);
+	return err;
+}
+
+bool kbr_process_may_group(const struct cred *cred, struct kbr_broker *broker, const struct kbr_str *name)
+{
+	if (!kbr_process_is_denied(cred, broker, KBR_ACL_READ, KBR_ACL_GROUP, name))
+		return true;
+	kbr_audit_note_join(broker, name);
+	return false;
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * What a client of the network may do. All handlers of requests ask here, and here alone ACLs and
- * the owner, group and mode of topics meet: Documentation/security.rst has the table.
+ * What a client of the network or a process may do. All handlers of requests and the devices ask here,
+ * and here alone ACLs and the owner, group and mode of topics meet: Documentation/security.rst has the table.
  *
  * Connections remember what they were allowed to do with topics: server/permit.c.
  */
@@ -105,5 +105,16 @@ bool kbr_client_may_txn(const struct kbr_client *client, const struct kbr_str *n
 			enum kbr_acl_operation operation);
 /** kbr_client_may_be_idempotent() - may it get a producer id without a transactional id? */
 bool kbr_client_may_be_idempotent(const struct kbr_client *client);
+
+/**
+ * kbr_process_use_topic() - may a process with @cred open a device of @topic for @what? KBR_MAY_*
+ * @nowait: do not wait for the ACLs, which a broker of a cluster gets after its start
+ *
+ * The mode must allow it, and no ACL deny it. A refusal is reported to the audit trail.
+ * Return: 0; -EACCES; -EROFS produce to an internal topic; -EAGAIN; -ERESTARTSYS; -ENXIO the topic is gone.
+ */
+int kbr_process_use_topic(const struct cred *cred, const struct kbr_topic *topic, unsigned int what, bool nowait);
+/** kbr_process_may_group() - may it join the group @name with a device that it has open? Reports a refusal, too */
+bool kbr_process_may_group(const struct cred *cred, struct kbr_broker *broker, const struct kbr_str *name);
 
 #endif /* _KBR_AUTH_ACCESS_H */

@@ -278,6 +278,15 @@ void kbr_audit_note_open(const struct kbr_topic *topic, unsigned int what)
 	kbr_audit_add(topic->broker, &note);
 }
 
+void kbr_audit_note_join(struct kbr_broker *broker, const struct kbr_str *name)
+{
+	struct kbr_audit_note note = { .kind = KBROKER_AUDIT_KIND_OPEN_REFUSAL, .process = true };
+
+	kbr_audit_describe(&note, "read", "group", "");
+	note.text[KBR_AUDIT_NAME] = *name;
+	kbr_audit_add(broker, &note);
+}
+
 void kbr_audit_note_login(struct kbr_broker *broker, const char *user, const struct sockaddr_storage *peer,
 			  const char *mechanism)
 {

@@ -110,6 +110,8 @@ void kbr_audit_note_refusal(struct kbr_broker *broker, const char *user, const s
 			    const struct kbr_str *name);
 /** kbr_audit_note_open() - the calling process was refused to open a device of @topic for @what: KBR_MAY_* */
 void kbr_audit_note_open(const struct kbr_topic *topic, unsigned int what);
+/** kbr_audit_note_join() - the calling process was refused to join the consumer group @name */
+void kbr_audit_note_join(struct kbr_broker *broker, const struct kbr_str *name);
 /**
  * kbr_audit_note_login() - a client at @peer has failed to authenticate
  * @user: who it claimed to be; NULL or "": not known

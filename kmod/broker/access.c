@@ -10,7 +10,7 @@
 #include "base/kunit.h"
 #include "broker/access.h"
 
-static bool kbr_access_is_root(const struct cred *cred)
+bool kbr_access_is_root(const struct cred *cred)
 {
 	return cred->user_ns == &init_user_ns && cap_raised(cred->cap_effective, CAP_DAC_OVERRIDE);
 }

@@ -13,10 +13,12 @@
 #define KBR_MAY_PRODUCE	0x2
 #define KBR_MAY_LOOK	0x4	/* see how far it is written: as consume, but a right of its own in ACLs */
 
+/** kbr_access_is_root() - has @cred CAP_DAC_OVERRIDE in the initial user namespace? */
+bool kbr_access_is_root(const struct cred *cred);
 /**
  * kbr_access_check() - may @cred do @what with @topic?
  *
- * Root by CAP_DAC_OVERRIDE in the initial user namespace. Internal topics
+ * Root may, whatever the mode. Internal topics
  * (kbr_topic_name_internal()): only root can read them, and nobody can write to them.
  * Return: 0; -EACCES; -EROFS produce to an internal topic.
  */

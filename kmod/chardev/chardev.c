@@ -17,9 +17,8 @@
 #include <linux/slab.h>
 #include <linux/splice.h>
 
-#include "auth/audit.h"
+#include "auth/access.h"
 #include "base/kunit.h"
-#include "broker/access.h"
 #include "broker/broker.h"
 #include "broker/node.h"
 #include "broker/replica.h"
@@ -48,23 +47,22 @@ static void kbr_open_free(struct kbr_open *open)
 static int kbr_open_check_access(const struct kbr_topic *topic, const struct file *file)
 {
 	unsigned int what = 0;
-	int err;
 
 	if (file->f_mode & FMODE_READ)
 		what |= KBR_MAY_CONSUME;
 	if (file->f_mode & FMODE_WRITE)
 		what |= KBR_MAY_PRODUCE;
-	err = kbr_access_check(topic, file->f_cred, what);
-	if (err)
-		kbr_audit_note_open(topic, what);
-	return err;
+	return kbr_process_use_topic(file->f_cred, topic, what, file->f_flags & O_NONBLOCK);
 }
 
-static int kbr_open_join(struct kbr_open *open, struct kbr_node *node)
+static int kbr_open_join(struct kbr_open *open, struct kbr_node *node, const struct cred *cred)
 {
 	const struct kbr_str name = { .at = node->group->name, .len = node->group->len };
-	int err = kbr_member_join(open, node->group, &name);
+	int err;
 
+	if (!kbr_process_may_group(cred, node->topic->broker, &name))
+		return -EACCES;
+	err = kbr_member_join(open, node->group, &name);
 	if (!err)
 		node->group = NULL;	/* taken over */
 	return err;
@@ -108,7 +106,7 @@ static int kbr_chardev_open(struct inode *inode, struct file *file)
 		goto out_put;
 	}
 	if (node.group) {
-		err = kbr_open_join(open, &node);
+		err = kbr_open_join(open, &node, file->f_cred);
 		if (err) {
 			kbr_handle_del(&open->handle);
 			kbr_open_free(open);

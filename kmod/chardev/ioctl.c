@@ -9,6 +9,7 @@
 #include <linux/string.h>
 #include <linux/uaccess.h>
 
+#include "auth/access.h"
 #include "broker/replica.h"
 #include "chardev/open.h"
 
@@ -377,7 +378,8 @@ static long kbr_ioctl_join_group(struct file *file, void __user *arg)
 	if (IS_ERR(name.at))
 		return PTR_ERR(name.at);
 	name.len = group.len;
-	ret = kbr_member_join(open, NULL, &name);
+	ret = kbr_process_may_group(file->f_cred, kbr_open_topic(open)->broker, &name) ?
+	      kbr_member_join(open, NULL, &name) : -EACCES;
 	kfree(name.at);
 	return ret;
 }

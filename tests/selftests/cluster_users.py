@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """Users, quotas and ACLs of a cluster: made at any broker, known to all of them, also after one was away."""
+import errno
+import os
 import subprocess
 
 from cluster_nodes import METADATA, run, whole
-from device_lib import batch, equal, say, wait_for
+from device_lib import Thread, batch, equal, opens_as, say, wait_for
 from listener_client import Connection, array
 from sasl_lib import authenticate, handshake, salt, served, try_login
 
@@ -31,8 +33,8 @@ def all_serve(nodes, name, password):
     return wait_for(lambda: not any(try_login(at(node), name, password) for node in nodes))
 
 
-def restart(node):
-    node.stop_broker()
+def restart(node, *options):
+    node.stop_broker(*options)
     node.start_broker()
     listen(node)
 
@@ -42,6 +44,20 @@ def may_write(node, name, password):
     client = Connection(at(node))
     authenticate(client, name, password)
     return client.produce("t", 0, batch())[0] != DENIED
+
+
+def devices(node):
+    path = f"/dev/{node.name}/t/0"
+    node.run("topic", "alter", "t", "--mode", "0644")
+    node.run("acl", "add", "*", "read", "topic:t", "--deny")
+    say(wait_for(lambda: opens_as(4003, path) == errno.EACCES), "N7b: a denial counts at devices")
+    node.kill_daemon()
+    restart(node, "--now")
+    equal("a broker that has no ACLs yet opens them for root alone", [opens_as(uid, path, os.O_NONBLOCK) for uid in (4003, 0)], [errno.EAGAIN, 0])
+    opener = Thread(opens_as, 4003, path)
+    node.start_daemon()
+    equal("others wait for the ACLs", opener.result(), errno.EACCES)
+    node.run("acl", "remove", "*", "read", "topic:t", "--deny")
 
 
 def acls(nodes):
@@ -55,6 +71,7 @@ def acls(nodes):
     say(wait_for(lambda: not try_login(at(nodes[2]), "alice", "changed")) and may_write(nodes[2], "alice", "changed"),
         "also at one that starts again")
     equal("all list the same", len({node.run("acl", "list") for node in nodes}), 1)
+    devices(nodes[2])
     nodes[2].run("acl", "remove", "alice")
     say(wait_for(lambda: not any(may_write(node, "alice", "changed") for node in nodes)), "until all of a user's ACLs are removed")
     nodes[0].run("broker", "alter", "--all-brokers", "--delete-config", "authorizer.class.name")
@@ -75,6 +92,7 @@ def required(nodes):
         "until authentication is required")
     restart(nodes[2])
     say(all_serve(nodes, "carol", "third"), "a broker still starts with it, and users are served")
+    say(wait_for(lambda: len(nodes[0].alive()) == 3), "it is active again")
     nodes[0].run("topic", "create", "copied", "--replication-factor", "3", "--config", "min.insync.replicas=3")
 
     def is_stored(node):

@@ -226,6 +226,23 @@ def last_write(fd):
     return struct.unpack("=iIqq", fcntl.ioctl(fd, LAST_WRITE, bytes(24)))
 
 
+def opens_as(uid, path, flags=os.O_RDONLY, group=None):
+    """The errno with which the user @uid fails to open a device, or then to join @group; 0: it does not fail."""
+    pid = os.fork()
+    if not pid:
+        try:
+            os.setgroups([])
+            os.setgid(uid)
+            os.setuid(uid)
+            fd = os.open(path, flags)
+            if group:
+                join_group(fd, group)
+        except OSError as error:
+            os._exit(error.errno)
+        os._exit(0)
+    return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
+
+
 def join_group(fd, name, flags=0, length=None):
     memory = ctypes.create_string_buffer(name, max(len(name), 1))
     fcntl.ioctl(fd, JOIN_GROUP, struct.pack("=QII", ctypes.addressof(memory), len(name) if length is None else length, flags))

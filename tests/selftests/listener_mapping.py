@@ -4,12 +4,13 @@
 """Principals that act as Unix users: the command, modes with and without ACLs, changes that open
 connections follow, and what a restart keeps.
 """
+import errno
 import json
 import os
 import struct
 import subprocess
 
-from device_lib import DEV, DIR, equal, kbroker, run, say, wait_for
+from device_lib import DEV, DIR, equal, kbroker, opens_as, run, say, wait_for
 from listener_client import Connection, array, string
 from sasl_lib import authenticate, produced
 from tls_lib import HOST, Client, Daemon, certificate, clean_up, context, listen, make_certificates, path
@@ -90,7 +91,31 @@ def with_acls(alice, carol):
     equal("another mode reaches an open connection", rights(alice, "shared"), "-w")
     kbroker("acl", "add", "alice", "read", "topic:own", "--deny")
     equal("an ACL that denies overrides the mode", rights(alice, "own"), "-w")
+    devices()
     kbroker("broker", "alter", "--delete-config", AUTHORIZER)
+    equal("without the authorizer it does not count at devices", opens_as(4001, f"{DEV}/own/0"), 0)
+
+
+def devices():
+    def opens(uid, name):
+        return "".join("-" if opens_as(uid, f"{DEV}/{name}/0", flags) else letter for letter, flags in (("r", os.O_RDONLY), ("w", os.O_WRONLY)))
+
+    equal("N7b: also at the devices", (opens(4001, "own"), opens_as(4001, f"{DEV}/own/0", os.O_RDWR)), ("-w", errno.EACCES))
+    status, out = outcome("consume", "own", user=4001, group=4001)
+    say(status == 1 and "an ACL denies it" in out, "the command says why", out)
+    equal("an ACL that allows opens none", opens(4001, "shared"), "--")
+    kbroker("topic", "create", "public", "--mode", "0666")
+    kbroker("acl", "add", "alice", "write", "topic:pub*", "--deny", "--host", "127.0.0.1")
+    equal("no ACL is needed, and one for an address does not count", (opens(4001, "public"), opens(4003, "public")), ("rw", "rw"))
+    kbroker("acl", "add", "*", "write", "topic:pub*", "--deny")
+    equal("a denial to everybody binds all but root", [opens(uid, "public") for uid in (4001, 4003, 0)], ["r-", "r-", "rw"])
+    kbroker("broker", "alter", "--config", "super.users=User:alice")
+    equal("and the users of super users", [opens(uid, "public") for uid in (4001, 4003)], ["rw", "r-"])
+    kbroker("broker", "alter", "--delete-config", "super.users")
+    kbroker("acl", "add", "alice", "read", "group:billing", "--deny")
+    equal("a group is denied, by path and by ioctl, and only that one and to that user",
+          [opens_as(4001, f"{DEV}/public/@billing"), opens_as(4001, f"{DEV}/public/all", group=b"billing"),
+           opens_as(4001, f"{DEV}/public/@other"), opens_as(4003, f"{DEV}/public/@billing")], [errno.EACCES, errno.EACCES, 0, 0])
 
 
 def restart():

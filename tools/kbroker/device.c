@@ -129,6 +129,9 @@ static int no_access(const char *path, const char *topic, bool writing)
 
 	if (stat(path, &st))
 		return kb_fail(EACCES, NULL, "cannot open %s: %s", path, strerror(EACCES));
+	if (!access(path, writing ? W_OK : R_OK))
+		return kb_fail(EACCES, "its mode allows that, but an ACL denies it: see 'kbroker acl list'",
+			       "cannot %s topic %s: permission denied", writing ? "produce to" : "consume from", topic);
 	pw = getpwuid(st.st_uid);
 	gr = getgrgid(st.st_gid);
 	hint = kb_asprintf("it is owned by %s:%s with mode %04o; 'kbroker topic alter %s' changes that",
