@@ -58,6 +58,8 @@ MODULE_PARM_DESC(sim_search, "in how many seeds the cluster simulation must find
 
 /* Rounds in which a cluster without faults must come to rest */
 #define SIM_CALM_ROUNDS	100
+/* So many seeds have clusters of all kinds */
+#define SIM_MANY_SEEDS	100
 
 static const char sim_stuck[] = "the cluster does not come back";
 static const char sim_open[] = "a transaction never ends";
@@ -521,6 +523,9 @@ static void sim_test_seeds(struct kunit *test)
 	KUNIT_EXPECT_GT(test, acks, n);
 	KUNIT_EXPECT_GT(test, elections, n);
 	KUNIT_EXPECT_TRUE(test, sim_all_txns || cleaned > n / 4);
+	/* Few seeds may have no cluster with transactions; sim_test_txns() has some in any case. */
+	if (n < SIM_MANY_SEEDS)
+		return;
 	KUNIT_EXPECT_GT(test, txns.committed, n / 4);
 	KUNIT_EXPECT_GT(test, txns.aborted, n / 20);
 	KUNIT_EXPECT_GE(test, txns.cuts, n / 20);
@@ -534,6 +539,26 @@ static void sim_test_again(struct kunit *test)
 	for (seed = 1000; seed < 1002; seed++)
 		KUNIT_EXPECT_EQ(test, sim_run(test, seed, SIM_BUG_NONE, SIM_BUG_NONE, false).hash,
 				sim_run(test, seed, SIM_BUG_NONE, SIM_BUG_NONE, false).hash);
+}
+
+/* So does one with transactions, in which some are committed, some aborted, and the power fails within commits. */
+static void sim_test_txns(struct kunit *test)
+{
+	struct sim_txn_counts txns = {};
+	struct sim_result result;
+	u64 seed;
+
+	for (seed = 1; seed <= 2; seed++) {
+		result = sim_run(test, seed, SIM_BUG_NONE, SIM_BUG_ABORTS, false);
+		KUNIT_EXPECT_NULL(test, result.what);
+		KUNIT_EXPECT_EQ(test, result.hash, sim_run(test, seed, SIM_BUG_NONE, SIM_BUG_ABORTS, false).hash);
+		txns.committed += result.txns.committed;
+		txns.aborted += result.txns.aborted;
+		txns.cuts += result.txns.cuts;
+	}
+	KUNIT_EXPECT_GT(test, txns.committed, 2U);
+	KUNIT_EXPECT_GT(test, txns.aborted, 0U);
+	KUNIT_EXPECT_GT(test, txns.cuts, 0U);
 }
 
 /* The simulation is not blind: with that bug something acknowledged or seen is lost before long. */
@@ -654,6 +679,7 @@ static void sim_test_aborts(struct kunit *test)
 static struct kunit_case sim_cases[] = {
 	KUNIT_CASE_SLOW(sim_test_seeds),
 	KUNIT_CASE(sim_test_again),
+	KUNIT_CASE_SLOW(sim_test_txns),
 	KUNIT_CASE_SLOW(sim_test_unsynced),
 	KUNIT_CASE_SLOW(sim_test_truncate),
 	KUNIT_CASE_SLOW(sim_test_stale_epoch),
