@@ -23,8 +23,8 @@ from verify import MOUNT, build
 
 BROKER = os.path.join(MOUNT, "broker")
 SWAP = "with files named .swap"
-# in which a fault is planted, until it is found
-CONTROL_STATES = 10
+# in which a fault is planted, until it is found: from all of the run, since neighbours have the same records
+CONTROL_STATES = 30
 FILLER = b"filler"
 # two of them do not fit into one segment
 FILLER_BATCH = compacted.batch([(FILLER, bytes(history.SEGMENT_BYTES // 2))])
@@ -122,7 +122,7 @@ def early_checkpoint():
 
 def control(share, seed, states, plant, words):
     """The first sentence with these words that a planted fault causes"""
-    for state in states[:CONTROL_STATES]:
+    for state in states[::max(1, len(states) // CONTROL_STATES)]:
         with mounted(share, state):
             found = [sentence for sentence in check(seed, state) if words in sentence] if plant() else []
         if found:
