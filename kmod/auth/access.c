@@ -283,13 +283,11 @@ static bool kbr_access_lacks_acls(struct kbr_broker *broker)
 }
 
 /* This happens only in the moments after a start, and no single event ends it, so it looks again and again. */
-static int kbr_process_wait_acls(const struct kbr_topic *topic, bool nowait)
+static int kbr_process_wait_acls(const struct kbr_topic *topic)
 {
 	while (kbr_access_lacks_acls(topic->broker)) {
 		if (kbr_topic_gone(topic))
 			return -ENXIO;
-		if (nowait)
-			return -EAGAIN;
 		if (signal_pending(current))
 			return -ERESTARTSYS;
 		schedule_timeout_interruptible(HZ / 10);
@@ -297,13 +295,13 @@ static int kbr_process_wait_acls(const struct kbr_topic *topic, bool nowait)
 	return 0;
 }
 
-int kbr_process_use_topic(const struct cred *cred, const struct kbr_topic *topic, unsigned int what, bool nowait)
+int kbr_process_use_topic(const struct cred *cred, const struct kbr_topic *topic, unsigned int what)
 {
 	const struct kbr_str name = { .at = topic->name, .len = strlen(topic->name) };
 	int err = kbr_access_check(topic, cred, what);
 
 	if (!err && !kbr_access_is_root(cred)) {
-		err = kbr_process_wait_acls(topic, nowait);
+		err = kbr_process_wait_acls(topic);
 		if (err)
 			return err;
 		if (((what & KBR_MAY_CONSUME) &&

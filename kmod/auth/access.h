@@ -108,12 +108,12 @@ bool kbr_client_may_be_idempotent(const struct kbr_client *client);
 
 /**
  * kbr_process_use_topic() - may a process with @cred open a device of @topic for @what? KBR_MAY_*
- * @nowait: do not wait for the ACLs, which a broker of a cluster gets after its start
  *
- * The mode must allow it, and no ACL deny it. A refusal is reported to the audit trail.
- * Return: 0; -EACCES; -EROFS produce to an internal topic; -EAGAIN; -ERESTARTSYS; -ENXIO the topic is gone.
+ * The mode must allow it, and no ACL deny it. A refusal is reported to the audit trail. Waits for
+ * the ACLs, which a broker of a cluster gets after its start.
+ * Return: 0; -EACCES; -EROFS produce to an internal topic; -ERESTARTSYS; -ENXIO the topic is gone.
  */
-int kbr_process_use_topic(const struct cred *cred, const struct kbr_topic *topic, unsigned int what, bool nowait);
+int kbr_process_use_topic(const struct cred *cred, const struct kbr_topic *topic, unsigned int what);
 /** kbr_process_may_group() - may it join the group @name with a device that it has open? Reports a refusal, too */
 bool kbr_process_may_group(const struct cred *cred, struct kbr_broker *broker, const struct kbr_str *name);
 

@@ -52,7 +52,7 @@ static int kbr_open_check_access(const struct kbr_topic *topic, const struct fil
 		what |= KBR_MAY_CONSUME;
 	if (file->f_mode & FMODE_WRITE)
 		what |= KBR_MAY_PRODUCE;
-	return kbr_process_use_topic(file->f_cred, topic, what, file->f_flags & O_NONBLOCK);
+	return kbr_process_use_topic(file->f_cred, topic, what);
 }
 
 static int kbr_open_join(struct kbr_open *open, struct kbr_node *node, const struct cred *cred)

@@ -53,10 +53,11 @@ def devices(node):
     say(wait_for(lambda: opens_as(4003, path) == errno.EACCES), "N7b: a denial counts at devices")
     node.kill_daemon()
     restart(node, "--now")
-    equal("a broker that has no ACLs yet opens them for root alone", [opens_as(uid, path, os.O_NONBLOCK) for uid in (4003, 0)], [errno.EAGAIN, 0])
-    opener = Thread(opens_as, 4003, path)
+    opener = Thread(opens_as, 4003, path, os.O_NONBLOCK)
+    equal("a broker that has no ACLs yet opens them for root", opens_as(0, path), 0)
+    say(opener.sleeps() and opener.is_alive(), "others wait")
     node.start_daemon()
-    equal("others wait for the ACLs", opener.result(), errno.EACCES)
+    equal("until the ACLs decide", opener.result(), errno.EACCES)
     node.run("acl", "remove", "*", "read", "topic:t", "--deny")
 
 
