@@ -76,6 +76,9 @@ def compact(partition):
 
 def recover(seed, state, number):
     """What is wrong with the mounted state. Partition NUMBER is compacted further."""
+    # The time of this file tells how long the broker was off. After more than a minute it would keep tombstones longer.
+    with contextlib.suppress(FileNotFoundError):
+        os.utime(f"{BROKER}/recovery-point-offset-checkpoint")
     compacted.start(BROKER, "log.cleaner.enable=false")
     try:
         wrong = [f"{path} is left" for path in files("*.swap") + files("*.cleaned")]
