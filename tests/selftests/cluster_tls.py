@@ -100,7 +100,9 @@ def failures(nodes, producer):
     say(whole(nodes, "t"), "it comes back")
     leader.stop_broker()
     leader.start_broker()
-    say(whole(nodes, "t") and all_encrypted(nodes) and not answers_plain_broker(leader), "a broker that starts again requires TLS")
+    # libraft closes a daemon's broken connection to another one only when it next has a message for it
+    say(whole(nodes, "t") and all_encrypted(nodes, dead=2), "a broker starts again, and its connections are encrypted")
+    say(not answers_plain_broker(leader), "it requires TLS")
 
 
 def strangers(nodes, producer):

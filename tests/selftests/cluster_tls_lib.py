@@ -59,8 +59,9 @@ def sockets(node):
     return encrypted, total - encrypted
 
 
-def all_encrypted(nodes):
-    return wait_for(lambda: all(encrypted and not plain for encrypted, plain in map(sockets, nodes)))
+def all_encrypted(nodes, dead=0):
+    """@dead: sockets that a node may keep after a failure has ended their connection; the kernel counts them as encrypted"""
+    return wait_for(lambda: all(encrypted and -dead <= plain <= 0 for encrypted, plain in map(sockets, nodes)))
 
 
 def logs(node, pattern):
