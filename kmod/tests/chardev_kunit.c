@@ -13,6 +13,7 @@
 #include "broker_test.h"
 #include "chardev/async.h"
 #include "chardev/open.h"
+#include "ops/broker_ops.h"
 
 #define KBR_CHARDEV_TEST_BUF	4096
 
