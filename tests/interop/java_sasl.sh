@@ -22,7 +22,7 @@ check_equal "it authenticates with SCRAM-SHA-512" "$(login SCRAM-SHA-512 alice s
 check "and hears why a wrong password fails" grep -q "^SaslAuthenticationException: Authentication failed.*invalid credentials" \
 	<(login SCRAM-SHA-256 alice wrong topics)
 check_equal "it creates a user" "$(login SCRAM-SHA-256 alice secret password bob hidden)" "done"
-check "and sees it" grep -q "name=bob.*SCRAM_SHA_512.*iterations=8192" <(login SCRAM-SHA-512 bob hidden users)
+check "and sees it" grep -q "name='bob'.*SCRAM_SHA_512.*iterations=8192" <(login SCRAM-SHA-512 bob hidden users)
 kbroker broker alter --config connections.max.reauth.ms=1000
 check_equal "it authenticates again while it works" "$(login SCRAM-SHA-512 bob hidden t 200)" "200 records"
 check_equal "it removes a user" "$(login SCRAM-SHA-256 alice secret remove bob)" "done"
