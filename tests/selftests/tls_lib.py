@@ -11,6 +11,7 @@ import signal
 import ssl
 import subprocess
 import tempfile
+import time
 
 from device_lib import kbroker, wait_for
 from listener_client import Connection
@@ -52,12 +53,21 @@ def authority(name):
             "-extensions", "ca", "-out", f"{name}.pem")
 
 
+def validity(days):
+    """OpenSSL 3.0 has only -days, and 3.5 refuses a negative number for it."""
+    if days >= 0 or "-not_after" not in subprocess.run(("openssl", "x509", "-help"), stderr=subprocess.STDOUT,
+                                                       stdout=subprocess.PIPE, text=True, check=False).stdout:
+        return "-days", str(days)
+    begin, end = (time.strftime("%Y%m%d%H%M%SZ", time.gmtime(time.time() + each * 86400)) for each in (days - 1, days))
+    return "-not_before", begin, "-not_after", end
+
+
 def certificate(name, kind, issuer="ca", subject=None, days=30):
     """NAME.pem and NAME.key; one that is valid for -1 days has expired."""
     make_key(name)
     openssl("req", "-new", "-key", f"{name}.key", "-subj", subject or f"/CN={name}", "-config", "config", "-out", f"{name}.csr")
     openssl("x509", "-req", "-in", f"{name}.csr", "-CA", f"{issuer}.pem", "-CAkey", f"{issuer}.key", "-CAcreateserial",
-            "-extfile", "config", "-extensions", kind, "-days", str(days), "-out", f"{name}.pem")
+            "-extfile", "config", "-extensions", kind, *validity(days), "-out", f"{name}.pem")
 
 
 def make_certificates():
