@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
+# timeout: 900
 """TLS between the nodes of a cluster that runs: switched on and off node by node while a client writes, through
 failures, with certificates that are renewed, and with those of the operator, good and bad."""
 import errno

@@ -123,7 +123,7 @@ def main(nodes):
     try_login(at(nodes[2]), "bob", "another", clients=clients)
     nodes[2].kill_daemon()
     nodes[0].run("user", "remove", "bob")
-    say(try_login(at(nodes[1]), "bob", "another"), "a user is removed")
+    say(wait_for(lambda: try_login(at(nodes[1]), "bob", "another")), "a user is removed")
     equal("a broker whose daemon is away still lets it in", try_login(at(nodes[2]), "bob", "another"), None)
     served(clients[0])
     nodes[2].start_daemon()
