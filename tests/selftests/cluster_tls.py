@@ -6,6 +6,7 @@ failures, with certificates that are renewed, and with those of the operator, go
 import errno
 import os
 import random
+import resource
 import shutil
 import socket
 import ssl
@@ -116,6 +117,8 @@ def strangers(nodes, producer):
     except ssl.SSLWantReadError:
         pass
     hello, rng, stalled = outgoing.read(), random.Random(1), []
+    # A connection for each byte: the ClientHello of OpenSSL 3.5 has more than the usual limit of open files.
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     for length in range(len(hello) + 1):
         stalled.append(socket.create_connection(address))
         stalled[-1].sendall(hello[:length] + (rng.randbytes(40) if length % 5 == 4 else b""))
