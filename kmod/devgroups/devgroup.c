@@ -9,6 +9,7 @@
 #include "base/kunit.h"
 #include "devgroups/devgroup.h"
 #include "devgroups/devgroup_lead.h"
+#include "groups/group_offsets.h"
 #include "kbr_workqueue.h"
 
 /*
@@ -63,6 +64,32 @@ void kbr_devgroup_part_claim(struct kbr_devgroup_part *sp, struct kbr_devgroup_m
 	member->generation++;
 }
 
+/* What the group has committed, -1 nothing. With the group's lock. */
+static s64 kbr_devgroup_part_committed(const struct kbr_devgroup_part *sp)
+{
+	const struct kbr_str topic = { .at = sp->dg->topic->name, .len = strlen(sp->dg->topic->name) };
+	struct kbr_group_offset found;
+
+	return kbr_group_offset_locked(sp->dg->group, &topic, sp->part->index, &found) ? found.offset : -1;
+}
+
+void kbr_devgroup_part_load_locked(struct kbr_devgroup_part *sp)
+{
+	sp->stored = kbr_devgroup_part_committed(sp);
+	WRITE_ONCE(sp->counted, sp->stored);
+}
+
+/* May clients have the partitions that it does not know yet? */
+static bool kbr_devgroup_has_clients(struct kbr_devgroup *dg)
+{
+	if (dg->group) {
+		kbr_group_lock(dg->group);
+		dg->sharing |= !!dg->seat.member;
+		kbr_group_unlock(dg->group);
+	}
+	return dg->sharing;
+}
+
 static struct kbr_devgroup_part *kbr_devgroup_part_alloc(struct kbr_devgroup *dg,
 							 unsigned int index)
 {
@@ -75,7 +102,7 @@ static struct kbr_devgroup_part *kbr_devgroup_part_alloc(struct kbr_devgroup *dg
 	INIT_LIST_HEAD(&sp->given);
 	sp->next = -1;
 	sp->counted = -1;
-	sp->written = -1;
+	sp->stored = -1;
 	init_waitqueue_func_entry(&sp->wait, kbr_devgroup_part_wake);
 	add_wait_queue(&sp->part->wait, &sp->wait);
 	return sp;
@@ -92,9 +119,11 @@ int kbr_devgroup_grow(struct kbr_devgroup *dg)
 {
 	unsigned int count = kbr_topic_partitions(dg->topic), i;
 	struct kbr_devgroup_part **parts;
+	bool clients;
 
 	if (count == dg->count)
 		return 0;
+	clients = kbr_devgroup_has_clients(dg);
 	parts = kvcalloc(count, sizeof(*parts), GFP_KERNEL_ACCOUNT);
 	if (!parts)
 		return -ENOMEM;
@@ -104,6 +133,7 @@ int kbr_devgroup_grow(struct kbr_devgroup *dg)
 		parts[i] = kbr_devgroup_part_alloc(dg, i);
 		if (!parts[i])
 			break;
+		parts[i]->share = clients ? KBR_SEAT_THEIRS : KBR_SEAT_OURS;
 	}
 	if (i == dg->count) {
 		kvfree(parts);
@@ -154,7 +184,9 @@ KBR_EXPORT_IF_KUNIT(kbr_devgroup_free);
 /* Is there @sp to be shared out? */
 static bool kbr_devgroup_offers(const struct kbr_devgroup *dg, const struct kbr_devgroup_part *sp)
 {
-	return likely(!dg->mirror) || (sp->grant && !sp->wanted && !sp->let_go);
+	if (likely(!dg->mirror))
+		return sp->share == KBR_SEAT_OURS;
+	return sp->grant && !sp->wanted && !sp->let_go;
 }
 
 /* Is it of any use to its owner? */
@@ -285,6 +317,7 @@ static void kbr_devgroup_plan(struct kbr_devgroup *dg)
 	unsigned int present, count, cost, i;
 
 	present = kbr_devgroup_count_members(dg, &count);
+	WRITE_ONCE(dg->seat.devices, present);
 	if (!present || (dg->lead && kbr_devgroup_lead_waits(dg)))
 		return;
 	kbr_devgroup_set_quotas(dg, present, count);
@@ -362,7 +395,7 @@ static void kbr_devgroup_settle(struct kbr_devgroup *dg)
 	for (i = 0; i < dg->count; i++)
 		if (dg->parts[i]->target != dg->parts[i]->owner)
 			kbr_devgroup_move(dg->parts[i]);
-	if (unlikely(dg->settled))
+	if (dg->settled)
 		dg->settled(dg);
 	list_for_each_entry(member, &dg->members, node) {
 		if (!member->notify)
@@ -646,8 +679,13 @@ s64 kbr_devgroup_counted(struct kbr_devgroup *dg, unsigned int index)
 	mutex_lock(&dg->lock);
 	if (index < dg->count)
 		sp = dg->parts[index];
-	mutex_unlock(&dg->lock);
 	counted = sp ? READ_ONCE(sp->counted) : -1;
+	if (sp && sp->share == KBR_SEAT_THEIRS) {
+		kbr_group_lock(dg->group);
+		counted = kbr_devgroup_part_committed(sp);
+		kbr_group_unlock(dg->group);
+	}
+	mutex_unlock(&dg->lock);
 	if (counted < 0)
 		counted = kbr_log_start(&kbr_topic_partition(dg->topic, index)->log);
 	return counted;

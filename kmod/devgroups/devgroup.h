@@ -12,6 +12,9 @@
  * then it moves when that is over. A member that leaves gives up all its
  * partitions, and its successors read again what it was given and did not count.
  *
+ * If the group has Kafka clients, too, only some of the partitions are the device
+ * group's to divide; see devgroup_share.c.
+ *
  * Locks, outer to inner: kbr_devgroup.commit_lock (mutex: commits reach the group in
  * order), kbr_devgroup.lock (mutex: members and the plan for the partitions),
  * kbr_group.lock, kbr_devgroup_member.lock (spinlock), kbr_partition.wait. A read
@@ -40,6 +43,7 @@
 
 #include "broker/topic.h"
 #include "codec/wire.h"
+#include "groups/group_seat.h"
 
 struct kbr_group;
 struct kbr_devgroup;
@@ -61,7 +65,8 @@ struct kbr_devgroup_mirror;
  * @next: offset of the next record to be given (the owner, inside a read)
  * @counted: offset up to which it was consumed, -1 not begun (owner's lock;
  *	READ_ONCE)
- * @written: what was handed to the group's log last (commit_lock)
+ * @stored: the last position that is known to be on disk (commit_lock)
+ * @share: enum kbr_seat_share (changed under commit_lock and kbr_devgroup.lock)
  * @dirty: in kbr_devgroup.dirty
  * @flags: KBR_DEVGROUP_PART_*
  * @grant: cluster: the coordinator's word by which the node has it, 0 it has not
@@ -81,7 +86,8 @@ struct kbr_devgroup_part {
 	struct list_head given;
 	s64 next;
 	s64 counted;
-	s64 written;
+	s64 stored;
+	u8 share;
 	struct llist_node dirty;
 	unsigned long flags;
 	u64 grant;
@@ -161,7 +167,9 @@ struct kbr_devgroup_member {
  * @count: entries of @parts (READ_ONCE)
  * @dirty: parts whose counted position was not handed to the group's log
  * @group: its group, a reference; NULL: positions are not kept
- * @node: in the group's list of device groups (group's lock)
+ * @seat: in that group (group's lock)
+ * @sharing: the group has clients, or some partitions are still theirs (@lock)
+ * @share_ms: how long it last waited for a partition to come or go (@commit_lock)
  * @commit_lock: commits go to the group in the order of what they say
  * @commits: those that are not known to be on disk, oldest first (@commit_lock)
  * @commit: writes what was counted, and looks after @commits; holds a reference
@@ -183,7 +191,9 @@ struct kbr_devgroup {
 	unsigned int count;
 	struct llist_head dirty;
 	struct kbr_group *group;
-	struct list_head node;
+	struct kbr_seat seat;
+	bool sharing;
+	unsigned int share_ms;
 	struct mutex commit_lock;
 	struct list_head commits;
 	struct delayed_work commit;
@@ -307,6 +317,8 @@ struct kbr_devgroup_place {
 int kbr_devgroup_grow(struct kbr_devgroup *dg);
 /** kbr_devgroup_balance() - give each member its part of the partitions; kbr_devgroup.lock held */
 void kbr_devgroup_balance(struct kbr_devgroup *dg);
+/** kbr_devgroup_part_load_locked() - its position is what the group has committed; with all three locks */
+void kbr_devgroup_part_load_locked(struct kbr_devgroup_part *sp);
 /** kbr_devgroup_part_release() - the node that has @sp has let go of it, or has left */
 void kbr_devgroup_part_release(struct kbr_devgroup_part *sp);
 /** kbr_devgroup_part_claim() - a node has @sp by @grant of a coordinator before this one */

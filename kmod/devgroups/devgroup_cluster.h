@@ -97,6 +97,7 @@ struct kbr_devgroup_node {
  * struct kbr_devgroup_lead - of a device group that leads
  * @dg: its device group
  * @epoch: of the coordinator's leadership
+ * @asked: the nodes were asked what they have (kbr_devgroup.commit_lock)
  * @gathering: not all nodes have said what they have (kbr_devgroup.lock)
  * @gather_end: jiffies when that is over
  * @watch: looks after nodes that are lost, and @gather_end; holds a reference on
@@ -111,6 +112,7 @@ struct kbr_devgroup_node {
 struct kbr_devgroup_lead {
 	struct kbr_devgroup *dg;
 	s32 epoch;
+	bool asked;
 	bool gathering;
 	unsigned long gather_end;
 	struct delayed_work watch;

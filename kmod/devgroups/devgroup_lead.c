@@ -8,7 +8,7 @@
 #include "devgroups/devgroup_cluster.h"
 #include "devgroups/devgroup_lead.h"
 #include "devgroups/devgroup_offsets.h"
-#include "groups/group_event.h"
+#include "devgroups/devgroup_share.h"
 #include "groups/group_internal.h"
 
 static struct kbr_devgroup_node *kbr_devgroup_node_of(struct kbr_devgroup_member *member)
@@ -87,11 +87,7 @@ static void kbr_devgroup_lead_count(struct kbr_devgroup *dg, int more)
 	struct kbr_group *group = dg->group;
 
 	kbr_group_lock(group);
-	group->devices += more;
-	group->generation++;
-	kbr_group_changed_locked(group);
-	/* A group that was found with clients in it would not have come so far. */
-	kbr_group_set_kind_locked(group, group->devices ? KBR_GROUP_DEVICE : KBR_GROUP_NONE);
+	kbr_seats_count_locked(group, more);
 	kbr_group_unlock(group);
 }
 
@@ -349,6 +345,7 @@ static void kbr_devgroup_lead_settled(struct kbr_devgroup *dg)
 	list_for_each_entry(member, &dg->members, node)
 		if (member->notify)
 			kbr_devgroup_node_tell(kbr_devgroup_node_of(member));
+	kbr_devgroup_share_settled(dg);
 }
 
 /* NULL on -ENOMEM. Its first reference is that of the device group's list. */
@@ -399,11 +396,12 @@ static void kbr_devgroup_node_take_readers(struct kbr_devgroup_node *node,
 	}
 }
 
-/* It has @sp by the word of an earlier coordinator, and nobody has it by mine. */
+/* It has @sp by the word of an earlier coordinator, and neither a node nor a client has it by mine. */
 static bool kbr_devgroup_node_claim(struct kbr_devgroup_node *node, struct kbr_devgroup_part *sp,
 				    const struct kbr_devgroup_item *item)
 {
-	if (item->grant >> 32 >= node->dg->lead->epoch || sp->moves || item->grant <= sp->grant)
+	if (item->grant >> 32 >= node->dg->lead->epoch || sp->moves || item->grant <= sp->grant ||
+	    sp->share == KBR_SEAT_THEIRS)
 		return false;
 	kbr_devgroup_part_claim(sp, &node->member, item->grant);
 	return true;
@@ -605,7 +603,7 @@ static struct kbr_devgroup *kbr_devgroup_lead_find_locked(struct kbr_group *grou
 {
 	struct kbr_devgroup *dg;
 
-	list_for_each_entry(dg, &group->devgroups, node)
+	list_for_each_entry(dg, &group->seats, seat.node)
 		if (!memcmp(dg->topic->id, id, sizeof(dg->topic->id)) &&
 		    !dg->ended && kref_get_unless_zero(&dg->ref))
 			return dg;
@@ -627,70 +625,64 @@ static struct kbr_topic *kbr_devgroup_find_topic(struct kbr_broker *broker,
 	return NULL;
 }
 
-/* Make one, unless somebody else has; a reference, or NULL and *@code. */
-static struct kbr_devgroup *kbr_devgroup_lead_make(struct kbr_group *group, struct kbr_topic *topic,
-						   s16 *code)
-{
-	struct kbr_groups *groups = group->groups;
-	struct kbr_devgroup *fresh = kbr_devgroup_create(group, topic), *dg;
-	int err;
-
-	*code = KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
-	if (!fresh)
-		return NULL;
-	if (kbr_devgroup_lead_alloc(fresh, READ_ONCE(groups->coord.parts[group->partition].epoch))) {
-		kbr_devgroup_put(fresh);
-		return NULL;
-	}
-	kbr_devgroup_load(fresh);
-	kbr_group_lock(group);
-	/* From here on clients stay out. */
-	err = kbr_group_set_kind_locked(group, KBR_GROUP_DEVICE);
-	dg = err ? NULL : kbr_devgroup_lead_find_locked(group, topic->id);
-	if (!err && !dg) {
-		dg = fresh;
-		list_add_tail(&dg->node, &group->devgroups);
-	}
-	kbr_group_unlock(group);
-	if (dg == fresh)
-		kbr_devgroup_lead_ask(dg);
-	else
-		kbr_devgroup_put(fresh);
-	if (err)
-		*code = err == -EBUSY ? KBR_KAFKA_INCONSISTENT_GROUP_PROTOCOL :
-					KBR_KAFKA_NOT_COORDINATOR;
-	return dg;
-}
-
+/* The one for the topic of @message, made if that has members; a reference, or NULL and *@code. */
 static struct kbr_devgroup *kbr_devgroup_lead_get(struct kbr_group *group,
 						  const struct kbr_devgroup_message *message, s16 *code)
 {
-	struct kbr_devgroup *dg;
+	s32 epoch = READ_ONCE(group->groups->coord.parts[group->partition].epoch);
+	struct kbr_devgroup *dg, *fresh;
 	struct kbr_topic *topic;
 
 	*code = 0;
 	kbr_group_lock(group);
 	dg = kbr_devgroup_lead_find_locked(group, message->topic_id);
-	/* Clients may have come when all had left. */
-	if (dg && message->members && kbr_group_set_kind_locked(group, KBR_GROUP_DEVICE))
-		*code = KBR_KAFKA_INCONSISTENT_GROUP_PROTOCOL;
 	kbr_group_unlock(group);
-	if (*code) {
-		kbr_devgroup_put(dg);
-		return NULL;
-	}
-	if (dg)
-		kbr_devgroup_load(dg);	/* unless there are members */
 	if (dg || !message->members)
 		return dg;
+	*code = KBR_KAFKA_UNKNOWN_TOPIC;
 	topic = kbr_devgroup_find_topic(group->groups->broker, message);
-	if (!topic) {
-		*code = KBR_KAFKA_UNKNOWN_TOPIC;
+	if (!topic)
 		return NULL;
-	}
-	dg = kbr_devgroup_lead_make(group, topic, code);
+	*code = KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+	fresh = kbr_devgroup_create(group, topic);
 	kbr_topic_put(topic);
+	if (!fresh)
+		return NULL;
+	if (!kbr_devgroup_lead_alloc(fresh, epoch)) {
+		kbr_group_lock(group);
+		dg = kbr_devgroup_lead_find_locked(group, message->topic_id);
+		if (!dg) {
+			list_add_tail(&fresh->seat.node, &group->seats);
+			swap(dg, fresh);
+		}
+		kbr_group_unlock(group);
+	}
+	if (fresh)
+		kbr_devgroup_put(fresh);
 	return dg;
+}
+
+/* May a node with @members take part? Kafka's error. commit_lock held. */
+static s16 kbr_devgroup_lead_admit(struct kbr_devgroup *dg, u32 members)
+{
+	int err;
+
+	kbr_devgroup_load(dg);
+	err = members ? kbr_devgroup_share_join(dg, 0) : 0;
+	switch (err) {
+	case 0:
+		break;
+	case -EBUSY:
+		return KBR_KAFKA_INCONSISTENT_GROUP_PROTOCOL;
+	case -ENOMEM:
+		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
+	default:
+		return KBR_KAFKA_NOT_COORDINATOR;
+	}
+	if (!dg->lead->asked)
+		kbr_devgroup_lead_ask(dg);
+	dg->lead->asked = true;
+	return 0;
 }
 
 s16 kbr_devgroup_lead_receive(struct kbr_broker *broker, s32 from, s64 epoch,
@@ -705,7 +697,10 @@ s16 kbr_devgroup_lead_receive(struct kbr_broker *broker, s32 from, s64 epoch,
 		return code == KBR_KAFKA_GROUP_ID_NOT_FOUND ? 0 : code;
 	dg = kbr_devgroup_lead_get(group, message, &code);
 	if (dg) {
-		code = kbr_devgroup_lead_take(dg, from, epoch, message, r);
+		mutex_lock(&dg->commit_lock);
+		code = kbr_devgroup_lead_admit(dg, message->members) ?:
+		       kbr_devgroup_lead_take(dg, from, epoch, message, r);
+		mutex_unlock(&dg->commit_lock);
 		kbr_devgroup_put(dg);
 	}
 	kbr_group_put(group);

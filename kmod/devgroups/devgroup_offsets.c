@@ -23,7 +23,7 @@
 #include "devgroups/devgroup_lead.h"
 #include "devgroups/devgroup_mirror.h"
 #include "devgroups/devgroup_offsets.h"
-#include "groups/group_event.h"
+#include "devgroups/devgroup_share.h"
 #include "groups/group_internal.h"
 #include "groups/group_offsets.h"
 
@@ -91,7 +91,9 @@ static void kbr_devgroup_end_now(struct kbr_devgroup *dg)
 
 	WARN_ON_ONCE(!list_empty(&dg->commits));
 	kbr_group_lock(group);
-	list_del(&dg->node);
+	list_del(&dg->seat.node);
+	/* If only this coordinator has ended, the devices of other brokers go on. */
+	kbr_seat_leave_locked(group, &dg->seat, dg->ended, kbr_clock_mono_ms());
 	if (!group->devices && group->kind == KBR_GROUP_DEVICE)
 		kbr_group_set_kind_locked(group, KBR_GROUP_NONE);
 	kbr_group_unlock(group);
@@ -146,8 +148,10 @@ static void kbr_devgroup_commit_end(struct kbr_devgroup *dg, struct kbr_devgroup
 	unsigned int i;
 
 	for (i = 0; i < commit->count; i++) {
-		if (!commit->offsets[i].code)
+		if (!commit->offsets[i].code) {
+			commit->parts[i]->stored = commit->offsets[i].offset;
 			continue;
+		}
 		if (dg->lead)
 			dg->lead->failed = true;
 		/* Without members the group's own position counts, which others may move. */
@@ -208,6 +212,8 @@ static struct kbr_devgroup_commit *kbr_devgroup_collect(struct kbr_devgroup *dg)
 		/* What is counted from now on puts it there again. */
 		clear_bit(KBR_DEVGROUP_PART_DIRTY, &sp->flags);
 		smp_mb__after_atomic();	/* pairs with test_and_set_bit() in kbr_devgroup_part_dirty() */
+		if (unlikely(sp->share == KBR_SEAT_THEIRS))
+			continue;
 		commit->parts[commit->count] = sp;
 		commit->offsets[commit->count] = (struct kbr_group_offset) {
 			.topic = topic,
@@ -246,8 +252,7 @@ static int kbr_devgroup_append(struct kbr_devgroup *dg)
 	return 0;
 }
 
-/* Is anything not known to be on disk? commit_lock held. */
-static bool kbr_devgroup_unwritten(struct kbr_devgroup *dg)
+bool kbr_devgroup_unwritten(struct kbr_devgroup *dg)
 {
 	return !list_empty(&dg->commits) ||
 	       (!llist_empty(&dg->dirty) && !kbr_topic_gone(dg->topic));
@@ -296,6 +301,7 @@ static void kbr_devgroup_commit_work(struct work_struct *work)
 	struct kbr_devgroup *dg = container_of(to_delayed_work(work), struct kbr_devgroup, commit);
 	struct kbr_broker *broker = dg->topic->broker;
 	s64 ms = READ_ONCE(broker->config.auto_commit_ms);
+	unsigned int again;
 	bool more;
 
 	mutex_lock(&dg->commit_lock);
@@ -304,9 +310,12 @@ static void kbr_devgroup_commit_work(struct work_struct *work)
 	kbr_devgroup_reap(dg);
 	if (dg->lead)
 		ms = kbr_devgroup_lead_look(dg);
-	more = kbr_devgroup_unwritten(dg);
+	again = kbr_devgroup_share(dg);
+	more = again || kbr_devgroup_unwritten(dg);
 	if (!READ_ONCE(dg->members_count))
 		ms = KBR_DEVGROUP_LINGER_MS;
+	if (again)
+		ms = min_t(s64, ms, again);
 	mutex_unlock(&dg->commit_lock);
 	if (more && queue_delayed_work(broker->work_wq, &dg->commit,
 				       msecs_to_jiffies(min_t(s64, ms, INT_MAX))))
@@ -403,7 +412,7 @@ struct kbr_devgroup *kbr_devgroup_create(struct kbr_group *group, struct kbr_top
 	if (!dg)
 		return NULL;
 	mutex_init(&dg->commit_lock);
-	INIT_LIST_HEAD(&dg->node);
+	kbr_devgroup_share_init(dg);
 	INIT_LIST_HEAD(&dg->commits);
 	INIT_DELAYED_WORK(&dg->commit, kbr_devgroup_commit_work);
 	dg->commit_soon = kbr_devgroup_commit_soon;
@@ -418,41 +427,51 @@ static struct kbr_devgroup *kbr_devgroup_find_locked(struct kbr_group *group,
 {
 	struct kbr_devgroup *dg;
 
-	list_for_each_entry(dg, &group->devgroups, node)
+	list_for_each_entry(dg, &group->seats, seat.node)
 		if (dg->topic == topic && kref_get_unless_zero(&dg->ref))
 			return dg;
 	return NULL;
 }
 
-/* What the group has committed is where a device group that nobody reads stands. */
 void kbr_devgroup_load(struct kbr_devgroup *dg)
 {
-	struct kbr_str topic = { .at = dg->topic->name, .len = strlen(dg->topic->name) };
-	struct kbr_group_offset found;
 	unsigned int i;
 
-	mutex_lock(&dg->commit_lock);
+	lockdep_assert_held(&dg->commit_lock);
 	kbr_devgroup_reap(dg);
 	mutex_lock(&dg->lock);
 	/* While something is on its way it knows better. */
-	if (dg->members_count || kbr_devgroup_unwritten(dg))
-		goto out;
-	kbr_group_lock(dg->group);
-	for (i = 0; i < dg->count; i++)
-		WRITE_ONCE(dg->parts[i]->counted,
-			   kbr_group_offset_locked(dg->group, &topic, i, &found) ?
-			   found.offset : -1);
-	kbr_group_unlock(dg->group);
-out:
+	if (!dg->members_count && !kbr_devgroup_unwritten(dg)) {
+		kbr_group_lock(dg->group);
+		for (i = 0; i < dg->count; i++)
+			kbr_devgroup_part_load_locked(dg->parts[i]);
+		kbr_group_unlock(dg->group);
+	}
 	mutex_unlock(&dg->lock);
-	mutex_unlock(&dg->commit_lock);
+}
+
+/* The group's device group of @topic, made if need be: a reference, or NULL */
+static struct kbr_devgroup *kbr_devgroup_get(struct kbr_group *group, struct kbr_topic *topic)
+{
+	struct kbr_devgroup *fresh = kbr_devgroup_create(group, topic), *dg;
+
+	if (!fresh)
+		return NULL;
+	kbr_group_lock(group);
+	dg = kbr_devgroup_find_locked(group, topic);
+	if (!dg)
+		list_add_tail(&fresh->seat.node, &group->seats);
+	kbr_group_unlock(group);
+	if (dg)
+		kbr_devgroup_put(fresh);
+	return dg ?: fresh;
 }
 
 int kbr_devgroup_join(struct kbr_devgroup_member *member, struct kbr_topic *topic,
 		      const struct kbr_str *name)
 {
 	struct kbr_broker *broker = topic->broker;
-	struct kbr_devgroup *dg, *fresh;
+	struct kbr_devgroup *dg;
 	struct kbr_group *group;
 	s16 code;
 	int err;
@@ -465,35 +484,20 @@ int kbr_devgroup_join(struct kbr_devgroup_member *member, struct kbr_topic *topi
 	group = kbr_group_find(broker, name, true, &code);
 	if (!group)
 		return kbr_devgroup_errno(code);
-	fresh = kbr_devgroup_create(group, topic);
-	err = -ENOMEM;
-	if (!fresh)
-		goto out;
-	kbr_group_lock(group);
-	/* From here on clients stay out. */
-	err = kbr_group_set_kind_locked(group, KBR_GROUP_DEVICE);
-	if (!err) {
-		dg = kbr_devgroup_find_locked(group, topic);
-		if (!dg) {
-			dg = fresh;
-			fresh = NULL;
-			list_add_tail(&dg->node, &group->devgroups);
-		}
-		group->devices++;
-		group->generation++;
-		kbr_group_changed_locked(group);
-	}
-	kbr_group_unlock(group);
-	if (fresh)
-		kbr_devgroup_put(fresh);
-	if (!err) {
-		member->pid = task_tgid_nr(current);
-		get_task_comm(member->comm, current);
-		kbr_devgroup_load(dg);
-		kbr_devgroup_add(dg, member);
-	}
-out:
+	dg = kbr_devgroup_get(group, topic);
 	kbr_group_put(group);
+	if (!dg)
+		return -ENOMEM;
+	member->pid = task_tgid_nr(current);
+	get_task_comm(member->comm, current);
+	mutex_lock(&dg->commit_lock);
+	kbr_devgroup_load(dg);
+	err = kbr_devgroup_share_join(dg, 1);
+	if (!err)
+		kbr_devgroup_add(dg, member);
+	mutex_unlock(&dg->commit_lock);
+	if (err)
+		kbr_devgroup_put(dg);
 	return err;
 }
 KBR_EXPORT_IF_KUNIT(kbr_devgroup_join);
@@ -529,10 +533,7 @@ void kbr_devgroup_leave(struct kbr_devgroup_member *member)
 	mutex_unlock(&dg->commit_lock);
 
 	kbr_group_lock(dg->group);
-	dg->group->generation++;
-	kbr_group_changed_locked(dg->group);
-	if (!--dg->group->devices)
-		kbr_group_set_kind_locked(dg->group, KBR_GROUP_NONE);
+	kbr_seats_count_locked(dg->group, -1);
 	kbr_group_unlock(dg->group);
 	kbr_devgroup_put(dg);
 }
@@ -546,7 +547,7 @@ static struct kbr_devgroup *kbr_devgroup_nth(struct kbr_group *group, unsigned i
 	struct kbr_devgroup *dg, *found = NULL;
 
 	kbr_group_lock(group);
-	list_for_each_entry(dg, &group->devgroups, node) {
+	list_for_each_entry(dg, &group->seats, seat.node) {
 		/* those that are about to be freed do not count */
 		if (nth) {
 			nth -= !!kref_read(&dg->ref);
@@ -619,7 +620,7 @@ static bool kbr_devgroup_place_behind(struct kbr_devgroup *dg, const char *topic
 		return false;
 	strscpy(place->topic, dg->topic->name, sizeof(place->topic));
 	place->partition = next;
-	place->counted = READ_ONCE(dg->parts[next]->counted);
+	place->counted = dg->parts[next]->share == KBR_SEAT_THEIRS ? -1 : READ_ONCE(dg->parts[next]->counted);
 	return true;
 }
 
@@ -650,7 +651,7 @@ static struct kbr_devgroup *kbr_devgroup_find_live(struct kbr_group *group)
 	struct kbr_devgroup *dg, *found = NULL;
 
 	kbr_group_lock(group);
-	list_for_each_entry(dg, &group->devgroups, node) {
+	list_for_each_entry(dg, &group->seats, seat.node) {
 		if (dg->ended || !kref_get_unless_zero(&dg->ref))
 			continue;
 		found = dg;

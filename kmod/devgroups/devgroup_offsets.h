@@ -15,8 +15,8 @@ struct kbr_group;
  * @topic: a reference is taken
  * @name: the group's
  *
- * Waits until the groups' offsets are loaded. Return: 0; -EBUSY Kafka's clients
- * are in the group; -ERESTARTSYS; -ENODEV; -ENOMEM; -ENOSPC; -EIO.
+ * Waits until the groups' offsets are loaded. Return: 0; -EBUSY the group has clients that
+ * assign the partitions themselves; -ERESTARTSYS; -ENODEV; -ENOMEM; -ENOSPC; -EIO.
  */
 int kbr_devgroup_join(struct kbr_devgroup_member *member, struct kbr_topic *topic,
 		      const struct kbr_str *name);
@@ -50,8 +50,10 @@ void kbr_devgroups_end(struct kbr_group *group);
 void kbr_devgroups_stop(struct kbr_broker *broker);
 int kbr_devgroup_errno(s16 code);
 struct kbr_devgroup *kbr_devgroup_create(struct kbr_group *group, struct kbr_topic *topic);
-/** kbr_devgroup_load() - what the group has committed is where a device group that nobody reads stands */
+/** kbr_devgroup_load() - one that nobody reads stands where the group has committed; commit_lock held */
 void kbr_devgroup_load(struct kbr_devgroup *dg);
+/** kbr_devgroup_unwritten() - is anything not known to be on disk? commit_lock held */
+bool kbr_devgroup_unwritten(struct kbr_devgroup *dg);
 void kbr_devgroup_put(struct kbr_devgroup *dg);
 /** kbr_devgroup_commit_soon() - there is something to write, or to tell: some time, for all at once. Any context */
 void kbr_devgroup_commit_soon(struct kbr_devgroup *dg);

@@ -194,7 +194,7 @@ static struct kbr_group *kbr_group_alloc(struct kbr_groups *groups, const struct
 	INIT_LIST_HEAD(&group->promised);
 	INIT_LIST_HEAD(&group->pending);
 	INIT_LIST_HEAD(&group->txns);
-	INIT_LIST_HEAD(&group->devgroups);
+	INIT_LIST_HEAD(&group->seats);
 	INIT_LIST_HEAD(&group->news);
 	/* What was loaded is no news. */
 	group->told = READ_ONCE(groups->coord.state) != KBR_COORD_READY;
@@ -456,6 +456,18 @@ static struct kbr_str kbr_group_text_or_empty(const struct kbr_str *text)
 	return text->len < 0 ? (struct kbr_str) { .at = "", .len = 0 } : *text;
 }
 
+static u32 kbr_group_count_clients(const struct kbr_group *group)
+{
+	const struct kbr_group_member *member;
+	u32 count = 0;
+
+	if (group->kind != KBR_GROUP_CONSUMER)
+		return group->members_count;
+	list_for_each_entry(member, &group->members, node)
+		count += kbr_group_member_is_client(member);
+	return count;
+}
+
 void kbr_group_info_locked(struct kbr_group *group, struct kbr_group_info *info)
 {
 	kbr_group_settle_locked(group);
@@ -463,7 +475,8 @@ void kbr_group_info_locked(struct kbr_group *group, struct kbr_group_info *info)
 		.kind = group->kind,
 		.state = group->state,
 		.generation = group->generation,
-		.members = group->kind == KBR_GROUP_DEVICE ? group->devices : group->members_count,
+		.members = kbr_group_count_clients(group) + group->devices,
+		.devices = group->devices,
 		.offsets = group->offsets_count,
 		.protocol_type = kbr_group_text_or_empty(&group->protocol_type),
 		.protocol = kbr_group_text_or_empty(&group->protocol),
@@ -505,7 +518,7 @@ bool kbr_group_member_locked(struct kbr_group *group, unsigned int n,
 	struct kbr_group_member *member;
 
 	list_for_each_entry(member, &group->members, node) {
-		if (n--)
+		if (!kbr_group_member_is_client(member) || n--)
 			continue;
 		if (member->consumer)
 			kbr_consumer_encode_locked(group, member);

@@ -2,10 +2,10 @@
 /*
  * Consumer groups: their members, generations and committed offsets.
  *
- * The broker's table finds a group by its name. At any time a group has one
- * kind of members: clients that use Kafka's classic protocol, clients for which
- * the broker assigns the partitions (group_consumer.h), or open devices
- * (devgroups/devgroup.h). All use the same offsets. Groups and offsets are
+ * The broker's table finds a group by its name. Its members are clients that use
+ * Kafka's classic protocol, clients for which the broker assigns the partitions
+ * (group_consumer.h), open devices (devgroups/devgroup.h), or the last two kinds
+ * together (group_seat.h). All use the same offsets. Groups and offsets are
  * stored in the topic __consumer_offsets, in the partition that the group's
  * name hashes to, in Kafka's record formats; the current state is also in
  * memory.
@@ -37,7 +37,7 @@
 struct kbr_group;
 struct kbr_group_member;
 
-/** enum kbr_group_kind - what kind of members a group has; CONSUMER: it may be empty */
+/** enum kbr_group_kind - what kind of members a group has; CONSUMER: it may be empty, or have devices, too */
 enum kbr_group_kind { KBR_GROUP_NONE, KBR_GROUP_CLASSIC, KBR_GROUP_DEVICE, KBR_GROUP_CONSUMER };
 
 /**
@@ -116,6 +116,7 @@ void kbr_group_unlock(struct kbr_group *group);
  * @state: its state
  * @generation: its generation, of devices: how often their device group changed
  * @members: how many
+ * @devices: how many of them are open devices
  * @offsets: how many are committed
  * @protocol_type: "consumer", "" none
  * @protocol: chosen protocol
@@ -128,6 +129,7 @@ struct kbr_group_info {
 	enum kbr_group_state state;
 	s32 generation;
 	u32 members;
+	u32 devices;
 	u32 offsets;
 	struct kbr_str protocol_type;
 	struct kbr_str protocol;
@@ -150,7 +152,7 @@ struct kbr_group_member_info {
 	s32 rebalance_timeout_ms;
 };
 
-/** kbr_group_member_locked() - the @n-th member; false past the end */
+/** kbr_group_member_locked() - the @n-th member that is a client; false past the end */
 bool kbr_group_member_locked(struct kbr_group *group, unsigned int n,
 			     struct kbr_group_member_info *info);
 
@@ -278,7 +280,7 @@ struct kbr_group_offset {
 	s16 code;
 };
 
-/* For devgroups/ */
+/* For group_seat.c */
 /**
  * kbr_group_set_kind_locked() - claim it for devices, or give it back (NONE)
  *

@@ -27,6 +27,7 @@
 #include "groups/group_member.h"
 #include "groups/group_mixed.h"
 #include "groups/group_offsets.h"
+#include "groups/group_seat.h"
 #include "groups/group_topics.h"
 
 /* After a failed append it is tried again, ms */
@@ -183,6 +184,7 @@ struct kbr_consumer_member *kbr_consumer_member_alloc(const struct kbr_str *id)
 		return NULL;
 	}
 	INIT_LIST_HEAD(&ext->gone);
+	ext->weight = 1;
 	ext->rack.len = -1;
 	ext->assignor.len = -1;
 	ext->revoke_end = KBR_GROUP_NEVER;
@@ -245,6 +247,8 @@ void kbr_consumer_detach_locked(struct kbr_group *group, struct kbr_group_member
 {
 	struct kbr_consumer_member *ext = member->consumer;
 
+	if (ext->seat)
+		ext->seat->member = NULL;
 	member->consumer = NULL;
 	kbr_group_member_resize(group, member, -(ssize_t)ext->bytes);
 	kbr_consumer_bury(group, ext);
@@ -323,8 +327,9 @@ static void kbr_consumer_left(struct kbr_group *group, s64 now)
 	LIST_HEAD(none);
 
 	kbr_consumer_regexes_update_locked(group, &none, now);
-	if (kbr_consumer_maybe_classic_locked(group, now))
+	if (kbr_consumer_maybe_classic_locked(group, now) || kbr_seats_maybe_alone_locked(group))
 		return;
+	kbr_seats_wake_locked(group);
 	consumer->epoch++;
 	kbr_consumer_mark_locked(group, &consumer->epoch_slot);
 	if (!group->members_count) {
@@ -349,6 +354,8 @@ static s64 kbr_consumer_deadline(const struct kbr_group_member *member)
 {
 	const struct kbr_consumer_member *ext = member->consumer;
 
+	if (ext->seat)
+		return KBR_GROUP_NEVER;
 	return min(min(member->deadline, ext->revoke_end), min(ext->join_end, ext->sync_end));
 }
 
@@ -371,8 +378,8 @@ s64 kbr_consumer_tick_locked(struct kbr_group *group, s64 now)
 	}
 	if (gone)
 		kbr_consumer_left(group, now);
-	else
-		kbr_consumer_maybe_classic_locked(group, now);
+	else if (!kbr_consumer_maybe_classic_locked(group, now))
+		kbr_seats_maybe_alone_locked(group);
 	kbr_consumer_set_state_locked(group);
 	if (kbr_consumer_flush_locked(group))
 		soonest = min(soonest, now + KBR_CONSUMER_RETRY_MS);
@@ -381,7 +388,6 @@ s64 kbr_consumer_tick_locked(struct kbr_group *group, s64 now)
 
 /* ---- reconciliation ---- */
 
-/* Leave out of @wanted what other members have, or have not given up yet. Returns how many. */
 u32 kbr_consumer_leave_taken(struct kbr_group *group, const struct kbr_group_member *member,
 			     struct kbr_group_parts *wanted)
 {
@@ -394,7 +400,7 @@ u32 kbr_consumer_leave_taken(struct kbr_group *group, const struct kbr_group_mem
 			&other->consumer->assigned, &other->consumer->revoking,
 		};
 
-		if (other == member || !wanted->count)
+		if (other == member || !wanted->count || (!member && !other->consumer->devices))
 			continue;
 		for (n = 0; n < ARRAY_SIZE(sets); n++) {
 			for (i = 0; i < sets[n]->count; i++) {
@@ -413,41 +419,7 @@ u32 kbr_consumer_leave_taken(struct kbr_group *group, const struct kbr_group_mem
 	return taken;
 }
 
-/* What of @a is not in @b; or, with @common, what is. False on -ENOMEM */
-static bool kbr_consumer_part(const struct kbr_group_parts *a, const struct kbr_group_parts *b,
-			      bool common, struct kbr_group_parts *to)
-{
-	u32 i;
-
-	if (!kbr_group_parts_alloc(to, a->count))
-		return false;
-	for (i = 0; i < a->count; i++)
-		if (!kbr_group_parts_find(b, &a->at[i]) == !common)
-			to->at[to->count++] = a->at[i];
-	return true;
-}
-
-/* Add @more to @set, both sorted. False on -ENOMEM */
-bool kbr_consumer_join_parts(struct kbr_group_parts *set, const struct kbr_group_parts *more)
-{
-	struct kbr_group_parts both;
-
-	if (!more->count)
-		return true;
-	if (!kbr_group_parts_alloc(&both, set->count + more->count))
-		return false;
-	if (set->count)
-		memcpy(both.at, set->at, kbr_group_parts_bytes(set));
-	memcpy(both.at + set->count, more->at, kbr_group_parts_bytes(more));
-	both.count = set->count + more->count;
-	kbr_group_parts_sort(&both);
-	kbr_group_parts_free(set);
-	*set = both;
-	return true;
-}
-
-/* @member has @assigned from now on, and gives up @revoking; both are taken over. */
-static void kbr_consumer_move(struct kbr_group *group, struct kbr_group_member *member,
+void kbr_consumer_move_locked(struct kbr_group *group, struct kbr_group_member *member,
 			      enum kbr_consumer_state state, struct kbr_group_parts *assigned,
 			      struct kbr_group_parts *revoking, s64 now)
 {
@@ -475,6 +447,7 @@ static void kbr_consumer_move(struct kbr_group *group, struct kbr_group_member *
 	if (state == KBR_CONSUMER_REVOKING && !ext->classic)
 		ext->revoke_end = now + max(member->rebalance_timeout_ms, 0);
 	kbr_consumer_mark_locked(group, &ext->current_slot);
+	kbr_seats_wake_locked(group);
 }
 
 /* Its subscription has changed while it gives up partitions: there may be more of them. */
@@ -485,11 +458,11 @@ static bool kbr_consumer_revoke_more(struct kbr_group *group, struct kbr_group_m
 	struct kbr_group_parts keep = {}, revoke = {};
 	bool ok;
 
-	ok = kbr_consumer_part(&ext->assigned, &ext->target, true, &keep) &&
-	     kbr_consumer_part(&ext->assigned, &ext->target, false, &revoke) &&
-	     kbr_consumer_join_parts(&revoke, &ext->revoking);
+	ok = kbr_group_parts_pick(&ext->assigned, &ext->target, true, &keep) &&
+	     kbr_group_parts_pick(&ext->assigned, &ext->target, false, &revoke) &&
+	     kbr_group_parts_add(&revoke, &ext->revoking);
 	if (ok && keep.count != ext->assigned.count)
-		kbr_consumer_move(group, member, KBR_CONSUMER_REVOKING, &keep, &revoke, now);
+		kbr_consumer_move_locked(group, member, KBR_CONSUMER_REVOKING, &keep, &revoke, now);
 	kbr_group_parts_free(&keep);
 	kbr_group_parts_free(&revoke);
 	return ok;
@@ -505,13 +478,13 @@ static bool kbr_consumer_go_on(struct kbr_group *group, struct kbr_group_member 
 	bool ok;
 	u32 i;
 
-	ok = kbr_consumer_part(&ext->assigned, &ext->target, true, &keep) &&
-	     kbr_consumer_part(&ext->assigned, &ext->target, false, &revoke);
+	ok = kbr_group_parts_pick(&ext->assigned, &ext->target, true, &keep) &&
+	     kbr_group_parts_pick(&ext->assigned, &ext->target, false, &revoke);
 	if (ok && revoke.count && (!owned || kbr_group_parts_meet(owned, &revoke))) {
-		kbr_consumer_move(group, member, KBR_CONSUMER_REVOKING, &keep, &revoke, now);
+		kbr_consumer_move_locked(group, member, KBR_CONSUMER_REVOKING, &keep, &revoke, now);
 		goto out;
 	}
-	ok = ok && kbr_consumer_part(&ext->target, &ext->assigned, false, &more);
+	ok = ok && kbr_group_parts_pick(&ext->target, &ext->assigned, false, &more);
 	if (!ok)
 		goto out;
 	state = kbr_consumer_leave_taken(group, member, &more) ? KBR_CONSUMER_WAITING :
@@ -522,9 +495,9 @@ static bool kbr_consumer_go_on(struct kbr_group *group, struct kbr_group_member 
 		goto out;
 	for (i = 0; i < more.count; i++)
 		more.at[i].epoch = group->consumer->target_epoch;
-	ok = kbr_consumer_join_parts(&keep, &more);
+	ok = kbr_group_parts_add(&keep, &more);
 	if (ok)
-		kbr_consumer_move(group, member, state, &keep, &none, now);
+		kbr_consumer_move_locked(group, member, state, &keep, &none, now);
 out:
 	kbr_group_parts_free(&keep);
 	kbr_group_parts_free(&revoke);
@@ -556,7 +529,7 @@ bool kbr_consumer_may_go_on_locked(struct kbr_group *group, struct kbr_group_mem
 	struct kbr_group_parts more = {};
 	bool free;
 
-	free = kbr_consumer_part(&member->consumer->target, &member->consumer->assigned, false, &more) &&
+	free = kbr_group_parts_pick(&member->consumer->target, &member->consumer->assigned, false, &more) &&
 	       !kbr_consumer_leave_taken(group, member, &more);
 	kbr_group_parts_free(&more);
 	return free;
@@ -589,10 +562,6 @@ static s16 kbr_consumer_enter(struct kbr_group *group, const struct kbr_consumer
 	*why = "the group has no such member";
 	if (beat->epoch != KBR_CONSUMER_JOIN)
 		return KBR_KAFKA_UNKNOWN_MEMBER_ID;
-	if (group->kind == KBR_GROUP_DEVICE) {
-		*why = "the group's members are open devices";
-		return KBR_KAFKA_GROUP_ID_NOT_FOUND;
-	}
 	if (group->kind == KBR_GROUP_CLASSIC) {
 		/* A conversion for a member that is then refused would make all others rebalance. */
 		*why = "the group has group.max.size members";
@@ -602,7 +571,9 @@ static s16 kbr_consumer_enter(struct kbr_group *group, const struct kbr_consumer
 		return kbr_consumer_convert_locked(group, now, why);
 	}
 	*why = NULL;
-	return kbr_consumer_open_locked(group) ? 0 : KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+	if (!kbr_consumer_open_locked(group))
+		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+	return kbr_seats_open_locked(group, now);
 }
 
 /* Is the epoch of a member that is there right? The answer that told it a newer one may be lost. */
@@ -668,6 +639,10 @@ static s16 kbr_consumer_identify(struct kbr_group *group, const struct kbr_consu
 {
 	bool join = beat->epoch == KBR_CONSUMER_JOIN;
 
+	if (kbr_seats_have_id_locked(group, &beat->member_id)) {
+		*why = "this member id stands for open devices";
+		return KBR_KAFKA_UNKNOWN_MEMBER_ID;
+	}
 	if (join && beat->instance_id.len >= 0)
 		return kbr_consumer_join_static(group, beat, member, why);
 	if (beat->instance_id.len >= 0) {
@@ -808,6 +783,7 @@ static s16 kbr_consumer_leave(struct kbr_group *group, struct kbr_group_member *
 	ext->previous_epoch = ext->epoch;
 	ext->epoch = KBR_CONSUMER_AWAY;
 	kbr_consumer_mark_locked(group, &ext->current_slot);
+	kbr_seats_wake_locked(group);
 	kbr_consumer_alive(member, now);
 	return kbr_consumer_flush_locked(group) ? KBR_KAFKA_COORDINATOR_NOT_AVAILABLE : 0;
 }

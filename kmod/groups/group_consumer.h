@@ -7,6 +7,7 @@
  * group_topics.c	subscriptions, regular expressions, and who is to get what
  * group_consumer_log.c	records
  * group_mixed.c	members that use the classic protocol, and groups that change their protocol
+ * group_seat.c		members that stand for devices
  *
  * A group has two epochs. The group epoch rises when a member comes or goes, or the subscribed
  * topics change. Then the assignor runs, and the target epoch catches up. A member is at the epoch
@@ -29,6 +30,7 @@
 struct kbr_consumer_names;
 struct kbr_group;
 struct kbr_group_member;
+struct kbr_seat;
 struct kbr_topic;
 
 /* How often clients send heartbeats, and after what silence a member is removed, ms; Kafka's defaults */
@@ -69,6 +71,9 @@ struct kbr_consumer_slot {
  * @regex: and those that match this, "" none
  * @assignor: that it prefers, null any
  * @classic: it uses the classic protocol
+ * @devices: it is no client, but stands for the devices that read its topic
+ * @seat: those, NULL while they are not here
+ * @weight: as how many members the assignor counts it
  * @state: enum kbr_consumer_state
  * @epoch: KBR_CONSUMER_AWAY: it has left for a time
  * @previous_epoch: the one before, in case the member has not learned of @epoch
@@ -93,6 +98,9 @@ struct kbr_consumer_member {
 	struct kbr_str regex;
 	struct kbr_str assignor;
 	bool classic;
+	bool devices;
+	struct kbr_seat *seat;
+	u32 weight;
 	u8 state;
 	s32 epoch;
 	s32 previous_epoch;
@@ -292,6 +300,10 @@ int kbr_consumer_flush_locked(struct kbr_group *group);
  */
 s16 kbr_consumer_advance_locked(struct kbr_group *group, struct kbr_group_member *member,
 				bool changed, const struct kbr_group_parts *owned, s64 now);
+/** kbr_consumer_move_locked() - @member has @assigned from now on, and gives up @revoking; swaps the sets */
+void kbr_consumer_move_locked(struct kbr_group *group, struct kbr_group_member *member,
+			      enum kbr_consumer_state state, struct kbr_group_parts *assigned,
+			      struct kbr_group_parts *revoking, s64 now);
 /** kbr_consumer_may_go_on_locked() - would @member get all that it waits for now? */
 bool kbr_consumer_may_go_on_locked(struct kbr_group *group, struct kbr_group_member *member);
 /** kbr_consumer_tick_locked() - see kbr_group_tick_locked() */
@@ -301,10 +313,13 @@ enum kbr_group_state kbr_consumer_state(const struct kbr_group *group);
 /** kbr_consumer_set_state_locked() - it is that from now on */
 void kbr_consumer_set_state_locked(struct kbr_group *group);
 
-/** kbr_consumer_leave_taken() - leave out of @wanted what members other than @member have; how many */
+/**
+ * kbr_consumer_leave_taken() - leave out of @wanted what other members have, or have not given up yet
+ * @member: who asks; NULL: only what devices have is left out
+ *
+ * Return: how many were left out.
+ */
 u32 kbr_consumer_leave_taken(struct kbr_group *group, const struct kbr_group_member *member,
 			     struct kbr_group_parts *wanted);
-/** kbr_consumer_join_parts() - add @more to @set; false on -ENOMEM */
-bool kbr_consumer_join_parts(struct kbr_group_parts *set, const struct kbr_group_parts *more);
 
 #endif /* _KBR_GROUPS_GROUP_CONSUMER_H */

@@ -15,6 +15,7 @@
 #include "groups/group_internal.h"
 #include "groups/group_log.h"
 #include "groups/group_member.h"
+#include "groups/group_seat.h"
 #include "groups/group_topics.h"
 
 /* More than a record takes beside its texts and partitions, and than a partition takes */
@@ -587,6 +588,7 @@ void kbr_consumer_loaded_locked(struct kbr_group *group, s64 now)
 
 		if (!ext->classic)
 			member->session_timeout_ms = KBR_CONSUMER_SESSION_MS;
+		kbr_seat_loaded_locked(member);
 		kbr_group_member_alive(member, now);
 		if (ext->state == KBR_CONSUMER_REVOKING && !ext->classic)
 			ext->revoke_end = now + max(member->rebalance_timeout_ms, 0);

@@ -116,7 +116,7 @@ struct kbr_groups {
  * @record_bytes: its size
  * @bytes: memory accounted to it in kbr_groups.bytes
  * @consumer: what it has as a group of the consumer group protocol, or what that left; or NULL
- * @devgroups: struct kbr_devgroup: topics that devices of the group read
+ * @seats: struct kbr_seat: topics that devices of the group read
  * @devices: such devices
  * @news: in kbr_groups.news (its news_lock)
  * @told: somebody was told that there is such a group (kbr_groups.tell alone; or
@@ -160,7 +160,7 @@ struct kbr_group {
 	u32 record_bytes;
 	size_t bytes;
 	struct kbr_consumer *consumer;
-	struct list_head devgroups;
+	struct list_head seats;
 	unsigned int devices;
 	struct list_head news;
 	bool told;

@@ -62,13 +62,18 @@ void kbr_group_member_resize(struct kbr_group *group, struct kbr_group_member *m
 	member->bytes += bytes;
 }
 
+bool kbr_group_member_is_client(const struct kbr_group_member *member)
+{
+	return !member->consumer || !member->consumer->devices;
+}
+
 struct kbr_group_member *kbr_group_member_find(const struct list_head *list,
 					       const struct kbr_str *id)
 {
 	struct kbr_group_member *member;
 
 	list_for_each_entry(member, list, node)
-		if (kbr_group_str_same(&member->id, id))
+		if (kbr_group_str_same(&member->id, id) && kbr_group_member_is_client(member))
 			return member;
 	return NULL;
 }

@@ -26,7 +26,9 @@ bool kbr_group_member_charge_new(struct kbr_group *group, struct kbr_group_membe
 void kbr_group_member_resize(struct kbr_group *group, struct kbr_group_member *member,
 			     ssize_t bytes);
 
-/** kbr_group_member_find() - the one with that id in @list, or NULL */
+/** kbr_group_member_is_client() - false if it stands for devices (group_seat.h) */
+bool kbr_group_member_is_client(const struct kbr_group_member *member);
+/** kbr_group_member_find() - the client with that id in @list, or NULL */
 struct kbr_group_member *kbr_group_member_find(const struct list_head *list,
 					       const struct kbr_str *id);
 /** kbr_group_member_find_instance() - the static member of that instance, or NULL; also if @instance is null */

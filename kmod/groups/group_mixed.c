@@ -22,6 +22,7 @@
 #include "groups/group_member.h"
 #include "groups/group_mixed.h"
 #include "groups/group_offsets.h"
+#include "groups/group_seat.h"
 #include "groups/group_topics.h"
 
 /* ---- assignments of the classic protocol ---- */
@@ -174,7 +175,7 @@ static bool kbr_consumer_adopt_owned(struct kbr_group *group, struct kbr_group_m
 	     !kbr_consumer_get_parts(group, &sub.owned, sub.owned_count, group->generation, &owned);
 	if (ok)
 		kbr_consumer_leave_taken(group, member, &owned);
-	ok = ok && kbr_consumer_join_parts(&ext->assigned, &owned);
+	ok = ok && kbr_group_parts_add(&ext->assigned, &owned);
 	kbr_group_parts_free(&owned);
 	bytes = kbr_group_parts_bytes(&ext->assigned) - bytes;
 	ext->encoded = !bytes;
@@ -386,25 +387,62 @@ s16 kbr_consumer_check_commit_locked(struct kbr_group *group, const struct kbr_g
 	return id->generation > member->consumer->epoch ? kbr_consumer_stale(member) : 0;
 }
 
+static struct kbr_group_part kbr_consumer_key(const struct kbr_group_offset *offset)
+{
+	struct kbr_group_part key = { .partition = offset->partition };
+
+	memcpy(key.topic, offset->topic_id, sizeof(key.topic));
+	return key;
+}
+
+/*
+ * Devices cannot notice that their position was moved. So in a group with devices nobody commits for
+ * a partition of another member; @member NULL: a transaction that names none, for one of the devices.
+ */
+static void kbr_consumer_check_owners(struct kbr_group *group, const struct kbr_group_member *member,
+				      struct kbr_group_offset *offsets, unsigned int count)
+{
+	s16 code = member ? kbr_consumer_stale(member) : KBR_KAFKA_UNKNOWN_MEMBER_ID;
+	struct kbr_group_parts allowed;
+	struct kbr_group_part key;
+	unsigned int i;
+
+	if (!kbr_group_parts_alloc(&allowed, count)) {
+		kbr_group_set_codes(offsets, count, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
+		return;
+	}
+	for (i = 0; i < count; i++)
+		allowed.at[allowed.count++] = kbr_consumer_key(&offsets[i]);
+	kbr_group_parts_sort(&allowed);
+	kbr_consumer_leave_taken(group, member, &allowed);
+	for (i = 0; i < count; i++) {
+		key = kbr_consumer_key(&offsets[i]);
+		if (!offsets[i].code && !kbr_group_parts_find(&allowed, &key))
+			offsets[i].code = code;
+	}
+	kbr_group_parts_free(&allowed);
+}
+
 void kbr_consumer_check_offsets_locked(struct kbr_group *group, const struct kbr_group_id *id,
 				       struct kbr_group_offset *offsets, unsigned int count)
 {
 	const struct kbr_group_member *member;
 	const struct kbr_group_part *part;
-	struct kbr_group_part key = {};
+	struct kbr_group_part key;
 	unsigned int i;
 
 	if (group->kind != KBR_GROUP_CONSUMER)
 		return;
 	member = kbr_group_member_find(&group->members, &id->member_id);
+	if (kbr_seats_any_locked(group))
+		kbr_consumer_check_owners(group, member, offsets, count);
 	if (!member || id->generation == member->consumer->epoch)
 		return;
 	/* An older epoch will do for partitions that it has had since then. */
 	for (i = 0; i < count; i++) {
 		if (offsets[i].code)
 			continue;
-		memcpy(key.topic, offsets[i].topic_id, sizeof(key.topic));
-		key.partition = offsets[i].partition;
+		key = kbr_consumer_key(&offsets[i]);
 		part = kbr_group_parts_find(&member->consumer->assigned, &key) ?:
 		       kbr_group_parts_find(&member->consumer->revoking, &key);
 		if (!part || id->generation < part->epoch)

@@ -94,3 +94,34 @@ bool kbr_group_parts_within(const struct kbr_group_parts *a, const struct kbr_gr
 			return false;
 	return true;
 }
+
+bool kbr_group_parts_pick(const struct kbr_group_parts *a, const struct kbr_group_parts *b,
+			  bool common, struct kbr_group_parts *to)
+{
+	u32 i;
+
+	if (!kbr_group_parts_alloc(to, a->count))
+		return false;
+	for (i = 0; i < a->count; i++)
+		if (!kbr_group_parts_find(b, &a->at[i]) == !common)
+			to->at[to->count++] = a->at[i];
+	return true;
+}
+
+bool kbr_group_parts_add(struct kbr_group_parts *set, const struct kbr_group_parts *more)
+{
+	struct kbr_group_parts both;
+
+	if (!more->count)
+		return true;
+	if (!kbr_group_parts_alloc(&both, set->count + more->count))
+		return false;
+	if (set->count)
+		memcpy(both.at, set->at, kbr_group_parts_bytes(set));
+	memcpy(both.at + set->count, more->at, kbr_group_parts_bytes(more));
+	both.count = set->count + more->count;
+	kbr_group_parts_sort(&both);
+	kbr_group_parts_free(set);
+	*set = both;
+	return true;
+}

@@ -42,4 +42,10 @@ static inline bool kbr_group_parts_same(const struct kbr_group_parts *a,
 	return a->count == b->count && kbr_group_parts_within(a, b);
 }
 
+/** kbr_group_parts_pick() - what of @a is not in @b; or, with @common, what is. False on -ENOMEM */
+bool kbr_group_parts_pick(const struct kbr_group_parts *a, const struct kbr_group_parts *b,
+			  bool common, struct kbr_group_parts *to);
+/** kbr_group_parts_add() - add @more to @set; false on -ENOMEM */
+bool kbr_group_parts_add(struct kbr_group_parts *set, const struct kbr_group_parts *more);
+
 #endif /* _KBR_GROUPS_GROUP_PARTS_H */

@@ -13,6 +13,7 @@
 #include "groups/group_consumer.h"
 #include "groups/group_internal.h"
 #include "groups/group_member.h"
+#include "groups/group_seat.h"
 #include "groups/group_topics.h"
 
 /* Topics that come one after the other are matched together, ms */
@@ -397,6 +398,8 @@ struct kbr_consumer_hit {
  * struct kbr_consumer_plan - an assignment, and whom its numbers mean
  * @assign: for the assignor
  * @members: by instance id or member id
+ * @count: of them
+ * @whose: for each member of @assign: the one of @members that it is a part of, by its weight
  * @alike: for each list: a member with that subscription
  * @hits: topics of all lists
  * @hits_count: entries
@@ -406,6 +409,8 @@ struct kbr_consumer_hit {
 struct kbr_consumer_plan {
 	struct kbr_assign assign;
 	struct kbr_group_member **members;
+	u32 count;
+	u32 *whose;
 	struct kbr_group_member **alike;
 	struct kbr_consumer_hit *hits;
 	u32 hits_count;
@@ -420,6 +425,7 @@ static void kbr_consumer_plan_free(struct kbr_consumer_plan *plan)
 	kvfree(plan->assign.members);
 	kvfree(plan->assign.owners);
 	kvfree(plan->members);
+	kvfree(plan->whose);
 	kvfree(plan->alike);
 	kvfree(plan->hits);
 	kvfree(plan->topics);
@@ -445,19 +451,22 @@ static bool kbr_consumer_is_alike(const struct kbr_group_member *a, const struct
 static bool kbr_consumer_plan_members(struct kbr_group *group, struct kbr_consumer_plan *plan)
 {
 	struct kbr_assign *assign = &plan->assign;
-	u32 count = group->members_count, i, n = 0, last;
+	u32 count = group->members_count, i, n = 0, last, weights = 0, part;
 	struct kbr_group_member *member;
 
+	list_for_each_entry(member, &group->members, node)
+		weights += member->consumer->weight;
 	plan->members = kvcalloc(count + 1, sizeof(*plan->members), GFP_KERNEL);
 	plan->alike = kvcalloc(count + 1, sizeof(*plan->alike), GFP_KERNEL);
-	assign->members = kvcalloc(count + 1, sizeof(*assign->members), GFP_KERNEL);
+	plan->whose = kvcalloc(weights + 1, sizeof(*plan->whose), GFP_KERNEL);
+	assign->members = kvcalloc(weights + 1, sizeof(*assign->members), GFP_KERNEL);
 	assign->lists = kvcalloc(count + 1, sizeof(*assign->lists), GFP_KERNEL);
-	if (!plan->members || !plan->alike || !assign->members || !assign->lists)
+	if (!plan->members || !plan->alike || !plan->whose || !assign->members || !assign->lists)
 		return false;
 	list_for_each_entry(member, &group->members, node)
 		plan->members[n++] = member;
 	sort(plan->members, count, sizeof(*plan->members), kbr_consumer_member_cmp, NULL);
-	assign->members_count = count;
+	plan->count = count;
 	for (i = 0; i < count; i++) {
 		last = assign->lists_count;
 		for (n = last; n > 0 && last - n < KBR_CONSUMER_ALIKE; n--)
@@ -467,7 +476,10 @@ static bool kbr_consumer_plan_members(struct kbr_group *group, struct kbr_consum
 			plan->alike[last] = plan->members[i];
 			n = ++assign->lists_count;
 		}
-		assign->members[i] = n - 1;
+		for (part = 0; part < plan->members[i]->consumer->weight; part++) {
+			plan->whose[assign->members_count] = i;
+			assign->members[assign->members_count++] = n - 1;
+		}
 	}
 	return true;
 }
@@ -570,18 +582,19 @@ static bool kbr_consumer_plan_topics(struct kbr_group *group, struct kbr_consume
 static bool kbr_consumer_plan_owners(struct kbr_consumer_plan *plan)
 {
 	struct kbr_assign *assign = &plan->assign;
-	u32 i, n, topic;
+	u32 i, n, topic, first, weight;
 
 	assign->owners = kvmalloc_array(assign->owners_count + 1, sizeof(*assign->owners),
 					GFP_KERNEL);
 	if (!assign->owners)
 		return false;
 	memset(assign->owners, 0xff, assign->owners_count * sizeof(*assign->owners));
-	for (i = 0; i < assign->members_count; i++) {
+	for (i = 0, first = 0; i < plan->count; i++, first += weight) {
 		const struct kbr_group_parts *target = &plan->members[i]->consumer->target;
 
+		weight = plan->members[i]->consumer->weight;
 		/* both are sorted by topic */
-		for (n = 0, topic = 0; n < target->count; n++) {
+		for (n = 0, topic = 0; weight && n < target->count; n++) {
 			const struct kbr_group_part *part = &target->at[n];
 
 			while (topic < assign->topics_count &&
@@ -591,7 +604,7 @@ static bool kbr_consumer_plan_owners(struct kbr_consumer_plan *plan)
 				break;
 			if (!memcmp(assign->topics[topic].id, part->topic, sizeof(part->topic)) &&
 			    part->partition < assign->topics[topic].count)
-				assign->owners[assign->topics[topic].first + part->partition] = i;
+				assign->owners[assign->topics[topic].first + part->partition] = first + n % weight;
 		}
 		cond_resched();
 	}
@@ -606,13 +619,13 @@ static struct kbr_group_parts *kbr_consumer_plan_parts(const struct kbr_consumer
 	bool ok = true;
 	u32 i, n;
 
-	parts = kvcalloc(assign->members_count + 1, sizeof(*parts), GFP_KERNEL);
+	parts = kvcalloc(plan->count + 1, sizeof(*parts), GFP_KERNEL);
 	if (!parts)
 		return NULL;
 	for (i = 0; i < assign->owners_count; i++)
 		if (assign->owners[i] != KBR_ASSIGN_NOBODY)
-			parts[assign->owners[i]].count++;
-	for (i = 0; i < assign->members_count; i++) {
+			parts[plan->whose[assign->owners[i]]].count++;
+	for (i = 0; i < plan->count; i++) {
 		n = ok ? parts[i].count : 0;
 		ok &= kbr_group_parts_alloc(&parts[i], n);
 	}
@@ -625,6 +638,7 @@ static struct kbr_group_parts *kbr_consumer_plan_parts(const struct kbr_consumer
 
 			if (owner == KBR_ASSIGN_NOBODY)
 				continue;
+			owner = plan->whose[owner];
 			part = &parts[owner].at[parts[owner].count++];
 			memcpy(part->topic, topic->id, sizeof(part->topic));
 			part->partition = n;
@@ -633,7 +647,7 @@ static struct kbr_group_parts *kbr_consumer_plan_parts(const struct kbr_consumer
 	}
 	if (ok)
 		return parts;
-	for (i = 0; i < assign->members_count; i++)
+	for (i = 0; i < plan->count; i++)
 		kbr_group_parts_free(&parts[i]);
 	kvfree(parts);
 	return NULL;
@@ -649,7 +663,7 @@ static int kbr_consumer_plan_install(struct kbr_group *group, const struct kbr_c
 
 	if (!parts)
 		return -ENOMEM;
-	for (i = 0; i < plan->assign.members_count; i++)
+	for (i = 0; i < plan->count; i++)
 		bytes += kbr_group_parts_bytes(&parts[i]) -
 			 kbr_group_parts_bytes(&plan->members[i]->consumer->target);
 	/* Is there room? Each member then takes its part. */
@@ -659,7 +673,7 @@ static int kbr_consumer_plan_install(struct kbr_group *group, const struct kbr_c
 		else
 			err = -EDQUOT;
 	}
-	for (i = 0; i < plan->assign.members_count; i++) {
+	for (i = 0; i < plan->count; i++) {
 		struct kbr_group_member *member = plan->members[i];
 		struct kbr_consumer_member *ext = member->consumer;
 
@@ -711,6 +725,7 @@ static int kbr_consumer_plan_run(struct kbr_group *group, struct kbr_consumer_pl
 		return err;
 	consumer->target_epoch = consumer->epoch;
 	kbr_consumer_mark_locked(group, &consumer->target_slot);
+	kbr_seats_wake_locked(group);
 	return 0;
 }
 

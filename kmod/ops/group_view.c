@@ -188,8 +188,8 @@ static bool kbr_group_view_clients(struct kbr_group_viewing *v, struct kbr_group
 	return all;
 }
 
-/* The devices of @group, likewise. */
-static bool kbr_group_view_devices(struct kbr_group_viewing *v, struct kbr_group *group)
+/* The devices of @group, likewise; they come after its @clients. */
+static bool kbr_group_view_devices(struct kbr_group_viewing *v, struct kbr_group *group, u32 clients)
 {
 	struct kbr_group_member_told told;
 	struct kbr_devgroup_member_info info;
@@ -202,7 +202,7 @@ static bool kbr_group_view_devices(struct kbr_group_viewing *v, struct kbr_group
 		return false;
 	}
 	while (!kbr_group_view_full(v)) {
-		if (!kbr_devgroup_nth_member(group, v->at.nth, &info, v->list,
+		if (!kbr_devgroup_nth_member(group, v->at.nth - clients, &info, v->list,
 					     KBR_TOPIC_PARTITIONS_MAX))
 			return true;
 		count = min_t(u32, info.count, KBR_TOPIC_PARTITIONS_MAX);
@@ -231,11 +231,13 @@ static bool kbr_group_view_members(struct kbr_group_viewing *v, struct kbr_group
 {
 	struct kbr_group_info info;
 
+	if (!kbr_group_view_clients(v, group))
+		return false;
 	kbr_group_lock(group);
 	kbr_group_info_locked(group, &info);
 	kbr_group_unlock(group);
-	return info.kind == KBR_GROUP_DEVICE ? kbr_group_view_devices(v, group) :
-					       kbr_group_view_clients(v, group);
+	return !info.devices ||
+	       kbr_group_view_devices(v, group, min_t(u32, info.members - info.devices, v->at.nth));
 }
 
 /* ---- offsets ---- */

@@ -165,6 +165,7 @@ static void kbr_describe_put_group(struct kbr_request *req, struct kbr_group *gr
 		kbr_describe_put_nothing(req, kbr_group_state_name(KBR_GROUP_DEAD));
 		return;
 	}
+	info.members -= info.devices;
 	stable = info.state == KBR_GROUP_STABLE;
 	kbr_put_string(w, kbr_group_state_name(info.state));
 	kbr_put_str(w, &info.protocol_type);

@@ -12,12 +12,12 @@
 #include "broker/partition_life.h"
 #include "broker/replica.h"
 #include "codec/kafka_error.h"
+#include "consumer_test.h"
 #include "devgroups/devgroup_cluster.h"
 #include "devgroups/devgroup_lead.h"
 #include "devgroups/devgroup_mirror.h"
 #include "devgroups/devgroup_offsets.h"
 #include "devgroups/devgroup_post.h"
-#include "group_test.h"
 
 #define KBR_SF_PARTS	8
 #define KBR_SF_EPOCH	5
@@ -88,7 +88,7 @@ static void kbr_sf_finish(struct kbr_sf_test *st)
 
 static struct kbr_devgroup *kbr_sf_devgroup(struct kbr_sf_test *st)
 {
-	return list_first_entry_or_null(&st->gt->group->devgroups, struct kbr_devgroup, node);
+	return list_first_entry_or_null(&st->gt->group->seats, struct kbr_devgroup, seat.node);
 }
 
 static void kbr_sf_put_head(struct kbr_sf_test *st, u8 kind, u64 sequence, u64 synced, u32 members,
@@ -532,7 +532,7 @@ static void kbr_sf_test_late_ask(struct kunit *test)
 	kbr_sf_finish(&st);
 }
 
-/* Clients in the group keep devices of other nodes out, and the other way round. */
+/* Classic clients in the group keep the devices of other nodes out. */
 static void kbr_sf_test_kinds(struct kunit *test)
 {
 	struct kbr_gt_member member;
@@ -544,6 +544,75 @@ static void kbr_sf_test_kinds(struct kunit *test)
 	st.nodes[0].members = 1;
 	KUNIT_EXPECT_EQ(test, kbr_sf_say(&st, &st.nodes[0], false),
 			KBR_KAFKA_INCONSISTENT_GROUP_PROTOCOL);
+	kbr_sf_finish(&st);
+}
+
+/* The partitions of @node, as bits */
+static u32 kbr_sf_bits(const struct kbr_sf_node *node)
+{
+	u32 i, bits = 0;
+
+	for (i = 0; i < KBR_SF_PARTS; i++)
+		if (node->grant[i] && !node->let_go[i])
+			bits |= BIT(i);
+	return bits;
+}
+
+/* Everybody does what is asked of it. Does the first node have @count partitions, and @c the others? */
+static bool kbr_sf_share(struct kbr_sf_test *st, struct kbr_cgt_client *c, u32 count)
+{
+	kbr_sf_settle(st);
+	KUNIT_EXPECT_EQ(st->gt->tb->test, kbr_cgt_beat(c), 0);
+	kbr_cgt_settle(c);
+	KUNIT_EXPECT_EQ(st->gt->tb->test, c->owned & kbr_sf_bits(&st->nodes[0]), 0U);
+	return kbr_sf_has(&st->nodes[0]) == count && hweight32(c->owned) == KBR_SF_PARTS - count &&
+	       kbr_gt_state(st->gt) == KBR_GROUP_STABLE;
+}
+
+/* A node and a client share the group, and keep what they have under the next coordinator. */
+static void kbr_sf_test_clients(struct kunit *test)
+{
+	struct kbr_cgt_client c;
+	struct kbr_sf_node *a;
+	struct kbr_sf_test st;
+	u32 i, had;
+
+	kbr_sf_begin(test, &st);
+	c = (struct kbr_cgt_client) { .gt = st.gt };
+	a = &st.nodes[0];
+	a->members = 3;
+	KUNIT_EXPECT_EQ(test, kbr_sf_say(&st, a, false), 0);
+	kbr_sf_stop_watch(&st);
+	KUNIT_ASSERT_TRUE(test, kbr_sf_settle(&st));
+	for (i = 0; i < KBR_SF_PARTS; i++)
+		a->counted[i] = 10 + i;
+	KUNIT_EXPECT_TRUE(test, kbr_gt_until(kbr_sf_share(&st, &c, 6)));
+	had = c.owned;
+	KUNIT_EXPECT_EQ(test, kbr_gt_committed(st.gt, __ffs(had)), 10 + (s64)__ffs(had));
+
+	kbr_topic_put(st.topic);
+	kbr_gt_restart(st.gt, false);
+	st.topic = kbr_topic_lookup(st.gt->broker, "t");
+	st.gt->broker->groups->coord.parts[st.gt->group->partition].epoch = KBR_SF_EPOCH + 1;
+	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&c), 0);
+	KUNIT_EXPECT_EQ(test, c.assigned, had);
+	i = __ffs(~had);
+	a->counted[i] = 70;
+	/* and a claim for one of the client's counts for nothing */
+	a->grant[__ffs(had)] = a->grant[i];
+	a->counted[__ffs(had)] = 1;
+	KUNIT_EXPECT_EQ(test, kbr_sf_say(&st, a, false), 0);
+	kbr_sf_stop_watch(&st);
+	KUNIT_EXPECT_TRUE(test, kbr_gt_until(kbr_sf_share(&st, &c, 6)));
+	KUNIT_EXPECT_EQ(test, c.owned, had);
+	KUNIT_EXPECT_TRUE(test, kbr_gt_until(kbr_gt_committed(st.gt, i) == 70));
+	KUNIT_EXPECT_EQ(test, kbr_gt_committed(st.gt, __ffs(had)), 10 + (s64)__ffs(had));
+
+	a->members = 0;
+	kbr_sf_let_go(a);
+	KUNIT_EXPECT_EQ(test, kbr_sf_say(&st, a, false), 0);
+	KUNIT_EXPECT_TRUE(test, kbr_gt_until(kbr_sf_share(&st, &c, 0)));
+	kbr_devgroups_end(st.gt->group);
 	kbr_sf_finish(&st);
 }
 
@@ -922,6 +991,7 @@ static struct kunit_case kbr_sf_cases[] = {
 	KUNIT_CASE(kbr_sf_test_silent),
 	KUNIT_CASE(kbr_sf_test_late_ask),
 	KUNIT_CASE(kbr_sf_test_kinds),
+	KUNIT_CASE(kbr_sf_test_clients),
 	KUNIT_CASE(kbr_sf_test_model),
 	KUNIT_CASE(kbr_sf_test_mirror),
 	KUNIT_CASE(kbr_sf_test_forgotten),

@@ -7,6 +7,7 @@
 #include "group_test.h"
 #include "groups/group_classic.h"
 #include "groups/group_offsets.h"
+#include "groups/group_txn.h"
 
 /* The test that runs */
 static struct kbr_group_test *kbr_gt_current;
@@ -268,6 +269,33 @@ s16 kbr_gt_commit(struct kbr_group_test *gt, struct kbr_gt_member *m, const char
 		item.code = KBR_KAFKA_TIMED_OUT;
 	kbr_group_wait_drop(&wait);
 	return item.code;
+}
+
+s16 kbr_gt_commit_txn(struct kbr_group_test *gt, s64 producer, s32 partition, s64 offset)
+{
+	struct kbr_group_id id = { .generation = -1, .member_id.at = "", .instance_id.len = -1 };
+	struct kbr_group_producer who = { .id = producer };
+	struct kbr_group_offset one;
+	struct kbr_group_wait wait;
+	bool done;
+	int tries;
+
+	for (tries = 0; tries < 2; tries++) {
+		one = (struct kbr_group_offset) {
+			.topic = kbr_gt_str("t"), .partition = partition, .offset = offset,
+			.leader_epoch = -1, .metadata.at = "", .expire_ms = -1,
+		};
+		wait = (struct kbr_group_wait) {};
+		done = kbr_group_commit_txn(gt->group, &id, &who, &one, 1, gt->now, &wait);
+		/* Here its coordinator would be asked. */
+		if (wait.err != -ENOTCONN)
+			break;
+		KUNIT_EXPECT_TRUE(gt->tb->test, done);
+		KUNIT_EXPECT_NE(gt->tb->test, who.guard, 0ULL);
+	}
+	done = done || kbr_gt_until(kbr_group_commit_again(&wait, &one, 1));
+	kbr_group_wait_drop(&wait);
+	return done ? one.code : KBR_KAFKA_TIMED_OUT;
 }
 
 s64 kbr_gt_committed(struct kbr_group_test *gt, s32 partition)

@@ -86,6 +86,8 @@ s16 kbr_gt_commit(struct kbr_group_test *gt, struct kbr_gt_member *m, const char
 /** kbr_gt_commit_some() - likewise for the first @count partitions, up to two, with one request */
 s16 kbr_gt_commit_some(struct kbr_group_test *gt, struct kbr_gt_member *m, const char *topic,
 		       s32 count, s64 offset);
+/** kbr_gt_commit_txn() - likewise for a partition of "t" in the transaction of @producer, which names no member */
+s16 kbr_gt_commit_txn(struct kbr_group_test *gt, s64 producer, s32 partition, s64 offset);
 /** kbr_gt_committed() - what is committed for a partition of "t", -1 nothing */
 s64 kbr_gt_committed(struct kbr_group_test *gt, s32 partition);
 /** kbr_gt_delete() - delete the group and wait; Kafka's error */

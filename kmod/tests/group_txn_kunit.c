@@ -9,34 +9,6 @@
 #include "groups/group_offsets.h"
 #include "groups/group_txn.h"
 
-/* Commit @offset for a partition in the transaction of @producer; Kafka's error */
-static s16 kbr_gtx_commit(struct kbr_group_test *gt, s64 producer, s32 partition, s64 offset)
-{
-	struct kbr_group_id id = { .generation = -1, .member_id.at = "", .instance_id.len = -1 };
-	struct kbr_group_producer who = { .id = producer };
-	struct kbr_group_offset one;
-	struct kbr_group_wait wait;
-	bool done;
-	int tries;
-
-	for (tries = 0; tries < 2; tries++) {
-		one = (struct kbr_group_offset) {
-			.topic = kbr_gt_str("t"), .partition = partition, .offset = offset,
-			.leader_epoch = -1, .metadata.at = "", .expire_ms = -1,
-		};
-		wait = (struct kbr_group_wait) {};
-		done = kbr_group_commit_txn(gt->group, &id, &who, &one, 1, gt->now, &wait);
-		/* Here its coordinator would be asked. */
-		if (wait.err != -ENOTCONN)
-			break;
-		KUNIT_EXPECT_TRUE(gt->tb->test, done);
-		KUNIT_EXPECT_NE(gt->tb->test, who.guard, 0ULL);
-	}
-	done = done || kbr_gt_until(kbr_group_commit_again(&wait, &one, 1));
-	kbr_group_wait_drop(&wait);
-	return done ? one.code : KBR_KAFKA_TIMED_OUT;
-}
-
 static void kbr_gtx_end(struct kbr_group_test *gt, s64 producer, bool commit)
 {
 	KUNIT_ASSERT_GE(gt->tb->test, kbr_test_end_txn(kbr_gt_log(gt), producer, commit), 0LL);
@@ -58,16 +30,16 @@ static void kbr_gtx_test_markers(struct kunit *test)
 	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
 
 	KUNIT_ASSERT_EQ(test, kbr_gt_commit(gt, NULL, "t", 0, 5), 0);
-	KUNIT_ASSERT_EQ(test, kbr_gtx_commit(gt, 7, 0, 10), 0);
-	KUNIT_ASSERT_EQ(test, kbr_gtx_commit(gt, 7, 1, 11), 0);
-	KUNIT_ASSERT_EQ(test, kbr_gtx_commit(gt, 8, 2, 12), 0);
+	KUNIT_ASSERT_EQ(test, kbr_gt_commit_txn(gt, 7, 0, 10), 0);
+	KUNIT_ASSERT_EQ(test, kbr_gt_commit_txn(gt, 7, 1, 11), 0);
+	KUNIT_ASSERT_EQ(test, kbr_gt_commit_txn(gt, 8, 2, 12), 0);
 	KUNIT_EXPECT_EQ(test, kbr_gt_committed(gt, 0), 5LL);
 	KUNIT_EXPECT_EQ(test, kbr_gt_committed(gt, 1), -1LL);
 	KUNIT_EXPECT_TRUE(test, kbr_gtx_unstable(gt, 0));
 	KUNIT_EXPECT_FALSE(test, kbr_gtx_unstable(gt, 3));
 	KUNIT_EXPECT_EQ(test, kbr_gt_delete(gt), KBR_KAFKA_NON_EMPTY_GROUP);
 	/* The last one of a transaction counts. */
-	KUNIT_ASSERT_EQ(test, kbr_gtx_commit(gt, 7, 0, 20), 0);
+	KUNIT_ASSERT_EQ(test, kbr_gt_commit_txn(gt, 7, 0, 20), 0);
 	kbr_gtx_end(gt, 7, true);
 	KUNIT_EXPECT_EQ(test, kbr_gt_committed(gt, 0), 20LL);
 	KUNIT_EXPECT_EQ(test, kbr_gt_committed(gt, 1), 11LL);
@@ -77,7 +49,7 @@ static void kbr_gtx_test_markers(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_gt_committed(gt, 2), -1LL);
 	KUNIT_EXPECT_FALSE(test, kbr_gtx_unstable(gt, 2));
 	/* A newer commit is not taken back by an older one that becomes valid. */
-	KUNIT_ASSERT_EQ(test, kbr_gtx_commit(gt, 7, 0, 30), 0);
+	KUNIT_ASSERT_EQ(test, kbr_gt_commit_txn(gt, 7, 0, 30), 0);
 	KUNIT_ASSERT_EQ(test, kbr_gt_commit(gt, NULL, "t", 0, 40), 0);
 	kbr_gtx_end(gt, 7, true);
 	KUNIT_EXPECT_EQ(test, kbr_gt_committed(gt, 0), 40LL);
@@ -94,9 +66,9 @@ static void kbr_gtx_test_restart(struct kunit *test)
 
 	gt->compact = true;
 	for (i = 0; i < 4; i++) {
-		KUNIT_ASSERT_EQ(test, kbr_gtx_commit(gt, 7, 0, 10 * i + 1), 0);
-		KUNIT_ASSERT_EQ(test, kbr_gtx_commit(gt, 8, 1, 10 * i + 2), 0);
-		KUNIT_ASSERT_EQ(test, kbr_gtx_commit(gt, 9, 2, 10 * i + 3), 0);
+		KUNIT_ASSERT_EQ(test, kbr_gt_commit_txn(gt, 7, 0, 10 * i + 1), 0);
+		KUNIT_ASSERT_EQ(test, kbr_gt_commit_txn(gt, 8, 1, 10 * i + 2), 0);
+		KUNIT_ASSERT_EQ(test, kbr_gt_commit_txn(gt, 9, 2, 10 * i + 3), 0);
 		kbr_gtx_end(gt, 8, true);
 		kbr_gtx_end(gt, 9, false);
 		kbr_gt_restart(gt, i & 1);
@@ -131,13 +103,13 @@ static void kbr_gtx_compact_open(struct kunit *test, bool commit)
 	kbr_gt_restart(gt, false);
 	for (i = 1; i <= 5; i++)
 		KUNIT_ASSERT_EQ(test, kbr_gt_commit(gt, NULL, "t", 0, i), 0);
-	KUNIT_ASSERT_EQ(test, kbr_gtx_commit(gt, 8, 1, 11), 0);
-	KUNIT_ASSERT_EQ(test, kbr_gtx_commit(gt, 9, 1, 12), 0);
+	KUNIT_ASSERT_EQ(test, kbr_gt_commit_txn(gt, 8, 1, 11), 0);
+	KUNIT_ASSERT_EQ(test, kbr_gt_commit_txn(gt, 9, 1, 12), 0);
 	kbr_gtx_end(gt, 8, true);
 	kbr_gtx_end(gt, 9, false);
 	KUNIT_ASSERT_EQ(test, kbr_log_roll(&kbr_gt_log(gt)->log, 0), 0);
 	open = kbr_log_end(&kbr_gt_log(gt)->log);
-	KUNIT_ASSERT_EQ(test, kbr_gtx_commit(gt, 7, 0, 6), 0);
+	KUNIT_ASSERT_EQ(test, kbr_gt_commit_txn(gt, 7, 0, 6), 0);
 	KUNIT_ASSERT_EQ(test, kbr_gt_commit(gt, NULL, "t", 2, 20), 0);
 	size = kbr_log_size(&kbr_gt_log(gt)->log);
 	KUNIT_EXPECT_EQ(test, kbr_gtx_compact(gt), open);

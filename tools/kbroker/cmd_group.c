@@ -70,7 +70,9 @@ static void number_cell(struct kb_table *tab, int64_t number)
 /* Kafka's "current offset": the committed one, or for devices the position they have consumed up to */
 static int64_t current_offset(const struct kb_group *group, const struct kb_group_offset *at)
 {
-	return at->committed < 0 || !strcmp(group->kind, "device") ? at->position : at->committed;
+	bool device = !strcmp(group->kind, "device") || (at->owner >= 0 && group->members[at->owner].pid);
+
+	return at->committed < 0 || device ? at->position : at->committed;
 }
 
 static const char *or_dash(const char *text)

@@ -160,8 +160,8 @@ static int open_node(const struct kb_topic_dev *dev, const char *path, int32_t p
 		kb_fail(err, "'kbroker topic describe' lists its partitions", "topic %s has no partition %" PRId32,
 			dev->topic, partition);
 	else if (err == EBUSY)
-		kb_fail(err, "'kbroker group describe --members' lists them",
-			"cannot join with %s: the group has members that connect as Kafka clients", path);
+		kb_fail(err, "devices can share a group with clients that have group.protocol=consumer",
+			"cannot join with %s: the group's Kafka clients use the classic protocol", path);
 	else if (err)
 		kb_fail(err, err == ENODEV || err == ENXIO ? "the topic was deleted, or its broker has stopped" : NULL,
 			"cannot open %s: %s", path, strerror(err));

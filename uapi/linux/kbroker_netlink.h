@@ -170,7 +170,7 @@ enum kbroker_op_state {
  * @KBROKER_GROUP_KIND_CLASSIC: clients that use Kafka's classic group protocol
  * @KBROKER_GROUP_KIND_DEVICE: open devices
  * @KBROKER_GROUP_KIND_CONSUMER: clients that use Kafka's consumer group
- *   protocol; the group may be empty
+ *   protocol, with or without open devices; the group may be empty
  */
 enum kbroker_group_kind {
 	KBROKER_GROUP_KIND_NONE,

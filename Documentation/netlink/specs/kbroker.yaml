@@ -370,7 +370,7 @@ definitions:
         doc: open devices
       -
         name: consumer
-        doc: clients that use Kafka's consumer group protocol; the group may be empty
+        doc: clients that use Kafka's consumer group protocol, with or without open devices; the group may be empty
   -
     type: enum
     name: group-state

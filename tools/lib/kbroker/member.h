@@ -47,7 +47,7 @@ struct kbroker_member_config {
  * @group: name of the group, 1 to 249 bytes; it is created if it does not exist
  * @config: settings; NULL for the defaults
  *
- * Return: 0; -EINVAL; -ENOMEM; -EBUSY if the group has members that are Kafka clients;
+ * Return: 0; -EINVAL; -ENOMEM; -EBUSY if the group's Kafka clients use the classic protocol;
  * or an error of the devices.
  */
 int kbroker_member_open(struct kbroker_member **member, const char *topic, const char *group,

@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * A device group in a group that has clients of the consumer group protocol, too. It divides among
+ * its members only the partitions that its seat has (groups/group_seat.h):
+ *
+ *	OURS -> LEAVING		the assignor wants it for a client
+ *	LEAVING -> THEIRS	no member has it any more, and its position is on disk
+ *	THEIRS -> OURS		the client has given it up, and its last commit is final
+ *
+ * All of that happens in kbr_devgroup.commit, which the group and the members wake.
+ */
+#include "base/clock.h"
+#include "devgroups/devgroup_lead.h"
+#include "devgroups/devgroup_offsets.h"
+#include "devgroups/devgroup_share.h"
+#include "groups/group_internal.h"
+#include "groups/group_offsets.h"
+
+/* How soon it looks again whether the disk, or a client's transaction, is done: at first, at last, ms */
+#define KBR_SHARE_AGAIN_MIN_MS	4U
+#define KBR_SHARE_AGAIN_MAX_MS	250U
+
+/*
+ * With the group's lock, which the end of a device group takes. So the reference that is put here must
+ * not be the last one: the queued work has another, and needs that lock before it ends.
+ */
+static void kbr_devgroup_share_wake(struct kbr_seat *seat)
+{
+	struct kbr_devgroup *dg = container_of(seat, struct kbr_devgroup, seat);
+
+	if (kref_get_unless_zero(&dg->ref) && mod_delayed_work(dg->topic->broker->work_wq, &dg->commit, 0))
+		kbr_devgroup_put(dg);
+}
+
+void kbr_devgroup_share_settled(struct kbr_devgroup *dg)
+{
+	if (unlikely(dg->sharing))
+		kbr_devgroup_linger(dg, 0);
+}
+
+void kbr_devgroup_share_init(struct kbr_devgroup *dg)
+{
+	INIT_LIST_HEAD(&dg->seat.node);
+	dg->seat.topic = dg->topic;
+	dg->seat.wake = kbr_devgroup_share_wake;
+	dg->settled = kbr_devgroup_share_settled;
+}
+
+int kbr_devgroup_share_join(struct kbr_devgroup *dg, unsigned int devices)
+{
+	unsigned int i;
+	int ret;
+
+	mutex_lock(&dg->lock);
+	kbr_group_lock(dg->group);
+	ret = dg->ended ? -ENODEV : kbr_seat_take_locked(dg->group, &dg->seat, kbr_clock_mono_ms());
+	/* What an earlier coordinator gave the devices they may still read. */
+	for (i = 0; ret > 0 && i < dg->count; i++)
+		dg->parts[i]->share = kbr_seat_share_locked(&dg->seat, i);
+	dg->sharing |= ret > 0;
+	if (ret >= 0 && devices)
+		kbr_seats_count_locked(dg->group, devices);
+	kbr_group_unlock(dg->group);
+	mutex_unlock(&dg->lock);
+	return min(ret, 0);
+}
+
+/**
+ * struct kbr_share_round - one look at all partitions
+ * @written: all that was counted is on disk, or will never be
+ * @gathering: nodes may have members and partitions that are not known yet
+ * @changed: partitions came or went
+ * @again: something is waited for that wakes nobody
+ */
+struct kbr_share_round {
+	bool written;
+	bool gathering;
+	bool changed;
+	bool again;
+};
+
+/* Give up what can be given up, and tell the group. */
+static void kbr_share_give(struct kbr_devgroup *dg, struct kbr_share_round *round)
+{
+	struct kbr_group_parts held;
+	struct kbr_group_part *part;
+	s64 now = kbr_clock_mono_ms();
+	unsigned int i;
+
+	if (kbr_topic_gone(dg->topic) || (!dg->members_count && round->written && !round->gathering)) {
+		kbr_seat_leave_locked(dg->group, &dg->seat, false, now);
+		for (i = 0; i < dg->count; i++)
+			dg->parts[i]->share = KBR_SEAT_THEIRS;
+		return;
+	}
+	if (!kbr_group_parts_alloc(&held, dg->count)) {
+		round->again = true;
+		return;
+	}
+	for (i = 0; i < dg->count; i++) {
+		struct kbr_devgroup_part *sp = dg->parts[i];
+
+		if (sp->share == KBR_SEAT_LEAVING && !sp->owner && !round->gathering) {
+			if (sp->stored == sp->counted || round->written)
+				sp->share = KBR_SEAT_THEIRS;
+			else
+				round->again = true;
+		}
+		if (sp->share == KBR_SEAT_THEIRS)
+			continue;
+		part = &held.at[held.count++];
+		*part = (struct kbr_group_part) { .partition = i };
+		memcpy(part->topic, dg->topic->id, sizeof(part->topic));
+	}
+	if (!kbr_seat_advance_locked(dg->group, &dg->seat, round->gathering ? -1 : dg->seat.devices,
+				     &held, now))
+		round->again = true;
+	kbr_group_parts_free(&held);
+}
+
+/* Do what the seat says about partition @index. */
+static void kbr_share_follow(struct kbr_devgroup *dg, unsigned int index, struct kbr_share_round *round)
+{
+	bool ours = kbr_seat_share_locked(&dg->seat, index) == KBR_SEAT_OURS;
+	struct kbr_devgroup_part *sp = dg->parts[index];
+
+	if (ours ? sp->share == KBR_SEAT_OURS : sp->share != KBR_SEAT_OURS)
+		return;
+	if (ours && sp->share == KBR_SEAT_THEIRS) {
+		if (sp->owner || !kbr_seat_settled_locked(dg->group, &dg->seat, index)) {
+			round->again = true;
+			return;
+		}
+		kbr_devgroup_part_load_locked(sp);
+	}
+	sp->share = ours ? KBR_SEAT_OURS : KBR_SEAT_LEAVING;
+	round->changed = true;
+}
+
+unsigned int kbr_devgroup_share(struct kbr_devgroup *dg)
+{
+	struct kbr_share_round round = {};
+	struct kbr_group *group = dg->group;
+	unsigned int known, i;
+	bool follow;
+
+	mutex_lock(&dg->lock);
+	round.gathering = dg->lead && kbr_devgroup_lead_waits(dg);
+	round.written = !kbr_devgroup_unwritten(dg);
+	known = dg->count;
+	round.again = !dg->ended && kbr_devgroup_grow(dg);
+	round.changed = dg->count != known;
+	kbr_group_lock(group);
+	if (unlikely(dg->sharing || dg->seat.member) && !dg->ended && group->state != KBR_GROUP_DEAD) {
+		kbr_group_settle_locked(group);
+		if (dg->seat.member)
+			kbr_share_give(dg, &round);
+		follow = dg->seat.member || (group->kind == KBR_GROUP_DEVICE && !kbr_topic_gone(dg->topic));
+		dg->sharing = dg->seat.member;
+		for (i = 0; i < dg->count; i++) {
+			if (follow)
+				kbr_share_follow(dg, i, &round);
+			dg->sharing |= dg->parts[i]->share != KBR_SEAT_OURS;
+		}
+	}
+	kbr_group_unlock(group);
+	if (round.changed && !dg->ended)
+		kbr_devgroup_balance(dg);
+	mutex_unlock(&dg->lock);
+	dg->share_ms = !round.again ? 0 :
+		       clamp(2 * dg->share_ms, KBR_SHARE_AGAIN_MIN_MS, KBR_SHARE_AGAIN_MAX_MS);
+	return dg->share_ms;
+}

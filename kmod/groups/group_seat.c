@@ -1,0 +1,334 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* Devices as members of a group of the consumer group protocol; see group_seat.h. */
+#include <linux/string.h>
+
+#include "groups/group_classic.h"
+#include "groups/group_consumer.h"
+#include "groups/group_event.h"
+#include "groups/group_internal.h"
+#include "groups/group_member.h"
+#include "groups/group_offsets.h"
+#include "groups/group_seat.h"
+#include "groups/group_topics.h"
+#include "groups/group_txn.h"
+
+/* The host tells such members from clients, also on disk: theirs is an address that the broker saw. */
+#define KBR_SEAT_CLIENT	"devices"
+#define KBR_SEAT_HOST	"kbroker"
+
+static struct kbr_str kbr_seat_text(const char *text)
+{
+	return (struct kbr_str) { .at = text, .len = strlen(text) };
+}
+
+/* More members than partitions would get nothing more, and cost the assignor time. */
+static u32 kbr_seat_weight(const struct kbr_seat *seat, u32 devices)
+{
+	return min(devices, kbr_topic_partitions(seat->topic));
+}
+
+/* ---- members ---- */
+
+static void kbr_seat_link(struct kbr_seat *seat, struct kbr_group_member *member)
+{
+	seat->member = member;
+	member->consumer->seat = seat;
+}
+
+/* A member without partitions; Kafka's error */
+static s16 kbr_seat_add(struct kbr_group *group, struct kbr_seat *seat)
+{
+	const struct kbr_str topic = kbr_seat_text(seat->topic->name), regex = { .len = -1 };
+	const struct kbr_group_join join = {
+		.id.instance_id.len = -1,
+		.client_id = kbr_seat_text(KBR_SEAT_CLIENT),
+		.client_host = kbr_seat_text(KBR_SEAT_HOST),
+	};
+	struct kbr_consumer_names *names;
+	struct kbr_group_member *member;
+	bool changed = false;
+	s16 code;
+
+	member = kbr_consumer_member_add_locked(group, &join, &code);
+	if (!member)
+		return code;
+	names = kbr_consumer_names_make(&topic, 1);
+	code = names ? kbr_consumer_subscribe_locked(group, member, names, &regex, &changed) :
+		       KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+	if (code) {
+		kbr_group_member_remove(group, member, code);
+		return code;
+	}
+	member->session_timeout_ms = KBR_SEAT_VACANT_MS;
+	member->rebalance_timeout_ms = KBR_SEAT_VACANT_MS;
+	member->consumer->devices = true;
+	member->consumer->weight = 0;
+	kbr_seat_link(seat, member);
+	kbr_consumer_mark_locked(group, &member->consumer->client_slot);
+	return 0;
+}
+
+/* Take over the member that an earlier coordinator has stored for the seat's topic, if there is one. */
+static bool kbr_seat_adopt(struct kbr_group *group, struct kbr_seat *seat)
+{
+	const struct kbr_str topic = kbr_seat_text(seat->topic->name);
+	struct kbr_group_member *member;
+
+	list_for_each_entry(member, &group->members, node) {
+		const struct kbr_consumer_member *ext = member->consumer;
+
+		if (ext->devices && !ext->seat && kbr_consumer_names_have(ext->names, &topic)) {
+			kbr_seat_link(seat, member);
+			return true;
+		}
+	}
+	return false;
+}
+
+void kbr_seat_loaded_locked(struct kbr_group_member *member)
+{
+	if (!kbr_str_equal(&member->client_host, KBR_SEAT_HOST))
+		return;
+	member->consumer->devices = true;
+	member->session_timeout_ms = KBR_SEAT_VACANT_MS;
+}
+
+bool kbr_seats_any_locked(struct kbr_group *group)
+{
+	const struct kbr_group_member *member;
+
+	list_for_each_entry(member, &group->members, node)
+		if (member->consumer->devices)
+			return true;
+	return false;
+}
+
+bool kbr_seats_have_id_locked(struct kbr_group *group, const struct kbr_str *id)
+{
+	const struct kbr_group_member *member;
+
+	list_for_each_entry(member, &group->members, node)
+		if (member->consumer->devices && kbr_group_str_same(&member->id, id))
+			return true;
+	return false;
+}
+
+void kbr_seats_wake_locked(struct kbr_group *group)
+{
+	struct kbr_seat *seat;
+
+	list_for_each_entry(seat, &group->seats, node)
+		if (seat->member)
+			seat->wake(seat);
+}
+
+/* ---- the first client comes, the last one goes ---- */
+
+static bool kbr_seat_all_parts(const struct kbr_seat *seat, u32 count, struct kbr_group_parts *parts)
+{
+	u32 i;
+
+	if (!kbr_group_parts_alloc(parts, count))
+		return false;
+	for (i = 0; i < count; i++) {
+		parts->at[i] = (struct kbr_group_part) { .partition = i };
+		memcpy(parts->at[i].topic, seat->topic->id, sizeof(parts->at[i].topic));
+	}
+	parts->count = count;
+	return true;
+}
+
+/* The new member of @seat has the whole topic, as its devices had so far. False on -ENOMEM */
+static bool kbr_seat_keep_all(struct kbr_group *group, struct kbr_seat *seat, s64 now)
+{
+	struct kbr_consumer_member *ext = seat->member->consumer;
+	struct kbr_group_parts target = {}, assigned = {}, none = {};
+	u32 count = kbr_topic_partitions(seat->topic);
+
+	if (!kbr_seat_all_parts(seat, count, &target) || !kbr_seat_all_parts(seat, count, &assigned)) {
+		kbr_group_parts_free(&target);
+		return false;
+	}
+	ext->weight = kbr_seat_weight(seat, READ_ONCE(seat->devices));
+	ext->target = target;
+	ext->bytes += kbr_group_parts_bytes(&target);
+	kbr_group_member_resize(group, seat->member, kbr_group_parts_bytes(&target));
+	kbr_consumer_mark_locked(group, &ext->target_slot);
+	kbr_consumer_move_locked(group, seat->member, KBR_CONSUMER_STABLE, &assigned, &none, now);
+	return true;
+}
+
+/* The group has no clients, and is no group of their protocol any more. */
+static void kbr_seats_close(struct kbr_group *group)
+{
+	struct kbr_group_member *member, *next;
+	struct kbr_seat *seat;
+
+	kbr_seats_wake_locked(group);
+	list_for_each_entry(seat, &group->seats, node)
+		seat->seq = group->seq;
+	list_for_each_entry_safe(member, next, &group->members, node)
+		kbr_group_member_remove(group, member, KBR_KAFKA_UNKNOWN_MEMBER_ID);
+	kbr_consumer_end_locked(group);
+	if (group->devices)
+		group->kind = KBR_GROUP_DEVICE;
+	group->generation++;
+	kbr_group_set_state_locked(group, group->devices ? KBR_GROUP_STABLE : KBR_GROUP_EMPTY);
+}
+
+s16 kbr_seats_open_locked(struct kbr_group *group, s64 now)
+{
+	struct kbr_seat *seat;
+	s16 code = 0;
+
+	list_for_each_entry(seat, &group->seats, node) {
+		if (kbr_topic_gone(seat->topic))
+			continue;
+		code = kbr_seat_add(group, seat);
+		if (!code && !kbr_seat_keep_all(group, seat, now))
+			code = KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+		if (code) {
+			kbr_seats_close(group);
+			break;
+		}
+		cond_resched();
+	}
+	return code;
+}
+
+bool kbr_seats_maybe_alone_locked(struct kbr_group *group)
+{
+	const struct kbr_group_member *member;
+	bool seated = false;
+
+	list_for_each_entry(member, &group->members, node) {
+		if (!member->consumer->devices)
+			return false;
+		seated |= !!member->consumer->seat;
+	}
+	if (seated)
+		kbr_seats_close(group);
+	return seated;
+}
+
+/* ---- devices come and go ---- */
+
+int kbr_seat_take_locked(struct kbr_group *group, struct kbr_seat *seat, s64 now)
+{
+	if (group->kind != KBR_GROUP_CONSUMER || !group->members_count || group->state == KBR_GROUP_DEAD)
+		return kbr_group_set_kind_locked(group, KBR_GROUP_DEVICE);
+	if (seat->member)
+		return 0;
+	if (!kbr_seat_adopt(group, seat) && kbr_seat_add(group, seat))
+		return -ENOMEM;
+	seat->wake(seat);
+	return 1;
+}
+
+void kbr_seat_leave_locked(struct kbr_group *group, struct kbr_seat *seat, bool keep, s64 now)
+{
+	struct kbr_group_member *member = seat->member;
+
+	if (!member)
+		return;
+	member->consumer->seat = NULL;
+	seat->member = NULL;
+	if (keep)
+		kbr_group_member_alive(member, now);
+	else
+		kbr_consumer_gone_locked(group, member, KBR_KAFKA_UNKNOWN_MEMBER_ID, now);
+	kbr_group_arm_locked(group, now);
+}
+
+void kbr_seats_count_locked(struct kbr_group *group, int more)
+{
+	group->devices += more;
+	kbr_group_changed_locked(group);
+	if (group->members_count)
+		return;
+	group->generation++;
+	kbr_group_set_kind_locked(group, group->devices ? KBR_GROUP_DEVICE : KBR_GROUP_NONE);
+}
+
+/* ---- partitions ---- */
+
+/*
+ * Unlike a client, a seat gives up each partition by itself, and gets others meanwhile: one of its
+ * devices may keep a partition for as long as it likes. False on -ENOMEM
+ */
+static bool kbr_seat_reconcile(struct kbr_group *group, struct kbr_group_member *member,
+			       const struct kbr_group_parts *held, s64 now)
+{
+	struct kbr_group_parts had = {}, extra = {}, revoking = {}, assigned = {};
+	struct kbr_consumer_member *ext = member->consumer;
+	enum kbr_consumer_state state;
+	bool ok;
+
+	ok = kbr_group_parts_add(&had, &ext->assigned) && kbr_group_parts_add(&had, &ext->revoking) &&
+	     kbr_group_parts_pick(&had, &ext->target, false, &extra) &&
+	     kbr_group_parts_pick(&extra, held, true, &revoking) &&
+	     kbr_group_parts_add(&assigned, &ext->target);
+	if (!ok)
+		goto out;
+	state = kbr_consumer_leave_taken(group, member, &assigned) ? KBR_CONSUMER_WAITING :
+								     KBR_CONSUMER_STABLE;
+	if (revoking.count)
+		state = KBR_CONSUMER_REVOKING;
+	if (state != ext->state || (!revoking.count && ext->epoch != group->consumer->target_epoch) ||
+	    !kbr_group_parts_same(&assigned, &ext->assigned) ||
+	    !kbr_group_parts_same(&revoking, &ext->revoking))
+		kbr_consumer_move_locked(group, member, state, &assigned, &revoking, now);
+out:
+	kbr_group_parts_free(&had);
+	kbr_group_parts_free(&extra);
+	kbr_group_parts_free(&revoking);
+	kbr_group_parts_free(&assigned);
+	return ok;
+}
+
+bool kbr_seat_advance_locked(struct kbr_group *group, struct kbr_seat *seat, s32 devices,
+			     const struct kbr_group_parts *held, s64 now)
+{
+	struct kbr_consumer_member *ext = seat->member->consumer;
+	u32 weight = devices < 0 ? ext->weight : kbr_seat_weight(seat, devices);
+	bool changed = weight != ext->weight, ok;
+
+	ext->weight = weight;
+	ok = !kbr_consumer_retarget_locked(group, changed);
+	ok &= kbr_seat_reconcile(group, seat->member, held, now);
+	/* It writes the changes, and tries that again if need be. */
+	kbr_group_arm_locked(group, now);
+	return ok;
+}
+
+enum kbr_seat_share kbr_seat_share_locked(const struct kbr_seat *seat, u32 partition)
+{
+	struct kbr_group_part part = { .partition = partition };
+
+	if (!seat->member)
+		return KBR_SEAT_OURS;
+	memcpy(part.topic, seat->topic->id, sizeof(part.topic));
+	if (kbr_group_parts_find(&seat->member->consumer->assigned, &part))
+		return KBR_SEAT_OURS;
+	return kbr_group_parts_find(&seat->member->consumer->revoking, &part) ? KBR_SEAT_LEAVING :
+										KBR_SEAT_THEIRS;
+}
+
+bool kbr_seat_settled_locked(struct kbr_group *group, const struct kbr_seat *seat, u32 partition)
+{
+	const struct kbr_str topic = kbr_seat_text(seat->topic->name);
+	const struct kbr_consumer_slot *slot;
+	struct kbr_group_pending *first;
+
+	/* The client's last commit was appended before the seat got the partition. */
+	if (seat->member) {
+		slot = &seat->member->consumer->current_slot;
+		if (slot->dirty || slot->seq)
+			return false;
+	} else {
+		first = list_first_entry_or_null(&group->pending, struct kbr_group_pending, node);
+		if (first && (s32)(first->seq - seat->seq) <= 0)
+			return false;
+	}
+	return !kbr_group_txn_unstable_locked(group, &topic, partition);
+}
