@@ -665,11 +665,7 @@ static struct kbr_devgroup *kbr_devgroup_lead_get(struct kbr_group *group,
 /* May a node with @members take part? Kafka's error. commit_lock held. */
 static s16 kbr_devgroup_lead_admit(struct kbr_devgroup *dg, u32 members)
 {
-	int err;
-
-	kbr_devgroup_load(dg);
-	err = members ? kbr_devgroup_share_join(dg, 0) : 0;
-	switch (err) {
+	switch (members ? kbr_devgroup_share_join(dg, 0) : 0) {
 	case 0:
 		break;
 	case -EBUSY:
@@ -679,6 +675,7 @@ static s16 kbr_devgroup_lead_admit(struct kbr_devgroup *dg, u32 members)
 	default:
 		return KBR_KAFKA_NOT_COORDINATOR;
 	}
+	kbr_devgroup_load(dg);
 	if (!dg->lead->asked)
 		kbr_devgroup_lead_ask(dg);
 	dg->lead->asked = true;

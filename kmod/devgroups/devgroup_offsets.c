@@ -311,11 +311,12 @@ static void kbr_devgroup_commit_work(struct work_struct *work)
 	if (dg->lead)
 		ms = kbr_devgroup_lead_look(dg);
 	again = kbr_devgroup_share(dg);
-	more = again || kbr_devgroup_unwritten(dg);
+	more = kbr_devgroup_unwritten(dg);
 	if (!READ_ONCE(dg->members_count))
 		ms = KBR_DEVGROUP_LINGER_MS;
+	/* A member may have queued it meanwhile, for much later. */
 	if (again)
-		ms = min_t(s64, ms, again);
+		kbr_devgroup_linger(dg, min_t(s64, ms, again));
 	mutex_unlock(&dg->commit_lock);
 	if (more && queue_delayed_work(broker->work_wq, &dg->commit,
 				       msecs_to_jiffies(min_t(s64, ms, INT_MAX))))
@@ -491,10 +492,12 @@ int kbr_devgroup_join(struct kbr_devgroup_member *member, struct kbr_topic *topi
 	member->pid = task_tgid_nr(current);
 	get_task_comm(member->comm, current);
 	mutex_lock(&dg->commit_lock);
-	kbr_devgroup_load(dg);
 	err = kbr_devgroup_share_join(dg, 1);
-	if (!err)
+	if (!err) {
+		/* From here on nobody else moves the offsets of its partitions. */
+		kbr_devgroup_load(dg);
 		kbr_devgroup_add(dg, member);
+	}
 	mutex_unlock(&dg->commit_lock);
 	if (err)
 		kbr_devgroup_put(dg);

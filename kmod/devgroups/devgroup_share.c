@@ -15,6 +15,7 @@
 #include "devgroups/devgroup_share.h"
 #include "groups/group_internal.h"
 #include "groups/group_offsets.h"
+#include "groups/group_txn.h"
 
 /* How soon it looks again whether the disk, or a client's transaction, is done: at first, at last, ms */
 #define KBR_SHARE_AGAIN_MIN_MS	4U
@@ -46,18 +47,35 @@ void kbr_devgroup_share_init(struct kbr_devgroup *dg)
 	dg->settled = kbr_devgroup_share_settled;
 }
 
+/* The first member comes, or the seat is a new member (@seated): what may be read at once? */
+static void kbr_share_begin(struct kbr_devgroup *dg, bool seated)
+{
+	const struct kbr_str topic = { .at = dg->topic->name, .len = strlen(dg->topic->name) };
+	unsigned int i;
+
+	kbr_group_settle_locked(dg->group);
+	for (i = 0; i < dg->count; i++) {
+		struct kbr_devgroup_part *sp = dg->parts[i];
+
+		/* What an earlier coordinator gave the devices they may still read. */
+		if (seated)
+			sp->share = kbr_seat_share_locked(&dg->seat, i);
+		if (kbr_group_txn_unstable_locked(dg->group, &topic, i))
+			sp->share = KBR_SEAT_THEIRS;
+		dg->sharing |= sp->share != KBR_SEAT_OURS;
+	}
+}
+
 int kbr_devgroup_share_join(struct kbr_devgroup *dg, unsigned int devices)
 {
-	unsigned int i;
 	int ret;
 
 	mutex_lock(&dg->lock);
 	kbr_group_lock(dg->group);
 	ret = dg->ended ? -ENODEV : kbr_seat_take_locked(dg->group, &dg->seat, kbr_clock_mono_ms());
-	/* What an earlier coordinator gave the devices they may still read. */
-	for (i = 0; ret > 0 && i < dg->count; i++)
-		dg->parts[i]->share = kbr_seat_share_locked(&dg->seat, i);
-	dg->sharing |= ret > 0;
+	if (ret > 0 || (!ret && !dg->members_count))
+		kbr_share_begin(dg, ret);
+	dg->sharing |= !!dg->seat.member;
 	if (ret >= 0 && devices)
 		kbr_seats_count_locked(dg->group, devices);
 	kbr_group_unlock(dg->group);

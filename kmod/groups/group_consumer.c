@@ -354,8 +354,8 @@ static s64 kbr_consumer_deadline(const struct kbr_group_member *member)
 {
 	const struct kbr_consumer_member *ext = member->consumer;
 
-	if (ext->seat)
-		return KBR_GROUP_NEVER;
+	if (ext->devices)
+		return ext->seat ? KBR_GROUP_NEVER : member->deadline;
 	return min(min(member->deadline, ext->revoke_end), min(ext->join_end, ext->sync_end));
 }
 

@@ -74,6 +74,7 @@ struct kbr_consumer_slot {
  * @devices: it is no client, but stands for the devices that read its topic
  * @seat: those, NULL while they are not here
  * @weight: as how many members the assignor counts it
+ * @guessed: it was loaded, and its target may have been made for another weight
  * @state: enum kbr_consumer_state
  * @epoch: KBR_CONSUMER_AWAY: it has left for a time
  * @previous_epoch: the one before, in case the member has not learned of @epoch
@@ -99,6 +100,7 @@ struct kbr_consumer_member {
 	struct kbr_str assignor;
 	bool classic;
 	bool devices;
+	bool guessed;
 	struct kbr_seat *seat;
 	u32 weight;
 	u8 state;

@@ -360,6 +360,8 @@ s16 kbr_consumer_classic_beat_locked(struct kbr_group *group, struct kbr_group_m
 
 	if (code)
 		return code;
+	/* Beside devices there may be no other client whose heartbeat notices new partitions. */
+	kbr_consumer_retarget_locked(group, false);
 	if (ext->epoch < group->consumer->target_epoch || ext->state == KBR_CONSUMER_REVOKING ||
 	    (ext->state == KBR_CONSUMER_WAITING && kbr_consumer_may_go_on_locked(group, member)))
 		return kbr_consumer_call(member, now);

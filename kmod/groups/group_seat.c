@@ -90,6 +90,7 @@ void kbr_seat_loaded_locked(struct kbr_group_member *member)
 	if (!kbr_str_equal(&member->client_host, KBR_SEAT_HOST))
 		return;
 	member->consumer->devices = true;
+	member->consumer->guessed = true;
 	member->session_timeout_ms = KBR_SEAT_VACANT_MS;
 }
 
@@ -291,8 +292,9 @@ bool kbr_seat_advance_locked(struct kbr_group *group, struct kbr_seat *seat, s32
 {
 	struct kbr_consumer_member *ext = seat->member->consumer;
 	u32 weight = devices < 0 ? ext->weight : kbr_seat_weight(seat, devices);
-	bool changed = weight != ext->weight, ok;
+	bool changed = weight != ext->weight || (ext->guessed && devices >= 0), ok;
 
+	ext->guessed &= devices < 0;
 	ext->weight = weight;
 	ok = !kbr_consumer_retarget_locked(group, changed);
 	ok &= kbr_seat_reconcile(group, seat->member, held, now);

@@ -239,6 +239,21 @@ static void kbr_st_test_kept(struct kunit *test)
 	kbr_st_end(st);
 }
 
+/* A device that reads on and on does not put off the handover until its next periodic commit. */
+static void kbr_st_test_busy(struct kunit *test)
+{
+	struct kbr_seat_test *st = kbr_st_begin(test);
+	struct kbr_devgroup_member *d = kbr_st_open(st, 0);
+	s64 offset = 0;
+
+	WRITE_ONCE(st->gt->broker->config.auto_commit_ms, INT_MAX);
+	kbr_st_read(d, KBR_ST_ALL, ++offset);
+	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&st->clients[0]), 0);
+	KUNIT_EXPECT_TRUE(test, kbr_gt_until((kbr_st_read(d, KBR_ST_ALL, ++offset),
+					      hweight32(kbr_st_round(st)) == 4)));
+	kbr_st_end(st);
+}
+
 /* A device waits for the end of the transaction in which a client has committed. */
 static void kbr_st_test_transaction(struct kunit *test)
 {
@@ -253,6 +268,15 @@ static void kbr_st_test_transaction(struct kunit *test)
 	KUNIT_EXPECT_GE(test, kbr_test_end_txn(kbr_gt_log(st->gt), 7, true), 0LL);
 	KUNIT_EXPECT_TRUE(test, kbr_st_reaches(st, 0, 8));
 	KUNIT_EXPECT_EQ(test, d->dg->parts[6]->next, 40LL);
+
+	/* also if the client has left before */
+	kbr_st_close(d);
+	KUNIT_EXPECT_EQ(test, kbr_gt_commit_txn(st->gt, 8, 6, 50), 0);
+	d = kbr_st_open(st, 0);
+	KUNIT_EXPECT_EQ(test, kbr_st_has(d), KBR_ST_ALL & ~0x40U);
+	KUNIT_EXPECT_GE(test, kbr_test_end_txn(kbr_gt_log(st->gt), 8, true), 0LL);
+	KUNIT_EXPECT_TRUE(test, kbr_st_reaches(st, 0, 8));
+	KUNIT_EXPECT_EQ(test, d->dg->parts[6]->next, 50LL);
 	kbr_st_end(st);
 }
 
@@ -276,23 +300,47 @@ static void kbr_st_test_topic_changes(struct kunit *test)
 	kbr_st_end(st);
 }
 
+static void kbr_st_restart(struct kbr_seat_test *st)
+{
+	unsigned int i;
+
+	kbr_devgroups_end(st->gt->group);
+	for (i = 0; i < KBR_ST_EACH; i++)
+		kbr_st_close(&st->devices[i]);
+	KUNIT_EXPECT_TRUE(st->test, kbr_gt_until(list_empty_careful(&st->gt->group->seats)));
+	kbr_topic_put(st->topic);
+	kbr_gt_restart(st->gt, false);
+	st->topic = kbr_test_topic(st->gt->tb, "t");
+}
+
 /* After a restart the devices' partitions are kept for a while, and then go to the clients. */
 static void kbr_st_test_restart(struct kunit *test)
 {
 	struct kbr_seat_test *st = kbr_st_begin(test);
 	struct kbr_devgroup_member *d = kbr_st_open(st, 0);
 
+	kbr_st_open(st, 1);
+	kbr_st_open(st, 2);
 	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&st->clients[0]), 0);
+	KUNIT_EXPECT_TRUE(test, kbr_st_reaches(st, 2, 2));
+	kbr_st_restart(st);
+	/* one that comes back alone gets the part of one */
+	kbr_st_open(st, 0);
 	KUNIT_EXPECT_TRUE(test, kbr_st_reaches(st, 4, 4));
-	kbr_devgroups_end(st->gt->group);
-	kbr_st_close(d);
-	kbr_topic_put(st->topic);
-	kbr_gt_restart(st->gt, false);
-	st->topic = kbr_test_topic(st->gt->tb, "t");
-	KUNIT_EXPECT_EQ(test, hweight32(kbr_st_round(st)), 4U);
-	KUNIT_EXPECT_EQ(test, kbr_st_info(st).members, 1U);
+
+	/* it has been keeping partitions for long that are another client's by now */
+	kbr_st_read(d, KBR_ST_ALL, 1);
+	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&st->clients[1]), 0);
+	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&st->clients[2]), 0);
+	kbr_st_flush(d);
+	kbr_gt_pass(st->gt, 2 * KBR_SEAT_VACANT_MS);
+	kbr_st_restart(st);
+	kbr_st_round(st);
+	kbr_st_round(st);
+	KUNIT_EXPECT_LE(test, hweight32(kbr_st_round(st)), 4U);
+	KUNIT_EXPECT_EQ(test, kbr_st_info(st).members, 3U);
 	kbr_gt_pass(st->gt, KBR_SEAT_VACANT_MS);
-	KUNIT_EXPECT_EQ(test, kbr_st_round(st), KBR_ST_ALL);
+	KUNIT_EXPECT_TRUE(test, kbr_st_reaches(st, 8, 0));
 	kbr_st_end(st);
 }
 
@@ -400,6 +448,7 @@ static struct kunit_case kbr_st_cases[] = {
 	KUNIT_CASE(kbr_st_test_client_comes),
 	KUNIT_CASE(kbr_st_test_device_comes),
 	KUNIT_CASE(kbr_st_test_kept),
+	KUNIT_CASE(kbr_st_test_busy),
 	KUNIT_CASE(kbr_st_test_transaction),
 	KUNIT_CASE(kbr_st_test_topic_changes),
 	KUNIT_CASE(kbr_st_test_restart),
