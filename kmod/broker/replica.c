@@ -703,6 +703,8 @@ int kbr_replica_apply(struct kbr_partition *part, const struct kbr_replica_state
 		/* Also tells the leader, who lets it into the in-sync set once it has reported this state. */
 		kbr_partition_advance(part, 0);
 		kbr_replica_give_up(part);
+		/* Writers that poll may have waited for enough replicas. */
+		wake_up_all(&part->topic->broker->unsynced_wait);
 		return 0;
 	}
 	switch (role) {

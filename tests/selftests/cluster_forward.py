@@ -21,7 +21,7 @@ from cluster_lib import BROKERS, join, run
 from device_lib import RECORD, SET_ACKS, Thread, equal, fails, last_write, open_, record, say, wait_for
 from nlclient import K, attr
 
-UUID, LONE, GONE, AWAY, OLD, NEW = (bytes(range(at, at + 16)) for at in (64, 96, 128, 160, 192, 224))
+FEW, UUID, LONE, GONE, AWAY, OLD, NEW = (bytes(range(at, at + 16)) for at in (32, 64, 96, 128, 160, 192, 224))
 
 
 class Partition:
@@ -223,6 +223,23 @@ def waiting(part, one, two):
     part.led_by(1, (one, two), (1, 2))
 
 
+def too_few(one, two):
+    """A program that polls hears of a replica that is in sync again, which begins no leader epoch."""
+    for broker in (one, two):
+        broker.topic("few", FEW, ("min.insync.replicas", "2"))
+        broker.replica("few", FEW, 1, 0, 0, (1,), (1, 2))
+    fd = os.open(device(one, "few"), os.O_WRONLY | os.O_NONBLOCK)
+    fails("C3: with too few replicas O_NONBLOCK is refused", errno.EAGAIN, os.write, fd, b"x\n")
+    poll = select.poll()
+    poll.register(fd, select.POLLOUT)
+    woken = Thread(poll.poll)
+    say(woken.sleeps(), "W13: and poll() waits")
+    for broker in (two, one):
+        broker.replica("few", FEW, 1, 0, 1, (1, 2), (1, 2))
+    equal("W13: until there are enough", woken.result(), [(fd, select.POLLOUT)])
+    os.close(fd)
+
+
 def ends(one, two):
     gone = Partition("gone", GONE, (1, 2))
     for broker in (one, two):
@@ -348,6 +365,7 @@ def main(one, two, three):
     asynchronous(one, two)
     elsewhere(*everybody)
     created_again(one, two)
+    too_few(one, two)
     moves(part, *everybody)
     killed(part, *everybody)
     waiting(part, one, two)
