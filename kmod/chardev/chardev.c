@@ -351,6 +351,7 @@ static ssize_t kbr_chardev_write_iter(struct kiocb *iocb, struct iov_iter *from)
 {
 	bool nonblock = iocb->ki_filp->f_flags & O_NONBLOCK;
 	bool nowait = iocb->ki_flags & IOCB_NOWAIT;
+	bool patient = !nowait && (is_sync_kiocb(iocb) ? kbr_file_is_patient(iocb->ki_filp) : !nonblock);
 	size_t count = iov_iter_count(from);
 	struct kbr_write write = { };
 	struct kbr_open *open;
@@ -366,7 +367,7 @@ again:
 			kbr_open_fail_txn(open, -ECANCELED);
 			return -ECANCELED;	/* T8a */
 		}
-		err = kbr_open_reopen(kbr_chardev_slot(iocb->ki_filp), !nonblock && !nowait);
+		err = kbr_open_reopen(kbr_chardev_slot(iocb->ki_filp), patient);
 		if (err)
 			return err;
 		open = iocb->ki_filp->private_data;
@@ -402,7 +403,7 @@ again:
 		return ret;
 	ret = kbr_open_write(open, from, &write);
 	mutex_unlock(&open->writer.lock);
-	if (unlikely(ret == -ENODEV) && !write.nowait && kbr_open_is_left(open)) {
+	if (unlikely(ret == -ENODEV) && (patient || !write.nowait) && kbr_open_is_left(open)) {
 		/* It stopped before the append. */
 		iov_iter_revert(from, count - iov_iter_count(from));
 		err = kbr_open_reopen(kbr_chardev_slot(iocb->ki_filp), true);
@@ -433,7 +434,7 @@ static int kbr_chardev_fsync(struct file *file, loff_t start, loff_t end, int da
 	if (!(file->f_mode & FMODE_WRITE))
 		return 0;
 	if (kbr_topic_gone(kbr_open_topic(open))) {
-		err = kbr_open_reopen(kbr_chardev_slot(file), !(file->f_flags & O_NONBLOCK));
+		err = kbr_open_reopen(kbr_chardev_slot(file), kbr_file_is_patient(file));
 		if (err)
 			return err;
 		open = file->private_data;

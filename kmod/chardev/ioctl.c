@@ -449,8 +449,7 @@ static long kbr_ioctl_txn(struct file *file, unsigned int cmd, void __user *arg)
 	int err;
 
 	/* P12: its broker may be back. */
-	err = kbr_open_reopen((struct kbr_open **)&file->private_data,
-			      !(file->f_flags & O_NONBLOCK));
+	err = kbr_open_reopen((struct kbr_open **)&file->private_data, kbr_file_is_patient(file));
 	if (err)
 		return err;
 	open = file->private_data;

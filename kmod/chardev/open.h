@@ -421,6 +421,7 @@ void kbr_member_look(struct kbr_open *open);
 int kbr_member_commit(struct kbr_open *open);
 
 /* reopen.c */
+bool kbr_file_is_patient(const struct file *file);
 bool kbr_open_is_left(const struct kbr_open *open);
 int kbr_open_reopen(struct kbr_open **slot, bool wait);
 

@@ -7,6 +7,7 @@
  * struct kbr_open, which takes over the writer's settings and its unfinished line. Calls
  * in progress still use the old one, which is therefore kept until the last close.
  */
+#include <linux/fs.h>
 #include <linux/module.h>
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
@@ -170,6 +171,19 @@ static int kbr_reopen_move(struct kbr_open **slot, struct kbr_open *old, struct 
 out:
 	mutex_unlock(&old->writer.lock);
 	return err;
+}
+
+/**
+ * kbr_file_is_patient() - do its calls wait for a broker that restarts?
+ *
+ * The runtimes of some languages set O_NONBLOCK on every file, so the flag alone does not say that the
+ * program can handle the error.
+ */
+bool kbr_file_is_patient(const struct file *file)
+{
+	const struct kbr_open *open = READ_ONCE(file->private_data);
+
+	return !(file->f_flags & O_NONBLOCK) || READ_ONCE(open->writer.acks) == KBR_ACKS_ALL;
 }
 
 /** kbr_open_is_left() - was its topic deleted, or does its broker stop? Then its writes fail, ENODEV */

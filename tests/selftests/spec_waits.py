@@ -133,14 +133,20 @@ def waiting(node):
 def not_waiting(node):
     """O_NONBLOCK and O_DSYNC where nothing goes on: W5, W13."""
     writer, reader = os.open(node, os.O_WRONLY | os.O_NONBLOCK), os.open(node, os.O_RDONLY | os.O_NONBLOCK)
+    with held():
+        write = Thread(os.write, writer, b"patient\n")
+        equal("W5 after the append, a write with O_NONBLOCK waits", write.sleeps() and write.is_alive(), True)
+    equal("W5 until it is committed", write.result(), 8)
+    set_acks(writer, 1)
     start = ends(reader)[0]
     line = b"x" * 65535 + b"\n"
     poller = select.poll()
     poller.register(writer, select.POLLOUT)
     with held():
-        equal("W5 with O_NONBLOCK it returns its count at once", os.write(writer, line), len(line))
+        equal("W5 with O_NONBLOCK and acks 1 it returns its count at once", os.write(writer, line), len(line))
         equal("W5 though it is not committed", ends(reader), (start + 1, start))
         synced = os.open(node, os.O_WRONLY | os.O_NONBLOCK | os.O_SYNC)
+        set_acks(synced, 1)
         equal("W2 with O_NONBLOCK an O_SYNC write returns at once, too", os.write(synced, line), len(line))
         equal("W2 though it is not on stable storage", ends(reader), (start + 2, start))
         sync = Thread(os.fsync, synced)
