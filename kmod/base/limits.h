@@ -33,7 +33,7 @@
 #define KBR_BATCH_BYTES_MAX	(100u << 20)
 /* A compressed batch may expand to at most this many bytes */
 #define KBR_UNPACKED_BYTES_MAX	(32u << 20)
-/* Those that may expand to more than so many bytes are expanded at most so many at a time */
+/* Of those that may expand to more than so many bytes, kernel threads expand so many at a time */
 #define KBR_UNPACKED_SMALL	(1u << 20)
 #define KBR_UNPACKED_LARGE_MAX	8
 /* Whole batches taken by one write() in batch format, bytes */

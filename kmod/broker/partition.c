@@ -243,6 +243,12 @@ static int kbr_partition_check_batches(struct kbr_partition *part, struct kbr_pr
 			verdict->batch.max_timestamp = verdict->max_timestamp;
 		}
 		at += verdict->batch.size;
+		/* One write can hold thousands of batches that take long to expand. */
+		if (at < p->len) {
+			if (fatal_signal_pending(current) && !p->final)
+				return -EINTR;
+			cond_resched();
+		}
 	}
 	return 0;
 }

@@ -54,9 +54,7 @@ int kbr_unpack(const struct kbr_batch *batch, const void *buf, size_t max, struc
 		return size;
 
 	/* Only the processor works: more at a time would not be faster, but take all memory. */
-	out->large = size > KBR_UNPACKED_SMALL;
-	if (out->large)
-		kbr_lib_begin_large();
+	out->large = size > KBR_UNPACKED_SMALL && kbr_lib_begin_large();
 	/* never nothing: zero bytes have no address that a library would take */
 	dst = kvmalloc(max_t(size_t, size, 1), GFP_KERNEL_ACCOUNT);
 	written = dst ? unpacker->expand(src, len, dst, size) : -ENOMEM;

@@ -67,8 +67,8 @@ ssize_t kbr_lib_zstd(const u8 *src, size_t src_len, u8 *dst, size_t dst_size);
  */
 ssize_t kbr_lib_lz4(const u8 *src, size_t src_len, u8 *dst, size_t dst_size, size_t history);
 
-/** kbr_lib_begin_large() - wait for the turn to expand a large batch */
-void kbr_lib_begin_large(void);
+/** kbr_lib_begin_large() - wait for the turn to expand a large batch; false: the caller needs none */
+bool kbr_lib_begin_large(void);
 void kbr_lib_end_large(void);
 
 /** kbr_lib_crc32() - CRC-32 as in gzip (zlib's crc32() of one piece) */

@@ -9,6 +9,7 @@
 #include <linux/crc32.h>
 #include <linux/errno.h>
 #include <linux/lz4.h>
+#include <linux/sched.h>
 #include <linux/semaphore.h>
 #include <linux/slab.h>
 #include <linux/types.h>
@@ -22,9 +23,13 @@
 static struct semaphore kbr_unpack_large = __SEMAPHORE_INITIALIZER(kbr_unpack_large,
 								   KBR_UNPACKED_LARGE_MAX);
 
-void kbr_lib_begin_large(void)
+bool kbr_lib_begin_large(void)
 {
+	/* A process pays with its cgroup's memory, and may be throttled for it: it holds up nobody. */
+	if (!(current->flags & PF_KTHREAD))
+		return false;
 	down(&kbr_unpack_large);
+	return true;
 }
 
 void kbr_lib_end_large(void)

@@ -14,8 +14,9 @@
 #include "codec/unpack.h"
 
 /* A process has its own memory, and its own limits. */
-void kbr_lib_begin_large(void)
+bool kbr_lib_begin_large(void)
 {
+	return false;
 }
 
 void kbr_lib_end_large(void)
