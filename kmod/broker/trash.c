@@ -442,7 +442,8 @@ static s64 kbr_trash_max_ms(struct kbr_topic *topic)
 static struct kbr_kept *kbr_trash_create(struct kbr_topic *topic, s32 partition)
 {
 	struct kbr_broker *broker = topic->broker;
-	s64 now_ms = kbr_clock_now_ms();
+	/* A clock that is behind, and is put right, must not shorten its time. */
+	s64 now_ms = max(kbr_clock_now_ms(), READ_ONCE(broker->latest_ms));
 	struct kbr_kept *kept;
 
 	if (!kbr_trash_leave_room(broker))

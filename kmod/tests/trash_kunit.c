@@ -188,8 +188,8 @@ static void kbr_trash_test_times(struct kunit *test)
 	struct kbr_kept kept, first;
 
 	KUNIT_ASSERT_EQ(test, kbr_config_set_put(&tb->configs, "deleted.topic.retention.ms", "1000"), 0);
-	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
 	kbr_clock_set_fake(&now_ms);
+	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
 	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "delay", 1, "file.delete.delay.ms", "0"), 0);
 	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "short", 1, "retention.ms", "10"), 0);
 	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "now", 1, NULL, NULL), 0);
@@ -216,10 +216,16 @@ static void kbr_trash_test_times(struct kunit *test)
 	KUNIT_EXPECT_TRUE(test, kbr_test_until(!kbr_trash_test_has_dir(tb, &kept, 0)));
 
 	/* The clock was days ahead when the broker looked at it, and was set back. */
+	cancel_delayed_work_sync(&broker->upkeep);
+	WRITE_ONCE(broker->latest_ms, now_ms);
 	now_ms -= 8LL * 24 * 3600 * 1000;
 	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "t", 1, NULL, NULL), 0);
 	KUNIT_EXPECT_EQ(test, kbr_trash_test_produce(tb, "t", 0, "x"), 0);
 	KUNIT_EXPECT_EQ(test, kbr_test_delete(tb, "t"), 0);
+	flush_work(&broker->trash.work);
+	/* or it was right, and is so again */
+	now_ms += 8LL * 24 * 3600 * 1000;
+	kbr_trash_tidy(broker, now_ms);
 	flush_work(&broker->trash.work);
 	kbr_broker_put(broker);
 	KUNIT_EXPECT_EQ(test, kbr_trash_test_count(tb, &kept), 1);
