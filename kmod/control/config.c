@@ -338,7 +338,7 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	/*
 	 * How much memory all consumer groups may use together, for members and offsets. At the
 	 * limit, new members and commits for further partitions are refused. Members get half of
-	 * it at most.
+	 * it at most, and offsets seven eighths.
 	 * Kafka: has no such limit.
 	 */
 	{ "group.memory.max.bytes", NULL, KBR_CONFIG_U64, BROKER(group_memory_max),

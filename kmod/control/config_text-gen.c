@@ -60,7 +60,7 @@ const struct kbr_config_text kbr_config_texts[] = {
 	{ "group.max.size", KBR_CONFIG_TYPE_INT,
 	  "How many members a consumer group can have." },
 	{ "group.memory.max.bytes", KBR_CONFIG_TYPE_LONG,
-	  "How much memory all consumer groups may use together, for members and offsets. At the limit, new members and commits for further partitions are refused. Members get half of it at most." },
+	  "How much memory all consumer groups may use together, for members and offsets. At the limit, new members and commits for further partitions are refused. Members get half of it at most, and offsets seven eighths." },
 	{ "group.min.session.timeout.ms", KBR_CONFIG_TYPE_INT,
 	  "The shortest session.timeout.ms that a member of a consumer group may ask for." },
 	{ "index.interval.bytes", KBR_CONFIG_TYPE_INT,

@@ -523,6 +523,23 @@ static void kbr_gl_test_limits(struct kunit *test)
 	kbr_gt_end(gt);
 }
 
+/* Offsets that are committed without end leave room for members. */
+static void kbr_gl_test_hoard(struct kunit *test)
+{
+	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
+	struct kbr_gt_member m = { .gt = gt };
+	s32 i = 0;
+
+	KUNIT_ASSERT_EQ(test, kbr_test_create(gt->tb, "wide", 300, NULL, NULL), 0);
+	WRITE_ONCE(gt->broker->config.group_memory_max, 1 << 15);
+	while (i < 300 && !kbr_gt_commit(gt, NULL, "wide", i, 1))
+		i++;
+	KUNIT_EXPECT_EQ(test, kbr_gt_commit(gt, NULL, "wide", i, 1), KBR_KAFKA_INVALID_COMMIT_OFFSET_SIZE);
+	kbr_gt_stable(test, &m);
+	KUNIT_EXPECT_EQ(test, kbr_gt_commit(gt, &m, "wide", 0, 2), 0);
+	kbr_gt_end(gt);
+}
+
 /* Members that join without end leave room for the offsets of others. */
 static void kbr_gl_test_crowd(struct kunit *test)
 {
@@ -636,6 +653,7 @@ static struct kunit_case kbr_gl_cases[] = {
 	KUNIT_CASE(kbr_gl_test_accounting),
 	KUNIT_CASE(kbr_gl_test_limits),
 	KUNIT_CASE(kbr_gl_test_crowd),
+	KUNIT_CASE(kbr_gl_test_hoard),
 #if IS_ENABLED(CONFIG_FAILSLAB)
 	KUNIT_CASE(kbr_gl_test_no_memory),
 #endif
