@@ -71,6 +71,9 @@ struct kbr_replica_state {
 	s32 added_epoch;
 };
 
+/* What a follower whose disk is full says instead of its partition epoch; it is older than any state */
+#define KBR_REPLICA_NO_ROOM	(-2)
+
 /**
  * struct kbr_replica_progress - what a leader knows of a follower
  * @id: node.id

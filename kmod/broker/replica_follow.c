@@ -44,7 +44,8 @@ int kbr_replica_get_position(struct kbr_partition *part, struct kbr_replica_posi
 	spin_lock(&reps->lock);
 	position->leader = reps->state.leader;
 	position->leader_epoch = reps->state.leader_epoch;
-	position->partition_epoch = reps->state.partition_epoch;
+	position->partition_epoch = READ_ONCE(reps->no_room_for) ? KBR_REPLICA_NO_ROOM :
+								   reps->state.partition_epoch;
 	err = reps->role == KBROKER_REPLICA_ROLE_FOLLOWER ? 0 : -EREMOTE;
 	spin_unlock(&reps->lock);
 	if (!err)
@@ -292,14 +293,15 @@ int kbr_replica_append(struct kbr_partition *part, void *buf, size_t len, s32 le
 	} while (!err && used && at < len);
 	if (at)
 		kbr_log_request_sync(&part->log, !READ_ONCE(part->topic->config.flush_async));
-	if (!err) {
+	/* What the leader has deleted may be what makes room here. */
+	if (!err || err == -ENOSPC) {
 		kbr_replica_follow_hw(part, max(hw, deleted));
 		/* Forget transactions that have ended. */
 		kbr_partition_stable(part);
 		/* what the leader has dropped is dropped here, too, as far as it is committed */
 		start = min(max(start, deleted), kbr_partition_hw(part));
 		if (start > kbr_log_start(&part->log)) {
-			err = kbr_log_set_start(&part->log, start);
+			err = kbr_log_set_start(&part->log, start) ?: err;
 			atomic_set(&broker->checkpoints_due, 1);
 		}
 	}

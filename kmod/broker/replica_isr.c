@@ -85,6 +85,12 @@ static void kbr_replica_note_fetch(struct kbr_partition *part,
 			      end, now_ms);
 }
 
+/* Its disk is full: writers need not wait replica.lag.time.max.ms to find that out. */
+static bool kbr_replica_is_full(const struct kbr_replica_progress *progress)
+{
+	return progress->partition_epoch == KBR_REPLICA_NO_ROOM;
+}
+
 /*
  * Should @progress be in the in-sync set, from what is known? Not before its broker has
  * applied the state that makes it a replica: if it was removed and added again, it still
@@ -173,7 +179,7 @@ static bool kbr_replica_wish(struct kbr_partition *part, const struct kbr_alive 
 			continue;
 		} else {
 			epoch = progress->broker_epoch;
-			if (in && now_ms - progress->caught_up_ms > lag_max &&
+			if (in && (now_ms - progress->caught_up_ms > lag_max || kbr_replica_is_full(progress)) &&
 			    kbr_replica_has(progress, async) < kbr_log_end(&part->log)) {
 				other = true;
 				continue;
@@ -275,7 +281,7 @@ int kbr_replica_fetched(struct kbr_partition *part, const struct kbr_replica_fet
 	struct kbr_broker *broker = part->topic->broker;
 	struct kbr_replica_progress *progress;
 	struct kbr_replicas *reps = part->replicas;
-	bool join = false, hangs = false;
+	bool change = false, hangs = false;
 	int idx, err;
 
 	if (!reps)
@@ -298,8 +304,8 @@ int kbr_replica_fetched(struct kbr_partition *part, const struct kbr_replica_fet
 			err = -EPERM;
 		} else {
 			kbr_replica_note_fetch(part, progress, fetch, kbr_log_end(&part->log), now_ms);
-			join = !reps->wanted.count && !kbr_id_set_has(&reps->state.isr, fetch->id) &&
-			       kbr_replica_may_join(part, progress);
+			change = !reps->wanted.count && (kbr_id_set_has(&reps->state.isr, fetch->id) ?
+				 kbr_replica_is_full(progress) : kbr_replica_may_join(part, progress));
 			hangs = kbr_replica_hangs(part, progress, now_ms);
 		}
 	}
@@ -308,7 +314,7 @@ int kbr_replica_fetched(struct kbr_partition *part, const struct kbr_replica_fet
 		kbr_partition_advance_hw(part);
 		if (unlikely(hangs))
 			kbr_replica_yield(part);
-		else if (unlikely(join))
+		else if (unlikely(change))
 			kbr_replica_check_followers(part, now_ms);
 	}
 out:

@@ -77,6 +77,9 @@ static void kbr_upkeep_partition(struct kbr_partition *part, s64 now_ms, bool re
 		kbr_log_request_sync(&part->log, 0);
 	if (retain)
 		kbr_upkeep_retain(part, now_ms, false);
+	/* Records that were deleted at the leader make room now; at time 0 no others are too old. */
+	if (unlikely(READ_ONCE(broker->disk_full)))
+		kbr_upkeep_retain(part, 0, true);
 	if (part->replicas) {
 		kbr_replica_check_room(part);
 		kbr_replica_check_followers(part, kbr_clock_mono_ms());

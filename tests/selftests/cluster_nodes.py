@@ -86,7 +86,10 @@ class Node:
             image.truncate(size << 20)
         subprocess.run(("mkfs.ext4", "-q", "-F", "-m", "0", f"{self.disk}.img"), check=True)
         os.makedirs(self.disk)
-        subprocess.run(("mount", "-o", "loop", f"{self.disk}.img", self.disk), check=True)
+        # In the user-mode kernel "mount -o loop" takes the image for that of the machine's own disk.
+        loop = subprocess.check_output(("losetup", "--show", "-f", f"{self.disk}.img"), text=True).strip()
+        subprocess.run(("mount", loop, self.disk), check=True)
+        subprocess.run(("losetup", "-d", loop), check=True)     # once it is unmounted
         self.dir = f"{self.disk}/broker"
 
     def fill_disk(self):
