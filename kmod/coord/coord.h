@@ -50,12 +50,14 @@ enum kbr_coord_where {
  * struct kbr_coord_part - one partition of the topic
  * @live: bytes of valid records; the coordinator counts them
  * @partial: not all of it could be loaded: nothing of it may be removed
- * @where: enum kbr_coord_where, of a member's; a standalone broker has all HERE
+ * @err: why it stays COMING, see kbr_coord_ops.whole
+ * @where: enum kbr_coord_where, a standalone broker has all HERE that it could load
  * @epoch: leader epoch in which it was loaded, -1 none (READ_ONCE; kbr_coord.move alone changes it)
  */
 struct kbr_coord_part {
 	atomic64_t live;
 	bool partial;
+	int err;
 	u8 where;
 	s32 epoch;
 };
@@ -64,6 +66,7 @@ struct kbr_coord_part {
  * struct kbr_coord_ops - what differs between coordinators
  * @topic: name of the topic
  * @compact: the topic is created with cleanup.policy=compact. Clusters accept that from level 2 on
+ * @whole: a part of a partition must not be acted on: one that cannot be read to its end stays COMING
  * @partitions: how many partitions the topic is created with
  * @record: load a record of partition @index; control batches come, too. -ENOMEM: it could not be
  *	kept; another error: it is malformed, or not for this partition
@@ -76,6 +79,7 @@ struct kbr_coord_part {
 struct kbr_coord_ops {
 	const char *topic;
 	bool compact;
+	bool whole;
 	u32 (*partitions)(const struct kbr_broker *broker);
 	int (*record)(struct kbr_coord *coord, u32 index, const struct kbr_batch *batch,
 		      const struct kbr_record *rec);

@@ -11,6 +11,7 @@
 #include <linux/srcu.h>
 #include <linux/uio.h>
 
+#include "base/kunit.h"
 #include "broker/broker.h"
 #include "broker/cluster.h"
 #include "broker/partition.h"
@@ -58,7 +59,8 @@ static void kbr_coord_load_batch(struct kbr_coord_load *load, const struct kbr_b
 	if (!ret)
 		ret = kbr_unpack(batch, buf, KBR_UNPACKED_BYTES_MAX, &records);
 	if (ret) {
-		if (ret == -ENOMEM)
+		/* A member gets a damaged log again from the others; a standalone broker has to go on. */
+		if (ret == -ENOMEM || (coord->ops->whole && kbr_cluster_is_member(coord->broker)))
 			load->err = ret;
 		load->skipped += batch->records_count;
 		return;
@@ -144,8 +146,13 @@ static int kbr_coord_load_some(struct kbr_coord *coord, u32 first, u32 end)
 		before = load.skipped;
 		kbr_coord_load_partition(&load);
 		/* What was passed over may mean something to a newer version. */
+		coord->parts[i].err = coord->ops->whole ? load.err : 0;
 		coord->parts[i].partial = load.err || load.skipped > before;
 		err = err ?: load.err;
+		if (coord->parts[i].err) {
+			WRITE_ONCE(coord->parts[i].where, KBR_COORD_COMING);
+			coord->ops->forget(coord, i);
+		}
 	}
 	kvfree(load.buf);
 	if (load.skipped)
@@ -159,8 +166,9 @@ static int kbr_coord_load_some(struct kbr_coord *coord, u32 first, u32 end)
 
 int kbr_coord_load_one(struct kbr_coord *coord, u32 index)
 {
-	return kbr_coord_load_some(coord, index, index + 1);
+	return kbr_coord_load_some(coord, index, index + 1) ?: coord->parts[index].err;
 }
+KBR_EXPORT_IF_KUNIT(kbr_coord_load_one);
 
 /*
  * Without memory for the config, the topic grows until the next start. __consumer_offsets is not

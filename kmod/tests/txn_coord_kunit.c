@@ -8,6 +8,7 @@
 
 #include "broker/partition_txn.h"
 #include "control/config_set.h"
+#include "coord/coord_load.h"
 #include "ops/undelete.h"
 #include "server_test.h"
 #include "txn/txn_internal.h"
@@ -468,6 +469,28 @@ static void kbr_tc_test_syncs(struct kunit *test)
 		end = kbr_tc_wait_stable(ts, end + 2);
 		kbr_ram_heal(dir);
 	}
+	kbr_test_server_end(ts);
+}
+
+/* What cannot be read to its end is not acted on: the rest may say that a transaction was committed. */
+static void kbr_tc_test_unreadable(struct kunit *test)
+{
+	struct kbr_test_server *ts = kbr_tc_begin(test);
+	struct kbr_tc tc = { .ts = ts, .id = "id" };
+	struct kbr_coord *coord;
+
+	KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 4, 60000, false), 0);
+	KUNIT_ASSERT_EQ(test, kbr_tc_add(&tc, 3, 0), 0);
+	KUNIT_ASSERT_EQ(test, kbr_tc_produce(&tc, 0), 0);
+	KUNIT_ASSERT_TRUE(test, kbr_ram_fail(ts->tb->dir, KBR_RAM_READ, 0, 0, -EIO, "__transaction_state-"));
+	coord = &ts->server.broker->txns->coord;
+	KUNIT_EXPECT_EQ(test, kbr_coord_load_one(coord, 0) ?: kbr_coord_load_one(coord, 1), -EIO);
+	KUNIT_EXPECT_EQ(test, kbr_tc_end(&tc, 3, false), 14);
+	KUNIT_EXPECT_EQ(test, kbr_tc_init(&tc, 4, 60000, false), 14);
+	kbr_ram_heal(ts->tb->dir);
+	kbr_test_server_restart(ts);
+	KUNIT_EXPECT_EQ(test, kbr_tc_end(&tc, 3, true), 0);
+	kbr_tc_expect_stable(ts, 2);
 	kbr_test_server_end(ts);
 }
 
@@ -1377,6 +1400,7 @@ static struct kunit_case kbr_tc_cases[] = {
 	KUNIT_CASE(kbr_tc_test_time),
 	KUNIT_CASE(kbr_tc_test_restart),
 	KUNIT_CASE(kbr_tc_test_syncs),
+	KUNIT_CASE(kbr_tc_test_unreadable),
 	KUNIT_CASE(kbr_tc_test_deleted),
 	KUNIT_CASE(kbr_tc_test_undeleted),
 	KUNIT_CASE(kbr_tc_test_committed_meanwhile),

@@ -350,8 +350,8 @@ static void kbr_txns_loaded(struct kbr_coord *coord, u32 first, u32 end)
 
 static void kbr_txns_partial(struct kbr_coord *coord, int err)
 {
-	pr_err("%s: failed to load all of %s (%d); some transactions may stay open\n",
-	       coord->broker->name, KBR_TXN_TOPIC, err);
+	pr_err_ratelimited("%s: failed to load all of %s (%d); some transactions wait until it is loaded\n",
+			   coord->broker->name, KBR_TXN_TOPIC, err);
 }
 
 static u32 kbr_txns_partitions(const struct kbr_broker *broker)
@@ -362,6 +362,7 @@ static u32 kbr_txns_partitions(const struct kbr_broker *broker)
 const struct kbr_coord_ops kbr_txns_coord_ops = {
 	.topic = KBR_TXN_TOPIC,
 	.compact = true,
+	.whole = true,
 	.partitions = kbr_txns_partitions,
 	.record = kbr_txn_load_record,
 	.loaded = kbr_txns_loaded,
