@@ -922,6 +922,22 @@ static void kbr_tc_test_v2_time(struct kunit *test)
 	kbr_test_server_end(ts);
 }
 
+/* A producer that asks for its next epoch within a transaction has aborted it, and goes on. */
+static void kbr_tc_test_v2_recovers(struct kunit *test)
+{
+	struct kbr_test_server *ts = kbr_tc_begin(test);
+	struct kbr_tc tc = { .ts = ts, .id = "id", .v2 = true };
+
+	KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 5, 60000, false), 0);
+	KUNIT_ASSERT_EQ(test, kbr_tc_produce(&tc, 0), 0);
+	KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 5, 60000, true), 0);
+	KUNIT_EXPECT_EQ(test, kbr_tc_state(&tc), KBR_TXN_COMPLETE_ABORT);
+	KUNIT_EXPECT_EQ(test, kbr_tc_produce(&tc, 0), 0);
+	KUNIT_EXPECT_EQ(test, kbr_tc_end(&tc, 5, true), 0);
+	kbr_tc_expect_stable(ts, 4);
+	kbr_test_server_end(ts);
+}
+
 /* As if @tc had written all transactions but its last one */
 static void kbr_tc_use_up(struct kbr_tc *tc)
 {
@@ -1411,6 +1427,7 @@ static struct kunit_case kbr_tc_cases[] = {
 	KUNIT_CASE(kbr_tc_test_own),
 	KUNIT_CASE(kbr_tc_test_v2),
 	KUNIT_CASE(kbr_tc_test_v2_time),
+	KUNIT_CASE(kbr_tc_test_v2_recovers),
 	KUNIT_CASE(kbr_tc_test_v2_last_epoch),
 	KUNIT_CASE(kbr_tc_test_v2_appends),
 	KUNIT_CASE(kbr_tc_test_v2_failed_addition),

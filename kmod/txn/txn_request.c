@@ -158,8 +158,9 @@ static s16 kbr_txn_init_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who
 		*answer = txn->now.producer;
 		return KBR_KAFKA_NONE;
 	}
+	/* A producer that names itself recovers from an error: it is not fenced by its own request. */
 	if (txn->now.state == KBR_TXN_ONGOING)
-		return kbr_txn_abort_first(ask, true);
+		return kbr_txn_abort_first(ask, who->producer_id < 0);
 	if (!kbr_txn_has_room(ask))
 		return KBR_TXN_WAIT;
 	if (how == KBR_TXN_INIT_NEW_ID || next.producer.id < 0) {
