@@ -450,6 +450,12 @@ int kbr_partition_produce(struct kbr_partition *part, struct kbr_produce *p)
 			goto out;
 	}
 	err = kbr_partition_append(part, p, &append);
+	if (unlikely(err == -EOWNERDEAD)) {
+		kbr_partition_abort_older(part, &append.verdicts[0].batch);
+		err = kbr_partition_append(part, p, &append);
+		if (err == -EOWNERDEAD)
+			err = -ENOLINK;
+	}
 	if (unlikely(err == -ENOSPC) && kbr_topic_gone(topic))
 		err = -ENODEV;
 out:

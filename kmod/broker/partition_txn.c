@@ -59,8 +59,8 @@ int kbr_partition_marked(const struct kbr_partition *part, s64 offset, u32 failu
 }
 KBR_EXPORT_IF_KUNIT(kbr_partition_marked);
 
-/* Abort the open transactions that began below @end; true: some are left */
-static bool kbr_partition_abort_below(struct kbr_partition *part, s64 end)
+/* Abort the open transactions that began below @end, or only one that @newer follows; true: some are left */
+static bool kbr_partition_abort_below(struct kbr_partition *part, s64 end, const struct kbr_batch *newer)
 {
 	struct kbr_produce p = { .defer_sync = true };
 	struct kbr_producer_view view;
@@ -75,6 +75,8 @@ static bool kbr_partition_abort_below(struct kbr_partition *part, s64 end)
 	for (i = 0; kbr_producer_view(producers, len, i, &view); i++) {
 		if (view.txn_first < 0 || view.txn_first >= end)
 			continue;
+		if (newer && (view.id != newer->producer_id || view.epoch >= newer->producer_epoch))
+			continue;
 		marker = (struct kbr_txn_marker) {
 			.producer_id = view.id,
 			.producer_epoch = view.epoch,
@@ -85,6 +87,11 @@ static bool kbr_partition_abort_below(struct kbr_partition *part, s64 end)
 	kvfree(producers);
 	kbr_partition_sync_markers(part);
 	return left;
+}
+
+void kbr_partition_abort_older(struct kbr_partition *part, const struct kbr_batch *batch)
+{
+	kbr_partition_abort_below(part, S64_MAX, batch);
 }
 
 int kbr_partition_abort_left(struct kbr_partition *part)
@@ -101,7 +108,7 @@ int kbr_partition_abort_left(struct kbr_partition *part)
 	/* One at a time: a second marker could end the producer's next transaction. */
 	if (end < 0 || cmpxchg64(&part->returned, end, -end) != end)
 		return -ENOLINK;
-	left = kbr_partition_abort_below(part, end);
+	left = kbr_partition_abort_below(part, end, NULL);
 	/* kbr_partition_cutting() may have lowered it. */
 	end = -end;
 	while (!try_cmpxchg64(&part->returned, &end, left ? -end : 0))

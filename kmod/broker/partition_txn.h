@@ -41,6 +41,12 @@ int kbr_partition_marked(const struct kbr_partition *part, s64 offset, u32 failu
  * Return: 0 none is left; -EREMOTE, ... this broker does not lead @part; -ENOLINK try again.
  */
 int kbr_partition_abort_left(struct kbr_partition *part);
+/**
+ * kbr_partition_abort_older() - abort what the producer of @batch has left open in an earlier epoch
+ *
+ * Its coordinator has ended that transaction without this partition, or it would not have let @batch in.
+ */
+void kbr_partition_abort_older(struct kbr_partition *part, const struct kbr_batch *batch);
 
 /**
  * kbr_partition_aborted() - the aborted transactions with records in @slice

@@ -374,7 +374,7 @@ int kbr_producer_check_txn(struct kbr_producer_table *table, const struct kbr_ba
 		*guard = table->open->changes + 1;
 		return -ENOTCONN;
 	}
-	return prod->txn ? 0 : kbr_producer_reserve(table, prod);
+	return prod->txn ? -EOWNERDEAD : kbr_producer_reserve(table, prod);
 }
 KBR_EXPORT_IF_KUNIT(kbr_producer_check_txn);
 

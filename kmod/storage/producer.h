@@ -64,7 +64,8 @@ int kbr_producer_check(struct kbr_producer_table *table, const struct kbr_batch 
  * it is void if anything else of the producer was appended meanwhile, except for a marker that
  * is &kbr_txn_marker.raised.
  *
- * Return: 0; -ENOTCONN with a new @guard: ask, then try again; -ENOMEM.
+ * Return: 0; -ENOTCONN with a new @guard: ask, then try again; -EOWNERDEAD: a transaction of an
+ * older epoch is still open here, and has to be aborted first; -ENOMEM.
  */
 int kbr_producer_check_txn(struct kbr_producer_table *table, const struct kbr_batch *batch,
 			   u64 *guard);

@@ -584,6 +584,32 @@ static void kbr_tc_test_renamed(struct kunit *test)
 	kbr_test_server_end(ts);
 }
 
+/* A transaction whose marker never came does not become a part of its producer's next one. */
+static void kbr_tc_test_inherited(struct kunit *test)
+{
+	struct kbr_test_server *ts = kbr_tc_begin(test);
+	struct kbr_tc tc = { .ts = ts, .id = "id", .v2 = true };
+	struct kbr_produce p = { .acks = KBR_ACKS_ALL, .transactional = true, .txn_guard = KBR_TXN_GUARD_KNOWN };
+	struct kbr_topic *topic = kbr_test_topic(ts->tb, "t");
+	struct kbr_partition *part = kbr_topic_partition(topic, 0);
+	struct kbr_test_batch batch;
+
+	KUNIT_EXPECT_EQ(test, kbr_tc_init(&tc, 5, 60000, false), 0);
+	kbr_test_batch(&batch, "value", 1);
+	((struct kbr_batch_wire *)batch.buf)->attributes = cpu_to_be16(KBR_BATCH_TRANSACTIONAL);
+	kbr_test_batch_from(&batch, tc.producer_id, tc.epoch, 0);
+	p.buf = batch.buf;
+	p.len = batch.len;
+	KUNIT_EXPECT_EQ(test, kbr_partition_produce(part, &p), 0);
+	KUNIT_EXPECT_EQ(test, kbr_tc_init(&tc, 5, 60000, false), 0);
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(!kbr_tc_produce(&tc, 0)));
+	KUNIT_EXPECT_EQ(test, kbr_tc_end(&tc, 5, true), 0);
+	kbr_tc_expect_stable(ts, 4);
+	KUNIT_EXPECT_TRUE(test, READ_ONCE(part->log.aborted));
+	kbr_topic_put(topic);
+	kbr_test_server_end(ts);
+}
+
 /* In a cluster it comes back before it has a leader, who aborts what is left before anything else. */
 static void kbr_tc_test_left(struct kunit *test)
 {
@@ -1421,6 +1447,7 @@ static struct kunit_case kbr_tc_cases[] = {
 	KUNIT_CASE(kbr_tc_test_undeleted),
 	KUNIT_CASE(kbr_tc_test_committed_meanwhile),
 	KUNIT_CASE(kbr_tc_test_renamed),
+	KUNIT_CASE(kbr_tc_test_inherited),
 	KUNIT_CASE(kbr_tc_test_left),
 	KUNIT_CASE(kbr_tc_test_memory),
 	KUNIT_CASE(kbr_tc_test_tools),
