@@ -289,6 +289,9 @@ static int kbr_devtxn_settle_part(struct kbr_devtxn_part *at)
 	err = kbr_forwarded_wait(at->part, at->forward.account);
 	if (!err && end)
 		err = kbr_partition_wait_acks(at->part, end - 1, failures, timeout_ms);
+	/* The decision must not be on disk before the records are. */
+	if (!err && end && READ_ONCE(at->part->topic->config.flush_async))
+		err = kbr_partition_sync(at->part, end, failures);
 	/* The marker leaves out a deleted partition: what was written to it would be missing. */
 	return err ?: kbr_topic_gone(at->part->topic) ? -ENODEV : 0;
 }

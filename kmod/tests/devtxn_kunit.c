@@ -249,6 +249,21 @@ static void kbr_dtx_test_waited(struct kunit *test)
 	kbr_dtx_stop(dt);
 }
 
+/* With flush.policy=async, too, a commit waits until the records are on disk. */
+static void kbr_dtx_test_async(struct kunit *test)
+{
+	struct kbr_dtx_test *dt = kbr_dtx_start(test);
+
+	WRITE_ONCE(dt->topic->config.flush_async, true);
+	kbr_dtx_begin(dt);
+	KUNIT_ASSERT_TRUE(test, kbr_ram_fail(dt->tb->dir, KBR_RAM_SYNC, 0, 1, -EIO, "t-0/"));
+	KUNIT_EXPECT_EQ(test, kbr_dtx_write(dt->open[0], "lost\n"), 5);
+	KUNIT_EXPECT_LT(test, kbr_devtxn_end(dt->txn, true), 0);
+	kbr_ram_heal(dt->tb->dir);
+	kbr_devtxn_close(dt->txn);
+	kbr_dtx_stop(dt);
+}
+
 /* Nobody can write a batch beforehand of which a transaction's first one would be a repeat. */
 static void kbr_dtx_test_guessed(struct kunit *test)
 {
@@ -419,6 +434,7 @@ static struct kunit_case kbr_dtx_cases[] = {
 	KUNIT_CASE(kbr_dtx_test_wrap),
 	KUNIT_CASE(kbr_dtx_test_late),
 	KUNIT_CASE(kbr_dtx_test_waited),
+	KUNIT_CASE(kbr_dtx_test_async),
 	KUNIT_CASE(kbr_dtx_test_guessed),
 	KUNIT_CASE(kbr_dtx_test_full),
 	KUNIT_CASE(kbr_dtx_test_limit),
