@@ -282,6 +282,7 @@ enum kbr_group_txn_end {
  * @ending: while its marker is being told of (kbr_groups.txns_lock)
  * @group: the group, which frees it
  * @producer_id: whose transaction
+ * @first: offset of its first record, 0 if it was loaded
  * @pendings: entries of kbr_group.pending that point to it
  * @spare: memory for its end, or NULL
  * @entries: offsets that are on disk, in the order of their records
@@ -293,6 +294,7 @@ struct kbr_group_txn {
 	struct list_head ending;
 	struct kbr_group *group;
 	s64 producer_id;
+	s64 first;
 	unsigned int pendings;
 	struct kbr_group_pending *spare;
 	struct list_head entries;

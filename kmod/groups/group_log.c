@@ -151,6 +151,8 @@ static int kbr_group_batch_flush(struct kbr_group_batch *batch)
 	if (err)
 		return err;
 	if (batch->txn) {
+		if (!batch->txn->pendings && list_empty(&batch->txn->entries))
+			batch->txn->first = produce.base_offset;
 		pending->txn = batch->txn;
 		batch->txn->pendings++;
 	}

@@ -235,7 +235,8 @@ static void kbr_group_txn_ending(struct kbr_group *group, const struct kbr_txn_m
 	mutex_lock(&group->lock);
 	kbr_group_settle_locked(group);
 	txn = kbr_group_txn_find(group, marker->producer_id);
-	pending = txn ? txn->spare : NULL;
+	/* A marker that was sent again may be told of after the next transaction has begun. */
+	pending = txn && txn->first < p->last_offset ? txn->spare : NULL;
 	/* Without one its end is on the way already. */
 	if (pending && group->state != KBR_GROUP_DEAD) {
 		txn->spare = NULL;
@@ -277,6 +278,7 @@ void kbr_groups_txn_ended(struct kbr_partition *part, const struct kbr_txn_marke
 		kbr_group_put(group);
 	}
 }
+KBR_EXPORT_IF_KUNIT(kbr_groups_txn_ended);
 
 void kbr_groups_txn_loaded(struct kbr_groups *groups, u32 index, const struct kbr_txn_marker *marker)
 {

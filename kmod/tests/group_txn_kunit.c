@@ -5,6 +5,7 @@
  */
 #include <kunit/test.h>
 
+#include "codec/txn_marker.h"
 #include "group_test.h"
 #include "groups/group_offsets.h"
 #include "groups/group_txn.h"
@@ -145,8 +146,25 @@ static void kbr_gtx_test_compact_abort(struct kunit *test)
 	kbr_gtx_compact_open(test, false);
 }
 
+/* A marker that lies before the offsets of a transaction does not end it. */
+static void kbr_gtx_test_late_marker(struct kunit *test)
+{
+	const struct kbr_txn_marker marker = { .producer_id = 7, .commit = true };
+	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
+	struct kbr_produce p = {};
+
+	KUNIT_ASSERT_EQ(test, kbr_gt_commit(gt, NULL, "t", 0, 5), 0);
+	KUNIT_ASSERT_EQ(test, kbr_gt_commit_txn(gt, 7, 0, 10), 0);
+	kbr_groups_txn_ended(kbr_gt_log(gt), &marker, &p);
+	KUNIT_EXPECT_EQ(test, kbr_gt_committed(gt, 0), 5LL);
+	kbr_gtx_end(gt, 7, true);
+	KUNIT_EXPECT_EQ(test, kbr_gt_committed(gt, 0), 10LL);
+	kbr_gt_end(gt);
+}
+
 static struct kunit_case kbr_gtx_cases[] = {
 	KUNIT_CASE(kbr_gtx_test_markers),
+	KUNIT_CASE(kbr_gtx_test_late_marker),
 	KUNIT_CASE(kbr_gtx_test_restart),
 	KUNIT_CASE(kbr_gtx_test_compact_commit),
 	KUNIT_CASE(kbr_gtx_test_compact_abort),
