@@ -51,7 +51,7 @@ int kb_transaction_refused(int err, uint32_t timeout_ms)
 	case ENFILE:
 		return kb_fail(err, NULL, "cannot begin a transaction: too many are open");
 	case EHOSTDOWN:
-		return kb_fail(err, "try again, or on another broker",
+		return kb_fail(err, "try again; a broker that joined later needs a partition of __transaction_state",
 			       "cannot begin a transaction: this broker coordinates none at the moment");
 	default:
 		return kb_fail(err, NULL, "cannot begin a transaction: %s", strerror(err));
