@@ -9,32 +9,23 @@
 #include <linux/crc32.h>
 #include <linux/errno.h>
 #include <linux/lz4.h>
-#include <linux/sched.h>
-#include <linux/semaphore.h>
 #include <linux/slab.h>
 #include <linux/types.h>
 #include <linux/xxhash.h>
 #include <linux/zlib.h>
 #include <linux/zstd.h>
 
-#include "base/limits.h"
+#include "base/unpack_turn.h"
 #include "codec/unpack.h"
-
-static struct semaphore kbr_unpack_large = __SEMAPHORE_INITIALIZER(kbr_unpack_large,
-								   KBR_UNPACKED_LARGE_MAX);
 
 bool kbr_lib_begin_large(void)
 {
-	/* A process pays with its cgroup's memory, and may be throttled for it: it holds up nobody. */
-	if (!(current->flags & PF_KTHREAD))
-		return false;
-	down(&kbr_unpack_large);
-	return true;
+	return kbr_unpack_turn_begin();
 }
 
 void kbr_lib_end_large(void)
 {
-	up(&kbr_unpack_large);
+	kbr_unpack_turn_end();
 }
 
 int kbr_lib_inflate(const u8 *src, size_t src_len, u8 *dst, size_t dst_len)

@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* Turns for expanding large batches; see unpack_turn.h. */
+#include <linux/sched.h>
+#include <linux/semaphore.h>
+
+#include "base/limits.h"
+#include "base/unpack_turn.h"
+
+static struct semaphore kbr_unpack_large = __SEMAPHORE_INITIALIZER(kbr_unpack_large,
+								   KBR_UNPACKED_LARGE_MAX);
+
+bool kbr_unpack_turn_begin(void)
+{
+	/* A process pays with its cgroup's memory, and may be throttled for it: it holds up nobody. */
+	if (!(current->flags & PF_KTHREAD))
+		return false;
+	down(&kbr_unpack_large);
+	return true;
+}
+
+void kbr_unpack_turn_end(void)
+{
+	up(&kbr_unpack_large);
+}

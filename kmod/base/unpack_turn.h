@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* Bounds the memory in which the kernel threads of all brokers expand large batches. */
+#ifndef _KBR_BASE_UNPACK_TURN_H
+#define _KBR_BASE_UNPACK_TURN_H
+
+#include <linux/types.h>
+
+/** kbr_unpack_turn_begin() - wait for a turn; false: the caller needs none. May sleep */
+bool kbr_unpack_turn_begin(void);
+void kbr_unpack_turn_end(void);
+
+#endif /* _KBR_BASE_UNPACK_TURN_H */
