@@ -126,6 +126,7 @@ wait_queue_head_t *kbr_txn_wait_head(struct kbr_txn *txn);
  * @letter: a question to another broker, a reference
  * @head: what it waits for
  * @err: out: why its change failed, as errno
+ * @refusal: the answer if @change, which only confirms the coordinator, is committed
  */
 struct kbr_txn_ask {
 	struct kbr_txn *txn;
@@ -133,6 +134,7 @@ struct kbr_txn_ask {
 	struct kbr_txn_letter *letter;
 	wait_queue_head_t *head;
 	int err;
+	s16 refusal;
 };
 
 /** kbr_txn_ask_drop() - the request has ended; any state, also zeroed */

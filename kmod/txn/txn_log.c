@@ -121,6 +121,7 @@ static struct kbr_txn_change *kbr_txn_store_locked(struct kbr_txn *txn,
 						   struct kbr_txn_status *next, int acks)
 {
 	struct kbr_txn_change *change = kzalloc(sizeof(*change), GFP_KERNEL_ACCOUNT);
+	s64 previous_id = txn->now.producer.id;
 	struct kbr_wire_writer key, value;
 	int err;
 
@@ -135,8 +136,11 @@ static struct kbr_txn_change *kbr_txn_store_locked(struct kbr_txn *txn,
 	kbr_wire_writer_init(&key, KBR_TXN_RECORD_MAX, false);
 	kbr_wire_writer_init(&value, KBR_TXN_RECORD_MAX, false);
 	kbr_txn_key_encode(&key, &txn->id);
+	/* A record that is repeated still names the producer id under which the transaction ended. */
+	if (next->state == txn->now.state && next->state != KBR_TXN_ONGOING && next->producer.last_id >= 0)
+		previous_id = next->producer.last_id;
 	if (next->state != KBR_TXN_DEAD)
-		kbr_txn_encode(&value, next, txn->now.producer.id);
+		kbr_txn_encode(&value, next, previous_id);
 	err = txn->dead || !kbr_txn_leads(txn) ? -EREMOTE : key.err ?: value.err;
 	if (!err)
 		err = kbr_txn_append(txn, change, acks, &key, &value);
@@ -195,12 +199,12 @@ void kbr_txn_settle_locked(struct kbr_txn *txn)
 		kbr_txn_finish_locked(txn, min(fate, 0));
 }
 
-int kbr_txn_change_locked(struct kbr_txn *txn, struct kbr_txn_status *next,
-			  struct kbr_txn_change **begun)
+static int kbr_txn_begin_change(struct kbr_txn *txn, struct kbr_txn_status *next,
+				struct kbr_txn_change **begun)
 {
 	struct kbr_txn_change *change;
 
-	WARN_ON_ONCE(txn->change || !kbr_txn_state_may(txn->now.state, next->state));
+	WARN_ON_ONCE(txn->change);
 	change = kbr_txn_store_locked(txn, next, KBR_ACKS_ALL);
 	if (IS_ERR(change))
 		return PTR_ERR(change);
@@ -212,6 +216,21 @@ int kbr_txn_change_locked(struct kbr_txn *txn, struct kbr_txn_status *next,
 	}
 	kbr_txn_kick_locked(txn);
 	return 0;
+}
+
+int kbr_txn_change_locked(struct kbr_txn *txn, struct kbr_txn_status *next,
+			  struct kbr_txn_change **begun)
+{
+	WARN_ON_ONCE(!kbr_txn_state_may(txn->now.state, next->state));
+	return kbr_txn_begin_change(txn, next, begun);
+}
+
+int kbr_txn_confirm_locked(struct kbr_txn *txn, struct kbr_txn_change **begun)
+{
+	struct kbr_txn_status same = txn->now;
+
+	kbr_txn_set_get(same.set);
+	return kbr_txn_begin_change(txn, &same, begun);
 }
 
 int kbr_txn_complete_locked(struct kbr_txn *txn)

@@ -19,6 +19,8 @@ struct kbr_partition *kbr_txn_log_part(const struct kbr_txn *txn);
  */
 int kbr_txn_change_locked(struct kbr_txn *txn, struct kbr_txn_status *next,
 			  struct kbr_txn_change **change);
+/** kbr_txn_confirm_locked() - a change that changes nothing: only the true coordinator can commit it */
+int kbr_txn_confirm_locked(struct kbr_txn *txn, struct kbr_txn_change **begun);
 /**
  * kbr_txn_complete_locked() - the transaction has ended: valid at once
  *

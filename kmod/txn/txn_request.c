@@ -10,6 +10,7 @@
 #include "coord/coord_lead.h"
 #include "metadata/producer_id.h"
 #include "txn/txn_log.h"
+#include "txn/txn_own.h"
 #include "txn/txn_post.h"
 
 /* Partitions of one transaction */
@@ -87,7 +88,7 @@ static s16 kbr_txn_ask_lock(struct kbr_broker *broker, struct kbr_txn_ask *ask,
 	mutex_lock(&txn->lock);
 	kbr_txn_settle_locked(txn);
 	if (ask->change && ask->change->done)
-		code = kbr_txn_code(ask, ask->change->err);
+		code = kbr_txn_code(ask, ask->change->err) ?: ask->refusal;
 	/* Of one that is being loaded a newer record may come. */
 	else if (txn->dead || !kbr_coord_is_here(&txn->txns->coord, txn->partition))
 		code = kbr_coord_stopped(&txn->txns->coord) ? KBR_KAFKA_COORDINATOR_NOT_AVAILABLE :
@@ -101,11 +102,30 @@ static s16 kbr_txn_ask_lock(struct kbr_broker *broker, struct kbr_txn_ask *ask,
 	return code;
 }
 
+/*
+ * Could @code be wrong because another broker has become the coordinator, and this one has not heard
+ * of it? Clients give up at these errors. Epochs only rise, so an older one is fenced in any case.
+ */
+static bool kbr_txn_is_doubtful(const struct kbr_txn *txn, const struct kbr_txn_who *who, s16 code)
+{
+	const struct kbr_txn_producer *now = &txn->now.producer;
+
+	if (code != KBR_KAFKA_PRODUCER_FENCED && code != KBR_KAFKA_INVALID_TXN_STATE &&
+	    code != KBR_KAFKA_INVALID_PRODUCER_ID_MAPPING)
+		return false;
+	return kbr_txn_log_part(txn)->replicas && now->epoch >= 0 && !kbr_txn_is_own(&txn->id) &&
+	       (who->producer_id != now->id || who->producer_epoch >= now->epoch);
+}
+
 /* @code, which is 0 if a change has begun: then wait for it. */
-static s16 kbr_txn_ask_unlock(struct kbr_txn_ask *ask, s16 code)
+static s16 kbr_txn_ask_unlock(struct kbr_txn_ask *ask, const struct kbr_txn_who *who, s16 code)
 {
 	struct kbr_txn *txn = ask->txn;
 
+	if (kbr_txn_is_doubtful(txn, who, code)) {
+		ask->refusal = code;
+		code = kbr_txn_code(ask, kbr_txn_confirm_locked(txn, &ask->change));
+	}
 	if (!code && ask->change)
 		code = kbr_txn_wait_for(ask, &txn->wait);
 	mutex_unlock(&txn->lock);
@@ -187,7 +207,7 @@ s16 kbr_txn_init(struct kbr_broker *broker, struct kbr_txn_ask *ask, const struc
 		return KBR_KAFKA_INVALID_TRANSACTION_TIMEOUT;
 	code = kbr_txn_ask_lock(broker, ask, &who->id, true, &done);
 	if (!done)
-		code = kbr_txn_ask_unlock(ask, kbr_txn_init_locked(ask, who, timeout_ms, next));
+		code = kbr_txn_ask_unlock(ask, who, kbr_txn_init_locked(ask, who, timeout_ms, next));
 	else if (!code)
 		*next = ask->change->status.producer;
 	return code;
@@ -251,7 +271,7 @@ s16 kbr_txn_add(struct kbr_broker *broker, struct kbr_txn_ask *ask, const struct
 	if (done)
 		return code;
 	kbr_txn_items_sort(items, count);
-	return kbr_txn_ask_unlock(ask, kbr_txn_add_locked(ask, who, items, count, false));
+	return kbr_txn_ask_unlock(ask, who, kbr_txn_add_locked(ask, who, items, count, false));
 }
 KBR_EXPORT_IF_KUNIT(kbr_txn_add);
 
@@ -263,7 +283,7 @@ s16 kbr_txn_enter_here(struct kbr_broker *broker, struct kbr_txn_ask *ask,
 
 	if (done)
 		return code;
-	return kbr_txn_ask_unlock(ask, kbr_txn_add_locked(ask, who, set->items, set->count, true));
+	return kbr_txn_ask_unlock(ask, who, kbr_txn_add_locked(ask, who, set->items, set->count, true));
 }
 
 static s16 kbr_txn_end_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who *who, bool commit)
@@ -295,7 +315,7 @@ s16 kbr_txn_end(struct kbr_broker *broker, struct kbr_txn_ask *ask, const struct
 	bool done;
 	s16 code = kbr_txn_ask_lock(broker, ask, &who->id, false, &done);
 
-	return done ? code : kbr_txn_ask_unlock(ask, kbr_txn_end_locked(ask, who, commit));
+	return done ? code : kbr_txn_ask_unlock(ask, who, kbr_txn_end_locked(ask, who, commit));
 }
 KBR_EXPORT_IF_KUNIT(kbr_txn_end);
 
@@ -345,7 +365,7 @@ s16 kbr_txn_raise_end(struct kbr_broker *broker, struct kbr_txn_ask *ask,
 	s16 code = kbr_txn_ask_lock(broker, ask, &who->id, false, &done);
 
 	if (!done)
-		code = kbr_txn_ask_unlock(ask, kbr_txn_raise_end_locked(ask, who, commit, next));
+		code = kbr_txn_ask_unlock(ask, who, kbr_txn_raise_end_locked(ask, who, commit, next));
 	else if (!code)
 		*next = kbr_txn_successor(&ask->change->status);
 	return code;
@@ -367,6 +387,10 @@ s16 kbr_txn_verify_here(struct kbr_broker *broker, const struct kbr_txn_who *who
 	kbr_txn_settle_locked(txn);
 	code = txn->dead || !kbr_coord_is_here(&txn->txns->coord, txn->partition) ?
 	       KBR_KAFKA_NOT_COORDINATOR : kbr_txn_check_locked(txn, who);
+	/* A producer with a later epoch has it from a later coordinator. */
+	if (who->producer_id == txn->now.producer.id && who->producer_epoch > txn->now.producer.epoch &&
+	    kbr_txn_is_doubtful(txn, who, code))
+		code = KBR_KAFKA_NOT_COORDINATOR;
 	if (!code && kbr_txn_state_ending(txn->now.state))
 		code = KBR_KAFKA_CONCURRENT_TRANSACTIONS;
 	if (!code && kbr_txn_set_find(txn->now.set, item) < 0)
@@ -432,6 +456,7 @@ static s16 kbr_txn_enter_once(struct kbr_broker *broker, struct kbr_txn_ask *ask
 	if (code != KBR_TXN_WAIT) {
 		kbr_txn_change_put(ask->change);
 		ask->change = NULL;
+		ask->refusal = 0;
 	}
 	return code;
 }
