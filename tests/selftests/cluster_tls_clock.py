@@ -8,7 +8,7 @@ import re
 import tls_lib
 from clock_lib import later
 from cluster_nodes import Node, Producer, run, whole
-from cluster_tls_lib import all_are, logs, refused, set_tls, shown
+from cluster_tls_lib import all_are, refused, set_tls, shown
 from device_lib import say, wait_for
 from tls_lib import path
 
@@ -41,9 +41,11 @@ def wrong_clock(nodes, producer, days, text):
         say(wait_for(lambda: shown(nodes[0]).get(3, {}).get("message") == text), f"{days} days off: 'cluster tls' says: {text}")
         say(producer.writes(), "old connections go on")
         before = len(nodes[2].daemon_log())
-        nodes[0].kill_daemon()
-        nodes[0].start_daemon()
-        say(logs(nodes[0], text), "a daemon that needs a new connection logs the same")
+        # Daemons talk only to the controller, whichever that is by now.
+        nodes[2].kill_daemon()
+        nodes[2].start_daemon()
+        say(wait_for(lambda: any(text in node.daemon_log() for node in nodes[:2])),
+            "a daemon that needs a new connection logs the same")
         say(wait_for(lambda: re.search("has refused the handshake.*: Certificate is expired", nodes[2].daemon_log()[before:])),
             "the other end logs the alert")
     say(all_are(nodes, "required"), "with the right clock all nodes are reached again")
