@@ -450,8 +450,10 @@ int kbr_partition_produce(struct kbr_partition *part, struct kbr_produce *p)
 			goto out;
 	}
 	err = kbr_partition_append(part, p, &append);
-	if (unlikely(err == -EOWNERDEAD)) {
-		kbr_partition_abort_older(part, &append.verdicts[0].batch);
+	/* A group does that itself, without its lock. */
+	if (unlikely(err == -EOWNERDEAD) && !topic->internal) {
+		kbr_partition_abort_older(part, append.verdicts->batch.producer_id,
+					  append.verdicts->batch.producer_epoch);
 		err = kbr_partition_append(part, p, &append);
 		if (err == -EOWNERDEAD)
 			err = -ENOLINK;

@@ -60,7 +60,7 @@ int kbr_partition_marked(const struct kbr_partition *part, s64 offset, u32 failu
 KBR_EXPORT_IF_KUNIT(kbr_partition_marked);
 
 /* Abort the open transactions that began below @end, or only one that @newer follows; true: some are left */
-static bool kbr_partition_abort_below(struct kbr_partition *part, s64 end, const struct kbr_batch *newer)
+static bool kbr_partition_abort_below(struct kbr_partition *part, s64 end, const struct kbr_txn_marker *newer)
 {
 	struct kbr_produce p = { .defer_sync = true };
 	struct kbr_producer_view view;
@@ -89,9 +89,11 @@ static bool kbr_partition_abort_below(struct kbr_partition *part, s64 end, const
 	return left;
 }
 
-void kbr_partition_abort_older(struct kbr_partition *part, const struct kbr_batch *batch)
+void kbr_partition_abort_older(struct kbr_partition *part, s64 producer_id, s16 epoch)
 {
-	kbr_partition_abort_below(part, S64_MAX, batch);
+	const struct kbr_txn_marker newer = { .producer_id = producer_id, .producer_epoch = epoch };
+
+	kbr_partition_abort_below(part, S64_MAX, &newer);
 }
 
 int kbr_partition_abort_left(struct kbr_partition *part)

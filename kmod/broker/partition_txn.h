@@ -42,11 +42,12 @@ int kbr_partition_marked(const struct kbr_partition *part, s64 offset, u32 failu
  */
 int kbr_partition_abort_left(struct kbr_partition *part);
 /**
- * kbr_partition_abort_older() - abort what the producer of @batch has left open in an earlier epoch
+ * kbr_partition_abort_older() - abort what a producer has left open in an epoch before @epoch
  *
- * Its coordinator has ended that transaction without this partition, or it would not have let @batch in.
+ * Its coordinator has ended that transaction without this partition, or it would not have let the new
+ * one in. No group may be locked.
  */
-void kbr_partition_abort_older(struct kbr_partition *part, const struct kbr_batch *batch);
+void kbr_partition_abort_older(struct kbr_partition *part, s64 producer_id, s16 epoch);
 
 /**
  * kbr_partition_aborted() - the aborted transactions with records in @slice

@@ -10,6 +10,7 @@
 
 #include "base/clock.h"
 #include "base/kunit.h"
+#include "broker/partition_txn.h"
 #include "groups/group_classic.h"
 #include "groups/group_consumer.h"
 #include "groups/group_consumer_log.h"
@@ -561,6 +562,7 @@ bool kbr_group_commit_txn(struct kbr_group *group, const struct kbr_group_id *id
 			  struct kbr_group_producer *producer, struct kbr_group_offset *offsets,
 			  unsigned int count, s64 now_ms, struct kbr_group_wait *wait)
 {
+	struct kbr_partition *left = NULL;
 	s64 now = kbr_clock_mono_ms();
 	bool done;
 	s16 code;
@@ -574,8 +576,17 @@ bool kbr_group_commit_txn(struct kbr_group *group, const struct kbr_group_id *id
 		kbr_consumer_check_offsets_locked(group, id, offsets, count);
 	kbr_group_set_codes(offsets, count, code);
 	done = kbr_group_commit_locked(group, offsets, count, producer, wait);
+	if (producer && wait->err == -EOWNERDEAD) {
+		left = kbr_group_log_part(group);
+		kbr_topic_get(left->topic);
+	}
 	kbr_group_arm_locked(group, now);
 	mutex_unlock(&group->lock);
+	/* The client tries again. */
+	if (unlikely(left)) {
+		kbr_partition_abort_older(left, producer->id, producer->epoch);
+		kbr_topic_put(left->topic);
+	}
 	return done || kbr_group_commit_again(wait, offsets, count);
 }
 KBR_EXPORT_IF_KUNIT(kbr_group_commit_txn);

@@ -274,7 +274,7 @@ s16 kbr_gt_commit(struct kbr_group_test *gt, struct kbr_gt_member *m, const char
 s16 kbr_gt_commit_txn(struct kbr_group_test *gt, s64 producer, s32 partition, s64 offset)
 {
 	struct kbr_group_id id = { .generation = -1, .member_id.at = "", .instance_id.len = -1 };
-	struct kbr_group_producer who = { .id = producer };
+	struct kbr_group_producer who = { .id = producer, .epoch = gt->producer_epoch };
 	struct kbr_group_offset one;
 	struct kbr_group_wait wait;
 	bool done;

@@ -23,6 +23,7 @@
  * @group: group "g", a reference, NULL
  * @now: what the clocks say, ms
  * @compact: __consumer_offsets is compacted; else it is written anew, as in a cluster
+ * @producer_epoch: of kbr_gt_commit_txn()
  */
 struct kbr_group_test {
 	struct kbr_test_broker *tb;
@@ -30,6 +31,7 @@ struct kbr_group_test {
 	struct kbr_group *group;
 	s64 now;
 	bool compact;
+	s16 producer_epoch;
 };
 
 /* One member as its client knows it */

@@ -162,9 +162,25 @@ static void kbr_gtx_test_late_marker(struct kunit *test)
 	kbr_gt_end(gt);
 }
 
+/* Offsets whose marker never came are aborted when their producer commits others in a later epoch. */
+static void kbr_gtx_test_left(struct kunit *test)
+{
+	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
+
+	KUNIT_ASSERT_EQ(test, kbr_gt_commit_txn(gt, 7, 0, 10), 0);
+	gt->producer_epoch++;
+	KUNIT_EXPECT_EQ(test, kbr_gt_commit_txn(gt, 7, 1, 11), KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
+	KUNIT_EXPECT_EQ(test, kbr_gt_commit_txn(gt, 7, 1, 11), 0);
+	KUNIT_EXPECT_EQ(test, kbr_gt_committed(gt, 0), -1LL);
+	KUNIT_EXPECT_FALSE(test, kbr_gtx_unstable(gt, 0));
+	KUNIT_EXPECT_TRUE(test, kbr_gtx_unstable(gt, 1));
+	kbr_gt_end(gt);
+}
+
 static struct kunit_case kbr_gtx_cases[] = {
 	KUNIT_CASE(kbr_gtx_test_markers),
 	KUNIT_CASE(kbr_gtx_test_late_marker),
+	KUNIT_CASE(kbr_gtx_test_left),
 	KUNIT_CASE(kbr_gtx_test_restart),
 	KUNIT_CASE(kbr_gtx_test_compact_commit),
 	KUNIT_CASE(kbr_gtx_test_compact_abort),
