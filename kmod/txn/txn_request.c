@@ -102,10 +102,13 @@ static s16 kbr_txn_ask_lock(struct kbr_broker *broker, struct kbr_txn_ask *ask,
 	return code;
 }
 
-/*
- * Could @code be wrong because another broker has become the coordinator, and this one has not heard
- * of it? Clients give up at these errors. Epochs only rise, so an older one is fenced in any case.
- */
+/* Could another broker have become its coordinator, and this one not have heard of it? */
+static bool kbr_txn_may_be_stale(const struct kbr_txn *txn)
+{
+	return kbr_txn_log_part(txn)->replicas && !kbr_txn_is_own(&txn->id);
+}
+
+/* Could @code be wrong for that? Clients give up at these errors. An older epoch is fenced in any case. */
 static bool kbr_txn_is_doubtful(const struct kbr_txn *txn, const struct kbr_txn_who *who, s16 code)
 {
 	const struct kbr_txn_producer *now = &txn->now.producer;
@@ -113,7 +116,7 @@ static bool kbr_txn_is_doubtful(const struct kbr_txn *txn, const struct kbr_txn_
 	if (code != KBR_KAFKA_PRODUCER_FENCED && code != KBR_KAFKA_INVALID_TXN_STATE &&
 	    code != KBR_KAFKA_INVALID_PRODUCER_ID_MAPPING)
 		return false;
-	return kbr_txn_log_part(txn)->replicas && now->epoch >= 0 && !kbr_txn_is_own(&txn->id) &&
+	return kbr_txn_may_be_stale(txn) && now->epoch >= 0 &&
 	       (who->producer_id != now->id || who->producer_epoch >= now->epoch);
 }
 
@@ -178,7 +181,7 @@ static s16 kbr_txn_init_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who
 		*answer = txn->now.producer;
 		return KBR_KAFKA_NONE;
 	}
-	/* A producer that names itself recovers from an error: it is not fenced by its own request. */
+	/* A producer that names itself recovers from an error: in version 2 that does not fence it. */
 	if (txn->now.state == KBR_TXN_ONGOING)
 		return kbr_txn_abort_first(ask, who->producer_id < 0);
 	if (!kbr_txn_has_room(ask))
@@ -303,6 +306,9 @@ static s16 kbr_txn_end_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who 
 		kbr_txn_set_get(next.set);
 		return kbr_txn_code(ask, kbr_txn_change_locked(txn, &next, &ask->change));
 	case KBR_TXN_END_DONE:
+		/* The epoch is the same in the producer's next transaction, which a successor may have. */
+		if (kbr_txn_may_be_stale(txn))
+			return kbr_txn_code(ask, kbr_txn_confirm_locked(txn, &ask->change));
 		return KBR_KAFKA_NONE;
 	default:
 		return KBR_KAFKA_INVALID_TXN_STATE;

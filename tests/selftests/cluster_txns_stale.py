@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: GPL-2.0-only
 # long
 """A coordinator of transactions is replaced and does not hear of it, because its daemon is dead. It must not
-give a producer that has gone on with its successor an error at which clients give up.
+give a producer that has gone on with its successor an error at which clients give up, nor
+acknowledge its commit.
 """
 from cluster_nodes import Node, leader_of, run, whole
 from device_lib import equal, say, wait_for
@@ -25,10 +26,18 @@ def end_at(producer, node):
         stray.close()
 
 
+def write(producer):
+    return producer.add(PARTITION, 60) or producer.produce(PARTITION, b"k", [b"v"], 60)[0]
+
+
 def main(nodes):
     nodes[0].run("topic", "create", "t", "--replication-factor", "3")
     producers = [Producer(nodes, name, 2) for name in ("same epoch", "later epoch")]
     equal("the producers have epochs", [producer.init(60000) for producer in producers], [0, 0])
+    producers.append(Producer(nodes, "old protocol", 1))
+    equal("one of the old protocol commits", (producers[2].init(60000), write(producers[2]), producers[2].end(True)),
+          (0, 0, 0))
+    equal("and may say so again", producers[2].end(True), 0)
     say(whole(nodes, "t") and whole(nodes, STATE), "three replicas")
     old = next(node for node in nodes if node.id == leader_of(nodes, STATE, 0))
     others = [node for node in nodes if node is not old]
@@ -44,7 +53,7 @@ def main(nodes):
         producer.nodes, producer.known = {node.id: node for node in others}, {}
     equal("one producer aborts there, and gets a later epoch", producers[1].end(False), 0)
     for producer in producers:
-        equal(f"{producer.name}: it writes", producer.produce(PARTITION, b"k", [b"v"], 60)[0], 0)
+        equal(f"{producer.name}: it writes", write(producer), 0)
         equal(f"{producer.name}: the old coordinator does not end it", end_at(producer, old), None)
         equal(f"{producer.name}: the new one commits", producer.end(True), 0)
 
