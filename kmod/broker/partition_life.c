@@ -455,3 +455,13 @@ out:
 	return err;
 }
 KBR_EXPORT_IF_KUNIT(kbr_partition_delete_records);
+
+void kbr_partition_damaged(struct kbr_partition *part, s64 offset, s64 end)
+{
+	pr_err("%s: %s-%u: found damage at offset %lld; the partition is stopped until the records up to offset %lld are deleted\n",
+	       part->topic->broker->name, part->topic->name, part->index, offset, end);
+	part->damaged_end = end;
+	kbr_partition_fail(part, -EBADMSG, offset);
+	kbr_partition_raise(part);
+	kbr_replica_give_up(part);
+}

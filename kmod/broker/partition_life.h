@@ -30,6 +30,8 @@ int kbr_partition_open(struct kbr_partition *part, bool clean, s64 recovery_poin
 		       s64 hw, struct kbr_log_report *report);
 /** kbr_partition_fail() - stop at an error or at damage (@damaged >= 0), visibly */
 void kbr_partition_fail(struct kbr_partition *part, int err, s64 damaged);
+/** kbr_partition_damaged() - records from @offset to @end are: it stops, and a member copies it again */
+void kbr_partition_damaged(struct kbr_partition *part, s64 offset, s64 end);
 /** kbr_partition_retire() - no I/O section runs or begins any more: end its repair */
 void kbr_partition_retire(struct kbr_partition *part);
 /** kbr_partition_delete_records() - raise the log start; @offset -1: the high watermark; lifts damage below */

@@ -15,6 +15,8 @@
 #include "broker/broker.h"
 #include "broker/cluster.h"
 #include "broker/partition.h"
+#include "broker/partition_life.h"
+#include "broker/replica_resign.h"
 #include "broker/topic.h"
 #include "codec/compress.h"
 #include "codec/record.h"
@@ -56,11 +58,15 @@ static void kbr_coord_load_batch(struct kbr_coord_load *load, const struct kbr_b
 	int ret, err;
 
 	ret = kbr_batch_check_crc(buf, batch->size);
+	/* A member gets a damaged log again from the others; a standalone broker has to go on. */
+	if (ret && coord->ops->whole && load->part->replicas && load->err != -EBADMSG) {
+		load->err = -EBADMSG;
+		kbr_partition_damaged(load->part, batch->base_offset, kbr_log_end(&load->part->log));
+	}
 	if (!ret)
 		ret = kbr_unpack(batch, buf, KBR_UNPACKED_BYTES_MAX, &records);
 	if (ret) {
-		/* A member gets a damaged log again from the others; a standalone broker has to go on. */
-		if (ret == -ENOMEM || (coord->ops->whole && kbr_cluster_is_member(coord->broker)))
+		if (ret == -ENOMEM)
 			load->err = ret;
 		load->skipped += batch->records_count;
 		return;
@@ -152,12 +158,14 @@ static int kbr_coord_load_some(struct kbr_coord *coord, u32 first, u32 end)
 		if (coord->parts[i].err) {
 			WRITE_ONCE(coord->parts[i].where, KBR_COORD_COMING);
 			coord->ops->forget(coord, i);
+			if (load.err == -EIO)
+				kbr_replica_hand_over(load.part);
 		}
 	}
 	kvfree(load.buf);
 	if (load.skipped)
-		pr_warn("%s: skipped %llu malformed records of %s\n",
-			coord->broker->name, load.skipped, coord->ops->topic);
+		pr_warn_ratelimited("%s: skipped %llu malformed records of %s\n",
+				    coord->broker->name, load.skipped, coord->ops->topic);
 	/* A stop ends the load early. */
 	if (err && !kbr_coord_stopped(coord))
 		coord->ops->partial(coord, err);

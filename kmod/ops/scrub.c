@@ -24,18 +24,6 @@
 /* Partitions looked at in one run when none has anything to read */
 #define KBR_SCRUB_PARTITIONS	1000
 
-static void kbr_scrub_damaged(struct kbr_partition *part, const struct kbr_log_damage *damage)
-{
-	struct kbr_broker *broker = part->topic->broker;
-
-	pr_err("%s: %s-%u: found damage at offset %lld; the partition is stopped until the records up to offset %lld are deleted\n",
-	       broker->name, part->topic->name, part->index, damage->offset, damage->end);
-	part->damaged_end = damage->end;
-	kbr_partition_fail(part, -EBADMSG, damage->offset);
-	kbr_partition_raise(part);
-	kbr_replica_give_up(part);
-}
-
 /* Read up to @budget bytes of @part; true once it is through. */
 static bool kbr_scrub_step(struct kbr_partition *part, size_t budget)
 {
@@ -55,7 +43,7 @@ static bool kbr_scrub_step(struct kbr_partition *part, size_t budget)
 	}
 	srcu_read_unlock(&broker->io, idx);
 	if (damage.offset >= 0)
-		kbr_scrub_damaged(part, &damage);
+		kbr_partition_damaged(part, damage.offset, damage.end);
 	if (through)
 		memset(&part->scrub, 0, sizeof(part->scrub));
 	return through;

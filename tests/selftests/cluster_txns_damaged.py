@@ -1,0 +1,52 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+# long
+"""The broker that is to take over as the coordinator has a damaged record of an open transaction. It does
+not act on the rest: another broker takes over, and the damaged log is copied again.
+"""
+import glob
+
+from cluster_nodes import Node, leader_of, run, whole
+from device_lib import equal, say, wait_for
+from txn_client import Producer
+
+STATE, PARTITION = "__transaction_state", ("t", 0)
+Node.configs = ("transaction.state.log.num.partitions=1",)
+
+
+def segment(node):
+    return max(glob.glob(f"{node.dir}/{STATE}-0/*.log"))
+
+
+def has(node, text):
+    try:
+        with open(segment(node), "rb") as stream:
+            return text in stream.read()
+    except (OSError, ValueError):
+        return False
+
+
+def damage(node):
+    with open(segment(node), "r+b") as stream:
+        stream.seek(stream.read().rindex(b"the-producer"))
+        stream.write(b"damaged")
+
+
+def main(nodes):
+    nodes[0].run("topic", "create", "t", "--replication-factor", "3")
+    producer = Producer(nodes, "the-producer", 2)
+    equal("a transaction is open", (producer.init(600000), producer.produce(PARTITION, b"k", [b"v"], 60)[0]), (0, 0))
+    say(whole(nodes, "t") and whole(nodes, STATE), "three replicas")
+    old = next(node for node in nodes if node.id == leader_of(nodes, STATE, 0))
+    heir, other = [node for node in nodes if node is not old]
+    damage(heir)
+    nodes[0].run("cluster", "reassign", f"{STATE}/0", "--replicas", f"{heir.id},{other.id},{old.id}",
+                 "--daemon-dir", nodes[0].daemon_dir)
+    old.stop_broker()
+    producer.nodes, producer.known = {node.id: node for node in (heir, other)}, {}
+    equal("the transaction is committed", producer.end(True), 0)
+    say(wait_for(lambda: has(heir, b"the-producer") and not has(heir, b"damaged")), "the damaged log is copied again")
+
+
+if __name__ == "__main__":
+    run(main)
