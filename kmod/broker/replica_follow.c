@@ -17,6 +17,7 @@
 #include "base/clock.h"
 #include "base/kunit.h"
 #include "broker/broker_offsets.h"
+#include "broker/disk_reserve.h"
 #include "broker/replica.h"
 #include "broker/replica_clean.h"
 #include "broker/replica_follow.h"
@@ -136,6 +137,8 @@ static int kbr_replica_cut(struct kbr_partition *part, struct kbr_replica_cut *c
 
 	kbr_replica_limit_cut(part, cut);
 	err = kbr_broker_save_cut(part->topic->broker, log);
+	if (err == -ENOSPC && kbr_reserve_spend(part->topic->broker))
+		err = kbr_broker_save_cut(part->topic->broker, log);
 	if (!err) {
 		kbr_partition_cutting(part, cut->anew ? min(cut->to, kbr_log_start(log)) : cut->to);
 		err = cut->anew ? kbr_log_restart(log, cut->to) : kbr_log_truncate(log, cut->to);
@@ -153,6 +156,9 @@ static int kbr_replica_begin_anew(struct kbr_partition *part, s64 start)
 	struct kbr_replica_cut cut = { .anew = true, .to = start };
 	int err = kbr_replica_cut(part, &cut);
 
+	/* Upkeep removes the files then, and the next try has room. */
+	if (err == -ENOSPC)
+		kbr_log_set_start(&part->log, min(start, kbr_partition_hw(part)));
 	/* What the leader has deleted was committed. If the disk refused, the old log is still there. */
 	kbr_replica_follow_hw(part, err ? kbr_log_start(&part->log) : start);
 	return err;

@@ -21,7 +21,7 @@ class Bulky(Producer):
 
 
 def segments(node):
-    return len(glob.glob(f"{node.dir}/old-0/*.log*"))
+    return [path.removesuffix(".deleted") for path in glob.glob(f"{node.dir}/old-0/*.log*")]
 
 
 def without(nodes, full, name):
@@ -42,14 +42,21 @@ def main(nodes):
     full.fill_disk()
     for producer in producers:
         producer.start()
-    say(wait_for(lambda: without(nodes, full, "t")), "the leader with the full disk gives way, and is not in sync")
-    say(wait_for(lambda: without(nodes, full, "old")), "nor is it in the other partition")
-    say(all(producer.writes() for producer in producers), "writers go on while the disk is full")
-    say(all(producer.stop() for producer in producers), "and end")
-    before = segments(full)
-    full.run("partition", "delete-records", "old", "0", "--offset", str(LINES))
-    say(wait_for(lambda: segments(full) < before - 4), "deleted records make room on the full disk")
-    say(whole(nodes, "t") and whole(nodes, "old"), "then its replicas are in sync again")
+    # first records that it has, then more than it has
+    for offset in (str(LINES // 2), "latest"):
+        say(wait_for(lambda: without(nodes, full, "t")), "the broker with the full disk does not lead, and is not in sync")
+        say(wait_for(lambda: without(nodes, full, "old")), "nor is it in the other partition")
+        say(all(producer.writes() for producer in producers), "writers go on while the disk is full")
+        first = min(segments(full))
+        full.run("partition", "delete-records", "old", "0", "--offset", offset)
+        say(wait_for(lambda first=first: first not in segments(full)), f"deleting up to {offset} removes files there")
+        if offset != "latest":
+            full.free_disk()
+            say(whole(nodes, "t") and whole(nodes, "old"), "with room its replicas are in sync again")
+            full.fill_disk()
+    say(all(producer.stop() for producer in producers), "the writers end")
+    full.free_disk()
+    say(whole(nodes, "t") and whole(nodes, "old"), "all are in sync again")
 
 
 if __name__ == "__main__":
