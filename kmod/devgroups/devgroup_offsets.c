@@ -314,8 +314,8 @@ static void kbr_devgroup_commit_work(struct work_struct *work)
 	more = kbr_devgroup_unwritten(dg);
 	if (!READ_ONCE(dg->members_count))
 		ms = KBR_DEVGROUP_LINGER_MS;
-	/* A member may have queued it meanwhile, for much later. */
-	if (again)
+	/* A member may have queued it meanwhile, for much later; a wake for now stays. */
+	if (again && (timer_pending(&dg->commit.timer) || !delayed_work_pending(&dg->commit)))
 		kbr_devgroup_linger(dg, min_t(s64, ms, again));
 	mutex_unlock(&dg->commit_lock);
 	if (more && queue_delayed_work(broker->work_wq, &dg->commit,
