@@ -5,10 +5,11 @@ nothing by itself.
 """
 import struct
 
-from listener_client import Connection, array, blob, string
+from listener_client import Connection, array, blob, string, take_unsigned
 
 OFFSET_COMMIT, OFFSET_FETCH, FIND_COORDINATOR, JOIN, HEARTBEAT, LEAVE, SYNC = 8, 9, 10, 11, 12, 13, 14
 DESCRIBE, LIST, DELETE_GROUPS, OFFSET_DELETE = 15, 16, 42, 47
+CONSUMER_HEARTBEAT, CONSUMER_DESCRIBE = 68, 69
 
 
 def compact(text):
@@ -22,6 +23,16 @@ def compact_array(items):
 def compact_string(reader):
     length = reader.take("B")
     return None if not length else reader.bytes(length - 1).decode()
+
+
+def take_array(reader, element):
+    """An array of a flexible version"""
+    return [element() for _ in range(take_unsigned(reader) - 1)]
+
+
+def take_structs(reader, element):
+    """The same, of structures without tagged fields"""
+    return take_array(reader, lambda: (element(), reader.take("B"))[0])
 
 
 def subscription(*topics):
@@ -168,6 +179,70 @@ class Groups(Connection):
         answer = reader.take("h")
         if version >= 3:
             answer = answer, reader.array(lambda: (reader.string(), reader.string(), reader.take("h")))
+        reader.end()
+        return answer
+
+    # --- the consumer group protocol ------------------------------------------
+
+    def consumer_heartbeat(self, group, member, epoch, topics, owned):
+        """(error, epoch, assignment or None). That and owned are {topic id: [partition]}. Epoch 0 joins, -1 leaves."""
+        has = [uuid + compact_array([struct.pack(">i", p) for p in parts]) + b"\0" for uuid, parts in owned.items()]
+        self.send(CONSUMER_HEARTBEAT, 1, b"\0" + compact(group) + compact(member) + struct.pack(">i", epoch) +
+                  2 * compact(None) + struct.pack(">i", 300000) + compact_array([compact(t) for t in topics]) +
+                  2 * compact(None) + compact_array(has) + b"\0")
+        reader, assigned = self.receive(), None
+        _, error = reader.take("xih")
+        compact_string(reader)
+        compact_string(reader)
+        epoch, _, present = reader.take("iib")
+        if present > 0:
+            assigned = dict(take_structs(reader, lambda: (
+                reader.bytes(16), take_array(reader, lambda: reader.take("i")))))
+            reader.take("B")
+        reader.take("B")
+        reader.end()
+        return error, epoch, assigned
+
+    def consumer_commit(self, group, member, epoch, offsets):
+        """{(topic, partition): error}; offsets: {topic: {partition: offset}}"""
+        topics = [compact(t) + compact_array([struct.pack(">iqi", *part, -1) + compact("") + b"\0"
+                                              for part in parts.items()]) + b"\0" for t, parts in offsets.items()]
+        self.send(OFFSET_COMMIT, 9, b"\0" + compact(group) + struct.pack(">i", epoch) + compact(member) +
+                  compact(None) + compact_array(topics) + b"\0")
+        reader = self.receive()
+        reader.take("xi")
+        found = take_structs(reader, lambda: (compact_string(reader), take_structs(reader, lambda: reader.take("ih"))))
+        reader.take("B")
+        reader.end()
+        return {(name, index): error for name, parts in found for index, error in parts}
+
+    def consumer_describe(self, group):
+        """{error, state, assignor, members: [{member, client, host, topics, has, target}]}; the last two are sets
+        of (topic, partition)"""
+        self.send(CONSUMER_DESCRIBE, 1, b"\0" + compact_array([compact(group)]) + b"\0\0")
+        reader = self.receive()
+        reader.take("xi")
+
+        def text():
+            return compact_string(reader)
+
+        def partitions():
+            found = take_structs(reader, lambda: (
+                reader.bytes(16), text(), take_array(reader, lambda: reader.take("i"))))
+            reader.take("B")
+            return {(name, index) for _, name, parts in found for index in parts}
+
+        def member():
+            return {"member": text(), "instance": text(), "rack": text(), "epoch": reader.take("i"), "client": text(),
+                    "host": text(), "topics": take_array(reader, text), "regex": text(), "has": partitions(),
+                    "target": partitions(), "type": reader.take("b")}
+
+        def one():
+            return {"error": reader.take("h"), "message": text(), "group": text(), "state": text(),
+                    "epochs": reader.take("ii"), "assignor": text(), "members": take_structs(reader, member),
+                    "operations": reader.take("i")}
+        answer, = take_structs(reader, one)
+        reader.take("B")
         reader.end()
         return answer
 

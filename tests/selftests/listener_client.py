@@ -60,6 +60,16 @@ class Reader:
             raise ValueError(f"{len(self.data) - self.at} bytes too many")
 
 
+def take_unsigned(reader):
+    number = shift = 0
+    while True:
+        byte = reader.take("B")
+        number |= (byte & 127) << shift
+        shift += 7
+        if byte < 128:
+            return number
+
+
 class Connection:
     """send() without waiting, receive() in order."""
 

@@ -9,7 +9,7 @@ import time
 
 from cluster_nodes import PORT, leader_of
 from device_lib import batch
-from listener_client import FETCH, LIST_OFFSETS, PRODUCE, Connection, array, string
+from listener_client import FETCH, LIST_OFFSETS, PRODUCE, Connection, array, string, take_unsigned
 
 FIND_COORDINATOR, API_VERSIONS, INIT, ADD_PARTITIONS, ADD_OFFSETS, END_TXN, COMMIT_OFFSETS = 10, 18, 22, 24, 25, 26, 28
 GROUP, TRANSACTION = 0, 1
@@ -39,16 +39,6 @@ def compact(data):
 def one(element):
     """An array of a flexible version with one structure"""
     return b"\2" + element + TAGS
-
-
-def take_unsigned(reader):
-    number = shift = 0
-    while True:
-        byte = reader.take("B")
-        number |= (byte & 127) << shift
-        shift += 7
-        if byte < 128:
-            return number
 
 
 def take_signed(reader):
