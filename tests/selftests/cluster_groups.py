@@ -27,7 +27,9 @@ def java_hash(text):
 
 
 def partition_of(group):
-    return (java_hash(group) & 0x7fffffff) % 50
+    """Kafka takes the absolute value of the hash, which has a sign."""
+    value = java_hash(group)
+    return min(value, 2 ** 32 - value) % 2 ** 31 % 50
 
 
 def coordinator(node, group):
