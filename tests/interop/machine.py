@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""A virtual machine, or a user-mode kernel, with a broker at a forwarded port, for clients that run here."""
+"""A virtual machine, or a user-mode kernel, with brokers at forwarded ports, for clients that run here."""
 import atexit
 import os
 import socket
@@ -28,13 +28,12 @@ class Machine:
         subprocess.run([os.path.join(TOP, "tools/build/module"), kernel], check=True, stdout=subprocess.DEVNULL)
         subprocess.run(["make", "-s", "-C", TOP, "tools", "BUILD=" + BUILD], check=True, stdout=subprocess.DEVNULL)
         self.share = share
-        self.bootstrap = f"127.0.0.1:{free_port()}"
+        self.bootstrap, forwards, guest = self.plan(options)
         machine = ("uml/run", "--memory", "1024") if kernel == "uml" else ("vm/run", "--kernel", kernel, "--memory", "2048")
         self.log = open(os.path.join(share, "machine.log"), "wb")  # pylint: disable=consider-using-with
         self.process = subprocess.Popen(
             [os.path.join(TOP, "tests", machine[0]), *machine[1:], "--disk", "3072", "--timeout", "7200",
-             "--forward", f"{self.bootstrap.split(':')[1]}:9092", "--share", share, "--",
-             os.path.join(HERE, "broker-guest"), share, self.bootstrap, *options],
+             *(word for forward in forwards for word in ("--forward", forward)), "--share", share, "--", *guest],
             stdout=self.log, stderr=subprocess.STDOUT)
         # whatever ends us ends it
         atexit.register(self.process.terminate)
@@ -43,6 +42,12 @@ class Machine:
             if self.process.poll() is not None or time.monotonic() > end:
                 raise SystemExit("the machine did not start:\n" + self.tail())
             time.sleep(0.2)
+
+    def plan(self, options):
+        """What clients connect to, the forwarded ports, and the command for the machine"""
+        port = free_port()
+        bootstrap = f"127.0.0.1:{port}"
+        return bootstrap, [f"{port}:9092"], [os.path.join(HERE, "broker-guest"), self.share, bootstrap, *options]
 
     def tail(self):
         with open(os.path.join(self.share, "machine.log"), encoding="utf-8", errors="replace") as log:
@@ -57,3 +62,18 @@ class Machine:
         except subprocess.TimeoutExpired:
             self.process.terminate()
             return self.process.wait()
+
+
+class Cluster(Machine):
+    """Runs cluster-guest in the user-mode kernel: three brokers with these configs, NAME=VALUE."""
+
+    def __init__(self, share, *configs):
+        super().__init__("uml", share, *configs)
+
+    def plan(self, options):
+        ports = set()
+        while len(ports) < 3:
+            ports.add(str(free_port()))
+        return (",".join(f"127.0.0.1:{port}" for port in ports),
+                [f"{port}:10.99.0.{number}:9092" for number, port in enumerate(ports, 1)],
+                [os.path.join(HERE, "cluster-guest"), self.share, ",".join(ports), *options])

@@ -62,6 +62,7 @@ class Node:
     # The nodes use TLS with each other from the start.
     tls = bool(os.environ.get("KBROKER_CLUSTER_TLS"))
     configs = ()    # NAME=VALUE, for each start of its broker
+    forwarded = {}  # node.id: the port of 127.0.0.1 that leads clients outside of the machine to it
 
     def __init__(self, number, witness=False, disk=0):
         self.id, self.name, self.net = number, f"kbc{number}", f"kbc{number}"
@@ -107,6 +108,8 @@ class Node:
     def start_broker(self, listen=True):
         os.makedirs(self.dir, exist_ok=True)
         listener = ("--listener", f"{self.address}:{PORT}") if listen else ()
+        if listen and self.forwarded:
+            listener += ("--advertised-listener", f"127.0.0.1:{self.forwarded[self.id]}")
         kbroker("--netns", self.net, "broker", "start", "--dir", self.dir, "--name", self.name, "--id", str(self.id), *listener,
                 *(word for config in self.configs for word in ("--config", config)))
 
@@ -125,6 +128,7 @@ class Node:
         keys |= {"witness": 1} if self.witness else \
             {"broker": self.name, "broker.address": self.address, "broker.port": PORT}
         keys |= {"session.timeout.ms": 2000, "election.timeout.ms": 1000} if self.patient else {}
+        keys |= {"broker.host": "127.0.0.1", "broker.host.port": self.forwarded[self.id]} if self.forwarded else {}
         keys |= more
         with open(f"{self.daemon_dir}/daemon.conf", "w", encoding="ascii") as file:
             file.write("".join(f"{key}={value}\n" for key, value in keys.items()))
