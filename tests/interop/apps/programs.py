@@ -134,6 +134,16 @@ def restart_broker():
     return True
 
 
+def order(verb, *brokers):
+    """Have the cluster's machine do something to brokers; see tests/interop/cluster-guest."""
+    path = os.path.join(os.environ["KBROKER_INTEROP_MACHINE"], "order")
+    with open(path + ".new", "w", encoding="ascii") as file:
+        print(verb, *brokers, file=file)
+    os.rename(path + ".new", path)
+    if not wait_for(lambda: not os.path.exists(path), 180):
+        raise RuntimeError(f"the machine does not {verb} brokers {brokers}")
+
+
 class Worker:
     """A worker of Kafka Connect, in distributed mode."""
 
