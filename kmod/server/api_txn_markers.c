@@ -12,6 +12,7 @@
 #include "codec/kafka_error.h"
 #include "codec/txn_state.h"
 #include "server/request.h"
+#include "txn/txn_post.h"
 
 /* How long the disks may take, until the coordinator is told to ask again, ms */
 #define KBR_WRITE_MARKERS_MS	5000
@@ -62,29 +63,24 @@ static s16 kbr_write_markers_code(int err)
 	}
 }
 
-static int kbr_write_marker(struct kbr_request *req, const struct kbr_str *name, s32 index,
+/* @topic: NULL if this broker does not have it */
+static int kbr_write_marker(struct kbr_request *req, struct kbr_topic *topic, s32 index,
 			    const struct kbr_txn_marker *marker)
 {
 	struct kbr_write_markers *wm = req->priv;
 	struct kbr_produce p = { .defer_sync = true };
-	char text[KBR_TOPIC_NAME_MAX + 1];
 	struct kbr_partition *part = NULL;
-	struct kbr_topic *topic;
 	int err = -ENOENT;
 
 	if (marker->producer_id < 0 || marker->producer_epoch < 0)
 		return -EPROTO;
-	if (kbr_str_copy(name, text, sizeof(text)))
-		return err;
-	topic = kbr_topic_lookup(kbr_request_broker(req), text);
 	if (topic && index >= 0)
 		part = kbr_topic_partition(topic, index);
 	if (part)
 		err = kbr_partition_end_txn(part, marker, &p);
-	if (err) {
-		kbr_topic_put(topic);
+	if (err)
 		return err;
-	}
+	kbr_topic_get(topic);
 	wm->written[wm->count++] = (struct kbr_written_marker) {
 		.part = part,
 		.last = p.last_offset,
@@ -101,23 +97,26 @@ static void kbr_write_marker_topics(struct kbr_request *req, struct kbr_wire_rea
 {
 	struct kbr_wire_writer *w = &req->reply;
 	s32 topics = kbr_get_count(r), count, index;
+	struct kbr_topic *topic;
 	struct kbr_str name;
 	int err;
 
 	kbr_put_count(w, topics);
 	for (; topics > 0; topics--) {
+		topic = kbr_txn_post_lookup_topic(kbr_request_broker(req), *r);
 		name = kbr_get_string(r);
 		kbr_put_str(w, &name);
 		count = kbr_get_count(r);
 		kbr_put_count(w, count);
 		for (; count > 0; count--) {
 			index = kbr_get_s32(r);
-			err = allowed ? kbr_write_marker(req, &name, index, marker) : -EPERM;
+			err = allowed ? kbr_write_marker(req, topic, index, marker) : -EPERM;
 			kbr_put_s32(w, index);
 			kbr_put_s16(w, kbr_write_markers_code(err));
 			kbr_put_tags(w);
 			cond_resched();
 		}
+		kbr_topic_put(topic);
 		kbr_get_tags(r);
 		kbr_put_tags(w);
 	}

@@ -12,6 +12,7 @@
 
 #include "server/api_txn_peer.h"
 #include "server/txn_ask.h"
+#include "txn/txn_post.h"
 
 /* How long an addition may hold up the other questions of its broker, ms */
 #define KBR_TXN_PEER_MS		100
@@ -69,17 +70,26 @@ static u32 kbr_txn_peer_get_topics(struct kbr_wire_reader *r, struct kbr_txn_ite
  * The leader may have heard of a partition before this broker has. The coordinator writes no marker to
  * one that it does not know, so no transaction may begin there yet.
  */
-static bool kbr_txn_peer_knows(struct kbr_broker *broker, const struct kbr_txn_item *item)
+static bool kbr_txn_peer_knows(struct kbr_topic *topic, s32 partition)
 {
-	char name[KBR_TOPIC_NAME_MAX + 1];
-	struct kbr_topic *topic;
-	bool known;
+	return topic && partition >= 0 && kbr_topic_partition(topic, partition);
+}
 
-	if (item->partition < 0 || kbr_str_copy(&item->topic, name, sizeof(name)))
-		return false;
-	topic = kbr_topic_lookup(broker, name);
-	known = topic && kbr_topic_partition(topic, item->partition);
-	kbr_topic_put(topic);
+/* The same for all partitions of the transaction whose topics are at @r */
+static bool kbr_txn_peer_knows_all(struct kbr_broker *broker, struct kbr_wire_reader r)
+{
+	struct kbr_topic *topic;
+	s32 topics, count;
+	bool known = true;
+
+	for (topics = kbr_get_count(&r); topics > 0 && known; topics--) {
+		topic = kbr_txn_post_lookup_topic(broker, r);
+		kbr_get_string(&r);
+		for (count = kbr_get_count(&r); count > 0; count--)
+			known &= kbr_txn_peer_knows(topic, kbr_get_s32(&r));
+		kbr_get_tags(&r);
+		kbr_topic_put(topic);
+	}
 	return known;
 }
 
@@ -87,26 +97,19 @@ static bool kbr_txn_peer_knows(struct kbr_broker *broker, const struct kbr_txn_i
 static s16 kbr_txn_peer_take(struct kbr_broker *broker, struct kbr_txn_addition *add,
 			     struct kbr_wire_reader r, u32 count)
 {
-	s16 code = KBR_TXN_WAIT;
 	struct kbr_txn_item *items;
-	u32 i;
 
 	if (!count || count > KBR_TXN_PEER_MAX)
 		return KBR_KAFKA_INVALID_REQUEST;
+	if (!kbr_txn_peer_knows_all(broker, r))
+		return KBR_KAFKA_UNKNOWN_TOPIC;
 	items = kvmalloc_array(count, sizeof(*items), GFP_KERNEL);
 	if (!items)
 		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	kbr_txn_peer_get_topics(&r, items);
-	for (i = 0; i < count; i++)
-		if (!kbr_txn_peer_knows(broker, &items[i]))
-			code = KBR_KAFKA_UNKNOWN_TOPIC;
-	if (code == KBR_TXN_WAIT) {
-		add->set = kbr_txn_set_add(NULL, items, count);
-		if (!add->set)
-			code = KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
-	}
+	add->set = kbr_txn_set_add(NULL, items, count);
 	kvfree(items);
-	return code;
+	return add->set ? KBR_TXN_WAIT : KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 }
 
 /* Read the additions of the request into @peer, unless that is NULL; how many there are */
@@ -144,6 +147,7 @@ static void kbr_txn_peer_put(struct kbr_request *req, const struct kbr_txn_addit
 	struct kbr_wire_reader *r = &req->body;
 	struct kbr_wire_writer *w = &req->reply;
 	struct kbr_txn_item item;
+	struct kbr_topic *topic;
 	struct kbr_txn_who who;
 	bool verify_only;
 	s32 topics, count;
@@ -158,6 +162,7 @@ static void kbr_txn_peer_put(struct kbr_request *req, const struct kbr_txn_addit
 	topics = kbr_get_count(r);
 	kbr_put_count(w, topics);
 	for (; topics > 0; topics--) {
+		topic = verify_only ? kbr_txn_post_lookup_topic(broker, *r) : NULL;
 		item.topic = kbr_get_string(r);
 		kbr_put_str(w, &item.topic);
 		count = kbr_get_count(r);
@@ -165,13 +170,14 @@ static void kbr_txn_peer_put(struct kbr_request *req, const struct kbr_txn_addit
 		for (; count > 0; count--) {
 			item.partition = kbr_get_s32(r);
 			if (verify_only)
-				code = kbr_txn_peer_knows(broker, &item) ?
+				code = kbr_txn_peer_knows(topic, item.partition) ?
 				       kbr_txn_verify_here(broker, &who, &item) :
 				       KBR_KAFKA_UNKNOWN_TOPIC;
 			kbr_put_s32(w, item.partition);
 			kbr_put_s16(w, code);
 			kbr_put_tags(w);
 		}
+		kbr_topic_put(topic);
 		kbr_get_tags(r);
 		kbr_put_tags(w);
 	}

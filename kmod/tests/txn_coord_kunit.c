@@ -736,7 +736,7 @@ static s16 kbr_tc_write_marker(struct kbr_tc *tc, s16 epoch, s32 index)
 	kbr_put_string(&tr->body, "t");
 	kbr_put_count(&tr->body, 1);
 	kbr_put_s32(&tr->body, index);
-	kbr_put_tags(&tr->body);
+	kbr_test_put_meant(tr);
 	kbr_put_s32(&tr->body, 0);
 	if (tc->v2)
 		kbr_put_s8(&tr->body, 2);
@@ -1104,9 +1104,11 @@ static void kbr_tc_test_v2_failed_addition(struct kunit *test)
 }
 
 /* One transaction of AddPartitionsToTxn 4, with partition @index of "t" */
-static void kbr_tc_put_question(struct kbr_wire_writer *w, const struct kbr_tc *tc, s32 index,
+static void kbr_tc_put_question(struct kbr_test_request *tr, const struct kbr_tc *tc, s32 index,
 				bool verify_only)
 {
+	struct kbr_wire_writer *w = &tr->body;
+
 	kbr_put_string(w, tc->id);
 	kbr_put_s64(w, tc->producer_id);
 	kbr_put_s16(w, tc->epoch);
@@ -1115,7 +1117,7 @@ static void kbr_tc_put_question(struct kbr_wire_writer *w, const struct kbr_tc *
 	kbr_put_string(w, "t");
 	kbr_put_count(w, 1);
 	kbr_put_s32(w, index);
-	kbr_put_tags(w);
+	kbr_test_put_meant(tr);
 	kbr_put_tags(w);
 }
 
@@ -1158,11 +1160,11 @@ static void kbr_tc_test_v2_peer(struct kunit *test)
 	for (round = 0, code = 51; code == 51 && round < 1000; round++) {
 		tr = kbr_test_request(ts, KBR_API_ADD_PARTITIONS_TO_TXN, 4);
 		kbr_put_count(&tr->body, ARRAY_SIZE(codes));
-		kbr_tc_put_question(&tr->body, &a, 2, true);
-		kbr_tc_put_question(&tr->body, &b, 1, false);
-		kbr_tc_put_question(&tr->body, &a, 3, false);
-		kbr_tc_put_question(&tr->body, &old, 2, false);
-		kbr_tc_put_question(&tr->body, &a, 1, false);
+		kbr_tc_put_question(tr, &a, 2, true);
+		kbr_tc_put_question(tr, &b, 1, false);
+		kbr_tc_put_question(tr, &a, 3, false);
+		kbr_tc_put_question(tr, &old, 2, false);
+		kbr_tc_put_question(tr, &a, 1, false);
 		kbr_put_tags(&tr->body);
 		kbr_test_ask(tr);
 		kbr_get_s32(&tr->reply);
@@ -1178,6 +1180,52 @@ static void kbr_tc_test_v2_peer(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, code, 0);
 	KUNIT_EXPECT_EQ(test, kbr_tc_produce_in(&a, 11, 1), 0);
 	kbr_ram_heal(ts->tb->dir);
+	kbr_test_server_end(ts);
+}
+
+/* Another broker asks about partition 0 of "t"; Kafka's error */
+static s16 kbr_tc_ask_as_peer(struct kbr_tc *tc, bool verify_only)
+{
+	struct kbr_test_request *tr = kbr_test_request(tc->ts, KBR_API_ADD_PARTITIONS_TO_TXN, 4);
+	s16 code;
+
+	kbr_put_count(&tr->body, 1);
+	kbr_tc_put_question(tr, tc, 0, verify_only);
+	kbr_put_tags(&tr->body);
+	kbr_test_ask(tr);
+	kbr_get_s32(&tr->reply);
+	KUNIT_EXPECT_EQ(tc->ts->test, kbr_get_s16(&tr->reply), 0);
+	KUNIT_EXPECT_EQ(tc->ts->test, kbr_get_count(&tr->reply), 1);
+	code = kbr_tc_get_answer(&tr->reply);
+	kbr_test_expect_end(tr);
+	return code;
+}
+
+/* Questions and markers are refused if the other broker has another topic of that name. */
+static void kbr_tc_test_identity(struct kunit *test)
+{
+	struct kbr_test_server *ts = kbr_tc_begin(test);
+	struct kbr_topic *topic = kbr_test_topic(ts->tb, "t");
+	struct kbr_tc tc = { .ts = ts, .id = "id" };
+	u8 id[sizeof(topic->id)];
+
+	KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 4, 60000, false), 0);
+	KUNIT_ASSERT_EQ(test, kbr_tc_add(&tc, 3, 0), 0);
+	KUNIT_ASSERT_EQ(test, kbr_tc_produce(&tc, 0), 0);
+	ts->conn.peer_id = 2;
+	memcpy(id, topic->id, sizeof(id));
+	id[7] ^= 1;
+	ts->meant = id;
+	KUNIT_EXPECT_EQ(test, kbr_tc_ask_as_peer(&tc, true), 3);
+	KUNIT_EXPECT_EQ(test, kbr_tc_ask_as_peer(&tc, false), 3);
+	KUNIT_EXPECT_EQ(test, kbr_tc_write_marker(&tc, tc.epoch, 0), 3);
+	KUNIT_EXPECT_EQ(test, kbr_tc_records_in(ts, "t"), 1);
+	ts->meant = topic->id;
+	KUNIT_EXPECT_EQ(test, kbr_tc_ask_as_peer(&tc, true), 0);
+	KUNIT_EXPECT_EQ(test, kbr_tc_ask_as_peer(&tc, false), 0);
+	KUNIT_EXPECT_EQ(test, kbr_tc_write_marker(&tc, tc.epoch, 0), 0);
+	kbr_tc_expect_stable(ts, 2);
+	kbr_topic_put(topic);
 	kbr_test_server_end(ts);
 }
 
@@ -1459,6 +1507,7 @@ static struct kunit_case kbr_tc_cases[] = {
 	KUNIT_CASE(kbr_tc_test_v2_appends),
 	KUNIT_CASE(kbr_tc_test_v2_failed_addition),
 	KUNIT_CASE(kbr_tc_test_v2_peer),
+	KUNIT_CASE(kbr_tc_test_identity),
 	KUNIT_CASE(kbr_tc_test_power),
 	KUNIT_CASE(kbr_tc_test_letters),
 	{}

@@ -141,6 +141,29 @@ static void kbr_txn_letter_end(struct kbr_txn_letter *letter)
 	kbr_txn_letter_put(letter);
 }
 
+/* ---- for the broker that gets a letter ---- */
+
+struct kbr_topic *kbr_txn_post_lookup_topic(struct kbr_broker *broker, struct kbr_wire_reader r)
+{
+	const struct kbr_str name = kbr_get_string(&r);
+	u8 id[sizeof_field(struct kbr_topic, id)];
+	char text[KBR_TOPIC_NAME_MAX + 1];
+	struct kbr_topic *topic;
+	s32 count;
+
+	if (r.bad || kbr_str_copy(&name, text, sizeof(text)))
+		return NULL;
+	for (count = kbr_get_count(&r); count > 0; count--)
+		kbr_get_s32(&r);
+	topic = kbr_topic_lookup(broker, text);
+	/* Brokers of older versions and administrators send no id. */
+	if (topic && kbr_get_identity(&r, id) && memcmp(id, topic->id, sizeof(id))) {
+		kbr_topic_put(topic);
+		return NULL;
+	}
+	return topic;
+}
+
 /* ---- for the fetcher ---- */
 
 static struct kbr_txn_letter *kbr_txn_post_find_locked(struct kbr_txns *txns, s32 to, s16 key)
@@ -168,6 +191,25 @@ bool kbr_txn_post_waits(struct kbr_broker *broker, s32 to, s16 key)
 }
 KBR_EXPORT_IF_KUNIT(kbr_txn_post_waits);
 
+/* Each topic has the id that its name has on this broker; that of no topic if it was deleted meanwhile. */
+static void kbr_txn_letter_write_topics(struct kbr_wire_writer *w,
+					const struct kbr_txn_letter *letter)
+{
+	static const u8 none[sizeof_field(struct kbr_topic, id)];
+	const struct kbr_txn_set *set = letter->set;
+	struct kbr_topic *topic;
+	u32 i = 0;
+
+	kbr_put_count(w, kbr_txn_set_topics(set));
+	while (i < set->count) {
+		topic = kbr_topic_lookup(letter->broker, set->items[i].topic.at);
+		i = kbr_txn_set_encode_topic(w, set, i);
+		kbr_put_uvarint(w, 1);
+		kbr_put_identity(w, topic ? topic->id : none, -1);
+		kbr_topic_put(topic);
+	}
+}
+
 static void kbr_txn_letter_write(struct kbr_wire_writer *w, const struct kbr_txn_letter *letter,
 				 s16 version)
 {
@@ -179,8 +221,7 @@ static void kbr_txn_letter_write(struct kbr_wire_writer *w, const struct kbr_txn
 	kbr_put_s16(w, marker->producer_epoch);
 	/* questions: verify_only */
 	kbr_put_bool(w, letter->key == KBR_API_ADD_PARTITIONS_TO_TXN ? !letter->add : marker->commit);
-	kbr_put_count(w, kbr_txn_set_topics(letter->set));
-	kbr_txn_set_encode(w, letter->set);
+	kbr_txn_letter_write_topics(w, letter);
 	if (letter->key == KBR_API_WRITE_TXN_MARKERS)
 		kbr_put_s32(w, marker->coordinator_epoch);
 	if (letter->key == KBR_API_WRITE_TXN_MARKERS && version >= KBR_TXN_MARKERS_VERSION)

@@ -5,6 +5,10 @@
  * coordinators which partitions belong to a transaction, or to add some
  * (AddPartitionsToTxn 4). Each is a letter. The fetcher has the connections, and sends
  * all letters that wait for a broker in one request; see txn_post.c.
+ *
+ * A letter names each topic with its id, too, and is refused until both brokers have the same
+ * topic of that name. So no transaction begins in a topic that its coordinator has not heard
+ * of, and no marker for a deleted topic ends a transaction in the next one of its name.
  */
 #ifndef _KBR_TXN_TXN_POST_H
 #define _KBR_TXN_TXN_POST_H
@@ -17,6 +21,7 @@
 #include "codec/wire.h"
 
 struct kbr_broker;
+struct kbr_topic;
 struct kbr_txn;
 struct kbr_txn_set;
 struct kbr_txn_who;
@@ -87,6 +92,14 @@ static inline bool kbr_txn_letter_answered(const struct kbr_txn_letter *letter)
 void kbr_txn_letter_put(struct kbr_txn_letter *letter);
 /** kbr_txn_post_stop() - the broker stops: there is no answer to what was not sent */
 void kbr_txn_post_stop(struct kbr_broker *broker);
+
+/**
+ * kbr_txn_post_lookup_topic() - the topic that a letter means
+ * @r: at one topic of a checked request: its name, partitions and tags
+ *
+ * Return: a reference; NULL if this broker has no topic of that name, or another one.
+ */
+struct kbr_topic *kbr_txn_post_lookup_topic(struct kbr_broker *broker, struct kbr_wire_reader r);
 
 /* For the fetcher: one caller at a time for each broker and @key */
 

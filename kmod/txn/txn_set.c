@@ -152,16 +152,23 @@ s32 kbr_txn_set_topics(const struct kbr_txn_set *set)
 }
 KBR_EXPORT_IF_KUNIT(kbr_txn_set_topics);
 
+u32 kbr_txn_set_encode_topic(struct kbr_wire_writer *w, const struct kbr_txn_set *set, u32 i)
+{
+	u32 end = i + kbr_txn_set_alike(set, i);
+
+	kbr_put_str(w, &set->items[i].topic);
+	kbr_put_count(w, end - i);
+	for (; i < end; i++)
+		kbr_put_s32(w, set->items[i].partition);
+	return end;
+}
+
 void kbr_txn_set_encode(struct kbr_wire_writer *w, const struct kbr_txn_set *set)
 {
-	u32 i = 0, end;
+	u32 i = 0;
 
 	while (set && i < set->count) {
-		end = i + kbr_txn_set_alike(set, i);
-		kbr_put_str(w, &set->items[i].topic);
-		kbr_put_count(w, end - i);
-		for (; i < end; i++)
-			kbr_put_s32(w, set->items[i].partition);
+		i = kbr_txn_set_encode_topic(w, set, i);
 		kbr_put_tags(w);
 	}
 }

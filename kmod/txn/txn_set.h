@@ -54,6 +54,8 @@ bool kbr_txn_set_has_topic(const struct kbr_txn_set *set, const char *name);
 s32 kbr_txn_set_topics(const struct kbr_txn_set *set);
 /** kbr_txn_set_encode() - each topic: its name, the number of its partitions, each partition, tags */
 void kbr_txn_set_encode(struct kbr_wire_writer *w, const struct kbr_txn_set *set);
+/** kbr_txn_set_encode_topic() - the topic that begins at item @i, without its tags; where the next one begins */
+u32 kbr_txn_set_encode_topic(struct kbr_wire_writer *w, const struct kbr_txn_set *set, u32 i);
 /** kbr_txn_set_get() - one more reference; NULL is fine */
 struct kbr_txn_set *kbr_txn_set_get(struct kbr_txn_set *set);
 /** kbr_txn_set_put() - give it back; NULL is fine */
