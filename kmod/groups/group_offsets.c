@@ -564,6 +564,7 @@ bool kbr_group_commit_txn(struct kbr_group *group, const struct kbr_group_id *id
 {
 	struct kbr_partition *left = NULL;
 	s64 now = kbr_clock_mono_ms();
+	unsigned int i;
 	bool done;
 	s16 code;
 
@@ -575,6 +576,10 @@ bool kbr_group_commit_txn(struct kbr_group *group, const struct kbr_group_id *id
 	if (!code)
 		kbr_consumer_check_offsets_locked(group, id, offsets, count);
 	kbr_group_set_codes(offsets, count, code);
+	/* Producers know no member epochs, and give up at an error that they do not know. */
+	for (i = 0; producer && i < count; i++)
+		if (offsets[i].code == KBR_KAFKA_STALE_MEMBER_EPOCH)
+			offsets[i].code = KBR_KAFKA_ILLEGAL_GENERATION;
 	done = kbr_group_commit_locked(group, offsets, count, producer, wait);
 	if (producer && wait->err == -EOWNERDEAD) {
 		left = kbr_group_log_part(group);

@@ -8,6 +8,8 @@
 #include "consumer_test.h"
 #include "groups/group_classic.h"
 #include "groups/group_mixed.h"
+#include "groups/group_offsets.h"
+#include "groups/group_txn.h"
 
 #define KBR_CGT_ALL		0xffU
 
@@ -304,6 +306,24 @@ static void kbr_cgt_test_mixed(struct kunit *test)
 	kbr_gt_end(gt);
 }
 
+/* A transaction that names a wrong member epoch gets an error that producers can abort from. */
+static void kbr_cgt_test_txn_epoch(struct kunit *test)
+{
+	struct kbr_group_offset offset = { .topic = kbr_gt_str("t"), .metadata.at = "" };
+	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
+	struct kbr_group_producer producer = { .id = 7 };
+	struct kbr_group_id id = { .instance_id.len = -1 };
+	struct kbr_cgt_client c = { .gt = gt };
+	struct kbr_group_wait wait = {};
+
+	kbr_cgt_quiet(test, &c, 1);
+	id.member_id = kbr_gt_str(c.id);
+	id.generation = c.epoch + 1;
+	KUNIT_EXPECT_TRUE(test, kbr_group_commit_txn(gt->group, &id, &producer, &offset, 1, gt->now, &wait));
+	KUNIT_EXPECT_EQ(test, offset.code, KBR_KAFKA_ILLEGAL_GENERATION);
+	kbr_gt_end(gt);
+}
+
 static struct kunit_case kbr_cgt_cases[] = {
 	KUNIT_CASE(kbr_cgt_test_rebalance),
 	KUNIT_CASE(kbr_cgt_test_timeouts),
@@ -313,6 +333,7 @@ static struct kunit_case kbr_cgt_cases[] = {
 	KUNIT_CASE(kbr_cgt_test_regex),
 	KUNIT_CASE(kbr_cgt_test_regex_access),
 	KUNIT_CASE(kbr_cgt_test_mixed),
+	KUNIT_CASE(kbr_cgt_test_txn_epoch),
 	{}
 };
 
