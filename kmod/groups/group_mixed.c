@@ -6,7 +6,8 @@
  * When the first member of the consumer group protocol joins a classic group, the group changes its
  * protocol, and all members stay. Those that use the classic protocol go on with JoinGroup,
  * SyncGroup and Heartbeat; their generation is their member epoch, and the broker assigns their
- * partitions. When the last member of the new protocol has left, the group turns back.
+ * partitions. When the last member of the new protocol has left, and the others have what they are
+ * to have, the group turns back.
  */
 #include <linux/mm.h>
 #include <linux/sizes.h>
@@ -218,7 +219,8 @@ s16 kbr_consumer_convert_locked(struct kbr_group *group, s64 now, const char **w
 	*why = NULL;
 	kbr_group_yield_locked(group, now);
 	group->consumer->fresh = true;
-	group->consumer->epoch = group->generation;
+	/* A member may have left since the last assignment. */
+	group->consumer->epoch = group->generation + 1;
 	group->consumer->target_epoch = group->generation;
 	group->consumer->hash = 0;
 	list_for_each_entry(member, &group->members, node) {
@@ -236,9 +238,14 @@ bool kbr_consumer_maybe_classic_locked(struct kbr_group *group, s64 now)
 
 	if (!group->members_count)
 		return false;
-	list_for_each_entry(member, &group->members, node)
-		if (!member->consumer->classic)
+	/* A classic group knows one generation, and no partitions that are on their way. */
+	list_for_each_entry(member, &group->members, node) {
+		const struct kbr_consumer_member *ext = member->consumer;
+
+		if (!ext->classic || ext->state != KBR_CONSUMER_STABLE || ext->epoch != generation ||
+		    ext->sync_end != KBR_GROUP_NEVER)
 			return false;
+	}
 	list_for_each_entry(member, &group->members, node) {
 		kbr_consumer_encode(group, member, &member->consumer->target);
 		kbr_consumer_detach_locked(group, member);

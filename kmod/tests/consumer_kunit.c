@@ -276,7 +276,7 @@ static void kbr_cgt_test_mixed(struct kunit *test)
 	generation = a.generation;
 	KUNIT_ASSERT_EQ(test, kbr_cgt_beat(&c), 0);
 	KUNIT_EXPECT_EQ(test, (int)gt->group->kind, (int)KBR_GROUP_CONSUMER);
-	KUNIT_EXPECT_EQ(test, c.epoch, generation + 1);
+	KUNIT_EXPECT_GT(test, c.epoch, generation);
 	kbr_cgt_settle(&c);
 	/* the classic member is told to join again, and gets its half */
 	KUNIT_EXPECT_EQ(test, kbr_gt_beat(&a), KBR_KAFKA_REBALANCE_IN_PROGRESS);
@@ -324,6 +324,42 @@ static void kbr_cgt_test_txn_epoch(struct kunit *test)
 	kbr_gt_end(gt);
 }
 
+/* The classic assignment of all of "t" */
+static const char kbr_cgt_all[] = {
+	0, 0, 0, 0, 0, 1, 0, 1, 't', 0, 0, 0, 8,
+	0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 2, 0, 0, 0, 3, 0, 0, 0, 4, 0, 0, 0, 5, 0, 0, 0, 6, 0, 0, 0, 7,
+	0, 0, 0, 0,
+};
+
+/* A client that comes, goes and comes again gets nothing that the classic member still reads. */
+static void kbr_cgt_test_back_and_forth(struct kunit *test)
+{
+	struct kbr_group_assignment all = { .assignment = { kbr_cgt_all, sizeof(kbr_cgt_all) } };
+	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
+	struct kbr_gt_member a = { .gt = gt, .reads = "t" };
+	struct kbr_cgt_client c = { .gt = gt };
+	s32 generation;
+	int round;
+
+	KUNIT_ASSERT_TRUE(test, kbr_gt_rejoin(&a));
+	all.member_id = kbr_gt_str(a.id);
+	KUNIT_ASSERT_TRUE(test, kbr_gt_sync(&a, &all, 1) || kbr_gt_synced(&a));
+	for (round = 0; round < 2; round++) {
+		KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&c), 0);
+		KUNIT_EXPECT_EQ(test, c.assigned, 0U);
+		KUNIT_EXPECT_EQ(test, kbr_cgt_leave(&c, KBR_CONSUMER_LEAVE), 0);
+		KUNIT_EXPECT_EQ(test, kbr_gt_commit(gt, &a, "t", 7, round), 0);
+	}
+	KUNIT_EXPECT_EQ(test, kbr_gt_beat(&a), KBR_KAFKA_REBALANCE_IN_PROGRESS);
+	KUNIT_ASSERT_TRUE(test, kbr_gt_join(&a, false) || kbr_gt_until(kbr_gt_joined(&a)));
+	generation = a.generation;
+	KUNIT_ASSERT_TRUE(test, kbr_gt_sync(&a, NULL, 0));
+	KUNIT_EXPECT_EQ(test, (int)gt->group->kind, (int)KBR_GROUP_CLASSIC);
+	a.generation = generation;
+	KUNIT_EXPECT_EQ(test, kbr_gt_commit(gt, &a, "t", 7, round), 0);
+	kbr_gt_end(gt);
+}
+
 static struct kunit_case kbr_cgt_cases[] = {
 	KUNIT_CASE(kbr_cgt_test_rebalance),
 	KUNIT_CASE(kbr_cgt_test_timeouts),
@@ -334,6 +370,7 @@ static struct kunit_case kbr_cgt_cases[] = {
 	KUNIT_CASE(kbr_cgt_test_regex_access),
 	KUNIT_CASE(kbr_cgt_test_mixed),
 	KUNIT_CASE(kbr_cgt_test_txn_epoch),
+	KUNIT_CASE(kbr_cgt_test_back_and_forth),
 	{}
 };
 

@@ -358,7 +358,10 @@ static void kbr_st_test_classic(struct kunit *test)
 	KUNIT_EXPECT_TRUE(test, kbr_st_reaches(st, 0, 4));
 	KUNIT_EXPECT_EQ(test, (int)kbr_st_info(st).kind, (int)KBR_GROUP_CONSUMER);
 	kbr_st_close(d);
-	KUNIT_EXPECT_TRUE(test, kbr_gt_until(kbr_st_info(st).kind == KBR_GROUP_CLASSIC));
+	KUNIT_EXPECT_TRUE(test, kbr_gt_until(list_empty_careful(&st->gt->group->seats)));
+	KUNIT_EXPECT_TRUE(test, kbr_gt_join(&classic, false) || kbr_gt_until(kbr_gt_joined(&classic)));
+	KUNIT_EXPECT_TRUE(test, kbr_gt_sync(&classic, NULL, 0));
+	KUNIT_EXPECT_EQ(test, (int)kbr_st_info(st).kind, (int)KBR_GROUP_CLASSIC);
 	kbr_gt_leave(&classic);
 	kbr_st_end(st);
 }
