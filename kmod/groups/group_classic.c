@@ -798,7 +798,8 @@ bool kbr_group_join_again(struct kbr_group_wait *wait, s64 now_ms, kbr_group_tel
 	if (!kbr_group_tell_over(wait, tell, ctx)) {
 		told = !member->joining && !kbr_group_pending_locked(group, member->storing);
 		/* If the disk has failed, it joins again. */
-		if (told && group->kind == KBR_GROUP_CONSUMER && group->consumer->dirty)
+		if (told && group->kind == KBR_GROUP_CONSUMER &&
+		    (group->consumer->dirty || member->consumer->current_slot.seq))
 			kbr_group_tell_error(group, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE, &member->id,
 					     tell, ctx);
 		else if (told)

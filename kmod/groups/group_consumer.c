@@ -830,8 +830,12 @@ static s16 kbr_consumer_do_beat(struct kbr_group *group, const struct kbr_consum
 	if (code)
 		return code;
 	changed |= kbr_consumer_regexes_update_locked(group, found, now);
-	code = kbr_consumer_advance_locked(group, member, changed,
-					   beat->owned_known ? &beat->owned : NULL, now);
+	/* One that has not learned of its epoch must not get further: only the one before is accepted. */
+	if (!join && beat->epoch != ext->epoch)
+		kbr_consumer_retarget_locked(group, changed);
+	else
+		code = kbr_consumer_advance_locked(group, member, changed,
+						   beat->owned_known ? &beat->owned : NULL, now);
 	if (code)
 		return code;
 	if (kbr_consumer_flush_locked(group))
@@ -856,6 +860,24 @@ static void kbr_consumer_drop_untold(struct kbr_group *group, const struct kbr_c
 		kbr_consumer_gone_locked(group, member, KBR_KAFKA_UNKNOWN_MEMBER_ID, now);
 }
 
+/*
+ * Another broker may have become the coordinator without this one knowing it. Clients give up their
+ * partitions at these errors, so they count only once something is committed. True: wait for that.
+ */
+static bool kbr_consumer_confirm(struct kbr_group *group, struct kbr_consumer_answer *answer)
+{
+	if (group->kind != KBR_GROUP_CONSUMER || !kbr_cluster_is_member(group->groups->broker) ||
+	    (answer->code != KBR_KAFKA_UNKNOWN_MEMBER_ID && answer->code != KBR_KAFKA_FENCED_MEMBER_EPOCH &&
+	     answer->code != KBR_KAFKA_FENCED_INSTANCE_ID && answer->code != KBR_KAFKA_UNRELEASED_INSTANCE_ID))
+		return false;
+	kbr_consumer_mark_locked(group, &group->consumer->epoch_slot);
+	if (!kbr_consumer_flush_locked(group))
+		return true;
+	answer->code = KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+	answer->why = NULL;
+	return false;
+}
+
 bool kbr_consumer_beat(struct kbr_group *group, struct kbr_consumer_beat *beat, s64 now,
 		       struct kbr_group_wait *wait, kbr_consumer_tell tell, void *ctx)
 {
@@ -864,8 +886,8 @@ bool kbr_consumer_beat(struct kbr_group *group, struct kbr_consumer_beat *beat, 
 		.epoch = beat->epoch,
 		.heartbeat_ms = KBR_CONSUMER_HEARTBEAT_MS,
 	};
-	bool waits = false;
 	LIST_HEAD(found);
+	bool waits;
 
 	/* Topics are matched without the lock: it takes time. */
 	if (beat->epoch >= 0)
@@ -880,9 +902,9 @@ bool kbr_consumer_beat(struct kbr_group *group, struct kbr_consumer_beat *beat, 
 		answer.epoch = 0;
 	}
 	kbr_consumer_set_state_locked(group);
+	waits = !answer.code || kbr_consumer_confirm(group, &answer);
 	tell(ctx, &answer);
-	if (!answer.code && group->consumer)
-		waits = kbr_group_wait_for_append_locked(group, group->consumer->seq, wait);
+	waits = waits && group->consumer && kbr_group_wait_for_append_locked(group, group->consumer->seq, wait);
 	kbr_group_arm_locked(group, now);
 	mutex_unlock(&group->lock);
 	kbr_consumer_found_free(&found);

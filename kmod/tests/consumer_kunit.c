@@ -360,6 +360,26 @@ static void kbr_cgt_test_back_and_forth(struct kunit *test)
 	kbr_gt_end(gt);
 }
 
+/* A member whose answers are lost again and again is not fenced for epochs that it never heard of. */
+static void kbr_cgt_test_lost_answers(struct kunit *test)
+{
+	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
+	struct kbr_cgt_client c = { .gt = gt }, other, deaf;
+	int round;
+
+	kbr_cgt_quiet(test, &c, 1);
+	for (round = 0; round < 4; round++) {
+		other = (struct kbr_cgt_client) { .gt = gt };
+		KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&other), 0);
+		KUNIT_EXPECT_EQ(test, kbr_cgt_leave(&other, KBR_CONSUMER_LEAVE), 0);
+		deaf = c;
+		KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&deaf), 0);
+	}
+	kbr_cgt_quiet(test, &c, 1);
+	KUNIT_EXPECT_EQ(test, c.owned, KBR_CGT_ALL);
+	kbr_gt_end(gt);
+}
+
 static struct kunit_case kbr_cgt_cases[] = {
 	KUNIT_CASE(kbr_cgt_test_rebalance),
 	KUNIT_CASE(kbr_cgt_test_timeouts),
@@ -371,6 +391,7 @@ static struct kunit_case kbr_cgt_cases[] = {
 	KUNIT_CASE(kbr_cgt_test_mixed),
 	KUNIT_CASE(kbr_cgt_test_txn_epoch),
 	KUNIT_CASE(kbr_cgt_test_back_and_forth),
+	KUNIT_CASE(kbr_cgt_test_lost_answers),
 	{}
 };
 
