@@ -132,7 +132,7 @@ void kbr_consumer_free(struct kbr_group *group)
 		kbr_consumer_live(group, &ext->client_slot, 0);
 		kbr_consumer_live(group, &ext->target_slot, 0);
 		kbr_consumer_live(group, &ext->current_slot, 0);
-		kbr_consumer_member_free(ext);
+		kbr_consumer_buried_free(group, ext);
 	}
 	kbr_consumer_live(group, &consumer->epoch_slot, 0);
 	kbr_consumer_live(group, &consumer->target_slot, 0);
@@ -240,7 +240,15 @@ static void kbr_consumer_bury(struct kbr_group *group, struct kbr_consumer_membe
 	}
 	for (i = 0; i < ARRAY_SIZE(slots); i++)
 		kbr_consumer_mark_locked(group, slots[i]);
+	ext->bytes = sizeof(*ext) + ext->id.len + 1;
+	kbr_group_member_account(group, ext->bytes);
 	list_add_tail(&ext->gone, &group->consumer->gone);
+}
+
+void kbr_consumer_buried_free(struct kbr_group *group, struct kbr_consumer_member *ext)
+{
+	kbr_group_member_account(group, -(ssize_t)ext->bytes);
+	kbr_consumer_member_free(ext);
 }
 
 void kbr_consumer_detach_locked(struct kbr_group *group, struct kbr_group_member *member)

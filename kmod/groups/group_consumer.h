@@ -261,6 +261,8 @@ void kbr_consumer_live(struct kbr_group *group, struct kbr_consumer_slot *slot, 
 
 struct kbr_consumer_member *kbr_consumer_member_alloc(const struct kbr_str *id);
 void kbr_consumer_member_free(struct kbr_consumer_member *ext);
+/** kbr_consumer_buried_free() - one of kbr_consumer.gone */
+void kbr_consumer_buried_free(struct kbr_group *group, struct kbr_consumer_member *ext);
 /** kbr_consumer_member_add_locked() - a new member as @join has it; NULL and Kafka's error */
 struct kbr_group_member *kbr_consumer_member_add_locked(struct kbr_group *group,
 							const struct kbr_group_join *join,

@@ -259,7 +259,7 @@ void kbr_consumer_settled_locked(struct kbr_group *group, u32 seq, bool ok)
 		one = (struct kbr_consumer_settling) { .seq = seq, .ok = true };
 		kbr_consumer_each_of(group, ext, kbr_consumer_slot_settle, &one);
 		if (!one.left)
-			kbr_consumer_member_free(ext);
+			kbr_consumer_buried_free(group, ext);
 	}
 	list_for_each_entry_safe(regex, next_regex, &consumer->regexes, node)
 		if (regex->over && !regex->slot.seq && !regex->slot.dirty)

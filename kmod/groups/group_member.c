@@ -54,11 +54,16 @@ void kbr_group_member_put(struct kbr_group_member *member)
 	kref_put(&member->ref, kbr_group_member_release);
 }
 
-void kbr_group_member_resize(struct kbr_group *group, struct kbr_group_member *member, ssize_t bytes)
+void kbr_group_member_account(struct kbr_group *group, ssize_t bytes)
 {
 	atomic64_add(bytes, &group->groups->member_bytes);
 	atomic64_add(bytes, &group->groups->bytes);
 	group->bytes += bytes;
+}
+
+void kbr_group_member_resize(struct kbr_group *group, struct kbr_group_member *member, ssize_t bytes)
+{
+	kbr_group_member_account(group, bytes);
 	member->bytes += bytes;
 }
 

@@ -152,14 +152,28 @@ struct kbr_consumer_regex *kbr_consumer_regex_add_locked(struct kbr_group *group
 	return regex;
 }
 
+static ssize_t kbr_consumer_regex_growth(const struct kbr_consumer_regex *regex,
+					 const struct kbr_consumer_names *names)
+{
+	return (names ? names->bytes : 0) - (regex->names ? regex->names->bytes : 0);
+}
+
+/* Is there room for @names, in the members' part of the memory? */
+static bool kbr_consumer_regex_has_room(struct kbr_group *group, const struct kbr_consumer_regex *regex,
+					const struct kbr_consumer_names *names)
+{
+	ssize_t bytes = kbr_consumer_regex_growth(regex, names);
+
+	if (!kbr_group_member_charge(group, bytes))
+		return false;
+	kbr_group_member_account(group, -bytes);
+	return true;
+}
+
 void kbr_consumer_regex_set_locked(struct kbr_group *group, struct kbr_consumer_regex *regex,
 				   struct kbr_consumer_names *names)
 {
-	/* It is bounded by the number of topics, and each expression belongs to a member. */
-	ssize_t bytes = (names ? names->bytes : 0) - (regex->names ? regex->names->bytes : 0);
-
-	atomic64_add(bytes, &group->groups->bytes);
-	group->bytes += bytes;
+	kbr_group_member_account(group, kbr_consumer_regex_growth(regex, names));
 	kvfree(regex->names);
 	regex->names = names;
 }
@@ -213,11 +227,14 @@ static bool kbr_consumer_list_stale(struct kbr_group *group, const struct kbr_co
 		known = kbr_consumer_regex_find(group->consumer, text);
 		if (text->len > 0 && !known)
 			ok = kbr_consumer_found_add(found, text);
-		list_for_each_entry(regex, &group->consumer->regexes, node)
-			if (ok && !regex->over &&
-			    (regex->topics != topics || regex->access != beat->access) &&
-			    now - regex->found_ms >= KBR_CONSUMER_REGEX_MS)
-				ok = kbr_consumer_found_add(found, &regex->text);
+		list_for_each_entry(regex, &group->consumer->regexes, node) {
+			if (!ok || regex->over || now - regex->found_ms < KBR_CONSUMER_REGEX_MS ||
+			    (regex->topics == topics && regex->access == beat->access))
+				continue;
+			/* Other heartbeats leave it to this one. */
+			regex->found_ms = now;
+			ok = kbr_consumer_found_add(found, &regex->text);
+		}
 	} else if (text->len > 0) {
 		ok = kbr_consumer_found_add(found, text);
 	}
@@ -339,6 +356,11 @@ bool kbr_consumer_regexes_update_locked(struct kbr_group *group, struct list_hea
 		regex->found_ms = now;
 		if (regex->slot.stored && kbr_consumer_names_same(regex->names, item->names))
 			continue;
+		/* It keeps the topics that it has, and is matched again later. */
+		if (!kbr_consumer_regex_has_room(group, regex, item->names)) {
+			regex->topics--;
+			continue;
+		}
 		kbr_consumer_regex_set_locked(group, regex, item->names);
 		item->names = NULL;
 		kbr_consumer_mark_locked(group, &regex->slot);

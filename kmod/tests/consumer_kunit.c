@@ -380,6 +380,30 @@ static void kbr_cgt_test_lost_answers(struct kunit *test)
 	kbr_gt_end(gt);
 }
 
+/* The topics that an expression matches count as memory of members: without room it matches no more. */
+static void kbr_cgt_test_regex_memory(struct kunit *test)
+{
+	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
+	struct kbr_cgt_client c = { .gt = gt, .regex = "t.*" };
+	struct kbr_groups *groups = gt->broker->groups;
+	u64 limit = gt->broker->config.group_memory_max;
+	s64 bytes;
+
+	kbr_cgt_quiet(test, &c, 1);
+	bytes = atomic64_read(&groups->member_bytes);
+	WRITE_ONCE(gt->broker->config.group_memory_max, 2 * bytes);
+	KUNIT_ASSERT_EQ(test, kbr_test_create(gt->tb, "t2", 1, NULL, NULL), 0);
+	kbr_gt_pass(gt, 15000);
+	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&c), 0);
+	KUNIT_EXPECT_FALSE(test, c.news);
+	KUNIT_EXPECT_EQ(test, atomic64_read(&groups->member_bytes), bytes);
+	WRITE_ONCE(gt->broker->config.group_memory_max, limit);
+	kbr_gt_pass(gt, 15000);
+	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&c), 0);
+	KUNIT_EXPECT_TRUE(test, c.news);
+	kbr_gt_end(gt);
+}
+
 static struct kunit_case kbr_cgt_cases[] = {
 	KUNIT_CASE(kbr_cgt_test_rebalance),
 	KUNIT_CASE(kbr_cgt_test_timeouts),
@@ -392,6 +416,7 @@ static struct kunit_case kbr_cgt_cases[] = {
 	KUNIT_CASE(kbr_cgt_test_txn_epoch),
 	KUNIT_CASE(kbr_cgt_test_back_and_forth),
 	KUNIT_CASE(kbr_cgt_test_lost_answers),
+	KUNIT_CASE(kbr_cgt_test_regex_memory),
 	{}
 };
 
