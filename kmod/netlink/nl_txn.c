@@ -185,12 +185,10 @@ static int kbr_nl_txn_abort(struct genl_info *info)
 	if (!txn)
 		return err;
 	kbr_txn_set_put(found.set);
-	if (found.state != KBR_TXN_ONGOING)
-		err = kbr_nl_refuse(info->extack, attr, -EINVAL,
-				    "no transaction of this transactional id is open");
-	else
-		err = kbr_txn_abort_of(kbr_nl_broker(info), &found);
-	if (err == -ETIMEDOUT)
+	err = found.state == KBR_TXN_ONGOING ? kbr_txn_abort_of(kbr_nl_broker(info), &found) : -EINVAL;
+	if (err == -EINVAL)
+		kbr_nl_refuse(info->extack, attr, err, "no transaction of this transactional id is open");
+	else if (err == -ETIMEDOUT)
 		kbr_nl_refuse(info->extack, attr, err,
 			      "the transaction is being aborted, but not all of its partitions respond");
 	else if (err == -EREMOTE)

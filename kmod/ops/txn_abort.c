@@ -33,7 +33,10 @@ static s16 kbr_txn_abort_try(struct kbr_broker *broker, struct kbr_txn_call *cal
 
 int kbr_txn_abort_of(struct kbr_broker *broker, const struct kbr_txn_info *info)
 {
-	struct kbr_txn_takeover takeover = { .call.try = kbr_txn_abort_try, .info = info };
+	struct kbr_txn_takeover takeover = {
+		.call = { .try = kbr_txn_abort_try, .ask.open_only = true },
+		.info = info,
+	};
 	s16 code;
 	int err;
 
@@ -46,6 +49,8 @@ int kbr_txn_abort_of(struct kbr_broker *broker, const struct kbr_txn_info *info)
 		return 0;
 	case KBR_KAFKA_NOT_COORDINATOR:
 		return -EREMOTE;
+	case KBR_KAFKA_INVALID_TXN_STATE:
+		return -EINVAL;
 	default:
 		return -EAGAIN;
 	}

@@ -13,7 +13,7 @@
  * transaction has ended.
  *
  * Context: process; sleeps. Return: 0; -ETIMEDOUT it is still being aborted; -EINTR; -EREMOTE
- * another broker coordinates the id by now; -EAGAIN try again.
+ * another broker coordinates the id by now; -EINVAL it has ended meanwhile; -EAGAIN try again.
  */
 int kbr_txn_abort_of(struct kbr_broker *broker, const struct kbr_txn_info *info);
 

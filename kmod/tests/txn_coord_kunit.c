@@ -1310,6 +1310,23 @@ out:
 	return fate;
 }
 
+/* An administrator's abort that comes just after the commit says so, and fences nobody. */
+static void kbr_tc_test_abort_late(struct kunit *test)
+{
+	const struct kbr_txn_who who = { .id = { .at = "id", .len = 2 }, .producer_id = -1, .producer_epoch = -1 };
+	struct kbr_test_server *ts = kbr_tc_begin(test);
+	struct kbr_txn_ask ask = { .open_only = true };
+	struct kbr_tc tc = { .ts = ts, .id = "id" };
+	struct kbr_txn_producer next;
+
+	KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 4, 60000, false), 0);
+	KUNIT_ASSERT_EQ(test, kbr_tc_add(&tc, 3, 0), 0);
+	KUNIT_ASSERT_EQ(test, kbr_tc_end(&tc, 3, true), 0);
+	KUNIT_EXPECT_EQ(test, kbr_tc_answer(&ask, kbr_txn_init(ts->server.broker, &ask, &who, 60000, &next)), 48);
+	KUNIT_EXPECT_EQ(test, kbr_tc_add(&tc, 3, 0), 0);
+	kbr_test_server_end(ts);
+}
+
 /* The power fails while a transaction is being committed: it ends in the same way everywhere. */
 static void kbr_tc_cut(struct kbr_test_broker *tb, unsigned int seed, unsigned int *committed)
 {
@@ -1508,6 +1525,7 @@ static struct kunit_case kbr_tc_cases[] = {
 	KUNIT_CASE(kbr_tc_test_v2_failed_addition),
 	KUNIT_CASE(kbr_tc_test_v2_peer),
 	KUNIT_CASE(kbr_tc_test_identity),
+	KUNIT_CASE(kbr_tc_test_abort_late),
 	KUNIT_CASE(kbr_tc_test_power),
 	KUNIT_CASE(kbr_tc_test_letters),
 	{}

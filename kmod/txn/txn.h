@@ -126,6 +126,7 @@ wait_queue_head_t *kbr_txn_wait_head(struct kbr_txn *txn);
  * @letter: a question to another broker, a reference
  * @head: what it waits for
  * @err: out: why its change failed, as errno
+ * @open_only: in: kbr_txn_init() is refused unless it aborts a transaction
  * @refusal: the answer if @change, which only confirms the coordinator, is committed
  */
 struct kbr_txn_ask {
@@ -134,6 +135,7 @@ struct kbr_txn_ask {
 	struct kbr_txn_letter *letter;
 	wait_queue_head_t *head;
 	int err;
+	bool open_only;
 	s16 refusal;
 };
 
