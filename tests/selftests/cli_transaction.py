@@ -44,6 +44,11 @@ def write(conn, who, value, sequence):
                         transactional_id=NAME)[0]
 
 
+def lags():
+    group, = show("group", "describe", "waits")
+    return group["lag_records"], group["held_records"]
+
+
 def main():
     node = topic("txn")
     reader = open_(node, os.O_RDONLY | os.O_NONBLOCK)
@@ -60,6 +65,10 @@ def main():
     part = show("partition", "describe", "txn", "0")["partitions"][0]
     equal("partition describe", (part["last_stable_offset"], part["high_watermark"], part["transaction_producer_id"], part["transaction_offset"]),
           (0, 2, who[0], 0))
+    member = open_(f"{os.path.dirname(node)}/@waits", os.O_RDONLY | os.O_NONBLOCK)
+    equal("group describe: what is held back is no lag", lags(), (0, 2))
+    table = subprocess.check_output(["kbroker", "group", "describe", "waits"], text=True).splitlines()
+    equal("and has a column", [line.split()[-1] for line in table[-2:]], ["HELD", "2"])
     set_isolation(reader, 0)
     equal("T3: isolation 0 reads everything", os.read(reader, 100), b"aborted\nbehind\n")
     set_isolation(reader, 1)
@@ -73,6 +82,10 @@ def main():
         "an id that nobody has used")
     subprocess.run(["kbroker", "transaction", "abort", NAME], check=True)
     equal("transaction abort", show("transaction", "describe", NAME)["state"], "empty")
+    equal("the member reads what was held back", os.read(member, 100), b"behind\n")
+    fails("and nothing else", errno.EAGAIN, os.read, member, 100)
+    equal("then its lag is 0, although the last offset is a marker's", lags(), (0, 0))
+    os.close(member)
     say(subprocess.run(["kbroker", "transaction", "abort", NAME], stderr=subprocess.DEVNULL, check=False).returncode != 0,
         "no transaction is open")
     equal("T2: readers go on behind it", os.read(reader, 100), b"behind\n")

@@ -94,11 +94,11 @@ static void member_cells(struct kb_table *tab, const struct kb_group_member *mem
 		kb_table_cell(tab, "-");
 }
 
-static void print_offsets(const struct kb_group *group)
+static void print_offsets(const struct kb_group *group, bool held)
 {
 	static const char *const heads[] = { "TOPIC", ">PARTITION", ">CURRENT-OFFSET", ">LOG-END-OFFSET",
-		">LAG", ">LAG-BYTES", ">LAG-TIME", "CONSUMER-ID", "HOST", "CLIENT-ID", ">PID" };
-	struct kb_table *tab = kb_table_new(heads, ARRAY_SIZE(heads));
+		">LAG", ">LAG-BYTES", ">LAG-TIME", "CONSUMER-ID", "HOST", "CLIENT-ID", ">PID", ">HELD" };
+	struct kb_table *tab = kb_table_new(heads, ARRAY_SIZE(heads) - !held);
 	char span[24];
 	size_t i;
 
@@ -116,6 +116,8 @@ static void print_offsets(const struct kb_group *group)
 		else
 			number_cell(tab, at->lag_ms);
 		member_cells(tab, at->owner < 0 ? NULL : &group->members[at->owner]);
+		if (held)
+			number_cell(tab, at->held);
 	}
 	kb_table_print(tab);
 }
@@ -195,7 +197,7 @@ static void print_group(const struct kb_group *group, bool hidden)
 	if (kb_opt_has("members") && group->shown)
 		print_members(group);
 	if (group->count && (kb_opt_has("offsets") || (!kb_opt_has("members") && !kb_opt_has("state"))))
-		print_offsets(group);
+		print_offsets(group, lag.held);
 	if (hidden && group->members_count && !kb_opt_has("state"))
 		kb_note("only root can see the members");
 }

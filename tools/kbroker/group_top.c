@@ -143,17 +143,21 @@ static int by_lag(const void *a, const void *b)
 static void print_rows(const struct view *view, size_t rows_max, size_t width, bool partitions)
 {
 	static const char *const group_heads[] = { "GROUP", "STATE", ">MEMBERS", ">PARTITIONS", ">LAG",
-		">LAG-BYTES", ">LAG-TIME", ">RECORDS/S" };
+		">LAG-BYTES", ">LAG-TIME", ">RECORDS/S", ">HELD" };
 	static const char *const part_heads[] = { "TOPIC", ">PARTITION", "CONSUMER-ID", ">LAG", ">LAG-BYTES",
-		">LAG-TIME", ">RECORDS/S" };
+		">LAG-TIME", ">RECORDS/S", ">HELD" };
 	/* what a narrow terminal does not show, the least important first */
 	static const char *const group_spare[] = { "LAG-BYTES", "PARTITIONS", "MEMBERS", NULL };
 	static const char *const part_spare[] = { "LAG-BYTES", "CONSUMER-ID", NULL };
-	struct kb_table *tab = partitions ? kb_table_new(part_heads, ARRAY_SIZE(part_heads)) :
-					    kb_table_new(group_heads, ARRAY_SIZE(group_heads));
+	struct kb_table *tab;
+	bool held = false;
 	char text[24];
 	size_t i;
 
+	for (i = 0; i < view->count; i++)
+		held |= view->rows[i].lag.held > 0;
+	tab = partitions ? kb_table_new(part_heads, ARRAY_SIZE(part_heads) - !held) :
+			   kb_table_new(group_heads, ARRAY_SIZE(group_heads) - !held);
 	for (i = 0; i < view->count && i < rows_max; i++) {
 		const struct row *row = &view->rows[i];
 
@@ -178,6 +182,8 @@ static void print_rows(const struct view *view, size_t rows_max, size_t width, b
 			kb_table_cell(tab, "-");
 		else
 			kb_table_cell(tab, "%.1f", row->rate);
+		if (held)
+			kb_table_cell(tab, "%" PRId64, row->lag.held);
 	}
 	kb_table_fit(tab, width, partitions ? part_spare : group_spare);
 	kb_table_print(tab);
@@ -208,6 +214,7 @@ static void json_rows(const struct view *view, const char *group)
 			kb_json_u64(&js, "partitions", row->parts);
 		}
 		kb_json_s64(&js, "lag_records", row->lag.records);
+		kb_json_s64(&js, "held_records", row->lag.held);
 		kb_json_s64(&js, "lag_bytes", row->lag.bytes);
 		kb_json_s64(&js, "lag_ms", row->lag.ms);
 		if (row->rate < 0)

@@ -292,6 +292,7 @@ static void group_members(struct kb_json *js, const struct kb_snap *now, size_t 
 	kb_json_u64(js, "members", group->members_count);
 	kb_json_u64(js, "partitions", group->count);
 	kb_json_s64(js, "lag_records", lag->records);
+	kb_json_s64(js, "held_records", lag->held);
 	kb_json_s64(js, "lag_bytes", lag->bytes);
 	kb_json_s64(js, "lag_ms", lag->ms);
 	kb_json_u64(js, "unread_partitions", lag->unread);
