@@ -142,6 +142,7 @@ struct kbr_devgroup_lead {
  * @gone: the last STATE said that there are no members, and nothing is held
  * @weight: members that were told
  * @welcome: the coordinator knows it
+ * @refused: the last STATE was not taken (READ_ONCE)
  * @err: why it does not want it
  * @wait: for @welcome, @err, @stored
  *
@@ -164,6 +165,7 @@ struct kbr_devgroup_mirror {
 	bool gone;
 	unsigned int weight;
 	bool welcome;
+	bool refused;
 	int err;
 	wait_queue_head_t wait;
 };

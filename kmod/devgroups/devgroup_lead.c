@@ -625,9 +625,10 @@ static struct kbr_topic *kbr_devgroup_find_topic(struct kbr_broker *broker,
 	return NULL;
 }
 
-/* The one for the topic of @message, made if that has members; a reference, or NULL and *@code. */
+/* The one for the topic of @message, made with @create; a reference, or NULL and *@code. */
 static struct kbr_devgroup *kbr_devgroup_lead_get(struct kbr_group *group,
-						  const struct kbr_devgroup_message *message, s16 *code)
+						  const struct kbr_devgroup_message *message,
+						  bool create, s16 *code)
 {
 	s32 epoch = READ_ONCE(group->groups->coord.parts[group->partition].epoch);
 	struct kbr_devgroup *dg, *fresh;
@@ -637,7 +638,7 @@ static struct kbr_devgroup *kbr_devgroup_lead_get(struct kbr_group *group,
 	kbr_group_lock(group);
 	dg = kbr_devgroup_lead_find_locked(group, message->topic_id);
 	kbr_group_unlock(group);
-	if (dg || !message->members)
+	if (dg || !create)
 		return dg;
 	*code = KBR_KAFKA_UNKNOWN_TOPIC;
 	topic = kbr_devgroup_find_topic(group->groups->broker, message);
@@ -665,7 +666,7 @@ static struct kbr_devgroup *kbr_devgroup_lead_get(struct kbr_group *group,
 /* May a node with @members take part? Kafka's error. commit_lock held. */
 static s16 kbr_devgroup_lead_admit(struct kbr_devgroup *dg, u32 members)
 {
-	switch (members ? kbr_devgroup_share_join(dg, 0) : 0) {
+	switch (members || !dg->lead->asked ? kbr_devgroup_share_join(dg, 0) : 0) {
 	case 0:
 		break;
 	case -EBUSY:
@@ -676,23 +677,34 @@ static s16 kbr_devgroup_lead_admit(struct kbr_devgroup *dg, u32 members)
 		return KBR_KAFKA_NOT_COORDINATOR;
 	}
 	kbr_devgroup_load(dg);
-	if (!dg->lead->asked)
-		kbr_devgroup_lead_ask(dg);
+	if (dg->lead->asked)
+		return 0;
 	dg->lead->asked = true;
+	/* Its last word does not keep clients out. */
+	if (!members)
+		kbr_devgroup_lead_count(dg, 0);
+	kbr_devgroup_lead_ask(dg);
 	return 0;
+}
+
+/* Has the node members, or at least positions that they have left? @r is behind the head. */
+static bool kbr_devgroup_has_news(const struct kbr_devgroup_message *message, struct kbr_wire_reader r)
+{
+	return message->members || (!kbr_get_count(&r) && kbr_get_count(&r));
 }
 
 s16 kbr_devgroup_lead_receive(struct kbr_broker *broker, s32 from, s64 epoch,
 			      const struct kbr_devgroup_message *message, struct kbr_wire_reader *r)
 {
+	bool news = kbr_devgroup_has_news(message, *r);
 	struct kbr_group *group;
 	struct kbr_devgroup *dg;
 	s16 code;
 
-	group = kbr_group_find(broker, &message->group, message->members > 0, &code);
+	group = kbr_group_find(broker, &message->group, news, &code);
 	if (!group)
 		return code == KBR_KAFKA_GROUP_ID_NOT_FOUND ? 0 : code;
-	dg = kbr_devgroup_lead_get(group, message, &code);
+	dg = kbr_devgroup_lead_get(group, message, news, &code);
 	if (dg) {
 		mutex_lock(&dg->commit_lock);
 		code = kbr_devgroup_lead_admit(dg, message->members) ?:
@@ -701,6 +713,9 @@ s16 kbr_devgroup_lead_receive(struct kbr_broker *broker, s32 from, s64 epoch,
 		kbr_devgroup_put(dg);
 	}
 	kbr_group_put(group);
+	/* One that has left is not to try again for what cannot be taken. */
+	if (!message->members && (code == KBR_KAFKA_INCONSISTENT_GROUP_PROTOCOL || code == KBR_KAFKA_UNKNOWN_TOPIC))
+		return 0;
 	return code;
 }
 

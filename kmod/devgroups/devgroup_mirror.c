@@ -189,6 +189,7 @@ static void kbr_mirror_answered(struct kbr_devgroup_letter *letter, s16 code)
 {
 	struct kbr_devgroup_mirror *mirror = kbr_mirror_by(letter);
 
+	WRITE_ONCE(mirror->refused, code);
 	switch (code) {
 	case KBR_KAFKA_NONE:
 		mirror->retry_ms = KBR_DEVGROUP_AGAIN_MIN_MS;
@@ -578,7 +579,7 @@ void kbr_devgroup_mirrors_stop(struct kbr_broker *broker)
 		mutex_lock(&posts->mirrors_lock);
 		list_for_each_entry(mirror, &posts->mirrors, node)
 			idle &= READ_ONCE(mirror->leader) < 0 ||
-				kbr_devgroup_is_idle(broker, &mirror->letter);
+				(kbr_devgroup_is_idle(broker, &mirror->letter) && !READ_ONCE(mirror->refused));
 		mutex_unlock(&posts->mirrors_lock);
 		if (!idle)
 			schedule_timeout_uninterruptible(1);

@@ -547,6 +547,22 @@ static void kbr_sf_test_kinds(struct kunit *test)
 	kbr_sf_finish(&st);
 }
 
+/* The first that a new coordinator hears of a node is that it stops: its positions count. */
+static void kbr_sf_test_last_word(struct kunit *test)
+{
+	struct kbr_sf_test st;
+
+	kbr_sf_begin(test, &st);
+	st.nodes[0].grant[3] = ((u64)(KBR_SF_EPOCH - 1) << 32) + 1;
+	st.nodes[0].counted[3] = 24;
+	st.nodes[0].let_go[3] = true;
+	KUNIT_EXPECT_EQ(test, kbr_sf_say(&st, &st.nodes[0], false), 0);
+	KUNIT_EXPECT_TRUE(test, kbr_gt_until(kbr_gt_committed(st.gt, 3) == 24));
+	KUNIT_EXPECT_EQ(test, (int)kbr_gt_state(st.gt), (int)KBR_GROUP_EMPTY);
+	kbr_devgroups_end(st.gt->group);
+	kbr_sf_finish(&st);
+}
+
 /* The partitions of @node, as bits */
 static u32 kbr_sf_bits(const struct kbr_sf_node *node)
 {
@@ -991,6 +1007,7 @@ static struct kunit_case kbr_sf_cases[] = {
 	KUNIT_CASE(kbr_sf_test_silent),
 	KUNIT_CASE(kbr_sf_test_late_ask),
 	KUNIT_CASE(kbr_sf_test_kinds),
+	KUNIT_CASE(kbr_sf_test_last_word),
 	KUNIT_CASE(kbr_sf_test_clients),
 	KUNIT_CASE(kbr_sf_test_model),
 	KUNIT_CASE(kbr_sf_test_mirror),
