@@ -175,6 +175,7 @@ out:
 
 /**
  * kbr_file_is_patient() - do its calls wait for a broker that restarts?
+ * @file: an open device
  *
  * The runtimes of some languages set O_NONBLOCK on every file, so the flag alone does not say that the
  * program can handle the error.
