@@ -114,7 +114,8 @@ static void kbr_mirror_put_items(struct kbr_devgroup *dg, struct kbr_wire_writer
 			.offset = READ_ONCE(sp->counted),
 			.reader = -1,
 		};
-		if (sp->owner && !sp->owner->away && sp->owner->index < KBR_DEVGROUP_READERS_MAX)
+		/* A broker that stops names no readers. */
+		if (!dg->ended && sp->owner && !sp->owner->away && sp->owner->index < KBR_DEVGROUP_READERS_MAX)
 			item.reader = sp->owner->index;
 		kbr_devgroup_put_item(w, &item);
 		count++;

@@ -942,9 +942,14 @@ static void kbr_sf_test_commit(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_devgroup_commit(mt->member.dg), 0);
 	KUNIT_EXPECT_TRUE(test, kbr_sf_mirror_has(mt, KBR_SF_PARTS));
 	KUNIT_EXPECT_EQ(test, mt->member.dg->parts[6]->counted, 12);
-	kbr_devgroup_mirror_leave(&mt->member);
-	/* the broker stops: who comes now is not kept waiting */
+	/* the broker stops: what has counted is told, and who comes now is not kept waiting */
+	WRITE_ONCE(mt->member.dg->parts[6]->counted, 13);
 	kbr_devgroup_mirrors_stop(mt->st.gt->broker);
+	mt->st.gt->group = kbr_group_find(mt->st.gt->broker, &name, false, &code);
+	KUNIT_EXPECT_TRUE(test, mt->st.gt->group && kbr_gt_until(kbr_gt_committed(mt->st.gt, 6) == 13));
+	kbr_group_put(mt->st.gt->group);
+	mt->st.gt->group = NULL;
+	kbr_devgroup_mirror_leave(&mt->member);
 	kbr_devgroup_member_init(&mt->member);
 	KUNIT_EXPECT_EQ(test, kbr_devgroup_mirror_join(&mt->member, mt->st.topic, &name), -ENODEV);
 	kbr_sf_finish(&mt->st);
