@@ -29,11 +29,12 @@ struct kbr_varint_raw {
 struct kbr_varint_raw kbr_varint_read_long(const u8 *p, const u8 *end, unsigned int bits);
 u8 *kbr_varint_write_long(u8 *p, u64 raw);
 
+/* Words at any address. The user-mode kernel is built without builtins: there memcpy() is a call. */
 static __always_inline u16 kbr_varint_load16(const u8 *p)
 {
 	__le16 word;
 
-	memcpy(&word, p, sizeof(word));
+	__builtin_memcpy(&word, p, sizeof(word));
 	return le16_to_cpu(word);
 }
 
@@ -41,7 +42,7 @@ static __always_inline u64 kbr_varint_load64(const u8 *p)
 {
 	__le64 word;
 
-	memcpy(&word, p, sizeof(word));
+	__builtin_memcpy(&word, p, sizeof(word));
 	return le64_to_cpu(word);
 }
 
@@ -49,7 +50,7 @@ static __always_inline void kbr_varint_store64(u8 *p, u64 val)
 {
 	__le64 word = cpu_to_le64(val);
 
-	memcpy(p, &word, sizeof(word));
+	__builtin_memcpy(p, &word, sizeof(word));
 }
 
 static inline s32 kbr_varint_unzigzag(u32 raw)
@@ -175,7 +176,7 @@ static __always_inline void kbr_varint_store(u8 *p, u32 raw)
 {
 	__le16 word = cpu_to_le16(kbr_varint_pair(raw));
 
-	memcpy(p, &word, sizeof(word));
+	__builtin_memcpy(p, &word, sizeof(word));
 }
 
 /**
