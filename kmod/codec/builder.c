@@ -49,6 +49,17 @@ size_t kbr_record_size(const struct kbr_record *rec, s32 delta, s64 ts_delta)
 }
 KBR_EXPORT_IF_KUNIT(kbr_record_size);
 
+static __always_inline u8 *kbr_record_put_bytes(u8 *p, const u8 *bytes, u32 len)
+{
+	if (!bytes) {
+		*p = 1;	/* -1 */
+		return p + 1;
+	}
+	p = kbr_varint_write(p, (u64)len << 1);
+	memcpy(p, bytes, len);
+	return p + len;
+}
+
 /* Everything after the length field */
 static __always_inline u8 *kbr_record_put_body(u8 *p, const struct kbr_record *rec, s32 delta,
 					       s64 ts_delta)

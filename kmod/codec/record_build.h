@@ -19,8 +19,7 @@
 
 /* Beside its head, what a record has around key and value: its length, theirs, number of headers */
 #define KBR_RECORD_EXTRA_MAX	(2 + 2 + 2 + 1)
-/* Key, value and headers of a record whose own length takes two bytes in any case */
-#define KBR_RECORD_BYTES_MIN	(64 - 1 - 3)
+/* Key, value and headers of a record whose own length takes at most two bytes */
 #define KBR_RECORD_BYTES_MAX	(8191 - 8 - KBR_RECORD_EXTRA_MAX)
 /* Headers whose number takes a byte */
 #define KBR_RECORD_HEADERS_FEW	63
@@ -31,15 +30,15 @@ int kbr_batch_builder_add_other(struct kbr_batch_builder *bld, const struct kbr_
 /** kbr_batch_builder_move() - the next record, which fits, has another timestamp; false: not this way */
 bool kbr_batch_builder_move(struct kbr_batch_builder *bld, s64 timestamp);
 
-static __always_inline u8 *kbr_record_put_bytes(u8 *p, const u8 *bytes, u32 len)
+/* Write a length below 8192, which takes one byte or two; the byte after it */
+static __always_inline u8 *kbr_record_put_short(u8 *p, size_t len)
 {
-	if (!bytes) {
-		*p = 1;	/* -1 */
+	if (len < 64) {
+		*p = (u8)(len << 1);
 		return p + 1;
 	}
-	p = kbr_varint_write(p, (u64)len << 1);
-	memcpy(p, bytes, len);
-	return p + len;
+	kbr_varint_store(p, (u32)len << 1);
+	return p + 2;
 }
 
 /**
@@ -47,7 +46,7 @@ static __always_inline u8 *kbr_record_put_bytes(u8 *p, const u8 *bytes, u32 len)
  *	not huge
  *
  * Quickest if it has the timestamp of the one before.
- * Its length is filled in when the rest is written.
+ * The bytes are copied last, so that little has to be kept over these calls.
  *
  * Return: bytes that it takes; 0: nothing was added, ask kbr_batch_builder_add_other().
  */
@@ -57,8 +56,8 @@ static __always_inline size_t kbr_batch_builder_add_alike(struct kbr_batch_build
 							  size_t value_len, const u8 *headers,
 							  size_t headers_len, u32 headers_count)
 {
-	u8 *start = bld->buf + bld->len, *body, *p;
-	size_t bytes, size;
+	u8 *start, *key_at, *value_at, *p;
+	size_t bytes, body, size;
 
 	if (unlikely(!bld->head.left || !value || (!key && key_len) ||
 		     headers_count > KBR_RECORD_HEADERS_FEW ||
@@ -69,28 +68,30 @@ static __always_inline size_t kbr_batch_builder_add_alike(struct kbr_batch_build
 		return 0;
 	if (unlikely(timestamp != bld->timestamp) && !kbr_batch_builder_move(bld, timestamp))
 		return 0;
-	/* The fields of a small record take a byte each. */
-	body = start + 2;
-	if (unlikely(bytes < KBR_RECORD_BYTES_MIN) && bld->head.len + 3 + bytes < 64)
-		body = start + 1;
+	body = bld->head.len + bytes + 3 + (key_len >= 64) + (value_len >= 64);
+	start = bld->buf + bld->len;
+	p = kbr_record_put_short(start, body);
+	size = p - start + body;
 	/* a word, whose last bytes are written again */
-	kbr_varint_store64(body, bld->head.bytes);
-	p = kbr_record_put_bytes(body + bld->head.len, key, key_len);
-	p = kbr_record_put_bytes(p, value, value_len);
-	*p++ = (u8)(headers_count << 1);
-	if (unlikely(headers_len)) {
-		memcpy(p, headers, headers_len);
-		p += headers_len;
+	kbr_varint_store64(p, bld->head.bytes);
+	p += bld->head.len;
+	if (key) {
+		key_at = kbr_record_put_short(p, key_len);
+	} else {
+		*p = 1;	/* -1 */
+		key_at = p + 1;
 	}
-	if (unlikely(body == start + 1))
-		*start = (u8)((p - body) << 1);
-	else
-		kbr_varint_store(start, (u32)(p - body) << 1);
+	value_at = kbr_record_put_short(key_at + key_len, value_len);
+	value_at[value_len] = (u8)(headers_count << 1);
 	kbr_record_head_step(&bld->head);
 	bld->head.left--;
 	bld->count++;
-	size = p - start;
 	bld->len += size;
+	if (key)
+		memcpy(key_at, key, key_len);
+	memcpy(value_at, value, value_len);
+	if (unlikely(headers_len))
+		memcpy(value_at + value_len + 1, headers, headers_len);
 	return size;
 }
 

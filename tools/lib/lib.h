@@ -12,13 +12,19 @@
 
 #include "codec/record.h"
 
+static inline s64 kbl_time_ms(const struct timespec *time)
+{
+	/* unsigned and of 32 bits, the division is one multiplication */
+	return (s64)time->tv_sec * 1000 + (u32)time->tv_nsec / 1000000;
+}
+
 /* the wall clock, ms since the epoch */
 static inline s64 kbl_now_ms(void)
 {
 	struct timespec now;
 
 	clock_gettime(CLOCK_REALTIME, &now);
-	return (s64)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+	return kbl_time_ms(&now);
 }
 
 /* a clock that nobody sets, ms */
@@ -27,7 +33,7 @@ static inline s64 kbl_monotonic_ms(void)
 	struct timespec now;
 
 	clock_gettime(CLOCK_MONOTONIC, &now);
-	return (s64)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+	return kbl_time_ms(&now);
 }
 
 /* the wall clock as of the last tick: cheap, some ms behind */
@@ -36,7 +42,7 @@ static inline s64 kbl_tick_ms(void)
 	struct timespec now;
 
 	clock_gettime(CLOCK_REALTIME_COARSE, &now);
-	return (s64)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+	return kbl_time_ms(&now);
 }
 
 /**

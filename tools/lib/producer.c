@@ -220,10 +220,13 @@ static __always_inline bool kbl_pbatch_add_alike(struct kbroker_producer *p, str
 		return false;
 	if (unlikely(message->headers_len || message->headers_count))
 		size = kbl_pbatch_add_headers(b, message, timestamp);
-	else
+	else if (message->key || unlikely(message->key_len))
 		size = kbr_batch_builder_add_alike(&b->batch->builder, timestamp, message->key,
 						   message->key_len, message->value,
 						   message->value_len, NULL, 0, 0);
+	else	/* the same, compiled for a null key */
+		size = kbr_batch_builder_add_alike(&b->batch->builder, timestamp, NULL, 0,
+						   message->value, message->value_len, NULL, 0, 0);
 	if (unlikely(!size))
 		return false;
 	p->waiting_bytes += size;
