@@ -6,6 +6,7 @@
  */
 #include <linux/errno.h>
 #include <linux/limits.h>
+#include <linux/minmax.h>
 #include <linux/overflow.h>
 #include <linux/types.h>
 
@@ -15,6 +16,9 @@
 #include "codec/batch_header.h"
 #include "codec/compress.h"
 #include "codec/record_parse.h"
+
+/* A call of kbr_batch_walk_twins() costs what it saves on so many records */
+#define KBR_TWINS_COST	3
 
 static const char * const kbr_batch_fault_texts[KBR_FAULT_COUNT_MAX] = {
 	[KBR_FAULT_NONE] = "the batch is valid",
@@ -147,6 +151,7 @@ static enum kbr_batch_fault kbr_batch_check_header(const void *buf, size_t len,
  * @max_timestamp: the largest so far
  * @max_timestamp_delta: offset delta of the first record that has it
  * @head: how the next records probably begin
+ * @credit: records that kbr_batch_walk_twins() has taken, less its cost; it is tried while that pays
  */
 struct kbr_batch_walk {
 	const struct kbr_batch *batch;
@@ -158,6 +163,7 @@ struct kbr_batch_walk {
 	s64 max_timestamp;
 	s32 max_timestamp_delta;
 	struct kbr_record_head head;
+	s32 credit;
 };
 
 /* The range of timestamps that the rules allow, without overflow */
@@ -221,25 +227,68 @@ static noinline bool kbr_batch_walk_rest(const struct kbr_batch_walk *walk, cons
 }
 
 /*
+ * Records of a fixed size. The one from @model to @next is valid, has a value and no headers,
+ * and the head of the walk has been stepped past it. A record that begins as the head says, and has
+ * the model's lengths in the same places, is valid too: nothing of it has to be decoded.
+ * Returns how many of these follow, at most @most; the head is stepped past them.
+ */
+static noinline s32 kbr_batch_walk_twins(struct kbr_batch_walk *walk, const u8 *model,
+					 const u8 *next, s32 most)
+{
+	const size_t size = next - model;
+	const size_t head_at = model[0] < 0x80 ? 1 : 2;
+	const size_t key_at = head_at + walk->head.len;
+	struct kbr_record_head head = walk->head;
+	u16 length, value_length, value_mask;
+	size_t value_at;
+	s32 count, left;
+	u8 key_length;
+
+	/* The record's length must take at most two bytes, and the key's one. */
+	if (model[head_at - 1] >= 0x80 || model[key_at] >= 0x80)
+		return 0;
+	/* The attributes follow a length of one byte, and they are the head's. */
+	length = kbr_varint_load16(model);
+	key_length = model[key_at];
+	value_at = key_at + 1 + (key_length >> 1);
+	value_mask = model[value_at] < 0x80 ? 0xff : 0xffff;
+	value_length = kbr_varint_load16(model + value_at) & value_mask;
+	count = min_t(size_t, most, (walk->limit - next) / size);
+	for (left = count; left; left--, next += size) {
+		if (kbr_varint_load16(next) != length ||
+		    (kbr_varint_load64(next + head_at) & head.mask) != head.bytes ||
+		    next[key_at] != key_length ||
+		    (kbr_varint_load16(next + value_at) & value_mask) != value_length ||
+		    next[size - 1])
+			break;
+		kbr_record_head_step(&head);
+	}
+	walk->head.bytes = head.bytes;
+	return count - left;
+}
+
+/*
  * The records from number @i at *@pos on that are like the one before them: nearly all.
  * Returns the number of the first that is not, or is wrong; it is at *@pos then.
  */
 static s32 kbr_batch_walk_alike(struct kbr_batch_walk *walk, const u8 **pos, s32 i)
 {
 	struct kbr_record_head head = walk->head;	/* a copy, for the compiler to keep in registers */
-	const u8 *p, *next, *rest, *bytes;
+	const u8 *start, *p, *next, *rest, *bytes;
+	const s32 end = i + head.left;
+	u32 len, len_before = U32_MAX;
+	bool plain;
+	s32 twins;
 	u64 moved;
-	u32 len;
 
-	for (; head.left; head.left--, i++) {
-		p = *pos;
+	for (start = *pos; i < end; i++, start = next) {
+		p = start;
 		if (unlikely(!kbr_record_read_head(&p, walk->limit, &head, &moved, &next)))
 			break;
 		rest = p;
-		if (unlikely(!kbr_record_read_key(&p, next, &bytes, &len) ||
-			     (!bytes && walk->key_required) ||
-			     !kbr_record_read_value(p, next, &bytes, &len)) &&
-		    !kbr_batch_walk_rest(walk, rest, next))
+		plain = kbr_record_read_key(&p, next, &bytes, &len) && (bytes || !walk->key_required) &&
+			kbr_record_read_value(p, next, &bytes, &len);
+		if (unlikely(!plain) && !kbr_batch_walk_rest(walk, rest, next))
 			break;
 		if (unlikely(moved)) {
 			head.bytes ^= moved;
@@ -248,9 +297,19 @@ static s32 kbr_batch_walk_alike(struct kbr_batch_walk *walk, const u8 **pos, s32
 				break;
 		}
 		kbr_record_head_step(&head);
-		*pos = next;
+		if (unlikely(!plain || moved))
+			continue;
+		if (len == len_before && walk->credit > 0) {
+			walk->head.bytes = head.bytes;
+			twins = kbr_batch_walk_twins(walk, start, next, end - i - 1);
+			head.bytes = walk->head.bytes;
+			next += twins * (next - start);
+			i += twins;
+			walk->credit += twins - KBR_TWINS_COST;
+		}
+		len_before = len;
 	}
-	walk->head = head;
+	*pos = start;
 	return i;
 }
 
@@ -264,6 +323,7 @@ static enum kbr_batch_fault kbr_batch_walk(const u8 *p, size_t len,
 		.limit = kbr_record_limit(p, p + len),
 		.key_required = rules->key_required,
 		.max_timestamp = S64_MIN,
+		.credit = 2 * KBR_TWINS_COST,
 	};
 	const s32 count = verdict->batch.records_count;
 	enum kbr_batch_fault fault;

@@ -27,7 +27,7 @@
 #define VALUE_BYTES	100
 #define BASE_TIME	1700000000000
 
-enum kind { PLAIN, KEYED, TIMES };
+enum kind { PLAIN, KEYED, TIMES, SIZES };
 
 /* for fake_device.c */
 const struct kbr_batch_rules unit_rules = {
@@ -142,8 +142,11 @@ static void count_codec(enum kind kind, const char *validated)
 	int i;
 
 	expect(!kbroker_batch_new(&batch, 1 << 20, KBROKER_CODEC_NONE, 0));
-	for (i = 0; i < RECORDS; i++)
+	for (i = 0; i < RECORDS; i++) {
+		if (kind == SIZES)
+			m.value_len = VALUE_BYTES - i * i % 31;
 		expect(!kbroker_batch_add(batch, &m));
+	}
 	expect(!kbroker_batch_finish(batch, &data, &len));
 	COUNTED(validated, RECORDS, expect(!kbr_batch_validate(data, len, &unit_rules, &verdict)));
 	if (kind == KEYED)
@@ -176,6 +179,7 @@ int main(void)
 	count_library(KEYED, "produce-keyed", "consume-keyed");
 	count_library(TIMES, "produce-times", "consume-times");
 	count_codec(PLAIN, "validate");
+	count_codec(SIZES, "validate-sizes");
 	count_codec(KEYED, "validate-keyed");
 	count_bytes();
 	return 0;

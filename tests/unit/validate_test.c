@@ -13,6 +13,7 @@
 #include "base/limits.h"
 #include "codec/batch.h"
 #include "codec/record.h"
+#include "codec/record_parse.h"
 #include "codec/varint.h"
 #include "tap.h"
 #include "tests/codec_vectors.h"
@@ -372,6 +373,94 @@ static void test_records_any_byte(void)
 	}
 }
 
+/* The first record that is wrong if each is parsed alone; @count if bytes are left; else -1 */
+static s32 first_wrong(const u8 *p, const u8 *end, s32 count, bool key_required, s64 *latest)
+{
+	struct kbr_record rec;
+	u64 ts;
+	s32 i;
+
+	for (i = 0; i < count; i++) {
+		p = kbr_record_parse(p, end, &rec, &ts);
+		if (!p || rec.offset_delta != i || (key_required && !rec.key))
+			return i;
+		if (!i || kbr_varlong_unzigzag(ts) > *latest)
+			*latest = kbr_varlong_unzigzag(ts);
+	}
+	return p == end ? -1 : count;
+}
+
+/* One byte of record @wrong among @count of these lengths set to every value; a @key_len of -1 is null */
+static void check_fixed_size(int key_len, u32 value_len, s32 count, s32 wrong)
+{
+	static const u8 zeros[9000];
+	const struct kbr_record rec = {
+		.timestamp = unit_rules.now_ms - 100000,
+		.key = key_len < 0 ? NULL : zeros,
+		.key_len = key_len < 0 ? 0 : key_len,
+		.value = zeros,
+		.value_len = value_len,
+	};
+	struct kbr_batch_rules rules = unit_rules;
+	size_t size = KBR_BATCH_HEADER_LEN, from = 0, to = 0, at;
+	struct kbr_batch_verdict verdict;
+	struct kbr_batch_builder bld;
+	s64 latest = 0;
+	s32 i, first;
+	int val, ret;
+	u8 *buf, was;
+
+	rules.key_required = key_len >= 0;
+	for (i = 0; i < count; i++) {
+		from = i == wrong ? size : from;
+		size += kbr_record_size(&rec, i, 0);
+		to = i == wrong ? size : to;
+	}
+	buf = malloc(size);
+	kbr_batch_builder_init(&bld, buf, size);
+	for (i = 0; i < count; i++)
+		expect_eq(kbr_batch_builder_add(&bld, &rec), 0);
+	expect_eq(kbr_batch_builder_finish(&bld), size);
+	for (at = from; at < to; at++) {
+		/* the middle of the value means nothing */
+		if (at > from + 12 + rec.key_len && at < to - 2)
+			continue;
+		was = buf[at];
+		for (val = 0; val < 256; val++) {
+			tap_context("key %d, value %u: byte %zu of record %d is %02x", key_len, value_len,
+				    at - from, wrong, val);
+			buf[at] = val;
+			kbr_batch_seal(buf, size);
+			ret = kbr_batch_validate(buf, size, &rules, &verdict);
+			first = first_wrong(buf + KBR_BATCH_HEADER_LEN, buf + size, count,
+					    rules.key_required, &latest);
+			expect_eq(!ret, first < 0);
+			expect_eq(verdict.record, first < count ? first : -1);
+			if (!ret)
+				expect_eq(verdict.max_timestamp, rec.timestamp + latest);
+		}
+		buf[at] = was;
+	}
+	free(buf);
+}
+
+/* Records of one size are compared with each other, not parsed: the verdicts are the same */
+static void test_fixed_size(void)
+{
+	static const int lengths[][2] = {
+		{ -1, 0 }, { -1, 20 }, { -1, 57 }, { -1, 64 }, { 0, 100 }, { 5, 30 }, { 63, 100 }, { 64, 10 },
+	};
+	size_t i;
+
+	for (i = 0; i < COUNT(lengths); i++) {
+		check_fixed_size(lengths[i][0], lengths[i][1], 8, 5);
+		check_fixed_size(lengths[i][0], lengths[i][1], 8, 7);
+	}
+	/* offset deltas of two bytes; lengths of three */
+	check_fixed_size(-1, 20, 135, 128);
+	check_fixed_size(-1, 8190, 6, 4);
+}
+
 /* A maxTimestamp that its records contradict is found, and the right one told */
 static void test_max_timestamp(void)
 {
@@ -507,6 +596,7 @@ const struct tap_case validate_cases[] = {
 	{ "validate: a batch cut at every byte", test_cut },
 	{ "validate: records cut at every byte", test_records_cut },
 	{ "validate: every value of every byte of the records", test_records_any_byte },
+	{ "validate: every value of a byte among records of one size", test_fixed_size },
 	{ "validate: a wrong maxTimestamp is corrected", test_max_timestamp },
 	{ "validate: number of headers", test_headers_max },
 	{ "decode: limits of a header", test_decode_bounds },
