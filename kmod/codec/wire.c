@@ -290,43 +290,56 @@ void kbr_wire_writer_free(struct kbr_wire_writer *w)
 }
 KBR_EXPORT_IF_KUNIT(kbr_wire_writer_free);
 
-/* Room for @len more bytes, which count as written; NULL and the fault */
-static u8 *kbr_room(struct kbr_wire_writer *w, size_t len)
+/* The buffer has no room for @len more bytes: make it larger; false and the fault */
+static noinline bool kbr_wire_writer_grow(struct kbr_wire_writer *w, size_t len)
 {
-	size_t size;
+	size_t size = max_t(size_t, w->len + len, KBR_WRITER_FIRST);
 	u8 *buf;
 
-	if (w->err)
+	size = min_t(size_t, max_t(size_t, size, 2 * w->size), w->max);
+	buf = kvmalloc(size, GFP_KERNEL_ACCOUNT);
+	if (!buf) {
+		w->err = -ENOMEM;
+		return false;
+	}
+	if (w->len)
+		memcpy(buf, w->buf, w->len);
+	kvfree(w->buf);
+	w->buf = buf;
+	w->size = size;
+	return true;
+}
+
+/* Room for @len more bytes, which count as written; NULL and the fault */
+static __always_inline u8 *kbr_room(struct kbr_wire_writer *w, size_t len)
+{
+	u8 *at;
+
+	if (unlikely(w->err))
 		return NULL;
-	if (len > w->max - w->len) {
+	if (unlikely(len > w->max - w->len)) {
 		w->err = -EMSGSIZE;
 		return NULL;
 	}
-	if (len > w->size - w->len) {
-		size = max_t(size_t, w->len + len, KBR_WRITER_FIRST);
-		size = min_t(size_t, max_t(size_t, size, 2 * w->size), w->max);
-		buf = kvmalloc(size, GFP_KERNEL_ACCOUNT);
-		if (!buf) {
-			w->err = -ENOMEM;
-			return NULL;
-		}
-		if (w->len)
-			memcpy(buf, w->buf, w->len);
-		kvfree(w->buf);
-		w->buf = buf;
-		w->size = size;
-	}
-	buf = w->buf + w->len;
+	if (unlikely(len > w->size - w->len) && !kbr_wire_writer_grow(w, len))
+		return NULL;
+	at = w->buf + w->len;
 	w->len += len;
-	return buf;
+	return at;
 }
 
-void kbr_put_raw(struct kbr_wire_writer *w, const void *bytes, size_t len)
+/* In line, a number is stored at once. */
+static __always_inline void kbr_put(struct kbr_wire_writer *w, const void *bytes, size_t len)
 {
 	u8 *to = kbr_room(w, len);
 
 	if (to && len)
 		memcpy(to, bytes, len);
+}
+
+void kbr_put_raw(struct kbr_wire_writer *w, const void *bytes, size_t len)
+{
+	kbr_put(w, bytes, len);
 }
 KBR_EXPORT_IF_KUNIT(kbr_put_raw);
 
@@ -338,7 +351,7 @@ KBR_EXPORT_IF_KUNIT(kbr_put_bool);
 
 void kbr_put_s8(struct kbr_wire_writer *w, s8 v)
 {
-	kbr_put_raw(w, &v, sizeof(v));
+	kbr_put(w, &v, sizeof(v));
 }
 KBR_EXPORT_IF_KUNIT(kbr_put_s8);
 
@@ -346,7 +359,7 @@ void kbr_put_s16(struct kbr_wire_writer *w, s16 v)
 {
 	__be16 val = cpu_to_be16((u16)v);
 
-	kbr_put_raw(w, &val, sizeof(val));
+	kbr_put(w, &val, sizeof(val));
 }
 KBR_EXPORT_IF_KUNIT(kbr_put_s16);
 
@@ -354,7 +367,7 @@ void kbr_put_s32(struct kbr_wire_writer *w, s32 v)
 {
 	__be32 val = cpu_to_be32((u32)v);
 
-	kbr_put_raw(w, &val, sizeof(val));
+	kbr_put(w, &val, sizeof(val));
 }
 KBR_EXPORT_IF_KUNIT(kbr_put_s32);
 
@@ -362,7 +375,7 @@ void kbr_put_s64(struct kbr_wire_writer *w, s64 v)
 {
 	__be64 val = cpu_to_be64((u64)v);
 
-	kbr_put_raw(w, &val, sizeof(val));
+	kbr_put(w, &val, sizeof(val));
 }
 KBR_EXPORT_IF_KUNIT(kbr_put_s64);
 
