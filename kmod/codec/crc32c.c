@@ -4,20 +4,30 @@
  * function or, in user space, by its replacement.
  */
 #include <linux/limits.h>
+#include <linux/minmax.h>
 #include <linux/types.h>
 
 #include "base/kunit.h"
 #include "codec/crc32c.h"
 #include "kbr_crc32c.h"
 
+/* The kernel's function takes the length as an unsigned int. */
+static noinline u32 kbr_crc32c_huge(u32 crc, const void *data, size_t len)
+{
+	size_t part;
+
+	for (; len; data += part, len -= part) {
+		part = min_t(size_t, len, INT_MAX);
+		crc = ~kbr_crc32c_update(~crc, data, part);
+	}
+	return crc;
+}
+
 u32 kbr_crc32c(u32 crc, const void *data, size_t len)
 {
-	/* the kernel's does not invert; it takes the length as an unsigned int */
-	while (len > INT_MAX) {
-		crc = ~kbr_crc32c_update(~crc, data, INT_MAX);
-		data += INT_MAX;
-		len -= INT_MAX;
-	}
+	if (unlikely(len > INT_MAX))
+		return kbr_crc32c_huge(crc, data, len);
+	/* the kernel's does not invert */
 	return ~kbr_crc32c_update(~crc, data, len);
 }
 KBR_EXPORT_IF_KUNIT(kbr_crc32c);

@@ -25,18 +25,26 @@ static __always_inline u64 kbr_crc32c_word(u64 crc, const u64 *word)
 
 static inline u32 kbr_crc32c_update(u32 seed, const u8 *p, unsigned int len)
 {
+	const u8 *end = p + (len & ~31u);
 	u64 crc = seed;
 
 	if (len >= KBR_CRC32C_LONG || !boot_cpu_has(X86_FEATURE_XMM4_2))
 		return crc32c(seed, p, len);
-	for (; len >= 32; p += 32, len -= 32) {
+	for (; p < end; p += 32) {
 		crc = kbr_crc32c_word(crc, (const u64 *)p);
 		crc = kbr_crc32c_word(crc, (const u64 *)(p + 8));
 		crc = kbr_crc32c_word(crc, (const u64 *)(p + 16));
 		crc = kbr_crc32c_word(crc, (const u64 *)(p + 24));
 	}
-	for (; len >= 8; p += 8, len -= 8)
+	if (len & 16) {
 		crc = kbr_crc32c_word(crc, (const u64 *)p);
+		crc = kbr_crc32c_word(crc, (const u64 *)(p + 8));
+		p += 16;
+	}
+	if (len & 8) {
+		crc = kbr_crc32c_word(crc, (const u64 *)p);
+		p += 8;
+	}
 	if (len & 4) {
 		asm("crc32l %1, %k0" : "+r" (crc) : "m" (*(const u32 *)p));
 		p += 4;
