@@ -221,7 +221,7 @@ static void kbr_conn_free_frame(struct kbr_conn *conn)
 	if (conn->frame && kbr_conn_frame_is_secret(conn))
 		kvfree_sensitive(conn->frame, conn->frame_got);
 	else
-		kvfree(conn->frame);
+		kbr_spare_free(&conn->server->broker->spares, conn->frame, conn->frame_room);
 }
 
 static void kbr_conn_drop_frame(struct kbr_conn *conn)
@@ -430,6 +430,7 @@ static int kbr_conn_take_frame(struct kbr_conn *conn)
 	req->conn = conn;
 	req->frame = conn->frame;
 	req->frame_len = conn->frame_len;
+	req->frame_room = conn->frame_room;
 	req->secret = kbr_conn_frame_is_secret(conn);
 	req->received = ktime_get();
 	req->began = req->received;
@@ -567,7 +568,7 @@ static int kbr_conn_grow_frame(struct kbr_conn *conn)
 	    atomic64_read(&conn->server->bytes) - room >= 2 * kbr_server_bytes_max(conn->server))
 		err = -ENOBUFS;
 	else
-		frame = kvmalloc(room, GFP_KERNEL);
+		frame = kbr_spare_alloc(&conn->server->broker->spares, room);
 	if (!frame) {
 		kbr_conn_charge(conn, -(s64)room);
 		return err;

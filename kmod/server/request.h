@@ -73,6 +73,7 @@ struct kbr_handler {
  *	may change (batches are stamped in place); freed with the request, or
  *	earlier by kbr_request_drop_frame()
  * @frame_len: its length
+ * @frame_room: its size for kbr_spare_free()
  * @body: where the handler reads
  * @reply: what is sent: kbr_response_begin() was called on it
  * @settled: while parked: what the request changes has happened, in order, and
@@ -107,6 +108,7 @@ struct kbr_request {
 	enum kbr_request_state state;
 	void *frame;
 	size_t frame_len;
+	size_t frame_room;
 	struct kbr_wire_reader body;
 	struct kbr_wire_writer reply;
 	bool settled;
