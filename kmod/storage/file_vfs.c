@@ -252,6 +252,42 @@ static int kbr_vfs_lock(struct kbr_file *f)
 	return 0;
 }
 
+/**
+ * kbr_vfs_set_tail() - remember the page that the next small writes and reads will want
+ * @file: the file
+ * @folio: of one page, with a reference, which is taken over; NULL: let go of it, so that
+ *	it can be reclaimed or moved
+ */
+void kbr_vfs_set_tail(struct kbr_vfs_file *file, struct folio *folio)
+{
+	folio = xchg(&file->tail, folio);
+	if (folio)
+		folio_put(folio);
+}
+
+/* The folio at @pos with a reference, or NULL if it is not cached. The tail needs no search. */
+static struct folio *kbr_vfs_get_folio(struct kbr_vfs_file *file, loff_t pos)
+{
+	struct address_space *mapping = file->filp->f_mapping;
+	pgoff_t index = pos >> PAGE_SHIFT;
+	struct folio *folio;
+	bool held;
+
+	/* As in the page cache: it may be freed before the reference is taken, so look again after. */
+	rcu_read_lock();
+	folio = READ_ONCE(file->tail);
+	held = folio && READ_ONCE(folio->index) == index && folio_try_get(folio);
+	rcu_read_unlock();
+	if (held) {
+		/* A truncation takes it out of the mapping. */
+		if (likely(READ_ONCE(file->tail) == folio && folio->index == index &&
+			   READ_ONCE(folio->mapping) == mapping))
+			return folio;
+		folio_put(folio);
+	}
+	return kbr_filemap_get_folio(mapping, index);
+}
+
 static void kbr_vfs_close(struct kbr_file *f)
 {
 	struct kbr_vfs_file *file = kbr_vfs_file(f);
@@ -259,6 +295,7 @@ static void kbr_vfs_close(struct kbr_file *f)
 	/* A worker's fput() acts later: whoever comes next must find it unlocked. */
 	if (file->locked)
 		kbr_vfs_set_lock(file->filp, F_UNLCK);
+	kbr_vfs_set_tail(file, NULL);
 	fput(file->filp);
 	kfree(file);
 }
@@ -274,15 +311,15 @@ static void kbr_vfs_kiocb_init(struct kiocb *kiocb, struct file *filp, loff_t po
 }
 
 /* The folio of @len bytes at @pos, which are of one page, if they can be copied from it; with a reference. */
-static struct folio *kbr_vfs_get_cached(struct file *filp, size_t len, loff_t pos)
+static struct folio *kbr_vfs_get_cached(struct kbr_vfs_file *file, size_t len, loff_t pos)
 {
-	struct folio *folio = kbr_filemap_get_folio(filp->f_mapping, pos >> PAGE_SHIFT);
+	struct folio *folio = kbr_vfs_get_folio(file, pos);
 
 	if (!folio)
 		return NULL;
 	/* As filemap_read(): the size is looked at when the contents are there. */
 	if (folio_test_uptodate(folio) && !folio_test_readahead(folio) &&
-	    pos + len <= i_size_read(file_inode(filp))) {
+	    pos + len <= i_size_read(file_inode(file->filp))) {
 		folio_mark_accessed(folio);
 		return folio;
 	}
@@ -295,10 +332,10 @@ static struct folio *kbr_vfs_get_cached(struct file *filp, size_t len, loff_t po
  * log waits for: most of what a file system's read does is for other cases.
  * Return: bytes; 0 leave it to the file system.
  */
-static size_t kbr_vfs_read_page(struct file *filp, struct iov_iter *to, loff_t pos)
+static size_t kbr_vfs_read_page(struct kbr_vfs_file *file, struct iov_iter *to, loff_t pos)
 {
 	size_t len = iov_iter_count(to), copied;
-	struct folio *folio = kbr_vfs_get_cached(filp, len, pos);
+	struct folio *folio = kbr_vfs_get_cached(file, len, pos);
 
 	if (!folio)
 		return 0;
@@ -320,7 +357,7 @@ static ssize_t kbr_vfs_read_iter(struct kbr_file *f, struct iov_iter *to, loff_t
 	size_t copied;
 
 	if (offset_in_page(pos) + iov_iter_count(to) <= PAGE_SIZE) {
-		copied = kbr_vfs_read_page(filp, to, pos);
+		copied = kbr_vfs_read_page(kbr_vfs_file(f), to, pos);
 		if (copied)
 			return copied;
 	}
@@ -415,7 +452,7 @@ static ssize_t kbr_vfs_read(struct kbr_file *f, void *buf, size_t len, loff_t po
 		return 0;
 	/* the header of a batch, mostly */
 	if (offset_in_page(pos) + len <= PAGE_SIZE)
-		folio = kbr_vfs_get_cached(file->filp, len, pos);
+		folio = kbr_vfs_get_cached(file, len, pos);
 	if (!folio)
 		return kbr_vfs_read_more(file, buf, len, pos);
 	memcpy_from_page(buf, folio_file_page(folio, pos >> PAGE_SHIFT), offset_in_page(pos), len);
@@ -442,10 +479,10 @@ static bool kbr_vfs_is_due(struct folio *folio)
  * copy. As long as the page is locked, neither writeback nor a truncation begins with it.
  * Return: false: leave it to the file system.
  */
-static bool kbr_vfs_write_page(struct file *filp, const void *buf, size_t len, loff_t pos)
+static bool kbr_vfs_write_page(struct kbr_vfs_file *file, const void *buf, size_t len, loff_t pos)
 {
-	struct address_space *mapping = filp->f_mapping;
-	struct folio *folio = kbr_filemap_get_folio(mapping, pos >> PAGE_SHIFT);
+	struct address_space *mapping = file->filp->f_mapping;
+	struct folio *folio = kbr_vfs_get_folio(file, pos);
 	bool done = false;
 
 	if (!folio)
@@ -457,7 +494,10 @@ static bool kbr_vfs_write_page(struct file *filp, const void *buf, size_t len, l
 			memcpy_to_page(folio_page(folio, 0), offset_in_page(pos), buf, len);
 		folio_unlock(folio);
 	}
-	folio_put(folio);
+	if (done && READ_ONCE(file->tail) != folio)
+		kbr_vfs_set_tail(file, folio);
+	else
+		folio_put(folio);
 	return done;
 }
 
@@ -513,7 +553,7 @@ static int kbr_vfs_write(struct kbr_file *f, const void *buf, size_t len, loff_t
 		return 0;
 	if (kbr_dir_overwrite_helps(f->dir) && kbr_vfs_journal_lives(kbr_vfs_dir(f->dir)) &&
 	    offset_in_page(pos) + len <= PAGE_SIZE && pos + len <= i_size_read(file_inode(file->filp)) &&
-	    kbr_vfs_write_page(file->filp, buf, len, pos))
+	    kbr_vfs_write_page(file, buf, len, pos))
 		return 0;
 	if (unlikely(rlimit(RLIMIT_FSIZE) < pos + len))
 		return kbr_vfs_err(kbr_vfs_detour(kbr_vfs_write_fn, &io));

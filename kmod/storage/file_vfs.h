@@ -59,12 +59,14 @@ struct kbr_vfs_dir {
  * @filp: the file
  * @locked: locked against other programs
  * @synced_size: its size when it was synced last, -1 it was not; the syncing thread's own
+ * @tail: the page that was last written in place, with a reference, until the next sync; or NULL (xchg())
  */
 struct kbr_vfs_file {
 	struct kbr_file file;
 	struct file *filp;
 	bool locked;
 	loff_t synced_size;
+	struct folio *tail;
 };
 
 static inline struct kbr_vfs_dir *kbr_vfs_dir(struct kbr_dir *dir)
@@ -82,6 +84,7 @@ long kbr_vfs_err(long err);
 int kbr_vfs_detour(int (*fn)(void *arg), void *arg);
 int kbr_vfs_call_creating(int (*fn)(void *arg), void *arg);
 int kbr_vfs_path_check(const char *path);
+void kbr_vfs_set_tail(struct kbr_vfs_file *file, struct folio *folio);
 
 /* file_vfs_sync.c */
 void kbr_vfs_sync_init(struct kbr_vfs_dir *dir);

@@ -167,6 +167,7 @@ int kbr_vfs_sync(struct kbr_file *f)
 	struct kbr_vfs_file *file = kbr_vfs_file(f);
 	int err;
 
+	kbr_vfs_set_tail(file, NULL);
 	kbr_vfs_stamp(file->filp, kbr_vfs_keeps_size(file));
 	err = vfs_fsync(file->filp, 1);
 	return kbr_vfs_err(err ?: kbr_vfs_check_alive(kbr_vfs_dir(f->dir), file_inode(file->filp)));
@@ -222,6 +223,7 @@ int kbr_vfs_sync_many(struct kbr_dir *d, struct kbr_file **files, int *errs, uns
 
 	for (i = 0; i < n; i++) {
 		filp = kbr_vfs_file(files[i])->filp;
+		kbr_vfs_set_tail(kbr_vfs_file(files[i]), NULL);
 		same_size = kbr_vfs_keeps_size(kbr_vfs_file(files[i]));
 		in_place &= same_size;
 		kbr_vfs_stamp(filp, same_size);

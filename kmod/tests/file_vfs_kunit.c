@@ -373,6 +373,42 @@ static void vfs_overwrites(struct kunit *test)
 	kbr_dir_put(dir);
 }
 
+/* The page of the last small write is remembered: not beyond a cut or an invalidation. */
+static void vfs_remembered_page(struct kunit *test)
+{
+	struct vfs_env *env = test->priv;
+	struct kbr_dir *dir = vfs_open_ext4();
+	struct kbr_file *file;
+	char got[4] = "";
+
+	if (!dir)
+		kunit_skip(test, VFS_DISK " is not on ext4");
+	memset(env->buf, 0, 2 * PAGE_SIZE);
+	KUNIT_ASSERT_EQ(test, kbr_file_open(dir, "r", KBR_FILE_CREATE, &file), 0);
+	KUNIT_EXPECT_EQ(test, kbr_file_write(file, env->buf, 2 * PAGE_SIZE, 0), 0);
+	KUNIT_EXPECT_EQ(test, kbr_file_write(file, "old", 3, PAGE_SIZE), 0);
+	KUNIT_EXPECT_EQ(test, kbr_file_read(file, got, 3, PAGE_SIZE), 3);
+	KUNIT_EXPECT_STREQ(test, got, "old");
+	KUNIT_EXPECT_EQ(test, kbr_file_read(file, got, 3, 0), 3);
+	KUNIT_EXPECT_STREQ(test, got, "");
+
+	KUNIT_EXPECT_EQ(test, kbr_file_truncate(file, PAGE_SIZE), 0);
+	KUNIT_EXPECT_EQ(test, kbr_file_write(file, "new", 3, PAGE_SIZE), 0);
+	KUNIT_EXPECT_EQ(test, kbr_file_read(file, got, 3, PAGE_SIZE), 3);
+	KUNIT_EXPECT_STREQ(test, got, "new");
+	KUNIT_EXPECT_EQ(test, kbr_file_sync(file), 0);
+
+	/* The first write makes the page dirty, the second is made in place. */
+	KUNIT_EXPECT_EQ(test, kbr_file_write(file, "one", 3, PAGE_SIZE), 0);
+	KUNIT_EXPECT_EQ(test, kbr_file_write(file, "two", 3, PAGE_SIZE), 0);
+	KUNIT_EXPECT_EQ(test, kbr_file_invalidate(file, PAGE_SIZE), 0);
+	KUNIT_EXPECT_EQ(test, kbr_file_read(file, got, 3, PAGE_SIZE), 3);
+	KUNIT_EXPECT_STREQ(test, got, "new");
+	kbr_file_close(file);
+	KUNIT_EXPECT_EQ(test, kbr_dir_unlink(dir, "r"), 0);
+	kbr_dir_put(dir);
+}
+
 /* Errnos with another meaning above are not let through. */
 static void vfs_errnos(struct kunit *test)
 {
@@ -391,6 +427,7 @@ static struct kunit_case vfs_tests[] = {
 	KUNIT_CASE(vfs_symlinks),
 	KUNIT_CASE(vfs_aborted),
 	KUNIT_CASE(vfs_overwrites),
+	KUNIT_CASE(vfs_remembered_page),
 	KUNIT_CASE(vfs_errnos),
 	{}
 };
