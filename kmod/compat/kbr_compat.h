@@ -51,6 +51,11 @@
 /* 7.3: ext4 keeps files in large folios, and later ones need not have buffers. */
 #define KBR_EXT4_HAS_SMALL_FOLIOS	(LINUX_VERSION_CODE < KERNEL_VERSION(7, 3, 0))
 
+/* After 6.1: a variable that is filled before it is read can be left out when the stack is cleared. */
+#ifndef __uninitialized
+#define __uninitialized
+#endif
+
 /* 6.4: filemap_get_folio() returns an error pointer where it returned NULL. */
 static inline struct folio *kbr_filemap_get_folio(struct address_space *mapping, pgoff_t index)
 {

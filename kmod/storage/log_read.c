@@ -20,6 +20,7 @@
 #include "base/limits.h"
 #include "codec/compress.h"
 #include "codec/record.h"
+#include "kbr_compat.h"
 #include "storage/log_internal.h"
 
 /* Headers read for one slice when nothing else tells where batches end */
@@ -103,7 +104,7 @@ static s64 kbr_read_border_at(struct kbr_log_reading *r, s64 offset)
 /* r->from: the batch that holds @pos->offset, or the first after it. 1, 0 not in this segment, error. */
 static int kbr_read_find_start(struct kbr_log_reading *r, const struct kbr_log_pos *pos)
 {
-	struct kbr_batch batch;
+	struct kbr_batch batch __uninitialized;
 	s64 border;
 
 	r->from = 0;
@@ -142,6 +143,9 @@ static bool kbr_read_end_by_border(struct kbr_log_reading *r, s64 limit, u32 tar
 		found = false;
 		seq = read_seqbegin(&log->tail);
 		n = log->tail_base == r->seg->base ? min_t(u32, log->borders_at, KBR_LOG_BORDERS) : 0;
+		/* a reader far behind reaches not even the oldest */
+		if (n && log->borders[(log->borders_at - n) % KBR_LOG_BORDERS].pos > target)
+			n = 0;
 		for (i = 1; i <= n && !found; i++) {
 			const struct kbr_log_border *b =
 				&log->borders[(log->borders_at - i) % KBR_LOG_BORDERS];
@@ -194,7 +198,7 @@ static int kbr_read_end_by_index(struct kbr_log_reading *r, s64 limit, u32 targe
 /* Header by header, at least one batch. 1 found, 0 nothing below @limit, or an error. */
 static int kbr_read_end_by_walk(struct kbr_log_reading *r, s64 limit, u32 target)
 {
-	struct kbr_batch batch;
+	struct kbr_batch batch __uninitialized;
 	unsigned int i;
 	int err;
 
@@ -365,7 +369,7 @@ int kbr_log_list_aborted(struct kbr_log *log, s64 from, const struct kbr_log_sli
 KBR_EXPORT_IF_KUNIT(kbr_log_list_aborted);
 
 /* Fewer bytes were taken than were mapped: keep the whole batches, give the rest back. */
-static size_t kbr_log_trim(struct kbr_log_slice *slice, size_t got, struct iov_iter *to)
+static noinline size_t kbr_log_trim(struct kbr_log_slice *slice, size_t got, struct iov_iter *to)
 {
 	u32 pos = slice->pos, end = slice->pos + got;
 	struct kbr_batch batch;
@@ -430,8 +434,8 @@ static int kbr_log_map_committed(struct kbr_log *log, struct kbr_log_pos *pos, s
 ssize_t kbr_log_read(struct kbr_log *log, struct kbr_log_pos *pos, s64 limit,
 		     struct iov_iter *to, size_t *room, struct kbr_log_committed *committed)
 {
+	struct kbr_log_slice slice __uninitialized;
 	size_t max = iov_iter_count(to);
-	struct kbr_log_slice slice;
 	ssize_t ret;
 
 	if (unlikely(committed && READ_ONCE(log->aborted)))

@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/kunit.h"
 #include "base/limits.h"
+#include "kbr_compat.h"
 #include "storage/log_internal.h"
 
 struct kbr_segment *kbr_segment_alloc(s64 base)
@@ -335,7 +336,7 @@ int kbr_segment_load_times(struct kbr_log *log, struct kbr_segment *seg)
 
 int kbr_segment_header(struct kbr_file *file, u32 pos, u32 end, struct kbr_batch *batch)
 {
-	u8 hdr[KBR_BATCH_HEADER_LEN];
+	u8 hdr[KBR_BATCH_HEADER_LEN] __uninitialized;
 	ssize_t got = kbr_file_read(file, hdr, sizeof(hdr), pos);
 	int err;
 
