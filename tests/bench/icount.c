@@ -8,7 +8,7 @@
  * (one processor: the counters are not atomic). FILE gets a line per marker:
  * "ID USER KERNEL MODULES", counted since the machine started.
  * With ",profile=FILE2" that file gets the blocks executed between the last markers 1 and
- * 2: "ADDRESS INSTRUCTIONS", which tests/bench/profile adds up by function.
+ * 2, or 3 and 4: "ADDRESS INSTRUCTIONS", which tests/bench/profile adds up by function.
  *
  * Debian does not package QEMU's plugin header, so that the few prototypes
  * needed (interface version 1, QEMU 6 to 8) are declared here.
@@ -76,10 +76,11 @@ static enum where where_is(uint64_t address)
 static void profile_marker(unsigned int id)
 {
 	struct block *b;
-	FILE *file = id == 2 ? fopen(profile, "w") : NULL;
+	const bool begins = id == 1 || id == 3;
+	FILE *file = begins ? NULL : fopen(profile, "w");
 
 	for (b = blocks; b; b = b->next) {
-		if (id == 1)
+		if (begins)
 			b->count = 0;
 		else if (file && b->count)
 			fprintf(file, "%" PRIx64 " %" PRIu64 "\n", b->address, b->count);
