@@ -68,7 +68,7 @@ packages_for()
 	apps)       packages_for kafka
 		    [ -n "$(ls /usr/lib/postgresql/*/bin/initdb 2>/dev/null)" ] || echo postgresql
 		    echo python3-confluent-kafka python3-pip ;;
-	librdkafka) echo make g++ python3 libssl-dev zlib1g-dev libzstd-dev liblz4-dev
+	librdkafka) echo make g++ python3 libssl-dev zlib1g-dev libzstd-dev liblz4-dev rapidjson-dev
 		    command -v npm >/dev/null || echo npm ;;
 	*)          return 1 ;;
 	esac
@@ -355,7 +355,11 @@ build_librdkafka()
 {
 	local dir=$KB_CACHE/npm/librdkafka name=confluentinc-kafka-javascript-1.10.1.tgz
 
-	[ ! -x "$dir/package/deps/librdkafka/tests/test-runner" ] || return 0
+	# Without RapidJSON some of the tests do nothing.
+	if [ -x "$dir/package/deps/librdkafka/tests/test-runner" ] &&
+	   grep -q '^WITH_RAPIDJSON=.y' "$dir/package/deps/librdkafka/Makefile.config"; then
+		return 0
+	fi
 	kb_say "setup: fetching and building librdkafka's tests (some minutes)"
 	rm -rf "$dir"
 	mkdir -p "$dir"
