@@ -138,6 +138,7 @@ bench: setup-bench tools
 	@tests/bench/run
 	@tests/bench/listener
 	@tests/bench/access
+	@tests/bench/transactions
 
 .PHONY: all help modules tools install uninstall deb docs clean demo shell check check-long check-install check-chaos check-debug check-static check-one \
 	kunit selftest interop interop-apps soak fuzz coverage bench

@@ -11,6 +11,7 @@
  *		RECORDS in batches of 125, in a transaction of ID, until its
  *		marker is on disk; with the ID "-" as an idempotent producer
  *	load fetch HOST PORT TOPIC BYTES	in replies of 1 MiB, from offset 0
+ *	load fetch-committed HOST PORT TOPIC BYTES	the same with read_committed
  *	load send HOST PORT CHUNK COUNT		to "sink", an answer awaited each
  *	load receive HOST PORT CHUNK COUNT	from "source"
  *	load receive-tls HOST PORT CHUNK COUNT	from "source-tls"; nothing is decrypted
@@ -383,14 +384,14 @@ static int transact(char **argv)
 	return 0;
 }
 
-static int fetch(char **argv)
+static int fetch(char **argv, char isolation)
 {
 	const char *topic = argv[2];
 	int fd = dial(argv[0], argv[1]);
 	int64_t offset = 0, wanted = atoll(argv[3]), got = 0;
 	size_t size = REPLY_BYTES + (2 << 20), name = strlen(topic);
 	char *buf = malloc(size);
-	long replies = 0;
+	long replies = 0, aborted = 0;
 
 	icount_mark(1);
 	while (got < wanted) {
@@ -403,7 +404,7 @@ static int fetch(char **argv)
 		put32(&req, 1000);	/* wait */
 		put32(&req, 1);		/* min bytes */
 		put32(&req, REPLY_BYTES);
-		put(&req, "", 1);	/* isolation */
+		put(&req, &isolation, 1);
 		put32(&req, 0);		/* session */
 		put32(&req, -1);	/* its epoch */
 		put32(&req, 1);
@@ -424,7 +425,12 @@ static int fetch(char **argv)
 		at += 18 + 2 + name + 8;
 		if (get16(at))
 			die("the broker refused a fetch");
-		at += 2 + 8 + 8 + 8 + 4 + 4;	/* error, three offsets, aborted (null), replica */
+		at += 2 + 8 + 8 + 8;	/* error, three offsets */
+		if (get32(at) > 0) {
+			aborted += get32(at);
+			at += 16 * get32(at);
+		}
+		at += 4 + 4;		/* the number of aborted transactions, replica */
 		records = get32(at);
 		at += 4;
 		if (records <= 0)
@@ -441,7 +447,7 @@ static int fetch(char **argv)
 		replies++;
 	}
 	icount_mark(2);
-	printf("{\"bytes\": %" PRId64 ", \"replies\": %ld}\n", got, replies);
+	printf("{\"bytes\": %" PRId64 ", \"replies\": %ld, \"aborted\": %ld}\n", got, replies, aborted);
 	return 0;
 }
 
@@ -624,8 +630,8 @@ int main(int argc, char **argv)
 		return produce(argv + 2);
 	if (!strcmp(what, "transact") && argc == 8)
 		return transact(argv + 2);
-	if (!strcmp(what, "fetch") && argc == 6)
-		return fetch(argv + 2);
+	if ((!strcmp(what, "fetch") || !strcmp(what, "fetch-committed")) && argc == 6)
+		return fetch(argv + 2, !strcmp(what, "fetch-committed"));
 	if (!strcmp(what, "send") && argc == 6)
 		return send_chunks(argv + 2);
 	if ((!strcmp(what, "receive") || !strcmp(what, "receive-tls")) && argc == 6)
