@@ -3,12 +3,13 @@
 # kernels: 6.1
 # allow: EXT4-fs|XFS|BTRFS|JBD2|I/O error|kbroker:
 """What is acknowledged is on the disk, on each file system that is supported:
-no write returns without a flush of the device, however many share a sync, and
-nothing is acknowledged once the file system has given up.
+no write returns without a flush of the device, each round of syncs has a flush
+of its own, and nothing is acknowledged once the file system has given up.
 """
 import ctypes
 import fcntl
 import glob
+import json
 import os
 import shutil
 import struct
@@ -34,6 +35,11 @@ def flushes(disk):
         return int(stat.read().split()[15])
 
 
+def rounds():
+    described = json.loads(t.kbroker("broker", "describe", "--json"))
+    return described["sync_rounds"]
+
+
 def write_counting(path, disk, unflushed):
     """Each write must see at least one flush begin and end."""
     fd = os.open(path, os.O_WRONLY)
@@ -49,11 +55,16 @@ def check_flushes(name, disk):
     paths = t.topic("busy", 2)
     unflushed = []
     writers = [threading.Thread(target=write_counting, args=(paths[i % 2], disk, unflushed)) for i in range(WRITERS)]
+    flushed, synced = flushes(disk), rounds()
     for writer in writers:
         writer.start()
     for writer in writers:
         writer.join()
     t.equal(f"{name}: each of {WRITERS * WRITES} writes waits for a flush of the device", len(unflushed), 0)
+    # A write also sees the flush of the round before its own, so only the totals show a round without one.
+    synced, flushed = rounds() - synced, flushes(disk) - flushed
+    print(f"# {name}: {synced} rounds, {flushed} flushes", flush=True)
+    t.say(WRITES <= synced <= flushed, f"{name}: there are at least as many flushes as rounds of syncs")
 
 
 def late_is_synced():
@@ -94,7 +105,7 @@ def has_file_system(name):
 
 def check_file_system(name, mebibytes, make, can_shut_down):
     if not shutil.which(make[0]) or not has_file_system(name):
-        print(f"# {name} left out: no {make[0]} or no module")
+        t.say(True, f"{name} # SKIP {make[0]} or the file system's module is missing")
         return
     top, image = f"{TOP}/{name}", f"{TOP}/{name}.img"
     os.makedirs(top)
