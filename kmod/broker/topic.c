@@ -345,6 +345,12 @@ struct kbr_partition *kbr_topic_pick(struct kbr_topic *topic)
 	return part;
 }
 
+int kbr_topic_check_id(const struct kbr_topic *topic, const u8 id[16])
+{
+	return memcmp(id, topic->id, sizeof(topic->id)) ? -ENOENT : 0;
+}
+KBR_EXPORT_IF_KUNIT(kbr_topic_check_id);
+
 bool kbr_topic_gone(const struct kbr_topic *topic)
 {
 	return READ_ONCE(topic->state) >= KBR_TOPIC_DELETING || READ_ONCE(topic->broker->dead);

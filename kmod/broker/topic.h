@@ -183,6 +183,8 @@ unsigned int kbr_topic_partitions(struct kbr_topic *topic);
 struct kbr_partition *kbr_topic_partition(struct kbr_topic *topic, unsigned int index);
 /** kbr_topic_pick() - next partition in turn, for writers of "all" */
 struct kbr_partition *kbr_topic_pick(struct kbr_topic *topic);
+/** kbr_topic_check_id() - does a request with @id mean @topic? -ENOENT: it means another one of that name */
+int kbr_topic_check_id(const struct kbr_topic *topic, const u8 id[16]);
 /** kbr_topic_gone() - deleted, or its broker is dead: readers get end of file, writers -ENODEV */
 bool kbr_topic_gone(const struct kbr_topic *topic);
 

@@ -165,9 +165,7 @@ static int kbr_fetch_find(struct kbr_request *req, struct kbr_fetch_part *fp)
 	if (!fp->part)
 		return -ENOENT;
 	/* Another topic had the name before, or has it by now: one of the two brokers is late. */
-	if (fp->has_id && memcmp(fp->id, fp->topic->id, sizeof(fp->id)))
-		return -ENOENT;
-	return 0;
+	return fp->has_id ? kbr_topic_check_id(fp->topic, fp->id) : 0;
 }
 
 /*

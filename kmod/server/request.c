@@ -89,7 +89,7 @@ int kbr_request_check_identity(struct kbr_request *req, const struct kbr_topic *
 
 	if (!kbr_get_identity(&req->body, id) || !topic)
 		return 0;
-	return memcmp(id, topic->id, sizeof(id)) ? -ENOENT : 0;
+	return kbr_topic_check_id(topic, id);
 }
 
 int kbr_request_add_slice(struct kbr_request *req, struct kbr_topic *topic,

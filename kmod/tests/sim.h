@@ -122,6 +122,7 @@ enum sim_msg_kind {
  * struct sim_fetched - a partition in a Fetch, and what its leader answers
  * @asked: it is in there
  * @nth: which of the topics of that name the follower means; 0: it does not say
+ * @topic_id: the id of that topic
  * @fetch: what the follower says
  * @error: errno
  * @diverges: @diverging is set
@@ -134,6 +135,7 @@ enum sim_msg_kind {
 struct sim_fetched {
 	bool asked;
 	u32 nth;
+	u8 topic_id[16];
 	struct kbr_replica_fetch fetch;
 	int error;
 	bool diverges;

@@ -73,6 +73,7 @@ static bool sim_ask_for(struct sim *s, struct sim_node *node, unsigned int leade
 		return false;
 	fetched->asked = true;
 	fetched->nth = old ? 0 : node->replica[p].nth;
+	memcpy(fetched->topic_id, node->replica[p].topic->id, sizeof(fetched->topic_id));
 	fetched->fetch = (struct kbr_replica_fetch) {
 		.id = node->tb->id,
 		.broker_epoch = node->life,
@@ -161,9 +162,10 @@ static void sim_take_fetched(struct sim *s, const struct sim_replica *rep,
 
 	fetched->bounds = KBR_PARTITION_NO_BOUNDS;
 	/* one of the two is late: another topic has the name */
-	if (fetched->nth && fetched->nth != rep->nth && s->bug != SIM_BUG_NAME) {
-		fetched->error = -ENOENT;
-		return;
+	if (fetched->nth && s->bug != SIM_BUG_NAME) {
+		fetched->error = kbr_topic_check_id(rep->topic, fetched->topic_id);
+		if (fetched->error)
+			return;
 	}
 	ret = kbr_replica_fetched(part, &fetched->fetch, s->now, &fetched->diverging);
 	fetched->diverges = ret == 1 && s->bug != SIM_BUG_TRUNCATE;
