@@ -73,7 +73,7 @@ struct kbr_devgroup_mirror;
  *	(kbr_devgroup.lock, as what follows)
  * @wanted: cluster: the coordinator wants it back
  * @let_go: at a node: it has let go of it
- * @seen: at the coordinator: the last message of its node that named it
+ * @seen: the last message of its node that named it; at the node: as let go of
  * @reader: at the coordinator: which member at the node has it, -1 none
  */
 struct kbr_devgroup_part {

@@ -103,10 +103,12 @@ static void kbr_mirror_put_items(struct kbr_devgroup *dg, struct kbr_wire_writer
 	s32 count = 0;
 
 	for (i = 0; i < dg->count; i++) {
-		const struct kbr_devgroup_part *sp = dg->parts[i];
+		struct kbr_devgroup_part *sp = dg->parts[i];
 
 		if (!sp->grant)
 			continue;
+		if (sp->let_go)
+			sp->seen = dg->mirror->said;
 		item = (struct kbr_devgroup_item) {
 			.partition = i,
 			.grant = sp->grant,
@@ -170,10 +172,15 @@ static void kbr_mirror_forget(struct kbr_devgroup_mirror *mirror)
 {
 	struct kbr_devgroup_posts *posts = kbr_mirror_broker(mirror)->devgroup_posts;
 	struct kbr_devgroup *dg = mirror->dg;
+	unsigned int i;
 	bool gone;
 
 	mutex_lock(&posts->mirrors_lock);
 	mutex_lock(&dg->lock);
+	/* No GRANT follows that. These positions must not be told again, after somebody has reset them. */
+	for (i = 0; mirror->gone && i < dg->count; i++)
+		if (dg->parts[i]->let_go && dg->parts[i]->seen == mirror->said)
+			dg->parts[i]->grant = 0;
 	gone = mirror->gone && !dg->members_count && !list_empty(&mirror->node);
 	if (gone) {
 		list_del_init(&mirror->node);

@@ -942,6 +942,16 @@ static void kbr_sf_test_commit(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_devgroup_commit(mt->member.dg), 0);
 	KUNIT_EXPECT_TRUE(test, kbr_sf_mirror_has(mt, KBR_SF_PARTS));
 	KUNIT_EXPECT_EQ(test, mt->member.dg->parts[6]->counted, 12);
+	/* a member that is away for too long leaves nothing that could be told to a later coordinator */
+	kbr_devgroup_enter(&mt->member, KBR_DEVGROUP_READ);
+	kbr_devgroup_give(&mt->member, mt->member.dg->parts[0], 1);
+	kbr_devgroup_exit(&mt->member, NULL);
+	kbr_devgroup_set_poll(&mt->member, 1);
+	KUNIT_EXPECT_TRUE(test, kbr_gt_until(!READ_ONCE(mt->member.dg->parts[6]->grant)));
+	kbr_devgroup_set_poll(&mt->member, 0);
+	kbr_devgroup_enter(&mt->member, KBR_DEVGROUP_READ);
+	kbr_devgroup_exit(&mt->member, NULL);
+	KUNIT_EXPECT_TRUE(test, kbr_gt_until(kbr_sf_mirror_has(mt, KBR_SF_PARTS)));
 	/* the broker stops: what has counted is told, and who comes now is not kept waiting */
 	WRITE_ONCE(mt->member.dg->parts[6]->counted, 13);
 	kbr_devgroup_mirrors_stop(mt->st.gt->broker);
