@@ -48,6 +48,15 @@ struct kbr_coord_load {
 	int err;
 };
 
+/* A member gets a damaged log again from the others; a standalone broker has to go on. */
+static void kbr_coord_load_damaged(struct kbr_coord_load *load, s64 offset)
+{
+	if (!load->coord->ops->whole || !load->part->replicas || load->err == -EBADMSG)
+		return;
+	load->err = -EBADMSG;
+	kbr_partition_damaged(load->part, offset, kbr_log_end(&load->part->log));
+}
+
 static void kbr_coord_load_batch(struct kbr_coord_load *load, const struct kbr_batch *batch,
 				 const void *buf)
 {
@@ -58,12 +67,9 @@ static void kbr_coord_load_batch(struct kbr_coord_load *load, const struct kbr_b
 	int ret, err;
 
 	ret = kbr_batch_check_crc(buf, batch->size);
-	/* A member gets a damaged log again from the others; a standalone broker has to go on. */
-	if (ret && coord->ops->whole && load->part->replicas && load->err != -EBADMSG) {
-		load->err = -EBADMSG;
-		kbr_partition_damaged(load->part, batch->base_offset, kbr_log_end(&load->part->log));
-	}
-	if (!ret)
+	if (ret)
+		kbr_coord_load_damaged(load, batch->base_offset);
+	else
 		ret = kbr_unpack(batch, buf, KBR_UNPACKED_BYTES_MAX, &records);
 	if (ret) {
 		if (ret == -ENOMEM)
@@ -113,11 +119,15 @@ static void kbr_coord_load_partition(struct kbr_coord_load *load)
 {
 	struct kbr_batch batch;
 	ssize_t len = 0;
+	s64 offset;
 	size_t at;
 
 	load->pos = (struct kbr_log_pos) { .offset = kbr_log_start(&load->part->log) };
 	while (!kbr_coord_stopped(load->coord)) {
+		offset = load->pos.offset;
 		len = kbr_coord_load_read(load);
+		if (len == -EBADMSG)
+			kbr_coord_load_damaged(load, offset);
 		if (len <= 0)
 			break;
 		for (at = 0; at < len; at += batch.size) {
@@ -125,8 +135,10 @@ static void kbr_coord_load_partition(struct kbr_coord_load *load)
 			    batch.size > len - at) {
 				/* where the next one begins is not known */
 				load->skipped++;
+				kbr_coord_load_damaged(load, offset);
 				break;
 			}
+			offset = kbr_batch_last_offset(&batch) + 1;
 			kbr_coord_load_batch(load, &batch, load->buf + at);
 		}
 	}
