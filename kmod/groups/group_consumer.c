@@ -810,6 +810,7 @@ static s16 kbr_consumer_do_beat(struct kbr_group *group, const struct kbr_consum
 {
 	bool changed = false, join = beat->epoch == KBR_CONSUMER_JOIN;
 	struct kbr_group_member *member = NULL;
+	struct kbr_consumer_regex *regex;
 	struct kbr_consumer_member *ext;
 	s16 code;
 
@@ -838,6 +839,11 @@ static s16 kbr_consumer_do_beat(struct kbr_group *group, const struct kbr_consum
 	if (code)
 		return code;
 	changed |= kbr_consumer_regexes_update_locked(group, found, now);
+	regex = kbr_consumer_regex_find(group->consumer, &beat->regex);
+	if (join && regex && !regex->names) {
+		answer->why = "the topics that the expression matches do not fit in group.memory.max.bytes";
+		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
+	}
 	/* One that has not learned of its epoch must not get further: only the one before is accepted. */
 	if (!join && beat->epoch != ext->epoch)
 		kbr_consumer_retarget_locked(group, changed);

@@ -231,8 +231,9 @@ static bool kbr_consumer_list_stale(struct kbr_group *group, const struct kbr_co
 			if (!ok || regex->over || now - regex->found_ms < KBR_CONSUMER_REGEX_MS ||
 			    (regex->topics == topics && regex->access == beat->access))
 				continue;
-			/* Other heartbeats leave it to this one. */
-			regex->found_ms = now;
+			/* Other heartbeats leave it to that of a member, which is not refused. */
+			if (kbr_group_member_find(&group->members, &beat->member_id))
+				regex->found_ms = now;
 			ok = kbr_consumer_found_add(found, &regex->text);
 		}
 	} else if (text->len > 0) {
