@@ -127,6 +127,7 @@ wait_queue_head_t *kbr_txn_wait_head(struct kbr_txn *txn);
  * @head: what it waits for
  * @err: out: why its change failed, as errno
  * @open_only: in: kbr_txn_init() is refused unless it aborts a transaction
+ * @was_open: it has found one
  * @refusal: the answer if @change, which only confirms the coordinator, is committed
  */
 struct kbr_txn_ask {
@@ -136,6 +137,7 @@ struct kbr_txn_ask {
 	wait_queue_head_t *head;
 	int err;
 	bool open_only;
+	bool was_open;
 	s16 refusal;
 };
 

@@ -173,9 +173,9 @@ static s16 kbr_txn_init_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who
 	enum kbr_txn_init how;
 	s16 code;
 
-	if (ask->open_only && txn->now.state != KBR_TXN_ONGOING)
+	ask->was_open |= txn->now.state == KBR_TXN_ONGOING;
+	if (ask->open_only && (!ask->was_open || txn->now.state == KBR_TXN_COMPLETE_COMMIT))
 		return KBR_KAFKA_INVALID_TXN_STATE;
-	ask->open_only = false;
 	how = kbr_txn_init_next(&txn->now.producer, who->producer_id, who->producer_epoch,
 				&next.producer);
 	if (how == KBR_TXN_INIT_FENCED)
