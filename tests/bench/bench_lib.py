@@ -49,10 +49,11 @@ def counted(share: str, profile: bool = False) -> list[str]:
             f"{OUT}/icount.so,out={share}/counts" + (f",profile={share}/profile" if profile else "")]
 
 
-def machine(kernel: str, what: str, share: str, records: int, *options: str) -> dict[str, Part]:
+def machine(kernel: str, what: str, share: str, records: int, *options: str, shrink: int = 1) -> dict[str, Part]:
     """Run a part of tests/bench/guest in the virtual machine; return {section: (output, counts)}."""
     text = call(["tests/vm/run", "--kernel", kernel, "--disk", "3072", "--memory", "2048", "--share", share,
-                 "--timeout", "1500", *options, "--", os.path.join(TOP, "tests/bench/guest"), what, share, str(records)])
+                 "--timeout", "1500", *options, "--", os.path.join(TOP, "tests/bench/guest"), what, share, str(records),
+                 str(shrink)])
     counts: list[tuple[int, ...]] = []
     if os.path.exists(os.path.join(share, "counts")):
         with open(os.path.join(share, "counts"), encoding="ascii") as lines:

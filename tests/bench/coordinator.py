@@ -6,7 +6,7 @@
 	coordinator.py fill	a million commits: 1,000 groups of 1,000 partitions
 	coordinator.py loaded	wait until the last of them is there again
 
-Prints JSON.
+A second argument divides these numbers. Prints JSON.
 """
 import json
 import os
@@ -19,7 +19,7 @@ from device_lib import kbroker  # noqa: E402
 from listener_client import Connection, array, blob, string  # noqa: E402
 
 OFFSET_COMMIT, OFFSET_FETCH, JOIN_GROUP, SYNC_GROUP = 8, 9, 11, 14
-GROUPS, LARGE, PARTITIONS = 10000, 1000, 1000
+GROUPS, LARGE, PARTITIONS = (count // int(sys.argv[2]) for count in (10000, 1000, 1000))
 SESSION_MS = 1800000
 
 
