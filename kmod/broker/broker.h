@@ -183,6 +183,7 @@ enum kbr_broker_state {
  * @txns: its transactional ids; likewise
  * @incarnation: UUID of this start
  * @previous_epoch: broker epoch when it last stopped cleanly, -1 none or not known
+ * @stored_epoch: last broker epoch that is on the disk, -1 none; operations write it (READ_ONCE)
  * @cluster: its part in a cluster; NULL: it is standalone (see cluster.h)
  */
 struct kbr_broker {
@@ -284,6 +285,7 @@ struct kbr_broker {
 	struct kbr_txns *txns;
 	u8 incarnation[16];
 	s64 previous_epoch;
+	s64 stored_epoch;
 	struct kbr_cluster *cluster;
 };
 

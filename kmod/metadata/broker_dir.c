@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * What is in a broker's directory beside the logs: meta.properties, the lock,
- * the clean-shutdown marker. The offset checkpoints are in
+ * the clean-shutdown marker, the broker epoch. The offset checkpoints are in
  * broker/broker_offsets.c.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
@@ -28,6 +28,7 @@
 #define KBR_LOCK_FILE		".lock"
 #define KBR_CLEAN_MARKER	".kafka_cleanshutdown"
 #define KBR_MARKER_BYTES_MAX	4096
+#define KBR_EPOCH_FILE		".broker-epoch"
 
 /* ---- meta.properties ---- */
 
@@ -334,4 +335,33 @@ int kbr_broker_dir_put_marker(struct kbr_broker *broker, s64 epoch)
 	len = scnprintf(text, sizeof(text), "{\"version\":0,\"brokerEpoch\":%lld}",
 			(long long)epoch);
 	return kbr_checkpoint_replace(broker->dir, KBR_CLEAN_MARKER, text, len);
+}
+
+/* ---- the broker epoch ---- */
+
+void kbr_broker_dir_load_epoch(struct kbr_broker *broker)
+{
+	size_t len;
+	char *text;
+	s64 epoch;
+
+	if (!kbr_cluster_is_member(broker) ||
+	    kbr_checkpoint_read(broker->dir, KBR_EPOCH_FILE, KBR_MARKER_BYTES_MAX, &text, &len))
+		return;
+	if (!kstrtos64(text, 10, &epoch) && epoch >= 0)
+		WRITE_ONCE(broker->stored_epoch, epoch);
+	kvfree(text);
+}
+
+void kbr_broker_dir_store_epoch(struct kbr_broker *broker)
+{
+	s64 epoch = kbr_cluster_epoch(broker);
+	char text[24];
+	size_t len;
+
+	if (epoch <= broker->stored_epoch || READ_ONCE(broker->dead))
+		return;
+	len = scnprintf(text, sizeof(text), "%lld\n", (long long)epoch);
+	if (!kbr_checkpoint_replace(broker->dir, KBR_EPOCH_FILE, text, len))
+		WRITE_ONCE(broker->stored_epoch, epoch);
 }

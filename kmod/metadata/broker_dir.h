@@ -24,5 +24,13 @@ int kbr_broker_dir_join(struct kbr_broker *broker, const u8 id[16], struct kbr_r
 int kbr_broker_dir_take_marker(struct kbr_broker *broker, bool *clean);
 /** kbr_broker_dir_put_marker() - it stops cleanly, and had broker epoch @epoch last, -1 none */
 int kbr_broker_dir_put_marker(struct kbr_broker *broker, s64 epoch);
+/** kbr_broker_dir_load_epoch() - at a start: read kbr_broker.stored_epoch */
+void kbr_broker_dir_load_epoch(struct kbr_broker *broker);
+/**
+ * kbr_broker_dir_store_epoch() - in an operation: store the broker epoch, unless that was done
+ *
+ * A broker with a full disk must go on following its controller, so after an error the next call tries again.
+ */
+void kbr_broker_dir_store_epoch(struct kbr_broker *broker);
 
 #endif /* _KBR_METADATA_BROKER_DIR_H */

@@ -88,6 +88,7 @@ static int kbr_nl_cluster_fill_get(struct sk_buff *skb, void *obj)
 	       nla_put_u8(skb, KBROKER_A_CLUSTER_DISK_FULL, READ_ONCE(broker->disk_full)) ?:
 	       nla_put_u8(skb, KBROKER_A_CLUSTER_CONTROLLER_LOST, info.controller_lost) ?:
 	       kbr_nl_put_u32(skb, KBROKER_A_CLUSTER_AGREED_LEVEL, kbr_cluster_level(broker)) ?:
+	       kbr_nl_put_u64(skb, KBROKER_A_CLUSTER_STORED_EPOCH, READ_ONCE(broker->stored_epoch)) ?:
 	       kbr_nl_put_u64(skb, KBROKER_A_CLUSTER_ENTRIES, kbr_entries_index(broker));
 }
 

@@ -339,6 +339,7 @@ static int kbr_start_steps(struct kbr_broker *broker, struct kbr_refusal *why)
 		err = kbr_start_read_offsets(broker, why);
 	if (err)
 		return err;
+	kbr_broker_dir_load_epoch(broker);
 	kbr_expiry_start(broker);
 	broker->clean = start->clean;
 	/* a clean stop wrote them last of all */

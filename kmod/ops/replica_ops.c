@@ -7,6 +7,7 @@
 #include "broker/cluster.h"
 #include "broker/partition_life.h"
 #include "control/op.h"
+#include "metadata/broker_dir.h"
 #include "ops/replica_ops.h"
 
 /* Partitions between two reports of progress */
@@ -97,6 +98,8 @@ static int kbr_replica_set_run(struct kbr_task *task)
 	unsigned int i;
 	int err, first;
 
+	/* After a crash, the controller must still see that its own state is older than these logs. */
+	kbr_broker_dir_store_epoch(task->broker);
 	/* Without, those that are not new can still be told. */
 	first = kbr_replica_make_logs(task, todo);
 	for (i = 0; i < todo->count; i++) {

@@ -343,6 +343,12 @@ static void take_look(const struct kb_nl_msg *msg, void *arg)
 	epoch = kb_attr_u64(msg->attrs[KBROKER_A_CLUSTER_BROKER_EPOCH]);
 	if (msg->attrs[KBROKER_A_CLUSTER_BROKER_EPOCH] && epoch > look->kernel.previous)
 		look->kernel.previous = epoch;
+	/* The life with this epoch ended in a crash, even if a later one without an epoch stopped cleanly. */
+	epoch = kb_attr_u64(msg->attrs[KBROKER_A_CLUSTER_STORED_EPOCH]);
+	if (msg->attrs[KBROKER_A_CLUSTER_STORED_EPOCH] && epoch > look->kernel.previous) {
+		look->kernel.previous = epoch;
+		look->kernel.clean = false;
+	}
 	take_uuid(look->kernel.cluster_id, msg->attrs[KBROKER_A_CLUSTER_CLUSTER_ID]);
 	take_uuid(look->kernel.directory_id, msg->attrs[KBROKER_A_CLUSTER_DIRECTORY_ID]);
 	take_uuid(look->kernel.incarnation, msg->attrs[KBROKER_A_CLUSTER_INCARNATION]);

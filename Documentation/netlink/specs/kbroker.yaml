@@ -2247,6 +2247,13 @@ attribute-sets:
         doc: |
           Whether connections to other brokers are encrypted; off after each start.
           Set it together with the secret. Not in events.
+      -
+        name: stored-epoch
+        type: s64
+        byte-order: big-endian
+        doc: |
+          Last broker epoch in which the broker was told of a partition, or -1.
+          Unlike previous-epoch, it is also known after a crash. Not in events.
   -
     name: link
     doc: An encrypted connection to another broker that the daemon is asked for.
@@ -4011,6 +4018,7 @@ operations:
             - controller-lost
             - agreed-level
             - entries
+            - stored-epoch
             - tls
       dump:
         pre: kbroker-nl-dump-start
