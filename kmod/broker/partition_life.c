@@ -416,6 +416,23 @@ void kbr_partition_retire(struct kbr_partition *part)
 	cancel_work_sync(&part->repair);
 }
 
+bool kbr_partition_get_tail(struct kbr_partition *part, struct kbr_partition_tail *tail)
+{
+	struct kbr_log *log = &part->log;
+	u32 state = READ_ONCE(part->state);
+
+	tail->epoch = -1;
+	tail->end = -1;
+	if (state == KBR_PARTITION_FAILED || state == KBR_PARTITION_REPAIRING)
+		return true;
+	if (!READ_ONCE(part->opened))
+		return false;
+	tail->end = READ_ONCE(part->topic->config.flush_async) ? kbr_log_end(log) : kbr_log_synced(log);
+	if (tail->end > kbr_log_start(log))
+		tail->epoch = kbr_log_epoch_at(log, tail->end - 1);
+	return true;
+}
+
 int kbr_partition_delete_records(struct kbr_partition *part, s64 offset)
 {
 	struct kbr_broker *broker = part->topic->broker;

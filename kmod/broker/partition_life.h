@@ -53,4 +53,17 @@ void kbr_partition_exit(void);
 void kbr_partition_name(const struct kbr_partition *part, char *name);
 const char *kbr_partition_state_name(enum kbr_partition_state state);
 
+/**
+ * struct kbr_partition_tail - how far a replica's log goes
+ * @end: offset behind the last record that the replica may have acknowledged; -1: not known
+ * @epoch: leader epoch of that record; -1: not known
+ */
+struct kbr_partition_tail {
+	s64 end;
+	s32 epoch;
+};
+
+/** kbr_partition_get_tail() - in an operation or an I/O section; false: the broker has no log of @part */
+bool kbr_partition_get_tail(struct kbr_partition *part, struct kbr_partition_tail *tail);
+
 #endif /* _KBR_BROKER_PARTITION_LIFE_H */

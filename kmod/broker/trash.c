@@ -495,7 +495,7 @@ struct kbr_kept *kbr_trash_begin(struct kbr_topic *topic)
 		return NULL;
 	do {
 		room = READ_ONCE(broker->env.room);
-		err = kbr_kept_write(kept, topic);
+		err = kbr_kept_write(kept, topic, false);
 	} while (err == -ENOSPC && kbr_trash_make_room(broker, room));
 	if (!err)
 		return kept;

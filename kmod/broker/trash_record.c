@@ -2,7 +2,8 @@
 /*
  * The file of a deleted topic: lines NAME=VALUE, read by people who have to
  * bring it back by hand, too. The partitions have lines "log.N=START RECOVERY"
- * unless both are 0, in a cluster with the high watermark behind them.
+ * unless both are 0, in a cluster with the high watermark behind them. A member
+ * adds a line "end.N=EPOCH END" for each log that it has.
  */
 #include <linux/kernel.h>
 #include <linux/mm.h>
@@ -19,14 +20,15 @@
 
 #define KBR_KEPT_VERSION	0
 #define KBR_KEPT_PATH_SIZE	32
-/* All lines but those of configs and partitions; a partition's line; both with room to spare */
+/* All lines but those of configs and partitions; a partition's lines; both with room to spare */
 #define KBR_KEPT_HEAD		1024
-#define KBR_KEPT_LOG_LINE	96
+#define KBR_KEPT_LOG_LINE	144
 #define KBR_KEPT_CONFIG_LINE	(KBR_CONFIG_NAME_MAX + KBR_CONFIG_VALUE_MAX + 16)
 #define KBR_KEPT_BYTES_MAX	(4u << 20)
 
 #define KBR_KEPT_CONFIG		"config."
 #define KBR_KEPT_LOG		"log."
+#define KBR_KEPT_END		"end."
 
 /* Its numbers */
 enum kbr_kept_field {
@@ -91,7 +93,21 @@ static size_t kbr_kept_print_logs(struct kbr_topic *topic, char *text, size_t si
 	return len;
 }
 
-int kbr_kept_write(const struct kbr_kept *kept, struct kbr_topic *topic)
+static size_t kbr_kept_print_tails(struct kbr_topic *topic, char *text, size_t size)
+{
+	struct kbr_partition_tail tail;
+	struct kbr_partition *part;
+	unsigned int i;
+	size_t len = 0;
+
+	for (i = 0; (part = kbr_topic_partition(topic, i)); i++)
+		if (kbr_partition_get_tail(part, &tail))
+			len += scnprintf(text + len, size - len, KBR_KEPT_END "%u=%d %lld\n", i,
+					 tail.epoch, tail.end);
+	return len;
+}
+
+int kbr_kept_write(const struct kbr_kept *kept, struct kbr_topic *topic, bool still)
 {
 	const struct kbr_config_set *set = &topic->config_set;
 	size_t size = KBR_KEPT_HEAD + (size_t)set->count * KBR_KEPT_CONFIG_LINE +
@@ -114,6 +130,8 @@ int kbr_kept_write(const struct kbr_kept *kept, struct kbr_topic *topic)
 		len += scnprintf(text + len, size - len, KBR_KEPT_CONFIG "%s=%s\n",
 				 set->entries[i].name, set->entries[i].value);
 	len += kbr_kept_print_logs(topic, text + len, size - len);
+	if (still)
+		len += kbr_kept_print_tails(topic, text + len, size - len);
 	kbr_kept_path(kept->key, path);
 	err = kbr_checkpoint_replace(topic->broker->dir, path, text, len);
 	kvfree(text);
@@ -134,6 +152,25 @@ static int kbr_kept_get_log(struct kbr_kept_record *record, const char *index, c
 	    (value && kstrtos64(value, 10, &log->hw)) ||
 	    log->start < 0 || log->recovery < 0 || log->hw < 0)
 		return -EBADMSG;
+	if (!log->there)
+		log->tail = (struct kbr_partition_tail) { .end = -1, .epoch = -1 };
+	log->there = true;
+	return 0;
+}
+
+static int kbr_kept_get_tail(struct kbr_kept_record *record, const char *index, char *value)
+{
+	char *epoch = strsep(&value, " ");
+	struct kbr_kept_log *log;
+	u32 i;
+
+	if (!value || !record->logs || kstrtou32(index, 10, &i) || i >= record->topic.partitions)
+		return -EBADMSG;
+	log = &record->logs[i];
+	if (kstrtos32(epoch, 10, &log->tail.epoch) || kstrtos64(value, 10, &log->tail.end) ||
+	    log->tail.epoch < -1 || log->tail.end < -1)
+		return -EBADMSG;
+	log->there = true;
 	return 0;
 }
 
@@ -174,6 +211,8 @@ static int kbr_kept_get_line(struct kbr_kept_reading *reading, char *line)
 					  value);
 	if (!strncmp(line, KBR_KEPT_LOG, strlen(KBR_KEPT_LOG)))
 		return kbr_kept_get_log(record, line + strlen(KBR_KEPT_LOG), value);
+	if (!strncmp(line, KBR_KEPT_END, strlen(KBR_KEPT_END)))
+		return kbr_kept_get_tail(record, line + strlen(KBR_KEPT_END), value);
 	if (!strcmp(line, "name"))
 		return strscpy(record->name, value, sizeof(record->name)) < 0 ? -EBADMSG : 0;
 	if (!strcmp(line, "id")) {

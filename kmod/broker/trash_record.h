@@ -3,6 +3,7 @@
 #ifndef _KBR_BROKER_TRASH_RECORD_H
 #define _KBR_BROKER_TRASH_RECORD_H
 
+#include "broker/partition_life.h"
 #include "broker/topic.h"
 #include "broker/trash.h"
 
@@ -11,11 +12,15 @@
  * @start: first offset of its log
  * @recovery: everything below was synced
  * @hw: everything below was committed; of members
+ * @there: the file says that the broker had this log
+ * @tail: how far it goes, if @there; of members
  */
 struct kbr_kept_log {
 	s64 start;
 	s64 recovery;
 	s64 hw;
+	bool there;
+	struct kbr_partition_tail tail;
 };
 
 /**
@@ -32,8 +37,11 @@ struct kbr_kept_record {
 	struct kbr_kept_log *logs;
 };
 
-/** kbr_kept_write() - store what @topic, which is about to be deleted, is like */
-int kbr_kept_write(const struct kbr_kept *kept, struct kbr_topic *topic);
+/**
+ * kbr_kept_write() - store what @topic, which is being deleted, is like
+ * @still: its logs take no more records: also store how far they go
+ */
+int kbr_kept_write(const struct kbr_kept *kept, struct kbr_topic *topic, bool still);
 /** kbr_kept_read() - read it again; free it with kbr_kept_record_free(), also after an error */
 int kbr_kept_read(struct kbr_broker *broker, u64 key, struct kbr_kept_record *record);
 void kbr_kept_record_free(struct kbr_kept_record *record);

@@ -388,7 +388,11 @@ static const struct nla_policy kbroker_mapping_del_nl_policy[KBROKER_A_MAPPING_P
 	[KBROKER_A_MAPPING_PRINCIPAL] = { .type = NLA_NUL_STRING, .len = KBROKER_PRINCIPAL_MAX, },
 };
 
-const struct genl_ops kbroker_nl_ops[56] = {
+static const struct nla_policy kbroker_found_get_nl_policy[KBROKER_A_TOPIC_BROKER + 1] = {
+	[KBROKER_A_TOPIC_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
+};
+
+const struct genl_ops kbroker_nl_ops[57] = {
 	{
 		.cmd = KBROKER_CMD_MODULE_GET,
 		.doit = kbroker_nl_module_get_doit,
@@ -818,6 +822,15 @@ const struct genl_ops kbroker_nl_ops[56] = {
 		.doit = kbroker_nl_mapping_del_doit,
 		.policy = kbroker_mapping_del_nl_policy,
 		.maxattr = KBROKER_A_MAPPING_PRINCIPAL,
+		.flags = GENL_ADMIN_PERM,
+	},
+	{
+		.cmd = KBROKER_CMD_FOUND_GET,
+		.dumpit = kbroker_nl_found_get_dumpit,
+		.start = kbroker_nl_dump_start,
+		.done = kbroker_nl_dump_done,
+		.policy = kbroker_found_get_nl_policy,
+		.maxattr = KBROKER_A_TOPIC_BROKER,
 		.flags = GENL_ADMIN_PERM,
 	},
 };

@@ -218,6 +218,7 @@ static const struct kbr_nl_target kbr_nl_targets[KBROKER_CMD_MAX + 1] = {
 		.missing = "the request needs the name of a deleted topic",
 	},
 	[KBROKER_CMD_DELETED_GET] = { .broker = KBROKER_A_DELETED_BROKER },
+	[KBROKER_CMD_FOUND_GET] = { .broker = KBROKER_A_TOPIC_BROKER },
 	[KBROKER_CMD_DELETED_DEL] = {
 		.broker = KBROKER_A_DELETED_BROKER,
 		.needed = KBROKER_A_DELETED_NAME,

@@ -738,6 +738,9 @@ static int kbr_topic_delete_run(struct kbr_task *task)
 	wake_up_all(&broker->unsynced_wait);
 
 	synchronize_srcu(&broker->io);
+	/* The controller may have to compare the brokers' logs. After an error, their ends count as unknown. */
+	if (kept && kbr_cluster_is_member(broker))
+		kbr_kept_write(kept, topic, true);
 	kbr_topic_remove_logs(topic, kbr_topic_array(topic), 0, kept);
 	kbr_broker_room_made(broker);
 	/* Only then is their space free on every file system; the next start would see to the rest. */

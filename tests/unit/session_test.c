@@ -349,7 +349,7 @@ static s32 daemon_controller(void *arg)
 
 static const struct kbd_session_ops session_ops = {
 	kernel_look, kernel_known, kernel_requests, kernel_busy, kernel_tell, daemon_ask,
-	daemon_forget, fake_log, kernel_kept, daemon_controller,
+	daemon_forget, fake_log, kernel_kept, daemon_controller, NULL,
 };
 
 /* @ms pass in steps of 50; whatever is under way arrives in each. */

@@ -1103,6 +1103,141 @@ static void test_full(void)
 }
 
 /* Level 0 keeps nothing of a deleted topic, and refuses to bring it back as the first release does. */
+/* Run a command that has no attributes. Return: its errno */
+static int bare(struct world *world, enum kbd_kind kind)
+{
+	struct kbd_buf buf = { 0 };
+
+	kbd_begin(&buf, kind);
+	run(world, &buf);
+	kbd_buf_free(&buf);
+	return world->result.err;
+}
+
+/* Three brokers, of which the copy says that they are in sync for topic "logs" */
+static void begin_recovery(struct world *world)
+{
+	struct kbd_buf buf = { 0 };
+	s32 id;
+
+	topic_three(world);
+	expect_eq(bare(world, KBD_RECOVER), EBUSY);
+	for (id = 1; id <= 3; id++) {
+		make_session(&buf, id, kbd_broker_find(&world->state->brokers, id)->epoch, true);
+		run(world, &buf);
+	}
+	kbd_buf_free(&buf);
+	expect_eq(bare(world, KBD_RECOVER), 0);
+}
+
+/* Broker @id reports a log of topic "logs", which has three replicas, and @uuid as the first byte of its id. */
+static void found(struct world *world, s32 id, u8 uuid, bool deleted, s32 epoch, s32 offset, bool last)
+{
+	const u8 topic[KBD_UUID_SIZE] = { uuid };
+	const s32 log[] = { 0, epoch, offset < 0 ? -1 : 0, offset };
+	struct kbd_buf buf = { 0 };
+	struct kbd_state *copy;
+	size_t nest, inner;
+
+	kbd_begin(&buf, KBD_FOUND);
+	put_peer(&buf, id, kbd_broker_find(&world->state->brokers, id)->epoch, -1);
+	nest = kbd_nest(&buf, KBD_A_TOPIC);
+	kbd_put_text(&buf, KBROKER_A_TOPIC_NAME, "logs");
+	kbd_put(&buf, KBROKER_A_TOPIC_ID, topic, sizeof(topic));
+	kbd_put_u32(&buf, KBROKER_A_TOPIC_PARTITIONS, 1);
+	kbd_put_u16(&buf, KBROKER_A_TOPIC_REPLICATION_FACTOR, 3);
+	kbd_put_ids(&buf, KBROKER_A_TOPIC_LOGS, log, 4);
+	if (deleted)
+		kbd_put(&buf, KBROKER_A_TOPIC_DELETED, "", 0);
+	inner = kbd_nest(&buf, KBROKER_A_TOPIC_CONFIG);
+	kbd_put_text(&buf, KBROKER_A_CONFIG_NAME, "min.insync.replicas");
+	kbd_put_text(&buf, KBROKER_A_CONFIG_VALUE, "2");
+	kbd_nest_end(&buf, inner);
+	kbd_nest_end(&buf, nest);
+	kbd_put_u8(&buf, KBD_A_LAST, last);
+	run(world, &buf);
+	kbd_buf_free(&buf);
+	expect_eq(world->result.err, 0);
+	expect_holds(world->state);
+	expect_places(world->state);
+	expect_same(world->state, world->other);
+	copy = copied(world->state);
+	kbd_state_free(world->other);
+	world->other = copy;
+}
+
+static void unfence(struct world *world, s32 id)
+{
+	struct kbd_buf buf = { 0 };
+
+	make_session(&buf, id, kbd_broker_find(&world->state->brokers, id)->epoch, false);
+	run(world, &buf);
+	kbd_buf_free(&buf);
+}
+
+static void test_recover(void)
+{
+	struct kbd_topic *topic;
+	struct world world;
+
+	begin_recovery(&world);
+	found(&world, 1, 7, false, 40, 900, true);
+	found(&world, 3, 7, false, 50, 100, true);
+	/* What a broker said before a restart does not count, and its epoch is no longer refused. */
+	start(&world, 3, 0, 500);
+	expect_eq(world.result.err, 0);
+	found(&world, 2, 7, false, 41, 20, true);
+	expect_eq(bare(&world, KBD_RECOVER), EALREADY);
+	expect_refused(&world, EALREADY, "waits for broker 3");
+	found(&world, 3, 7, false, 41, 30, true);
+	expect(!world.state->recovering);
+	expect(kbd_broker_find(&world.state->brokers, 1)->epoch > 500);
+	topic = kbd_topic_find(world.state, "logs");
+	if (!expect(topic))
+		return;
+	unfence(&world, 1);
+	unfence(&world, 2);
+	expect_eq(topic->partition[0].leader, KBD_NO_BROKER);
+	unfence(&world, 3);
+	expect_eq(topic->partition[0].leader, 3);
+	expect_eq(topic->partition[0].isr.count, 1);
+	expect_eq(topic->partition[0].replicas.count, 3);
+	expect(topic->partition[0].leader_epoch > 41);
+	end(&world);
+}
+
+/* One whole log of three may lack what the other two had acknowledged. */
+static void test_recover_missing(void)
+{
+	const u8 earlier[KBD_UUID_SIZE] = { 6 };
+	struct kbd_topic *topic;
+	struct world world;
+	s32 id;
+
+	begin_recovery(&world);
+	found(&world, 1, 7, false, -1, -1, true);
+	found(&world, 2, 7, false, 3, 10, false);
+	found(&world, 2, 7, false, 3, 10, false);
+	/* an earlier topic of that name, whose deletion broker 3 has missed */
+	found(&world, 2, 6, true, 1, 9, true);
+	found(&world, 3, 6, false, 1, 5, true);
+	for (id = 1; id <= 3; id++)
+		unfence(&world, id);
+	topic = kbd_topic_find(world.state, "logs");
+	if (!expect(topic))
+		return;
+	expect_eq(topic->id[0], 7);
+	expect_eq(topic->partition[0].leader, KBD_NO_BROKER);
+	expect_eq(topic->partition[0].replicas.id[0], 2);
+	topic = undelete(&world, "logs", earlier, "old");
+	if (!expect(topic))
+		return;
+	expect_eq(topic->partition[0].leader, 2);
+	expect_eq(topic->partition[0].isr.count, 1);
+	expect_eq(topic->partition[0].replicas.count, 3);
+	end(&world);
+}
+
 static void test_undelete_level(void)
 {
 	struct kbd_buf buf = { 0 };
@@ -1507,6 +1642,8 @@ const struct tap_case state_cases[] = {
 	{ "state: entries for the kernels from level 3 on", test_entries },
 	{ "state: a repeated change of entries undoes no later one", test_entries_again },
 	{ "state: configs of all brokers", test_defaults },
+	{ "state: after a recovery the log that goes furthest leads", test_recover },
+	{ "state: after a recovery no log leads that may lack records", test_recover_missing },
 	{ "state: a deleted topic comes back", test_undelete },
 	{ "state: only who has the records of a deleted topic leads it", test_undelete_holders },
 	{ "state: a replica that was being added does not come back with its topic", test_undelete_moving },

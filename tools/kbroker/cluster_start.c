@@ -17,6 +17,7 @@
 
 const struct kb_opt kb_cluster_start_opts[] = {
 	{ "config", 0, "FILE", "the broker's configuration file (default: that of kbroker.service, for its broker)" },
+	{ "no-broker", 0, NULL, "start only the daemon" },
 	KB_OPT_DAEMON_DIR,
 	{ 0 }
 };
@@ -117,8 +118,10 @@ static int start_broker(const char *daemon)
 	if (running.found)
 		return KB_OK;
 	file = find_config(name);
-	ret = kb_run_self((const char *const[]){ "kbroker", "broker", "start", "--name", name, "--dir", dir,
-						 "--daemon-dir", daemon, file ? "--config" : NULL, file, NULL });
+	ret = kb_run_self((const char *const[]){
+		"kbroker", "broker", "start", "--name", name, "--dir", dir, "--daemon-dir", daemon,
+		file ? "--config" : NULL, file, NULL
+	});
 	free(file);
 	return ret;
 }
@@ -137,7 +140,7 @@ int kb_cluster_start(int argc, char **argv)
 			kb_note("the daemon of %s is already running", dir);
 		else
 			ret = kb_daemon_start(dir);
-		broker = start_broker(dir);
+		broker = kb_opt_has("no-broker") ? KB_OK : start_broker(dir);
 		if (ret == KB_OK)
 			ret = broker;
 	}

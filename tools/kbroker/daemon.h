@@ -80,5 +80,6 @@ int kb_cluster_reassign(int argc, char **argv);
 int kb_cluster_elect(int argc, char **argv);
 int kb_cluster_tls(int argc, char **argv);
 int kb_cluster_upgrade(int argc, char **argv);
+int kb_cluster_recover(int argc, char **argv);
 
 #endif /* KBROKER_TOOL_DAEMON_H */

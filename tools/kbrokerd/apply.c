@@ -10,10 +10,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "recover.h"
 #include "state.h"
 
 /* Highest first leader epoch that an upgrade sets; it leaves as many for later */
 #define EPOCH_FLOOR_MAX	(1 << 30)
+/* Highest broker epoch that a recovery accepts: ids of producers have no room for more */
+#define BROKER_EPOCH_MAX	(1LL << 34)
 /* The topic with the offsets that consumer groups commit */
 #define OFFSETS_TOPIC	"__consumer_offsets"
 
@@ -306,10 +309,12 @@ static void apply_register(struct apply *apply)
 		return refuse(apply, EINVAL, "the broker's registration lacks an id");
 	if (memcmp(reg.cluster, state->cluster_id, KBD_UUID_SIZE))
 		return refuse(apply, EXDEV, "broker %d belongs to another cluster", reg.id);
+	if (state->recovering && reg.previous >= state->next_epoch && reg.previous < BROKER_EPOCH_MAX)
+		state->next_epoch = reg.previous + 1;
 	/* The broker may have topics that this old state lacks, and would delete them. */
 	if (reg.previous >= state->next_epoch)
 		return refuse(apply, ESTALE,
-			      "broker %d had epoch %lld, which the cluster's daemons never assigned: their log may be an old copy",
+			      "broker %d had epoch %lld, which the cluster's daemons never assigned: their log may be an old copy, see OLD COPIES in kbrokerd(8)",
 			      reg.id, (long long)reg.previous);
 	broker = kbd_broker_find(&state->brokers, reg.id);
 	member = kbd_member_find(state, reg.id);
@@ -398,6 +403,54 @@ static void apply_remove(struct apply *apply)
 	update_deleted(apply->state, id, TRUST_NOT);
 	kbd_state_del_broker(apply->state, id);
 	apply->state->touched.brokers = true;
+	kbd_recover_try_end(apply->state);
+}
+
+/* ---- recovery from an old copy (level 4) ---- */
+
+static void apply_recover(struct apply *apply)
+{
+	struct kbd_state *state = apply->state;
+	unsigned int i;
+
+	if (state->level < KBD_RECOVER_LEVEL)
+		return refuse(apply, EOPNOTSUPP, "%s", kbd_level_low);
+	if (state->recovering && state->brokers.count)
+		return refuse(apply, EALREADY,
+			      "the recovery has begun, and waits for broker %d: start it, or restart it if it is running",
+			      kbd_recover_awaited(state));
+	for (i = 0; i < state->brokers.count; i++)
+		if (!state->brokers.broker[i].fenced)
+			return refuse(apply, EBUSY, "broker %d is still active: stop all brokers first",
+				      state->brokers.broker[i].id);
+	kbd_recover_begin(state);
+}
+
+static void apply_found(struct apply *apply)
+{
+	struct kbd_attr attr, peer[KBROKER_A_PEER_MAX + 1];
+	const struct kbd_message *msg = apply->msg;
+	struct kbd_state *state = apply->state;
+	const struct kbd_attr end = { 0 };
+	const struct kbd_broker *broker;
+	size_t pos = 0;
+
+	kbd_open(&msg->attr[KBD_A_PEER], peer, KBROKER_A_PEER_MAX + 1);
+	broker = kbd_broker_find(&state->brokers, kbd_u32(&peer[KBROKER_A_PEER_ID]));
+	if (!state->recovering || !broker || broker->epoch != (s64)kbd_u64(&peer[KBROKER_A_PEER_EPOCH]))
+		return refuse(apply, ESTALE, "the controller does not wait for this report");
+	if (state->found.len + msg->len > KBD_FOUND_BYTES_MAX)
+		return refuse(apply, E2BIG, "the brokers have reported too many topics");
+	while (kbd_each(msg->body, msg->len, &pos, &attr))
+		if (attr.type == KBD_A_TOPIC && !kbd_recover_is_valid(&attr))
+			return refuse(apply, EINVAL, "broker %d has reported a malformed topic", broker->id);
+	for (pos = 0; kbd_each(msg->body, msg->len, &pos, &attr);)
+		if (attr.type == KBD_A_TOPIC)
+			kbd_state_add_found(state, broker->id, broker->epoch, &attr);
+	if (!kbd_u8(&msg->attr[KBD_A_LAST]))
+		return;
+	kbd_state_add_found(state, broker->id, broker->epoch, &end);
+	kbd_recover_try_end(state);
 }
 
 /* ---- topics ---- */
@@ -833,6 +886,10 @@ static void apply_topic_undel(struct apply *apply)
 	if (topic && !strcmp(topic->name, as))
 		return;
 	deleted = kbd_deleted_find(state, name, id);
+	if (!deleted && id)
+		return refuse(apply, ENOENT,
+			      "no broker has kept the records of a deleted topic '%.60s', as far as the controller knows; see OLD COPIES in kbrokerd(8)",
+			      name);
 	if (!deleted || deleted->purge)
 		return refuse(apply, ENOENT, "no broker has kept the records of a deleted topic '%.100s'", name);
 	if (!name_is_legal(as))
@@ -1075,6 +1132,8 @@ static void apply_request(struct apply *apply)
 		 kbd_broker_find(&apply->state->brokers, change.leader) : NULL;
 	if (attr[KBD_A_PEER].data && (!broker || broker->epoch != change.broker_epoch))
 		return refuse(apply, ESTALE, "broker %d has registered again in the meantime", change.leader);
+	if (apply->state->recovering && kind != KBROKER_REQUEST_KIND_LEAVE)
+		return refuse(apply, EAGAIN, "the cluster is being recovered; try again later");
 	switch (kind) {
 	case KBROKER_REQUEST_KIND_TOPIC_NEW:
 		return apply_topic_new(apply);
@@ -1240,6 +1299,10 @@ void kbd_apply(struct kbd_state *state, u64 index, const struct kbd_message *msg
 		return apply_forget(&apply);
 	case KBD_ISR:
 		return apply_isrs(&apply);
+	case KBD_RECOVER:
+		return apply_recover(&apply);
+	case KBD_FOUND:
+		return apply_found(&apply);
 	default:
 		refuse(&apply, EINVAL, "message kind %u is not a command", msg->kind);
 	}

@@ -506,6 +506,7 @@ int kbd_controller_apply(struct kbd_controller *ctl, u64 index, const void *entr
 			 u64 token, u64 now_ms)
 {
 	const struct kbd_touched *touched = &ctl->state->touched;
+	bool recovering = ctl->state->recovering;
 	struct kbd_result result;
 	struct kbd_message msg;
 	char why[KBD_WHY_SIZE];
@@ -519,11 +520,19 @@ int kbd_controller_apply(struct kbd_controller *ctl, u64 index, const void *entr
 		sessions_applied(ctl, &msg, now_ms);
 	if (msg.kind == KBD_UPGRADE)
 		say(ctl, "the cluster is now at level %u", ctl->state->level);
+	if (!recovering && ctl->state->recovering)
+		say(ctl, "the recovery has begun: waiting for all brokers to report their topics");
+	if (recovering && !ctl->state->recovering)
+		say(ctl, "the recovery has ended with %u topics and %u deleted ones", ctl->state->topics,
+		    ctl->state->deletions);
+	if (recovering != ctl->state->recovering)
+		ctl->losses = 0;
 	if (ctl->leads && touched->lost != KBD_NO_BROKER)
 		note_loss(ctl, &touched->refs.ref[0], touched->lost, false, now_ms);
 	if (token)
 		answer_applied(ctl, token, &result);
-	ctl->ops->applied(ctl->arg, index, touched);
+	/* A recovery replaces all topics. */
+	ctl->ops->applied(ctl->arg, index, recovering == ctl->state->recovering ? touched : NULL);
 	return 0;
 }
 
@@ -668,6 +677,8 @@ void kbd_controller_rpc(struct kbd_controller *ctl, u64 call, const void *data, 
 	case KBD_UPGRADE:
 	case KBD_FORGET:
 	case KBD_ISR:
+	case KBD_RECOVER:
+	case KBD_FOUND:
 		if (!refuse_lost(ctl, call, &msg, now_ms))
 			command(ctl, call, &msg, data, len);
 		return;

@@ -366,6 +366,13 @@ static int session_kept(void *arg, struct kbd_kept *kept)
 	return kbd_kernel_kept(daemon->kernel, kept);
 }
 
+static int session_found(void *arg, struct kbd_buf *found)
+{
+	struct kbd_daemon *daemon = arg;
+
+	return kbd_kernel_found(daemon->kernel, found);
+}
+
 static s32 session_controller(void *arg)
 {
 	struct kbd_daemon *daemon = arg;
@@ -376,6 +383,7 @@ static s32 session_controller(void *arg)
 
 static const struct kbd_session_ops session_ops = {
 	.look = session_look,
+	.found = session_found,
 	.known = session_known,
 	.requests = session_requests,
 	.busy = session_busy,

@@ -239,6 +239,14 @@ static const struct kbd_rule topic_rules[] = {
 	[KBROKER_A_TOPIC_MODE]		= NUMBER("mode", 2),
 	[KBROKER_A_TOPIC_CONFIG]	= NEST("config", config_rules),
 	[KBROKER_A_TOPIC_UNDELETED]	= NEW_NUMBER(1, "undeleted", 4),
+	[KBROKER_A_TOPIC_DELETED]	= NEW_NUMBER(KBD_RECOVER_LEVEL, "deleted", 0),
+	[KBROKER_A_TOPIC_LOGS]		= { .name = "logs", .form = FORM_BYTES, .max = ATTR_MAX - ATTR_HEADER,
+					    .level = KBD_RECOVER_LEVEL },
+};
+
+static const struct kbd_rule found_rules[] = {
+	[KBD_A_PEER]			= NEST("peer", peer_rules),
+	[KBD_A_TOPIC]			= NEST("topic", topic_rules),
 };
 
 static const struct kbd_rule replica_rules[] = {
@@ -340,6 +348,10 @@ static const struct kbd_rule message_rules[KBD_A_END] = {
 					    .level = KBD_ENTRIES_LEVEL },
 	[KBD_A_ENTRIES_INDEX]		= NEW_NUMBER(KBD_ENTRIES_LEVEL, "entries-index", 8),
 	[KBD_A_ENTRIES_FORGOTTEN]	= NEW_NUMBER(KBD_ENTRIES_LEVEL, "entries-forgotten", 8),
+	[KBD_A_LAST]			= NEW_NUMBER(KBD_RECOVER_LEVEL, "last", 1),
+	[KBD_A_RECOVERING]		= NEW_NUMBER(KBD_RECOVER_LEVEL, "recovering", 1),
+	[KBD_A_FOUND]			= { .name = "found", .form = FORM_NEST, RULES(found_rules),
+					    .level = KBD_RECOVER_LEVEL },
 };
 
 /* ---- configs ---- */
@@ -500,6 +512,8 @@ static u32 kind_level(const struct kbd_message *msg)
 
 	if (msg->kind == KBD_ISR)
 		return 2;
+	if (msg->kind == KBD_RECOVER || msg->kind == KBD_FOUND)
+		return KBD_RECOVER_LEVEL;
 	if (msg->kind == KBD_REQUEST && request == KBROKER_REQUEST_KIND_ENTRIES)
 		return KBD_ENTRIES_LEVEL;
 	return msg->kind == KBD_FORGET ||

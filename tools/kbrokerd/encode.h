@@ -26,6 +26,7 @@
 #define KBD_VERSION	1
 /* The highest level that this version supports; new clusters begin with it */
 #define KBD_LEVEL	4
+#define KBD_RECOVER_LEVEL 4
 #define KBD_HEADER_SIZE	4
 #define KBD_WHY_SIZE	192
 
@@ -60,6 +61,9 @@ enum kbd_kind {
 	 * stays as it is.
 	 */
 	KBD_ISR,
+	KBD_RECOVER,		/* level 4: forget all topics, and wait for KBD_FOUND of all brokers (recover.h) */
+	/* level 4: a broker's topics; KBD_A_PEER: id, epoch; KBD_A_TOPIC each, from found-get; KBD_A_LAST: no more */
+	KBD_FOUND,
 	KBD_KINDS
 };
 
@@ -94,6 +98,8 @@ enum kbd_attr_type {
 	KBD_A_ENTRY,			/* snapshots: nest entry (entries.h); deleted ones have no value */
 	KBD_A_ENTRIES_INDEX,		/* u64: index in the Raft log at which they changed last */
 	KBD_A_ENTRIES_FORGOTTEN,	/* u64: the same of the last deletion that is not remembered */
+	KBD_A_RECOVERING,		/* snapshots: u8, kbd_state.recovering */
+	KBD_A_FOUND,			/* snapshots: nest of KBD_A_PEER and KBD_A_TOPIC, see kbd_state.found */
 	KBD_A_END
 };
 

@@ -91,6 +91,8 @@ struct listing {
  * @kept_asked: number of these requests; the result of an earlier one is dropped
  * @kept_read: @kept is complete
  * @kept: the deleted topics that the kernel has kept
+ * @want_found: the main thread wants to know what the broker has on its disk
+ * @found: that; empty until it is read
  * @want_open: the main thread wants the kernel's open requests
  * @listed: @open has all of them
  * @open: open requests
@@ -127,6 +129,8 @@ struct kbd_kernel_io {
 	unsigned int kept_asked;
 	bool kept_read;
 	struct kbd_kept kept;
+	bool want_found;
+	struct kbd_buf found;
 	bool want_open;
 	bool listed;
 	struct open *open;
@@ -467,6 +471,8 @@ static void look_at_broker(struct kbd_kernel_io *io)
 		kbd_state_free(io->known);
 		io->known = NULL;
 		drop_kept(io);
+		kbd_buf_free(&io->found);
+		io->want_found = false;
 		free_open(io->open);
 		io->open = NULL;
 		io->listed = false;
@@ -610,6 +616,40 @@ static void find_kept(struct kbd_kernel_io *io, unsigned int asked)
 	io->wake(io->arg);
 }
 
+static void take_found(const struct kb_nl_msg *msg, void *arg)
+{
+	kbd_put(arg, KBD_A_TOPIC, msg->head, msg->len);
+}
+
+static void find_found(struct kbd_kernel_io *io)
+{
+	struct kbd_buf found = { 0 };
+	char why[KB_NL_REASON_SIZE];
+	u8 life[KBD_UUID_SIZE];
+	int err;
+
+	/* Only this thread changes it. */
+	memcpy(life, io->kernel.incarnation, sizeof(life));
+	kbd_begin(&found, KBD_FOUND);
+	err = send_request(io, broker_request(io, KBROKER_CMD_FOUND_GET, NLM_F_DUMP, KBROKER_A_TOPIC_BROKER, 0),
+			   take_found, &found, why);
+	/* Without a broker the dump is empty. It counts only if the same broker is still running. */
+	look_at_broker(io);
+	pthread_mutex_lock(&io->lock);
+	if (!err && !io->err && !memcmp(life, io->kernel.incarnation, sizeof(life))) {
+		kbd_buf_free(&io->found);
+		io->found = found;
+		io->want_found = false;
+	} else {
+		kbd_buf_free(&found);
+	}
+	pthread_mutex_unlock(&io->lock);
+	if (err)
+		refused(io, err, why);
+	else
+		io->wake(io->arg);
+}
+
 /* The request is passed on unchanged, except for attributes that only matter to this kernel. */
 static void take_open(const struct kb_nl_msg *msg, void *arg)
 {
@@ -750,7 +790,7 @@ static void tell_queued(struct kbd_kernel_io *io)
 static void *talk(void *arg)
 {
 	struct kbd_kernel_io *io = arg;
-	bool known, kept, open;
+	bool known, kept, found, open;
 	unsigned int asked;
 
 	while (!stopping(io)) {
@@ -761,12 +801,15 @@ static void *talk(void *arg)
 		known = io->want_known && !io->err;
 		kept = io->want_kept && !io->err;
 		asked = io->kept_asked;
+		found = io->want_found && !io->err;
 		open = io->want_open && !io->err;
 		pthread_mutex_unlock(&io->lock);
 		if (known)
 			find_known(io);
 		if (kept)
 			find_kept(io, asked);
+		if (found)
+			find_found(io);
 		if (open)
 			find_open(io);
 		wait_news(io, LOOK_MS);
@@ -837,6 +880,16 @@ int kbd_kernel_kept(struct kbd_kernel_io *io, struct kbd_kept *kept)
 	if (!kept)
 		nudge(io);
 	return read ? 0 : -EAGAIN;
+}
+
+int kbd_kernel_found(struct kbd_kernel_io *io, struct kbd_buf *found)
+{
+	pthread_mutex_lock(&io->lock);
+	*found = io->found;
+	memset(&io->found, 0, sizeof(io->found));
+	io->want_found = !found->len;
+	pthread_mutex_unlock(&io->lock);
+	return found->len ? 0 : -EAGAIN;
 }
 
 void kbd_kernel_requests(struct kbd_kernel_io *io)
@@ -956,6 +1009,7 @@ void kbd_kernel_free(struct kbd_kernel_io *io)
 	free_open(io->open);
 	kbd_state_free(io->known);
 	drop_kept(io);
+	kbd_buf_free(&io->found);
 	kb_nl_close(&io->requests);
 	kb_nl_close(&io->events);
 	kb_nl_close(&io->presence);

@@ -41,6 +41,8 @@
 #define KEPT_MS		10000
 /* Most deleted topics in a message to the controller */
 #define FORGET_MAX	1000
+/* Size of a message with found topics at which the next one begins */
+#define FOUND_BYTES	65536
 /*
  * Milliseconds without a controller until the kernel is told so: the election of the next one
  * takes less
@@ -72,6 +74,7 @@ void kbd_session_free(struct kbd_session *session)
 		return;
 	kbd_state_free(session->told);
 	kbd_buf_free(&session->isrs);
+	kbd_buf_free(&session->report.topics);
 	free(session->dirty);
 	free(session);
 }
@@ -334,7 +337,7 @@ static void tell_all(struct kbd_session *session)
 	bool resend = session->unsure && session->now_ms - session->refused_ms >= session->pause_ms;
 
 	if (session->epoch < 0 || state->index < session->registered || !self ||
-	    self->epoch != session->epoch)
+	    self->epoch != session->epoch || state->recovering)
 		return;
 	if (session->told_epoch && session->told_index == state->index && !resend)
 		return;
@@ -430,6 +433,59 @@ static void look_at_kept(struct kbd_session *session)
 	free(kept.id);
 	session->kept_index = 0;
 	session->kept_ms = session->now_ms;
+}
+
+/* ---- recovery from an old copy ---- */
+
+/* Send the controller what the broker has on its disk, one message after the other. */
+static void report_found(struct kbd_session *session)
+{
+	const struct kbd_state *state = kbd_controller_state(session->ctl);
+	struct found_report *report = &session->report;
+	struct kbd_buf buf = { 0 };
+	struct kbd_attr attr;
+	size_t len;
+
+	if (!state->recovering || report->epoch != session->epoch) {
+		kbd_buf_free(&report->topics);
+		*report = (struct found_report) { .epoch = session->epoch };
+	}
+	if (!state->recovering || state->index < session->registered || report->complete || report->token ||
+	    session->now_ms < report->due_ms)
+		return;
+	if (!report->topics.len && session->ops->found(session->arg, &report->topics))
+		return;
+	len = report->topics.len - KBD_HEADER_SIZE;
+	kbd_begin(&buf, KBD_FOUND);
+	put_self(session, &buf);
+	report->sent = report->done;
+	while (buf.len < FOUND_BYTES && kbd_each(report->topics.data + KBD_HEADER_SIZE, len, &report->sent, &attr))
+		kbd_put(&buf, attr.type, attr.data, attr.len);
+	kbd_put_u8(&buf, KBD_A_LAST, report->sent >= len);
+	report->token = session->token + 1;
+	ask(session, &buf);
+}
+
+static void report_again(struct kbd_session *session)
+{
+	session->report.token = 0;
+	session->report.due_ms = session->now_ms + ASK_MS;
+}
+
+static void answered_report(struct kbd_session *session, const struct kbd_message *msg)
+{
+	struct found_report *report = &session->report;
+
+	if (kbd_u32(&msg->attr[KBD_A_ERROR])) {
+		session->ops->log(session->arg, kbd_text(&msg->attr[KBD_A_MESSAGE]));
+		report_again(session);
+		return;
+	}
+	report->token = 0;
+	report->done = report->sent;
+	report->complete = KBD_HEADER_SIZE + report->done >= report->topics.len;
+	if (report->complete)
+		kbd_buf_free(&report->topics);
 }
 
 /* ---- requests to the controller ---- */
@@ -686,6 +742,10 @@ void kbd_session_answer(struct kbd_session *session, u64 token, const void *data
 	/* Also the answer to an earlier heartbeat: it may take longer than their interval. */
 	if (!kbd_u32(&msg.attr[KBD_A_ERROR]))
 		session->heard_ms = session->now_ms;
+	if (token == session->report.token) {
+		answered_report(session, &msg);
+		return;
+	}
 	if (token == session->registering || token == session->beating) {
 		answered_self(session, &msg, token == session->beating);
 		return;
@@ -701,6 +761,8 @@ void kbd_session_lost(struct kbd_session *session, u64 token)
 
 	if (token == session->registering)
 		session->registering = 0;
+	if (token == session->report.token)
+		report_again(session);
 	for (i = 0; i < session->count; i++)
 		if (session->asked[i].token == token)
 			session->asked[i].again = true;
@@ -788,6 +850,7 @@ void kbd_session_tick(struct kbd_session *session, u64 now_ms)
 	}
 	if (now_ms - session->asked_ms >= KBD_HEARTBEAT_MS)
 		ask_heartbeat(session);
+	report_found(session);
 	tell_all(session);
 	answer_requests(session);
 	tell_controller(session);

@@ -87,6 +87,8 @@ enum kbd_tell {
  * @controller: node.id of the present controller as far as this daemon knows, or -1
  * @kept: read which deleted topics the kernel has kept (deleted-get): begin with NULL, then
  *	get the result. Returns 0, or -EAGAIN while they are being read
+ * @found: read what the kernel has on its disk (found-get) into an empty buffer, as a message with a
+ *	KBD_A_TOPIC for each answer. Returns 0, or -EAGAIN while that is being read
  */
 struct kbd_session_ops {
 	int (*look)(void *arg, struct kbd_kernel *kernel);
@@ -99,6 +101,7 @@ struct kbd_session_ops {
 	void (*log)(void *arg, const char *text);
 	int (*kept)(void *arg, struct kbd_kept *kept);
 	s32 (*controller)(void *arg);
+	int (*found)(void *arg, struct kbd_buf *found);
 };
 
 /**

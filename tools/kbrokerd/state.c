@@ -69,6 +69,7 @@ void kbd_state_free(struct kbd_state *state)
 		free(state->deleted[i].holder);
 	}
 	free(state->deleted);
+	kbd_buf_free(&state->found);
 	free(state->by_name);
 	free(state->by_id);
 	free(state->touched.refs.ref);
@@ -367,7 +368,7 @@ static void deleted_take(struct kbd_state *state, struct kbd_deleted *deleted)
 	memmove(deleted, deleted + 1, (state->deletions - at) * sizeof(*deleted));
 }
 
-static void deleted_forget(struct kbd_state *state, struct kbd_deleted *deleted)
+void kbd_state_forget_deleted(struct kbd_state *state, struct kbd_deleted *deleted)
 {
 	struct kbd_topic *topic = deleted->topic;
 
@@ -405,7 +406,7 @@ void kbd_state_keep_topic(struct kbd_state *state, struct kbd_topic *topic, bool
 	}
 	while (state->deletions > KBD_DELETED_MAX ||
 	       state->deleted_partitions > KBD_DELETED_PARTITIONS_MAX)
-		deleted_forget(state, &state->deleted[0]);
+		kbd_state_forget_deleted(state, &state->deleted[0]);
 }
 
 struct kbd_topic *kbd_state_restore_topic(struct kbd_state *state, struct kbd_deleted *deleted,
@@ -431,8 +432,21 @@ bool kbd_state_drop_holder(struct kbd_state *state, struct kbd_deleted *deleted,
 	}
 	if (deleted->holders)
 		return true;
-	deleted_forget(state, deleted);
+	kbd_state_forget_deleted(state, deleted);
 	return false;
+}
+
+void kbd_state_add_found(struct kbd_state *state, s32 id, s64 epoch, const struct kbd_attr *topic)
+{
+	struct kbd_buf *buf = &state->found;
+	size_t nest = kbd_nest(buf, KBD_A_FOUND), inner = kbd_nest(buf, KBD_A_PEER);
+
+	kbd_put_u32(buf, KBROKER_A_PEER_ID, id);
+	kbd_put_u64(buf, KBROKER_A_PEER_EPOCH, epoch);
+	kbd_nest_end(buf, inner);
+	if (topic->data)
+		kbd_put(buf, KBD_A_TOPIC, topic->data, topic->len);
+	kbd_nest_end(buf, nest);
 }
 
 /* ---- configs ---- */
@@ -682,6 +696,10 @@ void kbd_state_save(const struct kbd_state *state, struct kbd_buf *buf)
 	}
 	if (state->level >= KBD_ENTRIES_LEVEL)
 		save_entries(&state->entries, buf);
+	if (state->recovering)
+		kbd_put_u8(buf, KBD_A_RECOVERING, 1);
+	if (state->found.len)
+		kbd_put_raw(buf, state->found.data, state->found.len);
 	kbd_state_save_brokers(state, buf);
 	for (i = 0; i < state->topics; i++)
 		save_topic(state->by_name[i], buf);
@@ -772,13 +790,43 @@ static void load_deleted(struct kbd_state *state, const struct kbd_attr *nest,
 		add_holder(deleted, kbd_get_be32(attr[KBD_A_HOLDERS].data + 4 * i));
 }
 
+static void load_found(struct kbd_state *state, const struct kbd_attr *nest)
+{
+	struct kbd_attr attr[KBD_A_END], peer[KBROKER_A_PEER_MAX + 1];
+
+	kbd_open(nest, attr, KBD_A_END);
+	kbd_open(&attr[KBD_A_PEER], peer, KBROKER_A_PEER_MAX + 1);
+	kbd_state_add_found(state, kbd_u32(&peer[KBROKER_A_PEER_ID]), kbd_u64(&peer[KBROKER_A_PEER_EPOCH]),
+			    &attr[KBD_A_TOPIC]);
+}
+
+bool kbd_topic_load(struct kbd_topic *topic, const struct kbd_attr *nest)
+{
+	struct kbd_attr attr[KBROKER_A_TOPIC_MAX + 1], next;
+	size_t pos = 0;
+
+	kbd_open(nest, attr, KBROKER_A_TOPIC_MAX + 1);
+	topic->factor = kbd_u16(&attr[KBROKER_A_TOPIC_REPLICATION_FACTOR]);
+	if (attr[KBROKER_A_TOPIC_UID].data)
+		topic->uid = kbd_u32(&attr[KBROKER_A_TOPIC_UID]);
+	if (attr[KBROKER_A_TOPIC_GID].data)
+		topic->gid = kbd_u32(&attr[KBROKER_A_TOPIC_GID]);
+	if (attr[KBROKER_A_TOPIC_MODE].data)
+		topic->mode = kbd_u16(&attr[KBROKER_A_TOPIC_MODE]);
+	topic->undeleted = kbd_u32(&attr[KBROKER_A_TOPIC_UNDELETED]);
+	while (kbd_each(nest->data, nest->len, &pos, &next))
+		if (next.type == KBROKER_A_TOPIC_CONFIG && !load_config(topic, &next))
+			return false;
+	kbd_topic_derive(topic, 0);
+	return true;
+}
+
 /* @deleted: describes the deletion of the topic; NULL if it was not deleted */
 static struct kbd_topic *load_topic(struct kbd_state *state, const struct kbd_attr *nest,
 				    const struct kbd_attr *deleted)
 {
-	struct kbd_attr attr[KBROKER_A_TOPIC_MAX + 1], next;
+	struct kbd_attr attr[KBROKER_A_TOPIC_MAX + 1];
 	struct kbd_topic *topic;
-	size_t pos = 0;
 	u32 count;
 
 	kbd_open(nest, attr, KBROKER_A_TOPIC_MAX + 1);
@@ -797,19 +845,7 @@ static struct kbd_topic *load_topic(struct kbd_state *state, const struct kbd_at
 		topic_put(state, topic);
 		state->partitions += count;
 	}
-	topic->factor = kbd_u16(&attr[KBROKER_A_TOPIC_REPLICATION_FACTOR]);
-	if (attr[KBROKER_A_TOPIC_UID].data)
-		topic->uid = kbd_u32(&attr[KBROKER_A_TOPIC_UID]);
-	if (attr[KBROKER_A_TOPIC_GID].data)
-		topic->gid = kbd_u32(&attr[KBROKER_A_TOPIC_GID]);
-	if (attr[KBROKER_A_TOPIC_MODE].data)
-		topic->mode = kbd_u16(&attr[KBROKER_A_TOPIC_MODE]);
-	topic->undeleted = kbd_u32(&attr[KBROKER_A_TOPIC_UNDELETED]);
-	while (kbd_each(nest->data, nest->len, &pos, &next))
-		if (next.type == KBROKER_A_TOPIC_CONFIG && !load_config(topic, &next))
-			return NULL;
-	kbd_topic_derive(topic, 0);
-	return topic;
+	return kbd_topic_load(topic, nest) ? topic : NULL;
 }
 
 static bool load_partition(struct kbd_state *state, struct kbd_topic *topic, bool deleted,
@@ -866,6 +902,7 @@ static bool load_all(struct kbd_state *state, const struct kbd_message *msg)
 	state->next_epoch = kbd_u64(&msg->attr[KBD_A_EPOCH]);
 	state->level = kbd_u32(&msg->attr[KBD_A_LEVEL]);
 	state->epoch_floor = kbd_u32(&msg->attr[KBD_A_EPOCH_FLOOR]);
+	state->recovering = kbd_u8(&msg->attr[KBD_A_RECOVERING]);
 	state->entries.index = kbd_u64(&msg->attr[KBD_A_ENTRIES_INDEX]);
 	state->entries.forgotten = kbd_u64(&msg->attr[KBD_A_ENTRIES_FORGOTTEN]);
 	while (ok && kbd_each(msg->body, msg->len, &pos, &attr)) {
@@ -875,6 +912,9 @@ static bool load_all(struct kbd_state *state, const struct kbd_message *msg)
 			break;
 		case KBD_A_ENTRY:
 			ok = load_entry(&state->entries, &attr);
+			break;
+		case KBD_A_FOUND:
+			load_found(state, &attr);
 			break;
 		case KBD_A_BROKER:
 			ok = load_broker(state, &attr);

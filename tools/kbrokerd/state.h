@@ -178,6 +178,8 @@ struct kbd_touched {
  * @deletions: number of deleted topics that are remembered
  * @deleted: these, the last one to be deleted at the end
  * @deleted_partitions: number of their partitions
+ * @recovering: the topics are not known until all brokers have reported theirs (recover.h)
+ * @found: the reports until then, as attributes KBD_A_FOUND; one without a topic ends a broker's report
  * @touched: what the last command changed
  */
 struct kbd_state {
@@ -197,6 +199,8 @@ struct kbd_state {
 	unsigned int deletions;
 	struct kbd_deleted *deleted;
 	u32 deleted_partitions;
+	bool recovering;
+	struct kbd_buf found;
 	struct kbd_touched touched;
 };
 
@@ -237,6 +241,11 @@ struct kbd_topic *kbd_state_restore_topic(struct kbd_state *state, struct kbd_de
 					  const char *name);
 /* Broker @id has no records of a deleted topic; false if it is forgotten because no other has any */
 bool kbd_state_drop_holder(struct kbd_state *state, struct kbd_deleted *deleted, s32 id);
+void kbd_state_forget_deleted(struct kbd_state *state, struct kbd_deleted *deleted);
+/* Add to @state->found what broker @id has reported in @epoch: nest @topic, or without data the end */
+void kbd_state_add_found(struct kbd_state *state, s32 id, s64 epoch, const struct kbd_attr *topic);
+/* Take replication factor, owner and configs from a nest of topic attributes; false if a config is invalid */
+bool kbd_topic_load(struct kbd_topic *topic, const struct kbd_attr *nest);
 /* Increase the number of partitions to @count; the new ones are all zeros */
 void kbd_topic_grow(struct kbd_state *state, struct kbd_topic *topic, u32 count);
 /* The same in a state that describes what a kernel knows: of the new ones it has applied nothing */

@@ -62,6 +62,26 @@ struct dirty {
 };
 
 /**
+ * struct found_report - the broker's report during a recovery (recover.h)
+ * @epoch: the registration that it belongs to
+ * @topics: message with all that is to be reported; empty until it is read, and after @complete
+ * @done: bytes of its attributes that the controller has taken
+ * @sent: the same with those of the message that waits for its answer
+ * @token: identifies that message; 0 if there is none
+ * @due_ms: when to send the next one
+ * @complete: the controller has all of it
+ */
+struct found_report {
+	s64 epoch;
+	struct kbd_buf topics;
+	size_t done;
+	size_t sent;
+	u64 token;
+	u64 due_ms;
+	bool complete;
+};
+
+/**
  * struct kbd_session - see session.h
  * @ops: functions of the daemon
  * @arg: their first argument
@@ -96,6 +116,7 @@ struct dirty {
  * @kept_due: a topic was deleted since the kernel's deleted topics were last compared
  * @kept_index: Raft index of the state that they are being compared with, or 0
  * @kept_ms: when they were last compared
+ * @report: its report during a recovery
  * @now_ms: time of the last kbd_session_tick()
  * @token: the last one that was used for a message to the controller
  * @registering: token of the registration that waits for its answer, or 0
@@ -140,6 +161,7 @@ struct kbd_session {
 	bool kept_due;
 	u64 kept_index;
 	u64 kept_ms;
+	struct found_report report;
 	u64 now_ms;
 	u64 token;
 	u64 registering;

@@ -1102,6 +1102,18 @@ attribute-sets:
           The controller brings back a deleted topic, which had so many partitions.
           The broker uses what it has kept of them, and reports what it lacks as
           lost.
+      -
+        name: deleted
+        type: flag
+        doc: In found-get, the topic is deleted, and the broker has kept it.
+      -
+        name: logs
+        type: binary
+        doc: |
+          In found-get, logs that the broker has of the topic. Each has 16 bytes,
+          big-endian, which are the number of the partition (u32), the leader epoch
+          of the last record (s32, -1 if unknown), and the offset behind that record
+          (s64, -1 if the log is damaged or its end is unknown).
   -
     name: topic-record
     subset-of: topic
@@ -4580,6 +4592,23 @@ operations:
           attributes: [ broker, principal ]
         reply:
           attributes: [ principal, op-id ]
+    -
+      name: found-get
+      doc: |
+        Show the topics of a member of a cluster, then the deleted ones that it has
+        kept, and how far their logs go. A topic with many partitions comes in
+        several messages. The daemon needs this to recover from an old copy of its
+        log. The logs must not change, so a broker that has an epoch refuses (EBUSY).
+        The dump is empty if the broker is in no cluster.
+      attribute-set: topic
+      flags: [ admin-perm ]
+      dump:
+        pre: kbroker-nl-dump-start
+        post: kbroker-nl-dump-done
+        request:
+          attributes: [ broker ]
+        reply:
+          attributes: [ name, id, partitions, replication-factor, uid, gid, mode, config, deleted, logs ]
 
 mcast-groups:
   list:

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* "kbroker cluster recover": go on after the daemons' log was replaced by an old copy. */
+#include "daemon.h"
+
+int kb_cluster_recover(int argc, char **argv)
+{
+	struct kbd_buf buf = { 0 };
+	struct kb_answer answer;
+	int ret;
+
+	(void)argc;
+	(void)argv;
+	kbd_begin(&buf, KBD_RECOVER);
+	ret = kb_daemon_ask(&buf, &answer, "cannot recover the cluster");
+	if (ret != KB_OK)
+		return ret;
+	kb_note("the recovery has begun: now run 'kbroker cluster start' on all nodes");
+	kb_answer_free(&answer);
+	return KB_OK;
+}
