@@ -10,7 +10,7 @@ command -v kbrokerd >/dev/null || skip_all "kbrokerd is not built: libraft could
 daemon=$T_TMP/daemon
 state() { kbroker cluster show 2>/dev/null | grep -qP "^state\t$1"; }
 cluster() { kbroker cluster "$@" --daemon-dir "$daemon"; }
-recover() { cluster recover >/dev/null 2>&1; }
+recover() { cluster recover --force >/dev/null 2>&1; }
 is_deleted() { kbroker topic list --deleted | grep -qw "$1"; }
 records() { timeout 60 head -n "$2" "/dev/kbroker/$1/0" | xargs; }
 
@@ -41,7 +41,8 @@ go_on()
 
 at_end "kbroker cluster stop --daemon-dir $daemon; kbroker broker stop --now; rm -rf $T_DIR"
 check "a cluster begins" cluster init --dir "$T_DIR" --address 127.0.0.1
-check_fails "there is no recovery while a broker is active" "stop all brokers" cluster recover
+check_fails "there is no recovery by accident" "cannot be undone" cluster recover
+check_fails "nor while a broker is active" "stop all brokers" cluster recover --force
 
 for how in now crash; do
 	take_copy

@@ -24,7 +24,7 @@ def lines(node, name, partition=0):
 def recover(node):
     """The refusal, or None"""
     try:
-        kbroker("--netns", node.net, "cluster", "recover", "--daemon-dir", node.daemon_dir)
+        kbroker("--netns", node.net, "cluster", "recover", "--force", "--daemon-dir", node.daemon_dir)
     except RuntimeError as error:
         return str(error)
     return None

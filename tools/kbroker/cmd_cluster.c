@@ -202,7 +202,7 @@ const struct kb_cmd kb_cmds_cluster[] = {
 	{ "upgrade", NULL, "enable new features once all nodes have the same version",
 	  kb_cluster_daemon_opts, kb_cluster_upgrade },
 	{ "recover", NULL, "learn the topics from the brokers after the daemons' log was restored",
-	  kb_cluster_daemon_opts, kb_cluster_recover },
+	  kb_cluster_recover_opts, kb_cluster_recover },
 	{ "show", NULL, "show the broker's membership of its cluster", NULL, cmd_show },
 	{ "set", NULL, "set by hand what the cluster's daemon normally sends to the broker", set_opts, cmd_set },
 	{ 0 }

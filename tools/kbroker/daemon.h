@@ -62,6 +62,7 @@ int kb_daemon_pid(const char *dir);
 extern const struct kb_opt kb_cluster_init_opts[];
 extern const struct kb_opt kb_cluster_join_opts[];
 extern const struct kb_opt kb_cluster_daemon_opts[];
+extern const struct kb_opt kb_cluster_recover_opts[];
 extern const struct kb_opt kb_cluster_rekey_opts[];
 extern const struct kb_opt kb_cluster_start_opts[];
 extern const struct kb_opt kb_cluster_leave_opts[];

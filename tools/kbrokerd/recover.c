@@ -232,10 +232,11 @@ static void copies_add(struct copies *copies, s32 id, const struct tail *tail)
 	if (!kbd_set_add(&copies->all, id) || tail->end < 0)
 		return;
 	order = copies->whole++ ? compare_tails(tail, &copies->tail) : 1;
-	if (order > 0) {
+	if (order > 0)
 		copies->best.count = 0;
+	/* Of two that are equal, the one that has an epoch says more. */
+	if (order > 0 || (!order && tail->epoch >= 0))
 		copies->tail = *tail;
-	}
 	if (order >= 0)
 		kbd_set_add(&copies->best, id);
 }
@@ -382,8 +383,10 @@ void kbd_recover_try_end(struct kbd_state *state)
 	reports = reports_collect(state, &count);
 	/*
 	 * Only now is the next epoch above those that any broker had, and ids of producers are made of
-	 * epochs. The daemons register again when their heartbeats are refused.
+	 * epochs. The daemons register again when their heartbeats are refused. A broker that was
+	 * removed has not reported its epoch.
 	 */
+	state->next_epoch += EPOCH_GAP;
 	for (i = 0; i < state->brokers.count; i++) {
 		state->brokers.broker[i].epoch = state->next_epoch++;
 		state->brokers.broker[i].fenced = true;
