@@ -840,7 +840,9 @@ static s16 kbr_consumer_do_beat(struct kbr_group *group, const struct kbr_consum
 		return code;
 	changed |= kbr_consumer_regexes_update_locked(group, found, now);
 	regex = kbr_consumer_regex_find(group->consumer, &beat->regex);
-	if (join && regex && !regex->names) {
+	if (join && regex && regex->no_room && !regex->names) {
+		/* Other expressions may match other topics by now. */
+		kbr_consumer_retarget_locked(group, changed);
 		answer->why = "the topics that the expression matches do not fit in group.memory.max.bytes";
 		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
 	}

@@ -130,6 +130,7 @@ struct kbr_consumer_member {
  * @found_ms: when (monotonic)
  * @used: members subscribe to it (scratch)
  * @over: nobody does any more
+ * @no_room: the topics that it matched last did not fit in memory
  * @slot: its record
  */
 struct kbr_consumer_regex {
@@ -141,6 +142,7 @@ struct kbr_consumer_regex {
 	s64 found_ms;
 	bool used;
 	bool over;
+	bool no_room;
 	struct kbr_consumer_slot slot;
 };
 

@@ -219,16 +219,18 @@ static bool kbr_consumer_list_stale(struct kbr_group *group, const struct kbr_co
 {
 	const struct kbr_str *text = &beat->regex;
 	int topics = atomic_read(&group->groups->topics);
-	struct kbr_consumer_regex *regex;
+	struct kbr_consumer_regex *regex, *own;
 	bool ok = true, known = false;
 
 	mutex_lock(&group->lock);
 	if (group->kind == KBR_GROUP_CONSUMER) {
-		known = kbr_consumer_regex_find(group->consumer, text);
+		own = kbr_consumer_regex_find(group->consumer, text);
+		known = own && own->names && !own->over;
 		if (text->len > 0 && !known)
 			ok = kbr_consumer_found_add(found, text);
 		list_for_each_entry(regex, &group->consumer->regexes, node) {
-			if (!ok || regex->over || now - regex->found_ms < KBR_CONSUMER_REGEX_MS ||
+			if (!ok || regex->over || (regex == own && !known) ||
+			    now - regex->found_ms < KBR_CONSUMER_REGEX_MS ||
 			    (regex->topics == topics && regex->access == beat->access))
 				continue;
 			/* Other heartbeats leave it to that of a member, which is not refused. */
@@ -358,7 +360,8 @@ bool kbr_consumer_regexes_update_locked(struct kbr_group *group, struct list_hea
 		if (regex->slot.stored && kbr_consumer_names_same(regex->names, item->names))
 			continue;
 		/* It keeps the topics that it has, and is matched again later. */
-		if (!kbr_consumer_regex_has_room(group, regex, item->names)) {
+		regex->no_room = !kbr_consumer_regex_has_room(group, regex, item->names);
+		if (regex->no_room) {
 			regex->topics--;
 			continue;
 		}

@@ -384,7 +384,7 @@ static void kbr_cgt_test_lost_answers(struct kunit *test)
 static void kbr_cgt_test_regex_memory(struct kunit *test)
 {
 	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
-	struct kbr_cgt_client c = { .gt = gt, .regex = "t.*" };
+	struct kbr_cgt_client c = { .gt = gt, .regex = "t.*" }, stranger = { .gt = gt, .id = "x", .epoch = 1 };
 	struct kbr_groups *groups = gt->broker->groups;
 	u64 limit = gt->broker->config.group_memory_max;
 	s64 bytes;
@@ -399,8 +399,24 @@ static void kbr_cgt_test_regex_memory(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, atomic64_read(&groups->member_bytes), bytes);
 	WRITE_ONCE(gt->broker->config.group_memory_max, limit);
 	kbr_gt_pass(gt, 15000);
+	/* a heartbeat that is refused does not take the members' turn */
+	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&stranger), KBR_KAFKA_UNKNOWN_MEMBER_ID);
 	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&c), 0);
 	KUNIT_EXPECT_TRUE(test, c.news);
+
+	/* one that joins with a new expression is told, and is let in as soon as there is room */
+	c.regex = "t.?";
+	c.epoch = 0;
+	WRITE_ONCE(gt->broker->config.group_memory_max, 2 * atomic64_read(&groups->member_bytes));
+	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&c), KBR_KAFKA_GROUP_MAX_SIZE_REACHED);
+	WRITE_ONCE(gt->broker->config.group_memory_max, limit);
+	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&c), 0);
+	KUNIT_EXPECT_EQ(test, c.assigned, KBR_CGT_ALL);
+	/* also right after the expression's last member has gone */
+	kbr_gt_pass(gt, KBR_CONSUMER_SESSION_MS);
+	c.epoch = 0;
+	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&c), 0);
+	KUNIT_EXPECT_EQ(test, c.assigned, KBR_CGT_ALL);
 	kbr_gt_end(gt);
 }
 
