@@ -73,6 +73,7 @@ struct kbr_devgroup_mirror;
  *	(kbr_devgroup.lock, as what follows)
  * @wanted: cluster: the coordinator wants it back
  * @let_go: at a node: it has let go of it
+ * @returned: at a node: the coordinator knows that, and it is not told of any more
  * @seen: the last message of its node that named it; at the node: as let go of
  * @reader: at the coordinator: which member at the node has it, -1 none
  */
@@ -93,6 +94,7 @@ struct kbr_devgroup_part {
 	u64 grant;
 	bool wanted;
 	bool let_go;
+	bool returned;
 	u64 seen;
 	s32 reader;
 };

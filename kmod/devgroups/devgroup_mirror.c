@@ -105,7 +105,7 @@ static void kbr_mirror_put_items(struct kbr_devgroup *dg, struct kbr_wire_writer
 	for (i = 0; i < dg->count; i++) {
 		struct kbr_devgroup_part *sp = dg->parts[i];
 
-		if (!sp->grant)
+		if (!sp->grant || sp->returned)
 			continue;
 		if (sp->let_go)
 			sp->seen = dg->mirror->said;
@@ -180,7 +180,7 @@ static void kbr_mirror_forget(struct kbr_devgroup_mirror *mirror)
 	/* No GRANT follows that. These positions must not be told again, after somebody has reset them. */
 	for (i = 0; mirror->gone && i < dg->count; i++)
 		if (dg->parts[i]->let_go && dg->parts[i]->seen == mirror->said)
-			dg->parts[i]->grant = 0;
+			WRITE_ONCE(dg->parts[i]->returned, true);
 	gone = mirror->gone && !dg->members_count && !list_empty(&mirror->node);
 	if (gone) {
 		list_del_init(&mirror->node);
@@ -312,6 +312,7 @@ static void kbr_mirror_grant(struct kbr_devgroup_part *sp, const struct kbr_devg
 	sp->grant = item->grant;
 	sp->wanted = item->flags & KBR_DEVGROUP_WANTED;
 	sp->let_go = false;
+	sp->returned = false;
 	WRITE_ONCE(sp->counted, item->offset);
 }
 

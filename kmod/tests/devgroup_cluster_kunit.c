@@ -947,7 +947,7 @@ static void kbr_sf_test_commit(struct kunit *test)
 	kbr_devgroup_give(&mt->member, mt->member.dg->parts[0], 1);
 	kbr_devgroup_exit(&mt->member, NULL);
 	kbr_devgroup_set_poll(&mt->member, 1);
-	KUNIT_EXPECT_TRUE(test, kbr_gt_until(!READ_ONCE(mt->member.dg->parts[6]->grant)));
+	KUNIT_EXPECT_TRUE(test, kbr_gt_until(READ_ONCE(mt->member.dg->parts[6]->returned)));
 	kbr_devgroup_set_poll(&mt->member, 0);
 	kbr_devgroup_enter(&mt->member, KBR_DEVGROUP_READ);
 	kbr_devgroup_exit(&mt->member, NULL);
