@@ -14,7 +14,7 @@ CCACHE	?= $(shell command -v ccache)
 PKG_CONFIG ?= pkg-config
 # tests/unit runs these over their corpora, too
 PLAIN	:= header records validate unpack clean reader proto group fetched devgroup groupview txn scram principal quota \
-	acl
+	acl regex
 # The parsers of these are in sources of the module beyond the codec
 MODULE	:= users entries mapping
 TARGETS	:= $(PLAIN) $(MODULE) tlsconf

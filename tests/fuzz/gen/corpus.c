@@ -297,6 +297,14 @@ static void save_scram(const char *top)
 	save(top, "scram", (int)i, 3, (const u8 *)"user\0user\0pencil", 16);
 }
 
+static void save_regex(const char *top)
+{
+	/* without the (, which is the first byte */
+	static const char text[] = "?i)^(?P<n>orders|pay\\w+)\\b[._-][[:alpha:]\\d]{1,3}\\Qx\\E.*?$\0orders-eux1";
+
+	save(top, "regex", 0, '(', (const u8 *)text, sizeof(text) - 1);
+}
+
 static void save_principal(const char *top)
 {
 	/* without the R, which is the first byte */
@@ -413,6 +421,7 @@ int main(int argc, char **argv)
 	save_shares(argv[1]);
 	save_views(argv[1]);
 	save_scram(argv[1]);
+	save_regex(argv[1]);
 	save_principal(argv[1]);
 	save_quota(argv[1]);
 	save_rights(argv[1]);
