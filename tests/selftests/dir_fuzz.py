@@ -16,7 +16,8 @@ import subprocess
 import sys
 import time
 
-from device_lib import (BATCH, DIR, RECORD, RECORD_STRUCT, batch, kbroker, open_, parse_record, say, topic)
+from device_lib import (BATCH, DIR, RECORD, RECORD_STRUCT, batch, kbroker, open_, parse_record, say, topic,
+                        txn_abort, txn_begin, txn_commit)
 import device_lib
 
 BASE = "/var/lib/kbroker/fuzz"
@@ -25,7 +26,7 @@ NUMBER = 16
 SECONDS = int(os.environ.get("KBROKER_FUZZ_SECONDS", "0"))
 SEED = int(os.environ.get("KBROKER_FUZZ_SEED", "1"))
 ONLY = os.environ.get("KBROKER_FUZZ_ONLY")
-PARTITIONS = [("many", 0), ("many", 1), ("idem", 0), ("few", 0)]
+PARTITIONS = [("many", 0), ("many", 1), ("idem", 0), ("few", 0), ("txn", 0)]
 
 
 def read_all(name, index):
@@ -75,6 +76,14 @@ def make_templates():
     for i in range(7):
         os.write(fd, b"few %d\n" % i)
     os.close(fd)
+    topic("txn", 1, "segment.bytes=16384")
+    for i in range(12):
+        fd = os.open("/dev/kbroker/txn/0", os.O_WRONLY)
+        txn = txn_begin(fd)
+        os.write(fd, b"txn %d %s\n" % (i, b"z" * 4000))
+        (txn_commit if i % 2 else txn_abort)(txn)
+        os.close(txn)
+        os.close(fd)
     known = {p: read_all(*p)[0] for p in PARTITIONS}
     os.sync()
     subprocess.run(["cp", "-a", DIR, BASE + "/crashed"], check=True)
@@ -146,6 +155,9 @@ def one(number, known):
     # as often a file beside the logs as one of the many in them
     top = [f for f in all_files if os.path.dirname(f) == DIR or "__cluster" in f]
     picked = [rng.choice(top if rng.random() < 0.3 else all_files) for _ in range(rng.choice([1, 1, 1, 2, 3]))]
+    # Aborted records must stay hidden whatever becomes of the files that name them.
+    if number % 4 == 0:
+        picked = [rng.choice([f for f in all_files if "/txn-0/" in f and f.endswith((".txnindex", ".snapshot"))])]
     done = [damage(rng, path) for path in dict.fromkeys(picked) if os.path.isfile(path)]
     what = f"{number} ({template}): " + "; ".join(done)
     touched = {os.path.relpath(p, DIR).split("/")[0] for p in picked}
