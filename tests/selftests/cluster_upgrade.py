@@ -4,10 +4,12 @@
 writes: new rules for leader epochs begin then, topics can be compacted, and no
 record is lost.
 """
+import errno
 import json
+import os
 
 from cluster_nodes import PORT, Producer, check_readback, run, whole
-from device_lib import say, wait_for
+from device_lib import fails, say, txn_begin, wait_for
 from listener_client import Connection, string
 from txn_client import transaction_version
 
@@ -79,6 +81,10 @@ def main(nodes):
     say(refused(nodes[1], "user", "remove", "alice"), "and there are no users")
     say(refused(nodes[1], "quota", "set", "--cgroup", "/a", "--producer-byte-rate", "1M"), "and no quotas")
     say(not transaction_version((nodes[1].address, PORT)), "nor is transaction.version announced")
+    say(Connection((nodes[1].address, PORT)).producer_id("early")[0] != 0, "a producer gets no transactional id")
+    fd = os.open(f"/dev/{nodes[1].name}/t/0", os.O_WRONLY)
+    fails("and a device no transaction", errno.EOPNOTSUPP, txn_begin, fd)
+    os.close(fd)
     say(make_offsets(nodes) and not compacted(nodes[0], OFFSETS), "committed offsets are not compacted")
     say(wait_for(lambda: raised(nodes[2])) and "cluster level 4" in cluster(nodes[1], "status"), "it is upgraded")
     say(wait_for(lambda: all(transaction_version((node.address, PORT)) == 2 for node in nodes)), "all announce transaction.version 2")
