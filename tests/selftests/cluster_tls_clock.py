@@ -41,9 +41,11 @@ def wrong_clock(nodes, producer, days, text):
         say(wait_for(lambda: shown(nodes[0]).get(3, {}).get("message") == text), f"{days} days off: 'cluster tls' says: {text}")
         say(producer.writes(), "old connections go on")
         before = len(nodes[2].daemon_log())
-        # Daemons talk only to the controller, whichever that is by now.
-        nodes[2].kill_daemon()
-        nodes[2].start_daemon()
+        # Daemons talk only to the controller. Without one, each asks all others for their votes.
+        for node in nodes[:2]:
+            node.kill_daemon()
+        for node in nodes[:2]:
+            node.start_daemon()
         say(wait_for(lambda: any(text in node.daemon_log() for node in nodes[:2])),
             "a daemon that needs a new connection logs the same")
         say(wait_for(lambda: re.search("has refused the handshake.*: Certificate is expired", nodes[2].daemon_log()[before:])),
