@@ -27,7 +27,7 @@
 /* How long programs may take to close their devices once the broker has stopped */
 #define CLOSE_MS	10000
 /* A program that has a device open for writing that long is not a shell's echo */
-#define KEEPS_MS	1000
+#define KEEPS_MS	4000
 #define LOOK_NS		20000000L
 
 #define WRITERS_WAIT	"/sys/module/kbroker/parameters/writers_wait"
