@@ -30,7 +30,7 @@ int kbr_partition_open(struct kbr_partition *part, bool clean, s64 recovery_poin
 		       s64 hw, struct kbr_log_report *report);
 /** kbr_partition_fail() - stop at an error or at damage (@damaged >= 0), visibly */
 void kbr_partition_fail(struct kbr_partition *part, int err, s64 damaged);
-/** kbr_partition_damaged() - records from @offset to @end are: it stops, and a member copies it again */
+/** kbr_partition_damaged() - stop @part for damage from @offset to @end; a member copies its log again */
 void kbr_partition_damaged(struct kbr_partition *part, s64 offset, s64 end);
 /** kbr_partition_retire() - no I/O section runs or begins any more: end its repair */
 void kbr_partition_retire(struct kbr_partition *part);

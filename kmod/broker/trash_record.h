@@ -39,7 +39,7 @@ struct kbr_kept_record {
 
 /**
  * kbr_kept_write() - store what @topic, which is being deleted, is like
- * @still: its logs take no more records: also store how far they go
+ * @still: the logs are closed to appends, so store their end offsets, too
  */
 int kbr_kept_write(const struct kbr_kept *kept, struct kbr_topic *topic, bool still);
 /** kbr_kept_read() - read it again; free it with kbr_kept_record_free(), also after an error */

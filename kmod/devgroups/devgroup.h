@@ -73,8 +73,8 @@ struct kbr_devgroup_mirror;
  *	(kbr_devgroup.lock, as what follows)
  * @wanted: cluster: the coordinator wants it back
  * @let_go: at a node: it has let go of it
- * @returned: at a node: the coordinator knows that, and it is not told of any more
- * @seen: the last message of its node that named it; at the node: as let go of
+ * @returned: at a node: the coordinator has acknowledged @let_go, so STATE leaves the partition out
+ * @seen: at the coordinator: the last STATE that named it; at a node: the last one that let go of it
  * @reader: at the coordinator: which member at the node has it, -1 none
  */
 struct kbr_devgroup_part {

@@ -4,7 +4,7 @@
  * its members only the partitions that its seat has (groups/group_seat.h):
  *
  *	OURS -> LEAVING		the assignor wants it for a client
- *	LEAVING -> THEIRS	no member has it any more, and its position is on disk
+ *	LEAVING -> THEIRS	its owner has released it, and its position is on disk
  *	THEIRS -> OURS		the client has given it up, and its last commit is final
  *
  * All of that happens in kbr_devgroup.commit, which the group and the members wake.

@@ -321,7 +321,7 @@ void kbr_consumer_set_state_locked(struct kbr_group *group);
 
 /**
  * kbr_consumer_leave_taken() - leave out of @wanted what other members have, or have not given up yet
- * @member: who asks; NULL: only what devices have is left out
+ * @member: the member that wants them; NULL: leave out only the partitions of devices
  *
  * Return: how many were left out.
  */

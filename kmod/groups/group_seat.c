@@ -159,7 +159,7 @@ static bool kbr_seat_keep_all(struct kbr_group *group, struct kbr_seat *seat, s6
 	return true;
 }
 
-/* The group has no clients, and is no group of their protocol any more. */
+/* The last client has left: remove the members of the seats, and give the group back to the devices. */
 static void kbr_seats_close(struct kbr_group *group)
 {
 	struct kbr_group_member *member, *next;

@@ -380,7 +380,7 @@ static void kbr_cgt_test_lost_answers(struct kunit *test)
 	kbr_gt_end(gt);
 }
 
-/* The topics that an expression matches count as memory of members: without room it matches no more. */
+/* Matched topics count as memory of members. At the limit, an expression gets no further topics. */
 static void kbr_cgt_test_regex_memory(struct kunit *test)
 {
 	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
@@ -404,7 +404,7 @@ static void kbr_cgt_test_regex_memory(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&c), 0);
 	KUNIT_EXPECT_TRUE(test, c.news);
 
-	/* one that joins with a new expression is told, and is let in as soon as there is room */
+	/* a join with a new expression is refused at the limit, and accepted as soon as there is room */
 	c.regex = "t.?";
 	c.epoch = 0;
 	WRITE_ONCE(gt->broker->config.group_memory_max, 2 * atomic64_read(&groups->member_bytes));

@@ -952,7 +952,7 @@ static void kbr_sf_test_commit(struct kunit *test)
 	kbr_devgroup_enter(&mt->member, KBR_DEVGROUP_READ);
 	kbr_devgroup_exit(&mt->member, NULL);
 	KUNIT_EXPECT_TRUE(test, kbr_gt_until(kbr_sf_mirror_has(mt, KBR_SF_PARTS)));
-	/* the broker stops: what has counted is told, and who comes now is not kept waiting */
+	/* the broker stops: it reports the counted positions, and refuses new members at once */
 	WRITE_ONCE(mt->member.dg->parts[6]->counted, 13);
 	kbr_devgroup_mirrors_stop(mt->st.gt->broker);
 	mt->st.gt->group = kbr_group_find(mt->st.gt->broker, &name, false, &code);

@@ -62,7 +62,7 @@ enum kbd_kind {
 	 */
 	KBD_ISR,
 	KBD_RECOVER,		/* level 4: forget all topics, and wait for KBD_FOUND of all brokers (recover.h) */
-	/* level 4: a broker's topics; KBD_A_PEER: id, epoch; KBD_A_TOPIC each, from found-get; KBD_A_LAST: no more */
+	/* level 4: a broker's topics; KBD_A_PEER: id, epoch; KBD_A_TOPIC each, from found-get; KBD_A_LAST: the end */
 	KBD_FOUND,
 	KBD_KINDS
 };

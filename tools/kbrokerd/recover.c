@@ -145,7 +145,7 @@ static bool report_next_log(const struct report *report, size_t *pos, u32 *numbe
 
 /*
  * The next part of a report; its @topic has no data if it is the end. What a broker said before
- * it registered again does not count. Return: the index of the broker, or -1 if there is no more.
+ * it registered again does not count. Return: the index of the broker, or -1 after the last report.
  */
 static int found_next(const struct kbd_state *state, size_t *pos, struct kbd_attr *topic)
 {
