@@ -49,6 +49,17 @@ s16 kbr_coord_check_here(struct kbr_coord *coord, u32 index)
 	}
 }
 
+bool kbr_coord_is_taking_over(struct kbr_coord *coord)
+{
+	u32 i;
+
+	/* One that cannot be read stays COMING, and must not hide the others for ever. */
+	for (i = 0; i < coord->partitions; i++)
+		if (READ_ONCE(coord->parts[i].where) == KBR_COORD_COMING && !READ_ONCE(coord->parts[i].err))
+			return true;
+	return false;
+}
+
 /* Load partition @index, which this broker leads in @epoch; false: look again later. */
 static bool kbr_coord_take(struct kbr_coord *coord, u32 index, s32 epoch)
 {

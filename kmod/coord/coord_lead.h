@@ -22,6 +22,8 @@ int kbr_coord_leadership(struct kbr_coord *coord, u32 index, s32 *id, s32 *epoch
 bool kbr_coord_is_here(struct kbr_coord *coord, u32 index);
 /** kbr_coord_check_here() - Kafka's error unless this broker coordinates partition @index */
 s16 kbr_coord_check_here(struct kbr_coord *coord, u32 index);
+/** kbr_coord_is_taking_over() - is a partition being loaded that this broker leads? Once the coordinator is READY */
+bool kbr_coord_is_taking_over(struct kbr_coord *coord);
 void kbr_coord_move_work(struct work_struct *work);
 /** kbr_coord_move_now() - check now which partitions this broker leads; load and forget accordingly */
 void kbr_coord_move_now(struct kbr_coord *coord);

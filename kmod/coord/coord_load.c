@@ -163,7 +163,7 @@ static int kbr_coord_load_some(struct kbr_coord *coord, u32 first, u32 end)
 		load.err = 0;
 		before = load.skipped;
 		kbr_coord_load_partition(&load);
-		coord->parts[i].err = coord->ops->whole ? load.err : 0;
+		WRITE_ONCE(coord->parts[i].err, coord->ops->whole ? load.err : 0);
 		/* What was passed over may mean something to a newer version. */
 		coord->parts[i].partial = load.err || load.skipped > before;
 		err = err ?: load.err;

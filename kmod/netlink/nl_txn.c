@@ -138,7 +138,7 @@ int kbroker_nl_transaction_get_dumpit(struct sk_buff *skb, struct netlink_callba
 	int err;
 
 	err = kbr_nl_dump_begin(cb, dump);
-	if (!err && dump->broker && kbr_txns_ready(dump->broker, false) == -EAGAIN) {
+	if (!err && dump->broker && kbr_txns_loading(dump->broker)) {
 		NL_SET_ERR_MSG(cb->extack, "the broker is still loading its transactional ids: try again");
 		err = -EAGAIN;
 	}

@@ -176,8 +176,7 @@ static enum kbr_request_state kbr_list_transactions_start(struct kbr_request *re
 
 	req->quiet = true;
 	kbr_put_s32(w, 0);	/* throttle_time_ms */
-	kbr_put_s16(w, kbr_txns_ready(broker, false) == -EAGAIN ?
-		       KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS : KBR_KAFKA_NONE);
+	kbr_put_s16(w, kbr_txns_loading(broker) ? KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS : KBR_KAFKA_NONE);
 	kbr_list_txns_filter(req, &filter);
 	at = kbr_put_open_count(w);
 	while (!w->err && !kbr_request_is_futile(req)) {

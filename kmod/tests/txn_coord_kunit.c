@@ -487,6 +487,11 @@ static void kbr_tc_test_unreadable(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_coord_load_one(coord, 0) ?: kbr_coord_load_one(coord, 1), -EIO);
 	KUNIT_EXPECT_EQ(test, kbr_tc_end(&tc, 3, false), 14);
 	KUNIT_EXPECT_EQ(test, kbr_tc_init(&tc, 4, 60000, false), 14);
+	/* The other ids are still listed, but none while a partition is only being loaded. */
+	KUNIT_EXPECT_FALSE(test, kbr_txns_loading(ts->server.broker));
+	coord->parts[0].err = 0;
+	coord->parts[1].err = 0;
+	KUNIT_EXPECT_TRUE(test, kbr_txns_loading(ts->server.broker));
 	kbr_ram_heal(ts->tb->dir);
 	kbr_test_server_restart(ts);
 	KUNIT_EXPECT_EQ(test, kbr_tc_end(&tc, 3, true), 0);
@@ -1327,6 +1332,26 @@ static void kbr_tc_test_abort_late(struct kunit *test)
 	kbr_test_server_end(ts);
 }
 
+/* The abort could not be stored, and the producer commits before it is tried again. */
+static void kbr_tc_test_abort_overtaken(struct kunit *test)
+{
+	const struct kbr_txn_who who = { .id = { .at = "id", .len = 2 }, .producer_id = -1, .producer_epoch = -1 };
+	struct kbr_test_server *ts = kbr_tc_begin(test);
+	struct kbr_txn_ask ask = { .open_only = true };
+	struct kbr_broker *broker = ts->server.broker;
+	struct kbr_tc tc = { .ts = ts, .id = "id" };
+	struct kbr_txn_producer next;
+
+	KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 4, 60000, false), 0);
+	KUNIT_ASSERT_EQ(test, kbr_tc_add(&tc, 3, 0), 0);
+	KUNIT_ASSERT_TRUE(test, kbr_ram_fail(ts->tb->dir, KBR_RAM_SYNC, 0, 1, -EIO, "__transaction_state-"));
+	KUNIT_ASSERT_EQ(test, kbr_txn_init(broker, &ask, &who, 60000, &next), KBR_TXN_WAIT);
+	kbr_tc_end_at_last(&tc, true);
+	KUNIT_EXPECT_EQ(test, kbr_tc_answer(&ask, kbr_txn_init(broker, &ask, &who, 60000, &next)), 48);
+	KUNIT_EXPECT_EQ(test, kbr_tc_add(&tc, 3, 0), 0);
+	kbr_test_server_end(ts);
+}
+
 /* The power fails while a transaction is being committed: it ends in the same way everywhere. */
 static void kbr_tc_cut(struct kbr_test_broker *tb, unsigned int seed, unsigned int *committed)
 {
@@ -1526,6 +1551,7 @@ static struct kunit_case kbr_tc_cases[] = {
 	KUNIT_CASE(kbr_tc_test_v2_peer),
 	KUNIT_CASE(kbr_tc_test_identity),
 	KUNIT_CASE(kbr_tc_test_abort_late),
+	KUNIT_CASE(kbr_tc_test_abort_overtaken),
 	KUNIT_CASE(kbr_tc_test_power),
 	KUNIT_CASE(kbr_tc_test_letters),
 	{}

@@ -442,6 +442,14 @@ int kbr_txns_ready(struct kbr_broker *broker, bool create)
 }
 KBR_EXPORT_IF_KUNIT(kbr_txns_ready);
 
+bool kbr_txns_loading(struct kbr_broker *broker)
+{
+	int err = kbr_txns_ready(broker, false);
+
+	return err ? err == -EAGAIN : kbr_coord_is_taking_over(&broker->txns->coord);
+}
+KBR_EXPORT_IF_KUNIT(kbr_txns_loading);
+
 int kbr_txns_coordinator(struct kbr_broker *broker, const struct kbr_str *name, s32 *id)
 {
 	int err = kbr_txns_ready(broker, false);
