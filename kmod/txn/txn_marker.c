@@ -107,6 +107,7 @@ static int kbr_txn_mark_write(struct kbr_txn *txn, u32 i, const struct kbr_txn_m
 {
 	const struct kbr_txn_item *item = &txn->now.set->items[i];
 	struct kbr_broker *broker = txn->txns->broker;
+	bool lacks_topics = kbr_cluster_lacks_topics(broker);
 	struct kbr_txn_mark *mark = &txn->marks[i];
 	struct kbr_produce p = { .defer_sync = true };
 	struct kbr_partition *part;
@@ -115,9 +116,11 @@ static int kbr_txn_mark_write(struct kbr_txn *txn, u32 i, const struct kbr_txn_m
 
 	topic = kbr_topic_lookup(broker, item->topic.at);
 	part = topic ? kbr_topic_partition(topic, item->partition) : NULL;
-	/* A stop takes the topics away, too. */
+	/* Only a deleted topic needs no marker. A stop takes the topics away, too. */
 	if (!part && READ_ONCE(broker->dead))
 		err = -ENODEV;
+	else if (!part && lacks_topics)
+		err = -EAGAIN;
 	else
 		err = part ? kbr_partition_end_txn(part, marker, &p) : 0;
 	/* A newer epoch of the producer is there only if this transaction had been ended. */

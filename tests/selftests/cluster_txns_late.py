@@ -141,6 +141,7 @@ def main(nodes):
     replaced(nodes)
 
 
-# A broker without a daemon goes on as if it were the leader, and keeps its session for a while.
-Node.configs = (f"replica.lag.time.max.ms={LONG_MS}",)
-run(main, **{"session.timeout.ms": 10000})
+if __name__ == "__main__":
+    # A broker without a daemon goes on as if it were the leader, and keeps its session for a while.
+    Node.configs = (f"replica.lag.time.max.ms={LONG_MS}",)
+    run(main, **{"session.timeout.ms": 10000})

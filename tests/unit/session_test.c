@@ -60,6 +60,7 @@ static struct daemon {
 	s32 controller;
 	s32 told_controller;
 	u32 level;
+	bool lacks;
 	bool topic;
 	s32 leader;
 	u32 min_isr;
@@ -257,6 +258,10 @@ static int kernel_tell(void *arg, enum kbd_tell what, const struct kbd_buf *buf)
 			node.fenced = kbd_u8(&attr);
 		if (what == KBD_TELL_CLUSTER && attr.type == KBROKER_A_CLUSTER_AGREED_LEVEL)
 			node.level = kbd_u32(&attr);
+		if (what == KBD_TELL_CLUSTER && attr.type == KBROKER_A_CLUSTER_LACKS_TOPICS) {
+			expect(node.kernel.level >= 2);
+			node.lacks = kbd_u8(&attr);
+		}
 		if (what == KBD_TELL_ANSWER && attr.type == KBROKER_A_REQUEST_ERROR)
 			node.answer = kbd_u32(&attr);
 		if (what != KBD_TELL_REPLICAS)
@@ -915,6 +920,35 @@ static void pass_refusing(unsigned int ms)
 	}
 }
 
+/* A kernel that may have refused a topic knows that, until it has the topic. */
+static void test_lacking(void)
+{
+	begin();
+	node.kernel.level = 2;
+	node.kernel.incarnation[0]++;
+	/* as an earlier daemon has left it */
+	node.lacks = true;
+	pass(5000);
+	expect(!node.lacks);
+	upgrade();
+	node.refuses = true;
+	node.refuse = KBD_TELL_TOPIC_NEW;
+	request(KBROKER_REQUEST_KIND_TOPIC_NEW, 1);
+	put_config(&node.request, "odd", "1");
+	pass(1000);
+	expect(node.lacks && !node.topic);
+	kbd_session_refused(node.session);
+	node.busy_next = false;
+	pass(100);
+	expect(node.lacks && !node.topic);
+	/* It accepts the topic now, but goes on refusing one of its configs. */
+	node.refuses = false;
+	node.odd = true;
+	pass_refusing(10000);
+	expect(node.topic && !node.lacks);
+	end();
+}
+
 /*
  * All that the kernel knows is read less and less often while it refuses the same thing. What
  * changes meanwhile is sent and answered at once.
@@ -1344,6 +1378,7 @@ const struct tap_case session_cases[] = {
 	{ "session: entries reach the kernel, once", test_entries },
 	{ "session: an unknown config keeps nothing else away", test_odd },
 	{ "session: a kernel that refuses the same for long is read less often", test_refuses_on },
+	{ "session: a kernel knows when it may lack topics", test_lacking },
 	{ "session: a change of one topic is not looked for in the others", test_one_changes },
 	{ "session: the minimum belongs to a partition's state", test_minimum },
 	{ "session: an answer behind what was refused is told again", test_answer_lost },

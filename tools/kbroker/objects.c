@@ -344,6 +344,7 @@ const struct kb_attr_def kb_cluster_attrs[] = {
 	{ KBROKER_A_CLUSTER_CLEAN, KB_ATTR_U8, "clean" },
 	{ KBROKER_A_CLUSTER_PREVIOUS_EPOCH, KB_ATTR_S64, "previous_epoch" },
 	{ KBROKER_A_CLUSTER_STORED_EPOCH, KB_ATTR_S64, "stored_epoch" },
+	{ KBROKER_A_CLUSTER_LACKS_TOPICS, KB_ATTR_U8, "lacks_topics" },
 	{ KBROKER_A_CLUSTER_INCARNATION, KB_ATTR_UUID, "incarnation" },
 	{ KBROKER_A_CLUSTER_CONTROLLER, KB_ATTR_S32, "controller" },
 	{ KBROKER_A_CLUSTER_METADATA_OFFSET, KB_ATTR_U64, "metadata_offset" },

@@ -207,6 +207,8 @@ static int learn(struct kbd_session *session)
 	session->told_index = 0;
 	session->told_epoch = false;
 	session->told_controller = NOT_TOLD;
+	session->told_lacking = NOT_TOLD;
+	session->growing = false;
 	session->unsure = false;
 	session->all = true;
 	session->dirties = 0;
@@ -355,6 +357,17 @@ static void tell_all(struct kbd_session *session)
 	session->all = false;
 	session->dirties = 0;
 	session->told_index = state->index;
+}
+
+/* The kernel has all topics once it has accepted a round of updates, or if it needed none of them. */
+static void tell_complete(struct kbd_session *session)
+{
+	if (session->all || session->ops->busy(session->arg))
+		return;
+	if (!session->unsure && !session->dirties)
+		session->growing = false;
+	if (!session->growing)
+		kbd_tell_lacking(session, false);
 }
 
 /* ---- deleted topics ---- */
@@ -853,6 +866,7 @@ void kbd_session_tick(struct kbd_session *session, u64 now_ms)
 	report_found(session);
 	tell_all(session);
 	answer_requests(session);
+	tell_complete(session);
 	tell_controller(session);
 	look_at_kept(session);
 	if (session->event && session->told_epoch &&

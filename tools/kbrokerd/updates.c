@@ -110,6 +110,23 @@ int kbd_tell_cluster(struct kbd_session *session, const struct kbd_state *state)
 	return err;
 }
 
+int kbd_tell_lacking(struct kbd_session *session, bool lacking)
+{
+	struct kbd_buf buf = { 0 };
+	int err;
+
+	/* older modules do not know this attribute */
+	if (session->kernel.level < 2 || session->told_lacking == lacking)
+		return 0;
+	kbd_begin(&buf, KBD_ANSWER);
+	kbd_put_u8(&buf, KBROKER_A_CLUSTER_LACKS_TOPICS, lacking);
+	kbd_put(&buf, KBROKER_A_CLUSTER_INCARNATION, session->kernel.incarnation, KBD_UUID_SIZE);
+	err = kbd_tell(session, KBD_TELL_CLUSTER, &buf);
+	if (!err)
+		session->told_lacking = lacking;
+	return err;
+}
+
 static void put_config(struct kbd_buf *buf, u16 type, const char *name, const char *value)
 {
 	size_t nest = kbd_nest(buf, type);
@@ -338,7 +355,12 @@ static int tell_topic(struct kbd_session *session, const struct kbd_topic *topic
 	bool apart = session->refusing_ms;
 	int err = 0;
 
-	if (!apart || !told || !same_vital(topic, told))
+	/* If the kernel refuses these, it still gets what follows, and may begin to coordinate transactions. */
+	if (!told || topic->partitions > told->partitions) {
+		session->growing = true;
+		err = kbd_tell_lacking(session, true);
+	}
+	if (!err && (!apart || !told || !same_vital(topic, told)))
 		err = tell_vital(session, topic, told, !apart);
 	if (apart && !err)
 		err = tell_others(session, topic, told);

@@ -10,7 +10,7 @@
 
 /* Most requests of the kernel that are passed on at the same time */
 #define ASKED_MAX	1024
-/* struct kbd_session: the kernel was not told who the controller is */
+/* struct kbd_session: the kernel was not told this yet */
 #define NOT_TOLD		(-2)
 /* struct dirty: the topic itself */
 #define NO_PARTITION	(~0U)
@@ -106,6 +106,8 @@ struct found_report {
  * @led_ms: when there was a controller last
  * @heard_ms: when it last answered something without an error
  * @told_level: the cluster's level that the kernel was told, 0 none
+ * @told_lacking: whether the kernel was told that it lacks topics, or NOT_TOLD
+ * @growing: it was sent new topics or partitions, and may not have accepted them
  * @too_old: the kernel's module does not support the cluster's level, which was logged
  * @all: compare all topics and partitions, not only those in @dirty
  * @dirties: number of changes in @dirty
@@ -151,6 +153,8 @@ struct kbd_session {
 	u64 led_ms;
 	u64 heard_ms;
 	u32 told_level;
+	int told_lacking;
+	bool growing;
 	bool too_old;
 	bool all;
 	unsigned int dirties;
@@ -188,5 +192,7 @@ int kbd_tell_defaults(struct kbd_session *session, const struct kbd_state *state
 int kbd_tell_entries(struct kbd_session *session, const struct kbd_state *state);
 int kbd_tell_topics(struct kbd_session *session, const struct kbd_state *state);
 int kbd_tell_replicas(struct kbd_session *session, const struct kbd_state *state);
+/** kbd_tell_lacking() - tell the kernel if it has changed whether it may lack topics; 0, or as kbd_tell() */
+int kbd_tell_lacking(struct kbd_session *session, bool lacking);
 
 #endif /* _KBROKERD_UPDATES_H */

@@ -2266,6 +2266,16 @@ attribute-sets:
         doc: |
           Last broker epoch in which the broker was told of a partition, or -1.
           Unlike previous-epoch, it is also known after a crash. Not in events.
+      -
+        name: lacks-topics
+        type: u8
+        checks:
+          max: 1
+        doc: |
+          1 while the cluster may have topics or partitions that the broker does not
+          know; 0 after each start. The daemon sets it before it sends new ones, and
+          clears it when the kernel has accepted them. Meanwhile a coordinator of
+          transactions does not take an unknown topic for a deleted one. Not in events.
   -
     name: link
     doc: An encrypted connection to another broker that the daemon is asked for.
@@ -4032,6 +4042,7 @@ operations:
             - entries
             - stored-epoch
             - tls
+            - lacks-topics
       dump:
         pre: kbroker-nl-dump-start
         post: kbroker-nl-dump-done
@@ -4059,6 +4070,7 @@ operations:
             - rack
             - agreed-level
             - tls
+            - lacks-topics
         reply:
           attributes: [ broker, state, op-id ]
     -
