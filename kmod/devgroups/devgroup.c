@@ -349,6 +349,18 @@ static bool kbr_devgroup_is_spare(const struct kbr_devgroup_part *sp)
 	return !owner->proxy && !owner->busy && owner->begun != sp && list_empty(&sp->given);
 }
 
+/* Nodes remember grants for longer than a device group lives, so all groups count together. Never 0 */
+static u64 kbr_devgroup_next_grant(const struct kbr_devgroup *dg)
+{
+	static atomic_t last;
+	u32 number;
+
+	do
+		number = atomic_inc_return(&last);
+	while (!number);
+	return dg->grants | number;
+}
+
 /* Give @sp to whom it is meant for, if its owner can spare it: else that one does it when it can. */
 static void kbr_devgroup_move(struct kbr_devgroup_part *sp)
 {
@@ -371,7 +383,7 @@ static void kbr_devgroup_move(struct kbr_devgroup_part *sp)
 	if (!target)
 		return;
 	if (target->proxy) {
-		sp->grant = ++sp->dg->grants;
+		sp->grant = kbr_devgroup_next_grant(sp->dg);
 		sp->reader = -1;
 	}
 	/* Before the owner is set it cannot look for the partition in vain. */

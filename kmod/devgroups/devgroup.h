@@ -180,7 +180,7 @@ struct kbr_devgroup_member {
  * @settled: called when partitions may have moved (@lock held), NULL nobody cares
  * @mirror: of a node of a cluster, or NULL
  * @lead: of a coordinator of a cluster, or NULL
- * @grants: at a coordinator: the last of &struct kbr_devgroup_part.grant (@lock)
+ * @grants: at a coordinator: the upper half of each &struct kbr_devgroup_part.grant, its epoch
  * @ended: see KBR_DEVGROUP_ENDED (READ_ONCE; set under @lock)
  */
 struct kbr_devgroup {

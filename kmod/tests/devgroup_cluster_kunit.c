@@ -327,6 +327,34 @@ static void kbr_sf_test_lead(struct kunit *test)
 	kbr_sf_finish(&st);
 }
 
+/* A node ignores a grant that it has given back, so the next device group of an epoch must not repeat it. */
+static void kbr_sf_test_new_grants(struct kunit *test)
+{
+	struct kbr_sf_node *node;
+	struct kbr_sf_test st;
+	u64 grants[2];
+	int life;
+
+	kbr_sf_begin(test, &st);
+	for (life = 0; life < 2; life++) {
+		node = &st.nodes[life];
+		node->members = 1;
+		KUNIT_EXPECT_EQ(test, kbr_sf_say(&st, node, false), 0);
+		kbr_sf_stop_watch(&st);
+		KUNIT_ASSERT_TRUE(test, kbr_sf_hear(&st, node, 0));
+		KUNIT_EXPECT_EQ(test, kbr_sf_has(node), KBR_SF_PARTS);
+		grants[life] = node->grant[0];
+		node->members = 0;
+		kbr_sf_let_go(node);
+		KUNIT_EXPECT_EQ(test, kbr_sf_say(&st, node, false), 0);
+		while (kbr_sf_hear(&st, node, 0))
+			;
+		KUNIT_ASSERT_TRUE(test, kbr_gt_until(!kbr_sf_devgroup(&st)));
+	}
+	KUNIT_EXPECT_GT(test, grants[1], grants[0]);
+	kbr_sf_finish(&st);
+}
+
 /* What was said with a wish for it is told to be on disk, once it is. */
 static void kbr_sf_test_sync(struct kunit *test)
 {
@@ -1016,6 +1044,7 @@ static void kbr_sf_test_hostile(struct kunit *test)
 
 static struct kunit_case kbr_sf_cases[] = {
 	KUNIT_CASE(kbr_sf_test_lead),
+	KUNIT_CASE(kbr_sf_test_new_grants),
 	KUNIT_CASE(kbr_sf_test_sync),
 	KUNIT_CASE(kbr_sf_test_claims),
 	KUNIT_CASE(kbr_sf_test_lost),
