@@ -13,6 +13,8 @@
 
 #include "base/base64.h"
 #include "base/clock.h"
+#include "base/kunit.h"
+#include "broker/cluster.h"
 #include "coord/coord_lead.h"
 #include "groups/group_classic.h"
 #include "groups/group_consumer.h"
@@ -111,20 +113,26 @@ static int kbr_group_rename(struct kbr_group_ending *ending, const struct kbr_gr
 	return 0;
 }
 
+/* @topic: may be NULL. Offsets that an earlier version has stored have no id. */
+static bool kbr_group_entry_is_of(const struct kbr_group_entry *entry, const struct kbr_topic *topic)
+{
+	return topic && !strcmp(topic->name, entry->topic->text) &&
+	       (!memchr_inv(entry->topic_id, 0, sizeof(entry->topic_id)) ||
+		!memcmp(entry->topic_id, topic->id, sizeof(entry->topic_id)));
+}
+
 /* The topic of @entry was deleted. Without memory for a copy, nothing is kept. */
 static void kbr_group_keep(struct kbr_group_ending *ending, const struct kbr_group_entry *entry)
 {
 	s64 keep_ms = READ_ONCE(ending->group->groups->broker->config.deleted_retention_ms), until;
-	const struct kbr_topic *deleted = ending->deleted;
 	char kept[KBR_GROUP_KEPT_LEN + 1];
 	const u8 *id = entry->topic_id;
 	struct kbr_str name;
 
 	if (!memchr_inv(id, 0, sizeof(entry->topic_id))) {
-		/* An earlier version has stored it. */
-		if (!deleted || strcmp(deleted->name, entry->topic->text))
+		if (!kbr_group_entry_is_of(entry, ending->deleted))
 			return;
-		id = deleted->id;
+		id = ending->deleted->id;
 	}
 	if (!ending->keep || !keep_ms)
 		return;
@@ -244,8 +252,12 @@ static int kbr_group_end_kept(struct kbr_group_ending *ending, const struct kbr_
 static int kbr_group_end_one(struct kbr_group_ending *ending, const struct kbr_group_entry *entry)
 {
 	struct kbr_group *group = ending->group;
+	bool lacks_topics = kbr_cluster_topics(group->groups->broker) != KBROKER_CLUSTER_TOPICS_COMPLETE;
 	int err = kbr_group_entry_check_topic(group, entry);
 
+	/* An earlier coordinator may have known a topic that this broker could not create. */
+	if (err && lacks_topics && !kbr_group_entry_is_of(entry, ending->deleted))
+		return 0;
 	/* What is being committed may be for the topic that has the name now. */
 	if (err == -ESTALE && !list_empty(&group->pending))
 		return 0;
@@ -299,6 +311,7 @@ bool kbr_group_expire_locked(struct kbr_group *group, s64 now_ms)
 	kbr_group_free_entries_locked(group, &ending.entries);
 	return done;
 }
+KBR_EXPORT_IF_KUNIT(kbr_group_expire_locked);
 
 /* ---- topics that come and go ---- */
 

@@ -9,8 +9,11 @@
 #include <linux/slab.h>
 
 #include "broker/broker_offsets.h"
+#include "broker/cluster.h"
+#include "broker/cluster_internal.h"
 #include "control/config_set.h"
 #include "group_test.h"
+#include "groups/group_expiry.h"
 #include "groups/group_log.h"
 #include "groups/group_offsets.h"
 #include "ops/undelete.h"
@@ -447,6 +450,25 @@ static void kbr_gl_test_damaged_load(struct kunit *test)
 	kbr_gt_end(gt);
 }
 
+/* An offset of a topic that the broker does not know stays for as long as it may lack topics. */
+static void kbr_gl_test_lacking(struct kunit *test)
+{
+	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
+	struct kbr_group *group = gt->group;
+	int lacking;
+
+	KUNIT_ASSERT_EQ(test, kbr_gt_commit(gt, NULL, "t", 0, 10), 0);
+	rb_entry(rb_first(&group->offsets), struct kbr_group_entry, node)->topic->text[0] = 'u';
+	KUNIT_ASSERT_EQ(test, kbr_cluster_create(gt->broker, "a cluster's id!"), 0);
+	for (lacking = 1; lacking >= 0; lacking--) {
+		gt->broker->cluster->topics = lacking ? KBROKER_CLUSTER_TOPICS_LACKING : KBROKER_CLUSTER_TOPICS_COMPLETE;
+		kbr_group_lock(group);
+		KUNIT_EXPECT_EQ(test, kbr_group_expire_locked(group, gt->now), !lacking);
+		kbr_group_unlock(group);
+	}
+	kbr_gt_end(gt);
+}
+
 /* Who deletes a group deletes what is being committed, too. */
 static void kbr_gl_test_delete_pending(struct kunit *test)
 {
@@ -645,6 +667,7 @@ static struct kunit_case kbr_gl_cases[] = {
 	KUNIT_CASE(kbr_gl_test_compact),
 	KUNIT_CASE(kbr_gl_test_other_topic),
 	KUNIT_CASE(kbr_gl_test_undelete),
+	KUNIT_CASE(kbr_gl_test_lacking),
 	KUNIT_CASE(kbr_gl_test_rewrite_stop),
 	KUNIT_CASE(kbr_gl_test_rewrite_crash),
 	KUNIT_CASE(kbr_gl_test_short_load),

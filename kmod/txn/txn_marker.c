@@ -107,7 +107,7 @@ static int kbr_txn_mark_write(struct kbr_txn *txn, u32 i, const struct kbr_txn_m
 {
 	const struct kbr_txn_item *item = &txn->now.set->items[i];
 	struct kbr_broker *broker = txn->txns->broker;
-	bool lacks_topics = kbr_cluster_lacks_topics(broker);
+	bool lacks_topics = kbr_cluster_topics(broker) != KBROKER_CLUSTER_TOPICS_COMPLETE;
 	struct kbr_txn_mark *mark = &txn->marks[i];
 	struct kbr_produce p = { .defer_sync = true };
 	struct kbr_partition *part;

@@ -2,16 +2,18 @@
 # SPDX-License-Identifier: GPL-2.0-only
 # long
 """A broker cannot store a new topic, and then becomes the coordinator of a transaction that has written to it.
-It must not take the topic for deleted: the marker has to be written once the broker has the topic.
+It must not take the topic for deleted, or for an earlier one of that name: the marker has to be written
+once the broker has the topic.
 """
+import contextlib
 import glob
 import json
 import subprocess
 
 from cluster_nodes import Node, leader_of, run, whole
-from cluster_txns_late import LONG_MS, STATE, create, read, write
+from cluster_txns_late import LONG_MS, STATE, create, create_again, read, write
 from device_lib import equal, say, wait_for
-from txn_client import Producer
+from txn_client import Producer, Unanswered
 
 Node.configs = ("transaction.state.log.num.partitions=1",)
 
@@ -20,38 +22,65 @@ def lock_topics(node, locked):
     subprocess.run(("chattr", "+i" if locked else "-i", *glob.glob(f"{node.dir}/__cluster_metadata-0/*.log")), check=True)
 
 
-def lacks_topics(node):
-    return json.loads(node.run("cluster", "show", "--json"))["lacks_topics"]
+def topics_of(node):
+    return json.loads(node.run("cluster", "show", "--json"))["topics"]
 
 
 def state_of(node, name):
     return json.loads(node.run("transaction", "describe", name, "--json"))["state"]
 
 
-def main(nodes):
-    producer, partition = Producer(nodes, "id", 1), ("t", 0)
-    equal("the producer has an epoch", producer.init(LONG_MS), 0)
-    say(whole(nodes, STATE), "its coordinator has three replicas")
-    first = next(node for node in nodes if node.id == leader_of(nodes, STATE, 0))
-    second, other = (node for node in nodes if node is not first)
-    say(wait_for(lambda: not any(lacks_topics(node) for node in nodes)), "all brokers have all topics")
-
-    lock_topics(second, True)
+@contextlib.contextmanager
+def refusing(nodes, node):
+    say(wait_for(lambda: all(topics_of(each) == "complete" for each in nodes)), "all brokers have all topics")
+    lock_topics(node, True)
     try:
-        create((first, other), partition[0], other)
-        producer.known[partition] = other.id
-        write(producer, partition, b"value")
-        first.run("cluster", "reassign", f"{STATE}/0", "--replicas", f"{second.id},{other.id}",
-                  "--daemon-dir", first.daemon_dir)
-        say(wait_for(lambda: all(leader_of([node], STATE, 0) == second.id for node in nodes)),
-            "a broker that has refused the topic becomes the coordinator")
-        equal("it commits the transaction", producer.end(True), 0)
-        say(lacks_topics(second), "it knows that it lacks a topic")
-        equal("and does not complete the transaction", state_of(second, "id"), "prepare-commit")
+        yield
     finally:
-        lock_topics(second, False)
-    equal("once it has the topic, the record is read", read(other, partition, b"value"), [b"value"])
-    say(wait_for(lambda: not lacks_topics(second)), "and it lacks nothing")
+        lock_topics(node, False)
+
+
+def move(nodes, name, node):
+    nodes[0].run("cluster", "reassign", f"{name}/0", "--replicas", str(node.id), "--daemon-dir", nodes[0].daemon_dir)
+    return wait_for(lambda: all(leader_of([each], name, 0) == node.id for each in nodes))
+
+
+def lacking(nodes, producer):
+    one, two, three = nodes
+    partition = ("t", 0)
+    with refusing(nodes, two):
+        create((one, three), partition[0], three)
+        producer.known[partition] = three.id
+        write(producer, partition, b"value")
+        say(move(nodes, STATE, two), "a broker that has refused a topic becomes the coordinator")
+        equal("it commits a transaction there", producer.end(True), 0)
+        equal("it knows that it lacks a topic", topics_of(two), "lacking")
+        equal("and does not complete the transaction", state_of(two, producer.name), "prepare-commit")
+    equal("once it has the topic, the record is read", read(three, partition, b"value"), [b"value"])
+
+
+def outdated(nodes, producer):
+    one, two, three = nodes
+    partition = ("again", 0)
+    create(nodes, partition[0], one)
+    with refusing(nodes, one):
+        create_again((three, two), partition[0], three)
+        producer.known[partition] = three.id
+        write(producer, partition, b"value")
+        say(move(nodes, STATE, one), "a broker that has refused to replace a topic leads the transactions' log")
+        equal("it knows that", topics_of(one), "outdated")
+        with contextlib.suppress(Unanswered):
+            say(False, f"it answers a commit with {producer.end(True, 3)}")
+    equal("once it has the new topic, it commits", producer.end(True), 0)
+    equal("and the record is read", read(three, partition, b"value"), [b"value"])
+
+
+def main(nodes):
+    producer = Producer(nodes, "id", 1)
+    equal("the producer has an epoch", producer.init(LONG_MS), 0)
+    say(whole(nodes, STATE) and move(nodes, STATE, nodes[0]), "the first broker is its coordinator")
+    lacking(nodes, producer)
+    outdated(nodes, producer)
 
 
 if __name__ == "__main__":

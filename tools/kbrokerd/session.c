@@ -207,8 +207,9 @@ static int learn(struct kbd_session *session)
 	session->told_index = 0;
 	session->told_epoch = false;
 	session->told_controller = NOT_TOLD;
-	session->told_lacking = NOT_TOLD;
+	session->told_topics = NOT_TOLD;
 	session->growing = false;
+	session->shrinking = false;
 	session->unsure = false;
 	session->all = true;
 	session->dirties = 0;
@@ -364,10 +365,12 @@ static void tell_complete(struct kbd_session *session)
 {
 	if (session->all || session->ops->busy(session->arg))
 		return;
-	if (!session->unsure && !session->dirties)
+	if (!session->unsure && !session->dirties) {
 		session->growing = false;
+		session->shrinking = false;
+	}
 	if (!session->growing)
-		kbd_tell_lacking(session, false);
+		kbd_tell_doubt(session);
 }
 
 /* ---- deleted topics ---- */
