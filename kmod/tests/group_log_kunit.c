@@ -461,7 +461,8 @@ static void kbr_gl_test_lacking(struct kunit *test)
 	rb_entry(rb_first(&group->offsets), struct kbr_group_entry, node)->topic->text[0] = 'u';
 	KUNIT_ASSERT_EQ(test, kbr_cluster_create(gt->broker, "a cluster's id!"), 0);
 	for (lacking = 1; lacking >= 0; lacking--) {
-		gt->broker->cluster->topics = lacking ? KBROKER_CLUSTER_TOPICS_LACKING : KBROKER_CLUSTER_TOPICS_COMPLETE;
+		gt->broker->cluster->topics = lacking ? KBROKER_CLUSTER_TOPICS_LACKING :
+							KBROKER_CLUSTER_TOPICS_COMPLETE;
 		kbr_group_lock(group);
 		KUNIT_EXPECT_EQ(test, kbr_group_expire_locked(group, gt->now), !lacking);
 		kbr_group_unlock(group);

@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # kernels: 6.1
-# allow: EXT4-fs|XFS|BTRFS|JBD2|I/O error|kbroker:
+# allow: EXT4-fs|XFS|BTRFS|JBD2|I/O error|kbroker:|WARNING: .* fs/btrfs/
 """What is acknowledged is on the disk, on each file system that is supported:
 no write returns without a flush of the device, each round of syncs has a flush
 of its own, and nothing is acknowledged once the file system has given up.
 """
+import contextlib
 import ctypes
 import fcntl
 import glob
@@ -23,6 +24,7 @@ WRITERS, WRITES = 4, 150
 PARTITIONS = 8
 FS_IOC_SHUTDOWN = 0x8004587D    # the same for ext4 and xfs
 NO_LOG_FLUSH = struct.pack("I", 2)
+MAPPED, MAPPED_MIB = "file_systems", 128
 libc = ctypes.CDLL(None, use_errno=True)
 
 
@@ -72,7 +74,33 @@ def late_is_synced():
     return all(line.endswith("\t0 B") for line in described if line.startswith("unsynced"))
 
 
-def check_shutdown(name, top):
+def shut_down(top):
+    root = os.open(top, os.O_RDONLY)
+    fcntl.ioctl(root, FS_IOC_SHUTDOWN, NO_LOG_FLUSH)
+    os.close(root)
+
+
+def map_disk(target, *arguments, create=False):
+    """Set what the device MAPPED consists of."""
+    table = f"0 {MAPPED_MIB << 11} {target} {' '.join(arguments)}"
+    if create:
+        return command("dmsetup", "create", MAPPED, "--table", table)
+    command("dmsetup", "suspend", "--nolockfs", MAPPED)
+    command("dmsetup", "load", MAPPED, "--table", table)
+    return command("dmsetup", "resume", MAPPED)
+
+
+def abort(top, loop):
+    """btrfs cannot be shut down. It gives up when a commit fails, though the disk works again afterwards."""
+    with open(f"{top}/change", "wb"):
+        pass
+    map_disk("error")
+    subprocess.run(("sync", "-f", top), check=False, stderr=subprocess.DEVNULL)
+    map_disk("linear", loop, "0")
+    t.say(os.statvfs(top).f_flag & os.ST_RDONLY, "btrfs: it has aborted")
+
+
+def check_shutdown(name, top, loop):
     """The data is on the disk, what points to it is not, and then the file system gives up."""
     paths = t.topic("late", PARTITIONS, "flush.policy=async", "flush.ms=3600000")
     fds = [os.open(path, os.O_WRONLY) for path in paths]
@@ -87,9 +115,10 @@ def check_shutdown(name, top):
         if libc.sync_file_range(fd, ctypes.c_int64(0), ctypes.c_int64(0), 7):
             raise OSError(ctypes.get_errno(), "sync_file_range")
         os.close(fd)
-    root = os.open(top, os.O_RDONLY)
-    fcntl.ioctl(root, FS_IOC_SHUTDOWN, NO_LOG_FLUSH)
-    os.close(root)
+    if name == "btrfs":
+        abort(top, loop)
+    else:
+        shut_down(top)
     results = [syncer.result() for syncer in [t.Thread(os.fsync, fd) for fd in fds]]
     t.equal(f"{name}: no fsync() succeeds after the file system has shut down", set(results), {"EIO"})
     for fd in fds:
@@ -103,7 +132,7 @@ def has_file_system(name):
         return name in known.read().split()
 
 
-def check_file_system(name, mebibytes, make, can_shut_down):
+def check_file_system(name, mebibytes, make):
     if not shutil.which(make[0]) or not has_file_system(name):
         t.say(True, f"{name} # SKIP {make[0]} or the file system's module is missing")
         return
@@ -111,24 +140,21 @@ def check_file_system(name, mebibytes, make, can_shut_down):
     os.makedirs(top)
     command("truncate", "-s", f"{mebibytes}M", image)
     command(*make, image)
-    command("mount", "-o", "loop", image, top)
-    try:
-        disk = os.path.basename(os.path.realpath(f"/sys/dev/block/{os.major(os.stat(top).st_dev)}:"
-                                                 f"{os.minor(os.stat(top).st_dev)}"))
-        if not os.path.exists(f"/sys/block/{disk}"):   # btrfs has a number of its own
-            disk = subprocess.run(("findmnt", "-no", "SOURCE", top), check=True, text=True,
-                                  stdout=subprocess.PIPE).stdout.strip().rpartition("/")[2]
+    with contextlib.ExitStack() as undo:
+        undo.callback(os.unlink, image)
+        device = loop = subprocess.check_output(("losetup", "--show", "-f", image), text=True).strip()
+        undo.callback(command, "losetup", "-d", loop)
+        if name == "btrfs":
+            map_disk("linear", loop, "0", create=True)
+            undo.callback(command, "dmsetup", "remove", "--retry", MAPPED)
+            device = f"/dev/mapper/{MAPPED}"
+        command("mount", device, top)
+        undo.callback(command, "umount", top)
         os.mkdir(f"{top}/dir")
         t.kbroker("broker", "start", "--dir", f"{top}/dir")
-        try:
-            check_flushes(name, disk)
-            if can_shut_down:
-                check_shutdown(name, top)
-        finally:
-            t.kbroker("broker", "stop")
-    finally:
-        command("umount", top)
-        os.unlink(image)
+        undo.callback(t.kbroker, "broker", "stop")
+        check_flushes(name, os.path.basename(loop))
+        check_shutdown(name, top, loop)
 
 
 def main():
@@ -138,10 +164,11 @@ def main():
             return
     t.kbroker("broker", "stop")
     shutil.rmtree(TOP, ignore_errors=True)
-    subprocess.run(("modprobe", "-q", "loop"), check=False, stderr=subprocess.DEVNULL)
-    check_file_system("ext4", 64, ("mkfs.ext4", "-q", "-F"), True)
-    check_file_system("xfs", 320, ("mkfs.xfs", "-q"), True)
-    check_file_system("btrfs", 128, ("mkfs.btrfs", "-q"), False)
+    subprocess.run(("modprobe", "-qa", "loop", "dm-mod"), check=False, stderr=subprocess.DEVNULL)
+    os.environ["DM_DISABLE_UDEV"] = "1"
+    check_file_system("ext4", 64, ("mkfs.ext4", "-q", "-F"))
+    check_file_system("xfs", 320, ("mkfs.xfs", "-q"))
+    check_file_system("btrfs", MAPPED_MIB, ("mkfs.btrfs", "-q"))
     shutil.rmtree(TOP)
 
 

@@ -188,6 +188,27 @@ small_disk()
 	at_end "umount $1"
 }
 
+# deleted_topics: their names, as a list of Python; after json_begin
+deleted_topics() { json '[t["topic"] for t in d]' kbroker topic list --deleted --json; }
+
+# fill_topic TOPIC COUNT: so many lines of 64 KiB, or fewer; how many there was room for
+fill_topic()
+{
+	python3 - "$1" "$2" <<'END'
+import errno, os, sys
+fd = os.open(f"/dev/kbroker/{sys.argv[1]}/0", os.O_WRONLY)
+n = 0
+try:
+    while n < int(sys.argv[2]):
+        os.write(fd, b"x" * 65000 + b"\n")
+        n += 1
+except OSError as error:
+    if error.errno != errno.ENOSPC:
+        raise
+print(n)
+END
+}
+
 # broker_start [OPTION]...: a broker over an empty directory, stopped at the end
 broker_start()
 {
