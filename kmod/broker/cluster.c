@@ -132,12 +132,12 @@ u8 kbr_cluster_tls(const struct kbr_broker *broker)
 	return cluster ? READ_ONCE(cluster->tls) : KBROKER_CLUSTER_TLS_OFF;
 }
 
-u8 kbr_cluster_topics(const struct kbr_broker *broker)
+bool kbr_cluster_lacks_topics(const struct kbr_broker *broker)
 {
 	struct kbr_cluster *cluster = kbr_cluster_of(broker);
 
-	/* pairs with the release in kbr_cluster_apply(): after COMPLETE, the topics are found */
-	return cluster ? smp_load_acquire(&cluster->topics) : KBROKER_CLUSTER_TOPICS_COMPLETE;
+	/* pairs with the release in kbr_cluster_apply(): after false, the topics are found */
+	return cluster && smp_load_acquire(&cluster->lacks_topics);
 }
 
 void kbr_cluster_rack(struct kbr_broker *broker, char rack[KBROKER_RACK_MAX + 1])
@@ -282,9 +282,9 @@ int kbr_cluster_apply(struct kbr_broker *broker, const struct kbr_cluster_change
 		strscpy(cluster->rack, change->rack, sizeof(cluster->rack));
 	if (change->level)
 		WRITE_ONCE(cluster->level, change->level);
-	if (change->has_topics)
-		/* pairs with the acquire in kbr_cluster_topics() */
-		smp_store_release(&cluster->topics, change->topics);
+	if (change->has_lacks_topics)
+		/* pairs with the acquire in kbr_cluster_lacks_topics() */
+		smp_store_release(&cluster->lacks_topics, change->lacks_topics);
 	/* Last: with it the broker may lead. */
 	if (change->epoch >= 0)
 		atomic64_set_release(&cluster->epoch, change->epoch);

@@ -100,8 +100,8 @@ struct kbr_cluster_info {
  * @level: that all nodes have agreed on, 0: not changed
  * @has_tls: @tls counts
  * @tls: KBROKER_CLUSTER_TLS_*
- * @has_topics: @topics counts
- * @topics: KBROKER_CLUSTER_TOPICS_*
+ * @has_lacks_topics: @lacks_topics counts
+ * @lacks_topics: see kbr_cluster_lacks_topics()
  */
 struct kbr_cluster_change {
 	bool has_id;
@@ -121,8 +121,8 @@ struct kbr_cluster_change {
 	u32 level;
 	bool has_tls;
 	u8 tls;
-	bool has_topics;
-	u8 topics;
+	bool has_lacks_topics;
+	bool lacks_topics;
 };
 
 /**
@@ -186,8 +186,8 @@ bool kbr_cluster_is_waiting(const struct kbr_broker *broker);
 u32 kbr_cluster_level(const struct kbr_broker *broker);
 /** kbr_cluster_tls() - are connections between brokers encrypted? KBROKER_CLUSTER_TLS_* */
 u8 kbr_cluster_tls(const struct kbr_broker *broker);
-/** kbr_cluster_topics() - KBROKER_CLUSTER_TOPICS_*: may its topics differ from the cluster's? Ask before a lookup */
-u8 kbr_cluster_topics(const struct kbr_broker *broker);
+/** kbr_cluster_lacks_topics() - may the cluster have partitions that it does not know? Ask before looking one up */
+bool kbr_cluster_lacks_topics(const struct kbr_broker *broker);
 /** kbr_cluster_id() - UUID of its cluster; false: standalone */
 bool kbr_cluster_id(const struct kbr_broker *broker, u8 id[16]);
 /** kbr_cluster_describe() - all of it; a standalone broker's too */

@@ -60,7 +60,7 @@ struct kbr_requests {
  * @requests: what is asked of the controller
  * @level: that all nodes have agreed on, 0 not told (READ_ONCE)
  * @tls: KBROKER_CLUSTER_TLS_* (READ_ONCE)
- * @topics: KBROKER_CLUSTER_TOPICS_* (acquire, release)
+ * @lacks_topics: see kbr_cluster_lacks_topics() (acquire, release)
  * @unheard_ms: monotonic time since which no daemon listens, 0 one does (READ_ONCE; upkeep's)
  */
 struct kbr_cluster {
@@ -81,7 +81,7 @@ struct kbr_cluster {
 	struct kbr_requests requests;
 	u32 level;
 	u8 tls;
-	u8 topics;
+	bool lacks_topics;
 	s64 unheard_ms;
 };
 

@@ -208,6 +208,16 @@ struct kbr_topic *kbr_topic_lookup(struct kbr_broker *broker, const char *name)
 }
 KBR_EXPORT_IF_KUNIT(kbr_topic_lookup);
 
+struct kbr_topic *kbr_topic_lookup_current(struct kbr_broker *broker, const char *name)
+{
+	struct kbr_topic *topic = kbr_topic_lookup(broker, name);
+
+	if (!topic || !READ_ONCE(topic->condemned))
+		return topic;
+	kbr_topic_put(topic);
+	return NULL;
+}
+
 static bool kbr_topic_names_similar(const char *a, const char *b)
 {
 	for (; *a && *b; a++, b++)

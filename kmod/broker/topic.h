@@ -58,6 +58,7 @@ struct kbr_handle_counts {
  * @gid: group
  * @mode: 0..0777: read = consume, write = produce
  * @internal: one of the broker's own, see kbr_topic_name_internal()
+ * @condemned: its cluster has deleted it, but this broker could not: its name may be another topic's (READ_ONCE)
  * @state: enum kbr_topic_state (READ_ONCE; changed under the broker's topics_sem)
  * @replication_factor: as created
  * @latency: how long this broker took, by Kafka's API keys: KBR_API_PRODUCE from the arrival of a
@@ -87,6 +88,7 @@ struct kbr_topic {
 	kgid_t gid;
 	umode_t mode;
 	bool internal;
+	bool condemned;
 	enum kbr_topic_state state;
 	u16 replication_factor;
 	struct kbr_latency *latency[KBR_TOPIC_LATENCIES];
@@ -167,6 +169,8 @@ bool kbr_topic_find_similar(struct kbr_broker *broker, const char *name, char *s
 
 /** kbr_topic_lookup() - active topic by name; a reference or NULL */
 struct kbr_topic *kbr_topic_lookup(struct kbr_broker *broker, const char *name);
+/** kbr_topic_lookup_current() - the same for a name that a client gives: not a condemned one */
+struct kbr_topic *kbr_topic_lookup_current(struct kbr_broker *broker, const char *name);
 /** kbr_topic_lookup_id() - active topic by UUID; a reference or NULL */
 struct kbr_topic *kbr_topic_lookup_id(struct kbr_broker *broker, const u8 id[16]);
 /** kbr_topic_next() - first active topic with a name after @after ("" or NULL: the first); a reference or NULL */

@@ -7,7 +7,6 @@
  * clients to the new one.
  */
 #include "broker/broker.h"
-#include "broker/cluster.h"
 #include "broker/partition.h"
 #include "broker/replica.h"
 #include "broker/topic.h"
@@ -69,9 +68,6 @@ static bool kbr_coord_take(struct kbr_coord *coord, u32 index, s32 epoch)
 	/* What the last leader has committed may be above what this one knows to be. */
 	if (READ_ONCE(part->state) != KBR_PARTITION_LEADER ||
 	    kbr_partition_hw(part) < kbr_replica_epoch_start(part))
-		return false;
-	/* Its records may name a topic that this broker would mistake for the one before it. */
-	if (kbr_cluster_topics(coord->broker) == KBROKER_CLUSTER_TOPICS_OUTDATED)
 		return false;
 	if (kbr_coord_load_one(coord, index) || kbr_coord_leads(part) != epoch)
 		return false;

@@ -252,7 +252,7 @@ static int kbr_group_end_kept(struct kbr_group_ending *ending, const struct kbr_
 static int kbr_group_end_one(struct kbr_group_ending *ending, const struct kbr_group_entry *entry)
 {
 	struct kbr_group *group = ending->group;
-	bool lacks_topics = kbr_cluster_topics(group->groups->broker) != KBROKER_CLUSTER_TOPICS_COMPLETE;
+	bool lacks_topics = kbr_cluster_lacks_topics(group->groups->broker);
 	int err = kbr_group_entry_check_topic(group, entry);
 
 	/* An earlier coordinator may have known a topic that this broker could not create. */

@@ -225,11 +225,18 @@ void kbr_group_entry_tell(const struct kbr_group_entry *entry, struct kbr_group_
 int kbr_group_entry_check_topic(struct kbr_group *group, const struct kbr_group_entry *entry)
 {
 	struct kbr_topic *topic = kbr_topic_lookup(group->groups->broker, entry->topic->text);
-	int err = topic ? 0 : -ENOENT;
+	bool other;
+	int err;
 
-	if (topic && memchr_inv(entry->topic_id, 0, sizeof(entry->topic_id)) &&
-	    memcmp(entry->topic_id, topic->id, sizeof(entry->topic_id)))
-		err = -ESTALE;
+	if (!topic)
+		return -ENOENT;
+	other = memchr_inv(entry->topic_id, 0, sizeof(entry->topic_id)) &&
+		memcmp(entry->topic_id, topic->id, sizeof(entry->topic_id));
+	/* Then it is the other way round: another id is that of a topic which this broker lacks. */
+	if (READ_ONCE(topic->condemned))
+		err = other ? -ENOENT : -ESTALE;
+	else
+		err = other ? -ESTALE : 0;
 	kbr_topic_put(topic);
 	return err;
 }
@@ -445,7 +452,7 @@ static s16 kbr_group_check_offset(struct kbr_broker *broker, struct kbr_group_of
 		return KBR_KAFKA_OFFSET_METADATA_TOO_LARGE;
 	if (kbr_str_copy(&offset->topic, name, sizeof(name)))
 		return KBR_KAFKA_UNKNOWN_TOPIC;
-	topic = kbr_topic_lookup(broker, name);
+	topic = kbr_topic_lookup_current(broker, name);
 	if (!topic || offset->partition < 0 ||
 	    (u32)offset->partition >= kbr_topic_partitions(topic) ||
 	    !kbr_group_offset_claim(offset, topic))

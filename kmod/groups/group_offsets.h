@@ -119,7 +119,7 @@ struct kbr_group_entry *kbr_group_entry_walk(struct kbr_group *group,
 /** kbr_group_entry_is_kept() - of a topic that was deleted */
 bool kbr_group_entry_is_kept(const struct kbr_group_entry *entry);
 void kbr_group_entry_tell(const struct kbr_group_entry *entry, struct kbr_group_offset *to);
-/** kbr_group_entry_check_topic() - 0; -ENOENT it was deleted; -ESTALE and another one has its name */
+/** kbr_group_entry_check_topic() - 0; -ENOENT its topic is unknown; -ESTALE deleted, and the name may be reused */
 int kbr_group_entry_check_topic(struct kbr_group *group, const struct kbr_group_entry *entry);
 /** kbr_group_entry_bury() - add its tombstone to @entries; false on -ENOMEM */
 bool kbr_group_entry_bury(struct kbr_group *group, struct list_head *entries,

@@ -48,6 +48,8 @@ static int kbr_replica_set_one(struct kbr_broker *broker, const struct kbr_repli
 		return kbr_refuse(why, -ENOENT, 0, "topic %s with the given id does not exist",
 				  item->topic);
 	}
+	/* The controller names it, so it was brought back. */
+	WRITE_ONCE(topic->condemned, false);
 	part = kbr_topic_partition(topic, item->partition);
 	if (!part)
 		err = kbr_refuse(why, -ENOENT, 0, "topic %s has no partition %u", item->topic,

@@ -719,6 +719,7 @@ static int kbr_topic_delete_run(struct kbr_task *task)
 	keeps = kept;
 	err = kbr_metadata_del_topic(broker, topic->name, topic->id);
 	if (err) {
+		WRITE_ONCE(topic->condemned, todo->decided && kbr_cluster_is_member(broker));
 		/* After a failed sync it may turn out to be recorded: the next start knows then. */
 		if (err == -ENOSPC)
 			kbr_trash_cancel(broker, kept);
@@ -767,11 +768,25 @@ int kbr_topic_check_own(const char *name, struct kbr_refusal *why)
 	return 0;
 }
 
+static int kbr_topic_queue_delete(struct kbr_broker *broker, const char *name, const u8 *id,
+				  bool now, u32 *op_id, struct kbr_refusal *why)
+{
+	struct kbr_topic_task *todo = kbr_topic_task_alloc(name, id, kbr_topic_delete_run);
+	int err;
+
+	if (!todo)
+		return -ENOMEM;
+	todo->now = now;
+	err = kbr_broker_queue(broker, &todo->task, KBR_OP_TOPIC_DELETE, name, op_id, why);
+	if (err)
+		kbr_topic_task_free(&todo->task);
+	return err;
+}
+
 static int kbr_topic_begin_delete(struct kbr_broker *broker, const char *name, const u8 *id,
 				  bool now, u32 *op_id, struct kbr_refusal *why)
 {
 	bool decided = id && kbr_cluster_is_member(broker);
-	struct kbr_topic_task *todo;
 	struct kbr_topic *topic;
 	int err;
 
@@ -784,16 +799,10 @@ static int kbr_topic_begin_delete(struct kbr_broker *broker, const char *name, c
 		kbr_topic_put(topic);
 		return err;
 	}
+	err = err ?: kbr_topic_queue_delete(broker, name, id, now, op_id, why);
+	if (err && decided)
+		WRITE_ONCE(topic->condemned, true);
 	kbr_topic_put(topic);
-	if (err)
-		return err;
-	todo = kbr_topic_task_alloc(name, id, kbr_topic_delete_run);
-	if (!todo)
-		return -ENOMEM;
-	todo->now = now;
-	err = kbr_broker_queue(broker, &todo->task, KBR_OP_TOPIC_DELETE, name, op_id, why);
-	if (err)
-		kbr_topic_task_free(&todo->task);
 	return err;
 }
 

@@ -461,12 +461,29 @@ static void kbr_gl_test_lacking(struct kunit *test)
 	rb_entry(rb_first(&group->offsets), struct kbr_group_entry, node)->topic->text[0] = 'u';
 	KUNIT_ASSERT_EQ(test, kbr_cluster_create(gt->broker, "a cluster's id!"), 0);
 	for (lacking = 1; lacking >= 0; lacking--) {
-		gt->broker->cluster->topics = lacking ? KBROKER_CLUSTER_TOPICS_LACKING :
-							KBROKER_CLUSTER_TOPICS_COMPLETE;
+		gt->broker->cluster->lacks_topics = lacking;
 		kbr_group_lock(group);
 		KUNIT_EXPECT_EQ(test, kbr_group_expire_locked(group, gt->now), !lacking);
 		kbr_group_unlock(group);
 	}
+	kbr_gt_end(gt);
+}
+
+/* The cluster has deleted a topic that the broker could not delete. A client means the next one of that name. */
+static void kbr_gl_test_condemned(struct kunit *test)
+{
+	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
+	struct kbr_topic *topic = kbr_topic_lookup(gt->broker, "t");
+
+	KUNIT_ASSERT_EQ(test, kbr_gt_commit(gt, NULL, "t", 0, 10), 0);
+	topic->condemned = true;
+	KUNIT_EXPECT_EQ(test, kbr_gl_committed(gt, "t"), -1);
+	KUNIT_EXPECT_EQ(test, kbr_gt_commit(gt, NULL, "t", 0, 1), KBR_KAFKA_UNKNOWN_TOPIC);
+	/* An earlier coordinator has stored one for the next topic. */
+	topic->id[0] ^= 1;
+	KUNIT_EXPECT_EQ(test, kbr_gl_committed(gt, "t"), 10);
+	topic->id[0] ^= 1;
+	kbr_topic_put(topic);
 	kbr_gt_end(gt);
 }
 
@@ -669,6 +686,7 @@ static struct kunit_case kbr_gl_cases[] = {
 	KUNIT_CASE(kbr_gl_test_other_topic),
 	KUNIT_CASE(kbr_gl_test_undelete),
 	KUNIT_CASE(kbr_gl_test_lacking),
+	KUNIT_CASE(kbr_gl_test_condemned),
 	KUNIT_CASE(kbr_gl_test_rewrite_stop),
 	KUNIT_CASE(kbr_gl_test_rewrite_crash),
 	KUNIT_CASE(kbr_gl_test_short_load),

@@ -107,7 +107,7 @@ static int kbr_txn_mark_write(struct kbr_txn *txn, u32 i, const struct kbr_txn_m
 {
 	const struct kbr_txn_item *item = &txn->now.set->items[i];
 	struct kbr_broker *broker = txn->txns->broker;
-	bool lacks_topics = kbr_cluster_topics(broker) != KBROKER_CLUSTER_TOPICS_COMPLETE;
+	bool lacks_topics = kbr_cluster_lacks_topics(broker);
 	struct kbr_txn_mark *mark = &txn->marks[i];
 	struct kbr_produce p = { .defer_sync = true };
 	struct kbr_partition *part;
@@ -119,7 +119,7 @@ static int kbr_txn_mark_write(struct kbr_txn *txn, u32 i, const struct kbr_txn_m
 	/* Only a deleted topic needs no marker. A stop takes the topics away, too. */
 	if (!part && READ_ONCE(broker->dead))
 		err = -ENODEV;
-	else if (!part && lacks_topics)
+	else if (lacks_topics && (!part || READ_ONCE(topic->condemned)))
 		err = -EAGAIN;
 	else
 		err = part ? kbr_partition_end_txn(part, marker, &p) : 0;

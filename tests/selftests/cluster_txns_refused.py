@@ -10,11 +10,13 @@ import glob
 import json
 import subprocess
 
-from cluster_nodes import Node, leader_of, run, whole
+from cluster_nodes import PORT, Node, leader_of, run, whole
 from cluster_txns_late import LONG_MS, STATE, create, create_again, read, write
-from device_lib import equal, say, wait_for
-from txn_client import Producer, Unanswered
+from device_lib import batch, equal, say, wait_for
+from listener_client import Connection
+from txn_client import Producer
 
+UNKNOWN_TOPIC = 3
 Node.configs = ("transaction.state.log.num.partitions=1",)
 
 
@@ -22,8 +24,8 @@ def lock_topics(node, locked):
     subprocess.run(("chattr", "+i" if locked else "-i", *glob.glob(f"{node.dir}/__cluster_metadata-0/*.log")), check=True)
 
 
-def topics_of(node):
-    return json.loads(node.run("cluster", "show", "--json"))["topics"]
+def lacks_topics(node):
+    return json.loads(node.run("cluster", "show", "--json"))["lacks_topics"]
 
 
 def state_of(node, name):
@@ -32,7 +34,7 @@ def state_of(node, name):
 
 @contextlib.contextmanager
 def refusing(nodes, node):
-    say(wait_for(lambda: all(topics_of(each) == "complete" for each in nodes)), "all brokers have all topics")
+    say(wait_for(lambda: not any(lacks_topics(each) for each in nodes)), "all brokers have all topics")
     lock_topics(node, True)
     try:
         yield
@@ -54,7 +56,7 @@ def lacking(nodes, producer):
         write(producer, partition, b"value")
         say(move(nodes, STATE, two), "a broker that has refused a topic becomes the coordinator")
         equal("it commits a transaction there", producer.end(True), 0)
-        equal("it knows that it lacks a topic", topics_of(two), "lacking")
+        say(lacks_topics(two), "it knows that it lacks a topic")
         equal("and does not complete the transaction", state_of(two, producer.name), "prepare-commit")
     equal("once it has the topic, the record is read", read(three, partition, b"value"), [b"value"])
 
@@ -67,12 +69,12 @@ def outdated(nodes, producer):
         create_again((three, two), partition[0], three)
         producer.known[partition] = three.id
         write(producer, partition, b"value")
-        say(move(nodes, STATE, one), "a broker that has refused to replace a topic leads the transactions' log")
-        equal("it knows that", topics_of(one), "outdated")
-        with contextlib.suppress(Unanswered):
-            say(False, f"it answers a commit with {producer.end(True, 3)}")
-    equal("once it has the new topic, it commits", producer.end(True), 0)
-    equal("and the record is read", read(three, partition, b"value"), [b"value"])
+        say(move(nodes, STATE, one), "a broker that has refused to replace a topic becomes the coordinator")
+        equal("it acknowledges no record for the old topic", Connection((one.address, PORT)).produce(*partition, batch())[0],
+              UNKNOWN_TOPIC)
+        equal("it commits a transaction in the new one", producer.end(True), 0)
+        equal("and does not complete it", state_of(one, producer.name), "prepare-commit")
+    equal("once it has the new topic, the record is read", read(three, partition, b"value"), [b"value"])
 
 
 def main(nodes):

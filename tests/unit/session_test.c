@@ -258,7 +258,7 @@ static int kernel_tell(void *arg, enum kbd_tell what, const struct kbd_buf *buf)
 			node.fenced = kbd_u8(&attr);
 		if (what == KBD_TELL_CLUSTER && attr.type == KBROKER_A_CLUSTER_AGREED_LEVEL)
 			node.level = kbd_u32(&attr);
-		if (what == KBD_TELL_CLUSTER && attr.type == KBROKER_A_CLUSTER_TOPICS) {
+		if (what == KBD_TELL_CLUSTER && attr.type == KBROKER_A_CLUSTER_LACKS_TOPICS) {
 			expect(node.kernel.level >= 2);
 			node.lacks = kbd_u8(&attr);
 		}

@@ -48,7 +48,7 @@ static void show_text(const struct kb_nl_msg *msg)
 		 kb_attr_s64(msg->attrs[KBROKER_A_CLUSTER_PREVIOUS_EPOCH]));
 	kb_field("daemon", "%s", kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_DAEMON]) ? "yes" : "no");
 	kb_field("disk full", "%s", kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_DISK_FULL]) ? "yes" : "no");
-	if (kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_TOPICS]))
+	if (kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_LACKS_TOPICS]))
 		kb_field("topics", "some may be missing; the daemon's log says why");
 	kb_field("TLS", "%s", kb_node_tls_mode(kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_TLS])));
 	kb_field("controller", "%" PRId32, kb_attr_s32(msg->attrs[KBROKER_A_CLUSTER_CONTROLLER]));

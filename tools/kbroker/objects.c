@@ -43,8 +43,6 @@ static const char *const transaction_states[] = {
 
 static const char *const cluster_states[] = { "standalone", "waiting", "active", "fenced" };
 
-static const char *const cluster_topics[] = { "complete", "lacking", "outdated" };
-
 static const char *const tls_modes[] = KBD_TLS_MODES;
 
 static const char *const request_kinds[] = {
@@ -346,7 +344,7 @@ const struct kb_attr_def kb_cluster_attrs[] = {
 	{ KBROKER_A_CLUSTER_CLEAN, KB_ATTR_U8, "clean" },
 	{ KBROKER_A_CLUSTER_PREVIOUS_EPOCH, KB_ATTR_S64, "previous_epoch" },
 	{ KBROKER_A_CLUSTER_STORED_EPOCH, KB_ATTR_S64, "stored_epoch" },
-	{ KBROKER_A_CLUSTER_TOPICS, KB_ATTR_WORD, "topics", WORDS(cluster_topics) },
+	{ KBROKER_A_CLUSTER_LACKS_TOPICS, KB_ATTR_U8, "lacks_topics" },
 	{ KBROKER_A_CLUSTER_INCARNATION, KB_ATTR_UUID, "incarnation" },
 	{ KBROKER_A_CLUSTER_CONTROLLER, KB_ATTR_S32, "controller" },
 	{ KBROKER_A_CLUSTER_METADATA_OFFSET, KB_ATTR_U64, "metadata_offset" },

@@ -207,9 +207,8 @@ static int learn(struct kbd_session *session)
 	session->told_index = 0;
 	session->told_epoch = false;
 	session->told_controller = NOT_TOLD;
-	session->told_topics = NOT_TOLD;
+	session->told_lacking = NOT_TOLD;
 	session->growing = false;
-	session->shrinking = false;
 	session->unsure = false;
 	session->all = true;
 	session->dirties = 0;
@@ -346,10 +345,12 @@ static void tell_all(struct kbd_session *session)
 		return;
 	if (session->ops->busy(session->arg))
 		return;
-	if (!session->unsure)
+	if (!session->unsure) {
 		session->refusing_ms = 0;
-	else if (!tell_refusing(session, resend))
+		session->growing = false;
+	} else if (!tell_refusing(session, resend)) {
 		return;
+	}
 	session->resent = resend;
 	/* Before it serves anything, the broker has to know whom. */
 	if (kbd_tell_peers(session, state) || kbd_tell_defaults(session, state) || kbd_tell_entries(session, state) ||
@@ -358,19 +359,16 @@ static void tell_all(struct kbd_session *session)
 	session->all = false;
 	session->dirties = 0;
 	session->told_index = state->index;
+	if (!session->growing)
+		kbd_tell_lacking(session, false);
 }
 
-/* The kernel has all topics once it has accepted a round of updates, or if it needed none of them. */
+/* The kernel has accepted the last round of updates, and so has all topics. */
 static void tell_complete(struct kbd_session *session)
 {
-	if (session->all || session->ops->busy(session->arg))
-		return;
-	if (!session->unsure && !session->dirties) {
-		session->growing = false;
-		session->shrinking = false;
-	}
-	if (!session->growing)
-		kbd_tell_doubt(session);
+	if (session->growing && !session->all && !session->dirties && !session->unsure &&
+	    !session->ops->busy(session->arg))
+		session->growing = kbd_tell_lacking(session, false);
 }
 
 /* ---- deleted topics ---- */

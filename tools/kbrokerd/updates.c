@@ -110,22 +110,20 @@ int kbd_tell_cluster(struct kbd_session *session, const struct kbd_state *state)
 	return err;
 }
 
-int kbd_tell_doubt(struct kbd_session *session)
+int kbd_tell_lacking(struct kbd_session *session, bool lacking)
 {
-	int topics = !session->growing ? KBROKER_CLUSTER_TOPICS_COMPLETE :
-		     session->shrinking ? KBROKER_CLUSTER_TOPICS_OUTDATED : KBROKER_CLUSTER_TOPICS_LACKING;
 	struct kbd_buf buf = { 0 };
 	int err;
 
 	/* older modules do not know this attribute */
-	if (session->kernel.level < 2 || session->told_topics == topics)
+	if (session->kernel.level < 2 || session->told_lacking == lacking)
 		return 0;
 	kbd_begin(&buf, KBD_ANSWER);
-	kbd_put_u8(&buf, KBROKER_A_CLUSTER_TOPICS, topics);
+	kbd_put_u8(&buf, KBROKER_A_CLUSTER_LACKS_TOPICS, lacking);
 	kbd_put(&buf, KBROKER_A_CLUSTER_INCARNATION, session->kernel.incarnation, KBD_UUID_SIZE);
 	err = kbd_tell(session, KBD_TELL_CLUSTER, &buf);
 	if (!err)
-		session->told_topics = topics;
+		session->told_lacking = lacking;
 	return err;
 }
 
@@ -357,10 +355,10 @@ static int tell_topic(struct kbd_session *session, const struct kbd_topic *topic
 	bool apart = session->refusing_ms;
 	int err = 0;
 
-	/* If the kernel refuses these, it still gets what follows, and may become a coordinator. */
+	/* If the kernel refuses these, it still gets what follows, and may begin to coordinate transactions. */
 	if (!told || topic->partitions > told->partitions) {
 		session->growing = true;
-		err = kbd_tell_doubt(session);
+		err = kbd_tell_lacking(session, true);
 	}
 	if (!err && (!apart || !told || !same_vital(topic, told)))
 		err = tell_vital(session, topic, told, !apart);
@@ -397,7 +395,6 @@ static int tell_if_gone(struct kbd_session *session, const struct kbd_state *sta
 	deleted = kbd_deleted_find(state, told->name, id);
 	if (deleted && deleted->purge && session->kernel.level >= 1)
 		kbd_put(&buf, KBROKER_A_TOPIC_NOW, NULL, 0);
-	session->shrinking = true;
 	err = kbd_tell(session, KBD_TELL_TOPIC_GONE, &buf);
 	if (!err)
 		kbd_state_del_topic(session->told, told);

@@ -106,9 +106,8 @@ struct found_report {
  * @led_ms: when there was a controller last
  * @heard_ms: when it last answered something without an error
  * @told_level: the cluster's level that the kernel was told, 0 none
- * @told_topics: KBROKER_CLUSTER_TOPICS_*, as the kernel was told, or NOT_TOLD
+ * @told_lacking: whether the kernel was told that it lacks topics, or NOT_TOLD
  * @growing: it was sent new topics or partitions, and may not have accepted them
- * @shrinking: likewise deletions of topics
  * @too_old: the kernel's module does not support the cluster's level, which was logged
  * @all: compare all topics and partitions, not only those in @dirty
  * @dirties: number of changes in @dirty
@@ -154,9 +153,8 @@ struct kbd_session {
 	u64 led_ms;
 	u64 heard_ms;
 	u32 told_level;
-	int told_topics;
+	int told_lacking;
 	bool growing;
-	bool shrinking;
 	bool too_old;
 	bool all;
 	unsigned int dirties;
@@ -194,7 +192,7 @@ int kbd_tell_defaults(struct kbd_session *session, const struct kbd_state *state
 int kbd_tell_entries(struct kbd_session *session, const struct kbd_state *state);
 int kbd_tell_topics(struct kbd_session *session, const struct kbd_state *state);
 int kbd_tell_replicas(struct kbd_session *session, const struct kbd_state *state);
-/** kbd_tell_doubt() - tell the kernel how its topics may differ, if that has changed; 0, or as kbd_tell() */
-int kbd_tell_doubt(struct kbd_session *session);
+/** kbd_tell_lacking() - tell the kernel if it has changed whether it may lack topics; 0, or as kbd_tell() */
+int kbd_tell_lacking(struct kbd_session *session, bool lacking);
 
 #endif /* _KBROKERD_UPDATES_H */

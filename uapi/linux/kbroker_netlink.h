@@ -344,20 +344,6 @@ enum kbroker_cluster_tls {
 };
 
 /**
- * enum kbroker_cluster_topics - how the topics that a broker knows may differ
- *   from those of its cluster
- * @KBROKER_CLUSTER_TOPICS_COMPLETE: a topic that it does not know was deleted
- * @KBROKER_CLUSTER_TOPICS_LACKING: it may lack topics or partitions
- * @KBROKER_CLUSTER_TOPICS_OUTDATED: it may also have a deleted topic in place
- *   of a new one of the same name
- */
-enum kbroker_cluster_topics {
-	KBROKER_CLUSTER_TOPICS_COMPLETE,
-	KBROKER_CLUSTER_TOPICS_LACKING,
-	KBROKER_CLUSTER_TOPICS_OUTDATED,
-};
-
-/**
  * enum kbroker_listener_state - state of a listener
  * @KBROKER_LISTENER_STATE_OPEN: accepts clients
  * @KBROKER_LISTENER_STATE_WAITING: the TLS daemon is not running, or has not
@@ -805,7 +791,7 @@ enum {
 	KBROKER_A_CLUSTER_ENTRIES,
 	KBROKER_A_CLUSTER_TLS,
 	KBROKER_A_CLUSTER_STORED_EPOCH,
-	KBROKER_A_CLUSTER_TOPICS,
+	KBROKER_A_CLUSTER_LACKS_TOPICS,
 
 	__KBROKER_A_CLUSTER_MAX,
 	KBROKER_A_CLUSTER_MAX = (__KBROKER_A_CLUSTER_MAX - 1)

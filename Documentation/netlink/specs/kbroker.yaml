@@ -571,21 +571,6 @@ definitions:
         doc: it uses and serves only encrypted connections that its daemon has made
   -
     type: enum
-    name: cluster-topics
-    doc: how the topics that a broker knows may differ from those of its cluster
-    value-start: 0
-    entries:
-      -
-        name: complete
-        doc: a topic that it does not know was deleted
-      -
-        name: lacking
-        doc: it may lack topics or partitions
-      -
-        name: outdated
-        doc: it may also have a deleted topic in place of a new one of the same name
-  -
-    type: enum
     name: listener-state
     doc: state of a listener
     value-start: 0
@@ -2282,13 +2267,15 @@ attribute-sets:
           Last broker epoch in which the broker was told of a partition, or -1.
           Unlike previous-epoch, it is also known after a crash. Not in events.
       -
-        name: topics
+        name: lacks-topics
         type: u8
-        enum: cluster-topics
+        checks:
+          max: 1
         doc: |
-          How the broker's topics may differ from the cluster's; complete after each
-          start. The daemon sets it before it sends new topics or partitions, and sets
-          it back when the kernel has accepted them. Not in events.
+          1 while the cluster may have topics or partitions that the broker does not
+          know; 0 after each start. The daemon sets it before it sends new ones, and
+          clears it when the kernel has accepted them. Meanwhile a coordinator of
+          transactions does not take an unknown topic for a deleted one. Not in events.
   -
     name: link
     doc: An encrypted connection to another broker that the daemon is asked for.
@@ -4055,7 +4042,7 @@ operations:
             - entries
             - stored-epoch
             - tls
-            - topics
+            - lacks-topics
       dump:
         pre: kbroker-nl-dump-start
         post: kbroker-nl-dump-done
@@ -4083,7 +4070,7 @@ operations:
             - rack
             - agreed-level
             - tls
-            - topics
+            - lacks-topics
         reply:
           attributes: [ broker, state, op-id ]
     -
