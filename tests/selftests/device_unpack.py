@@ -14,6 +14,7 @@ from listener_client import Connection, listen
 LARGE = batch((), records=gzip_(batch_records((bytes(8 << 20),))), count=1, attributes=1)
 # More than the kernel's own threads expand at a time
 WRITERS = 12
+HIGH = 2 << 20
 
 
 def put(path, text):
@@ -51,8 +52,8 @@ def killed():
 
 
 def is_throttled(cgroup):
-    with open(f"{cgroup}/memory.events", encoding="ascii") as events:
-        return int(dict(line.split() for line in events)["high"]) > 0
+    with open(f"{cgroup}/memory.current", encoding="ascii") as current:
+        return int(current.read()) > HIGH
 
 
 def throttled(top):
@@ -63,7 +64,7 @@ def throttled(top):
     try:
         for cgroup in cgroups:
             os.mkdir(cgroup)
-            put(f"{cgroup}/memory.high", "1M")
+            put(f"{cgroup}/memory.high", str(HIGH))
             pids.append(writer(node, LARGE, cgroup))
         say(wait_for(lambda: all(is_throttled(cgroup) for cgroup in cgroups), 20),
             f"{WRITERS} writers are throttled for the memory to expand their batches")
