@@ -208,10 +208,8 @@ struct kbr_topic *kbr_topic_lookup(struct kbr_broker *broker, const char *name)
 }
 KBR_EXPORT_IF_KUNIT(kbr_topic_lookup);
 
-struct kbr_topic *kbr_topic_lookup_current(struct kbr_broker *broker, const char *name)
+struct kbr_topic *kbr_topic_unless_condemned(struct kbr_topic *topic)
 {
-	struct kbr_topic *topic = kbr_topic_lookup(broker, name);
-
 	if (!topic || !READ_ONCE(topic->condemned))
 		return topic;
 	kbr_topic_put(topic);

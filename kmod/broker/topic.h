@@ -169,10 +169,10 @@ bool kbr_topic_find_similar(struct kbr_broker *broker, const char *name, char *s
 
 /** kbr_topic_lookup() - active topic by name; a reference or NULL */
 struct kbr_topic *kbr_topic_lookup(struct kbr_broker *broker, const char *name);
-/** kbr_topic_lookup_current() - the same for a name that a client gives: not a condemned one */
-struct kbr_topic *kbr_topic_lookup_current(struct kbr_broker *broker, const char *name);
 /** kbr_topic_lookup_id() - active topic by UUID; a reference or NULL */
 struct kbr_topic *kbr_topic_lookup_id(struct kbr_broker *broker, const u8 id[16]);
+/** kbr_topic_unless_condemned() - what was looked up for a client; NULL, and the reference is put, if it is condemned */
+struct kbr_topic *kbr_topic_unless_condemned(struct kbr_topic *topic);
 /** kbr_topic_next() - first active topic with a name after @after ("" or NULL: the first); a reference or NULL */
 struct kbr_topic *kbr_topic_next(struct kbr_broker *broker, const char *after);
 /** kbr_topic_walk_next() - @topic's successor; drops @topic, whose references the walk holds one at a time */

@@ -51,13 +51,16 @@ s16 kbr_coord_check_here(struct kbr_coord *coord, u32 index)
 
 bool kbr_coord_is_taking_over(struct kbr_coord *coord)
 {
+	struct kbr_topic *topic = kbr_coord_get_topic(coord);
+	bool some = false;
 	u32 i;
 
-	/* One that cannot be read stays COMING, and must not hide the others for ever. */
-	for (i = 0; i < coord->partitions; i++)
-		if (READ_ONCE(coord->parts[i].where) == KBR_COORD_COMING && !READ_ONCE(coord->parts[i].err))
-			return true;
-	return false;
+	/* One that cannot be read, or has too few replicas, stays COMING. It must not hide the others. */
+	for (i = 0; topic && !some && i < coord->partitions; i++)
+		some = READ_ONCE(coord->parts[i].where) == KBR_COORD_COMING && !READ_ONCE(coord->parts[i].err) &&
+		       kbr_replica_can_commit(kbr_topic_partition(topic, i));
+	kbr_topic_put(topic);
+	return some;
 }
 
 /* Load partition @index, which this broker leads in @epoch; false: look again later. */

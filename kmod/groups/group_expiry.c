@@ -64,7 +64,7 @@ struct kbr_group_entry *kbr_group_kept_locked(struct kbr_group *group, const str
 
 	if (RB_EMPTY_ROOT(&group->kept) || kbr_str_copy(topic, name, sizeof(name)))
 		return NULL;
-	there = kbr_topic_lookup(group->groups->broker, name);
+	there = kbr_topic_unless_condemned(kbr_topic_lookup(group->groups->broker, name));
 	if (!there)
 		return NULL;
 	key = kbr_group_kept_name(there->id, kept);
@@ -76,7 +76,7 @@ struct kbr_group_entry *kbr_group_kept_locked(struct kbr_group *group, const str
 static struct kbr_topic *kbr_group_entry_back(struct kbr_group *group,
 					      const struct kbr_group_entry *entry)
 {
-	return kbr_topic_lookup_id(group->groups->broker, entry->topic_id);
+	return kbr_topic_unless_condemned(kbr_topic_lookup_id(group->groups->broker, entry->topic_id));
 }
 
 bool kbr_group_any_back_locked(struct kbr_group *group)

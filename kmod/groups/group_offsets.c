@@ -452,7 +452,7 @@ static s16 kbr_group_check_offset(struct kbr_broker *broker, struct kbr_group_of
 		return KBR_KAFKA_OFFSET_METADATA_TOO_LARGE;
 	if (kbr_str_copy(&offset->topic, name, sizeof(name)))
 		return KBR_KAFKA_UNKNOWN_TOPIC;
-	topic = kbr_topic_lookup_current(broker, name);
+	topic = kbr_topic_unless_condemned(kbr_topic_lookup(broker, name));
 	if (!topic || offset->partition < 0 ||
 	    (u32)offset->partition >= kbr_topic_partitions(topic) ||
 	    !kbr_group_offset_claim(offset, topic))

@@ -750,7 +750,8 @@ static struct kbr_topic *kbr_fetch_lookup(struct kbr_request *req, const struct 
 {
 	struct kbr_broker *broker = kbr_request_broker(req);
 
-	return fp->by_id ? kbr_topic_lookup_id(broker, fp->id) : kbr_topic_lookup(broker, fp->name);
+	return kbr_topic_unless_condemned(fp->by_id ? kbr_topic_lookup_id(broker, fp->id) :
+						      kbr_topic_lookup(broker, fp->name));
 }
 
 /* The topics of those names, whatever was known of them before. */
@@ -760,7 +761,7 @@ static void kbr_fetch_find_topics(struct kbr_request *req)
 	struct kbr_fetch_part *fp, *last = NULL;
 
 	list_for_each_entry(fp, &state->parts->due, due) {
-		if (!fp->topic || kbr_topic_gone(fp->topic)) {
+		if (!fp->topic || kbr_topic_gone(fp->topic) || READ_ONCE(fp->topic->condemned)) {
 			kbr_watch_del(&fp->watched);
 			kbr_topic_put(fp->topic);
 			fp->part = NULL;

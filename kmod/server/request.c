@@ -38,7 +38,7 @@ struct kbr_topic *kbr_request_topic(struct kbr_request *req, const struct kbr_st
 	*err = -ENOENT;
 	if (kbr_str_copy(name, text, sizeof(text)))
 		return NULL;
-	topic = kbr_topic_lookup_current(kbr_request_broker(req), text);
+	topic = kbr_topic_unless_condemned(kbr_topic_lookup(kbr_request_broker(req), text));
 	if (topic)
 		return kbr_request_check_topic(req, topic, what, err);
 	client = kbr_request_client(req);
@@ -76,7 +76,7 @@ struct kbr_topic *kbr_request_topic_by_key(struct kbr_request *req,
 
 	if (!key->by_id)
 		return kbr_request_topic(req, &key->name, what, err);
-	topic = kbr_topic_lookup_id(kbr_request_broker(req), key->id);
+	topic = kbr_topic_unless_condemned(kbr_topic_lookup_id(kbr_request_broker(req), key->id));
 	if (topic)
 		return kbr_request_check_topic(req, topic, what, err);
 	*err = -EIDRM;

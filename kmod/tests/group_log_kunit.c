@@ -483,6 +483,12 @@ static void kbr_gl_test_condemned(struct kunit *test)
 	topic->id[0] ^= 1;
 	KUNIT_EXPECT_EQ(test, kbr_gl_committed(gt, "t"), 10);
 	topic->id[0] ^= 1;
+	/* It has not come back either, once its offset is kept under another name. */
+	kbr_group_lock(gt->group);
+	KUNIT_EXPECT_TRUE(test, kbr_group_expire_locked(gt->group, gt->now));
+	kbr_group_unlock(gt->group);
+	KUNIT_EXPECT_TRUE(test, kbr_gt_until((kbr_gl_committed(gt, "t"), atomic_read(&gt->group->groups->kept))));
+	KUNIT_EXPECT_EQ(test, kbr_gl_committed(gt, "t"), -1);
 	kbr_topic_put(topic);
 	kbr_gt_end(gt);
 }

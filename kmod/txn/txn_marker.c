@@ -114,12 +114,12 @@ static int kbr_txn_mark_write(struct kbr_txn *txn, u32 i, const struct kbr_txn_m
 	struct kbr_topic *topic;
 	int err;
 
-	topic = kbr_topic_lookup(broker, item->topic.at);
+	topic = kbr_topic_unless_condemned(kbr_topic_lookup(broker, item->topic.at));
 	part = topic ? kbr_topic_partition(topic, item->partition) : NULL;
 	/* Only a deleted topic needs no marker. A stop takes the topics away, too. */
 	if (!part && READ_ONCE(broker->dead))
 		err = -ENODEV;
-	else if (lacks_topics && (!part || READ_ONCE(topic->condemned)))
+	else if (!part && lacks_topics)
 		err = -EAGAIN;
 	else
 		err = part ? kbr_partition_end_txn(part, marker, &p) : 0;

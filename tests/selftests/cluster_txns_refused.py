@@ -70,11 +70,23 @@ def outdated(nodes, producer):
         producer.known[partition] = three.id
         write(producer, partition, b"value")
         say(move(nodes, STATE, one), "a broker that has refused to replace a topic becomes the coordinator")
-        equal("it acknowledges no record for the old topic", Connection((one.address, PORT)).produce(*partition, batch())[0],
-              UNKNOWN_TOPIC)
+        client = Connection((one.address, PORT))
+        equal("it refuses to write and to read the old topic",
+              (client.produce(*partition, batch())[0], client.fetch(*partition, 0)[0]), (UNKNOWN_TOPIC, UNKNOWN_TOPIC))
         equal("it commits a transaction in the new one", producer.end(True), 0)
         equal("and does not complete it", state_of(one, producer.name), "prepare-commit")
     equal("once it has the new topic, the record is read", read(three, partition, b"value"), [b"value"])
+
+
+def deleted(nodes, producer):
+    one, _, three = nodes
+    partition = ("gone", 0)
+    create(nodes, partition[0], three)
+    write(producer, partition, b"value")
+    with refusing(nodes, one):
+        three.run("topic", "delete", partition[0])
+        equal("a coordinator that cannot delete a topic commits a transaction in it", producer.end(True), 0)
+        say(wait_for(lambda: state_of(one, producer.name) == "complete-commit"), "and completes it without a marker")
 
 
 def main(nodes):
@@ -83,6 +95,7 @@ def main(nodes):
     say(whole(nodes, STATE) and move(nodes, STATE, nodes[0]), "the first broker is its coordinator")
     lacking(nodes, producer)
     outdated(nodes, producer)
+    deleted(nodes, producer)
 
 
 if __name__ == "__main__":
