@@ -407,7 +407,8 @@ int kbr_aborts_cut_locked(struct kbr_log *log, s64 offset)
 
 	if (!log->aborted)
 		return 0;
-	for (i = list->count; i-- > 0 && end > offset && !err; end = list->seg[i]->base)
+	/* One that ends at @offset may have been cut there, and a crash may have undone that in its file. */
+	for (i = list->count; i-- > 0 && end >= offset && !err; end = list->seg[i]->base)
 		if (list->seg[i]->aborted)
 			err = kbr_aborts_cut_segment(log, list->seg[i], offset);
 	return err;

@@ -1045,6 +1045,8 @@ static void clean_step_cut(struct clean *c)
 	}
 	clean_expect(c, !err, "cut", err, 0);
 	c->end = kbr_log_end(&c->fix->log);
+	/* A repair syncs, so this may be below the recovery point. The broker lowers that first. */
+	c->point = min(c->point, c->end);
 	clean_expect(c, c->end >= c->acked, "cut: lost what was synced", c->end, c->acked);
 }
 
@@ -1148,6 +1150,8 @@ static void clean_test_power(struct kunit *test)
 		KUNIT_EXPECT_NULL(test, clean_run(test, clean_seed));
 		return;
 	}
+	/* A crash brings back the entry of an abort whose marker was cut off. */
+	bad += !!clean_run(test, 869);
 	for (n = 1; n <= clean_seeds && bad < 10; n++) {
 		bad += !!clean_run(test, n);
 		cond_resched();
