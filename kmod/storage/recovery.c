@@ -75,11 +75,14 @@ static int kbr_recovery_add_segment(struct kbr_log *log, struct kbr_segment *seg
  * behind it. Their files go when the log is known to be whole.
  *
  * Where the first segment of a replica lost its records, it stays in the list:
- * otherwise they would seem to have been deleted. A leader has them.
+ * otherwise they would seem to have been deleted. A leader has them. So it does
+ * in any log if none of it was known to be synced: then nothing behind it was
+ * acknowledged, and producers send its records again.
  */
-static void kbr_recovery_skip_empty(struct kbr_recovery *rec)
+static void kbr_recovery_skip_empty(struct kbr_recovery *rec, bool clean)
 {
 	struct kbr_segment_list *list = kbr_log_list_locked(rec->log);
+	bool unsynced = !clean && list->seg[0]->base >= rec->recovery_point;
 	unsigned int kept = 0, begin = 0, first = 0, i;
 	bool empty = true;
 
@@ -89,7 +92,7 @@ static void kbr_recovery_skip_empty(struct kbr_recovery *rec)
 		if (list->seg[i]->base <= rec->recovery_point)
 			begin = i;
 	}
-	if (rec->replica && first && first < list->count && list->seg[first]->base > rec->start) {
+	if ((rec->replica || unsynced) && first && first < list->count && list->seg[first]->base > rec->start) {
 		begin = min(begin, first - 1);
 		empty = true;
 	}
@@ -130,7 +133,7 @@ static void kbr_recovery_unlink_skipped(struct kbr_recovery *rec)
 }
 
 /* Build the list of segments from the files found. */
-static int kbr_recovery_segments(struct kbr_recovery *rec)
+static int kbr_recovery_segments(struct kbr_recovery *rec, bool clean)
 {
 	struct kbr_log *log = rec->log;
 	struct kbr_segment_list *list;
@@ -165,7 +168,7 @@ static int kbr_recovery_segments(struct kbr_recovery *rec)
 		if (err)
 			return err;
 	}
-	kbr_recovery_skip_empty(rec);
+	kbr_recovery_skip_empty(rec, clean);
 	return 0;
 }
 
@@ -995,7 +998,7 @@ static int kbr_log_recover(struct kbr_recovery *rec, bool clean)
 	if (!err)
 		err = kbr_found_tidy(log, &rec->found);
 	if (!err)
-		err = kbr_recovery_segments(rec);
+		err = kbr_recovery_segments(rec, clean);
 	if (!err)
 		err = kbr_recovery_load_epochs(rec, clean);
 	if (!err)

@@ -712,6 +712,28 @@ static void rec_lost_first(struct kunit *test)
 	KUNIT_EXPECT_FALSE(test, fix_exists(fix, SEG("0140") ".log"));
 }
 
+/*
+ * A crash took all of the first segment, and left later ones. If the log began with those, a producer
+ * that sends the lost records again would be told that they are duplicates.
+ */
+static void rec_unsynced_first(struct kunit *test)
+{
+	struct fix *fix = test->priv;
+	int clean;
+
+	KUNIT_ASSERT_EQ(test, fix_close(fix), 0);
+	for (clean = 1; clean >= 0; clean--) {
+		rec_write(test, PATH(SEG("0000") ".log"), "", 0, 0);
+		rec_truncate(test, PATH(SEG("0000") ".log"), 0);
+		KUNIT_ASSERT_EQ(test, fix_open(fix, clean, 0, 0), 0);
+		KUNIT_EXPECT_EQ(test, kbr_log_start(&fix->log), clean ? 140LL : 0LL);
+		KUNIT_EXPECT_EQ(test, kbr_log_end(&fix->log), clean ? 600LL : 0LL);
+		KUNIT_EXPECT_EQ(test, fix->report.damaged_offset, -1LL);
+		kbr_log_abandon(&fix->log);
+		fix->opened = false;
+	}
+}
+
 /* The first damage that the scrub finds, -1 none */
 static s64 rec_scrub(struct kunit *test)
 {
@@ -772,6 +794,7 @@ static struct kunit_case rec_cases[] = {
 	KUNIT_CASE(rec_bit_rot),
 	KUNIT_CASE(rec_all_lost),
 	KUNIT_CASE(rec_lost_first),
+	KUNIT_CASE(rec_unsynced_first),
 	KUNIT_CASE(rec_gap),
 	{}
 };
