@@ -52,6 +52,9 @@ int kbr_partition_marked(const struct kbr_partition *part, s64 offset, u32 failu
 {
 	int fate = kbr_partition_acked(part, offset, failures);
 
+	/* Its followers have deleted it. */
+	if (!fate && READ_ONCE(part->topic->condemned))
+		return -ENODEV;
 	if (fate <= 0 || READ_ONCE(part->state) != KBR_PARTITION_LEADER ||
 	    kbr_log_synced(&part->log) > offset)
 		return fate;

@@ -208,6 +208,12 @@ struct kbr_topic *kbr_topic_lookup(struct kbr_broker *broker, const char *name)
 }
 KBR_EXPORT_IF_KUNIT(kbr_topic_lookup);
 
+void kbr_topic_condemn(struct kbr_topic *topic)
+{
+	WRITE_ONCE(topic->condemned, true);
+	kbr_topic_wake(topic);
+}
+
 struct kbr_topic *kbr_topic_unless_condemned(struct kbr_topic *topic)
 {
 	if (!topic || !READ_ONCE(topic->condemned))

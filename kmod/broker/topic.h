@@ -171,7 +171,7 @@ bool kbr_topic_find_similar(struct kbr_broker *broker, const char *name, char *s
 struct kbr_topic *kbr_topic_lookup(struct kbr_broker *broker, const char *name);
 /** kbr_topic_lookup_id() - active topic by UUID; a reference or NULL */
 struct kbr_topic *kbr_topic_lookup_id(struct kbr_broker *broker, const u8 id[16]);
-/** kbr_topic_unless_condemned() - what was looked up for a client; NULL, and the reference is put, if it is condemned */
+/** kbr_topic_unless_condemned() - what was looked up for a client; a condemned one is put, and gives NULL */
 struct kbr_topic *kbr_topic_unless_condemned(struct kbr_topic *topic);
 /** kbr_topic_next() - first active topic with a name after @after ("" or NULL: the first); a reference or NULL */
 struct kbr_topic *kbr_topic_next(struct kbr_broker *broker, const char *after);
@@ -199,6 +199,8 @@ struct kbr_topic *kbr_topic_alloc(struct kbr_broker *broker, struct kbr_topic_re
 				  struct kbr_refusal *why);
 /** kbr_topic_insert_locked() - put it in the table, which takes the reference; topics_sem held for writing; -EEXIST */
 int kbr_topic_insert_locked(struct kbr_topic *topic);
+/** kbr_topic_condemn() - its cluster has deleted it, and this broker cannot; wakes those who wait for it */
+void kbr_topic_condemn(struct kbr_topic *topic);
 /** kbr_topic_erase_locked() - take it out again; topics_sem held for writing */
 void kbr_topic_erase_locked(struct kbr_topic *topic);
 /** kbr_topic_alloc_minors() - device numbers for "all" and the partitions from @from on */

@@ -9,6 +9,7 @@
 #include "control/op.h"
 #include "metadata/broker_dir.h"
 #include "ops/replica_ops.h"
+#include "ops/undelete.h"
 
 /* Partitions between two reports of progress */
 #define KBR_REPLICA_PROGRESS_STEP	64
@@ -49,7 +50,8 @@ static int kbr_replica_set_one(struct kbr_broker *broker, const struct kbr_repli
 				  item->topic);
 	}
 	/* The controller names it, so it was brought back. */
-	WRITE_ONCE(topic->condemned, false);
+	if (unlikely(READ_ONCE(topic->condemned)))
+		kbr_undelete_condemned(topic);
 	part = kbr_topic_partition(topic, item->partition);
 	if (!part)
 		err = kbr_refuse(why, -ENOENT, 0, "topic %s has no partition %u", item->topic,

@@ -719,7 +719,8 @@ static int kbr_topic_delete_run(struct kbr_task *task)
 	keeps = kept;
 	err = kbr_metadata_del_topic(broker, topic->name, topic->id);
 	if (err) {
-		WRITE_ONCE(topic->condemned, todo->decided && kbr_cluster_is_member(broker));
+		if (todo->decided && kbr_cluster_is_member(broker))
+			kbr_topic_condemn(topic);
 		/* After a failed sync it may turn out to be recorded: the next start knows then. */
 		if (err == -ENOSPC)
 			kbr_trash_cancel(broker, kept);
@@ -801,7 +802,7 @@ static int kbr_topic_begin_delete(struct kbr_broker *broker, const char *name, c
 	}
 	err = err ?: kbr_topic_queue_delete(broker, name, id, now, op_id, why);
 	if (err && decided)
-		WRITE_ONCE(topic->condemned, true);
+		kbr_topic_condemn(topic);
 	kbr_topic_put(topic);
 	return err;
 }

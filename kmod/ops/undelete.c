@@ -10,9 +10,11 @@
 #include "broker/cluster.h"
 #include "broker/controller_request.h"
 #include "broker/disk_reserve.h"
+#include "broker/partition.h"
 #include "broker/topic.h"
 #include "broker/trash_record.h"
 #include "control/op.h"
+#include "groups/group_expiry.h"
 #include "ops/topic_ops.h"
 #include "ops/undelete.h"
 #include "txn/txn.h"
@@ -97,6 +99,19 @@ static void kbr_undelete_abort_txns(struct kbr_broker *broker, const struct kbr_
 	kbr_txns_topic_returns(broker, as);
 	if (kept && strcmp(kept->name, as))
 		kbr_txns_topic_returns(broker, kept->name);
+}
+
+void kbr_undelete_condemned(struct kbr_topic *topic)
+{
+	struct kbr_partition *part;
+	unsigned int i;
+
+	kbr_txns_topic_returns(topic->broker, topic->name);
+	for (i = 0; (part = kbr_topic_partition(topic, i)); i++)
+		if (READ_ONCE(part->opened))
+			WRITE_ONCE(part->returned, kbr_log_end(&part->log));
+	WRITE_ONCE(topic->condemned, false);
+	kbr_groups_topic_added(topic->broker);
 }
 
 static int kbr_undelete_run(struct kbr_task *task)

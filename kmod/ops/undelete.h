@@ -33,5 +33,7 @@ int kbr_topic_purge(struct kbr_broker *broker, const char *name, const u8 *id, u
  */
 int kbr_undelete_told(struct kbr_broker *broker, struct kbr_topic_record *found, u32 partitions,
 		      struct kbr_op *op);
+/** kbr_undelete_condemned() - likewise a topic that this broker could not delete, and still has */
+void kbr_undelete_condemned(struct kbr_topic *topic);
 
 #endif /* _KBR_OPS_UNDELETE_H */

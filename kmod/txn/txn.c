@@ -359,7 +359,7 @@ static void kbr_txn_expire_locked(struct kbr_txn *txn, s64 now_ms)
 
 void kbr_txns_topic_returns(struct kbr_broker *broker, const char *name)
 {
-	struct kbr_topic *topic = kbr_topic_lookup(broker, name);
+	struct kbr_topic *topic = kbr_topic_unless_condemned(kbr_topic_lookup(broker, name));
 	struct kbr_str none = { .len = -1 };
 	struct kbr_txn *txn, *next;
 

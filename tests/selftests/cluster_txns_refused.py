@@ -89,6 +89,24 @@ def deleted(nodes, producer):
         say(wait_for(lambda: state_of(one, producer.name) == "complete-commit"), "and completes it without a marker")
 
 
+def undeleted(nodes, producer):
+    one, _, three = nodes
+    partition = ("back", 0)
+    create(nodes, partition[0], one)
+    write(producer, partition, b"lost")
+    with refusing(nodes, one):
+        three.run("topic", "delete", partition[0])
+        say(wait_for(lambda: Connection((one.address, PORT)).fetch(*partition, 0)[0] == UNKNOWN_TOPIC),
+            "the coordinator, which has the only replica of a topic, cannot delete it")
+        three.run("topic", "undelete", partition[0])
+        say(wait_for(lambda: state_of(one, producer.name) == "complete-abort"),
+            "when the topic comes back, its open transaction is aborted")
+    equal("the producer starts again", producer.init(LONG_MS), 0)
+    write(producer, partition, b"value")
+    equal("and commits", producer.end(True), 0)
+    equal("only its new record is read", read(one, partition, b"value"), [b"value"])
+
+
 def main(nodes):
     producer = Producer(nodes, "id", 1)
     equal("the producer has an epoch", producer.init(LONG_MS), 0)
@@ -96,6 +114,7 @@ def main(nodes):
     lacking(nodes, producer)
     outdated(nodes, producer)
     deleted(nodes, producer)
+    undeleted(nodes, producer)
 
 
 if __name__ == "__main__":
