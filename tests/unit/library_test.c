@@ -199,6 +199,15 @@ static void test_reader(void)
 	expect_eq(kbroker_reader_next(reader, &got), 0);
 	expect_eq(kbroker_reader_position(reader), 106);
 
+	/* offsets that go back */
+	kbr_batch_stamp(log, 200, 9);
+	kbroker_reader_set(reader, log, len, 0);
+	for (i = 0; i < 4; i++) {
+		expect_eq(kbroker_reader_next(reader, &got), 1);
+		expect_eq(kbroker_reader_position(reader), got.offset + 1);
+	}
+	kbr_batch_stamp(log, 100, 9);
+
 	log[2 * one + 70] ^= 1;
 	kbroker_reader_set(reader, log, len, 101);
 	expect_eq(kbroker_reader_next(reader, &got), 1);

@@ -91,6 +91,9 @@ static int kbl_reader_next_batch(struct kbroker_reader *reader)
 		return err;
 	kbr_record_iter_init(&reader->it, &batch, reader->unpacked.data, reader->unpacked.len);
 	reader->pos += batch.size;
+	/* The position follows the records, also through batches that a caller has put out of order. */
+	if (batch.base_offset < reader->offset)
+		reader->offset = reader->from;
 	err = kbl_reader_skip(reader);
 	return err ? err : 1;
 }
