@@ -249,11 +249,11 @@ static bool kbr_offset_is_void(const struct kbr_partition *part)
 }
 
 /*
- * The log start, as Kafka does only where delete-records or retention moved it. The
+ * The log start, as Kafka does only where delete-records or retention moved it. With @point, the
  * recovery point is noted before that: a log that begins later by the time the recovery
  * points are written would be said to have what was never synced.
  */
-static s64 kbr_offset_start(struct kbr_partition *part)
+static s64 kbr_offset_note_start(struct kbr_partition *part, bool point)
 {
 	struct kbr_broker *broker = part->topic->broker;
 	s64 start = -1;
@@ -262,12 +262,23 @@ static s64 kbr_offset_start(struct kbr_partition *part)
 	/* An I/O section: no new log takes the place of this one before its point is noted. */
 	idx = srcu_read_lock(&broker->io);
 	if (!kbr_offset_is_void(part)) {
-		kbr_log_note_checkpoint(&part->log);
+		if (point)
+			kbr_log_note_checkpoint(&part->log);
 		start = kbr_log_start_checkpoint(&part->log);
 		part->log.start_noted = start;
 	}
 	srcu_read_unlock(&broker->io, idx);
 	return start > 0 ? start : -1;
+}
+
+static s64 kbr_offset_start(struct kbr_partition *part)
+{
+	return kbr_offset_note_start(part, true);
+}
+
+static s64 kbr_offset_start_alone(struct kbr_partition *part)
+{
+	return kbr_offset_note_start(part, false);
 }
 
 /*
@@ -294,6 +305,11 @@ static s64 kbr_offset_hw(struct kbr_partition *part)
 static s64 kbr_offset_log_start(struct kbr_log *log)
 {
 	kbr_log_note_checkpoint(log);
+	return kbr_log_start(log);
+}
+
+static s64 kbr_offset_log_start_alone(struct kbr_log *log)
+{
 	return kbr_log_start(log);
 }
 
@@ -348,6 +364,20 @@ int kbr_broker_save_cleaned(struct kbr_broker *broker)
 	mutex_lock(&broker->checkpoint_lock);
 	err = kbr_offsets_write_cleaned(broker);
 	WRITE_ONCE(broker->compacts, false);
+	mutex_unlock(&broker->checkpoint_lock);
+	return err;
+}
+
+int kbr_broker_save_starts(struct kbr_broker *broker)
+{
+	int err;
+
+	mutex_lock(&broker->checkpoint_lock);
+	err = kbr_offsets_write(broker, KBR_START_CHECKPOINT, kbr_offset_start_alone,
+				kbr_offset_log_start_alone);
+	if (err)
+		WRITE_ONCE(broker->checkpoints_unknown, true);
+	atomic_set(&broker->checkpoints_due, 1);
 	mutex_unlock(&broker->checkpoint_lock);
 	return err;
 }

@@ -31,6 +31,8 @@ void kbr_offset_table_free(struct kbr_offset_table *table);
 int kbr_broker_write_checkpoints(struct kbr_broker *broker);
 /** kbr_broker_save_offsets() - write the files, with the recovery points reached so far */
 int kbr_broker_save_offsets(struct kbr_broker *broker);
+/** kbr_broker_save_starts() - write only the file of log starts, which lists no log that begins at 0 */
+int kbr_broker_save_starts(struct kbr_broker *broker);
 /** kbr_broker_save_cleaned() - write for good how far logs were compacted: once closed they forget it */
 int kbr_broker_save_cleaned(struct kbr_broker *broker);
 /**

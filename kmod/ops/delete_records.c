@@ -128,9 +128,9 @@ static int kbr_delete_here(struct kbr_partition *part, s64 offset, struct kbr_re
 	kbr_delete_files(part);
 	kbr_partition_raise(part);
 	/* Done means that they stay deleted. */
-	err = kbr_broker_save_offsets(broker);
+	err = kbr_broker_save_starts(broker);
 	if (err == -ENOSPC && kbr_reserve_spend(broker))
-		err = kbr_broker_save_offsets(broker);
+		err = kbr_broker_save_starts(broker);
 	if (err)
 		return kbr_refuse(why, err, 0,
 				  "%s-%u begins at offset %lld now, but this could not be saved: after a crash it may begin earlier",
