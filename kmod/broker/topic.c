@@ -213,6 +213,7 @@ void kbr_topic_condemn(struct kbr_topic *topic)
 	WRITE_ONCE(topic->condemned, true);
 	kbr_topic_wake(topic);
 }
+KBR_EXPORT_IF_KUNIT(kbr_topic_condemn);
 
 struct kbr_topic *kbr_topic_unless_condemned(struct kbr_topic *topic)
 {

@@ -14,6 +14,7 @@ static bool kbr_waiter_ended(const struct kbr_waiter_entry *entry)
 
 	return kbr_topic_gone(part->topic) ||
 	       READ_ONCE(part->state) != entry->state ||
+	       READ_ONCE(part->topic->condemned) != entry->condemned ||
 	       READ_ONCE(part->sync_failures) != entry->failures;
 }
 
@@ -107,6 +108,7 @@ void kbr_waiter_add_bytes(struct kbr_waiter *waiter, struct kbr_partition *part,
 	entry->offset = offset;
 	entry->failures = READ_ONCE(part->sync_failures);
 	entry->state = READ_ONCE(part->state);
+	entry->condemned = READ_ONCE(part->topic->condemned);
 	entry->size = mark->size;
 	entry->start = mark->start;
 	entry->end = -1;
@@ -122,6 +124,7 @@ void kbr_waiter_add_replica(struct kbr_waiter *waiter, struct kbr_partition *par
 	entry->offset = hw;
 	entry->failures = READ_ONCE(part->sync_failures);
 	entry->state = READ_ONCE(part->state);
+	entry->condemned = READ_ONCE(part->topic->condemned);
 	entry->size = 0;
 	entry->start = 0;
 	entry->end = end;

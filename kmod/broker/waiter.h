@@ -41,6 +41,7 @@ struct kbr_watch;
  *	bytes that came
  * @end: a follower's: a log end above it is news, too; -1: it is nobody's follower
  * @state: enum kbr_partition_state as it was: another one is news
+ * @condemned: likewise, of its topic
  */
 struct kbr_waiter_entry {
 	wait_queue_entry_t wait;
@@ -53,6 +54,7 @@ struct kbr_waiter_entry {
 	s64 start;
 	s64 end;
 	u8 state;
+	bool condemned;
 };
 
 /**

@@ -9,6 +9,7 @@
 #include <linux/kthread.h>
 
 #include "broker/partition_life.h"
+#include "broker/partition_txn.h"
 #include "broker/waiter.h"
 #include "broker_test.h"
 
@@ -125,6 +126,23 @@ static void kbr_waiter_test_ends(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_test_delete(wt->tb, "t"), 0);
 	KUNIT_EXPECT_TRUE(test, kbr_waiter_test_heard(wt));
 	KUNIT_EXPECT_EQ(test, kbr_partition_acked(wt->part[0], 100, 1), -ENODEV);
+	kbr_waiter_test_end(wt);
+}
+
+/* A topic that its cluster has deleted commits nothing more. That is news once. */
+static void kbr_waiter_test_condemned(struct kunit *test)
+{
+	struct kbr_waiter_test *wt = kbr_waiter_test_begin(test, "sync");
+
+	kbr_waiter_add_partition(&wt->waiter, wt->part[0], 100);
+	KUNIT_EXPECT_EQ(test, kbr_partition_marked(wt->part[0], 100, 0), 0);
+	kbr_topic_condemn(wt->topic);
+	KUNIT_EXPECT_TRUE(test, kbr_waiter_test_heard(wt));
+	KUNIT_EXPECT_EQ(test, kbr_partition_marked(wt->part[0], 100, 0), -ENODEV);
+	kbr_waiter_drop(&wt->waiter);
+	kbr_waiter_add_partition(&wt->waiter, wt->part[0], 100);
+	kbr_topic_condemn(wt->topic);
+	KUNIT_EXPECT_TRUE(test, kbr_waiter_test_quiet(wt));
 	kbr_waiter_test_end(wt);
 }
 
@@ -248,6 +266,7 @@ static struct kunit_case kbr_waiter_cases[] = {
 	KUNIT_CASE(kbr_waiter_test_offset),
 	KUNIT_CASE(kbr_waiter_test_commit),
 	KUNIT_CASE(kbr_waiter_test_ends),
+	KUNIT_CASE(kbr_waiter_test_condemned),
 	KUNIT_CASE(kbr_waiter_test_bytes),
 	KUNIT_CASE(kbr_waiter_test_uncommitted),
 	KUNIT_CASE(kbr_waiter_test_head),
