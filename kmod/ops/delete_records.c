@@ -125,6 +125,8 @@ static int kbr_delete_here(struct kbr_partition *part, s64 offset, struct kbr_re
 		err = kbr_partition_delete_records(part, offset);
 	if (err)
 		return err;
+	/* With flush.policy=async they may not be synced, and only those that are can be removed. */
+	kbr_partition_sync(part, kbr_partition_hw(part), READ_ONCE(part->sync_failures));
 	kbr_delete_files(part);
 	kbr_partition_raise(part);
 	/* Done means that they stay deleted. */

@@ -10,6 +10,7 @@
 #include <linux/srcu.h>
 
 #include "base/clock.h"
+#include "base/kunit.h"
 #include "broker/broker.h"
 #include "broker/broker_offsets.h"
 #include "broker/cluster.h"
@@ -38,7 +39,11 @@ int kbr_upkeep_retain(struct kbr_partition *part, s64 now_ms, bool at_once)
 	int (*retain)(struct kbr_log *log, s64 hw, s64 now_ms) = at_once ? kbr_log_purge :
 									   kbr_log_retain;
 	struct kbr_broker *broker = part->topic->broker;
-	s64 hw = kbr_partition_hw(part);
+	/*
+	 * No sync takes a segment that was removed. If a crash brought it back torn, the log would
+	 * end there, before records that were synced since.
+	 */
+	s64 hw = min(kbr_partition_hw(part), kbr_log_synced(&part->log));
 	int removed;
 
 	removed = retain(&part->log, hw, now_ms);
@@ -51,6 +56,7 @@ int kbr_upkeep_retain(struct kbr_partition *part, s64 now_ms, bool at_once)
 				    broker->name, part->topic->name, part->index, removed);
 	return min(removed, 0);
 }
+KBR_EXPORT_IF_KUNIT(kbr_upkeep_retain);
 
 /* Everything that one partition needs now. */
 static void kbr_upkeep_partition(struct kbr_partition *part, s64 now_ms, bool retain)

@@ -8,10 +8,12 @@
 #include <linux/slab.h>
 #include <linux/uio.h>
 
+#include "base/clock.h"
 #include "broker/partition_life.h"
 #include "broker_test.h"
 #include "codec/record.h"
 #include "control/config_set.h"
+#include "ops/upkeep.h"
 
 struct kbr_part_test {
 	struct kbr_test_broker *tb;
@@ -288,6 +290,24 @@ static void kbr_partition_test_async_cut(struct kunit *test)
 	kbr_ram_heal(pt.tb->dir);
 	KUNIT_ASSERT_TRUE(test, kbr_test_wait_state(pt.part, KBR_PARTITION_LEADER));
 	KUNIT_EXPECT_EQ(test, kbr_test_produce(pt.part, "new", KBR_ACKS_ALL), 1);
+	kbr_part_test_end(&pt);
+}
+
+/* Retention removes no segment that is not synced: a crash could bring it back torn. */
+static void kbr_partition_test_async_retention(struct kunit *test)
+{
+	s64 later = kbr_clock_now_ms() + 30 * 86400000LL;
+	struct kbr_part_test pt;
+
+	kbr_part_test_begin(test, &pt, "flush.policy", "async");
+	kbr_ram_hold_syncs(pt.tb->dir, true);
+	KUNIT_EXPECT_EQ(test, kbr_test_produce(pt.part, "old", KBR_ACKS_ALL), 0);
+	KUNIT_EXPECT_EQ(test, kbr_upkeep_retain(pt.part, later, false), 0);
+	KUNIT_EXPECT_EQ(test, kbr_log_start(&pt.part->log), 0);
+	kbr_ram_hold_syncs(pt.tb->dir, false);
+	KUNIT_EXPECT_EQ(test, kbr_partition_sync(pt.part, 1, 0), 0);
+	KUNIT_EXPECT_EQ(test, kbr_upkeep_retain(pt.part, later, false), 0);
+	KUNIT_EXPECT_EQ(test, kbr_log_start(&pt.part->log), 1);
 	kbr_part_test_end(&pt);
 }
 
@@ -609,6 +629,7 @@ static struct kunit_case kbr_partition_test_cases[] = {
 	KUNIT_CASE(kbr_partition_test_made_anew),
 	KUNIT_CASE(kbr_partition_test_scrub),
 	KUNIT_CASE(kbr_partition_test_parked_acks),
+	KUNIT_CASE(kbr_partition_test_async_retention),
 	KUNIT_CASE(kbr_partition_test_map),
 	KUNIT_CASE(kbr_partition_test_epoch),
 	{}
