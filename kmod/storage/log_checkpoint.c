@@ -309,9 +309,10 @@ static void kbr_checkpoint_begin(struct kbr_checkpoint_round *round, struct kbr_
 		mutex_lock(&log->lock);
 	}
 	WRITE_ONCE(log->checkpointing, true);
-	mutex_unlock(&log->lock);
-	of->cuts = READ_ONCE(log->cuts);
+	/* Together: a cut counts first, and lowers the synced end later. */
+	of->cuts = log->cuts;
 	of->target = kbr_log_synced(log);
+	mutex_unlock(&log->lock);
 	/* a damaged log ends before what it had promised: that promise is kept in mind */
 	of->ends = READ_ONCE(log->stopped) == -EBADMSG;
 	if (of->ends)
