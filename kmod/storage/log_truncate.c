@@ -140,6 +140,14 @@ static int kbr_log_find_cut_locked(struct kbr_log *log, unsigned int *keep, s64 
 	if (err >= 0)
 		err = kbr_log_end_before(log, seg, files, *pos, offset);
 	kbr_files_put(files);
+	/*
+	 * A segment that begins there is only emptied. It keeps its snapshot: an older one and a
+	 * compacted segment do not tell which transactions have ended.
+	 */
+	if (!err && *keep < list->count && list->seg[*keep]->base == *offset && *pos == seg->size) {
+		++*keep;
+		*pos = 0;
+	}
 	return err;
 }
 
