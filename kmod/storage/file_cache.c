@@ -258,26 +258,37 @@ struct kbr_files *kbr_files_get(struct kbr_log *log, struct kbr_segment *seg)
 }
 KBR_EXPORT_IF_KUNIT(kbr_files_get);
 
+static int kbr_files_unlink(struct kbr_log *log, const struct kbr_segment *seg, const char *suffix)
+{
+	char *path = kbr_segment_path(log, seg->base, suffix);
+	int err = path ? kbr_dir_unlink(log->env->dir, path) : -ENOMEM;
+
+	kfree(path);
+	return err == -ENOENT ? 0 : err;
+}
+
 int kbr_files_create(struct kbr_log *log, struct kbr_segment *seg)
 {
 	struct kbr_files *files;
+	int err;
 
 	/* leftovers of a segment that was cut away have no place here */
+	err = log->aborted ? kbr_files_unlink(log, seg, KBR_SUFFIX_TXN) : 0;
+	if (err)
+		return err;
 	files = kbr_files_alloc(log, seg, KBR_FILE_CREATE | KBR_FILE_TRUNC);
 	if (IS_ERR(files))
 		return PTR_ERR(files);
 	files->index = kbr_files_open(log, seg, KBR_SUFFIX_INDEX, KBR_FILE_CREATE | KBR_FILE_TRUNC);
 	if (IS_ERR(files->index)) {
-		int err = PTR_ERR(files->index);
-
+		err = PTR_ERR(files->index);
 		files->index = NULL;
 		kbr_files_put(files);
 		return err;
 	}
 	files->time = kbr_files_open(log, seg, KBR_SUFFIX_TIME, KBR_FILE_CREATE | KBR_FILE_TRUNC);
 	if (IS_ERR(files->time)) {
-		int err = PTR_ERR(files->time);
-
+		err = PTR_ERR(files->time);
 		files->time = NULL;
 		kbr_files_put(files);
 		return err;

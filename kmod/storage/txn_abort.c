@@ -86,7 +86,8 @@ static void kbr_aborts_publish(struct kbr_segment *seg, struct kbr_aborts *old,
 static u32 kbr_aborts_decode(const struct kbr_txn_disk *d, u32 count, s64 base,
 			     struct kbr_txn_aborted *txn)
 {
-	s64 before = base - 1;
+	/* No marker has offset 0, so zeros are no entry. */
+	s64 before = max(base - 1, 0LL);
 	u32 i;
 
 	for (i = 0; i < count; i++, d++, txn++) {
@@ -391,7 +392,7 @@ static int kbr_aborts_cut_segment(struct kbr_log *log, struct kbr_segment *seg, 
 	}
 	if (err)
 		return err;
-	err = kbr_file_truncate(file, (loff_t)count * sizeof(struct kbr_txn_disk));
+	err = kbr_file_truncate(file, (loff_t)new->saved * sizeof(struct kbr_txn_disk));
 	kbr_file_close(file);
 	seg->meta_dirty = true;
 	log->meta_dirty = true;
@@ -425,6 +426,9 @@ static struct kbr_file *kbr_aborts_write_locked(struct kbr_log *log, struct kbr_
 	u32 i;
 
 	if (!aborts || (aborts->saved == aborts->count && !aborts->cut))
+		return NULL;
+	/* Its name may be another segment's by now, unless retention has yet to take its files. */
+	if (seg->removed && (seg->replaced || seg->renamed || list_empty(&seg->doomed)))
 		return NULL;
 	err = kbr_aborts_open(log, seg->base, KBR_FILE_CREATE, &file);
 	if (err)

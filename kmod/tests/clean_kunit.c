@@ -966,6 +966,67 @@ static void clean_test_old_position(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_batch_check_crc(c->fix->out, batch.size), 0);
 }
 
+static s64 clean_last_base(struct clean *c)
+{
+	s64 next, base;
+	struct kbr_segment *seg = kbr_log_segment_get(&c->fix->log, S64_MAX, &next);
+
+	base = seg->base;
+	kbr_segment_put(seg);
+	return base;
+}
+
+/* Only the snapshot of the last segment says that a transaction has ended, whose marker is compacted away. */
+static void clean_test_cut_at_base(struct kunit *test)
+{
+	struct clean *c = clean_begin(test, 100, 10);
+	s64 base = clean_last_base(c);
+	char name[32];
+
+	snprintf(name, sizeof(name), "%020lld.snapshot", base);
+	KUNIT_ASSERT_TRUE(test, fix_exists(c->fix, name));
+	KUNIT_ASSERT_EQ(test, kbr_log_truncate(&c->fix->log, base), 0);
+	KUNIT_EXPECT_EQ(test, kbr_log_end(&c->fix->log), base);
+	c->end = base;
+	clean_fill(test, c, 1, 10);
+	clean_checkpoint(c);
+	KUNIT_EXPECT_EQ(test, clean_last_base(c), base);
+	KUNIT_EXPECT_TRUE(test, fix_exists(c->fix, name));
+	clean_check(c);
+	clean_ok(test, c);
+}
+
+/* A .txnindex of one entry that is all zeros, as a crash or a removed segment may leave it */
+static void clean_leave_txnindex(struct kunit *test, struct clean *c, s64 base)
+{
+	struct kbr_file *file;
+	char path[64];
+
+	snprintf(path, sizeof(path), FIX_NAME "/%020lld.txnindex", base);
+	KUNIT_ASSERT_EQ(test, kbr_file_open(c->fix->dir, path, KBR_FILE_CREATE, &file), 0);
+	KUNIT_EXPECT_EQ(test, kbr_file_truncate(file, sizeof(struct kbr_txn_disk)), 0);
+	kbr_file_close(file);
+}
+
+static void clean_test_stale_aborts(struct kunit *test)
+{
+	struct clean *c = clean_begin(test, 1, 1);
+	struct kbr_aborted_list list = { .txn = NULL };
+
+	KUNIT_ASSERT_EQ(test, fix_close(c->fix), 0);
+	clean_leave_txnindex(test, c, 0);
+	KUNIT_ASSERT_EQ(test, fix_open(c->fix, false, 1, 0), 0);
+	KUNIT_EXPECT_EQ(test, kbr_aborts_list(&c->fix->log, 0, S64_MAX, &list), 0);
+	KUNIT_EXPECT_EQ(test, list.count, (size_t)0);
+	kvfree(list.txn);
+	/* A new segment does not inherit one. */
+	clean_leave_txnindex(test, c, 1);
+	c->fix->config.segment_bytes = 1000;
+	clean_fill(test, c, 1, 1);
+	KUNIT_ASSERT_EQ(test, clean_last_base(c), 1LL);
+	KUNIT_EXPECT_FALSE(test, fix_exists(c->fix, "00000000000000000001.txnindex"));
+}
+
 /* ---- losses of power ---- */
 
 static void clean_opened(struct clean *c)
@@ -1282,6 +1343,8 @@ static struct kunit_case clean_cases[] = {
 	KUNIT_CASE(clean_test_producers),
 	KUNIT_CASE(clean_test_transactions),
 	KUNIT_CASE(clean_test_old_txnindex),
+	KUNIT_CASE(clean_test_stale_aborts),
+	KUNIT_CASE(clean_test_cut_at_base),
 	KUNIT_CASE(clean_test_cut),
 	KUNIT_CASE(clean_test_cut_gap),
 	KUNIT_CASE(clean_test_copy),
