@@ -120,7 +120,7 @@ def main():
               f"acknowledged, {what}", flush=True)
         failed += bool(wrong)
         for sentence in wrong[:10]:
-            print("\n".join(f"# {l}" for l in sentence.splitlines()), flush=True)
+            print("\n".join(f"# {line}" for line in sentence.splitlines()), flush=True)
     for n, phase in enumerate(controls, len(real) + 1):
         # The control is there to show that loss is found; the first is enough.
         mine = [s for s in states if s["phase"] == phase]

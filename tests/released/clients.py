@@ -4,9 +4,12 @@
 were linked with libkbroker, and netlink clients that were compiled with the old header.
 """
 import json
+import os
+import shutil
+import subprocess
 
 import content  # noqa: F401 finds the modules of the selftests
-from device_lib import *
+from device_lib import DIR, equal, results, run, say, topic
 import nlclient
 
 RELEASED = os.environ["KBROKER_RELEASED"]

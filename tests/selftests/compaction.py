@@ -3,8 +3,14 @@
 """cleanup.policy=compact: the newest record of each key stays, for devices, Kafka clients and after a
 restart, while writers and readers go on.
 """
+import errno
 import json
-from device_lib import *
+import os
+import time
+
+from device_lib import (BATCH, DEV, DIR, RECORD, batch, batch_records, equal, fails, gzip_, kbroker, lz4, next_, open_,
+                        parse_batches, parse_record, position, record, records_of, run, say, set_acks, set_format,
+                        snappy, topic, wait_for, zstd)
 from listener_client import Connection, listen
 
 COMPACT = ("cleanup.policy=compact", "segment.bytes=16384", "min.cleanable.dirty.ratio=0")

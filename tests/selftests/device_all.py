@@ -1,7 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """The node "all": A1 to A7 of the ABI text."""
-from device_lib import *
+import errno
+import os
+
+from device_lib import (BATCH, DEV, RECORD, Thread, equal, fails, info, kbroker, last_write, lines_of, open_,
+                        parse_batches, parse_record, position, record, run, say, seek_time, set_format, set_target,
+                        topic, wait_for)
 
 ALL = f"{DEV}/a1/all"
 

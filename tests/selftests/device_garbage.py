@@ -12,7 +12,6 @@ import random
 import resource
 import signal
 import struct
-import threading
 import time
 
 import device_lib as lib

@@ -1,9 +1,18 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """Consumer groups as devices: G1 to G18 of the ABI text."""
+import errno
+import fcntl
+import os
+import select
+import signal
 import stat
+import struct
+import time
 
-from device_lib import *
+from device_lib import (BATCH, COMMIT, DEV, DIR, GET_SHARE, JOIN_GROUP, LINES, RECORD, SET_MAX_POLL, Thread, commit,
+                        equal, fails, info, join_group, kbroker, next_, open_, parse_batches, parse_record, position,
+                        run, say, seek_time, set_format, set_max_poll, share, topic, wait_for)
 
 NONBLOCK = os.O_RDONLY | os.O_NONBLOCK
 
@@ -436,7 +445,7 @@ def sitting():
 
 
 def gone():
-    nodes = topic("g17", 2)
+    topic("g17", 2)
     path = node("g17", "g")
     a = os.open(path, os.O_RDONLY)
     b = os.open(path, os.O_RDONLY)

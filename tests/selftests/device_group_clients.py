@@ -1,9 +1,14 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """A group that has devices and Kafka clients as members in turn: G12 and G17 of the ABI text."""
-from device_lib import *
+import errno
+import os
+import struct
+
+from device_lib import (DEV, RECORD, commit, equal, fails, join_group, kbroker, open_, parse_record, run, say, topic,
+                        wait_for)
 from group_client import Groups, assignment, subscription
-from listener_client import *
+from listener_client import Connection, array, blob, listen, string
 
 OFFSET_COMMIT, OFFSET_FETCH, JOIN, LEAVE, SYNC, DELETE = 8, 9, 11, 13, 14, 42
 INCONSISTENT_GROUP_PROTOCOL, NON_EMPTY_GROUP = 23, 68

@@ -4,8 +4,11 @@
 sees them.
 """
 import ctypes
+import errno
+import os
+import shutil
 
-from device_lib import *
+from device_lib import RECORD, Thread, equal, kbroker, open_, record, run, say, share, topic, wait_for
 
 LIBRARY = os.path.join(os.path.dirname(shutil.which("kbroker")), "libkbroker.so.0")
 lib = ctypes.CDLL(LIBRARY)

@@ -8,10 +8,15 @@ killed cat, since the next read counts the records before it (G4 to G6 of the AB
 A cat writes the result of each read() with one write(). Its output is a socket that keeps these
 writes apart, so the test sees where each read ended.
 """
+import os
 import random
+import select
+import signal
 import socket
+import subprocess
+import time
 
-from device_lib import *
+from device_lib import DEV, DIR, equal, run, say, topic, wait_for
 
 SECONDS = float(os.environ.get("KBROKER_STRESS_SECONDS", "12"))
 SEED = int(os.environ.get("KBROKER_STRESS_SEED", str(random.randrange(1 << 32))))

@@ -8,13 +8,10 @@ import ctypes
 import errno
 import fcntl
 import os
-import select
 import shutil
-import signal
 import socket
 import struct
 import subprocess
-import sys
 import threading
 import time
 import zlib

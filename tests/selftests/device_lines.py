@@ -1,7 +1,14 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """Lines format: F1, F2 and L1 to L8, L10, L11 of the ABI text."""
-from device_lib import *
+import errno
+import os
+import signal
+import struct
+import time
+
+from device_lib import (BATCH, LINES, RECORD, drain, equal, fails, info, last_write, lines_of, next_, open_,
+                        parse_record, position, record, records_of, run, say, set_format, topic, wait_for)
 
 
 def writes():

@@ -1,7 +1,17 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 """Positions: P1 to P14, I1 to I3, F4 of the ABI text."""
-from device_lib import *
+import errno
+import fcntl
+import os
+import select
+import struct
+import threading
+import time
+
+from device_lib import (BATCH, GET_INFO, LAST_WRITE, LINES, RECORD, Thread, equal, fails, info, kbroker, last_write,
+                        next_, open_, parse_batches, parse_record, position, record, run, say, seek_time, set_acks,
+                        set_isolation, set_target, topic, wait_for)
 
 
 def fill(node, first, count):

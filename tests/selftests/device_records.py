@@ -2,7 +2,14 @@
 # SPDX-License-Identifier: GPL-2.0-only
 # kernels: uml 6.1
 """Record and batch formats: R1 to R6, B1 to B6, F3 to F6 of the ABI text."""
-from device_lib import *
+import errno
+import os
+import struct
+import time
+
+from device_lib import (BATCH, DIR, LINES, NULL_KEY, NULL_VALUE, RECORD, batch, batch_records, equal, fails, gzip_,
+                        last_write, lines_of, lz4, next_, open_, parse_batches, parse_record, position, record,
+                        records_of, run, say, set_format, snappy, topic, varint, zstd)
 
 
 def read(fd, size):
@@ -204,7 +211,7 @@ def packed():
         os.write(fd, data)
         equal(f"F3: lines of a batch packed by {name}", lines_of(node), wanted)
         got = records_of(node)
-        equal(f"F3: its records", [(r["offset"], r["key"], r["value"]) for r in got], [(i, b"k", v) for i, v in enumerate(values)])
+        equal("F3: its records", [(r["offset"], r["key"], r["value"]) for r in got], [(i, b"k", v) for i, v in enumerate(values)])
         reader = open_(node, os.O_RDONLY, BATCH)
         equal("B5: batch format has it packed", os.read(reader, 65536)[17:], data[17:])
         set_format(reader, LINES)

@@ -3,10 +3,18 @@
 """Transactions on devices: T4 to T14 of the ABI text."""
 import array
 import ctypes
+import errno
 import json
+import os
 import resource
+import select
+import shutil
+import signal
+import socket
+import subprocess
 
-from device_lib import *
+from device_lib import (BATCH, DEV, DIR, RECORD, batch, equal, fails, kbroker, lines_of, position, record, run, say,
+                        set_format, topic, txn_abort, txn_begin, txn_commit, txn_join, wait_for)
 
 NONBLOCK = os.O_NONBLOCK
 

@@ -3,8 +3,17 @@
 # kernels: uml 6.1
 """Writes, waiting, signals, poll, splice: W1 to W17 of the ABI text."""
 import ctypes
+import errno
+import fcntl
+import os
+import select
+import signal
 import socket
-from device_lib import *
+import struct
+import time
+
+from device_lib import (DEV, RECORD, SET_ACKS, Thread, equal, fails, kbroker, last_write, lines_of, open_, parse_record,
+                        position, run, say, set_acks, topic, wait_for)
 
 libc = ctypes.CDLL(None, use_errno=True)
 libc.splice.restype = ctypes.c_ssize_t

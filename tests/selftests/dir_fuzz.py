@@ -16,7 +16,7 @@ import subprocess
 import sys
 import time
 
-from device_lib import (BATCH, DIR, RECORD, RECORD_STRUCT, batch, kbroker, open_, parse_record, say, topic,
+from device_lib import (BATCH, DIR, RECORD, batch, kbroker, open_, parse_record, say, topic,
                         txn_abort, txn_begin, txn_commit)
 import device_lib
 

@@ -169,9 +169,9 @@ def main():
 
     lines = data.splitlines(keepends=True)
     wanted = set(acknowledged)
-    say([l for l in lines if l in wanted] == acknowledged, f"{len(acknowledged)} acknowledged lines are there, once and in order")
-    extra = [l for l in lines if l not in wanted]
-    say(len(set(lines)) == len(lines) and all(l.startswith(b"line ") for l in extra),
+    say([line for line in lines if line in wanted] == acknowledged, f"{len(acknowledged)} acknowledged lines are there, once and in order")
+    extra = [line for line in lines if line not in wanted]
+    say(len(set(lines)) == len(lines) and all(line.startswith(b"line ") for line in extra),
         f"of what failed nothing is there twice or torn ({len(extra)} lines were written after all)")
     kbroker("broker", "stop")
     subprocess.run(["rm", "-rf", DIR], check=True)

@@ -4,10 +4,12 @@
 """The same records through network and devices: what one of them has produced can be read through
 the other, byte for byte and without delay.
 """
+import os
 import time
 
 import nlclient
-from device_lib import *
+from device_lib import (BATCH, RECORD, Thread, batch, batch_records, drain, equal, gzip_, kbroker, lz4, open_,
+                        parse_batches, parse_record, run, say, snappy, topic, wait_for, zstd)
 from listener_client import Connection, listen
 
 

@@ -10,13 +10,12 @@ skipped.
 """
 import json
 import os
-import struct
 import time
 
 import device_lib
 from device_lib import DIR, equal, kbroker, say, wait_for
 from group_client import Groups, array, assignment, string, subscription
-from listener_client import ADDRESS, blob, listen
+from listener_client import ADDRESS, listen
 
 HERE = "KBROKER_INTEROP_BOOTSTRAP" not in os.environ
 CONFIGS = {"group.initial.rebalance.delay.ms": 0, "group.min.session.timeout.ms": 100, "group.max.size": 4}

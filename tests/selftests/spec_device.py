@@ -6,12 +6,25 @@ This test was written from the text alone, and each check quotes its sentence in
 tests of the devices know how the module works. KBROKER_SPEC_LONG makes it try more (spec_long.sh).
 """
 import ctypes
+import errno
+import fcntl
 import json
 import mmap
-import random
-import stat
 import nlclient
-from device_lib import *
+import os
+import random
+import select
+import signal
+import stat
+import struct
+import subprocess
+import time
+import zlib
+
+from device_lib import (BATCH, DEV, DIR, GET_INFO, LINES, NULL_KEY, NULL_VALUE, RECORD, RECORD_STRUCT, Thread, batch,
+                        crc32c, drain, equal, fails, gzip_, info, kbroker, last_write, lines_of, lz4, next_, open_,
+                        parse_batches, parse_record, position, record, records_of, run, say, seek_time, set_acks,
+                        set_format, set_target, snappy, topic, txn_begin, txn_join, varint, wait_for, zstd)
 
 LONG = bool(os.environ.get("KBROKER_SPEC_LONG"))
 CLONE_NEWUSER = 0x10000000
@@ -874,7 +887,7 @@ def positions():
                        ("pwritev", lambda: os.pwritev(writer, [b"x\n"], 4)), ("pwritev2", lambda: os.pwritev(writer, [b"x\n"], 4, os.RWF_DSYNC))):
         fails(f"P5 {name} at an offset is ESPIPE", errno.ESPIPE, call)
     equal("P5 (none of that moved anything)", (position(a)["position"], end_of(node)), (5, 20))
-    got = subprocess.run(("bash", "-c", f"n=0; while read -r line; do echo \"<$line>\"; n=$((n+1)); [ $n = 3 ] && break; done; cat <&0"),
+    got = subprocess.run(("bash", "-c", "n=0; while read -r line; do echo \"<$line>\"; n=$((n+1)); [ $n = 3 ] && break; done; cat <&0"),
                          stdin=a, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, check=False).stdout
     equal("P5 so \"while read line\" works, byte by byte", got.split(b"\n")[:6], [b"<005>", b"<006>", b"<007>", b"008", b"009", b"010"])
     buffer = bytearray(4)

@@ -9,9 +9,13 @@ of them. KBROKER_SPEC_LONG makes it try more, with a new seed every day (spec_lo
 """
 import base64
 import json
+import os
 import random
 import re
-from device_lib import *
+import struct
+import time
+
+from device_lib import BATCH, DEV, DIR, batch, crc32c, equal, gzip_, kbroker, open_, position, run, say, varint
 
 LONG = bool(os.environ.get("KBROKER_SPEC_LONG"))
 SEGMENT, INTERVAL = 16384, 4096

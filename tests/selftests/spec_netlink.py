@@ -7,8 +7,13 @@ tries each rule of Documentation/netlink.rst on all of them. Tables have what th
 such as the attributes that an operation needs, and useful values. KBROKER_SPEC_LONG makes it try
 more (spec_long.sh).
 """
+import errno
+import os
 import socket
-from device_lib import *
+import struct
+import time
+
+from device_lib import DEV, equal, kbroker, run, say, topic
 from nlclient import (Client, K, NETLINK_GENERIC, NLM_F_ACK, NLM_F_DUMP, NLM_F_DUMP_INTR, NLM_F_REQUEST, NLMSG_DONE, NLMSG_ERROR, Refused, TOP, attr, be, parse, text,
                       walk)
 

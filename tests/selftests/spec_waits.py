@@ -8,7 +8,15 @@ is resumed, so the test can check every state in between.
 """
 import contextlib
 import ctypes
-from device_lib import *
+import errno
+import os
+import select
+import signal
+import subprocess
+import sys
+import time
+
+from device_lib import DEV, Thread, drain, equal, fails, kbroker, position, run, say, set_acks, topic, wait_for
 
 IMAGE, MOUNT, NAME = "/run/spec-waits.img", "/run/spec-waits", "spec-waits"
 

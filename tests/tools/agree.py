@@ -100,7 +100,7 @@ def main():
     for obj in table["objects"]:
         name = obj["name"]
         check(f"'{name}' is completed", name in offered)
-        check(f"'{name}' is in kbroker.8", any(re.search(rf"\b{name}\b", l) for l in main_page or []))
+        check(f"'{name}' is in kbroker.8", any(re.search(rf"\b{name}\b", line) for line in main_page or []))
         lines = page("kbroker-" + name)
         if name not in IN_MAIN_PAGE:
             check(f"kbroker-{name}.8 exists", lines is not None)
