@@ -48,7 +48,7 @@ packages_for()
 	deb)        echo build-essential debhelper dh-dkms dpkg-dev lintian python3-docutils ;;
 	fuzz)       echo clang libclang-rt-14-dev llvm make libc6-dev pkg-config libzstd-dev liblz4-dev zlib1g-dev libpcre2-dev
 		    echo libuv1-dev libgnutls28-dev ;;
-	checks)     echo sparse perl shellcheck python3 python3-yaml python3-jsonschema linux-source-6.12 xz-utils ;;
+	checks)     echo sparse perl shellcheck flake8 mypy python3-typeshed python3 python3-yaml python3-jsonschema linux-source-6.12 xz-utils ;;
 	selftests)  echo dmsetup python3 util-linux strace xfsprogs btrfs-progs ;;
 	docs)       echo python3-sphinx python3-docutils man-db ;;
 	bench)      echo redis-server redis-tools nats-server gcc libc6-dev python3 python3-confluent-kafka ;;
