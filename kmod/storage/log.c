@@ -192,18 +192,24 @@ void kbr_log_publish_start(struct kbr_log *log, s64 start)
 	smp_store_release(&log->start, start);	/* (A): the list without older segments may follow */
 }
 
-void kbr_log_set_end_locked(struct kbr_log *log, s64 end)
+void kbr_log_reset_tail(struct kbr_log *log, const struct kbr_segment *seg, s64 end)
 {
-	struct kbr_segment *seg = kbr_log_active_locked(log);
-
-	lockdep_assert_held(&log->lock);
-	write_seqlock(&log->tail);
+	lockdep_assert_held(&log->tail.lock);
 	log->tail_base = seg->base;
 	memset(log->borders, 0, sizeof(log->borders));
 	log->borders[0].offset = end;
 	log->borders[0].pos = seg->size;
 	log->borders_at = 1;
 	smp_store_release(&log->end, end);	/* (B) */
+}
+
+void kbr_log_set_end_locked(struct kbr_log *log, s64 end)
+{
+	struct kbr_segment *seg = kbr_log_active_locked(log);
+
+	lockdep_assert_held(&log->lock);
+	write_seqlock(&log->tail);
+	kbr_log_reset_tail(log, seg, end);
 	write_sequnlock(&log->tail);
 }
 

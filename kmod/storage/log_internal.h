@@ -47,6 +47,8 @@ struct kbr_segment_list *kbr_log_list_alloc(unsigned int count);
 void kbr_log_set_list_locked(struct kbr_log *log, struct kbr_segment_list *list);
 /** kbr_log_publish_start() - raise the log start */
 void kbr_log_publish_start(struct kbr_log *log, s64 start);
+/** kbr_log_reset_tail() - the log ends at @end, where @seg does; under log->tail */
+void kbr_log_reset_tail(struct kbr_log *log, const struct kbr_segment *seg, s64 end);
 /** kbr_log_set_end_locked() - the end moved backwards, or is known at last; borders start anew */
 void kbr_log_set_end_locked(struct kbr_log *log, s64 end);
 /**
@@ -89,7 +91,7 @@ void kbr_log_forget_unsynced_locked(struct kbr_log *log, struct kbr_segment *seg
 /**
  * kbr_log_clamp_synced_locked() - the log was cut at @offset, in @seg at @pos
  *
- * Nothing beyond is synced.
+ * It ends there at the latest, and nothing beyond is synced.
  */
 void kbr_log_clamp_synced_locked(struct kbr_log *log, struct kbr_segment *seg, s64 offset, u32 pos);
 /** kbr_log_write_snapshot_locked() - producer snapshot at the end of the log, if there is none; not synced */

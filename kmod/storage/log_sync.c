@@ -233,6 +233,9 @@ void kbr_log_clamp_synced_locked(struct kbr_log *log, struct kbr_segment *seg, s
 		log->synced_pos = pos;
 		smp_store_release(&log->synced, offset);	/* (C) */
 	}
+	/* At once, or a round that begins now would vouch for the old end. */
+	if (log->end > offset)
+		kbr_log_reset_tail(log, seg, offset);
 	log->unsynced_bytes -= bytes;
 	write_sequnlock(&log->tail);
 	atomic64_sub(bytes, &log->env->unsynced_bytes);

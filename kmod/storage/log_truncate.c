@@ -192,9 +192,6 @@ int kbr_log_cut_locked(struct kbr_log *log, unsigned int keep, s64 offset, u32 p
 		/* readers first: nobody may look behind the cut from here on */
 		WRITE_ONCE(log->size, log->size - (seg->size - pos));
 		kbr_log_clamp_synced_locked(log, seg, offset, pos);
-		write_seqlock(&log->tail);
-		smp_store_release(&log->end, offset);	/* (B) */
-		write_sequnlock(&log->tail);
 		err = kbr_log_remove_tail_locked(log, keep, list);
 		if (!err)
 			err = kbr_segment_cut(log, seg, offset, pos);
