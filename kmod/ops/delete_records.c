@@ -94,6 +94,25 @@ static int kbr_delete_check_here(const struct kbr_partition *part, s64 offset,
 			  (long long)offset, part->topic->name, part->index, (long long)hw);
 }
 
+/* With flush.policy=async the records may not be synced, and only those that are can be removed. */
+static void kbr_delete_sync(struct kbr_partition *part)
+{
+	struct kbr_broker *broker = part->topic->broker;
+	s64 start = kbr_log_start(&part->log);
+	int idx;
+
+	if (kbr_log_synced(&part->log) >= start)
+		return;
+	idx = srcu_read_lock(&broker->io);
+	if (!kbr_topic_gone(part->topic) && kbr_partition_serves(part))
+		kbr_log_request_sync(&part->log, 1);
+	srcu_read_unlock(&broker->io, idx);
+	/* Not for the last sync of a stop, which waits for this operation. */
+	wait_event_timeout(part->wait, kbr_log_synced(&part->log) >= start ||
+			   kbr_topic_gone(part->topic) || !kbr_partition_serves(part),
+			   msecs_to_jiffies(KBR_DELETE_MS));
+}
+
 /* The room is there when the operation ends: a full disk may be why it was asked for. */
 static void kbr_delete_files(struct kbr_partition *part)
 {
@@ -125,8 +144,7 @@ static int kbr_delete_here(struct kbr_partition *part, s64 offset, struct kbr_re
 		err = kbr_partition_delete_records(part, offset);
 	if (err)
 		return err;
-	/* With flush.policy=async they may not be synced, and only those that are can be removed. */
-	kbr_partition_sync(part, kbr_partition_hw(part), READ_ONCE(part->sync_failures));
+	kbr_delete_sync(part);
 	kbr_delete_files(part);
 	kbr_partition_raise(part);
 	/* Done means that they stay deleted. */

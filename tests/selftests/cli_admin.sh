@@ -99,6 +99,11 @@ check_equal "and is read from there" "$(timeout 60 head -n 1 /dev/kbroker/orders
 check_fails "beyond the end" "." kbroker partition delete-records orders 1 --offset 1000
 check "delete-records of all partitions" kbroker partition delete-records orders --offset latest
 check_equal "all is gone" "$(json 'd["partitions"][0]["log_start"]' kbroker partition describe orders 1 --json)" 100
+topic_create lazy --partitions 1 --config flush.policy=async
+echo unsynced >/dev/kbroker/lazy/0
+check "delete-records of what is not synced yet" kbroker partition delete-records lazy 0 --offset latest
+check_equal "removes its segment" "$(cd "$T_DIR/lazy-0" && echo ./*.log)" ./00000000000000000001.log
+kbroker topic delete lazy --now >/dev/null
 check_fails "a partition that is not there" "." kbroker partition describe orders 9
 
 # --- operations, privilege -------------------------------------------------------
