@@ -94,21 +94,27 @@ static int kbr_delete_check_here(const struct kbr_partition *part, s64 offset,
 			  (long long)offset, part->topic->name, part->index, (long long)hw);
 }
 
-/* With flush.policy=async the records may not be synced, and only those that are can be removed. */
+/* A repair may have cut the log below @end. */
+static bool kbr_delete_is_synced(const struct kbr_partition *part, s64 end)
+{
+	return kbr_log_synced(&part->log) >= min(end, kbr_log_end(&part->log));
+}
+
+/* Segments are removed only when they are synced, and the log up to the producers' newest snapshot. */
 static void kbr_delete_sync(struct kbr_partition *part)
 {
 	struct kbr_broker *broker = part->topic->broker;
-	s64 start = kbr_log_start(&part->log);
+	s64 end = kbr_log_end(&part->log);
 	int idx;
 
-	if (kbr_log_synced(&part->log) >= start)
+	if (kbr_delete_is_synced(part, end))
 		return;
 	idx = srcu_read_lock(&broker->io);
 	if (!kbr_topic_gone(part->topic) && kbr_partition_serves(part))
 		kbr_log_request_sync(&part->log, 1);
 	srcu_read_unlock(&broker->io, idx);
 	/* Not for the last sync of a stop, which waits for this operation. */
-	wait_event_timeout(part->wait, kbr_log_synced(&part->log) >= start ||
+	wait_event_timeout(part->wait, kbr_delete_is_synced(part, end) ||
 			   kbr_topic_gone(part->topic) || !kbr_partition_serves(part),
 			   msecs_to_jiffies(KBR_DELETE_MS));
 }

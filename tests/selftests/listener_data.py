@@ -8,7 +8,7 @@ import os
 import time
 
 import nlclient
-from device_lib import (BATCH, RECORD, Thread, batch, batch_records, drain, equal, gzip_, kbroker, lz4, open_,
+from device_lib import (BATCH, DIR, RECORD, Thread, batch, batch_records, drain, equal, gzip_, kbroker, lz4, open_,
                         parse_batches, parse_record, run, say, snappy, topic, wait_for, zstd)
 from listener_client import Connection, listen
 
@@ -59,6 +59,21 @@ def codecs(c):
     os.close(fd)
     equal("all of them unpacked at the device", values, [b"a value " * 20] * 15)
     equal("zstd in an older Produce", c.produce("d2", 0, batch(records=packed[4][1], attributes=4, count=3), version=6)[0], 76)
+
+
+def frees(c):
+    """The snapshot of an idempotent producer lies above what is synced, and the deleted records below."""
+    node = topic("lazy", 1, "flush.policy=async", "segment.bytes=1048576")
+    producer = c.producer_id()[1]
+    fd = os.open(node, os.O_WRONLY)
+    os.write(fd, b"x" * 600000 + b"\n")
+    os.fsync(fd)
+    os.close(fd)
+    for sequence in range(2):
+        c.produce("lazy", 0, batch((bytes(600000),), producer=(producer, 0, sequence)))
+    kbroker("partition", "delete-records", "lazy", "0", "--offset", "1")
+    equal("delete-records removes a segment of an async topic at once",
+          sorted(int(name[:-4]) for name in os.listdir(f"{DIR}/lazy-0") if name.endswith(".log")), [1, 2])
 
 
 def wakes(c):
@@ -199,6 +214,7 @@ def main():
     c = Connection()
     in_and_out(c)
     codecs(c)
+    frees(c)
     wakes(c)
     idempotent(c)
     no_acks()
