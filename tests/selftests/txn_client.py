@@ -4,6 +4,7 @@ written from Kafka's protocol guide. The producer speaks the protocol from befor
 transaction.version 2.
 """
 import random
+import socket
 import struct
 import time
 
@@ -89,8 +90,12 @@ class Client:
                 sent()
             return self.conns[number].receive()
         except BROKEN:
-            if number in self.conns:
-                self.conns.pop(number).close()
+            conn = self.conns.pop(number, None)
+            # TCP would still deliver it, after the repeat, and then it fences its own producer.
+            if conn and key == INIT:
+                conn.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            if conn:
+                conn.close()
             raise
 
     def broker_of(self, what):
