@@ -86,7 +86,8 @@ async function desktop() {
   say((await page.locator("#group-name").textContent()).startsWith("<img"), "a group's name is text");
   await page.goBack();
 
-  await page.getByRole("link", { name: "orders", exact: true }).first().click();
+  // The group's page, which may still be shown, has such a link, too.
+  await page.locator("#topics").getByRole("link", { name: "orders", exact: true }).click();
   await page.locator("#records li").first().waitFor();
   const records = await page.locator("#records").innerText();
   say(records.includes("<script>") && records.includes("Ümit"), "records are text", records);
