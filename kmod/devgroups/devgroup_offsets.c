@@ -482,7 +482,7 @@ int kbr_devgroup_join(struct kbr_devgroup_member *member, struct kbr_topic *topi
 		return err;
 	if (unlikely(kbr_cluster_is_member(broker)))
 		return kbr_devgroup_mirror_join(member, topic, name);
-	group = kbr_group_find(broker, name, true, &code);
+	group = kbr_group_find_for(broker, name, true, kbr_holder_of_current(), &code);
 	if (!group)
 		return kbr_devgroup_errno(code);
 	dg = kbr_devgroup_get(group, topic);

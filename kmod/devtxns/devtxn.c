@@ -6,6 +6,7 @@
 #include <linux/spinlock.h>
 #include <linux/string.h>
 
+#include "base/holder.h"
 #include "base/kunit.h"
 #include "base/limits.h"
 #include "base/user_limit.h"
@@ -93,6 +94,7 @@ static s16 kbr_devtxn_try_init(struct kbr_broker *broker, struct kbr_txn_call *c
 		}
 		txn->who.id.len = strlen(txn->id);
 	}
+	call->ask.holder = kbr_holder_of_current();
 	return kbr_txn_init(broker, &call->ask, &txn->who, init->timeout_ms, &init->producer);
 }
 

@@ -18,6 +18,7 @@
 #include "groups/group_lead.h"
 #include "groups/group_log.h"
 #include "groups/group_member.h"
+#include "groups/group_memory.h"
 #include "groups/group_mixed.h"
 #include "groups/group_offsets.h"
 
@@ -58,7 +59,7 @@ static void kbr_groups_release(struct kref *ref)
 	struct kbr_groups *groups = container_of(ref, struct kbr_groups, ref);
 
 	WARN_ON_ONCE(atomic64_read(&groups->bytes));
-	kfree(groups);
+	kvfree(groups);
 }
 
 static void kbr_group_release(struct kref *ref)
@@ -71,7 +72,7 @@ static void kbr_group_release(struct kref *ref)
 	kbr_group_forget_offsets_locked(group);
 	kbr_consumer_free(group);
 	mutex_unlock(&group->lock);
-	kbr_group_charge(group, -(ssize_t)group->bytes);
+	kbr_group_uncharge(group);
 	kfree(group->protocol_type.at);
 	kfree(group->protocol.at);
 	kfree(group->name.at);
@@ -126,24 +127,6 @@ void kbr_group_set_state_locked(struct kbr_group *group, enum kbr_group_state st
 	kbr_group_changed_locked(group);
 }
 
-bool kbr_group_charge(struct kbr_group *group, ssize_t bytes)
-{
-	struct kbr_groups *groups = group->groups;
-	s64 max;
-
-	if (bytes > 0) {
-		max = READ_ONCE(groups->broker->config.group_memory_max);
-		if (atomic64_add_return(bytes, &groups->bytes) > max) {
-			atomic64_sub(bytes, &groups->bytes);
-			return false;
-		}
-	} else {
-		atomic64_add(bytes, &groups->bytes);
-	}
-	group->bytes += bytes;
-	return true;
-}
-
 /* ---- timers ---- */
 
 void kbr_group_arm_locked(struct kbr_group *group, s64 now)
@@ -173,7 +156,8 @@ static void kbr_group_timer_work(struct work_struct *work)
 
 /* ---- the table ---- */
 
-static struct kbr_group *kbr_group_alloc(struct kbr_groups *groups, const struct kbr_str *name)
+static struct kbr_group *kbr_group_alloc(struct kbr_groups *groups, const struct kbr_str *name,
+					 u16 holder)
 {
 	struct kbr_group *group = kzalloc(sizeof(*group), GFP_KERNEL_ACCOUNT);
 
@@ -206,7 +190,8 @@ static struct kbr_group *kbr_group_alloc(struct kbr_groups *groups, const struct
 	group->state_ms = kbr_clock_now_ms();
 	if (groups->coord.partitions)
 		group->partition = kbr_group_partition(name, groups->coord.partitions);
-	if (!kbr_group_charge(group, sizeof(*group) + name->len + 1)) {
+	group->holder = holder;
+	if (!kbr_group_holder_may_grow(group) || !kbr_group_charge(group, sizeof(*group) + name->len + 1)) {
 		kbr_group_put(group);
 		return NULL;
 	}
@@ -270,8 +255,19 @@ void kbr_group_show_locked(struct kbr_group *group)
 	kbr_group_changed_locked(group);
 }
 
+/* A group that has no holder gets the first client that uses it. */
+static void kbr_group_adopt(struct kbr_group *group, u16 holder)
+{
+	if (holder == KBR_HOLDER_NONE || READ_ONCE(group->holder) != KBR_HOLDER_NONE)
+		return;
+	mutex_lock(&group->lock);
+	if (group->holder == KBR_HOLDER_NONE)
+		kbr_group_set_holder(group, holder);
+	mutex_unlock(&group->lock);
+}
+
 struct kbr_group *kbr_group_get_in(struct kbr_groups *groups, const struct kbr_str *name,
-				   bool create, s16 *code)
+				   bool create, u16 holder, s16 *code)
 {
 	struct kbr_group *group, *new;
 
@@ -291,11 +287,13 @@ struct kbr_group *kbr_group_get_in(struct kbr_groups *groups, const struct kbr_s
 			kbr_group_show_locked(group);
 			mutex_unlock(&group->lock);
 		}
-		if (!group)
+		if (group)
+			kbr_group_adopt(group, holder);
+		else
 			*code = KBR_KAFKA_GROUP_ID_NOT_FOUND;
 		return group;
 	}
-	new = kbr_group_alloc(groups, name);
+	new = kbr_group_alloc(groups, name, holder);
 	if (!new) {
 		*code = KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
 		return NULL;
@@ -322,8 +320,8 @@ struct kbr_group *kbr_group_get_in(struct kbr_groups *groups, const struct kbr_s
 	return group;
 }
 
-struct kbr_group *kbr_group_find(struct kbr_broker *broker, const struct kbr_str *name,
-				 bool create, s16 *code)
+struct kbr_group *kbr_group_find_for(struct kbr_broker *broker, const struct kbr_str *name,
+				     bool create, u16 holder, s16 *code)
 {
 	struct kbr_groups *groups = broker->groups;
 
@@ -353,9 +351,9 @@ struct kbr_group *kbr_group_find(struct kbr_broker *broker, const struct kbr_str
 	default:
 		return NULL;
 	}
-	return kbr_group_get_in(groups, name, create, code);
+	return kbr_group_get_in(groups, name, create, holder, code);
 }
-KBR_EXPORT_IF_KUNIT(kbr_group_find);
+KBR_EXPORT_IF_KUNIT(kbr_group_find_for);
 
 static struct kbr_group *kbr_groups_next(struct kbr_groups *groups, const struct kbr_str *after,
 					 bool hidden)
@@ -626,7 +624,7 @@ KBR_EXPORT_IF_KUNIT(kbr_groups_ready);
 
 int kbr_groups_start(struct kbr_broker *broker)
 {
-	struct kbr_groups *groups = kzalloc(sizeof(*groups), GFP_KERNEL);
+	struct kbr_groups *groups = kvzalloc(sizeof(*groups), GFP_KERNEL);
 
 	if (!groups)
 		return -ENOMEM;

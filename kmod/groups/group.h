@@ -29,6 +29,7 @@
 
 #include <linux/types.h>
 
+#include "base/holder.h"
 #include "broker/broker.h"
 #include "broker/waiter.h"
 #include "codec/consumer_record.h"
@@ -90,16 +91,25 @@ int kbr_groups_ready(struct kbr_broker *broker, bool create);
 wait_queue_head_t *kbr_groups_wait_head(struct kbr_broker *broker);
 
 /**
- * kbr_group_find() - the group of that name
+ * kbr_group_find_for() - the group of that name
  * @create: make it if it is not there
+ * @holder: the client for whom its memory counts, unless it counts for one already
  * @code: out: 0, or Kafka's error: COORDINATOR_LOAD_IN_PROGRESS,
  *	COORDINATOR_NOT_AVAILABLE, INVALID_GROUP_ID (empty, too long),
  *	GROUP_ID_NOT_FOUND, GROUP_MAX_SIZE_REACHED (the broker's memory for groups)
  *
  * Return: a reference, NULL if @code is set.
  */
-struct kbr_group *kbr_group_find(struct kbr_broker *broker, const struct kbr_str *name,
-				 bool create, s16 *code);
+struct kbr_group *kbr_group_find_for(struct kbr_broker *broker, const struct kbr_str *name,
+				     bool create, u16 holder, s16 *code);
+
+/** kbr_group_find() - the same, to look at a group or to manage it */
+static inline struct kbr_group *kbr_group_find(struct kbr_broker *broker, const struct kbr_str *name,
+					       bool create, s16 *code)
+{
+	return kbr_group_find_for(broker, name, create, KBR_HOLDER_NONE, code);
+}
+
 /** kbr_group_next() - first group with a name after @after (null: of all); a reference or NULL */
 struct kbr_group *kbr_group_next(struct kbr_broker *broker, const struct kbr_str *after);
 void kbr_group_get(struct kbr_group *group);

@@ -23,6 +23,7 @@
 #include "groups/group_internal.h"
 #include "groups/group_log.h"
 #include "groups/group_member.h"
+#include "groups/group_memory.h"
 #include "groups/group_mixed.h"
 #include "groups/group_offsets.h"
 #include "groups/group_topics.h"

@@ -4,6 +4,7 @@
  *
  * group.c		the broker's table of groups, lifetimes, timers
  * group_member.c	members of all protocols
+ * group_memory.c	the memory that groups may use
  * group_classic.c	Kafka's classic protocol: members, generations
  * group_consumer.c	the consumer group protocol; group_consumer.h lists its files
  * group_offsets.c	committed offsets
@@ -49,6 +50,8 @@ struct kbr_consumer_member;
  * @txns: struct kbr_group_txn of all groups
  * @bytes: memory that groups hold
  * @member_bytes: of that, what their members hold
+ * @member_holdings: @member_bytes by client
+ * @offset_holdings: the rest of @bytes by client
  * @promises: entries of all kbr_group.promised
  * @kept: entries of all kbr_group.kept
  * @topics: counts topics of the broker that came, went or grew
@@ -68,6 +71,8 @@ struct kbr_groups {
 	struct list_head txns;
 	atomic64_t bytes;
 	atomic64_t member_bytes;
+	struct kbr_holdings member_holdings;
+	struct kbr_holdings offset_holdings;
 	atomic_t promises;
 	atomic_t kept;
 	atomic_t topics;
@@ -115,6 +120,8 @@ struct kbr_groups {
  * @record: offset of the newest group record, -1 none
  * @record_bytes: its size
  * @bytes: memory accounted to it in kbr_groups.bytes
+ * @member_bytes: of that, what its members hold
+ * @holder: the client for whom that counts (READ_ONCE without @lock)
  * @consumer: what it has as a group of the consumer group protocol, or what that left; or NULL
  * @seats: struct kbr_seat: topics that devices of the group read
  * @devices: such devices
@@ -159,6 +166,8 @@ struct kbr_group {
 	s64 record;
 	u32 record_bytes;
 	size_t bytes;
+	size_t member_bytes;
+	u16 holder;
 	struct kbr_consumer *consumer;
 	struct list_head seats;
 	unsigned int devices;
@@ -345,11 +354,9 @@ static inline bool kbr_group_str_same(const struct kbr_str *a, const struct kbr_
 	return !kbr_str_cmp(a, b);
 }
 
-/** kbr_group_charge() - account @bytes, negative ones are given back; false: over group.memory.max.bytes */
-bool kbr_group_charge(struct kbr_group *group, ssize_t bytes);
 /** kbr_group_get_in() - find or make @name, with @groups in any state (load) */
 struct kbr_group *kbr_group_get_in(struct kbr_groups *groups, const struct kbr_str *name,
-				   bool create, s16 *code);
+				   bool create, u16 holder, s16 *code);
 /** kbr_group_next_any() - kbr_group_next() that finds hidden groups, too */
 struct kbr_group *kbr_group_next_any(struct kbr_groups *groups, const struct kbr_str *after);
 /**

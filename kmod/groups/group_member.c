@@ -8,24 +8,10 @@
 #include "groups/group_consumer.h"
 #include "groups/group_internal.h"
 #include "groups/group_member.h"
+#include "groups/group_memory.h"
 
-/* Members get this part of group.memory.max.bytes at most: the rest is for offsets */
-#define KBR_GROUP_MEMBERS_PART	2
 /* Longest text of a client that goes into a member id, bytes */
 #define KBR_GROUP_ID_TEXT_MAX	255
-
-bool kbr_group_member_charge(struct kbr_group *group, ssize_t bytes)
-{
-	struct kbr_groups *groups = group->groups;
-	s64 max = READ_ONCE(groups->broker->config.group_memory_max) / KBR_GROUP_MEMBERS_PART;
-	s64 sum = atomic64_add_return(bytes, &groups->member_bytes);
-
-	/* Those that were on disk have had room before. */
-	if ((bytes <= 0 || sum <= max || group->loading) && kbr_group_charge(group, bytes))
-		return true;
-	atomic64_sub(bytes, &groups->member_bytes);
-	return false;
-}
 
 bool kbr_group_member_charge_new(struct kbr_group *group, struct kbr_group_member *member)
 {
@@ -52,13 +38,6 @@ static void kbr_group_member_release(struct kref *ref)
 void kbr_group_member_put(struct kbr_group_member *member)
 {
 	kref_put(&member->ref, kbr_group_member_release);
-}
-
-void kbr_group_member_account(struct kbr_group *group, ssize_t bytes)
-{
-	atomic64_add(bytes, &group->groups->member_bytes);
-	atomic64_add(bytes, &group->groups->bytes);
-	group->bytes += bytes;
 }
 
 void kbr_group_member_resize(struct kbr_group *group, struct kbr_group_member *member, ssize_t bytes)

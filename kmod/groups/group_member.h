@@ -18,10 +18,6 @@ void kbr_group_member_put(struct kbr_group_member *member);
 /** kbr_group_member_make_id() - client id or instance id, "-", a UUID; false on -ENOMEM */
 bool kbr_group_member_make_id(struct kbr_str *id, const struct kbr_str *text);
 
-/** kbr_group_member_charge() - account for @bytes of members, negative ones are given back; false: there is no room */
-bool kbr_group_member_charge(struct kbr_group *group, ssize_t bytes);
-/** kbr_group_member_account() - likewise, over the limit, too */
-void kbr_group_member_account(struct kbr_group *group, ssize_t bytes);
 /** kbr_group_member_charge_new() - for a new member, and for its group, which may be there for it alone */
 bool kbr_group_member_charge_new(struct kbr_group *group, struct kbr_group_member *member);
 /** kbr_group_member_resize() - @member takes @bytes more, or less; over the limit, too */

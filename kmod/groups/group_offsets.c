@@ -17,6 +17,7 @@
 #include "groups/group_expiry.h"
 #include "groups/group_internal.h"
 #include "groups/group_log.h"
+#include "groups/group_memory.h"
 #include "groups/group_mixed.h"
 #include "groups/group_offsets.h"
 #include "groups/group_txn.h"
@@ -111,8 +112,7 @@ static bool kbr_group_charge_for(struct kbr_group *group, size_t bytes, bool alw
 {
 	if (!always)
 		return kbr_group_charge(group, bytes);
-	atomic64_add(bytes, &group->groups->bytes);
-	group->bytes += bytes;
+	kbr_group_account(group, bytes);
 	return true;
 }
 
@@ -469,14 +469,6 @@ static bool kbr_group_replaces(struct kbr_group *group, const struct kbr_group_o
 	return old && (s32)old->metadata_len >= offset->metadata.len;
 }
 
-/* Do offsets, and the groups that have them, leave an eighth of the memory for members? */
-static bool kbr_group_offsets_fit(struct kbr_groups *groups)
-{
-	s64 max = READ_ONCE(groups->broker->config.group_memory_max);
-
-	return atomic64_read(&groups->bytes) - atomic64_read(&groups->member_bytes) < max - max / 8;
-}
-
 /* An entry for each of @offsets without a code; Kafka's error if that can't be. */
 static s16 kbr_group_make_entries(struct kbr_group *group, struct kbr_group_offset *offsets,
 				  unsigned int count, struct list_head *entries)
@@ -487,8 +479,8 @@ static s16 kbr_group_make_entries(struct kbr_group *group, struct kbr_group_offs
 	for (i = 0; i < count; i++) {
 		if (offsets[i].code)
 			continue;
-		entry = kbr_group_offsets_fit(group->groups) ? kbr_group_entry_new(group, &offsets[i], false) :
-							       ERR_PTR(-EDQUOT);
+		entry = kbr_group_offset_fits(group) ? kbr_group_entry_new(group, &offsets[i], false) :
+						       ERR_PTR(-EDQUOT);
 		if (PTR_ERR_OR_ZERO(entry) == -EDQUOT && kbr_group_replaces(group, &offsets[i]))
 			entry = kbr_group_entry_new(group, &offsets[i], true);
 		if (IS_ERR(entry))

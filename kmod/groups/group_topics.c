@@ -13,6 +13,7 @@
 #include "groups/group_consumer.h"
 #include "groups/group_internal.h"
 #include "groups/group_member.h"
+#include "groups/group_memory.h"
 #include "groups/group_seat.h"
 #include "groups/group_topics.h"
 

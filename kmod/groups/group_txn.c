@@ -18,6 +18,7 @@
 #include "groups/group_internal.h"
 #include "groups/group_lead.h"
 #include "groups/group_log.h"
+#include "groups/group_memory.h"
 #include "groups/group_offsets.h"
 #include "groups/group_txn.h"
 

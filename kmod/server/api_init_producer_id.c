@@ -48,6 +48,7 @@ static const struct kbr_txn_request_calls kbr_init_producer_id_calls = {
 
 static s16 kbr_init_txn_ask(struct kbr_request *req, struct kbr_txn_request *tr)
 {
+	tr->ask.holder = kbr_request_holder(req);
 	return kbr_txn_init(kbr_request_broker(req), &tr->ask, &tr->who, tr->timeout_ms, &tr->next);
 }
 

@@ -13,6 +13,7 @@
 
 #include "auth/mapping.h"
 #include "base/base64.h"
+#include "base/holder.h"
 #include "base/host.h"
 #include "base/kunit.h"
 #include "broker/cluster.h"
@@ -185,6 +186,16 @@ bool kbr_conn_identify(struct kbr_conn *conn)
 	       READ_ONCE(conn->peer_id) >= 0 || kbr_conn_identity(conn);
 }
 KBR_EXPORT_IF_KUNIT(kbr_conn_identify);
+
+u16 kbr_request_holder(const struct kbr_request *req)
+{
+	const struct kbr_conn *conn = req->conn;
+	const char *user = kbr_conn_user(conn);
+
+	if (conn->peer_id >= 0)
+		return kbr_holder_of_broker(conn->peer_id);
+	return strcmp(user, "ANONYMOUS") ? kbr_holder_of_user(user) : kbr_holder_of_host(&conn->peer);
+}
 
 struct kbr_client kbr_request_client(const struct kbr_request *req)
 {

@@ -180,17 +180,20 @@ static enum kbr_acl_operation kbr_group_ask_operation(const struct kbr_request *
 struct kbr_group *kbr_group_ask_find(struct kbr_request *req, const struct kbr_str *name,
 				     bool create, s16 missing, s16 *code)
 {
+	enum kbr_acl_operation operation = kbr_group_ask_operation(req);
+	bool uses = operation == KBR_ACL_READ && req->header.key != KBR_API_OFFSET_DELETE;
 	struct kbr_group *group;
 
 	if (!name->len && kbr_group_ask_needs_name(req)) {
 		*code = KBR_KAFKA_INVALID_GROUP_ID;
 		return NULL;
 	}
-	if (!kbr_group_ask_may(req, name, kbr_group_ask_operation(req))) {
+	if (!kbr_group_ask_may(req, name, operation)) {
 		*code = KBR_KAFKA_GROUP_AUTHORIZATION;
 		return NULL;
 	}
-	group = kbr_group_find(kbr_request_broker(req), name, create, code);
+	group = kbr_group_find_for(kbr_request_broker(req), name, create,
+				   uses ? kbr_request_holder(req) : KBR_HOLDER_NONE, code);
 	if (!group && *code == KBR_KAFKA_GROUP_ID_NOT_FOUND)
 		*code = missing;
 	return group;

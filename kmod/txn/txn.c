@@ -27,7 +27,7 @@ static void kbr_txns_release(struct kref *ref)
 
 	WARN_ON_ONCE(atomic64_read(&txns->bytes));
 	kbr_txn_own_free(txns);
-	kfree(txns);
+	kvfree(txns);
 }
 
 static void kbr_txn_release(struct kref *ref)
@@ -38,6 +38,7 @@ static void kbr_txn_release(struct kref *ref)
 	kbr_txn_set_put(txn->now.set);
 	kbr_txn_change_put(txn->change);
 	atomic64_sub(txn->bytes, &txns->bytes);
+	kbr_holdings_add(&txns->holdings, txn->holder, -(s64)txn->bytes);
 	kfree(txn->id.at);
 	mutex_destroy(&txn->lock);
 	kfree(txn);
@@ -71,14 +72,36 @@ void kbr_txn_account_locked(struct kbr_txn *txn)
 	if (txn->change && txn->change->status.set != txn->now.set)
 		bytes += kbr_txn_set_cost(txn->change->status.set);
 	atomic64_add((s64)bytes - (s64)txn->bytes, &txn->txns->bytes);
+	kbr_holdings_add(&txn->txns->holdings, txn->holder, (s64)bytes - (s64)txn->bytes);
 	txn->bytes = bytes;
 }
 
-bool kbr_txns_have_room(struct kbr_txns *txns, size_t bytes)
+void kbr_txn_set_holder_locked(struct kbr_txn *txn, u16 holder)
 {
-	u64 max = READ_ONCE(txns->broker->config.txn_memory_max);
+	kbr_holdings_add(&txn->txns->holdings, txn->holder, -(s64)txn->bytes);
+	txn->holder = holder;
+	kbr_holdings_add(&txn->txns->holdings, holder, txn->bytes);
+}
 
-	return atomic64_read(&txns->bytes) + bytes <= max;
+static bool kbr_txns_have_memory(const struct kbr_txns *txns, u16 holder, s64 bytes, s64 max)
+{
+	s64 free = max - atomic64_read(&txns->bytes);
+
+	return bytes <= free && kbr_holdings_allow(&txns->holdings, holder, bytes, free, max);
+}
+
+bool kbr_txn_has_memory_locked(const struct kbr_txn *txn, size_t bytes)
+{
+	return kbr_txns_have_memory(txn->txns, txn->holder, bytes,
+				    READ_ONCE(txn->txns->broker->config.txn_memory_max));
+}
+
+bool kbr_txns_have_memory_for_id(const struct kbr_txns *txns, u16 holder, size_t len)
+{
+	s64 max = READ_ONCE(txns->broker->config.txn_memory_max);
+
+	/* A quarter is kept for open transactions. */
+	return kbr_txns_have_memory(txns, holder, sizeof(struct kbr_txn) + len + 1, max - max / 4);
 }
 
 static struct kbr_txn *kbr_txn_alloc(struct kbr_txns *txns, const struct kbr_str *id)
@@ -349,7 +372,7 @@ static void kbr_txn_expire_locked(struct kbr_txn *txn, s64 now_ms)
 		return;
 	}
 	/* Many clients make a new id at each start. */
-	if (!kbr_txns_have_room(txns, kbr_txns_reserve(txns)))
+	if (!kbr_txns_have_memory_for_id(txns, txn->holder, txn->id.len))
 		keep_ms = min(keep_ms, KBR_TXN_KEEP_MIN_MS);
 	if (now_ms - txn->now.update_ms >= keep_ms) {
 		next.state = KBR_TXN_DEAD;
@@ -479,7 +502,7 @@ void kbr_txns_moved(struct kbr_partition *part)
 
 int kbr_txns_start(struct kbr_broker *broker)
 {
-	struct kbr_txns *txns = kzalloc(sizeof(*txns), GFP_KERNEL);
+	struct kbr_txns *txns = kvzalloc(sizeof(*txns), GFP_KERNEL);
 
 	if (!txns)
 		return -ENOMEM;

@@ -21,6 +21,7 @@
 #include <linux/wait.h>
 #include <linux/workqueue.h>
 
+#include "base/holder.h"
 #include "broker/broker.h"
 #include "broker/partition.h"
 #include "broker/waiter.h"
@@ -41,6 +42,7 @@
  * @coord: __transaction_state; its lock guards @tree
  * @tree: ids
  * @bytes: memory that they hold
+ * @holdings: the same by client
  * @post_lock: guards @letters and @own
  * @letters: to other brokers, that were not sent, oldest first
  * @answers: woken when a letter is answered
@@ -53,6 +55,7 @@ struct kbr_txns {
 	struct kbr_coord coord;
 	struct rb_root tree;
 	atomic64_t bytes;
+	struct kbr_holdings holdings;
 	spinlock_t post_lock;
 	struct list_head letters;
 	wait_queue_head_t answers;
@@ -148,6 +151,7 @@ enum kbr_txn_mark_step {
  * @now: its committed state. While a transaction is ending, only @work changes it
  * @change: the change under way, or NULL
  * @bytes: memory accounted to it in kbr_txns.bytes
+ * @holder: the client for whom that counts: the one that last got a producer for it
  * @record_bytes: size of its newest record
  * @deadline: when its transaction is aborted (monotonic)
  * @doomed: its open transaction has lost records, and cannot be committed
@@ -175,6 +179,7 @@ struct kbr_txn {
 	struct kbr_txn_status now;
 	struct kbr_txn_change *change;
 	size_t bytes;
+	u16 holder;
 	u32 record_bytes;
 	s64 deadline;
 	bool doomed;
@@ -220,13 +225,12 @@ void kbr_txn_own_free(struct kbr_txns *txns);
 struct kbr_txn *kbr_txn_get_in(struct kbr_txns *txns, const struct kbr_str *id, bool create);
 /** kbr_txn_account_locked() - the id's partitions have changed: so has its memory */
 void kbr_txn_account_locked(struct kbr_txn *txn);
-/** kbr_txns_have_room() - may transactional ids use @bytes more? */
-bool kbr_txns_have_room(struct kbr_txns *txns, size_t bytes);
-/** kbr_txns_reserve() - memory that only transactions may use, not new ids */
-static inline size_t kbr_txns_reserve(const struct kbr_txns *txns)
-{
-	return READ_ONCE(txns->broker->config.txn_memory_max) / 4;
-}
+/** kbr_txn_set_holder_locked() - the id's memory counts for @holder from now on */
+void kbr_txn_set_holder_locked(struct kbr_txn *txn, u16 holder);
+/** kbr_txn_has_memory_locked() - may its transaction use @bytes more? */
+bool kbr_txn_has_memory_locked(const struct kbr_txn *txn, size_t bytes);
+/** kbr_txns_have_memory_for_id() - may @holder have another id, of @len bytes? */
+bool kbr_txns_have_memory_for_id(const struct kbr_txns *txns, u16 holder, size_t len);
 
 /** kbr_txn_wake_locked() - requests that wait for the id should ask again */
 void kbr_txn_wake_locked(struct kbr_txn *txn);

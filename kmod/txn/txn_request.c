@@ -59,9 +59,7 @@ static s16 kbr_txn_ask_find(struct kbr_broker *broker, struct kbr_txn_ask *ask,
 	if (code)
 		return code;
 	ask->txn = kbr_txn_get_in(txns, id, false);
-	/* Open transactions need some, too. */
-	if (!ask->txn && create &&
-	    kbr_txns_have_room(txns, sizeof(*ask->txn) + id->len + 1 + kbr_txns_reserve(txns)))
+	if (!ask->txn && create && kbr_txns_have_memory_for_id(txns, ask->holder, id->len))
 		ask->txn = kbr_txn_get_in(txns, id, true);
 	if (!ask->txn)
 		return create ? KBR_KAFKA_COORDINATOR_NOT_AVAILABLE :
@@ -212,11 +210,14 @@ s16 kbr_txn_init(struct kbr_broker *broker, struct kbr_txn_ask *ask, const struc
 	if (timeout_ms <= 0 || (u32)timeout_ms > READ_ONCE(broker->config.txn_timeout_ms_max))
 		return KBR_KAFKA_INVALID_TRANSACTION_TIMEOUT;
 	code = kbr_txn_ask_lock(broker, ask, &who->id, true, &done);
-	if (!done)
-		code = kbr_txn_ask_unlock(ask, who, kbr_txn_init_locked(ask, who, timeout_ms, next));
-	else if (!code)
-		*next = ask->change->status.producer;
-	return code;
+	if (done) {
+		if (!code)
+			*next = ask->change->status.producer;
+		return code;
+	}
+	if (ask->holder != KBR_HOLDER_NONE)
+		kbr_txn_set_holder_locked(ask->txn, ask->holder);
+	return kbr_txn_ask_unlock(ask, who, kbr_txn_init_locked(ask, who, timeout_ms, next));
 }
 KBR_EXPORT_IF_KUNIT(kbr_txn_init);
 
@@ -255,7 +256,7 @@ static s16 kbr_txn_add_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who 
 	}
 	if (next.set->count > KBR_TXN_PARTITIONS_MAX)
 		code = KBR_KAFKA_POLICY_VIOLATION;
-	else if (!kbr_txns_have_room(txn->txns, next.set->bytes))
+	else if (!kbr_txn_has_memory_locked(txn, next.set->bytes))
 		code = KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	if (code) {
 		kbr_txn_set_put(next.set);

@@ -73,8 +73,8 @@ def take_unsigned(reader):
 class Connection:
     """send() without waiting, receive() in order."""
 
-    def __init__(self, address=None, timeout=120):
-        self.socket = socket.create_connection(address or ADDRESS, timeout=timeout)
+    def __init__(self, address=None, timeout=120, source=None):
+        self.socket = socket.create_connection(address or ADDRESS, timeout, source and (source, 0))
         self.client_id = "selftest"
         self.correlation = 0
         self.expected = []

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * How much of a limited memory each client holds, so that none takes the last
+ * of it: a client may hold seven times what is still free. One client alone
+ * gets seven eighths, the next one seven eighths of the rest, and so on.
+ *
+ * A holder is a hash of the client's name. Clients with the same hash count as
+ * one, which keeps the table small and lets nothing fail.
+ */
+#ifndef _KBR_BASE_HOLDER_H
+#define _KBR_BASE_HOLDER_H
+
+#include <linux/atomic.h>
+#include <linux/socket.h>
+#include <linux/types.h>
+
+/* Entries of a table; the first is that of KBR_HOLDER_NONE */
+#define KBR_HOLDERS	500
+/* The broker itself, or nobody yet, as for what was read from the disk; has no limit */
+#define KBR_HOLDER_NONE	0
+
+/** struct kbr_holdings - bytes by holder */
+struct kbr_holdings {
+	atomic64_t bytes[KBR_HOLDERS];
+};
+
+/** kbr_holder_of_user() - a client that has authenticated, wherever it connects from */
+u16 kbr_holder_of_user(const char *name);
+/** kbr_holder_of_host() - all other clients at an address */
+u16 kbr_holder_of_host(const struct sockaddr_storage *address);
+/** kbr_holder_of_broker() - the programs on the machine of another broker */
+u16 kbr_holder_of_broker(s32 id);
+/** kbr_holder_of_current() - the Unix user of the calling process */
+u16 kbr_holder_of_current(void);
+
+/** kbr_holdings_add() - @holder holds @bytes more, or less */
+static inline void kbr_holdings_add(struct kbr_holdings *holdings, u16 holder, s64 bytes)
+{
+	atomic64_add(bytes, &holdings->bytes[holder]);
+}
+
+/**
+ * kbr_holdings_allow() - would @holder leave enough for others if it took @bytes more?
+ * @free: what is free now
+ * @max: the limit. Whoever holds less than a 64th of it may take the last byte
+ *
+ * Whether @bytes are free at all is for the caller to check.
+ */
+bool kbr_holdings_allow(const struct kbr_holdings *holdings, u16 holder, s64 bytes, s64 free, s64 max);
+
+#endif /* _KBR_BASE_HOLDER_H */

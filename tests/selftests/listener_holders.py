@@ -1,0 +1,95 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+"""A client that makes offsets, members and transactional ids without end leaves memory for others."""
+import itertools
+
+from device_lib import DIR, equal, kbroker, run, say, topic, wait_for
+from group_client import Groups
+from listener_client import listen
+
+LIMIT = 192 << 10
+NOT_AVAILABLE, OFFSETS_FULL, MEMBERS_FULL = 15, 28, 81
+# Texts of this size fill the limits in some hundred requests.
+BULK = "x" * 1000
+names = (f"name-{number}" for number in itertools.count())
+
+
+def set_up():
+    listen()
+    kbroker("broker", "alter", "--config", f"group.memory.max.bytes={LIMIT}", "--config", f"transaction.memory.max.bytes={LIMIT}",
+            "--config", "group.initial.rebalance.delay.ms=0")
+
+
+def commit(c, group, partition=0, metadata=BULK):
+    return c.commit(group, {"t": {partition: (1, metadata, -1)}})["t", partition]
+
+
+def join(c):
+    return c.join_new(next(names), protocols=(("range", BULK.encode()),), session=600000)["error"]
+
+
+def until_refused(step):
+    """How often a step succeeds, and the error that ends that"""
+    for count in range(1000):
+        if error := step():
+            return count, error
+    return count, 0
+
+
+def offsets(greedy, other):
+    count, error = until_refused(lambda: commit(greedy, next(names)))
+    say(error in (OFFSETS_FULL, MEMBERS_FULL) and count * len(BULK) > LIMIT / 2,
+        f"one client gets more than half of the memory for offsets, and no more: {count} commits, then {error}")
+    equal("another connection from its address gets none", commit(Groups(source="127.0.0.2"), "name-0", 1), OFFSETS_FULL)
+    equal("it still moves the offsets that it has", commit(greedy, "name-0"), 0)
+    equal("another client makes a group and commits", [commit(other, "other", index) for index in range(4)], [0] * 4)
+    for group in greedy.groups()[1]:
+        if group != "other":
+            greedy.delete(group)
+    say(wait_for(lambda: not commit(greedy, "again")), "once its groups are deleted, the first client commits again")
+
+
+def loaded(greedy, other):
+    """Nothing on the disk says whose a group is."""
+    partitions = itertools.count()
+    until_refused(lambda: commit(greedy, "wide", next(partitions)))
+    kbroker("broker", "stop")
+    kbroker("broker", "start", "--dir", DIR)
+    set_up()
+    greedy, other = Groups(source="127.0.0.2"), Groups(source="127.0.0.3")
+    say(wait_for(lambda: other.state("wide") == "Empty"), "after a restart, somebody looks at a large group")
+    count, error = until_refused(lambda: commit(greedy, "wide", next(partitions)))
+    say(error == OFFSETS_FULL and count < 5, f"it counts for the client that then commits: {count} more, then {error}")
+    equal("and not for the one that looked", commit(other, "other", 4), 0)
+    greedy.delete("wide")
+    return greedy, other
+
+
+def members(greedy, other):
+    count, error = until_refused(lambda: join(greedy))
+    say(error == MEMBERS_FULL and count * len(BULK) > LIMIT / 8,
+        f"one client gets many members, and no more: {count}, then {error}")
+    equal("another client joins", [join(other) for _ in range(2)], [0, 0])
+
+
+def transactional_ids(greedy, other):
+    say(wait_for(lambda: not greedy.producer_id("first")[0]), "transactions have a coordinator")
+    count, error = until_refused(lambda: greedy.producer_id(next(names) + BULK)[0])
+    say(error == NOT_AVAILABLE and count * len(BULK) > LIMIT / 3,
+        f"one client gets many transactional ids, and no more: {count}, then {error}")
+    equal("it still uses those that it has", greedy.producer_id("first")[0], 0)
+    equal("another client gets new ones", [other.producer_id(next(names) + BULK)[0] for _ in range(4)], [0] * 4)
+
+
+def main():
+    set_up()
+    topic("t", 250)
+    greedy, other = Groups(source="127.0.0.2"), Groups(source="127.0.0.3")
+    say(wait_for(lambda: not commit(other, "other")), "groups have a coordinator")
+    offsets(greedy, other)
+    greedy, other = loaded(greedy, other)
+    members(greedy, other)
+    transactional_ids(greedy, other)
+
+
+run(main)
