@@ -56,9 +56,12 @@ status 2 "an id that is none" kbroker listener del first
 
 # --- connections ---------------------------------------------------------------
 check_equal "nobody is connected" "$(kbroker connection list --json | tr -d '[:space:]')" "[]"
+listed() { [ "$(kbroker connection list --json | grep -o '"peer"' | wc -l)" = "$1" ]; }
 connect 7 9092
+# Each listener accepts in its own time, and the ids go by that.
+check "one is listed" wait_for 60 listed 1
 connect 8 9094
-check "both are listed" wait_for 60 bash -c "[ \"\$(kbroker connection list --json | grep -o '\"peer\"' | wc -l)\" = 2 ]"
+check "both are listed" wait_for 60 listed 2
 check_equal "by listener" "$(kbroker connection list --json | fields connection listener requests in_flight)" "1 1 0 0
 2 4 0 0"
 check_equal "for people" "$(kbroker connection list | cut -f 1,2,4-7 | tr '\t' ' ' | tail -n 1)" "2 4 - - 0 0"
