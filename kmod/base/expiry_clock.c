@@ -40,3 +40,15 @@ s64 kbr_expiry_clock_read(struct kbr_expiry_clock *clock, s64 now_ms, s64 boot_m
 	return boot_ms + min(clock->seen_ms, clock->believed_ms);
 }
 KBR_EXPORT_IF_KUNIT(kbr_expiry_clock_read);
+
+s64 kbr_expiry_clock_compare(struct kbr_expiry_clock *clock, s64 other_ms, s64 boot_ms)
+{
+	s64 ahead_ms = min(clock->seen_ms, clock->believed_ms) - other_ms;
+
+	if (ahead_ms < KBR_CLOCK_JUMP_MS)
+		return 0;
+	clock->believed_ms = other_ms;
+	clock->until_ms = boot_ms + KBR_CLOCK_DOUBT_MS;
+	clock->unsaved = true;
+	return ahead_ms;
+}

@@ -37,5 +37,12 @@ void kbr_expiry_clock_init(struct kbr_expiry_clock *clock, s64 last_ms, s64 boot
 			   s64 ahead_ms, s64 left_ms);
 /** kbr_expiry_clock_read() - the time by which records expire now */
 s64 kbr_expiry_clock_read(struct kbr_expiry_clock *clock, s64 now_ms, s64 boot_ms);
+/**
+ * kbr_expiry_clock_compare() - doubt the clock if that of another machine is behind it
+ * @other_ms: the other wall clock, less this machine's time since boot
+ *
+ * For after kbr_expiry_clock_read(). Return: by how much the time by which records expire goes back.
+ */
+s64 kbr_expiry_clock_compare(struct kbr_expiry_clock *clock, s64 other_ms, s64 boot_ms);
 
 #endif /* _KBR_BASE_EXPIRY_CLOCK_H */

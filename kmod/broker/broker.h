@@ -138,6 +138,9 @@ enum kbr_broker_state {
  * @epoch_saved: the same as the disk has it (@checkpoint_lock)
  * @retained_ms: when retention last ran (upkeep)
  * @expiry: the time by which records expire (upkeep)
+ * @peer_clock_ms: the earliest wall clock that other brokers have told since the last upkeep,
+ *	less the time since boot; S64_MAX: none
+ * @compare_until_ms: time since boot from which their clocks no longer count
  * @scrub_ms: when the scrub last ran (upkeep)
  * @scrub_topic: topic that the scrub is in
  * @scrub_index: partition that the scrub is in
@@ -241,6 +244,8 @@ struct kbr_broker {
 	atomic_t epoch_highest;
 	s32 epoch_saved;
 	struct kbr_expiry_clock expiry;
+	atomic64_t peer_clock_ms;
+	s64 compare_until_ms;
 	s64 scrub_ms;
 	char scrub_topic[KBR_TOPIC_NAME_MAX + 1];
 	u32 scrub_index;

@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "base/expiry_clock.h"
+#include "base/kunit.h"
 #include "broker/broker.h"
 #include "broker/broker_offsets.h"
 #include "broker/expiry.h"
@@ -19,6 +20,8 @@
 #define KBR_CLOCK_FILE		".clock"
 #define KBR_CLOCK_FORMAT	"version=1\nahead.ms=%lld\nbelieved.at.ms=%lld\n"
 #define KBR_CLOCK_BYTES_MAX	4096
+/* No kernel has a later wall clock */
+#define KBR_CLOCK_MS_MAX	(S64_MAX / NSEC_PER_MSEC)
 
 /* When @path was last written, by the clock of that time; 0: not known */
 static s64 kbr_expiry_written_ms(struct kbr_broker *broker, const char *path)
@@ -52,6 +55,9 @@ void kbr_expiry_start(struct kbr_broker *broker)
 	}
 	kbr_expiry_clock_init(&broker->expiry, last_ms, boot_ms, ahead_ms, believed_ms - last_ms);
 	kbr_expiry_clock_read(&broker->expiry, now_ms, boot_ms);
+	atomic64_set(&broker->peer_clock_ms, S64_MAX);
+	/* Not for ever, or one clock that stays behind would keep all records. */
+	broker->compare_until_ms = boot_ms + KBR_CLOCK_DOUBT_MS;
 	if (now_ms - last_ms >= KBR_CLOCK_JUMP_MS)
 		pr_info("%s: was off for %lld seconds according to the clock; old records are deleted up to a day late, in case it is wrong\n",
 			broker->name, div_s64(now_ms - last_ms, MSEC_PER_SEC));
@@ -79,6 +85,32 @@ static void kbr_expiry_save(struct kbr_broker *broker)
 		clock->unsaved = false;
 }
 
+void kbr_expiry_hear(struct kbr_broker *broker, s64 now_ms)
+{
+	s64 boot_ms = kbr_clock_boot_ms(), earliest = atomic64_read(&broker->peer_clock_ms);
+
+	if (now_ms < 0 || now_ms > KBR_CLOCK_MS_MAX || boot_ms >= broker->compare_until_ms)
+		return;
+	while (now_ms - boot_ms < earliest &&
+	       !atomic64_try_cmpxchg(&broker->peer_clock_ms, &earliest, now_ms - boot_ms))
+		;
+}
+KBR_EXPORT_IF_KUNIT(kbr_expiry_hear);
+
+/* Returns by how much the time goes back. */
+static s64 kbr_expiry_compare(struct kbr_broker *broker)
+{
+	s64 ahead_ms, other_ms = atomic64_xchg(&broker->peer_clock_ms, S64_MAX);
+
+	if (other_ms == S64_MAX)
+		return 0;
+	ahead_ms = kbr_expiry_clock_compare(&broker->expiry, other_ms, kbr_clock_boot_ms());
+	if (ahead_ms)
+		pr_warn("%s: the clock is %lld seconds ahead of another broker's; if it is wrong, correct it within a day, before old records are deleted\n",
+			broker->name, div_s64(ahead_ms, MSEC_PER_SEC));
+	return ahead_ms;
+}
+
 s64 kbr_expiry_now_ms(struct kbr_broker *broker)
 {
 	struct kbr_expiry_clock *clock = &broker->expiry;
@@ -88,6 +120,7 @@ s64 kbr_expiry_now_ms(struct kbr_broker *broker)
 	if (clock->until_ms > until_ms && clock->seen_ms > max(seen_ms, clock->believed_ms))
 		pr_warn("%s: the clock jumped ahead by %lld seconds; if it is wrong, correct it within a day, before old records are deleted\n",
 			broker->name, div_s64(clock->seen_ms - seen_ms, MSEC_PER_SEC));
+	now_ms -= kbr_expiry_compare(broker);
 	WRITE_ONCE(broker->latest_ms, now_ms + abs(clock->seen_ms - clock->believed_ms));
 	if (unlikely(clock->unsaved))
 		kbr_expiry_save(broker);

@@ -7,7 +7,8 @@
  *			epoch be64, nonce 32
  *	   server	answer: node id be32, broker epoch be64, nonce 32, mac 32
  *	2. client	mac 32
- *	   server	nothing: the client is now known as a broker of the cluster
+ *	   server	its wall clock, ms, be64; the first release sends nothing.
+ *			The client is now known as a broker of the cluster
  *
  * A mac is the HMAC-SHA256, with the secret as its key, of a label for the side
  * that sends it and of everything that both sides have sent before, see

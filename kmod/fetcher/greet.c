@@ -8,8 +8,10 @@
 #include <linux/string.h>
 
 #include "base/kunit.h"
+#include "broker/expiry.h"
 #include "codec/proto.h"
 #include "fetcher/fetcher.h"
+#include "kbr_unaligned.h"
 
 #define KBR_SASL_HANDSHAKE_VERSION	1
 #define KBR_SASL_AUTHENTICATE_VERSION	1
@@ -161,6 +163,8 @@ int kbr_link_take_greeting(struct kbr_link *link, const void *buf, size_t len)
 		return -EPROTO;
 	if (link->state == KBR_LINK_HELLO)
 		return kbr_link_prove(link, &bytes);
+	if (bytes.len >= (int)sizeof(__be64))
+		kbr_expiry_hear(link->fetcher->broker, get_unaligned_be64(bytes.at));
 	link->state = link->ops->versions ? KBR_LINK_ASKING : KBR_LINK_READY;
 	return 0;
 }

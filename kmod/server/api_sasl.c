@@ -12,9 +12,11 @@
 #include <linux/slab.h>
 #include <linux/string.h>
 
+#include "base/clock.h"
 #include "broker/cluster.h"
 #include "codec/kafka_error.h"
 #include "codec/proof.h"
+#include "kbr_unaligned.h"
 #include "ops/entry_ops.h"
 #include "server/server.h"
 
@@ -170,6 +172,8 @@ static enum kbr_request_state kbr_sasl_authenticate_broker(struct kbr_request *r
 		len = code ? 0 : sizeof(answer);
 	} else if (conn->proof_state == KBR_CONN_SAID_HELLO) {
 		code = kbr_sasl_prove(req, bytes);
+		put_unaligned_be64(kbr_clock_now_ms(), answer);
+		len = code ? 0 : sizeof(__be64);
 	} else {
 		code = KBR_KAFKA_ILLEGAL_SASL_STATE;
 	}

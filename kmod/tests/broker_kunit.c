@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/expiry_clock.h"
 #include "broker/broker_offsets.h"
+#include "broker/expiry.h"
 #include "broker_test.h"
 #include "codec/record.h"
 #include "control/config_set.h"
@@ -561,6 +562,72 @@ static void kbr_broker_test_clock_ahead(struct kunit *test)
 	kbr_clock_set_fake(NULL);
 }
 
+static void kbr_broker_test_hear(struct kbr_test_broker *tb, s64 now_ms)
+{
+	struct kbr_broker *broker = kbr_test_get(tb);
+
+	kbr_expiry_hear(broker, now_ms);
+	kbr_broker_put(broker);
+}
+
+static s64 kbr_broker_test_expiry_of(struct kbr_test_broker *tb)
+{
+	struct kbr_broker *broker = kbr_test_get(tb);
+	s64 expiry_ms = READ_ONCE(broker->expiry_ms);
+
+	kbr_broker_put(broker);
+	return expiry_ms;
+}
+
+/* A clock that is ahead from the first start on is doubted for a day, if another broker's says so. */
+static void kbr_broker_test_clock_of_peer(struct kunit *test)
+{
+	struct kbr_test_broker *tb = kbr_test_init(test);
+	s64 now_ms = 1700000000000;
+	struct kbr_topic *topic;
+
+	kbr_clock_set_fake(&now_ms);
+	kbr_clock_set_error(8 * KBR_CLOCK_DOUBT_MS);
+	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "t", 1, "retention.ms", "604800000"), 0);
+	/* nearly the same, later, and no time at all */
+	kbr_broker_test_hear(tb, kbr_clock_now_ms() - KBR_CLOCK_JUMP_MS + 1);
+	kbr_broker_test_hear(tb, kbr_clock_now_ms() + KBR_CLOCK_DOUBT_MS);
+	kbr_broker_test_hear(tb, S64_MIN);
+	kbr_broker_test_upkeep(tb);
+	KUNIT_EXPECT_FALSE(test, kbr_test_exists(tb, ".clock"));
+
+	kbr_broker_test_hear(tb, now_ms);
+	kbr_broker_test_hear(tb, kbr_clock_now_ms());
+	kbr_broker_test_upkeep(tb);
+	KUNIT_EXPECT_TRUE(test, kbr_test_exists(tb, ".clock"));
+	KUNIT_EXPECT_EQ(test, kbr_broker_test_expiry_of(tb), now_ms);
+	kbr_test_stop(tb);
+	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+	KUNIT_EXPECT_EQ(test, kbr_broker_test_expiry_of(tb), now_ms);
+
+	/* It is corrected. */
+	kbr_test_stop(tb);
+	kbr_clock_set_error(0);
+	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+	topic = kbr_test_topic(tb, "t");
+	KUNIT_EXPECT_EQ(test, kbr_test_produce(kbr_topic_partition(topic, 0), "x", KBR_ACKS_ALL), 0);
+	kbr_topic_put(topic);
+	KUNIT_EXPECT_EQ(test, kbr_broker_test_start_of(tb, "t"), 0LL);
+	KUNIT_EXPECT_FALSE(test, kbr_test_exists(tb, ".clock"));
+
+	/* Another clock that stays behind keeps records for a day only. */
+	WRITE_ONCE(now_ms, now_ms + 1000);
+	kbr_broker_test_hear(tb, 0);
+	kbr_broker_test_upkeep(tb);
+	KUNIT_EXPECT_TRUE(test, kbr_test_exists(tb, ".clock"));
+	WRITE_ONCE(now_ms, now_ms + 8 * KBR_CLOCK_DOUBT_MS);
+	kbr_broker_test_hear(tb, 0);
+	KUNIT_EXPECT_EQ(test, kbr_broker_test_start_of(tb, "t"), 1LL);
+	kbr_test_exit(tb);
+	kbr_clock_set_fake(NULL);
+}
+
 /* Write a tombstone to the empty topic @name and compact it; returns its delete horizon. */
 static s64 kbr_broker_test_horizon_of(struct kbr_test_broker *tb, const char *name)
 {
@@ -819,6 +886,7 @@ static struct kunit_case kbr_broker_test_cases[] = {
 	KUNIT_CASE(kbr_broker_test_clock_back),
 	KUNIT_CASE(kbr_broker_test_expiry_clock),
 	KUNIT_CASE(kbr_broker_test_clock_ahead),
+	KUNIT_CASE(kbr_broker_test_clock_of_peer),
 	KUNIT_CASE(kbr_broker_test_clock_tombstones),
 	KUNIT_CASE(kbr_broker_test_stop_open),
 	KUNIT_CASE(kbr_broker_test_save_offsets),

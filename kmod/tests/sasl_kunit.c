@@ -6,9 +6,11 @@
 #include <kunit/test.h>
 #include <linux/string.h>
 
+#include "base/clock.h"
 #include "broker/cluster.h"
 #include "codec/kafka_error.h"
 #include "codec/proof.h"
+#include "kbr_unaligned.h"
 #include "ops/cluster_join.h"
 #include "server_test.h"
 
@@ -131,7 +133,8 @@ static void kbr_sasl_test_good(struct kunit *test)
 		kbr_sasl_test_mac(ts, &proof, false, mac);
 		KUNIT_EXPECT_EQ(test, kbr_sasl_test_say(ts, version, mac, sizeof(mac), answer,
 							&len), 0);
-		KUNIT_EXPECT_EQ(test, len, 0UL);
+		KUNIT_ASSERT_EQ(test, len, sizeof(__be64));
+		KUNIT_EXPECT_LT(test, abs(kbr_clock_now_ms() - (s64)get_unaligned_be64(answer)), 60000);
 		KUNIT_EXPECT_EQ(test, ts->conn.peer_id, 7);
 		KUNIT_EXPECT_EQ(test, ts->conn.peer_epoch, 3);
 		/* once is enough */

@@ -7,6 +7,7 @@
  */
 #include <linux/slab.h>
 
+#include "broker/expiry.h"
 #include "broker/replica_clean.h"
 #include "broker/replica_follow.h"
 #include "broker/replica_isr.h"
@@ -261,6 +262,8 @@ static void sim_take_answer(struct sim *s, const struct sim_msg *msg)
 	if (!node->up || node->life != msg->life || link->conn != msg->conn)
 		return;
 	link->in_flight = false;
+	/* A node with a new disk is lost if its leader's clock is as wrong as its own. */
+	kbr_expiry_hear(node->broker, s->now + min(s->node[msg->from].clock_error, 0LL));
 	for (p = 0; p < s->logs; p++) {
 		const struct sim_fetched *fetched = &msg->part[p];
 		struct sim_replica *rep = &node->replica[p];

@@ -329,8 +329,6 @@ void sim_node_replace_disk(struct sim *s, unsigned int i)
 	sim_trace(s, "lose disk", i, 0, 0);
 	kbr_test_set_disk(s->node[i].tb, kbr_ram_create(1));
 	s->node[i].lost = true;
-	/* At its first start a broker cannot tell that its clock is wrong. */
-	s->node[i].clock_error = 0;
 	if (i < SIM_VOTERS)
 		s->daemon[i].promised = (struct kbd_promise) {};
 }
