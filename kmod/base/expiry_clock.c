@@ -45,10 +45,12 @@ s64 kbr_expiry_clock_compare(struct kbr_expiry_clock *clock, s64 other_ms, s64 b
 {
 	s64 ahead_ms = min(clock->seen_ms, clock->believed_ms) - other_ms;
 
-	if (ahead_ms < KBR_CLOCK_JUMP_MS)
+	/* After a jump back, the believed time is the later one, by which tombstones are kept. */
+	if (ahead_ms < KBR_CLOCK_JUMP_MS || clock->believed_ms > clock->seen_ms)
 		return 0;
 	clock->believed_ms = other_ms;
 	clock->until_ms = boot_ms + KBR_CLOCK_DOUBT_MS;
 	clock->unsaved = true;
 	return ahead_ms;
 }
+KBR_EXPORT_IF_KUNIT(kbr_expiry_clock_compare);

@@ -45,10 +45,14 @@ u16 kbr_holder_of_current(void)
 	return kbr_holder_of(KBR_HOLDER_UID, &uid, sizeof(uid));
 }
 
+bool kbr_holdings_are_small(const struct kbr_holdings *holdings, u16 holder, s64 bytes, s64 max)
+{
+	return holder != KBR_HOLDER_NONE &&
+	       atomic64_read(&holdings->bytes[holder]) + bytes < max / KBR_HOLDER_SMALL_PART;
+}
+
 bool kbr_holdings_allow(const struct kbr_holdings *holdings, u16 holder, s64 bytes, s64 free, s64 max)
 {
-	s64 held = atomic64_read(&holdings->bytes[holder]) + bytes;
-
-	return holder == KBR_HOLDER_NONE || held < max / KBR_HOLDER_SMALL_PART ||
-	       held <= (free - bytes) * KBR_HOLDER_TIMES_FREE;
+	return holder == KBR_HOLDER_NONE || kbr_holdings_are_small(holdings, holder, bytes, max) ||
+	       atomic64_read(&holdings->bytes[holder]) + bytes <= (free - bytes) * KBR_HOLDER_TIMES_FREE;
 }

@@ -39,10 +39,13 @@ static inline void kbr_holdings_add(struct kbr_holdings *holdings, u16 holder, s
 	atomic64_add(bytes, &holdings->bytes[holder]);
 }
 
+/** kbr_holdings_are_small() - would @holder, with @bytes more, hold less than a 64th of @max? */
+bool kbr_holdings_are_small(const struct kbr_holdings *holdings, u16 holder, s64 bytes, s64 max);
+
 /**
  * kbr_holdings_allow() - would @holder leave enough for others if it took @bytes more?
  * @free: what is free now
- * @max: the limit. Whoever holds less than a 64th of it may take the last byte
+ * @max: the limit. Whoever has small holdings may take the last byte
  *
  * Whether @bytes are free at all is for the caller to check.
  */

@@ -104,11 +104,11 @@ static s64 kbr_expiry_compare(struct kbr_broker *broker)
 
 	if (other_ms == S64_MAX)
 		return 0;
-	ahead_ms = kbr_expiry_clock_compare(&broker->expiry, other_ms, kbr_clock_boot_ms());
-	if (ahead_ms)
-		pr_warn("%s: the clock is %lld seconds ahead of another broker's; if it is wrong, correct it within a day, before old records are deleted\n",
-			broker->name, div_s64(ahead_ms, MSEC_PER_SEC));
-	return ahead_ms;
+	ahead_ms = broker->expiry.seen_ms - other_ms;
+	if (ahead_ms >= KBR_CLOCK_JUMP_MS)
+		pr_warn_ratelimited("%s: the clock is %lld seconds ahead of another broker's; if it is wrong, correct it within a day, before old records are deleted\n",
+				    broker->name, div_s64(ahead_ms, MSEC_PER_SEC));
+	return kbr_expiry_clock_compare(&broker->expiry, other_ms, kbr_clock_boot_ms());
 }
 
 s64 kbr_expiry_now_ms(struct kbr_broker *broker)

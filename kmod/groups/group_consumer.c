@@ -680,7 +680,7 @@ int kbr_consumer_set_text_locked(struct kbr_group *group, struct kbr_group_membe
 		return 0;
 	if (!kbr_group_str_dup(&text, from))
 		return -ENOMEM;
-	/* Over the limit, too: then there is no room for further members. */
+	/* Over the limit, too: see kbr_consumer_texts_fit(). */
 	kbr_group_member_resize(group, member, from->len - max(to->len, 0));
 	kfree(to->at);
 	*to = text;
@@ -726,6 +726,28 @@ s16 kbr_consumer_subscribe_locked(struct kbr_group *group, struct kbr_group_memb
 	return 0;
 }
 
+static ssize_t kbr_consumer_text_growth(const struct kbr_str *to, const struct kbr_str *from)
+{
+	return from->len < 0 ? 0 : from->len - max(to->len, 0);
+}
+
+/* Is there room for the texts of a heartbeat? Asked first, so that it changes all or nothing. */
+static bool kbr_consumer_texts_fit(struct kbr_group *group, const struct kbr_group_member *member,
+				   const struct kbr_consumer_beat *beat)
+{
+	const struct kbr_consumer_member *ext = member->consumer;
+	ssize_t bytes = kbr_consumer_text_growth(&member->client_id, &beat->client_id) +
+			kbr_consumer_text_growth(&ext->regex, &beat->regex) +
+			kbr_consumer_text_growth(&ext->rack, &beat->rack);
+
+	if (bytes <= 0)
+		return true;
+	if (!kbr_group_member_charge(group, bytes))
+		return false;
+	kbr_group_member_account(group, -bytes);
+	return true;
+}
+
 /* What a heartbeat says of its client */
 static s16 kbr_consumer_update(struct kbr_group *group, struct kbr_group_member *member,
 			       const struct kbr_consumer_beat *beat, bool *changed)
@@ -736,6 +758,8 @@ static s16 kbr_consumer_update(struct kbr_group *group, struct kbr_group_member 
 	int host, client, rack, preferred;
 	s16 code;
 
+	if (!kbr_consumer_texts_fit(group, member, beat))
+		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
 	if (beat->names_count >= 0) {
 		names = kbr_consumer_names_make(beat->names, beat->names_count);
 		if (!names)

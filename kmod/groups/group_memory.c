@@ -61,6 +61,13 @@ bool kbr_group_offset_fits(const struct kbr_group *group)
 	return kbr_groups_offsets_room(group->groups) > 0 && kbr_group_holder_may_grow(group);
 }
 
+/* A holder that has all it may leaves an eighth, and its transactions can take half of that. */
+bool kbr_group_txn_offset_fits(const struct kbr_group *group)
+{
+	return kbr_group_holder_may_grow(group) ||
+	       kbr_groups_offsets_room(group->groups) > kbr_groups_offsets_max(group->groups) / 16;
+}
+
 /* ---- members ---- */
 
 void kbr_group_member_account(struct kbr_group *group, ssize_t bytes)

@@ -26,6 +26,8 @@ void kbr_group_member_account(struct kbr_group *group, ssize_t bytes);
 bool kbr_group_holder_may_grow(const struct kbr_group *group);
 /** kbr_group_offset_fits() - is there room for another offset? */
 bool kbr_group_offset_fits(const struct kbr_group *group);
+/** kbr_group_txn_offset_fits() - may a transaction keep a copy of an offset, although no other one fits? */
+bool kbr_group_txn_offset_fits(const struct kbr_group *group);
 /** kbr_group_set_holder() - what it holds counts for @holder from now on */
 void kbr_group_set_holder(struct kbr_group *group, u16 holder);
 /** kbr_group_uncharge() - it is freed: give back all that is left */

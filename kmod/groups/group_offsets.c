@@ -471,7 +471,7 @@ static bool kbr_group_replaces(struct kbr_group *group, const struct kbr_group_o
 
 /* An entry for each of @offsets without a code; Kafka's error if that can't be. */
 static s16 kbr_group_make_entries(struct kbr_group *group, struct kbr_group_offset *offsets,
-				  unsigned int count, struct list_head *entries)
+				  unsigned int count, bool in_txn, struct list_head *entries)
 {
 	struct kbr_group_entry *entry;
 	unsigned int i;
@@ -481,7 +481,8 @@ static s16 kbr_group_make_entries(struct kbr_group *group, struct kbr_group_offs
 			continue;
 		entry = kbr_group_offset_fits(group) ? kbr_group_entry_new(group, &offsets[i], false) :
 						       ERR_PTR(-EDQUOT);
-		if (PTR_ERR_OR_ZERO(entry) == -EDQUOT && kbr_group_replaces(group, &offsets[i]))
+		if (PTR_ERR_OR_ZERO(entry) == -EDQUOT && kbr_group_replaces(group, &offsets[i]) &&
+		    (!in_txn || kbr_group_txn_offset_fits(group)))
 			entry = kbr_group_entry_new(group, &offsets[i], true);
 		if (IS_ERR(entry))
 			return PTR_ERR(entry) == -EDQUOT ? KBR_KAFKA_INVALID_COMMIT_OFFSET_SIZE :
@@ -524,7 +525,7 @@ bool kbr_group_commit_locked(struct kbr_group *group, struct kbr_group_offset *o
 		wait->err = -ENODEV;
 		code = KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	} else {
-		code = kbr_group_make_entries(group, offsets, count, &entries);
+		code = kbr_group_make_entries(group, offsets, count, producer, &entries);
 		if (code == KBR_KAFKA_COORDINATOR_NOT_AVAILABLE)
 			wait->err = -ENOMEM;
 	}

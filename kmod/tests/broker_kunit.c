@@ -503,6 +503,12 @@ static void kbr_broker_test_expiry_clock(struct kunit *test)
 			start + 15 * hour);
 	KUNIT_EXPECT_EQ(test, kbr_expiry_clock_read(&clock, start + 42 * hour, 10 * hour),
 			start + 42 * hour);
+
+	/* a clock that was reset is ahead of another one that was: the last good time is kept */
+	kbr_expiry_clock_init(&clock, start, 0, 0, 0);
+	KUNIT_EXPECT_EQ(test, kbr_expiry_clock_read(&clock, hour, 0), hour);
+	KUNIT_EXPECT_EQ(test, kbr_expiry_clock_compare(&clock, 0, 0), 0);
+	KUNIT_EXPECT_EQ(test, clock.believed_ms, start);
 }
 
 static void kbr_broker_test_upkeep(struct kbr_test_broker *tb)

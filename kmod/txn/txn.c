@@ -99,9 +99,11 @@ bool kbr_txn_has_memory_locked(const struct kbr_txn *txn, size_t bytes)
 bool kbr_txns_have_memory_for_id(const struct kbr_txns *txns, u16 holder, size_t len)
 {
 	s64 max = READ_ONCE(txns->broker->config.txn_memory_max);
+	s64 bytes = sizeof(struct kbr_txn) + len + 1;
+	bool small = kbr_holdings_are_small(&txns->holdings, holder, bytes, max);
 
-	/* A quarter is kept for open transactions. */
-	return kbr_txns_have_memory(txns, holder, sizeof(struct kbr_txn) + len + 1, max - max / 4);
+	/* A quarter is kept for open transactions. Those of one client must not shut others out. */
+	return kbr_txns_have_memory(txns, holder, bytes, max - max / (small ? 16 : 4));
 }
 
 static struct kbr_txn *kbr_txn_alloc(struct kbr_txns *txns, const struct kbr_str *id)

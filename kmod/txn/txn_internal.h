@@ -151,7 +151,7 @@ enum kbr_txn_mark_step {
  * @now: its committed state. While a transaction is ending, only @work changes it
  * @change: the change under way, or NULL
  * @bytes: memory accounted to it in kbr_txns.bytes
- * @holder: the client for whom that counts: the one that last got a producer for it
+ * @holder: the client for whom that counts: the one that last asked for a producer
  * @record_bytes: size of its newest record
  * @deadline: when its transaction is aborted (monotonic)
  * @doomed: its open transaction has lost records, and cannot be committed
