@@ -653,6 +653,7 @@ static int kbr_recovery_load_epochs(struct kbr_recovery *rec, bool clean)
  * @producers: what it knows of them, NULL nothing yet; for @note
  * @open: where the transactions of these are
  * @markers_from: aborted transactions are noted whose markers are there or behind it
+ * @bare: if set, only in segments that kbr_recovery_is_bare() by these files
  */
 struct kbr_replay {
 	struct kbr_log *log;
@@ -660,7 +661,15 @@ struct kbr_replay {
 	struct kbr_producer_table *producers;
 	struct kbr_txn_open *open;
 	s64 markers_from;
+	const struct kbr_found_all *bare;
 };
+
+/* Has it lost its indexes? Then that it has no .txnindex does not mean that it needs none. */
+static bool kbr_recovery_is_bare(const struct kbr_found_all *found, const struct kbr_segment *seg)
+{
+	return seg->size && !kbr_found_has(found, seg->base, KBR_FOUND_INDEX) &&
+	       !kbr_found_has(found, seg->base, KBR_FOUND_TXN);
+}
 
 static int kbr_recovery_replay_segment(struct kbr_replay *replay, struct kbr_segment *seg, s64 from)
 {
@@ -736,11 +745,13 @@ static int kbr_recovery_note_marker(struct kbr_replay *replay, struct kbr_scan *
 	seg = kbr_log_segment_get(log, txn.last, &next);
 	if (!seg)
 		return 0;
-	ret = kbr_aborts_reserve_locked(log, seg, 1);
-	if (!ret)
-		kbr_aborts_add_locked(log, seg, &txn);
+	if (!replay->bare || kbr_recovery_is_bare(replay->bare, seg)) {
+		ret = kbr_aborts_reserve_locked(log, seg, 1);
+		if (!ret)
+			kbr_aborts_add_locked(log, seg, &txn);
+	}
 	kbr_segment_put(seg);
-	return ret;
+	return min(ret, 0);
 }
 
 static int kbr_recovery_note_producer(struct kbr_replay *replay, struct kbr_scan *scan,
@@ -807,8 +818,9 @@ static int kbr_recovery_read_snapshot(struct kbr_replay *replay, const struct kb
 /*
  * Which transactions behind @from were aborted, when the file of them may lack some: a crash
  * came before they were written. Where these began, only the log before @from tells.
+ * @bare: see struct kbr_replay
  */
-static int kbr_recovery_find_aborts(struct kbr_log *log, s64 from)
+static int kbr_recovery_find_aborts(struct kbr_log *log, s64 from, const struct kbr_found_all *bare)
 {
 	s64 begin = kbr_log_list_locked(log)->seg[0]->base;
 	struct kbr_found_all all = { .file = NULL };
@@ -818,6 +830,7 @@ static int kbr_recovery_find_aborts(struct kbr_log *log, s64 from)
 		.note = kbr_recovery_note_producer,
 		.open = &open,
 		.markers_from = from,
+		.bare = bare,
 	};
 	size_t i;
 	int err;
@@ -940,7 +953,19 @@ static int kbr_recovery_aborts(struct kbr_recovery *rec)
 	if (rec->log->stopped)
 		return 0;
 	err = kbr_aborts_cut_locked(rec->log, from);
-	return err || !rec->markers ? err : kbr_recovery_find_aborts(rec->log, from);
+	return err || !rec->markers ? err : kbr_recovery_find_aborts(rec->log, from, NULL);
+}
+
+/* Somebody has removed the indexes of segments that begin below @end, to have them rebuilt. */
+static int kbr_recovery_bare_aborts(struct kbr_recovery *rec, s64 end)
+{
+	const struct kbr_segment_list *list = kbr_log_list_locked(rec->log);
+	unsigned int i;
+
+	for (i = 0; i < list->count && list->seg[i]->base < end; i++)
+		if (kbr_recovery_is_bare(&rec->found, list->seg[i]))
+			return kbr_recovery_find_aborts(rec->log, list->seg[i]->base, &rec->found);
+	return 0;
 }
 
 /* The parts are known: start, end, sizes, epochs. */
@@ -984,6 +1009,8 @@ static int kbr_recovery_finish(struct kbr_recovery *rec, bool clean)
 	if (!err)
 		err = kbr_log_set_epochs_locked(log, kbr_epoch_cut_start(epochs, log->start));
 	log->epoch = kbr_log_last_epoch(log);
+	if (!err)
+		err = kbr_recovery_bare_aborts(rec, clean ? S64_MAX : rec->recovery_point);
 	if (!err && (!clean || rec->report->cut_offset >= 0))
 		err = kbr_recovery_aborts(rec);
 	return err ?: kbr_log_load_producers_locked(log, clean);

@@ -238,6 +238,18 @@ static s64 txn_stable(const struct txns *t, s64 hw)
 	return stable;
 }
 
+/* After a cut, the log may not know of an open transaction that it began before the log's start. */
+static bool txn_is_stable(const struct txns *t, s64 stable)
+{
+	s64 start = kbr_log_start(&t->fix->log), least = txn_stable(t, t->end), at = start;
+
+	if (least >= start)
+		return stable == least;
+	while (at < t->end && (t->of[at] < 0 || t->txn[t->of[at]].fate != TXN_OPEN))
+		at++;
+	return stable >= start && stable <= at;
+}
+
 /* Every record from @from to the last stable offset is seen if, and only if, it was committed. */
 static const char *txn_check_read(struct txns *t, s64 from)
 {
@@ -250,7 +262,7 @@ static const char *txn_check_read(struct txns *t, s64 from)
 	struct kbr_scan scan;
 	int ret, err;
 
-	if (stable != max(txn_stable(t, t->end), kbr_log_start(&t->fix->log)))
+	if (!txn_is_stable(t, stable))
 		return "the last stable offset is wrong";
 	while (!what && (ret = kbr_log_map(&t->fix->log, &pos, stable, 700, &slice)) == 1) {
 		err = kbr_log_list_aborted(&t->fix->log, pos.offset, &slice, &list) ?:
@@ -370,6 +382,45 @@ static int txn_reopen(struct txns *t, bool clean)
 	return err ?: kbr_log_set_epoch(&t->fix->log, max(kbr_log_last_epoch(&t->fix->log), 0));
 }
 
+/* Remove the indexes of some segments of the closed log, as an administrator does. */
+static void txn_remove_indexes(struct txns *t, const s64 *base, unsigned int count)
+{
+	char path[64];
+
+	while (count--) {
+		if (txn_below(t, 2))
+			continue;
+		snprintf(path, sizeof(path), "%s/%020lld.index", FIX_NAME, base[count]);
+		kbr_dir_unlink(t->fix->dir, path);
+		snprintf(path, sizeof(path), "%s/%020lld.txnindex", FIX_NAME, base[count]);
+		kbr_dir_unlink(t->fix->dir, path);
+	}
+}
+
+/* A clean stop, and a start that rebuilds some indexes */
+static int txn_rebuild(struct txns *t)
+{
+	const struct kbr_segment_list *list;
+	unsigned int count;
+	s64 base[16];
+	int err;
+
+	rcu_read_lock();
+	list = rcu_dereference(t->fix->log.segments);
+	for (count = 0; count < list->count && count < ARRAY_SIZE(base); count++)
+		base[count] = list->seg[count]->base;
+	rcu_read_unlock();
+	err = fix_close(t->fix);
+	t->point = t->end;
+	if (err)
+		return err;
+	txn_remove_indexes(t, base, count);
+	err = txn_reopen(t, txn_below(t, 2));
+	if (!err)
+		t->point = kbr_log_checkpoint(&t->fix->log);
+	return err;
+}
+
 /* One thing that may happen to a log; an error, or 0 */
 static int txn_step(struct txns *t, unsigned int what)
 {
@@ -382,8 +433,10 @@ static int txn_step(struct txns *t, unsigned int what)
 		return txn_append_data(t, p, 1 + txn_below(t, 4));
 	case 40 ... 59:
 		return txn_append_marker(t, p, txn_below(t, 2));
-	case 60 ... 79:
+	case 60 ... 77:
 		return txn_follow(t);
+	case 78 ... 79:
+		return txn_rebuild(t);
 	case 80 ... 85:
 		/* The lists of aborted transactions may be written only in part, or not be synced. */
 		if (txn_below(t, 2))

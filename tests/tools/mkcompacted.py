@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-"""mkcompacted.py DIR: write a partition directory as compaction leaves it, DIR/compacted-0."""
+"""mkcompacted.py DIR: write a partition directory as compaction leaves it, DIR/compacted-0, and DIR/aborted-0."""
 import os
+import shutil
 import struct
 import sys
 
@@ -61,5 +62,23 @@ def main():
         out.write("version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAAAQ\n")
 
 
+def write_aborted(top):
+    """DIR/aborted-0: a committed transaction, and an aborted one of the same producer"""
+    part = os.path.join(top, "aborted-0")
+    shutil.copytree(os.path.join(top, "compacted-0"), part)
+    stem = os.path.join(part, "0" * 20)
+    with open(stem + ".log", "wb") as out:
+        for offset, kind in (0, b"\0\0\0\1"), (2, bytes(4)):
+            out.write(batch(offset, offset, [(offset, b"k", b"v")], TRANSACTIONAL, producer=5))
+            out.write(batch(offset + 1, offset + 1, [(offset + 1, kind, bytes(6))], TRANSACTIONAL | CONTROL, producer=5))
+    for suffix in ".index", ".timeindex":
+        os.truncate(stem + suffix, 0)
+    with open(stem + ".txnindex", "wb") as out:
+        out.write(struct.pack(">hqqqq", 0, 5, 2, 3, 4))
+    with open(os.path.join(top, "recovery-point-offset-checkpoint"), "w", encoding="ascii") as out:
+        out.write("0\n1\naborted 0 4\n")
+
+
 if __name__ == "__main__":
     main()
+    write_aborted(sys.argv[1])

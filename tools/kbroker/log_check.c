@@ -18,6 +18,7 @@
 
 #include "codec/crc32c.h"
 #include "kbroker.h"
+#include "log_txns.h"
 #include "logdir.h"
 
 #define PROBLEMS_SHOWN_MAX 100
@@ -83,6 +84,7 @@ struct gap {
  * @compacted: offsets below this one may be missing, because the log was compacted
  * @gaps: the first missing offsets from there on
  * @gaps_count: how many there are; only PROBLEMS_SHOWN_MAX are kept
+ * @txns: its transactions, with the aborted ones of the current segment
  * @walk: record walker with its buffers
  */
 struct check {
@@ -107,9 +109,12 @@ struct check {
 	int64_t compacted;
 	struct gap gaps[PROBLEMS_SHOWN_MAX];
 	unsigned int gaps_count;
+	struct kb_txns txns;
 	struct kb_batch_walk walk;
 };
 
+#define TXN_INDEX_REPAIR \
+	"stop the broker and remove this file and the segment's .index, so that the next start rebuilds them"
 #define TRUNCATED "; the broker removes it at its next start"
 
 static kb_printf(5, 6) void problem(struct check *c, bool error, const char *file, int64_t pos,
@@ -270,6 +275,8 @@ static void check_batch(struct check *c, const struct kb_seg *seg, int64_t base)
 	c->bytes += b->size;
 	check_records(c, seg);
 	add_place(c, seg);
+	if (kbr_batch_last_offset(b) >= c->log_start)
+		kb_txns_note(&c->txns, b, seg->data);
 }
 
 /* whether the broker truncates damage in segment @i at its next start */
@@ -403,29 +410,71 @@ static void check_time_index(struct check *c, int64_t base, bool repaired)
 	free(path);
 }
 
+/* Is the entry at @entry, for the marker @marker, what the log allows? */
+static bool txn_entry_agrees(const char *entry, const struct kb_abort *marker)
+{
+	int64_t first = kb_be(entry + 10, 8);
+
+	return kb_be(entry + 2, 8) == marker->producer && first > marker->after &&
+	       first <= marker->first && kb_be(entry + 26, 8) <= marker->stable;
+}
+
+/* Does the next start believe the .txnindex about the marker at @offset, or read the log? */
+static bool is_believed(const struct check *c, int64_t offset)
+{
+	return c->dir.clean || offset < c->recovery_point;
+}
+
+/* Go past the markers from number *@at on that are below @offset: they have no entry. */
+static void pass_aborts(struct check *c, const char *path, size_t *at, int64_t offset)
+{
+	for (; *at < c->txns.count && c->txns.aborts[*at].last < offset; ++*at) {
+		const struct kb_abort *marker = &c->txns.aborts[*at];
+
+		if (marker->first < marker->last && is_believed(c, marker->last))
+			problem(c, true, path, -1, "the transaction that was aborted at offset %" PRId64
+				" has no entry; " TXN_INDEX_REPAIR, marker->last);
+	}
+}
+
+/* The file has no checksum, and the broker believes it. */
 static void check_txn_index(struct check *c, int64_t base, bool repaired)
 {
 	char *path = kb_logdir_file(&c->dir, base, ".txnindex"), *buf;
+	const char *repair = repaired ? "" : "; " TXN_INDEX_REPAIR;
 	int64_t previous = -1;
-	size_t len, at;
+	size_t len, at, next = 0;
 
 	buf = kb_file_read(path, KB_SMALL_FILE_MAX, &len);
 	if (!buf && errno != ENOENT)
 		problem(c, true, path, -1, "%s", strerror(errno));
 	if (buf && len % KB_TXNINDEX_ENTRY)
-		problem(c, !repaired, path, -1, "the size of %zu bytes is not a multiple of the entry size", len);
+		problem(c, !repaired, path, -1, "the size of %zu bytes is not a multiple of the entry size%s",
+			len, repair);
 	for (at = 0; buf && at + KB_TXNINDEX_ENTRY <= len; at += KB_TXNINDEX_ENTRY) {
 		int64_t version = kb_be(buf + at, 2), first = kb_be(buf + at + 10, 8);
 		int64_t last = kb_be(buf + at + 18, 8);
 
-		if (version)
-			problem(c, !repaired, path, (int64_t)at, "unknown version %" PRId64, version);
-		else if (first > last || last <= previous)
-			problem(c, !repaired, path, (int64_t)at, "offset %" PRId64 " does not increase", last);
-		else if (!find_offset(c, last))
-			problem(c, !repaired, path, (int64_t)at, "no batch has offset %" PRId64, last);
+		if (version) {
+			problem(c, !repaired, path, (int64_t)at, "unknown version %" PRId64 "%s", version, repair);
+		} else if (first > last || last <= previous) {
+			problem(c, !repaired, path, (int64_t)at, "offset %" PRId64 " does not increase%s", last, repair);
+		} else if (!find_offset(c, last)) {
+			problem(c, !repaired, path, (int64_t)at, "no batch has offset %" PRId64 "%s", last, repair);
+		} else if (last >= c->log_start) {
+			bool believed = is_believed(c, last);
+
+			pass_aborts(c, path, &next, last);
+			if (next == c->txns.count || c->txns.aborts[next].last != last ||
+			    !txn_entry_agrees(buf + at, &c->txns.aborts[next++]))
+				problem(c, believed, path, (int64_t)at,
+					"the log has no such aborted transaction at offset %" PRId64 "%s", last,
+					believed ? "; " TXN_INDEX_REPAIR : "");
+		}
 		previous = last;
 	}
+	pass_aborts(c, path, &next, INT64_MAX);
+	c->txns.count = 0;
 	free(buf);
 	free(path);
 }
@@ -657,6 +706,7 @@ static int check_partition(const char *path, struct kb_json *js)
 	c.log_start = checkpoint_offset(&c.dir, "log-start-offset-checkpoint");
 	c.compacted = checkpoint_offset(&c.dir, "cleaner-offset-checkpoint");
 	read_epochs(&c);
+	kb_txns_init(&c.txns);
 	for (i = 0; i < c.dir.segments_count && ret == KB_OK && !c.stopped; i++)
 		ret = check_segment(&c, i);
 	report_gaps(&c);
@@ -674,6 +724,7 @@ static int check_partition(const char *path, struct kb_json *js)
 		kb_json_object_end(js);
 	if (c.errors || (c.warnings && kb_opt_has("strict")))
 		ret = KB_REFUSED;
+	kb_txns_release(&c.txns);
 	free(c.places);
 	free(c.epochs);
 	free(c.walk.headers);

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* Follows the transactions of a log batch by batch, to tell what its .txnindex files must say. */
+#ifndef KBROKER_TOOL_LOG_TXNS_H
+#define KBROKER_TOOL_LOG_TXNS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/queue.h>
+
+#include "codec/batch.h"
+
+/**
+ * struct kb_abort - a marker that may have aborted a transaction
+ * @producer: its producer
+ * @last: its offset
+ * @after: offset of the producer's marker before it, -1 if the log has none
+ * @first: first batch of the transaction that the log still has, @last if it has none
+ * @stable: first batch of the oldest transaction that is still open; else the offset after @last
+ *
+ * The log may have lost older batches, so the true @first and @stable can be lower.
+ */
+struct kb_abort {
+	int64_t producer;
+	int64_t last;
+	int64_t after;
+	int64_t first;
+	int64_t stable;
+};
+
+/**
+ * struct kb_txns - what the batches so far have shown
+ * @producers: by id, for tsearch(3)
+ * @open: those with an open transaction, the oldest first
+ * @aborts: in the order of the log
+ * @count: entries of @aborts; the caller may set it to 0
+ * @room: allocated entries
+ */
+struct kb_txns {
+	void *producers;
+	TAILQ_HEAD(, kb_txn_producer) open;
+	struct kb_abort *aborts;
+	size_t count;
+	size_t room;
+};
+
+void kb_txns_init(struct kb_txns *txns);
+/** kb_txns_note() - the next batch; @data is all of it */
+void kb_txns_note(struct kb_txns *txns, const struct kbr_batch *batch, const void *data);
+void kb_txns_release(struct kb_txns *txns);
+
+#endif /* KBROKER_TOOL_LOG_TXNS_H */
