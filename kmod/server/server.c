@@ -555,7 +555,10 @@ static int kbr_server_connection_add_locked(struct kbr_server *server, u32 id, s
 	}
 	WRITE_ONCE(server->tls, true);
 	*conn_id = kbr_conn_create(listener, sock, client);
-	return *conn_id ? 0 : -ENOMEM;
+	if (*conn_id)
+		return 0;
+	return READ_ONCE(sock->sk->sk_state) == TCP_CLOSE ?
+	       kbr_refuse(why, -ENOTCONN, 0, "the other side has reset the connection") : -ENOMEM;
 }
 
 static int kbr_server_connection_add(struct kbr_broker *broker, u32 id, struct socket *sock,

@@ -4339,7 +4339,8 @@ operations:
         Serve the client of a connected TCP socket on which the kernel encrypts and
         decrypts (setsockopt TLS_TX and TLS_RX). Sent by the TLS daemon after the
         handshake. The broker keeps the socket open after the daemon has closed it.
-        A socket that the module has already is refused (EBUSY).
+        A socket that the module has already is refused (EBUSY), and so is one that
+        the client has reset (ENOTCONN).
         The daemon of a cluster gives node instead of listener: the connection then
         belongs to the listener at which the cluster knows this broker.
         The default of principal is "User:" and the subject.
