@@ -324,19 +324,19 @@ static struct kbr_kept *kbr_trash_pull_due(struct kbr_broker *broker, s64 now_ms
 	return due;
 }
 
-/* Copy the first one into @kept whose size is not known; false: there is none. */
+/* Copy the next one after @kept into it whose size is not known; false: there is none. */
 static bool kbr_trash_next_unmeasured(struct kbr_trash *trash, struct kbr_kept *kept)
 {
-	struct rb_node *node;
+	struct kbr_kept *next;
 
 	mutex_lock(&trash->lock);
-	for (node = rb_first(&trash->kept); node; node = rb_next(node))
-		if (!rb_entry(node, struct kbr_kept, node)->measured)
-			break;
-	if (node)
-		*kept = *rb_entry(node, struct kbr_kept, node);
+	next = kbr_trash_after_locked(trash, kept->key, kept->partition);
+	while (next && next->measured)
+		next = rb_entry_safe(rb_next(&next->node), struct kbr_kept, node);
+	if (next)
+		*kept = *next;
 	mutex_unlock(&trash->lock);
-	return node;
+	return next;
 }
 
 /* Find out how large one is that a start has found; false: all are known. */
@@ -378,6 +378,8 @@ static void kbr_trash_work(struct work_struct *work)
 		kbr_trash_remove(broker, kept);
 	/* First: only what was measured counts when it is removed. */
 	kept = kzalloc(sizeof(*kept), GFP_KERNEL);
+	if (kept)
+		kept->partition = S32_MIN;
 	while (kept && !READ_ONCE(broker->dead) && kbr_trash_measure(broker, kept))
 		;
 	kfree(kept);
@@ -435,7 +437,7 @@ static s64 kbr_trash_max_ms(struct kbr_topic *topic)
 	if (kbr_config_set_get(&topic->config_set, "file.delete.delay.ms"))
 		max_ms = READ_ONCE(config->file_delete_delay_ms);
 	up_read(&topic->broker->topics_sem);
-	return retention_ms < 0 ? max_ms : min(max_ms, retention_ms);
+	return retention_ms < 0 || !READ_ONCE(config->retain) ? max_ms : min(max_ms, retention_ms);
 }
 
 /* @partition: -1: the whole topic. NULL: it is not to be kept, or there is no room. */

@@ -302,8 +302,9 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	/*
 	 * How long the records of a deleted topic stay on disk, so that ``kbroker topic undelete``
 	 * can bring it back, and those of a replica that moved to another broker. They are not kept
-	 * longer than the topic's ``retention.ms``, and are removed earlier, the oldest first, when
-	 * the disk is full. 0: they are removed at once. -1: only a full disk ends it.
+	 * longer than the topic's ``retention.ms``, unless it is only compacted, and are removed
+	 * earlier, the oldest first, when the disk is full. 0: they are removed at once. -1: only a
+	 * full disk ends it.
 	 * Kafka: has no such config, removes them after ``file.delete.delay.ms`` and cannot bring
 	 * them back.
 	 */

@@ -34,7 +34,7 @@ const struct kbr_config_text kbr_config_texts[] = {
 	{ "delete.retention.ms", KBR_CONFIG_TYPE_LONG,
 	  "How long compaction keeps the record that deletes a key, one without a value, so that consumers that are behind learn of the deletion. The time begins when compaction first reaches the record. In a cluster the record also stays until all replicas, those that are away included, have compacted what it deletes. Only for compacted topics." },
 	{ "deleted.topic.retention.ms", KBR_CONFIG_TYPE_LONG,
-	  "How long the records of a deleted topic stay on disk, so that kbroker topic undelete can bring it back, and those of a replica that moved to another broker. They are not kept longer than the topic's retention.ms, and are removed earlier, the oldest first, when the disk is full. 0: they are removed at once. -1: only a full disk ends it." },
+	  "How long the records of a deleted topic stay on disk, so that kbroker topic undelete can bring it back, and those of a replica that moved to another broker. They are not kept longer than the topic's retention.ms, unless it is only compacted, and are removed earlier, the oldest first, when the disk is full. 0: they are removed at once. -1: only a full disk ends it." },
 	{ "delivery.timeout.ms", KBR_CONFIG_TYPE_LONG,
 	  "How long a write to a device waits until its records are acknowledged. It then fails with ETIMEDOUT; the records may still be committed later." },
 	{ "errors.deadletterqueue.group.enable", KBR_CONFIG_TYPE_BOOLEAN,

@@ -384,10 +384,32 @@ static void kbr_trash_test_crashes(struct kunit *test)
 	kbr_test_exit(tb);
 }
 
+/* retention.ms means nothing to a topic that is only compacted. */
+static void kbr_trash_test_compacted(struct kunit *test)
+{
+	struct kbr_test_broker *tb = kbr_test_init(test);
+	struct kbr_topic *topic;
+	struct kbr_kept kept;
+
+	KUNIT_ASSERT_EQ(test, kbr_config_set_put(&tb->configs, "log.retention.ms", "600000"), 0);
+	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "t", 1, NULL, NULL), 0);
+	KUNIT_EXPECT_EQ(test, kbr_trash_test_produce(tb, "t", 0, "x"), 0);
+	/* as cleanup.policy=compact, which takes no record without a key */
+	topic = kbr_test_topic(tb, "t");
+	WRITE_ONCE(topic->config.log.retain, false);
+	kbr_topic_put(topic);
+	KUNIT_EXPECT_EQ(test, kbr_test_delete(tb, "t"), 0);
+	KUNIT_ASSERT_EQ(test, kbr_trash_test_count(tb, &kept), 1);
+	KUNIT_EXPECT_EQ(test, kept.max_ms, S64_MAX);
+	kbr_test_exit(tb);
+}
+
 static struct kunit_case kbr_trash_test_cases[] = {
 	KUNIT_CASE(kbr_trash_test_undelete_both),
 	KUNIT_CASE(kbr_trash_test_txn),
 	KUNIT_CASE(kbr_trash_test_times),
+	KUNIT_CASE(kbr_trash_test_compacted),
 	KUNIT_CASE(kbr_trash_test_full),
 	KUNIT_CASE(kbr_trash_test_enough),
 	KUNIT_CASE(kbr_trash_test_crashes),
