@@ -17,10 +17,9 @@
 #include "kbr_genetlink.h"
 #include "netlink/nl_later.h"
 
-/* Requests of all users, of one user, and handled at the same time */
+/* Requests of all users, and handled at the same time: no user has all workers */
 #define KBR_NL_LATER_MAX	1024
-#define KBR_NL_LATER_USER_MAX	128
-#define KBR_NL_LATER_ACTIVE	32
+#define KBR_NL_LATER_ACTIVE	(4 * KBR_NL_LATER_USER_MAX)
 
 /**
  * struct kbr_nl_later_dump - what the core keeps for a dump

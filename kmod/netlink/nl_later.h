@@ -7,6 +7,8 @@
 
 /* Entries of genl_info.attrs in each request that is handed over: maxattr is one less */
 #define KBR_NL_LATER_ATTRS	3
+/* Requests of one user that may wait */
+#define KBR_NL_LATER_USER_MAX	128
 
 typedef int (*kbr_nl_doit)(struct sk_buff *skb, struct genl_info *info);
 typedef int (*kbr_nl_start)(struct netlink_callback *cb);

@@ -10,6 +10,7 @@
 #include <net/net_namespace.h>
 #include <net/sock.h>
 
+#include "broker_test.h"
 #include "control/config_set.h"
 #include "kbr_genetlink.h"
 #include "netlink/nl.h"
@@ -363,11 +364,13 @@ static void nl_privilege(struct kunit *test)
 /* ---- requests that wait ---- */
 
 static DECLARE_COMPLETION(nl_later_go);
+static atomic_t nl_later_begun;
 
 /* 0, or -ETIMEDOUT: the test could not go on while this waited */
 static int nl_later_wait(struct sk_buff *skb, struct genl_info *info)
 {
-	return wait_for_completion_timeout(&nl_later_go, 5 * HZ) ? 0 : -ETIMEDOUT;
+	atomic_inc(&nl_later_begun);
+	return wait_for_completion_timeout(&nl_later_go, 60 * HZ) ? 0 : -ETIMEDOUT;
 }
 
 static int nl_later_doit(struct sk_buff *skb, struct genl_info *info)
@@ -490,6 +493,58 @@ static void nl_later(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, genl_unregister_family(&nl_later_family), 0);
 }
 
+/* The error that @sock is answered with; then it is closed. */
+static int nl_later_answer(struct socket *sock)
+{
+	struct {
+		struct nlmsghdr nlh;
+		struct nlmsgerr err;
+	} answer;
+	struct kvec vec = { .iov_base = &answer, .iov_len = sizeof(answer) };
+	struct msghdr msg = {};
+	int len;
+
+	sock->sk->sk_rcvtimeo = 20 * HZ;
+	len = kernel_recvmsg(sock, &msg, &vec, 1, sizeof(answer), 0);
+	sock_release(sock);
+	return len < 0 ? len : answer.err.error;
+}
+
+/* All requests that a user may have wait at once, so they take no worker from others. The next is refused. */
+static void nl_later_many(struct kunit *test)
+{
+	struct socket **sock = kunit_kcalloc(test, KBR_NL_LATER_USER_MAX + 1, sizeof(*sock), GFP_KERNEL);
+	struct {
+		struct nlmsghdr nlh;
+		struct genlmsghdr genl;
+	} request = {
+		.nlh.nlmsg_len = sizeof(request),
+		.nlh.nlmsg_flags = NLM_F_REQUEST | NLM_F_ACK,
+		.genl.cmd = 1,
+	};
+	struct kvec vec = { .iov_base = &request, .iov_len = sizeof(request) };
+	struct msghdr msg = {};
+	unsigned int i;
+
+	KUNIT_ASSERT_NOT_NULL(test, sock);
+	reinit_completion(&nl_later_go);
+	atomic_set(&nl_later_begun, 0);
+	KUNIT_ASSERT_EQ(test, genl_register_family(&nl_later_family), 0);
+	request.nlh.nlmsg_type = nl_later_family.id;
+	for (i = 0; i <= KBR_NL_LATER_USER_MAX; i++) {
+		KUNIT_ASSERT_EQ(test, sock_create_kern(&init_net, AF_NETLINK, SOCK_RAW, NETLINK_GENERIC,
+						       &sock[i]), 0);
+		KUNIT_EXPECT_EQ(test, kernel_sendmsg(sock[i], &msg, &vec, 1, sizeof(request)),
+				(int)sizeof(request));
+	}
+	KUNIT_EXPECT_EQ(test, nl_later_answer(sock[KBR_NL_LATER_USER_MAX]), -EBUSY);
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(atomic_read(&nl_later_begun) == KBR_NL_LATER_USER_MAX));
+	complete_all(&nl_later_go);
+	for (i = 0; i < KBR_NL_LATER_USER_MAX; i++)
+		KUNIT_EXPECT_EQ(test, nl_later_answer(sock[i]), 0);
+	KUNIT_EXPECT_EQ(test, genl_unregister_family(&nl_later_family), 0);
+}
+
 /* The same for a dump, whose first part the core would ask for with its lock. */
 static void nl_later_dumps(struct kunit *test)
 {
@@ -551,6 +606,7 @@ static struct kunit_case nl_cases[] = {
 	KUNIT_CASE(nl_op),
 	KUNIT_CASE(nl_op_room),
 	KUNIT_CASE(nl_privilege),
+	KUNIT_CASE(nl_later_many),
 	KUNIT_CASE(nl_later),
 	KUNIT_CASE(nl_later_dumps),
 	{ }
