@@ -17,6 +17,7 @@
 #include <linux/module.h>
 #include <linux/random.h>
 #include <linux/sched.h>
+#include <linux/sched/mm.h>
 #include <linux/slab.h>
 
 #include "base/base64.h"
@@ -926,6 +927,8 @@ static int kbr_log_try_append(struct kbr_log *log, struct kbr_append *append, bo
 
 int kbr_log_append(struct kbr_log *log, struct kbr_append *append, bool interruptible)
 {
+	/* Reclaim for a writer at its cgroup's limit would hold the log's lock. */
+	struct mem_cgroup *old_memcg = set_active_memcg(log->env->memcg);
 	unsigned int room;
 	int err;
 
@@ -933,6 +936,7 @@ int kbr_log_append(struct kbr_log *log, struct kbr_append *append, bool interrup
 		room = READ_ONCE(log->env->room);
 		err = kbr_log_try_append(log, append, interruptible);
 	} while (kbr_log_made_room(log->env, err, room));
+	set_active_memcg(old_memcg);
 	return err;
 }
 KBR_EXPORT_IF_KUNIT(kbr_log_append);
