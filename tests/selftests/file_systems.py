@@ -4,12 +4,14 @@
 # allow: EXT4-fs|XFS|BTRFS|JBD2|I/O error|kbroker:|WARNING: .* fs/btrfs/
 """What is acknowledged is on the disk, on each file system that is supported:
 no write returns without a flush of the device, each round of syncs has a flush
-of its own, and nothing is acknowledged once the file system has given up.
+of its own, nothing is acknowledged once the file system has given up, and
+what was acknowledged before is there when it is mounted again.
 """
 import contextlib
 import ctypes
 import fcntl
 import glob
+import itertools
 import json
 import os
 import shutil
@@ -100,6 +102,13 @@ def abort(top, loop):
     t.say(os.statvfs(top).f_flag & os.ST_RDONLY, "btrfs: it has aborted")
 
 
+def give_up(name, top, loop):
+    if name == "btrfs":
+        abort(top, loop)
+    else:
+        shut_down(top)
+
+
 def check_shutdown(name, top, loop):
     """The data is on the disk, what points to it is not, and then the file system gives up."""
     paths = t.topic("late", PARTITIONS, "flush.policy=async", "flush.ms=3600000")
@@ -115,14 +124,35 @@ def check_shutdown(name, top, loop):
         if libc.sync_file_range(fd, ctypes.c_int64(0), ctypes.c_int64(0), 7):
             raise OSError(ctypes.get_errno(), "sync_file_range")
         os.close(fd)
-    if name == "btrfs":
-        abort(top, loop)
-    else:
-        shut_down(top)
+    give_up(name, top, loop)
     results = [syncer.result() for syncer in [t.Thread(os.fsync, fd) for fd in fds]]
     t.equal(f"{name}: no fsync() succeeds after the file system has shut down", set(results), {"EIO"})
     for fd in fds:
         os.close(fd)
+
+
+def write_until_refused(path, name, acknowledged):
+    with contextlib.suppress(OSError), open(path, "wb", buffering=0) as stream:
+        for number in itertools.count():
+            line = b"%d %d %s\n" % (name, number, b"x" * (number * 37 % 900))
+            stream.write(line)
+            acknowledged.append(line)
+
+
+def check_load(name, top, loop, device):
+    """The file system gives up while writers are busy. Mounted again, it has all that was acknowledged."""
+    paths, acknowledged = t.topic("load", WRITERS), []
+    writers = [t.Thread(write_until_refused, paths[i % WRITERS], i, acknowledged) for i in range(2 * WRITERS)]
+    t.say(t.wait_for(lambda: len(acknowledged) > WRITES), f"{name}: writers are busy")
+    give_up(name, top, loop)
+    for writer in writers:
+        writer.result()
+    t.kbroker("broker", "stop")
+    command("umount", top)
+    command("mount", device, top)
+    t.kbroker("broker", "start", "--dir", f"{top}/dir")
+    found = set(t.kbroker("consume", "load", "--from-beginning", "--exit").encode().splitlines(keepends=True))
+    t.equal(f"{name}: none of {len(acknowledged)} acknowledged records is lost", len(set(acknowledged) - found), 0)
 
 
 def has_file_system(name):
@@ -154,6 +184,7 @@ def check_file_system(name, mebibytes, make):
         t.kbroker("broker", "start", "--dir", f"{top}/dir")
         undo.callback(t.kbroker, "broker", "stop")
         check_flushes(name, os.path.basename(loop))
+        check_load(name, top, loop, device)
         check_shutdown(name, top, loop)
 
 
