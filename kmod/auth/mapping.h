@@ -50,7 +50,7 @@ struct kbr_mappings {
 void kbr_mappings_init(struct kbr_broker *broker);
 void kbr_mappings_free(struct kbr_broker *broker);
 
-/** kbr_unix_cred_alloc() - credentials of the initial user namespace, with capabilities for root alone; NULL without memory */
+/** kbr_unix_cred_alloc() - in the initial user namespace, with capabilities for root alone; NULL without memory */
 const struct cred *kbr_unix_cred_alloc(kuid_t uid, kgid_t gid, const kgid_t *groups, unsigned int count);
 
 /** kbr_mapping_check_principal() - NULL, or why @principal cannot be mapped */

@@ -15,7 +15,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		return 0;
 	text = strndup((const char *)data, size < KBROKER_PRINCIPAL_RULES_MAX ? size : KBROKER_PRINCIPAL_RULES_MAX);
 	skip = strlen(text) + (strlen(text) < size);
-	subject = strndup((const char *)data + skip, size - skip < KBROKER_SUBJECT_MAX ? size - skip : KBROKER_SUBJECT_MAX);
+	subject = strndup((const char *)data + skip,
+			  size - skip < KBROKER_SUBJECT_MAX ? size - skip : KBROKER_SUBJECT_MAX);
 	rules = kt_rules_parse(text, why);
 	FUZZ_HOLDS(rules || why[0]);
 	if (rules && !kt_rules_apply(rules, subject, name))

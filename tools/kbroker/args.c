@@ -232,7 +232,7 @@ int kb_remove_by_id(const char *text, const struct kb_by_id *by)
 	return ret;
 }
 
-/** kb_arg_principal() - "User:alice", to be freed, from alice, User:alice or user:alice; KB_OK or KB_USAGE (reported) */
+/** kb_arg_principal() - "User:alice", to be freed, from alice, User:alice or user:alice; KB_OK or KB_USAGE (said) */
 int kb_arg_principal(const char *text, char **principal)
 {
 	size_t type = strspn(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz");

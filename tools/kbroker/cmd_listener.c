@@ -148,7 +148,8 @@ static int add_one(struct kb_nl *nl, const struct kb_listeners *listeners, size_
 	kb_host_port(at, sizeof(at), listeners->list[n].address, listeners->list[n].port);
 	ret = kb_nl_call(nl, msg, take_id, &id);
 	if (ret)
-		return kb_nl_refused(nl, ret, ret == -EACCES ? "add --sasl, and create users with 'kbroker user add'" : NULL,
+		return kb_nl_refused(nl, ret,
+				     ret == -EACCES ? "add --sasl, and create users with 'kbroker user add'" : NULL,
 				     "cannot listen on %s", at);
 	if (listeners->list[n].tls) {
 		ret = open_tls(nl, id, at);

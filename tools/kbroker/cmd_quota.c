@@ -99,7 +99,8 @@ static void quota_json(struct kb_json *js, const struct kb_nl_msg *msg)
 	kb_attrs_json(js, kb_quota_attrs, msg);
 	for (i = 0; i < ARRAY_SIZE(limits); i++)
 		if (limits[i].fraction && msg->attrs[limits[i].attr])
-			kb_json_double(js, limits[i].fraction, (double)kb_attr_u64(msg->attrs[limits[i].attr]) / FRACTION);
+			kb_json_double(js, limits[i].fraction,
+				       (double)kb_attr_u64(msg->attrs[limits[i].attr]) / FRACTION);
 }
 
 static int cmd_list(int argc, char **argv)

@@ -293,7 +293,9 @@ static int get_user(uint32_t *uid, uint32_t *gid)
 {
 	const char *text = kb_opt_get("listener-user");
 
-	return !text || kb_unix_user_find(text, uid, gid) ? KB_OK : kb_usage("--listener-user: unknown user '%s'", text);
+	if (text && !kb_unix_user_find(text, uid, gid))
+		return kb_usage("--listener-user: unknown user '%s'", text);
+	return KB_OK;
 }
 
 /** kb_listener_check_user() - check --listener-user; KB_OK or KB_USAGE (reported) */
