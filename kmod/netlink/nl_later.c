@@ -41,6 +41,8 @@ struct kbr_nl_later_dump {
  * @uid: that socket's owner
  * @net: its namespace, a reference
  * @skb: the request, a reference
+ * @acked: a clone that still begins with the request. The core pulls that off @skb, and
+ *	netlink_ack() of Linux 6.1 warns of a refused attribute that is not in its skb
  * @nlh: its header
  * @extack: of the answer
  * @info: for @doit
@@ -57,6 +59,7 @@ struct kbr_nl_later {
 	kuid_t uid;
 	struct net *net;
 	struct sk_buff *skb;
+	struct sk_buff *acked;
 	struct nlmsghdr *nlh;
 	struct netlink_ext_ack extack;
 	struct genl_info info;
@@ -111,6 +114,8 @@ static int kbr_nl_later_run_dump(struct kbr_nl_later *job)
 static void kbr_nl_later_free(struct kbr_nl_later *job)
 {
 	kfree(job->dump);
+	/* First: only the original knows how to free a large request. */
+	consume_skb(job->acked);
 	/* It is charged to the namespace's own socket. */
 	consume_skb(job->skb);
 	sock_put(job->sk);
@@ -165,7 +170,7 @@ static void kbr_nl_later_work(struct work_struct *work)
 	err = job->doit ? job->doit(job->skb, &job->info) : kbr_nl_later_run_dump(job);
 	/* As the core does it: -EINTR is a dump that has begun. */
 	if (err != -EINTR && (err || (job->nlh->nlmsg_flags & NLM_F_ACK)))
-		netlink_ack(job->skb, job->nlh, err, &job->extack);
+		netlink_ack(job->acked, job->nlh, err, &job->extack);
 	kbr_nl_later_end(job);
 	if (file)
 		fput(file);
@@ -204,6 +209,12 @@ static struct kbr_nl_later *kbr_nl_later_new(struct sk_buff *skb, const struct n
 
 	if (!job)
 		return NULL;
+	job->acked = skb_clone(skb, GFP_KERNEL);
+	if (!job->acked) {
+		kfree(job);
+		return NULL;
+	}
+	job->acked->sk = skb->sk;
 	INIT_WORK(&job->work, kbr_nl_later_work);
 	job->sk = NETLINK_CB(skb).sk;
 	sock_hold(job->sk);

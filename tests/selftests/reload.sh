@@ -11,6 +11,8 @@ broker_start
 topic_create t --partitions 2
 echo one >/dev/kbroker/t/0
 
+# A worker refuses it, for which Linux 6.1 has a check of its own.
+check_fails "a request that may wait is refused" "no producer has used" kbroker transaction abort nobody
 check_fails "rmmod is refused while a broker runs" "in use|busy" rmmod kbroker
 kbroker module >"$T_TMP/module" 2>&1
 check "the command says which broker holds the module" grep -q "$T_DIR" "$T_TMP/module"
