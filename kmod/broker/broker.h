@@ -151,8 +151,7 @@ enum kbr_broker_state {
  * @cleaner_index: partition of it (@cleaner)
  * @cleaner_throttle: log.cleaner.io.max.bytes.per.second
  * @cleaner_pace: leaves the disk to writers (@cleaner)
- * @memcg: memory cgroup of the process that started the broker; compaction and what appends
- *	allocate are charged to it
+ * @memcg: memory cgroup of the process that started the broker; compaction is charged to it
  * @compacts: a log was compacted: the checkpoint of that is written (READ_ONCE, WRITE_ONCE)
  * @reserve: the reserve file is there
  * @repairing: partitions that wait for their disk to answer again (upkeep)

@@ -17,7 +17,7 @@
 #include "kbr_genetlink.h"
 #include "netlink/nl_later.h"
 
-/* Requests of all users, and handled at the same time: no user has all workers */
+/* Requests of all users, and handled at the same time: more than one user may have */
 #define KBR_NL_LATER_MAX	1024
 #define KBR_NL_LATER_ACTIVE	(4 * KBR_NL_LATER_USER_MAX)
 

@@ -69,7 +69,6 @@ static int kbr_start_env(struct kbr_broker *broker)
 		return -ENOMEM;
 	}
 	broker->env.syncer = syncer;
-	broker->env.memcg = broker->memcg;
 	kbr_broker_configure_env(broker);
 	broker->env.synced = kbr_start_synced;
 	broker->env.make_room = kbr_start_make_room;

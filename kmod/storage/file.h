@@ -75,9 +75,14 @@ struct kbr_file_ops {
 	void (*put)(struct kbr_dir *dir);
 };
 
-/** struct kbr_dir - a broker directory; embedded in the implementation's own struct */
+/**
+ * struct kbr_dir - a broker directory; embedded in the implementation's own struct
+ * @ops: the implementation
+ * @memcg: is charged for writes and appends: the root, which has no limit; NULL in tests
+ */
 struct kbr_dir {
 	const struct kbr_file_ops *ops;
+	struct mem_cgroup *memcg;
 };
 
 /** struct kbr_file - an open file; embedded in the implementation's own struct */

@@ -512,7 +512,7 @@ static int kbr_vfs_write_fn(void *arg)
 	struct kvec vec;
 	ssize_t ret;
 
-	old_memcg = set_active_memcg(kbr_vfs_dir(io->file->file.dir)->memcg);
+	old_memcg = set_active_memcg(io->file->file.dir->memcg);
 	old = override_creds(kbr_vfs_dir(io->file->file.dir)->cred);
 	file_start_write(filp);
 	do {
@@ -627,7 +627,7 @@ static int kbr_vfs_take_memcg(void *arg)
 {
 	struct kbr_vfs_dir *dir = arg;
 
-	dir->memcg = get_mem_cgroup_from_mm(NULL);
+	dir->dir.memcg = get_mem_cgroup_from_mm(NULL);
 	return 0;
 }
 

@@ -36,7 +36,6 @@ enum kbr_vfs_group {
  * @dir: what the seam sees
  * @path: the directory, held
  * @cred: of whoever started the broker, held
- * @memcg: who is charged for what is written: nobody's limits
  * @group: how to sync many files
  * @commits_inodes: the file system can be told to commit what has changed of an inode
  * @journal: ext4: the superblock of its journal, which tells of an abort, or NULL
@@ -46,7 +45,6 @@ struct kbr_vfs_dir {
 	struct kbr_dir dir;
 	struct path path;
 	const struct cred *cred;
-	struct mem_cgroup *memcg;
 	enum kbr_vfs_group group;
 	bool commits_inodes;
 	struct buffer_head *journal;

@@ -928,7 +928,7 @@ static int kbr_log_try_append(struct kbr_log *log, struct kbr_append *append, bo
 int kbr_log_append(struct kbr_log *log, struct kbr_append *append, bool interruptible)
 {
 	/* Reclaim for a writer at its cgroup's limit would hold the log's lock. */
-	struct mem_cgroup *old_memcg = set_active_memcg(log->env->memcg);
+	struct mem_cgroup *old_memcg = set_active_memcg(log->env->dir->memcg);
 	unsigned int room;
 	int err;
 

@@ -93,7 +93,6 @@ extern const struct kbr_log_config kbr_log_config_default;
  * @dir: the broker directory
  * @syncer: group commit
  * @files: LRU of open segment files (opaque; kbr_log_env_init() makes it)
- * @memcg: is charged for what an append allocates; NULL: the writer's
  * @producer_expiration_ms: producer.id.expiration.ms
  * @unsynced_bytes: appended and not known to be durable, all logs; kept by storage
  * @preallocated: zeros behind logs, bytes, including those that appends have replaced since;
@@ -113,7 +112,6 @@ struct kbr_log_env {
 	struct kbr_dir *dir;
 	struct kbr_syncer *syncer;
 	struct kbr_file_cache *files;
-	struct mem_cgroup *memcg;
 	s64 producer_expiration_ms;
 	atomic64_t unsynced_bytes;
 	atomic64_t preallocated;
