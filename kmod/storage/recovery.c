@@ -44,6 +44,7 @@ struct kbr_recovery {
 	s64 start;		/* log start as checkpointed */
 	s64 offset;		/* end of what was found good so far */
 	bool epochs_lost;	/* the history has to be made from the batches */
+	bool bare;		/* kbr_recovery_bare_aborts() has found work */
 	bool markers;		/* of transactions are behind the recovery point */
 };
 
@@ -653,6 +654,7 @@ static int kbr_recovery_load_epochs(struct kbr_recovery *rec, bool clean)
  * @producers: what it knows of them, NULL nothing yet; for @note
  * @open: where the transactions of these are
  * @markers_from: aborted transactions are noted whose markers are there or behind it
+ * @until: segments from this offset on are not read; 0: all are
  * @bare: if set, only in segments that kbr_recovery_is_bare() by these files
  */
 struct kbr_replay {
@@ -661,14 +663,14 @@ struct kbr_replay {
 	struct kbr_producer_table *producers;
 	struct kbr_txn_open *open;
 	s64 markers_from;
+	s64 until;
 	const struct kbr_found_all *bare;
 };
 
 /* Has it lost its indexes? Then that it has no .txnindex does not mean that it needs none. */
-static bool kbr_recovery_is_bare(const struct kbr_found_all *found, const struct kbr_segment *seg)
+static bool kbr_recovery_is_bare(const struct kbr_found_all *found, s64 base)
 {
-	return seg->size && !kbr_found_has(found, seg->base, KBR_FOUND_INDEX) &&
-	       !kbr_found_has(found, seg->base, KBR_FOUND_TXN);
+	return !kbr_found_has(found, base, KBR_FOUND_INDEX) && !kbr_found_has(found, base, KBR_FOUND_TXN);
 }
 
 static int kbr_recovery_replay_segment(struct kbr_replay *replay, struct kbr_segment *seg, s64 from)
@@ -693,6 +695,12 @@ static int kbr_recovery_replay_segment(struct kbr_replay *replay, struct kbr_seg
 		kbr_scan_stop(&scan);
 	}
 	kbr_files_put(files);
+	/* A commit may lie behind the damage, and a later abort must not take its records. */
+	if (err == -EBADMSG && replay->bare) {
+		kbr_producer_table_destroy(replay->producers);
+		replay->producers = NULL;
+		kbr_txn_open_clear(replay->open);
+	}
 	/* damage below the recovery point is found by readers and by the scrub */
 	return err == -EBADMSG ? 0 : err;
 }
@@ -706,6 +714,8 @@ static int kbr_recovery_replay(struct kbr_replay *replay, s64 from)
 	int err = 0;
 
 	for (i = 0; i < list->count && !err; i++) {
+		if (replay->until && list->seg[i]->base >= replay->until)
+			break;
 		if (i + 1 < list->count && list->seg[i + 1]->base <= from)
 			continue;
 		if (list->seg[i]->size && log->end > from)
@@ -739,13 +749,15 @@ static int kbr_recovery_note_marker(struct kbr_replay *replay, struct kbr_scan *
 	ret = max(kbr_txn_marker_parse(batch, body, &marker), 0);
 	txn.last = kbr_batch_last_offset(batch);
 	ret = kbr_producer_end(replay->producers, batch, ret ? &marker : NULL, &txn.first) ?: ret;
+	/* For every marker, since it frees what has ended. A log keeps that for its high watermark. */
+	if (replay->markers_from != S64_MAX)
+		txn.stable = kbr_txn_open_stable(replay->open, txn.last + 1);
 	if (ret <= 0 || marker.commit || txn.first < 0 || txn.last < replay->markers_from)
 		return min(ret, 0);
-	txn.stable = kbr_txn_open_stable(replay->open, txn.last + 1);
 	seg = kbr_log_segment_get(log, txn.last, &next);
 	if (!seg)
 		return 0;
-	if (!replay->bare || kbr_recovery_is_bare(replay->bare, seg)) {
+	if (!replay->bare || kbr_recovery_is_bare(replay->bare, seg->base)) {
 		ret = kbr_aborts_reserve_locked(log, seg, 1);
 		if (!ret)
 			kbr_aborts_add_locked(log, seg, &txn);
@@ -818,9 +830,10 @@ static int kbr_recovery_read_snapshot(struct kbr_replay *replay, const struct kb
 /*
  * Which transactions behind @from were aborted, when the file of them may lack some: a crash
  * came before they were written. Where these began, only the log before @from tells.
- * @bare: see struct kbr_replay
+ * @until, @bare: see struct kbr_replay
  */
-static int kbr_recovery_find_aborts(struct kbr_log *log, s64 from, const struct kbr_found_all *bare)
+static int kbr_recovery_find_aborts(struct kbr_log *log, s64 from, s64 until,
+				    const struct kbr_found_all *bare)
 {
 	s64 begin = kbr_log_list_locked(log)->seg[0]->base;
 	struct kbr_found_all all = { .file = NULL };
@@ -830,6 +843,7 @@ static int kbr_recovery_find_aborts(struct kbr_log *log, s64 from, const struct 
 		.note = kbr_recovery_note_producer,
 		.open = &open,
 		.markers_from = from,
+		.until = until,
 		.bare = bare,
 	};
 	size_t i;
@@ -953,19 +967,58 @@ static int kbr_recovery_aborts(struct kbr_recovery *rec)
 	if (rec->log->stopped)
 		return 0;
 	err = kbr_aborts_cut_locked(rec->log, from);
-	return err || !rec->markers ? err : kbr_recovery_find_aborts(rec->log, from, NULL);
+	return err || !rec->markers ? err : kbr_recovery_find_aborts(rec->log, from, 0, NULL);
 }
 
 /* Somebody has removed the indexes of segments that begin below @end, to have them rebuilt. */
 static int kbr_recovery_bare_aborts(struct kbr_recovery *rec, s64 end)
 {
 	const struct kbr_segment_list *list = kbr_log_list_locked(rec->log);
+	s64 from = S64_MAX, until = 0;
 	unsigned int i;
 
-	for (i = 0; i < list->count && list->seg[i]->base < end; i++)
-		if (kbr_recovery_is_bare(&rec->found, list->seg[i]))
-			return kbr_recovery_find_aborts(rec->log, list->seg[i]->base, &rec->found);
-	return 0;
+	for (i = 0; i < list->count && list->seg[i]->base < end; i++) {
+		if (!list->seg[i]->size || !kbr_recovery_is_bare(&rec->found, list->seg[i]->base))
+			continue;
+		from = min(from, list->seg[i]->base);
+		until = list->seg[i]->base + 1;
+	}
+	rec->bare = until;
+	return until ? kbr_recovery_find_aborts(rec->log, from, until, &rec->found) : 0;
+}
+
+/* These segments have an index again, so the next start would not look for their aborts. */
+static int kbr_recovery_save_bare(struct kbr_recovery *rec)
+{
+	const struct kbr_segment_list *list;
+	struct kbr_log *log = rec->log;
+	unsigned int i;
+	int err = 0;
+
+	/* Nobody else knows the log yet. */
+	list = rcu_dereference_protected(log->segments, true);
+	for (i = 0; i < list->count && !err; i++)
+		if (kbr_recovery_is_bare(&rec->found, list->seg[i]->base))
+			err = kbr_aborts_save(log, list->seg[i]);
+	return err ?: kbr_dir_sync(log->env->dir, log->name);
+}
+
+/* The start has failed: what was bare is so for the next one. */
+static void kbr_recovery_strip_bare(struct kbr_recovery *rec)
+{
+	struct kbr_found f;
+	size_t i;
+
+	for (i = 0; i < rec->found.count; i++) {
+		f = rec->found.file[i];
+		if (f.kind != KBR_FOUND_LOG || f.state != KBR_FOUND_LIVE ||
+		    !kbr_recovery_is_bare(&rec->found, f.base))
+			continue;
+		f.kind = KBR_FOUND_TXN;
+		kbr_found_unlink(rec->log, &f);
+		f.kind = KBR_FOUND_INDEX;
+		kbr_found_unlink(rec->log, &f);
+	}
 }
 
 /* The parts are known: start, end, sizes, epochs. */
@@ -1021,11 +1074,13 @@ static int kbr_log_recover(struct kbr_recovery *rec, bool clean)
 	struct kbr_log *log = rec->log;
 	int err;
 
-	err = kbr_found_list(log, &rec->found);
-	if (!err)
-		err = kbr_found_tidy(log, &rec->found);
-	if (!err)
-		err = kbr_recovery_segments(rec, clean);
+	err = kbr_found_list(log, &rec->found) ?: kbr_found_tidy(log, &rec->found);
+	if (err) {
+		/* The list may be incomplete, or out of date. */
+		rec->found.count = 0;
+		return err;
+	}
+	err = kbr_recovery_segments(rec, clean);
 	if (!err)
 		err = kbr_recovery_load_epochs(rec, clean);
 	if (!err)
@@ -1034,7 +1089,6 @@ static int kbr_log_recover(struct kbr_recovery *rec, bool clean)
 		err = kbr_recovery_finish(rec, clean);
 	if (!err && !log->stopped)
 		kbr_recovery_unlink_skipped(rec);
-	kvfree(rec->found.file);
 	return err;
 }
 
@@ -1073,6 +1127,11 @@ int kbr_log_open(struct kbr_log *log, struct kbr_log_env *env, const char *name,
 		err = kbr_log_recover(&rec, flags & KBR_LOG_CLEAN);
 		mutex_unlock(&log->lock);
 	}
+	if (!err && rec.bare)
+		err = kbr_recovery_save_bare(&rec);
+	if (err)
+		kbr_recovery_strip_bare(&rec);
+	kvfree(rec.found.file);
 	if (err) {
 		kbr_log_free(log);
 		kbr_log_keep_checkpoints(log, rec.recovery_point, rec.start);

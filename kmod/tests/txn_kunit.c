@@ -415,10 +415,15 @@ static int txn_rebuild(struct txns *t)
 	if (err)
 		return err;
 	txn_remove_indexes(t, base, count);
+	/* A start that fails leaves the work for the next one. */
+	if (txn_below(t, 2))
+		kbr_ram_fail(t->fix->dir, KBR_RAM_WRITE, txn_below(t, 2), 1, -EIO, ".txnindex");
 	err = txn_reopen(t, txn_below(t, 2));
-	if (!err)
-		t->point = kbr_log_checkpoint(&t->fix->log);
-	return err;
+	kbr_ram_heal(t->fix->dir);
+	if (err == -EIO)
+		err = txn_reopen(t, false);
+	/* What a start has rebuilt needs no checkpoint. */
+	return err ?: fix_crash(t->fix, U64_MAX) ?: txn_reopen(t, false);
 }
 
 /* One thing that may happen to a log; an error, or 0 */

@@ -442,7 +442,7 @@ static void check_txn_index(struct check *c, int64_t base, bool repaired)
 {
 	char *path = kb_logdir_file(&c->dir, base, ".txnindex"), *buf;
 	const char *repair = repaired ? "" : "; " TXN_INDEX_REPAIR;
-	int64_t previous = -1;
+	int64_t previous = base > 0 ? base - 1 : 0;
 	size_t len, at, next = 0;
 
 	buf = kb_file_read(path, KB_SMALL_FILE_MAX, &len);
@@ -455,11 +455,16 @@ static void check_txn_index(struct check *c, int64_t base, bool repaired)
 		int64_t version = kb_be(buf + at, 2), first = kb_be(buf + at + 10, 8);
 		int64_t last = kb_be(buf + at + 18, 8);
 
+		/* The broker reads no further after these two. */
 		if (version) {
 			problem(c, !repaired, path, (int64_t)at, "unknown version %" PRId64 "%s", version, repair);
-		} else if (first > last || last <= previous) {
+			break;
+		}
+		if (first > last || last <= previous) {
 			problem(c, !repaired, path, (int64_t)at, "offset %" PRId64 " does not increase%s", last, repair);
-		} else if (!find_offset(c, last)) {
+			break;
+		}
+		if (!find_offset(c, last)) {
 			problem(c, !repaired, path, (int64_t)at, "no batch has offset %" PRId64 "%s", last, repair);
 		} else if (last >= c->log_start) {
 			bool believed = is_believed(c, last);
