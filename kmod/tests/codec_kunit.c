@@ -7,6 +7,7 @@
 #include <kunit/test.h>
 #include <linux/completion.h>
 #include <linux/limits.h>
+#include <linux/prandom.h>
 #include <linux/sizes.h>
 #include <linux/slab.h>
 #include <linux/string.h>
@@ -16,7 +17,9 @@
 #include "codec/batch.h"
 #include "codec/compress.h"
 #include "codec/crc32c.h"
+#include "codec/pack.h"
 #include "codec/record.h"
+#include "codec/regex.h"
 #include "codec/varint.h"
 #include "tests/codec_packed.h"
 #include "tests/codec_vectors.h"
@@ -411,6 +414,72 @@ static void codec_test_builder(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, count, verdict.batch.records_count);
 }
 
+/* Does @codec give the @len bytes at @src back? @buf has room for a batch of them. */
+static void codec_expect_round_trip(struct kunit *test, enum kbr_codec codec, const u8 *src, size_t len,
+				    u8 *buf)
+{
+	struct kbr_batch batch = { .attributes = codec };
+	struct kbr_area work = {};
+	struct kbr_unpacked out;
+	ssize_t size;
+
+	size = kbr_pack(codec, src, len, buf + KBR_BATCH_HEADER_LEN, &work);
+	kbr_area_release(&work);
+	KUNIT_ASSERT_GT_MSG(test, size, 0, "codec %d, %zu bytes", codec, len);
+	KUNIT_EXPECT_LE(test, (size_t)size, kbr_pack_bound(codec, len));
+	batch.size = KBR_BATCH_HEADER_LEN + size;
+	KUNIT_ASSERT_EQ_MSG(test, kbr_unpack(&batch, buf, len, &out), 0, "codec %d, %zu bytes", codec, len);
+	KUNIT_EXPECT_TRUE_MSG(test, out.len == len && !memcmp(out.data, src, len), "codec %d, %zu bytes", codec, len);
+	kbr_unpacked_release(&out);
+}
+
+/* The kernel's compressors, with bytes that shrink and bytes that do not, around the sizes of blocks */
+static void codec_test_pack(struct kunit *test)
+{
+	static const size_t lengths[] = { 1, 100, SZ_32K + 1, SZ_64K, SZ_64K + 1 };
+	u8 *src = kunit_kzalloc(test, SZ_256K, GFP_KERNEL), *buf = kunit_kmalloc(test, SZ_128K, GFP_KERNEL);
+	struct rnd_state rnd;
+	enum kbr_codec codec;
+	unsigned int i;
+
+	KUNIT_ASSERT_TRUE(test, src && buf);
+	prandom_seed_state(&rnd, 1);
+	prandom_bytes_state(&rnd, src, SZ_128K);
+	for (codec = KBR_CODEC_GZIP; codec <= KBR_CODEC_ZSTD; codec++) {
+		for (i = 0; i < ARRAY_SIZE(lengths); i++) {
+			codec_expect_round_trip(test, codec, src, lengths[i], buf);
+			codec_expect_round_trip(test, codec, src + SZ_128K - 50, lengths[i], buf);
+		}
+	}
+}
+
+static void codec_test_regex(struct kunit *test)
+{
+	/* an expression, a name that it matches, and one that it does not; without names it is refused */
+	static const char * const rows[][3] = {
+		{ "orders|pay(ments)?", "pay", "orders2" },
+		{ "(?i)[a-c]{2,3}\\.\\d+", "aB.17", "abca.1" },
+		{ "^[^x[:digit:]]*\\bz$", "a-z", "az" },
+		{ "(?P<name>\\x41\\Q.\\E)+?", "A.A.", "Ab" },
+		{ "(a" }, { "a**" }, { "[z-a]" }, { "\\p{L}" },
+	};
+	struct kbr_regex *regex;
+	const char *why;
+	unsigned int i;
+
+	for (i = 0; i < ARRAY_SIZE(rows); i++) {
+		regex = kbr_regex_compile(&(struct kbr_str) { .at = rows[i][0], .len = strlen(rows[i][0]) }, &why);
+		KUNIT_EXPECT_TRUE_MSG(test, rows[i][1] ? !!regex : !regex && why, "%s", rows[i][0]);
+		if (regex && rows[i][1]) {
+			KUNIT_EXPECT_TRUE_MSG(test, kbr_regex_match(regex, rows[i][1], strlen(rows[i][1])),
+					      "%s", rows[i][0]);
+			KUNIT_EXPECT_FALSE_MSG(test, kbr_regex_match(regex, rows[i][2], strlen(rows[i][2])),
+					       "%s", rows[i][0]);
+		}
+		kbr_regex_free(regex);
+	}
+}
+
 static struct kunit_case codec_cases[] = {
 	KUNIT_CASE(codec_test_varints),
 	KUNIT_CASE(codec_test_crc32c),
@@ -422,6 +491,8 @@ static struct kunit_case codec_cases[] = {
 	KUNIT_CASE(codec_test_turns),
 	KUNIT_CASE(codec_test_bomb),
 	KUNIT_CASE(codec_test_builder),
+	KUNIT_CASE(codec_test_pack),
+	KUNIT_CASE(codec_test_regex),
 	{}
 };
 
