@@ -75,7 +75,7 @@ enum sim_bug {
 	SIM_BUG_ISR_ALONE,	/* a leader changes the in-sync set without the controller */
 	SIM_BUG_NAME,		/* a leader answers for any topic that has the name */
 	SIM_BUG_READDED,	/* a replica may be in sync while it still has to delete its log */
-	SIM_BUG_CONFIG,		/* a broker refuses the config that the controller elects by */
+	SIM_BUG_CONFIG,		/* only a config, which brokers may refuse, has the minimum in sync */
 	SIM_BUG_CLOCK,		/* records expire by a clock that has just jumped */
 	SIM_BUG_ABORTED,	/* syncs succeed although the file system was aborted */
 	SIM_BUG_UNFLUSHED,	/* a sync succeeds without a flush of the disk's cache */

@@ -384,7 +384,7 @@ static void sim_tell_topics(struct sim *s, unsigned int i, const struct sim_stat
 		if (rep->nth != state->nth[p])
 			sim_node_renew(s, i, p, state->nth[p], min_isr);
 		else if (READ_ONCE(rep->topic->config.min_insync_replicas) != min_isr &&
-			 s->bug != SIM_BUG_CONFIG)
+			 s->help != SIM_BUG_CONFIG)
 			sim_node_alter(s, i, p, min_isr);
 	}
 }
@@ -437,7 +437,7 @@ static int sim_tell_parts(struct sim *s, struct sim_node *node, const struct sim
 		sim_copy_set(&items[p].state.replicas, &part->replicas);
 		sim_copy_set(&items[p].state.isr, &part->isr);
 		sim_copy_set(&items[p].state.elr, &part->elr);
-		items[p].state.min_isr = s->habits.level >= 1 ? part->min_isr : 0;
+		items[p].state.min_isr = s->habits.level >= 1 && s->bug != SIM_BUG_CONFIG ? part->min_isr : 0;
 		sim_tell_added(s, part, node->tb->id, &items[p].state);
 	}
 	err = kbr_replica_set(node->broker, items, s->logs, &op, &node->tb->why);

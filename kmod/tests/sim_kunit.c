@@ -311,7 +311,8 @@ static void sim_help_bug(struct sim_habits *habits, enum sim_bug bug)
 		habits->trouble = 4;
 		break;
 	case SIM_BUG_CONFIG:
-		/* a leader that is alone, after its topic was altered */
+		/* a leader that is alone, after its topic was altered and it has refused that */
+		habits->level = 1;
 		habits->min_isr = 1;
 		habits->trouble = 10;
 		habits->often = SIM_TROUBLE_LIFE;
