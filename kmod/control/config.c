@@ -339,8 +339,8 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	/*
 	 * How much memory all consumer groups may use together, for members and offsets. At the
 	 * limit, new members and commits for further partitions are refused. Members get half of
-	 * it at most, and offsets seven eighths. In each part, a client may hold no more than seven
-	 * times what is free.
+	 * it at most, and offsets seven eighths. One client is refused before that, so that it
+	 * leaves room for others.
 	 * Kafka: has no such limit.
 	 */
 	{ "group.memory.max.bytes", NULL, KBR_CONFIG_U64, BROKER(group_memory_max),
@@ -543,8 +543,8 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	  1, INT_MAX, 900000 },
 	/*
 	 * How much memory all transactional ids may use together. At the limit, producers with new
-	 * ids wait until others have expired, and transactions get no further partitions. A client
-	 * may hold no more than seven times what is free.
+	 * ids wait until others have expired, and transactions get no further partitions. One client is
+	 * refused before that, so that it leaves room for others: alone, at two thirds of the limit.
 	 * Kafka: has no such limit.
 	 */
 	{ "transaction.memory.max.bytes", NULL, KBR_CONFIG_U64, BROKER(txn_memory_max),

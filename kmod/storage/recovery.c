@@ -655,7 +655,6 @@ static int kbr_recovery_load_epochs(struct kbr_recovery *rec, bool clean)
  * @open: where the transactions of these are
  * @markers_from: aborted transactions are noted whose markers are there or behind it
  * @until: segments from this offset on are not read; 0: all are
- * @bare: if set, only in segments that kbr_recovery_is_bare() by these files
  */
 struct kbr_replay {
 	struct kbr_log *log;
@@ -664,14 +663,7 @@ struct kbr_replay {
 	struct kbr_txn_open *open;
 	s64 markers_from;
 	s64 until;
-	const struct kbr_found_all *bare;
 };
-
-/* Has it lost its indexes? Then that it has no .txnindex does not mean that it needs none. */
-static bool kbr_recovery_is_bare(const struct kbr_found_all *found, s64 base)
-{
-	return !kbr_found_has(found, base, KBR_FOUND_INDEX) && !kbr_found_has(found, base, KBR_FOUND_TXN);
-}
 
 static int kbr_recovery_replay_segment(struct kbr_replay *replay, struct kbr_segment *seg, s64 from)
 {
@@ -696,7 +688,7 @@ static int kbr_recovery_replay_segment(struct kbr_replay *replay, struct kbr_seg
 	}
 	kbr_files_put(files);
 	/* A commit may lie behind the damage, and a later abort must not take its records. */
-	if (err == -EBADMSG && replay->bare) {
+	if (err == -EBADMSG && replay->until) {
 		kbr_producer_table_destroy(replay->producers);
 		replay->producers = NULL;
 		kbr_txn_open_clear(replay->open);
@@ -757,13 +749,11 @@ static int kbr_recovery_note_marker(struct kbr_replay *replay, struct kbr_scan *
 	seg = kbr_log_segment_get(log, txn.last, &next);
 	if (!seg)
 		return 0;
-	if (!replay->bare || kbr_recovery_is_bare(replay->bare, seg->base)) {
-		ret = kbr_aborts_reserve_locked(log, seg, 1);
-		if (!ret)
-			kbr_aborts_add_locked(log, seg, &txn);
-	}
+	ret = kbr_aborts_reserve_locked(log, seg, 1);
+	if (!ret)
+		kbr_aborts_add_locked(log, seg, &txn);
 	kbr_segment_put(seg);
-	return min(ret, 0);
+	return ret;
 }
 
 static int kbr_recovery_note_producer(struct kbr_replay *replay, struct kbr_scan *scan,
@@ -830,10 +820,9 @@ static int kbr_recovery_read_snapshot(struct kbr_replay *replay, const struct kb
 /*
  * Which transactions behind @from were aborted, when the file of them may lack some: a crash
  * came before they were written. Where these began, only the log before @from tells.
- * @until, @bare: see struct kbr_replay
+ * @until: see struct kbr_replay
  */
-static int kbr_recovery_find_aborts(struct kbr_log *log, s64 from, s64 until,
-				    const struct kbr_found_all *bare)
+static int kbr_recovery_find_aborts(struct kbr_log *log, s64 from, s64 until)
 {
 	s64 begin = kbr_log_list_locked(log)->seg[0]->base;
 	struct kbr_found_all all = { .file = NULL };
@@ -844,7 +833,6 @@ static int kbr_recovery_find_aborts(struct kbr_log *log, s64 from, s64 until,
 		.open = &open,
 		.markers_from = from,
 		.until = until,
-		.bare = bare,
 	};
 	size_t i;
 	int err;
@@ -967,24 +955,33 @@ static int kbr_recovery_aborts(struct kbr_recovery *rec)
 	if (rec->log->stopped)
 		return 0;
 	err = kbr_aborts_cut_locked(rec->log, from);
-	return err || !rec->markers ? err : kbr_recovery_find_aborts(rec->log, from, 0, NULL);
+	return err || !rec->markers ? err : kbr_recovery_find_aborts(rec->log, from, 0);
+}
+
+/* Has it lost its indexes? Then that it has no .txnindex does not mean that it needs none. */
+static bool kbr_recovery_is_bare(const struct kbr_found_all *found, s64 base)
+{
+	return !kbr_found_has(found, base, KBR_FOUND_INDEX) && !kbr_found_has(found, base, KBR_FOUND_TXN);
 }
 
 /* Somebody has removed the indexes of segments that begin below @end, to have them rebuilt. */
 static int kbr_recovery_bare_aborts(struct kbr_recovery *rec, s64 end)
 {
 	const struct kbr_segment_list *list = kbr_log_list_locked(rec->log);
-	s64 from = S64_MAX, until = 0;
-	unsigned int i;
+	unsigned int first, i;
+	int err = 0;
 
-	for (i = 0; i < list->count && list->seg[i]->base < end; i++) {
-		if (!list->seg[i]->size || !kbr_recovery_is_bare(&rec->found, list->seg[i]->base))
+	/* Each run of them begins with the snapshot before it, whatever became of older segments. */
+	for (first = 0; first < list->count && !err; first = i + 1) {
+		for (i = first; i < list->count && list->seg[i]->base < end && list->seg[i]->size; i++)
+			if (!kbr_recovery_is_bare(&rec->found, list->seg[i]->base))
+				break;
+		if (i == first)
 			continue;
-		from = min(from, list->seg[i]->base);
-		until = list->seg[i]->base + 1;
+		rec->bare = true;
+		err = kbr_recovery_find_aborts(rec->log, list->seg[first]->base, list->seg[i - 1]->base + 1);
 	}
-	rec->bare = until;
-	return until ? kbr_recovery_find_aborts(rec->log, from, until, &rec->found) : 0;
+	return err;
 }
 
 /* These segments have an index again, so the next start would not look for their aborts. */
@@ -1007,6 +1004,7 @@ static int kbr_recovery_save_bare(struct kbr_recovery *rec)
 static void kbr_recovery_strip_bare(struct kbr_recovery *rec)
 {
 	struct kbr_found f;
+	bool any = false;
 	size_t i;
 
 	for (i = 0; i < rec->found.count; i++) {
@@ -1018,7 +1016,10 @@ static void kbr_recovery_strip_bare(struct kbr_recovery *rec)
 		kbr_found_unlink(rec->log, &f);
 		f.kind = KBR_FOUND_INDEX;
 		kbr_found_unlink(rec->log, &f);
+		any = true;
 	}
+	if (any)
+		kbr_dir_sync(rec->log->env->dir, rec->log->name);
 }
 
 /* The parts are known: start, end, sizes, epochs. */

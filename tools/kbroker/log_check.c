@@ -437,6 +437,15 @@ static void pass_aborts(struct check *c, const char *path, size_t *at, int64_t o
 	}
 }
 
+static bool has_offset_index(const struct check *c, int64_t base)
+{
+	char *path = kb_logdir_file(&c->dir, base, ".index");
+	bool has = access(path, F_OK) == 0;
+
+	free(path);
+	return has;
+}
+
 /* The file has no checksum, and the broker believes it. */
 static void check_txn_index(struct check *c, int64_t base, bool repaired)
 {
@@ -448,6 +457,9 @@ static void check_txn_index(struct check *c, int64_t base, bool repaired)
 	buf = kb_file_read(path, KB_SMALL_FILE_MAX, &len);
 	if (!buf && errno != ENOENT)
 		problem(c, true, path, -1, "%s", strerror(errno));
+	/* The next start rebuilds both. */
+	if (!buf && !has_offset_index(c, base))
+		next = c->txns.count;
 	if (buf && len % KB_TXNINDEX_ENTRY)
 		problem(c, !repaired, path, -1, "the size of %zu bytes is not a multiple of the entry size%s",
 			len, repair);
@@ -455,7 +467,7 @@ static void check_txn_index(struct check *c, int64_t base, bool repaired)
 		int64_t version = kb_be(buf + at, 2), first = kb_be(buf + at + 10, 8);
 		int64_t last = kb_be(buf + at + 18, 8);
 
-		/* The broker reads no further after these two. */
+		/* The broker may drop all entries from one of these two on. */
 		if (version) {
 			problem(c, !repaired, path, (int64_t)at, "unknown version %" PRId64 "%s", version, repair);
 			break;
