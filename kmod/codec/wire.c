@@ -297,7 +297,7 @@ static noinline bool kbr_wire_writer_grow(struct kbr_wire_writer *w, size_t len)
 	u8 *buf;
 
 	size = min_t(size_t, max_t(size_t, size, 2 * w->size), w->max);
-	buf = kvmalloc(size, GFP_KERNEL_ACCOUNT);
+	buf = !w->may_grow || w->may_grow(w, size) ? kvmalloc(size, GFP_KERNEL_ACCOUNT) : NULL;
 	if (!buf) {
 		w->err = -ENOMEM;
 		return false;

@@ -89,6 +89,7 @@ int kbr_str_copy(const struct kbr_str *s, char *to, size_t size);
  * @len: bytes written
  * @size: bytes allocated
  * @max: bytes that it may grow to
+ * @may_grow: asked before @buf gets a larger size; false is -ENOMEM. May be NULL
  * @flexible: see struct kbr_wire_reader
  * @err: 0, -ENOMEM or -EMSGSIZE; sticky
  */
@@ -97,6 +98,7 @@ struct kbr_wire_writer {
 	size_t len;
 	size_t size;
 	size_t max;
+	bool (*may_grow)(struct kbr_wire_writer *w, size_t size);
 	bool flexible;
 	int err;
 };

@@ -189,6 +189,21 @@ static void kbr_conn_charge_request(struct kbr_conn *conn, struct kbr_request *r
 	req->charged = now;
 }
 
+/* A large reply is counted before it is there, and has to give way as a large frame has. */
+static bool kbr_conn_reply_may_grow(struct kbr_wire_writer *reply, size_t size)
+{
+	struct kbr_request *req = container_of(reply, struct kbr_request, reply);
+	struct kbr_conn *conn = req->conn;
+
+	if (size <= KBR_FRAME_SMALL)
+		return true;
+	kbr_conn_charge_request(conn, req);
+	kbr_conn_charge(conn, size - reply->size);
+	req->charged += size - reply->size;
+	return conn->peer_id >= 0 ||
+	       atomic64_read(&conn->server->bytes) - conn->bytes < 2 * kbr_server_bytes_max(conn->server);
+}
+
 /* Is there no memory for the frame that @conn has announced? */
 static bool kbr_conn_lacks_room(const struct kbr_conn *conn)
 {
@@ -435,6 +450,7 @@ static int kbr_conn_take_frame(struct kbr_conn *conn)
 	req->received = ktime_get();
 	req->began = req->received;
 	kbr_wire_writer_init(&req->reply, KBR_REPLY_BYTES_MAX, false);
+	req->reply.may_grow = kbr_conn_reply_may_grow;
 	conn->frame = NULL;
 	kbr_conn_drop_frame(conn);
 	list_add_tail(&req->node, &conn->requests);

@@ -13,9 +13,10 @@ import socket
 import struct
 
 from device_lib import batch, batch_records, equal, gzip_, kbroker, run, say, topic, wait_for
+from group_client import Groups
 from listener_client import ADDRESS, FETCH, LIST_OFFSETS, PRODUCE, Connection, array, blob, listen, string
 
-METADATA, DESCRIBE_CONFIGS = 3, 32
+METADATA, DESCRIBE_GROUPS, DESCRIBE_CONFIGS = 3, 15, 32
 PATIENCE = 60
 
 
@@ -120,6 +121,29 @@ def hoard():
     kbroker("broker", "alter", "--delete-config", "queued.max.request.bytes")
 
 
+def answers():
+    """Small requests that have begun, with large answers that nobody reads."""
+    kbroker("broker", "alter", "--config", "queued.max.request.bytes=8388608", "--config", "group.initial.rebalance.delay.ms=0")
+    member = Groups()
+    joined = member.join_new("large", protocols=(("range", bytes(500000)),), session=600000)
+    member.sync("large", joined["generation"], joined["member"], {joined["member"]: b"all"})
+    body = struct.pack(">hhih", DESCRIBE_GROUPS, 0, 1, -1) + array([string("large")] * 14)
+    frame = struct.pack(">i", len(body)) + body
+    clients = [impatient() for _ in range(12)]
+    for c in clients:
+        c.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+        c.socket.sendall(frame[:-1])
+    wait_for(lambda: all(connection(c)["received_bytes"] == len(frame) - 1 for c in clients), PATIENCE)
+    for c in clients:
+        c.socket.sendall(frame[-1:])
+        select.select([c.socket], [], [], PATIENCE)
+    answered = sum(bool(c.socket.recv(1)) for c in clients)
+    say(1 <= answered <= 6, f"of 12 answers of 7 MB, only some are made: {answered}")
+    for c in clients + [member]:
+        c.close()
+    kbroker("broker", "alter", "--delete-config", "queued.max.request.bytes")
+
+
 def raised():
     """Who waits for memory goes on once the limit is raised."""
     kbroker("broker", "alter", "--config", "queued.max.request.bytes=1048576")
@@ -194,6 +218,7 @@ def main():
     pipeline()
     heavy()
     hoard()
+    answers()
     raised()
     farewell()
     orphans()
