@@ -4,11 +4,12 @@
  * bytes of a snapshot are built and parsed here; log.c writes them and
  * recovery.c finds them.
  */
-#include <linux/hash.h>
+#include <linux/atomic.h>
 #include <linux/kernel.h>
 #include <linux/list.h>
 #include <linux/mm.h>
 #include <linux/module.h>
+#include <linux/random.h>
 #include <linux/slab.h>
 
 #include "base/kunit.h"
@@ -109,6 +110,7 @@ struct kbr_producer {
  * @open: where transactions go when they are opened
  * @idle: by last append, longest idle first
  * @bucket: hash table
+ * @factor: of its hash function; random, since clients choose their ids
  */
 struct kbr_producer_table {
 	unsigned int count;
@@ -120,7 +122,26 @@ struct kbr_producer_table {
 	struct kbr_txn_open *open;
 	struct list_head idle;
 	struct hlist_head *bucket;
+	u64 factor;
 };
+
+/* Producers of all logs of all brokers */
+static atomic_t kbr_producers;
+int kbr_producers_all_max = KBR_PRODUCERS_ALL_MAX;
+KBR_EXPORT_IF_KUNIT(kbr_producers_all_max);
+
+static struct hlist_head *kbr_producer_bucket(const struct kbr_producer_table *table, s64 id)
+{
+	return &table->bucket[(u64)id * table->factor >> (64 - table->bits)];
+}
+
+/* Has @table all that it may have, with @spare more? While memory is short, large ones give way. */
+static bool kbr_producer_is_full(const struct kbr_producer_table *table, unsigned int spare)
+{
+	return table->count >= KBR_PRODUCERS_FEW + spare &&
+	       (table->count >= KBR_PRODUCERS_MAX + spare ||
+		atomic_read(&kbr_producers) >= kbr_producers_all_max + spare);
+}
 
 static struct hlist_head *kbr_producer_buckets(unsigned int bits)
 {
@@ -136,6 +157,7 @@ struct kbr_producer_table *kbr_producer_table_create(struct kbr_txn_open *open)
 	INIT_LIST_HEAD(&table->idle);
 	INIT_LIST_HEAD(&table->spare);
 	table->open = open;
+	table->factor = get_random_u64() | 1;
 	table->bits = KBR_PRODUCER_BITS_MIN;
 	table->bucket = kbr_producer_buckets(table->bits);
 	if (!table->bucket) {
@@ -156,6 +178,7 @@ static void kbr_producer_forget(struct kbr_producer_table *table, struct kbr_pro
 	hlist_del(&prod->node);
 	list_del(&prod->idle);
 	table->count--;
+	atomic_dec(&kbr_producers);
 	kfree(prod);
 }
 
@@ -185,7 +208,7 @@ static struct kbr_producer *kbr_producer_find(const struct kbr_producer_table *t
 {
 	struct kbr_producer *prod;
 
-	hlist_for_each_entry(prod, &table->bucket[hash_64(id, table->bits)], node)
+	hlist_for_each_entry(prod, kbr_producer_bucket(table, id), node)
 		if (prod->id == id)
 			return prod;
 	return NULL;
@@ -206,20 +229,19 @@ static void kbr_producer_grow(struct kbr_producer_table *table)
 	table->bucket = bucket;
 	table->bits++;
 	list_for_each_entry(prod, &table->idle, idle)
-		hlist_add_head(&prod->node, &bucket[hash_64(prod->id, table->bits)]);
+		hlist_add_head(&prod->node, kbr_producer_bucket(table, prod->id));
 }
 
 /*
- * Make room for one more. A producer that this append has checked stays: those are last, and
- * one append has fewer batches than the table has room. Where many have open transactions there
- * are more producers for a while.
+ * Make room for one more. A producer that this append has checked stays: those are last. Where
+ * many are of this append, or have open transactions, there are more producers for a while.
  */
 static bool kbr_producer_make_room(struct kbr_producer_table *table)
 {
 	unsigned int scan = KBR_PRODUCER_SCAN;
 	struct kbr_producer *prod;
 
-	if (likely(table->count < KBR_PRODUCERS_MAX))
+	if (likely(!kbr_producer_is_full(table, 0)))
 		return true;
 	list_for_each_entry(prod, &table->idle, idle) {
 		if (!prod->txn && prod->checked != table->append) {
@@ -246,8 +268,9 @@ static struct kbr_producer *kbr_producer_add(struct kbr_producer_table *table, s
 	prod->coordinator_epoch = -1;
 	prod->epoch = -1;
 	table->count++;
+	atomic_inc(&kbr_producers);
 	kbr_producer_grow(table);
-	hlist_add_head(&prod->node, &table->bucket[hash_64(id, table->bits)]);
+	hlist_add_head(&prod->node, kbr_producer_bucket(table, id));
 	list_add_tail(&prod->idle, &table->idle);
 	return prod;
 }
@@ -540,7 +563,8 @@ void kbr_producer_expire(struct kbr_producer_table *table, s64 now_ms, s64 expir
 		s64 last = prod->count ? prod->batch[prod->count - 1].timestamp :
 			   prod->timestamp >= 0 ? prod->timestamp : now_ms;
 
-		if (!prod->txn && now_ms - expiration_ms >= max(last, prod->timestamp))
+		if (!prod->txn &&
+		    (now_ms - expiration_ms >= max(last, prod->timestamp) || kbr_producer_is_full(table, 1)))
 			kbr_producer_forget(table, prod);
 	}
 }

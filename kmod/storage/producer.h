@@ -26,6 +26,9 @@ struct kbr_producer_hit {
 	s64 timestamp;
 };
 
+/* KBR_PRODUCERS_ALL_MAX; tests change it */
+extern int kbr_producers_all_max;
+
 /** kbr_producer_table_create() - an empty table, or NULL; transactions that it opens go to @open */
 struct kbr_producer_table *kbr_producer_table_create(struct kbr_txn_open *open);
 /** kbr_producer_table_move() - its transactions are in @open from now on */

@@ -6,6 +6,7 @@
 #include <kunit/test.h>
 #include <linux/mm.h>
 
+#include "base/limits.h"
 #include "storage/producer.h"
 #include "storage/txn_open.h"
 
@@ -158,6 +159,29 @@ static void producer_many(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_producer_table_count(t), 0U);
 }
 
+/* With too many on the machine, a large table forgets those that were idle longest, and a small one none. */
+static void producer_all(struct kunit *test)
+{
+	struct kbr_producer_table *t = test->priv, *small = kbr_producer_table_create(&producer_txns);
+	struct kbr_producer_hit hit;
+	s64 id;
+
+	KUNIT_ASSERT_NOT_NULL(test, small);
+	kbr_producers_all_max = 2 * KBR_PRODUCERS_FEW;
+	for (id = 0; id < 3 * KBR_PRODUCERS_FEW; id++)
+		KUNIT_EXPECT_EQ(test, producer_try(t, id, 0, 0, 1, &hit), 0);
+	KUNIT_EXPECT_EQ(test, kbr_producer_table_count(t), 2 * KBR_PRODUCERS_FEW);
+	for (id = 0; id < 100; id++)
+		KUNIT_EXPECT_EQ(test, producer_try(small, id, 0, 0, 1, &hit), 0);
+	kbr_producer_expire(small, 0, S32_MAX);
+	kbr_producer_expire(t, 0, S32_MAX);
+	KUNIT_EXPECT_EQ(test, kbr_producer_table_count(small), 100);
+	KUNIT_EXPECT_EQ(test, kbr_producer_table_count(t), 2 * KBR_PRODUCERS_FEW - 100);
+	KUNIT_EXPECT_EQ(test, producer_try(t, 3 * KBR_PRODUCERS_FEW - 1, 0, 0, 1, &hit), 1);
+	kbr_producers_all_max = KBR_PRODUCERS_ALL_MAX;
+	kbr_producer_table_destroy(small);
+}
+
 static void producer_snapshot(struct kunit *test)
 {
 	struct kbr_producer_table *t = test->priv, *back;
@@ -217,6 +241,7 @@ static struct kunit_case producer_cases[] = {
 	KUNIT_CASE(producer_window),
 	KUNIT_CASE(producer_several_in_one),
 	KUNIT_CASE(producer_many),
+	KUNIT_CASE(producer_all),
 	KUNIT_CASE(producer_snapshot),
 	{}
 };
