@@ -68,6 +68,8 @@
 #define KBR_SESSION_PARTITIONS_MAX	200000
 /* Members of a group for which the broker assigns the partitions */
 #define KBR_CONSUMER_MEMBERS_MAX	5000
+/* Regular expressions that are matched at the same time for the groups of one client */
+#define KBR_CONSUMER_MATCHING_MAX	8
 /* Assignments in one SyncGroup, and offsets in one OffsetCommit or OffsetDelete */
 #define KBR_GROUP_ASSIGNMENTS_MAX	65536
 #define KBR_GROUP_OFFSETS_MAX		65536

@@ -52,6 +52,7 @@ struct kbr_consumer_member;
  * @member_bytes: of that, what their members hold
  * @member_holdings: @member_bytes by client
  * @offset_holdings: the rest of @bytes by client
+ * @matching: heartbeats that match regular expressions now, by the holder of their group
  * @promises: entries of all kbr_group.promised
  * @kept: entries of all kbr_group.kept
  * @topics: counts topics of the broker that came, went or grew
@@ -73,6 +74,7 @@ struct kbr_groups {
 	atomic64_t member_bytes;
 	struct kbr_holdings member_holdings;
 	struct kbr_holdings offset_holdings;
+	atomic_t matching[KBR_HOLDERS];
 	atomic_t promises;
 	atomic_t kept;
 	atomic_t topics;

@@ -5,6 +5,7 @@
  */
 #include <linux/mm.h>
 #include <linux/overflow.h>
+#include <linux/sizes.h>
 #include <linux/slab.h>
 #include <linux/sort.h>
 #include <linux/string.h>
@@ -281,14 +282,12 @@ static struct kbr_consumer_names *kbr_consumer_match(const struct kbr_group *gro
 	return names;
 }
 
-s16 kbr_consumer_resolve(struct kbr_group *group, const struct kbr_consumer_beat *beat, s64 now,
-			 struct list_head *found, const char **why)
+static s16 kbr_consumer_match_all(struct kbr_group *group, const struct kbr_consumer_beat *beat,
+				  struct list_head *found, const char **why)
 {
 	struct kbr_consumer_found *item;
 	struct kbr_regex *regex;
 
-	if (!kbr_consumer_list_stale(group, beat, now, found))
-		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	list_for_each_entry(item, found, node) {
 		item->topics = atomic_read(&group->groups->topics);
 		item->access = beat->access;
@@ -310,6 +309,24 @@ s16 kbr_consumer_resolve(struct kbr_group *group, const struct kbr_consumer_beat
 			return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	}
 	return 0;
+}
+
+s16 kbr_consumer_resolve(struct kbr_group *group, const struct kbr_consumer_beat *beat, s64 now,
+			 struct list_head *found, const char **why)
+{
+	atomic_t *matching = &group->groups->matching[READ_ONCE(group->holder)];
+	s16 code;
+
+	if (!kbr_consumer_list_stale(group, beat, now, found))
+		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+	if (list_empty(found))
+		return 0;
+	/* Each keeps one of the listener's workers, for long if there are many topics. */
+	if (!atomic_add_unless(matching, 1, KBR_CONSUMER_MATCHING_MAX))
+		return KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+	code = kbr_consumer_match_all(group, beat, found, why);
+	atomic_dec(matching);
+	return code;
 }
 
 /* Find out which expressions members subscribe to. One without a result is matched next time. */
@@ -432,6 +449,7 @@ struct kbr_consumer_hit {
  * @hits_count: entries
  * @topics: memory of all lists
  * @hash: of all topics and their numbers of partitions
+ * @charged: memory that counts as that of members while the plan is made
  */
 struct kbr_consumer_plan {
 	struct kbr_assign assign;
@@ -443,10 +461,12 @@ struct kbr_consumer_plan {
 	u32 hits_count;
 	u32 *topics;
 	u64 hash;
+	size_t charged;
 };
 
-static void kbr_consumer_plan_free(struct kbr_consumer_plan *plan)
+static void kbr_consumer_plan_free(struct kbr_group *group, struct kbr_consumer_plan *plan)
 {
+	kbr_group_member_account(group, -(ssize_t)plan->charged);
 	kvfree(plan->assign.topics);
 	kvfree(plan->assign.lists);
 	kvfree(plan->assign.members);
@@ -556,8 +576,21 @@ static u64 kbr_consumer_hash(u64 hash, const void *data, size_t len)
 	return hash;
 }
 
+/* May @plan have room for so many topics of subscriptions? A small one can be made at the limit, too. */
+static bool kbr_consumer_plan_charge(struct kbr_group *group, struct kbr_consumer_plan *plan, size_t room)
+{
+	size_t bytes = size_mul(room, sizeof(*plan->hits) + sizeof(*plan->topics) + sizeof(*plan->assign.topics));
+
+	if (bytes <= SZ_1M)
+		return true;
+	if (bytes > INT_MAX || !kbr_group_member_charge(group, bytes))
+		return false;
+	plan->charged = bytes;
+	return true;
+}
+
 /* Number the topics, and give each subscription its numbers. */
-static bool kbr_consumer_plan_topics(struct kbr_group *group, struct kbr_consumer_plan *plan)
+static int kbr_consumer_plan_topics(struct kbr_group *group, struct kbr_consumer_plan *plan)
 {
 	struct kbr_assign *assign = &plan->assign;
 	struct kbr_assign_topic *topic = NULL;
@@ -569,11 +602,13 @@ static bool kbr_consumer_plan_topics(struct kbr_group *group, struct kbr_consume
 	for (i = 0; i < assign->lists_count; i++)
 		room += kbr_consumer_names_count(plan->alike[i]->consumer->names) +
 			kbr_consumer_names_count(kbr_consumer_matched(group, plan->alike[i]));
+	if (!kbr_consumer_plan_charge(group, plan, room))
+		return -EDQUOT;
 	plan->hits = kvmalloc_array(room + 1, sizeof(*plan->hits), GFP_KERNEL);
 	plan->topics = kvmalloc_array(room + 1, sizeof(*plan->topics), GFP_KERNEL);
 	assign->topics = kvmalloc_array(room + 1, sizeof(*assign->topics), GFP_KERNEL);
 	if (!plan->hits || !plan->topics || !assign->topics)
-		return false;
+		return -ENOMEM;
 	for (i = 0, room = 0; i < assign->lists_count; i++) {
 		struct kbr_group_member *member = plan->alike[i];
 
@@ -602,7 +637,7 @@ static bool kbr_consumer_plan_topics(struct kbr_group *group, struct kbr_consume
 			continue;
 		list->topics[list->count++] = assign->topics_count - 1;
 	}
-	return true;
+	return 0;
 }
 
 /* Tell the assignor who has what. */
@@ -761,7 +796,7 @@ int kbr_consumer_retarget_locked(struct kbr_group *group, bool changed)
 	int topics = atomic_read(&group->groups->topics);
 	struct kbr_consumer *consumer = group->consumer;
 	struct kbr_consumer_plan plan = {};
-	int err = 0;
+	int err;
 
 	if (!changed && consumer->topics == topics && consumer->epoch == consumer->target_epoch)
 		return 0;
@@ -770,10 +805,9 @@ int kbr_consumer_retarget_locked(struct kbr_group *group, bool changed)
 		consumer->epoch++;
 		kbr_consumer_mark_locked(group, &consumer->epoch_slot);
 	}
-	if (!kbr_consumer_plan_members(group, &plan) || !kbr_consumer_plan_topics(group, &plan)) {
-		err = -ENOMEM;
+	err = kbr_consumer_plan_members(group, &plan) ? kbr_consumer_plan_topics(group, &plan) : -ENOMEM;
+	if (err)
 		goto out;
-	}
 	if (plan.hash != consumer->hash) {
 		if (consumer->epoch == consumer->target_epoch)
 			consumer->epoch++;
@@ -784,6 +818,6 @@ int kbr_consumer_retarget_locked(struct kbr_group *group, bool changed)
 	if (consumer->epoch != consumer->target_epoch)
 		err = kbr_consumer_plan_run(group, &plan);
 out:
-	kbr_consumer_plan_free(&plan);
+	kbr_consumer_plan_free(group, &plan);
 	return err;
 }

@@ -412,6 +412,14 @@ static void kbr_cgt_test_regex_memory(struct kunit *test)
 	WRITE_ONCE(gt->broker->config.group_memory_max, limit);
 	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&c), 0);
 	KUNIT_EXPECT_EQ(test, c.assigned, KBR_CGT_ALL);
+	/* and while the client's other groups keep enough workers busy */
+	c.regex = "t.?.?";
+	c.epoch = 0;
+	atomic_set(&groups->matching[KBR_HOLDER_NONE], KBR_CONSUMER_MATCHING_MAX);
+	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&c), KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+	atomic_dec(&groups->matching[KBR_HOLDER_NONE]);
+	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&c), 0);
+	KUNIT_EXPECT_EQ(test, atomic_xchg(&groups->matching[KBR_HOLDER_NONE], 0), KBR_CONSUMER_MATCHING_MAX - 1);
 	/* also right after the expression's last member has gone */
 	kbr_gt_pass(gt, KBR_CONSUMER_SESSION_MS);
 	c.epoch = 0;
