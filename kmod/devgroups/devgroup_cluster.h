@@ -96,6 +96,7 @@ struct kbr_devgroup_node {
 /**
  * struct kbr_devgroup_lead - of a device group that leads
  * @dg: its device group
+ * @bytes: memory of @dg that counts as that of the group's members
  * @epoch: of the coordinator's leadership
  * @asked: the nodes were asked what they have (kbr_devgroup.commit_lock)
  * @gathering: not all nodes have said what they have (kbr_devgroup.lock)
@@ -111,6 +112,7 @@ struct kbr_devgroup_node {
  */
 struct kbr_devgroup_lead {
 	struct kbr_devgroup *dg;
+	size_t bytes;
 	s32 epoch;
 	bool asked;
 	bool gathering;
@@ -145,6 +147,7 @@ struct kbr_devgroup_lead {
  * @refused: the last STATE was not taken (READ_ONCE)
  * @err: why it does not want it
  * @wait: for @welcome, @err, @stored
+ * @uid: whose open made it, and who has one less of KBR_GROUP_NODES_MAX for that
  *
  * What has no other word is under kbr_devgroup.lock.
  */
@@ -168,6 +171,7 @@ struct kbr_devgroup_mirror {
 	bool refused;
 	int err;
 	wait_queue_head_t wait;
+	kuid_t uid;
 };
 
 #endif /* _KBR_DEVGROUPS_DEVGROUP_CLUSTER_H */

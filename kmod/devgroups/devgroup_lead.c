@@ -10,6 +10,7 @@
 #include "devgroups/devgroup_offsets.h"
 #include "devgroups/devgroup_share.h"
 #include "groups/group_internal.h"
+#include "groups/group_memory.h"
 
 static struct kbr_devgroup_node *kbr_devgroup_node_of(struct kbr_devgroup_member *member)
 {
@@ -541,9 +542,19 @@ static void kbr_devgroup_lead_commit_soon(struct kbr_devgroup *dg)
 static int kbr_devgroup_lead_alloc(struct kbr_devgroup *dg, s32 epoch)
 {
 	struct kbr_devgroup_lead *lead = kzalloc(sizeof(*lead), GFP_KERNEL);
+	bool room;
 
 	if (!lead)
 		return -ENOMEM;
+	/* No process here pays for it. */
+	lead->bytes = sizeof(*dg) + dg->count * (sizeof(*dg->parts) + sizeof(**dg->parts));
+	kbr_group_lock(dg->group);
+	room = kbr_group_member_charge(dg->group, lead->bytes);
+	kbr_group_unlock(dg->group);
+	if (!room) {
+		kfree(lead);
+		return -EDQUOT;
+	}
 	lead->dg = dg;
 	lead->epoch = epoch;
 	lead->gathering = true;
@@ -563,6 +574,9 @@ void kbr_devgroup_lead_free(struct kbr_devgroup *dg)
 {
 	kbr_waiter_drop(&dg->lead->waiter);
 	cancel_work_sync(&dg->lead->acked);
+	kbr_group_lock(dg->group);
+	kbr_group_member_account(dg->group, -(ssize_t)dg->lead->bytes);
+	kbr_group_unlock(dg->group);
 	kfree(dg->lead);
 	dg->lead = NULL;
 }
@@ -633,6 +647,7 @@ static struct kbr_devgroup *kbr_devgroup_lead_get(struct kbr_group *group,
 	s32 epoch = READ_ONCE(group->groups->coord.parts[group->partition].epoch);
 	struct kbr_devgroup *dg, *fresh;
 	struct kbr_topic *topic;
+	int err;
 
 	*code = 0;
 	kbr_group_lock(group);
@@ -649,7 +664,10 @@ static struct kbr_devgroup *kbr_devgroup_lead_get(struct kbr_group *group,
 	kbr_topic_put(topic);
 	if (!fresh)
 		return NULL;
-	if (!kbr_devgroup_lead_alloc(fresh, epoch)) {
+	err = kbr_devgroup_lead_alloc(fresh, epoch);
+	if (err == -EDQUOT)
+		*code = KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
+	if (!err) {
 		kbr_group_lock(group);
 		dg = kbr_devgroup_lead_find_locked(group, message->topic_id);
 		if (!dg) {

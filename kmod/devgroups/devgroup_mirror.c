@@ -3,11 +3,13 @@
  * A node's side of a device group in a cluster: its members read the partitions that
  * the coordinator granted to the node; see devgroup_cluster.h.
  */
+#include <linux/cred.h>
 #include <linux/jiffies.h>
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 
 #include "base/kunit.h"
+#include "base/user_limit.h"
 #include "codec/kafka_error.h"
 #include "devgroups/devgroup_cluster.h"
 #include "devgroups/devgroup_mirror.h"
@@ -20,6 +22,9 @@
 #define KBR_DEVGROUP_AGAIN_MAX_MS	500U
 /* How long a broker that stops waits for coordinators to hear what was consumed, ms */
 #define KBR_DEVGROUP_FAREWELL_MS	1000
+
+/* A mirror outlives its devices until the coordinator has answered, so their limit is not enough. */
+static struct kbr_user_limit kbr_mirrors_limit = KBR_USER_LIMIT_INIT(kbr_mirrors_limit);
 
 static struct kbr_broker *kbr_mirror_broker(const struct kbr_devgroup_mirror *mirror)
 {
@@ -416,15 +421,23 @@ static struct kbr_devgroup_mirror *kbr_mirror_create(struct kbr_topic *topic,
 {
 	struct kbr_devgroup_mirror *mirror = kzalloc(sizeof(*mirror), GFP_KERNEL_ACCOUNT);
 	struct kbr_devgroup *dg;
+	int err;
 
 	if (!mirror)
-		return NULL;
+		return ERR_PTR(-ENOMEM);
+	mirror->uid = current_fsuid();
+	err = kbr_user_limit_take(&kbr_mirrors_limit, mirror->uid, KBR_GROUP_NODES_MAX);
+	if (err) {
+		kfree(mirror);
+		return ERR_PTR(err == -EUSERS ? -ENOSPC : err);
+	}
 	dg = kbr_devgroup_alloc(topic);
 	if (!dg || kbr_str_copy(name, mirror->group, sizeof(mirror->group))) {
 		if (dg)
 			kbr_devgroup_free(dg);
+		kbr_user_limit_put(&kbr_mirrors_limit, mirror->uid);
 		kfree(mirror);
-		return NULL;
+		return ERR_PTR(-ENOMEM);
 	}
 	mutex_init(&dg->commit_lock);
 	INIT_LIST_HEAD(&dg->commits);
@@ -446,6 +459,7 @@ static struct kbr_devgroup_mirror *kbr_mirror_create(struct kbr_topic *topic,
 
 void kbr_devgroup_mirror_free(struct kbr_devgroup *dg)
 {
+	kbr_user_limit_put(&kbr_mirrors_limit, dg->mirror->uid);
 	kfree(dg->mirror);
 	mutex_destroy(&dg->commit_lock);
 	kbr_devgroup_free(dg);
@@ -469,9 +483,9 @@ int kbr_devgroup_mirror_join(struct kbr_devgroup_member *member, struct kbr_topi
 	mirror = kbr_mirror_find_locked(topic->broker, name, topic->id);
 	if (!mirror) {
 		mirror = kbr_mirror_create(topic, name);
-		if (!mirror) {
+		if (IS_ERR(mirror)) {
 			mutex_unlock(&posts->mirrors_lock);
-			return -ENOMEM;
+			return PTR_ERR(mirror);
 		}
 		list_add_tail(&mirror->node, &posts->mirrors);
 		kref_get(&mirror->dg->ref);

@@ -575,6 +575,27 @@ static void kbr_sf_test_kinds(struct kunit *test)
 	kbr_sf_finish(&st);
 }
 
+/* What the coordinator keeps for the devices of other nodes counts as memory of members. */
+static void kbr_sf_test_memory(struct kunit *test)
+{
+	struct kbr_broker_config *config;
+	struct kbr_sf_test st;
+	u64 limit;
+
+	kbr_sf_begin(test, &st);
+	config = &st.gt->broker->config;
+	limit = config->group_memory_max;
+	st.nodes[0].members = 1;
+	WRITE_ONCE(config->group_memory_max, atomic64_read(&st.gt->broker->groups->bytes));
+	KUNIT_EXPECT_EQ(test, kbr_sf_say(&st, &st.nodes[0], false), KBR_KAFKA_GROUP_MAX_SIZE_REACHED);
+	WRITE_ONCE(config->group_memory_max, limit);
+	KUNIT_EXPECT_EQ(test, kbr_sf_say(&st, &st.nodes[0], false), 0);
+	KUNIT_EXPECT_GT(test, st.gt->group->member_bytes, KBR_SF_PARTS * sizeof(struct kbr_devgroup_part));
+	kbr_devgroups_end(st.gt->group);
+	KUNIT_EXPECT_TRUE(test, kbr_gt_until(!READ_ONCE(st.gt->group->member_bytes)));
+	kbr_sf_finish(&st);
+}
+
 /* The first that a new coordinator hears of a node is that it stops: its positions count. */
 static void kbr_sf_test_last_word(struct kunit *test)
 {
@@ -1051,6 +1072,7 @@ static struct kunit_case kbr_sf_cases[] = {
 	KUNIT_CASE(kbr_sf_test_silent),
 	KUNIT_CASE(kbr_sf_test_late_ask),
 	KUNIT_CASE(kbr_sf_test_kinds),
+	KUNIT_CASE(kbr_sf_test_memory),
 	KUNIT_CASE(kbr_sf_test_last_word),
 	KUNIT_CASE(kbr_sf_test_clients),
 	KUNIT_CASE(kbr_sf_test_model),
