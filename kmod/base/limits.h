@@ -60,8 +60,8 @@
 #define KBR_BROKER_FILES_MAX	1024
 /* Idempotent producers remembered by one partition */
 #define KBR_PRODUCERS_MAX	100000
-/* With so many in all partitions of the machine, each remembers only so few */
-#define KBR_PRODUCERS_ALL_MAX	1000000
+/* Once those of all partitions take this part of the machine's memory, each remembers only so few */
+#define KBR_PRODUCERS_RAM_PART	16
 #define KBR_PRODUCERS_FEW	1000
 /* Partitions in a consumer's Fetch; in a follower's, and in all sessions of consumers */
 #define KBR_FETCH_PARTITIONS_MAX	50000

@@ -484,6 +484,26 @@ static bool kbr_devgroup_node_take(struct kbr_devgroup_node *node,
 	return false;
 }
 
+static size_t kbr_devgroup_lead_bytes(const struct kbr_devgroup *dg)
+{
+	return sizeof(*dg) + dg->count * (sizeof(struct kbr_devgroup_part *) + sizeof(struct kbr_devgroup_part));
+}
+
+/* Have a part for each partition, and account for those that came since the last message. */
+static void kbr_devgroup_lead_grow(struct kbr_devgroup *dg)
+{
+	size_t bytes;
+
+	kbr_devgroup_grow(dg);
+	bytes = kbr_devgroup_lead_bytes(dg);
+	if (bytes == dg->lead->bytes)
+		return;
+	kbr_group_lock(dg->group);
+	kbr_group_member_account(dg->group, bytes - dg->lead->bytes);
+	kbr_group_unlock(dg->group);
+	dg->lead->bytes = bytes;
+}
+
 static s16 kbr_devgroup_lead_take(struct kbr_devgroup *dg, s32 from, s64 epoch,
 				  const struct kbr_devgroup_message *message, struct kbr_wire_reader *r)
 {
@@ -504,7 +524,7 @@ static s16 kbr_devgroup_lead_take(struct kbr_devgroup *dg, s32 from, s64 epoch,
 		former = node;
 		node = NULL;
 	}
-	kbr_devgroup_grow(dg);
+	kbr_devgroup_lead_grow(dg);
 	if (!node)
 		node = kbr_devgroup_node_add(dg, from, epoch);
 	if (!node)
@@ -539,7 +559,8 @@ static void kbr_devgroup_lead_commit_soon(struct kbr_devgroup *dg)
 	kbr_devgroup_linger(dg, 0);
 }
 
-static int kbr_devgroup_lead_alloc(struct kbr_devgroup *dg, s32 epoch)
+/* @running: another coordinator has had room for it, so it goes on over the limit, too. */
+static int kbr_devgroup_lead_alloc(struct kbr_devgroup *dg, s32 epoch, bool running)
 {
 	struct kbr_devgroup_lead *lead = kzalloc(sizeof(*lead), GFP_KERNEL);
 	bool room;
@@ -547,9 +568,11 @@ static int kbr_devgroup_lead_alloc(struct kbr_devgroup *dg, s32 epoch)
 	if (!lead)
 		return -ENOMEM;
 	/* No process here pays for it. */
-	lead->bytes = sizeof(*dg) + dg->count * (sizeof(*dg->parts) + sizeof(**dg->parts));
+	lead->bytes = kbr_devgroup_lead_bytes(dg);
 	kbr_group_lock(dg->group);
-	room = kbr_group_member_charge(dg->group, lead->bytes);
+	if (running)
+		kbr_group_member_account(dg->group, lead->bytes);
+	room = running || kbr_group_member_charge(dg->group, lead->bytes);
 	kbr_group_unlock(dg->group);
 	if (!room) {
 		kfree(lead);
@@ -642,7 +665,7 @@ static struct kbr_topic *kbr_devgroup_find_topic(struct kbr_broker *broker,
 /* The one for the topic of @message, made with @create; a reference, or NULL and *@code. */
 static struct kbr_devgroup *kbr_devgroup_lead_get(struct kbr_group *group,
 						  const struct kbr_devgroup_message *message,
-						  bool create, s16 *code)
+						  bool create, bool running, s16 *code)
 {
 	s32 epoch = READ_ONCE(group->groups->coord.parts[group->partition].epoch);
 	struct kbr_devgroup *dg, *fresh;
@@ -664,7 +687,7 @@ static struct kbr_devgroup *kbr_devgroup_lead_get(struct kbr_group *group,
 	kbr_topic_put(topic);
 	if (!fresh)
 		return NULL;
-	err = kbr_devgroup_lead_alloc(fresh, epoch);
+	err = kbr_devgroup_lead_alloc(fresh, epoch, running);
 	if (err == -EDQUOT)
 		*code = KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
 	if (!err) {
@@ -705,16 +728,21 @@ static s16 kbr_devgroup_lead_admit(struct kbr_devgroup *dg, u32 members)
 	return 0;
 }
 
-/* Has the node members, or at least positions that they have left? @r is behind the head. */
-static bool kbr_devgroup_has_news(const struct kbr_devgroup_message *message, struct kbr_wire_reader r)
+/* Has the node partitions, or at least positions that its members have left? @r is behind the head. */
+static bool kbr_devgroup_has_grants(struct kbr_wire_reader r)
 {
-	return message->members || (!kbr_get_count(&r) && kbr_get_count(&r));
+	struct kbr_devgroup_reader reader;
+	s32 count;
+
+	for (count = kbr_get_count(&r); count > 0; count--)
+		kbr_devgroup_get_reader(&r, &reader);
+	return kbr_get_count(&r) > 0;
 }
 
 s16 kbr_devgroup_lead_receive(struct kbr_broker *broker, s32 from, s64 epoch,
 			      const struct kbr_devgroup_message *message, struct kbr_wire_reader *r)
 {
-	bool news = kbr_devgroup_has_news(message, *r);
+	bool granted = kbr_devgroup_has_grants(*r), news = message->members || granted;
 	struct kbr_group *group;
 	struct kbr_devgroup *dg;
 	s16 code;
@@ -722,7 +750,7 @@ s16 kbr_devgroup_lead_receive(struct kbr_broker *broker, s32 from, s64 epoch,
 	group = kbr_group_find_for(broker, &message->group, news, kbr_holder_of_broker(from), &code);
 	if (!group)
 		return code == KBR_KAFKA_GROUP_ID_NOT_FOUND ? 0 : code;
-	dg = kbr_devgroup_lead_get(group, message, news, &code);
+	dg = kbr_devgroup_lead_get(group, message, news, granted, &code);
 	if (dg) {
 		mutex_lock(&dg->commit_lock);
 		code = kbr_devgroup_lead_admit(dg, message->members) ?:

@@ -93,6 +93,10 @@ static bool kbr_group_members_fit(const struct kbr_group *group)
 
 bool kbr_group_member_charge(struct kbr_group *group, ssize_t bytes)
 {
+	/* What cannot fit must not, for a moment, keep others out. */
+	if (bytes > 0 && !group->loading &&
+	    bytes > kbr_groups_max(group->groups) / 2 - atomic64_read(&group->groups->member_bytes))
+		return false;
 	kbr_group_member_account(group, bytes);
 	if (bytes <= 0 || kbr_group_members_fit(group))
 		return true;

@@ -215,9 +215,9 @@ static bool kbr_consumer_found_add(struct list_head *found, const struct kbr_str
 	return true;
 }
 
-/* Which expressions have to be matched: the one of @beat comes first. */
+/* Which expressions have to be matched: the one of @beat comes first. @all: also those that can wait */
 static bool kbr_consumer_list_stale(struct kbr_group *group, const struct kbr_consumer_beat *beat, s64 now,
-				    struct list_head *found)
+				    bool all, struct list_head *found)
 {
 	const struct kbr_str *text = &beat->regex;
 	int topics = atomic_read(&group->groups->topics);
@@ -231,7 +231,7 @@ static bool kbr_consumer_list_stale(struct kbr_group *group, const struct kbr_co
 		if (text->len > 0 && !known)
 			ok = kbr_consumer_found_add(found, text);
 		list_for_each_entry(regex, &group->consumer->regexes, node) {
-			if (!ok || regex->over || (regex == own && !known) ||
+			if (!ok || !all || regex->over || (regex == own && !known) ||
 			    now - regex->found_ms < KBR_CONSUMER_REGEX_MS ||
 			    (regex->topics == topics && regex->access == beat->access))
 				continue;
@@ -315,17 +315,18 @@ s16 kbr_consumer_resolve(struct kbr_group *group, const struct kbr_consumer_beat
 			 struct list_head *found, const char **why)
 {
 	atomic_t *matching = &group->groups->matching[READ_ONCE(group->holder)];
-	s16 code;
-
-	if (!kbr_consumer_list_stale(group, beat, now, found))
-		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
-	if (list_empty(found))
-		return 0;
 	/* Each keeps one of the listener's workers, for long if there are many topics. */
-	if (!atomic_add_unless(matching, 1, KBR_CONSUMER_MATCHING_MAX))
-		return KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
-	code = kbr_consumer_match_all(group, beat, found, why);
-	atomic_dec(matching);
+	bool turn = atomic_add_unless(matching, 1, KBR_CONSUMER_MATCHING_MAX);
+	s16 code = 0;
+
+	if (!kbr_consumer_list_stale(group, beat, now, turn, found))
+		code = KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+	else if (turn)
+		code = kbr_consumer_match_all(group, beat, found, why);
+	else if (!list_empty(found))
+		code = KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+	if (turn)
+		atomic_dec(matching);
 	return code;
 }
 

@@ -200,8 +200,11 @@ static bool kbr_conn_reply_may_grow(struct kbr_wire_writer *reply, size_t size)
 	kbr_conn_charge_request(conn, req);
 	kbr_conn_charge(conn, size - reply->size);
 	req->charged += size - reply->size;
-	return conn->peer_id >= 0 ||
-	       atomic64_read(&conn->server->bytes) - conn->bytes < 2 * kbr_server_bytes_max(conn->server);
+	if (conn->peer_id >= 0 ||
+	    atomic64_read(&conn->server->bytes) - conn->bytes < 2 * kbr_server_bytes_max(conn->server))
+		return true;
+	kbr_server_sweep_soon(conn->server);
+	return false;
 }
 
 /* Is there no memory for the frame that @conn has announced? */

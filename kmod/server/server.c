@@ -180,7 +180,8 @@ static bool kbr_server_misses_tls(struct kbr_server *server)
 static void kbr_server_sweep(struct work_struct *work)
 {
 	struct kbr_server *server = container_of(to_delayed_work(work), struct kbr_server, sweep);
-	bool starved = atomic_read(&server->starved);
+	bool starved = atomic_read(&server->starved) ||
+		       atomic64_read(&server->bytes) >= 2 * kbr_server_bytes_max(server);
 	bool misses_tls = kbr_server_misses_tls(server);
 	bool misses_daemon = kbr_cluster_alone_ms(server->broker, kbr_clock_mono_ms()) > KBR_TLS_AWAY_MS;
 	s64 idle_ms = kbr_server_idle_ms(server);
@@ -215,14 +216,19 @@ static void kbr_server_sweep(struct work_struct *work)
 	kbr_server_sweep_later(server, starved);
 }
 
-void kbr_server_starve(struct kbr_server *server)
+void kbr_server_sweep_soon(struct kbr_server *server)
 {
 	unsigned long soon = jiffies + msecs_to_jiffies(KBR_STALL_SWEEP_MS);
 
 	/* Sooner, never later: memory may be short and not, many times in a second. */
-	if (atomic_inc_return(&server->starved) == 1 &&
-	    time_after(READ_ONCE(server->sweep_at), soon))
+	if (time_after(READ_ONCE(server->sweep_at), soon))
 		kbr_server_sweep_later(server, true);
+}
+
+void kbr_server_starve(struct kbr_server *server)
+{
+	if (atomic_inc_return(&server->starved) == 1)
+		kbr_server_sweep_soon(server);
 }
 
 void kbr_server_feed(struct kbr_server *server)

@@ -337,6 +337,8 @@ static inline bool kbr_conn_is_of_node(const struct kbr_conn *conn)
 /* server.c */
 /** kbr_server_starve() - one more connection waits for memory */
 void kbr_server_starve(struct kbr_server *server);
+/** kbr_server_sweep_soon() - memory is short: look for connections that hoard it. From a connection's work */
+void kbr_server_sweep_soon(struct kbr_server *server);
 /** kbr_server_feed() - there is memory again: connections that waited for it go on */
 void kbr_server_feed(struct kbr_server *server);
 /** kbr_server_bytes_max() - queued.max.request.bytes */

@@ -7,6 +7,7 @@
 #include <linux/atomic.h>
 #include <linux/kernel.h>
 #include <linux/list.h>
+#include <linux/log2.h>
 #include <linux/mm.h>
 #include <linux/module.h>
 #include <linux/random.h>
@@ -126,8 +127,8 @@ struct kbr_producer_table {
 };
 
 /* Producers of all logs of all brokers */
-static atomic_t kbr_producers;
-int kbr_producers_all_max = KBR_PRODUCERS_ALL_MAX;
+static atomic_long_t kbr_producers;
+unsigned long kbr_producers_all_max;
 KBR_EXPORT_IF_KUNIT(kbr_producers_all_max);
 
 static struct hlist_head *kbr_producer_bucket(const struct kbr_producer_table *table, s64 id)
@@ -138,9 +139,13 @@ static struct hlist_head *kbr_producer_bucket(const struct kbr_producer_table *t
 /* Has @table all that it may have, with @spare more? While memory is short, large ones give way. */
 static bool kbr_producer_is_full(const struct kbr_producer_table *table, unsigned int spare)
 {
-	return table->count >= KBR_PRODUCERS_FEW + spare &&
-	       (table->count >= KBR_PRODUCERS_MAX + spare ||
-		atomic_read(&kbr_producers) >= kbr_producers_all_max + spare);
+	unsigned long all;
+
+	if (table->count < KBR_PRODUCERS_FEW + spare)
+		return false;
+	all = kbr_producers_all_max ?:
+	      totalram_pages() / KBR_PRODUCERS_RAM_PART * (PAGE_SIZE / roundup_pow_of_two(sizeof(struct kbr_producer)));
+	return table->count >= KBR_PRODUCERS_MAX + spare || atomic_long_read(&kbr_producers) >= all + spare;
 }
 
 static struct hlist_head *kbr_producer_buckets(unsigned int bits)
@@ -157,6 +162,8 @@ struct kbr_producer_table *kbr_producer_table_create(struct kbr_txn_open *open)
 	INIT_LIST_HEAD(&table->idle);
 	INIT_LIST_HEAD(&table->spare);
 	table->open = open;
+	/* No producer was checked for it: followers and recovery check none. */
+	table->append = 1;
 	table->factor = get_random_u64() | 1;
 	table->bits = KBR_PRODUCER_BITS_MIN;
 	table->bucket = kbr_producer_buckets(table->bits);
@@ -178,7 +185,7 @@ static void kbr_producer_forget(struct kbr_producer_table *table, struct kbr_pro
 	hlist_del(&prod->node);
 	list_del(&prod->idle);
 	table->count--;
-	atomic_dec(&kbr_producers);
+	atomic_long_dec(&kbr_producers);
 	kfree(prod);
 }
 
@@ -268,7 +275,7 @@ static struct kbr_producer *kbr_producer_add(struct kbr_producer_table *table, s
 	prod->coordinator_epoch = -1;
 	prod->epoch = -1;
 	table->count++;
-	atomic_inc(&kbr_producers);
+	atomic_long_inc(&kbr_producers);
 	kbr_producer_grow(table);
 	hlist_add_head(&prod->node, kbr_producer_bucket(table, id));
 	list_add_tail(&prod->idle, &table->idle);

@@ -26,8 +26,8 @@ struct kbr_producer_hit {
 	s64 timestamp;
 };
 
-/* KBR_PRODUCERS_ALL_MAX; tests change it */
-extern int kbr_producers_all_max;
+/* Tests set it: so many producers stand for KBR_PRODUCERS_RAM_PART */
+extern unsigned long kbr_producers_all_max;
 
 /** kbr_producer_table_create() - an empty table, or NULL; transactions that it opens go to @open */
 struct kbr_producer_table *kbr_producer_table_create(struct kbr_txn_open *open);

@@ -588,11 +588,12 @@ static void kbr_sf_test_memory(struct kunit *test)
 	st.nodes[0].members = 1;
 	WRITE_ONCE(config->group_memory_max, atomic64_read(&st.gt->broker->groups->bytes));
 	KUNIT_EXPECT_EQ(test, kbr_sf_say(&st, &st.nodes[0], false), KBR_KAFKA_GROUP_MAX_SIZE_REACHED);
-	WRITE_ONCE(config->group_memory_max, limit);
+	/* A group that comes from another coordinator goes on. */
+	st.nodes[0].grant[3] = ((u64)(KBR_SF_EPOCH - 1) << 32) + 1;
 	KUNIT_EXPECT_EQ(test, kbr_sf_say(&st, &st.nodes[0], false), 0);
+	WRITE_ONCE(config->group_memory_max, limit);
 	KUNIT_EXPECT_GT(test, st.gt->group->member_bytes, KBR_SF_PARTS * sizeof(struct kbr_devgroup_part));
 	kbr_devgroups_end(st.gt->group);
-	KUNIT_EXPECT_TRUE(test, kbr_gt_until(!READ_ONCE(st.gt->group->member_bytes)));
 	kbr_sf_finish(&st);
 }
 

@@ -178,7 +178,14 @@ static void producer_all(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_producer_table_count(small), 100);
 	KUNIT_EXPECT_EQ(test, kbr_producer_table_count(t), 2 * KBR_PRODUCERS_FEW - 100);
 	KUNIT_EXPECT_EQ(test, producer_try(t, 3 * KBR_PRODUCERS_FEW - 1, 0, 0, 1, &hit), 1);
-	kbr_producers_all_max = KBR_PRODUCERS_ALL_MAX;
+	kbr_producer_table_destroy(small);
+
+	/* likewise where nothing is checked first: on a follower, and in recovery */
+	small = kbr_producer_table_create(&producer_txns);
+	for (id = 0; small && id < 2 * KBR_PRODUCERS_FEW; id++)
+		KUNIT_EXPECT_EQ(test, kbr_producer_update(small, &(struct kbr_batch) { .producer_id = id }), 0);
+	KUNIT_EXPECT_EQ(test, kbr_producer_table_count(small), KBR_PRODUCERS_FEW);
+	kbr_producers_all_max = 0;
 	kbr_producer_table_destroy(small);
 }
 

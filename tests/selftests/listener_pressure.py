@@ -139,6 +139,14 @@ def answers():
         select.select([c.socket], [], [], PATIENCE)
     answered = sum(bool(c.socket.recv(1)) for c in clients)
     say(1 <= answered <= 6, f"of 12 answers of 7 MB, only some are made: {answered}")
+
+    def served():
+        c = impatient()
+        c.socket.sendall(frame)
+        first = c.socket.recv(1)
+        c.close()
+        return first
+    say(wait_for(served, PATIENCE), "those who do not read theirs are closed, and another client gets one")
     for c in clients + [member]:
         c.close()
     kbroker("broker", "alter", "--delete-config", "queued.max.request.bytes")
