@@ -747,7 +747,9 @@ s16 kbr_devgroup_lead_receive(struct kbr_broker *broker, s32 from, s64 epoch,
 	struct kbr_devgroup *dg;
 	s16 code;
 
-	group = kbr_group_find_for(broker, &message->group, news, kbr_holder_of_broker(from), &code);
+	/* One that comes from another coordinator counts for nobody, as if it were loaded. */
+	group = kbr_group_find_for(broker, &message->group, news,
+				   granted ? KBR_HOLDER_NONE : kbr_holder_of_broker(from), &code);
 	if (!group)
 		return code == KBR_KAFKA_GROUP_ID_NOT_FOUND ? 0 : code;
 	dg = kbr_devgroup_lead_get(group, message, news, granted, &code);

@@ -216,15 +216,14 @@ static bool kbr_consumer_found_add(struct list_head *found, const struct kbr_str
 }
 
 /* Which expressions have to be matched: the one of @beat comes first. @all: also those that can wait */
-static bool kbr_consumer_list_stale(struct kbr_group *group, const struct kbr_consumer_beat *beat, s64 now,
-				    bool all, struct list_head *found)
+static bool kbr_consumer_list_stale_locked(struct kbr_group *group, const struct kbr_consumer_beat *beat,
+					   s64 now, bool all, struct list_head *found)
 {
 	const struct kbr_str *text = &beat->regex;
 	int topics = atomic_read(&group->groups->topics);
 	struct kbr_consumer_regex *regex, *own;
 	bool ok = true, known = false;
 
-	mutex_lock(&group->lock);
 	if (group->kind == KBR_GROUP_CONSUMER) {
 		own = kbr_consumer_regex_find(group->consumer, text);
 		known = own && own->names && !own->over;
@@ -243,7 +242,6 @@ static bool kbr_consumer_list_stale(struct kbr_group *group, const struct kbr_co
 	} else if (text->len > 0) {
 		ok = kbr_consumer_found_add(found, text);
 	}
-	mutex_unlock(&group->lock);
 	return ok;
 }
 
@@ -315,11 +313,15 @@ s16 kbr_consumer_resolve(struct kbr_group *group, const struct kbr_consumer_beat
 			 struct list_head *found, const char **why)
 {
 	atomic_t *matching = &group->groups->matching[READ_ONCE(group->holder)];
-	/* Each keeps one of the listener's workers, for long if there are many topics. */
-	bool turn = atomic_add_unless(matching, 1, KBR_CONSUMER_MATCHING_MAX);
+	bool turn, listed;
 	s16 code = 0;
 
-	if (!kbr_consumer_list_stale(group, beat, now, turn, found))
+	mutex_lock(&group->lock);
+	/* Each keeps one of the listener's workers, for long if there are many topics. */
+	turn = atomic_add_unless(matching, 1, KBR_CONSUMER_MATCHING_MAX);
+	listed = kbr_consumer_list_stale_locked(group, beat, now, turn, found);
+	mutex_unlock(&group->lock);
+	if (!listed)
 		code = KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	else if (turn)
 		code = kbr_consumer_match_all(group, beat, found, why);

@@ -921,6 +921,8 @@ static int kbr_log_try_append(struct kbr_log *log, struct kbr_append *append, bo
 		err = kbr_append_write(log, &a);
 	if (err && log->producers)
 		kbr_producer_abort(log->producers);
+	else if (unlikely(a.txns) && log->producers)
+		kbr_producer_begin(log->producers);	/* a follower's next append may check nothing */
 	mutex_unlock(&log->lock);
 	return err;
 }

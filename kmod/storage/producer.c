@@ -69,6 +69,7 @@ struct kbr_producer_batch {
  * @id: producer id
  * @txn: its open transaction, or NULL
  * @changed: kbr_txn_open.changes when something of it was last appended that voids guards
+ * @noted: kbr_txn_open.changes before the last of its batches and markers
  * @timestamp: of what was last appended, -1 not known
  * @epoch: its epoch
  * @checked_epoch: epoch after the batches checked in this append
@@ -87,6 +88,7 @@ struct kbr_producer {
 	s64 id;
 	struct kbr_txn_range *txn;
 	u64 changed;
+	u64 noted;
 	s64 timestamp;
 	s16 epoch;
 	s16 checked_epoch;
@@ -111,6 +113,7 @@ struct kbr_producer {
  * @open: where transactions go when they are opened
  * @idle: by last append, longest idle first
  * @bucket: hash table
+ * @forgot: guards up to this one may be void for a producer that was forgotten
  * @factor: of its hash function; random, since clients choose their ids
  */
 struct kbr_producer_table {
@@ -123,6 +126,7 @@ struct kbr_producer_table {
 	struct kbr_txn_open *open;
 	struct list_head idle;
 	struct hlist_head *bucket;
+	u64 forgot;
 	u64 factor;
 };
 
@@ -189,6 +193,14 @@ static void kbr_producer_forget(struct kbr_producer_table *table, struct kbr_pro
 	kfree(prod);
 }
 
+/* Its marker may have come while a batch waited for the coordinator: that one has to ask again. */
+static void kbr_producer_evict(struct kbr_producer_table *table, struct kbr_producer *prod)
+{
+	table->forgot = max(table->forgot, prod->noted + 1);
+	table->open->changes++;
+	kbr_producer_forget(table, prod);
+}
+
 void kbr_producer_table_destroy(struct kbr_producer_table *table)
 {
 	struct kbr_txn_range *range, *after;
@@ -252,7 +264,7 @@ static bool kbr_producer_make_room(struct kbr_producer_table *table)
 		return true;
 	list_for_each_entry(prod, &table->idle, idle) {
 		if (!prod->txn && prod->checked != table->append) {
-			kbr_producer_forget(table, prod);
+			kbr_producer_evict(table, prod);
 			return true;
 		}
 		if (scan && !--scan && table->count < 2 * KBR_PRODUCERS_MAX)
@@ -400,7 +412,7 @@ int kbr_producer_check_txn(struct kbr_producer_table *table, const struct kbr_ba
 		return -EINVAL;
 	if (prod->txn && prod->epoch == batch->producer_epoch)
 		return 0;
-	if (!*guard || (prod->known && prod->changed >= *guard)) {
+	if (!*guard || (prod->known ? prod->changed : table->forgot) >= *guard) {
 		*guard = table->open->changes + 1;
 		return -ENOTCONN;
 	}
@@ -497,6 +509,7 @@ static struct kbr_producer *kbr_producer_note(struct kbr_producer_table *table,
 		prod->epoch = batch->producer_epoch;
 		prod->count = 0;
 	}
+	prod->noted = table->open->changes;
 	prod->timestamp = batch->max_timestamp;
 	list_move_tail(&prod->idle, &table->idle);
 	return prod;
@@ -572,7 +585,7 @@ void kbr_producer_expire(struct kbr_producer_table *table, s64 now_ms, s64 expir
 
 		if (!prod->txn &&
 		    (now_ms - expiration_ms >= max(last, prod->timestamp) || kbr_producer_is_full(table, 1)))
-			kbr_producer_forget(table, prod);
+			kbr_producer_evict(table, prod);
 	}
 }
 KBR_EXPORT_IF_KUNIT(kbr_producer_expire);

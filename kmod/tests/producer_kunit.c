@@ -7,6 +7,7 @@
 #include <linux/mm.h>
 
 #include "base/limits.h"
+#include "codec/txn_marker.h"
 #include "storage/producer.h"
 #include "storage/txn_open.h"
 
@@ -189,6 +190,29 @@ static void producer_all(struct kunit *test)
 	kbr_producer_table_destroy(small);
 }
 
+/* A producer's marker voids its guard, also if the producer is forgotten afterwards. */
+static void producer_forgotten_guard(struct kunit *test)
+{
+	struct kbr_batch batch = { .producer_id = 7, .attributes = KBR_BATCH_TRANSACTIONAL };
+	const struct kbr_txn_marker marker = { .producer_id = 7, .raised = true };
+	struct kbr_producer_table *t = test->priv;
+	struct kbr_producer_hit hit;
+	u64 guard = 0;
+	s64 first;
+	int round;
+
+	for (round = 0; round < 3; round++) {
+		kbr_producer_begin(t);
+		KUNIT_ASSERT_EQ(test, kbr_producer_check(t, &batch, &hit), 0);
+		KUNIT_EXPECT_EQ(test, kbr_producer_check_txn(t, &batch, &guard), round < 2 ? -ENOTCONN : 0);
+		kbr_producer_abort(t);
+		if (round)
+			continue;
+		KUNIT_ASSERT_EQ(test, kbr_producer_end(t, &batch, &marker, &first), 0);
+		kbr_producer_expire(t, S64_MAX, 0);
+	}
+}
+
 static void producer_snapshot(struct kunit *test)
 {
 	struct kbr_producer_table *t = test->priv, *back;
@@ -249,6 +273,7 @@ static struct kunit_case producer_cases[] = {
 	KUNIT_CASE(producer_several_in_one),
 	KUNIT_CASE(producer_many),
 	KUNIT_CASE(producer_all),
+	KUNIT_CASE(producer_forgotten_guard),
 	KUNIT_CASE(producer_snapshot),
 	{}
 };
