@@ -45,7 +45,7 @@ bool kbr_holdings_are_small(const struct kbr_holdings *holdings, u16 holder, s64
 /**
  * kbr_holdings_allow() - would @holder leave enough for others if it took @bytes more?
  * @free: what is free now
- * @max: the limit. Whoever has small holdings may take the last byte
+ * @max: the limit. A holder with small holdings may take the last byte
  *
  * Whether @bytes are free at all is for the caller to check.
  */

@@ -147,7 +147,7 @@ struct kbr_devgroup_lead {
  * @refused: the last STATE was not taken (READ_ONCE)
  * @err: why it does not want it
  * @wait: for @welcome, @err, @stored
- * @uid: whose open made it, and who has one less of KBR_GROUP_NODES_MAX for that
+ * @uid: the user whose open made it; it counts towards that user's limit
  *
  * What has no other word is under kbr_devgroup.lock.
  */

@@ -28,6 +28,8 @@ struct kb_abort {
 	int64_t stable;
 };
 
+TAILQ_HEAD(kb_txn_list, kb_txn_producer);
+
 /**
  * struct kb_txns - what the batches so far have shown
  * @producers: by id, for tsearch(3)
@@ -38,7 +40,7 @@ struct kb_abort {
  */
 struct kb_txns {
 	void *producers;
-	TAILQ_HEAD(, kb_txn_producer) open;
+	struct kb_txn_list open;
 	struct kb_abort *aborts;
 	size_t count;
 	size_t room;
