@@ -473,7 +473,8 @@ static void check_txn_index(struct check *c, int64_t base, bool repaired)
 			break;
 		}
 		if (first > last || last <= previous) {
-			problem(c, !repaired, path, (int64_t)at, "offset %" PRId64 " does not increase%s", last, repair);
+			problem(c, !repaired, path, (int64_t)at, "offset %" PRId64 " does not increase%s",
+				last, repair);
 			break;
 		}
 		if (!find_offset(c, last)) {

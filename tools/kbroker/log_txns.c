@@ -18,6 +18,7 @@ struct kb_txn_producer {
 	int64_t id;
 	int64_t first;
 	int64_t marker;
+
 	TAILQ_ENTRY(kb_txn_producer) node;
 };
 
