@@ -63,6 +63,8 @@
 /* Once those of all partitions take this part of the machine's memory, each remembers only so few */
 #define KBR_PRODUCERS_RAM_PART	16
 #define KBR_PRODUCERS_FEW	1000
+/* Near that, retention takes a partition back to so many */
+#define KBR_PRODUCERS_MANY	10000
 /* Partitions in a consumer's Fetch; in a follower's, and in all sessions of consumers */
 #define KBR_FETCH_PARTITIONS_MAX	50000
 #define KBR_SESSION_PARTITIONS_MAX	200000

@@ -108,6 +108,8 @@ struct kbr_producer {
  * @bits: log2 of the buckets
  * @append: number of the append being checked
  * @opening: transactions that it may open
+ * @skipped: producers that it has moved to the end of @idle, because they cannot be forgotten
+ * @retired: its producers no longer count among those of all logs
  * @spares: entries of @spare
  * @spare: memory for them
  * @open: where transactions go when they are opened
@@ -121,6 +123,8 @@ struct kbr_producer_table {
 	unsigned int bits;
 	u32 append;
 	unsigned int opening;
+	unsigned int skipped;
+	bool retired;
 	unsigned int spares;
 	struct list_head spare;
 	struct kbr_txn_open *open;
@@ -140,16 +144,26 @@ static struct hlist_head *kbr_producer_bucket(const struct kbr_producer_table *t
 	return &table->bucket[(u64)id * table->factor >> (64 - table->bits)];
 }
 
-/* Has @table all that it may have, with @spare more? While memory is short, large ones give way. */
+static unsigned long kbr_producers_limit(void)
+{
+	return kbr_producers_all_max ?:
+	       totalram_pages() / KBR_PRODUCERS_RAM_PART * (PAGE_SIZE / roundup_pow_of_two(sizeof(struct kbr_producer)));
+}
+
+/* Has @table all that it may have, with @spare more? While memory is short, only small ones grow. */
 static bool kbr_producer_is_full(const struct kbr_producer_table *table, unsigned int spare)
 {
-	unsigned long all;
-
 	if (table->count < KBR_PRODUCERS_FEW + spare)
 		return false;
-	all = kbr_producers_all_max ?:
-	      totalram_pages() / KBR_PRODUCERS_RAM_PART * (PAGE_SIZE / roundup_pow_of_two(sizeof(struct kbr_producer)));
-	return table->count >= KBR_PRODUCERS_MAX + spare || atomic_long_read(&kbr_producers) >= all + spare;
+	return table->count >= KBR_PRODUCERS_MAX + spare ||
+	       atomic_long_read(&kbr_producers) >= kbr_producers_limit() + spare;
+}
+
+/* The largest tables leave an eighth of the memory for others to grow in. */
+static bool kbr_producer_must_give_way(const struct kbr_producer_table *table)
+{
+	return table->count > KBR_PRODUCERS_MANY &&
+	       atomic_long_read(&kbr_producers) > kbr_producers_limit() / 8 * 7;
 }
 
 static struct hlist_head *kbr_producer_buckets(unsigned int bits)
@@ -168,6 +182,8 @@ struct kbr_producer_table *kbr_producer_table_create(struct kbr_txn_open *open)
 	table->open = open;
 	/* No producer was checked for it: followers and recovery check none. */
 	table->append = 1;
+	/* The table that it replaces may have had the marker that a waiting batch must not follow. */
+	table->forgot = open->changes;
 	table->factor = get_random_u64() | 1;
 	table->bits = KBR_PRODUCER_BITS_MIN;
 	table->bucket = kbr_producer_buckets(table->bits);
@@ -184,12 +200,22 @@ void kbr_producer_table_move(struct kbr_producer_table *table, struct kbr_txn_op
 	table->open = open;
 }
 
+void kbr_producer_table_retire(struct kbr_producer_table *table)
+{
+	if (!table || table->retired)
+		return;
+	table->retired = true;
+	atomic_long_sub(table->count, &kbr_producers);
+}
+KBR_EXPORT_IF_KUNIT(kbr_producer_table_retire);
+
 static void kbr_producer_forget(struct kbr_producer_table *table, struct kbr_producer *prod)
 {
 	hlist_del(&prod->node);
 	list_del(&prod->idle);
 	table->count--;
-	atomic_long_dec(&kbr_producers);
+	if (!table->retired)
+		atomic_long_dec(&kbr_producers);
 	kfree(prod);
 }
 
@@ -252,23 +278,24 @@ static void kbr_producer_grow(struct kbr_producer_table *table)
 }
 
 /*
- * Make room for one more. A producer that this append has checked stays: those are last. Where
- * many are of this append, or have open transactions, there are more producers for a while.
+ * Make room for one more. A producer stays if this append has checked it, or if it has an open
+ * transaction. Where many such follow each other, there are more producers for a while.
  */
 static bool kbr_producer_make_room(struct kbr_producer_table *table)
 {
-	unsigned int scan = KBR_PRODUCER_SCAN;
+	unsigned int scan = table->count < 2 * KBR_PRODUCERS_MAX ? KBR_PRODUCER_SCAN : table->count;
 	struct kbr_producer *prod;
 
 	if (likely(!kbr_producer_is_full(table, 0)))
 		return true;
-	list_for_each_entry(prod, &table->idle, idle) {
+	while (scan--) {
+		prod = list_first_entry(&table->idle, struct kbr_producer, idle);
 		if (!prod->txn && prod->checked != table->append) {
 			kbr_producer_evict(table, prod);
 			return true;
 		}
-		if (scan && !--scan && table->count < 2 * KBR_PRODUCERS_MAX)
-			break;
+		list_move_tail(&prod->idle, &table->idle);
+		table->skipped++;
 	}
 	return table->count < 2 * KBR_PRODUCERS_MAX;
 }
@@ -287,7 +314,8 @@ static struct kbr_producer *kbr_producer_add(struct kbr_producer_table *table, s
 	prod->coordinator_epoch = -1;
 	prod->epoch = -1;
 	table->count++;
-	atomic_long_inc(&kbr_producers);
+	if (!table->retired)
+		atomic_long_inc(&kbr_producers);
 	kbr_producer_grow(table);
 	hlist_add_head(&prod->node, kbr_producer_bucket(table, id));
 	list_add_tail(&prod->idle, &table->idle);
@@ -299,6 +327,7 @@ void kbr_producer_begin(struct kbr_producer_table *table)
 	if (!++table->append)
 		table->append = 1;
 	table->opening = 0;
+	table->skipped = 0;
 }
 KBR_EXPORT_IF_KUNIT(kbr_producer_begin);
 
@@ -470,7 +499,7 @@ void kbr_producer_abort(struct kbr_producer_table *table)
 	struct kbr_producer *prod, *next;
 
 	list_for_each_entry_safe_reverse(prod, next, &table->idle, idle) {
-		if (prod->checked != table->append)
+		if (prod->checked != table->append && !table->skipped--)
 			break;
 		if (!prod->known)
 			kbr_producer_forget(table, prod);
@@ -583,8 +612,8 @@ void kbr_producer_expire(struct kbr_producer_table *table, s64 now_ms, s64 expir
 		s64 last = prod->count ? prod->batch[prod->count - 1].timestamp :
 			   prod->timestamp >= 0 ? prod->timestamp : now_ms;
 
-		if (!prod->txn &&
-		    (now_ms - expiration_ms >= max(last, prod->timestamp) || kbr_producer_is_full(table, 1)))
+		if (!prod->txn && (now_ms - expiration_ms >= max(last, prod->timestamp) ||
+				   kbr_producer_is_full(table, 1) || kbr_producer_must_give_way(table)))
 			kbr_producer_evict(table, prod);
 	}
 }

@@ -33,6 +33,8 @@ extern unsigned long kbr_producers_all_max;
 struct kbr_producer_table *kbr_producer_table_create(struct kbr_txn_open *open);
 /** kbr_producer_table_move() - its transactions are in @open from now on */
 void kbr_producer_table_move(struct kbr_producer_table *table, struct kbr_txn_open *open);
+/** kbr_producer_table_retire() - another table is read to replace @table, and may use its share of memory */
+void kbr_producer_table_retire(struct kbr_producer_table *table);
 void kbr_producer_table_destroy(struct kbr_producer_table *table);
 /** kbr_producer_table_count() - producers known; @table may be NULL */
 unsigned int kbr_producer_table_count(const struct kbr_producer_table *table);

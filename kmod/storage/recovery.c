@@ -879,6 +879,7 @@ int kbr_log_load_producers_locked(struct kbr_log *log, bool clean)
 	kbr_txn_open_init(&open);
 	/* Who has asked about a transaction must ask again. */
 	open.changes = ++log->txns.changes;
+	kbr_producer_table_retire(log->producers);
 	log->snapshot = -1;
 	log->snapshot_wanted = -1;
 	log->snapshot_durable = -1;

@@ -190,6 +190,55 @@ static void producer_all(struct kunit *test)
 	kbr_producer_table_destroy(small);
 }
 
+/* Open transactions that are idle longest do not keep others from being forgotten. */
+static void producer_idle_transactions(struct kunit *test)
+{
+	struct kbr_batch batch = { .attributes = KBR_BATCH_TRANSACTIONAL };
+	struct kbr_producer_table *t = test->priv;
+	struct kbr_producer_hit hit;
+	unsigned int count;
+	s64 id;
+
+	kbr_producers_all_max = KBR_PRODUCERS_FEW;
+	for (; batch.producer_id < 200; batch.producer_id++, batch.base_offset++)
+		KUNIT_EXPECT_EQ(test, kbr_producer_update(t, &batch), 0);
+	for (id = 200; id < KBR_PRODUCERS_FEW; id++)
+		KUNIT_EXPECT_EQ(test, producer_try(t, id, 0, 0, 1, &hit), 0);
+	/* an append that fails leaves nothing of its own, though it passed over transactions */
+	kbr_producer_begin(t);
+	for (batch.producer_id = id; batch.producer_id < id + 2; batch.producer_id++)
+		KUNIT_EXPECT_EQ(test, kbr_producer_check(t, &batch, &hit), 0);
+	kbr_producer_abort(t);
+	KUNIT_EXPECT_EQ(test, kbr_producer_table_count(t), KBR_PRODUCERS_FEW);
+	for (; id < 3 * KBR_PRODUCERS_FEW; id++)
+		KUNIT_EXPECT_EQ(test, producer_try(t, id, 0, 0, 1, &hit), 0);
+	count = kbr_producer_table_count(t);
+	KUNIT_EXPECT_LT(test, count, KBR_PRODUCERS_FEW + 20);
+	kbr_producers_all_max = 0;
+}
+
+/* A table that is read again has room for what the old one had. The largest make room for others. */
+static void producer_replaced(struct kunit *test)
+{
+	const unsigned int all = 2 * KBR_PRODUCERS_MANY;
+	struct kbr_producer_table *new = kbr_producer_table_create(&producer_txns);
+	struct kbr_batch batch = {};
+
+	KUNIT_ASSERT_NOT_NULL(test, new);
+	kbr_producers_all_max = all;
+	for (batch.producer_id = 0; batch.producer_id < all; batch.producer_id++)
+		kbr_producer_update(test->priv, &batch);
+	kbr_producer_table_retire(test->priv);
+	for (batch.producer_id = 0; batch.producer_id < all + 5; batch.producer_id++)
+		kbr_producer_update(new, &batch);
+	kbr_producer_table_destroy(test->priv);
+	test->priv = new;
+	KUNIT_EXPECT_EQ(test, kbr_producer_table_count(new), all);
+	kbr_producer_expire(new, 0, S32_MAX);
+	KUNIT_EXPECT_EQ(test, kbr_producer_table_count(new), all / 8 * 7);
+	kbr_producers_all_max = 0;
+}
+
 /* A producer's marker voids its guard, also if the producer is forgotten afterwards. */
 static void producer_forgotten_guard(struct kunit *test)
 {
@@ -201,15 +250,22 @@ static void producer_forgotten_guard(struct kunit *test)
 	s64 first;
 	int round;
 
-	for (round = 0; round < 3; round++) {
+	for (round = 0; round < 4; round++) {
 		kbr_producer_begin(t);
 		KUNIT_ASSERT_EQ(test, kbr_producer_check(t, &batch, &hit), 0);
-		KUNIT_EXPECT_EQ(test, kbr_producer_check_txn(t, &batch, &guard), round < 2 ? -ENOTCONN : 0);
+		KUNIT_EXPECT_EQ(test, kbr_producer_check_txn(t, &batch, &guard), round < 3 ? -ENOTCONN : 0);
 		kbr_producer_abort(t);
-		if (round)
+		if (round > 1)
 			continue;
 		KUNIT_ASSERT_EQ(test, kbr_producer_end(t, &batch, &marker, &first), 0);
 		kbr_producer_expire(t, S64_MAX, 0);
+		if (!round)
+			continue;
+		/* as retention does with a table that is empty */
+		kbr_producer_table_destroy(t);
+		t = kbr_producer_table_create(&producer_txns);
+		test->priv = t;
+		KUNIT_ASSERT_NOT_NULL(test, t);
 	}
 }
 
@@ -273,6 +329,8 @@ static struct kunit_case producer_cases[] = {
 	KUNIT_CASE(producer_several_in_one),
 	KUNIT_CASE(producer_many),
 	KUNIT_CASE(producer_all),
+	KUNIT_CASE(producer_idle_transactions),
+	KUNIT_CASE(producer_replaced),
 	KUNIT_CASE(producer_forgotten_guard),
 	KUNIT_CASE(producer_snapshot),
 	{}
