@@ -36,6 +36,8 @@
 /* Of those that may expand to more than so many bytes, kernel threads expand so many at a time */
 #define KBR_UNPACKED_SMALL	(1u << 20)
 #define KBR_UNPACKED_LARGE_MAX	8
+/* Workers that may wait for that, of the 512 that serve connections */
+#define KBR_UNPACKED_WAITING_MAX	128
 /* Whole batches taken by one write() in batch format, bytes */
 #define KBR_WRITE_BYTES_MAX	(4u << 20)
 /* And at most so many of them: what their validation finds is kept until the append */

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Turns for expanding large batches; see unpack_turn.h. */
+#include <linux/atomic.h>
 #include <linux/sched.h>
 #include <linux/semaphore.h>
 
@@ -8,17 +9,25 @@
 
 static struct semaphore kbr_unpack_large = __SEMAPHORE_INITIALIZER(kbr_unpack_large,
 								   KBR_UNPACKED_LARGE_MAX);
+static atomic_t kbr_unpack_waiting;
 
 bool kbr_unpack_turn_begin(void)
 {
 	/* A process pays with its cgroup's memory, and may be throttled for it: it holds up nobody. */
 	if (!(current->flags & PF_KTHREAD))
 		return false;
+	atomic_inc(&kbr_unpack_waiting);
 	down(&kbr_unpack_large);
+	atomic_dec(&kbr_unpack_waiting);
 	return true;
 }
 
 void kbr_unpack_turn_end(void)
 {
 	up(&kbr_unpack_large);
+}
+
+bool kbr_unpack_turn_is_crowded(void)
+{
+	return atomic_read(&kbr_unpack_waiting) >= KBR_UNPACKED_WAITING_MAX;
 }

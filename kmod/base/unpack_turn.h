@@ -8,5 +8,7 @@
 /** kbr_unpack_turn_begin() - wait for a turn; false: the caller needs none. May sleep */
 bool kbr_unpack_turn_begin(void);
 void kbr_unpack_turn_end(void);
+/** kbr_unpack_turn_is_crowded() - do so many wait that a client's request must not take another worker to wait? */
+bool kbr_unpack_turn_is_crowded(void);
 
 #endif /* _KBR_BASE_UNPACK_TURN_H */

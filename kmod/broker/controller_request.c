@@ -90,7 +90,8 @@ static int kbr_requests_add(struct kbr_requests *requests, struct kbr_cluster_re
 	lockdep_assert_held(&requests->lock);
 	if (requests->closed)
 		return kbr_refuse(why, -ENODEV, 0, "broker %s is stopping", request->broker->name);
-	if (bounded && requests->bounded >= KBR_CLUSTER_REQUESTS_MAX)
+	/* There is one stop, and it must be able to hand over. */
+	if (bounded && requests->bounded >= KBR_CLUSTER_REQUESTS_MAX && request->kind != KBR_REQUEST_LEAVE)
 		return kbr_refuse(why, -EAGAIN, 0,
 				  "%u requests are already waiting for the cluster's controller; try again",
 				  requests->bounded);

@@ -70,6 +70,17 @@ int kbr_unpack(const struct kbr_batch *batch, const void *buf, size_t max, struc
 }
 KBR_EXPORT_IF_KUNIT(kbr_unpack);
 
+size_t kbr_unpacked_size(const struct kbr_batch *batch, const void *buf)
+{
+	const struct kbr_unpacker *unpacker = kbr_unpacker_find(kbr_batch_codec(batch));
+	ssize_t size;
+
+	if (!unpacker)
+		return 0;
+	size = unpacker->size(buf + KBR_BATCH_HEADER_LEN, batch->size - KBR_BATCH_HEADER_LEN, KBR_UNPACKED_BYTES_MAX);
+	return size < 0 ? 0 : size;
+}
+
 void kbr_unpacked_keep(struct kbr_unpacked *out)
 {
 	if (out->large)

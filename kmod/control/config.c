@@ -420,7 +420,8 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	{ "log.unsynced.bytes.max", NULL, KBR_CONFIG_U64, BROKER(unsynced_bytes_max),
 	  1 << 16, 1LL << 40, KBR_BROKER_UNSYNCED_BYTES_MAX },
 	/*
-	 * How many TCP connections the broker serves at a time; more are closed at once.
+	 * How many TCP connections the broker serves at a time; more are closed at once. In a
+	 * cluster, the addresses of the other brokers share a reserve of 16 more for each broker.
 	 * Kafka: has no limit by default.
 	 */
 	{ "max.connections", NULL, KBR_CONFIG_U32, BROKER(connections_max),

@@ -146,7 +146,7 @@ const struct kbr_config_text kbr_config_texts[] = {
 	{ "max.compaction.lag.ms", KBR_CONFIG_TYPE_LONG,
 	  "A partition is compacted once a record has waited this long for compaction, even if min.cleanable.dirty.ratio is not reached. Only for compacted topics." },
 	{ "max.connections", KBR_CONFIG_TYPE_INT,
-	  "How many TCP connections the broker serves at a time; more are closed at once." },
+	  "How many TCP connections the broker serves at a time; more are closed at once. In a cluster, the addresses of the other brokers share a reserve of 16 more for each broker." },
 	{ "max.connections.per.ip", KBR_CONFIG_TYPE_INT,
 	  "How many TCP connections one address can have at a time; more are closed at once." },
 	{ "max.incremental.fetch.session.cache.slots", KBR_CONFIG_TYPE_INT,

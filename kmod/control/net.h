@@ -12,6 +12,8 @@
 #include <linux/xarray.h>
 #include <net/net_namespace.h>
 
+#include "base/holder.h"
+
 struct kbr_broker;
 struct kbr_op;
 
@@ -27,6 +29,8 @@ struct kbr_op;
  * @ops: running and recently ended operations by id (xarray's lock)
  * @ops_count: entries of @ops (xarray's lock)
  * @ops_ended: those that have ended (xarray's lock)
+ * @ops_held: those that Kafka clients have started and that have not ended, by holder (xarray's lock)
+ * @ops_held_all: their sum (xarray's lock)
  * @op_last: last operation id given (xarray's lock)
  * @event_lock: held over a call of the event listener, so that events arrive
  *	in the order of their numbers and the namespace stays; inner to @admin
@@ -42,6 +46,8 @@ struct kbr_net {
 	struct xarray ops;
 	unsigned int ops_count;
 	unsigned int ops_ended;
+	u16 ops_held[KBR_HOLDERS];
+	unsigned int ops_held_all;
 	u32 op_last;
 	struct mutex event_lock;
 	atomic64_t event_seq;

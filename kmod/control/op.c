@@ -79,6 +79,31 @@ struct kbr_op *kbr_op_create(struct kbr_net *knet, enum kbr_op_kind kind, const 
 	return op;
 }
 
+void kbr_op_charge(struct kbr_op *op, u16 holder)
+{
+	struct kbr_net *knet = op->knet;
+
+	xa_lock(&knet->ops);
+	if (!kbr_op_ended(op) && op->holder == KBR_HOLDER_NONE) {
+		op->holder = holder;
+		knet->ops_held[holder]++;
+		knet->ops_held_all++;
+	}
+	xa_unlock(&knet->ops);
+}
+
+static void kbr_op_discharge(struct kbr_op *op)
+{
+	struct kbr_net *knet = op->knet;
+
+	xa_lock(&knet->ops);
+	if (op->holder != KBR_HOLDER_NONE) {
+		knet->ops_held[op->holder]--;
+		knet->ops_held_all--;
+	}
+	xa_unlock(&knet->ops);
+}
+
 static void kbr_op_raise(struct kbr_op *op)
 {
 	struct kbr_event event = { .kind = KBR_EVENT_OP, .op = op };
@@ -148,6 +173,7 @@ void kbr_op_end(struct kbr_op *op, int error)
 	op->error = error;
 	/* Pairs with the acquire in kbr_op_ended(). */
 	smp_store_release(&op->state, error ? KBR_OP_FAILED : KBR_OP_DONE);
+	kbr_op_discharge(op);
 	kbr_op_raise(op);
 	wake_up_all(&op->wait);
 	kbr_op_prune(op->knet);

@@ -50,6 +50,7 @@ enum kbr_op_kind {
  * @kind: what it does
  * @state: see enum kbr_op_state
  * @error: 0 or a negative errno once it has ended
+ * @holder: the Kafka client for which it counts until it ends, or KBR_HOLDER_NONE
  * @done: progress, in units of @total (0: unknown)
  * @total: see @done
  * @wait: woken at its end
@@ -63,6 +64,7 @@ struct kbr_op {
 	enum kbr_op_kind kind;
 	enum kbr_op_state state;
 	int error;
+	u16 holder;
 	u32 done;
 	u32 total;
 	wait_queue_head_t wait;
@@ -74,6 +76,8 @@ struct kbr_op {
 bool kbr_op_full(const struct kbr_net *knet);
 /** kbr_op_create() - a pending operation of @knet, a reference; NULL without memory */
 struct kbr_op *kbr_op_create(struct kbr_net *knet, enum kbr_op_kind kind, const char *object);
+/** kbr_op_charge() - @op counts for @holder in &kbr_net.ops_held, unless it has ended */
+void kbr_op_charge(struct kbr_op *op, u16 holder);
 void kbr_op_start(struct kbr_op *op);
 void kbr_op_progress(struct kbr_op *op, u32 done, u32 total);
 /** kbr_op_end() - record the end, raise the event, wake waiters and drop the caller's reference */

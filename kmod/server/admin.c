@@ -3,8 +3,9 @@
  * Runs requests that change topics and configs; see admin.h.
  *
  * The items of a request run one after the other. The broker executes its
- * operations in that order anyway, and a request then holds only one operation
- * at a time, however many items it has.
+ * operations in that order anyway. A request that does not wait for them, or
+ * whose time is over, starts many. These are bounded for each client, because
+ * the controller's elections and everybody else's changes wait behind them.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
@@ -18,6 +19,13 @@
 #include "control/op.h"
 #include "server/admin.h"
 #include "server/server.h"
+
+/* Operations of one client that have not ended; of all clients */
+#define KBR_ADMIN_OPS_MAX	256
+#define KBR_ADMIN_OPS_ALL_MAX	1024
+/* From so many on, a request without a timeout waits for them, for so long at most */
+#define KBR_ADMIN_OPS_PACE	64
+#define KBR_ADMIN_PACE_MS	20000
 
 s16 kbr_admin_code(int err)
 {
@@ -111,6 +119,24 @@ static void kbr_admin_answer(struct kbr_request *req, struct kbr_admin *admin, s
 		admin->calls->answer(req, admin, code, message && message[0] ? message : NULL);
 }
 
+static unsigned int kbr_admin_count_ops(const struct kbr_request *req)
+{
+	return READ_ONCE(kbr_request_broker(req)->knet->ops_held[kbr_request_holder(req)]);
+}
+
+int kbr_admin_check_room(const struct kbr_request *req, struct kbr_refusal *why)
+{
+	if (kbr_admin_count_ops(req) < KBR_ADMIN_OPS_MAX &&
+	    READ_ONCE(kbr_request_broker(req)->knet->ops_held_all) < KBR_ADMIN_OPS_ALL_MAX)
+		return 0;
+	return kbr_refuse(why, -EBUSY, 0, "the change was not started: too many earlier ones have not finished; try again");
+}
+
+s16 kbr_admin_check_mutation(struct kbr_request *req, struct kbr_refusal *why)
+{
+	return kbr_request_check_mutation(req, why) ?: kbr_admin_code(kbr_admin_check_room(req, why));
+}
+
 /* The answer to the item whose operation was begun; false: it is still waited for. */
 static bool kbr_admin_settle(struct kbr_request *req, struct kbr_admin *admin)
 {
@@ -121,7 +147,7 @@ static bool kbr_admin_settle(struct kbr_request *req, struct kbr_admin *admin)
 	if (kbr_op_ended(op)) {
 		code = op->error ? to_code(op->error) : 0;
 		kbr_admin_answer(req, admin, code, code ? op->why.text : NULL);
-	} else if (admin->nowait) {
+	} else if (admin->expired || (admin->nowait && kbr_admin_count_ops(req) < KBR_ADMIN_OPS_PACE)) {
 		kbr_admin_answer(req, admin, KBR_KAFKA_TIMED_OUT,
 				 "the operation did not finish in time; it continues");
 	} else {
@@ -145,6 +171,7 @@ static bool kbr_admin_begin(struct kbr_request *req, struct kbr_admin *admin)
 	if (!code && op_id) {
 		admin->op = kbr_op_lookup(broker->knet, op_id);
 		if (admin->op) {
+			kbr_op_charge(admin->op, kbr_request_holder(req));
 			kbr_audit_note_request(broker, admin->op, kbr_conn_user(req->conn), &req->conn->peer);
 			kbr_waiter_add_head(&req->waiter, &admin->op->wait);
 			return true;
@@ -179,9 +206,8 @@ enum kbr_request_state kbr_admin_run(struct kbr_request *req, s32 timeout_ms)
 				    kbr_request_broker(req)->name);
 		return KBR_REQUEST_CLOSE;
 	}
-	/* Such a client wants the changes begun, not their ends. */
 	admin->nowait = timeout_ms <= 0;
-	kbr_request_park(req, &admin->entry, timeout_ms);
+	kbr_request_park(req, &admin->entry, admin->nowait ? KBR_ADMIN_PACE_MS : timeout_ms);
 	return kbr_admin_go_on(req);
 }
 
@@ -189,8 +215,7 @@ enum kbr_request_state kbr_admin_resume(struct kbr_request *req, bool expired)
 {
 	struct kbr_admin *admin = req->priv;
 
-	if (expired)
-		admin->nowait = true;
+	admin->expired |= expired;
 	return kbr_admin_go_on(req);
 }
 

@@ -60,7 +60,8 @@ struct kbr_admin_calls {
  * @error_at: where the error of the request as a whole is in the reply
  * @validate_only: nothing is changed
  * @same_factor: a reassignment must not change the number of replicas
- * @nowait: the time is over: what is begun is not waited for
+ * @nowait: the client wants the changes begun, and does not wait for their ends
+ * @expired: the time is over
  * @name: current item: topic or resource
  * @topic: terminated, where it may be a topic's name
  * @topic_id: UUID of that, zeroes: not known
@@ -82,6 +83,7 @@ struct kbr_admin {
 	bool validate_only;
 	bool same_factor;
 	bool nowait;
+	bool expired;
 	struct kbr_str name;
 	char topic[KBR_TOPIC_NAME_MAX + 1];
 	u8 topic_id[16];
@@ -101,6 +103,10 @@ struct kbr_admin {
 struct kbr_admin *kbr_admin_alloc(struct kbr_request *req, const struct kbr_admin_calls *calls);
 /** kbr_admin_run() - go on with its items, from start(); a member without a broker epoch closes the connection */
 enum kbr_request_state kbr_admin_run(struct kbr_request *req, s32 timeout_ms);
+/** kbr_admin_check_room() - may this client start another operation? 0, or -EBUSY and @why */
+int kbr_admin_check_room(const struct kbr_request *req, struct kbr_refusal *why);
+/** kbr_admin_check_mutation() - the same and kbr_request_check_mutation(); 0 or Kafka's code */
+s16 kbr_admin_check_mutation(struct kbr_request *req, struct kbr_refusal *why);
 /** kbr_admin_resume() - a handler's resume() */
 enum kbr_request_state kbr_admin_resume(struct kbr_request *req, bool expired);
 /** kbr_admin_drop() - a handler's drop() */

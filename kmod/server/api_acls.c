@@ -228,6 +228,7 @@ static s16 kbr_change_acls_begin(struct kbr_request *req, struct kbr_admin *admi
 	if (!code && admin->inner_left > max)
 		code = kbr_admin_entry_code(kbr_refuse(why, -E2BIG, 0, "a request can have at most %d %s", max,
 						       kbr_change_acls_deletes(req) ? "filters" : "ACLs"));
+	code = code ?: kbr_admin_code(kbr_admin_check_room(req, why));
 	admin->validate_only = code;
 	return code ?: kbr_admin_entry_code(kbr_change_acls_alter(req, admin, op_id, why));
 }

@@ -562,6 +562,8 @@ static s16 kbr_alter_configs_begin(struct kbr_request *req, struct kbr_admin *ad
 						       admin->name.len ? &broker->config_set :
 									 &broker->default_set,
 					       &set, &del);
+	if (!code && !err && !admin->validate_only)
+		err = kbr_admin_check_room(req, why);
 	if (!code && !err && (set.count || del.count))
 		err = topic ? kbr_configs_alter_topic(req, admin, topic, &set, &del, op_id, why) :
 			      kbr_configs_alter_broker(req, admin, &set, &del, op_id, why);

@@ -9,6 +9,7 @@
 #include <linux/xarray.h>
 
 #include "base/error.h"
+#include "base/unpack_turn.h"
 #include "broker/access.h"
 #include "broker/partition.h"
 #include "broker/replica.h"
@@ -140,6 +141,8 @@ static void kbr_list_offsets_partition(struct kbr_request *req, struct kbr_topic
 		err = xa_insert(&list->searched, part->minor, xa_mk_value(0), GFP_KERNEL);
 		if (err == -EBUSY)
 			err = -EPROTO;
+		else if (!err && kbr_unpack_turn_is_crowded())
+			err = -ETIMEDOUT;
 	}
 	if (!err)
 		err = kbr_list_offsets_find(req, part, list->committed, timestamp, &found);

@@ -412,7 +412,7 @@ static s16 kbr_metadata_create(struct kbr_request *req, struct kbr_admin *admin,
 		return 0;
 	topic = kbr_topic_lookup(broker, admin->topic);
 	kbr_topic_put(topic);
-	if (topic || kbr_request_check_mutation(req, why))
+	if (topic || kbr_admin_check_mutation(req, why))
 		return 0;
 	err = kbr_topic_create(broker, &params, op_id, why);
 	if (!err)

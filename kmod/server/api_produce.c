@@ -21,8 +21,10 @@
 #include <linux/string.h>
 
 #include "base/error.h"
+#include "base/unpack_turn.h"
 #include "broker/access.h"
 #include "broker/partition.h"
+#include "codec/compress.h"
 #include "codec/kafka_error.h"
 #include "server/txn_ask.h"
 #include "txn/txn_own.h"
@@ -41,6 +43,9 @@
 #define KBR_PRODUCE_LATE_TEXTS	16
 /* How often a transaction's coordinator is asked about one batch */
 #define KBR_PRODUCE_VERIFY_MAX	3
+/* The batches of a request may expand to so many bytes, and so many times its size; only zstd reaches that */
+#define KBR_PRODUCE_EXPANDED	(2ull * KBR_UNPACKED_BYTES_MAX)
+#define KBR_PRODUCE_RATIO	2048ull
 
 /**
  * struct kbr_produce_pending - one batch that was appended and is not committed yet
@@ -101,6 +106,7 @@ struct kbr_produce_added {
  * @pending_count: entries in use
  * @pending_room: entries
  * @late: partitions that failed after they were answered, with a sentence
+ * @expanded: bytes that its zstd batches expand to
  * @moved: bytes by which these sentences have moved what is behind them
  */
 struct kbr_produce_state {
@@ -131,6 +137,7 @@ struct kbr_produce_state {
 	unsigned int pending_count;
 	unsigned int pending_room;
 	unsigned int late;
+	u64 expanded;
 	size_t moved;
 };
 
@@ -223,6 +230,25 @@ static void kbr_produce_correct(struct kbr_request *req, size_t at, int err)
 
 /* ---- one partition ---- */
 
+/* Small requests must not occupy all workers, which also serve the followers. */
+static noinline int kbr_produce_check_expansion(const struct kbr_request *req, const struct kbr_batch *batch,
+						const void *buf, const char **why)
+{
+	struct kbr_produce_state *state = req->priv;
+	s64 epoch;
+
+	if (kbr_request_peer(req, &epoch) >= 0)
+		return 0;
+	*why = "too many batches that expand to more than 1 MiB are waiting; try again";
+	if (kbr_unpack_turn_is_crowded() && kbr_unpacked_size(batch, buf) > KBR_UNPACKED_SMALL)
+		return -ETIMEDOUT;
+	if (kbr_batch_codec(batch) != KBR_CODEC_ZSTD)
+		return 0;
+	*why = "the batches of this request expand too much together; send this one again";
+	state->expanded += kbr_unpacked_size(batch, buf);
+	return state->expanded > KBR_PRODUCE_EXPANDED + KBR_PRODUCE_RATIO * req->frame_len ? -ETIMEDOUT : 0;
+}
+
 /*
  * What Produce asks of a batch beyond what every door does. What the checksum
  * covers is only to blame if that is right; if not, the append says so.
@@ -253,7 +279,7 @@ static int kbr_produce_check(const struct kbr_request *req, const struct kbr_pro
 		*why = "zstd compression needs Produce version 7 or later";
 		return kbr_batch_check_crc(p->buf, batch.size) ? 0 : -EOPNOTSUPP;
 	}
-	return 0;
+	return kbr_batch_codec(&batch) == KBR_CODEC_NONE ? 0 : kbr_produce_check_expansion(req, &batch, buf, why);
 }
 
 /* What is wrong with the records themselves does not get better by sending them again. */
@@ -641,7 +667,7 @@ static bool kbr_produce_append(struct kbr_request *req)
 		}
 		if (!state->again)
 			kbr_produce_next_partition(req);
-		err = kbr_produce_partition(req, kbr_produce_expired(state) && state->again);
+		err = kbr_produce_partition(req, state->again && kbr_produce_expired(state));
 		while (err) {
 			/* What waits for room must not itself be what fills it. */
 			kbr_produce_sync(state);

@@ -272,7 +272,7 @@ static s16 kbr_alter_quotas_begin(struct kbr_request *req, struct kbr_admin *adm
 		kbr_client_refuse(&client, "only the broker's owner may change its quotas", why);
 		code = KBR_KAFKA_CLUSTER_AUTHORIZATION;
 	}
-	code = code ?: other;
+	code = code ?: other ?: kbr_admin_code(kbr_admin_check_room(req, why));
 	if (!code)
 		code = kbr_admin_entry_code(kbr_quota_alter(client.broker, change, admin->validate_only,
 							    op_id, why));

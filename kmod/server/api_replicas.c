@@ -78,7 +78,8 @@ static s16 kbr_elect_begin(struct kbr_request *req, struct kbr_admin *admin, u32
 				 "the partition is offline; see kbroker partition describe");
 		code = kbr_admin_code(err);
 	} else {
-		err = kbr_topic_elect(topic->broker, topic, part->index,
+		err = kbr_admin_check_room(req, why) ?:
+		      kbr_topic_elect(topic->broker, topic, part->index,
 				      admin->type == KBR_ELECT_UNCLEAN, op_id, why);
 		code = kbr_admin_code(err);
 	}
@@ -118,7 +119,7 @@ static s16 kbr_elect_all_begin(struct kbr_request *req, struct kbr_admin *admin,
 		return KBR_KAFKA_INVALID_REQUEST;
 	if (!kbr_cluster_is_member(broker))
 		return KBR_KAFKA_NONE;
-	return kbr_admin_code(kbr_topic_elect(broker, NULL, 0, false, op_id, why));
+	return kbr_admin_code(kbr_admin_check_room(req, why) ?: kbr_topic_elect(broker, NULL, 0, false, op_id, why));
 }
 
 static void kbr_elect_all_answer(struct kbr_request *req, struct kbr_admin *admin, s16 code,
@@ -241,7 +242,8 @@ static s16 kbr_reassign_begin(struct kbr_request *req, struct kbr_admin *admin, 
 		return code;
 	code = kbr_reassign_check(part, admin, count, first, why);
 	if (!code && kbr_cluster_is_member(topic->broker))
-		code = kbr_admin_code(kbr_topic_reassign(topic, part->index, words,
+		code = kbr_admin_code(kbr_admin_check_room(req, why) ?:
+				      kbr_topic_reassign(topic, part->index, words,
 							 (1 + max(count, 0)) * sizeof(words[0]),
 							 op_id, why));
 	kbr_topic_put(topic);

@@ -241,7 +241,7 @@ static s16 kbr_create_topics_begin(struct kbr_request *req, struct kbr_admin *ad
 	admin->replication_factor = params.replication_factor > 0 ? params.replication_factor :
 				    READ_ONCE(broker->config.default_replication_factor);
 	if (!code && !admin->validate_only)
-		code = kbr_request_check_mutation(req, why);
+		code = kbr_admin_check_mutation(req, why);
 	if (!code) {
 		err = admin->validate_only ? kbr_topic_check_create(broker, &params, why) :
 					     kbr_topic_create(broker, &params, op_id, why);
@@ -429,7 +429,7 @@ static s16 kbr_delete_topics_begin(struct kbr_request *req, struct kbr_admin *ad
 	memcpy(admin->topic_id, topic->id, sizeof(admin->topic_id));
 	partitions = kbr_topic_partitions(topic);
 	kbr_topic_put(topic);
-	code = kbr_request_check_mutation(req, why) ?:
+	code = kbr_admin_check_mutation(req, why) ?:
 	       kbr_admin_code(kbr_topic_delete(kbr_request_broker(req), admin->topic, NULL, op_id, why));
 	if (!code)
 		kbr_request_charge_mutation(req, partitions);
@@ -529,7 +529,7 @@ static s16 kbr_create_partitions_begin(struct kbr_request *req, struct kbr_admin
 	before = kbr_topic_partitions(topic);
 	code = kbr_create_partitions_check(topic, change.partitions, to.bad ? -1 : assigned, why);
 	if (!code && !admin->validate_only)
-		code = kbr_request_check_mutation(req, why);
+		code = kbr_admin_check_mutation(req, why);
 	if (!code) {
 		err = admin->validate_only ?
 			kbr_topic_check_alter(broker, topic->name, &change, why) :
@@ -590,7 +590,8 @@ static s16 kbr_delete_records_begin(struct kbr_request *req, struct kbr_admin *a
 	else if (offset < -1 || offset > kbr_partition_hw(part))
 		err = -ERANGE;
 	else
-		err = kbr_topic_delete_records(kbr_request_broker(req), topic->name,
+		err = kbr_admin_check_room(req, why) ?:
+		      kbr_topic_delete_records(kbr_request_broker(req), topic->name,
 					       admin->partition, offset, op_id, why);
 	kbr_topic_put(topic);
 	return kbr_admin_code(err);

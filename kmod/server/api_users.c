@@ -288,7 +288,7 @@ static s16 kbr_alter_users_begin(struct kbr_request *req, struct kbr_admin *admi
 	change = kzalloc(sizeof(*change), GFP_KERNEL);
 	if (!change)
 		return KBR_KAFKA_UNKNOWN;
-	err = kbr_alter_users_change(&item, change, why) ?:
+	err = kbr_alter_users_change(&item, change, why) ?: kbr_admin_check_room(req, why) ?:
 	      kbr_user_alter(kbr_request_broker(req), change, op_id, why);
 	kfree_sensitive(change);
 	return kbr_alter_users_code(err);

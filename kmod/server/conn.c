@@ -41,6 +41,8 @@
 /* Turns of receiving and sending in one run of the work, and bytes received in one turn */
 #define KBR_CONN_TURNS		32
 #define KBR_CONN_TURN_BYTES	(1u << 20)
+/* No further turn begins after so many ms */
+#define KBR_CONN_RUN_MS		20
 /* First allocation for a frame, and by how much it grows once that is full */
 #define KBR_FRAME_FIRST		4096
 #define KBR_FRAME_GROWTH	16
@@ -212,6 +214,9 @@ static bool kbr_conn_lacks_room(const struct kbr_conn *conn)
 {
 	u64 max = kbr_server_bytes_max(conn->server);
 
+	/* The other brokers are few, and replication must go on. */
+	if (conn->peer_id >= 0)
+		return false;
 	if (conn->frame_len <= KBR_FRAME_SMALL)
 		max *= KBR_FRAME_SMALL_SHARE;
 	return atomic64_read(&conn->server->bytes) >= max;
@@ -583,7 +588,7 @@ static int kbr_conn_grow_frame(struct kbr_conn *conn)
 	/* Counted before it is there: many may want to grow at once. */
 	kbr_conn_charge(conn, room);
 	/* What has begun may go on, up to as much again; then a large one has to give way. */
-	if (conn->frame_room && conn->frame_len > KBR_FRAME_SMALL &&
+	if (conn->frame_room && conn->frame_len > KBR_FRAME_SMALL && conn->peer_id < 0 &&
 	    atomic64_read(&conn->server->bytes) - room >= 2 * kbr_server_bytes_max(conn->server))
 		err = -ENOBUFS;
 	else
@@ -940,6 +945,7 @@ static bool kbr_conn_has_left(struct kbr_conn *conn)
 /* Receive, go on, and send until nothing moves. 0, or -errno: close it. */
 static int kbr_conn_run(struct kbr_conn *conn)
 {
+	unsigned long until = jiffies + msecs_to_jiffies(KBR_CONN_RUN_MS);
 	unsigned int turns = KBR_CONN_TURNS;
 	int got, sent;
 	bool moved;
@@ -957,6 +963,8 @@ static int kbr_conn_run(struct kbr_conn *conn)
 		/* What was sent makes room to receive what has been waiting in the socket. */
 		if (!moved && !got && sent <= 0)
 			return 0;
+		if (time_after(jiffies, until))
+			break;
 		cond_resched();
 	}
 	kbr_conn_kick(conn);

@@ -13,9 +13,12 @@
 #include <net/tcp_states.h>
 
 #include "auth/mapping.h"
+#include "broker/cluster.h"
 #include "kbr_socket.h"
 #include "server/server.h"
 
+/* Connections beyond max.connections for each broker of the cluster */
+#define KBR_PEER_CONNECTIONS	16
 /* Connections that wait to be accepted; the kernel's own limit applies too */
 #define KBR_LISTENER_BACKLOG	1024
 /* Connections accepted before others have their turn */
@@ -111,13 +114,30 @@ static unsigned int kbr_listener_count_host(struct kbr_server *server, struct so
 	return count;
 }
 
+/* Beyond max.connections: the other brokers must be able to connect, whatever the clients do. */
+static bool kbr_listener_has_reserve(struct kbr_listener *listener, struct socket *sock, u32 beyond)
+{
+	struct kbr_broker *broker = listener->server->broker;
+	struct sockaddr_storage from;
+	struct kbr_peer peer = { .id = -1 };
+
+	if (beyond >= KBR_PEER_CONNECTIONS * kbr_cluster_peers(broker) ||
+	    kernel_getpeername(sock, (struct sockaddr *)&from) < 0)
+		return false;
+	while (!kbr_cluster_next_peer(broker, peer.id, &peer))
+		if (peer.id != READ_ONCE(broker->id) && kbr_listener_same_host(&from, &peer.address))
+			return true;
+	return false;
+}
+
 bool kbr_listener_is_full(struct kbr_listener *listener, struct socket *sock)
 {
 	struct kbr_server *server = listener->server;
 	const struct kbr_broker_config *config = &server->broker->config;
 	u32 per_host = READ_ONCE(config->connections_per_ip_max);
+	u32 count = atomic_read(&server->conns_count), max = READ_ONCE(config->connections_max);
 
-	if (atomic_read(&server->conns_count) >= READ_ONCE(config->connections_max))
+	if (count >= max && !kbr_listener_has_reserve(listener, sock, count - max))
 		return true;
 	/* Counting costs a walk: only for those who asked for it. */
 	return per_host < INT_MAX && kbr_listener_count_host(server, sock) >= per_host;

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # long
+# timeout: 900
 """Clients that bring a listener to its limits with well-formed requests: pipelines whose responses
 are not read for a while, small requests that need much work, waiting requests that hold memory
 which others need, and connections that end in the middle. Each request is answered or ended, and
@@ -16,7 +17,8 @@ from device_lib import batch, batch_records, equal, gzip_, kbroker, run, say, to
 from group_client import Groups
 from listener_client import ADDRESS, FETCH, LIST_OFFSETS, PRODUCE, Connection, array, blob, listen, string
 
-METADATA, DESCRIBE_GROUPS, DESCRIBE_CONFIGS = 3, 15, 32
+METADATA, DESCRIBE_GROUPS, CREATE_TOPICS, DESCRIBE_CONFIGS = 3, 15, 19, 32
+TIMED_OUT = 7
 PATIENCE = 60
 
 
@@ -99,6 +101,58 @@ def heavy():
     c = impatient()
     c.send(METADATA, 1, bytes(4) + bytes(9 << 20))
     say(c.closed(), "only a Produce may weigh more than 8 MiB")
+
+
+def zeros(size):
+    """A batch of one record with so many zeros, which zstd holds in four bytes for each 128 KiB"""
+    records = batch_records((bytes(size),))
+    head = records.rstrip(b"\0")
+    frame = b"\x28\xb5\x2f\xfd\xa0" + struct.pack("<I", len(records)) + struct.pack("<I", len(head) << 3)[:3] + head
+    for left in range(len(records) - len(head), 0, -(128 << 10)):
+        frame += struct.pack("<I", min(left, 128 << 10) << 3 | 2 | (left <= 128 << 10))[:3] + b"\0"
+    return batch((), records=frame, count=1, attributes=4)
+
+
+def expansion():
+    """Small requests that expand to much: one of them, and many at once."""
+    topic("z", 8)
+    c = impatient()
+    large = zeros(16 << 20)
+    c.send_produce({"z": dict.fromkeys(range(8), large)})
+    equal("a request expands to only so much", [error for error, _, _ in c.receive_produce().values()], [0] * 4 + [TIMED_OUT] * 4)
+    equal("the rest can be sent again", c.produce("z", 7, large)[:2], (0, 0))
+    large = zeros(4 << 20)
+    crowd = [impatient() for _ in range(300)]
+    for one in crowd:
+        one.send_produce({"z": {6: large}}, acks=1)
+    equal("beside a crowd of such clients, a small batch is taken", c.produce("z", 5, zeros(1000))[:2], (0, 0))
+    errors = [one.receive_produce()["z", 6][0] for one in crowd]
+    equal(f"each of theirs is appended, or told to try again: {errors.count(TIMED_OUT)}",
+          (set(errors) - {TIMED_OUT}, c.offset("z", 6, -1)[2]), ({0}, errors.count(0)))
+    for one in crowd + [c]:
+        one.close()
+
+
+def create_many(prefix, count, timeout_ms):
+    """How many of so many new topics are refused, and how many come to exist"""
+    c = impatient()
+    wishes = [string(f"{prefix}{number}") + struct.pack(">ihii", 1, 1, 0, 0) for number in range(count)]
+    c.send(CREATE_TOPICS, 2, array(wishes) + struct.pack(">ib", timeout_ms, 0))
+    reader = c.receive()
+    reader.take("i")
+    answers = reader.array(lambda: (reader.string(), reader.take("h"), reader.string()))
+    c.close()
+    topic(f"after-{prefix}")
+    return (sum(error == TIMED_OUT and "not started" in text for _, error, text in answers),
+            sum(name.startswith(prefix) for name in os.listdir("/dev/kbroker")))
+
+
+def operations():
+    """Requests that do not wait for the changes that they start."""
+    equal("a client that does not wait gets all of its topics", create_many("eager", 300, 0), (0, 300))
+    refused, made = create_many("late", 1000, 1)
+    say(refused > 500 and made >= 256 and refused + made == 1000,
+        f"once its time is over, a request starts only so many changes: {made}, and refuses {refused}")
 
 
 def hoard():
@@ -225,10 +279,12 @@ def main():
     listen()
     pipeline()
     heavy()
+    expansion()
     hoard()
     answers()
     raised()
     farewell()
+    operations()
     orphans()
 
 
