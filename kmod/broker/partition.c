@@ -345,7 +345,7 @@ static int kbr_partition_append(struct kbr_partition *part, struct kbr_produce *
 	p->failures = smp_load_acquire(&part->sync_failures);
 	err = kbr_log_append(&part->log, append, !p->final);
 	p->txn_guard = append->txn_guard;
-	if (unlikely(err == -ENOSPC) && part->replicas)
+	if (unlikely(err == -ENOSPC || err == -EIO) && part->replicas)
 		WRITE_ONCE(part->replicas->no_room_for, p->len);
 	if (err)
 		goto out;

@@ -125,7 +125,7 @@ struct kbr_replica_progress {
  * @cleaned: follower: up to where all replicas are compacted, as its leader said; 0 not known
  * @inherited: follower: its log below this offset is not from the present leadership; S64_MAX
  *	until the first append (the fetcher's, while it follows)
- * @no_room_for: size of the last append that failed because the disk was full; 0: none (READ_ONCE)
+ * @no_room_for: size of the last append that failed because the disk was full, or had an error; 0: none (READ_ONCE)
  * @unsynced_end: leader: its end at @unsynced_ms, which its disk is to have by now
  * @unsynced_ms: monotonic
  * @forward: device writes for another leader; NULL: there were none (forward/forward.c)

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* A leader steps down: its disk hangs or is full, it may lack records, or it is cut off. */
+/* A leader steps down: its disk hangs, fails or is full, it may lack records, or it is cut off. */
 #define pr_fmt(fmt) "kbroker: " fmt
 
 #include <linux/mm.h>
@@ -134,19 +134,25 @@ void kbr_replica_check_room(struct kbr_partition *part)
 		return;
 	err = kbr_log_check_room(&part->log, buf, len);
 	kvfree(buf);
-	if (err != -ENOSPC) {
+	if (err != -ENOSPC && err != -EIO) {
 		WRITE_ONCE(reps->no_room_for, 0);
 		return;
 	}
-	broker->found_full = true;
-	WRITE_ONCE(broker->disk_full, true);
+	if (err == -ENOSPC) {
+		broker->found_full = true;
+		WRITE_ONCE(broker->disk_full, true);
+	}
 	spin_lock(&reps->lock);
 	len = reps->state.isr.count;
 	spin_unlock(&reps->lock);
 	if (!leads || len < 2)
 		return;
-	pr_warn_ratelimited("%s: %s-%u: stepping down as leader: the disk is full\n", broker->name,
-			    part->topic->name, part->index);
+	if (err == -ENOSPC)
+		pr_warn_ratelimited("%s: %s-%u: stepping down as leader: the disk is full\n", broker->name,
+				    part->topic->name, part->index);
+	else
+		pr_warn_ratelimited("%s: %s-%u: stepping down as leader: cannot write to the disk\n", broker->name,
+				    part->topic->name, part->index);
 	kbr_replica_resign(part);
 	kbr_partition_wake(part);
 }

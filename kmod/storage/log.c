@@ -732,6 +732,7 @@ static int kbr_append_make_room(struct kbr_log *log, struct kbr_log_appending *a
 	     (a->markers && kbr_aborts_full_locked(log, seg, a->markers)) ||
 	     a->end - 1 - seg->base > S32_MAX)) {
 		err = kbr_log_roll_locked(log);
+		log->roll_failed = err;
 		if (err)
 			return err;
 		seg = kbr_log_active_locked(log);
@@ -951,6 +952,10 @@ static int kbr_log_try_room(struct kbr_log *log, const void *buf, size_t len)
 
 	mutex_lock(&log->lock);
 	err = READ_ONCE(log->stopped);
+	if (!err && log->roll_failed) {
+		err = kbr_log_roll_locked(log);
+		log->roll_failed = err;
+	}
 	if (err)
 		goto out;
 	seg = kbr_log_active_locked(log);

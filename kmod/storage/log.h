@@ -200,6 +200,7 @@ struct kbr_log_border {
  *	damage: the log was found compacted on a standalone broker. Kafka's compaction leaves such
  *	gaps, that of this module does not (constant)
  * @cuts: counts truncations (READ_ONCE; written under @lock)
+ * @roll_failed: the last append that needed a new segment could not make one (@lock)
  * @half_made: base of a segment that could not be made and whose file did not
  *	go either, -1 none (@lock)
  * @cleaner: what compaction keeps of the log, NULL it was never looked at for that (written
@@ -251,6 +252,7 @@ struct kbr_log {
 	bool snapshots_stale;
 	bool aborted;
 	bool may_gap;
+	bool roll_failed;
 	u16 cuts;
 	s64 snapshot;
 	s64 snapshot_wanted;
@@ -559,6 +561,8 @@ int kbr_log_list_aborted(struct kbr_log *log, s64 from, const struct kbr_log_sli
 /**
  * kbr_log_check_room() - would the file system take @len bytes more?
  * @buf: any bytes; they are written behind the log's end and cut off again
+ *
+ * If an append has failed to begin a new segment, this tries that first.
  *
  * Context: as kbr_log_append(). Return: 0; -ENOSPC; -EIO; -ENOMEM.
  */

@@ -1224,6 +1224,33 @@ static void kbr_replica_test_full_disk(struct kunit *test)
 	kbr_rep_end(&rt);
 }
 
+/* Likewise one that cannot make a segment, though the last one could grow, or cannot open that any more. */
+static void kbr_replica_test_no_files(struct kunit *test)
+{
+	static const int errors[] = { -ENOSPC, -EIO, -EIO };
+	struct kbr_rep_test rt;
+	unsigned int i;
+
+	for (i = 0; i < ARRAY_SIZE(errors); i++) {
+		kbr_rep_begin_with(test, &rt, 1);
+		if (i < 2) {
+			WRITE_ONCE(rt.topic->config.log.segment_bytes, kbr_log_size(&rt.part->log) + 1);
+		} else {
+			msleep(20);
+			kbr_log_env_trim(&rt.topic->broker->env, 1);
+		}
+		KUNIT_ASSERT_TRUE(test, kbr_ram_fail(rt.tb->dir, KBR_RAM_OPEN, 0, 0, errors[i], "t-0/"));
+		KUNIT_EXPECT_EQ(test, kbr_rep_produce(&rt, KBR_ACKS_LEADER, NULL), errors[i]);
+		kbr_replica_check_room(rt.part);
+		KUNIT_EXPECT_FALSE_MSG(test, kbr_replica_leads(rt.part), "case %u", i);
+		KUNIT_EXPECT_EQ(test, rt.topic->broker->disk_full, errors[i] == -ENOSPC);
+		kbr_ram_heal(rt.tb->dir);
+		kbr_rep_upkeep(&rt);
+		KUNIT_EXPECT_EQ(test, rt.part->replicas->no_room_for, 0);
+		kbr_rep_end(&rt);
+	}
+}
+
 static struct kunit_case kbr_replica_cases[] = {
 	KUNIT_CASE(kbr_replica_test_watermark),
 	KUNIT_CASE(kbr_replica_test_readers_end),
@@ -1258,6 +1285,7 @@ static struct kunit_case kbr_replica_cases[] = {
 	KUNIT_CASE(kbr_replica_test_lost_late),
 	KUNIT_CASE(kbr_replica_test_lost_leader),
 	KUNIT_CASE(kbr_replica_test_full_disk),
+	KUNIT_CASE(kbr_replica_test_no_files),
 	{}
 };
 
