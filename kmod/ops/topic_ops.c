@@ -705,7 +705,7 @@ static int kbr_topic_delete_run(struct kbr_task *task)
 	struct kbr_topic_task *todo = kbr_topic_task_of(task);
 	struct kbr_broker *broker = task->broker;
 	struct kbr_topic *topic;
-	struct kbr_kept *kept;
+	struct kbr_kept *kept, *moved;
 	bool keeps;
 	int err;
 
@@ -744,6 +744,9 @@ static int kbr_topic_delete_run(struct kbr_task *task)
 	if (kept && kbr_cluster_is_member(broker))
 		kbr_kept_write(kept, topic, true);
 	kbr_topic_remove_logs(topic, kbr_topic_array(topic), 0, kept);
+	/* Replicas that have moved away have its records, too. */
+	while (todo->now && (moved = kbr_trash_pull(broker, NULL, topic->id, true)))
+		kbr_trash_remove(broker, moved);
 	kbr_broker_room_made(broker);
 	/* Only then is their space free on every file system; the next start would see to the rest. */
 	kbr_dir_sync(broker->dir, "");

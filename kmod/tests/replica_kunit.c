@@ -544,6 +544,28 @@ static void kbr_replica_test_moved(struct kunit *test)
 	kbr_rep_end(&rt);
 }
 
+/* A topic that is deleted at once takes that log with it. */
+static void kbr_replica_test_moved_deleted(struct kunit *test)
+{
+	struct kbr_kept kept = {};
+	struct kbr_rep_test rt;
+	u32 id = 0;
+	int err;
+
+	kbr_rep_begin(test, &rt, NULL, NULL);
+	KUNIT_ASSERT_EQ(test, kbr_rep_elect(&rt, 1), 0);
+	KUNIT_EXPECT_EQ(test, kbr_rep_produce(&rt, KBR_ACKS_LEADER, NULL), 0);
+	rt.state.replicas = (struct kbr_id_set) { 2, { 2, 3 } };
+	rt.state.isr = rt.state.replicas;
+	KUNIT_ASSERT_EQ(test, kbr_rep_elect(&rt, 2), 0);
+	KUNIT_EXPECT_TRUE(test, kbr_trash_next(rt.topic->broker, &kept));
+	err = kbr_topic_delete_now(rt.topic->broker, "t", NULL, &id, &rt.why);
+	KUNIT_EXPECT_EQ(test, kbr_test_wait_op(rt.tb, err, id), 0);
+	kept.key = 0;
+	KUNIT_EXPECT_FALSE(test, kbr_trash_next(rt.topic->broker, &kept));
+	kbr_rep_end(&rt);
+}
+
 /* A replica comes back before the files of the earlier one could be moved away. */
 static void kbr_replica_test_in_the_way(struct kunit *test)
 {
@@ -1266,6 +1288,7 @@ static struct kunit_case kbr_replica_cases[] = {
 	KUNIT_CASE(kbr_replica_test_two_leaders_overlap),
 	KUNIT_CASE(kbr_replica_test_refused),
 	KUNIT_CASE(kbr_replica_test_moved),
+	KUNIT_CASE(kbr_replica_test_moved_deleted),
 	KUNIT_CASE(kbr_replica_test_in_the_way),
 	KUNIT_CASE(kbr_replica_test_told_again),
 	KUNIT_CASE(kbr_replica_test_cut),
