@@ -134,6 +134,7 @@ out_put:
 static int kbr_chardev_flush(struct file *file, fl_owner_t id)
 {
 	struct kbr_open *open = file->private_data;
+	int err;
 
 	if ((current->flags & PF_EXITING) && (current->exit_code & 0x7f)) {
 		WRITE_ONCE(open->writer.killed_tgid, task_tgid_nr(current));
@@ -142,11 +143,14 @@ static int kbr_chardev_flush(struct file *file, fl_owner_t id)
 	}
 	if (!(file->f_mode & FMODE_WRITE) || file_count(file) > 1 || !READ_ONCE(open->writer.pending))
 		return 0;
-	if (kbr_topic_gone(kbr_open_topic(open))) {
-		kbr_open_reopen(kbr_chardev_slot(file), true);
-		open = file->private_data;
+	if (!kbr_topic_gone(kbr_open_topic(open))) {
+		err = kbr_writer_close(open);
+		/* It is still there if the broker has begun to stop. */
+		if (!READ_ONCE(open->writer.pending))
+			return err;
 	}
-	return kbr_writer_close(open);
+	kbr_open_reopen(kbr_chardev_slot(file), true);
+	return kbr_writer_close(file->private_data);
 }
 
 static int kbr_chardev_release(struct inode *inode, struct file *file)
@@ -434,6 +438,7 @@ static int kbr_chardev_fsync(struct file *file, loff_t start, loff_t end, int da
 	if (!(file->f_mode & FMODE_WRITE))
 		return 0;
 	if (kbr_topic_gone(kbr_open_topic(open))) {
+reopen:
 		err = kbr_open_reopen(kbr_chardev_slot(file), kbr_file_is_patient(file));
 		if (err)
 			return err;
@@ -445,6 +450,8 @@ static int kbr_chardev_fsync(struct file *file, loff_t start, loff_t end, int da
 	lost = kbr_writer_check(open);
 	err = kbr_lines_finish(open, &write);	/* L4 */
 	mutex_unlock(&writer->lock);
+	if (unlikely(err == -ENODEV) && !lost && kbr_open_is_left(open))
+		goto reopen;	/* It stopped before the append. */
 	kbr_write_end(&write);
 	if (!err)
 		err = kbr_writer_sync(open);

@@ -557,7 +557,8 @@ KBR_EXPORT_IF_KUNIT(kbr_writer_sync);
  * kbr_writer_close() - make the unfinished line a record, and wait for it as a write does
  * @open: the open; the caller is the last to use it
  *
- * If that fails the line is dropped: the caller knows that it is not stored.
+ * If that fails the line is dropped: the caller knows that it is not stored. Only if the broker stops,
+ * it stays for kbr_open_reopen().
  *
  * Context: no lock held; only a fatal signal ends the wait.
  * Return: 0; kbr_writer_append()'s and kbr_writer_settle()'s errors.
@@ -572,7 +573,7 @@ int kbr_writer_close(struct kbr_open *open)
 		return 0;
 	mutex_lock(&writer->lock);
 	err = kbr_lines_finish(open, &write);
-	if (err)
+	if (err && !(err == -ENODEV && kbr_open_is_left(open)))
 		writer->pending = 0;
 	mutex_unlock(&writer->lock);
 	if (!err)

@@ -510,6 +510,8 @@ static void kbr_chardev_test_restart(struct kunit *test)
 	KUNIT_EXPECT_PTR_EQ(test, slot, first);
 	kbr_test_stop(ct->tb);
 	KUNIT_EXPECT_EQ(test, kbr_open_reopen(&slot, false), -ENODEV);
+	/* as a close() that meets the stop */
+	KUNIT_EXPECT_EQ(test, kbr_writer_close(first), -ENODEV);
 	KUNIT_ASSERT_EQ(test, kbr_test_start(ct->tb), 0);
 	KUNIT_ASSERT_EQ(test, kbr_open_reopen(&slot, true), 0);
 	second = slot;
