@@ -271,6 +271,11 @@ static int kbr_group_end_one(struct kbr_group_ending *ending, const struct kbr_g
 	return 0;
 }
 
+static int kbr_group_end_entry(struct kbr_group_ending *ending, const struct kbr_group_entry *entry)
+{
+	return kbr_group_entry_is_kept(entry) ? kbr_group_end_kept(ending, entry) : kbr_group_end_one(ending, entry);
+}
+
 /* Look at all offsets. What there is no memory for is found again later. */
 static void kbr_group_end_offsets(struct kbr_group_ending *ending)
 {
@@ -279,8 +284,7 @@ static void kbr_group_end_offsets(struct kbr_group_ending *ending)
 
 	INIT_LIST_HEAD(&ending->entries);
 	while (!err && (entry = kbr_group_entry_walk(ending->group, entry)))
-		err = kbr_group_entry_is_kept(entry) ? kbr_group_end_kept(ending, entry) :
-						       kbr_group_end_one(ending, entry);
+		err = kbr_group_end_entry(ending, entry);
 }
 
 bool kbr_group_expire_locked(struct kbr_group *group, s64 now_ms)
@@ -315,20 +319,37 @@ KBR_EXPORT_IF_KUNIT(kbr_group_expire_locked);
 
 /* ---- topics that come and go ---- */
 
-static void kbr_group_topics_changed(struct kbr_group *group, const struct kbr_topic *deleted,
-				     bool keep)
+/* Look at the offsets that are stored under @name. */
+static void kbr_group_end_named(struct kbr_group_ending *ending, struct kbr_str name)
+{
+	struct kbr_group_entry *entry = kbr_group_entry_after(ending->group, &name, -1);
+	struct kbr_str other;
+
+	for (; entry; entry = kbr_group_entry_walk(ending->group, entry)) {
+		other = kbr_group_entry_topic(entry);
+		if (!kbr_group_str_same(&other, &name) || kbr_group_end_entry(ending, entry))
+			break;
+	}
+}
+
+static void kbr_group_topics_changed(struct kbr_group *group, const struct kbr_topic *topic,
+				     bool deleted, bool keep)
 {
 	struct kbr_group_ending ending = {
 		.group = group,
 		.now_ms = kbr_clock_now_ms(),
 		.keep = keep,
-		.deleted = deleted,
+		.deleted = deleted ? topic : NULL,
+		.entries = LIST_HEAD_INIT(ending.entries),
 	};
+	char kept[KBR_GROUP_KEPT_LEN + 1];
 
 	mutex_lock(&group->lock);
 	kbr_group_settle_locked(group);
 	/* What fails, or is being committed, expiry finds later. */
-	kbr_group_end_offsets(&ending);
+	kbr_group_end_named(&ending, (struct kbr_str) { .at = topic->name, .len = strlen(topic->name) });
+	if (!deleted)
+		kbr_group_end_named(&ending, kbr_group_kept_name(topic->id, kept));
 	if (!list_empty(&ending.entries))
 		kbr_group_append_locked(group, &ending.entries, KBR_GROUP_PUT_NONE, NULL);
 	kbr_group_free_entries_locked(group, &ending.entries);
@@ -337,8 +358,8 @@ static void kbr_group_topics_changed(struct kbr_group *group, const struct kbr_t
 	mutex_unlock(&group->lock);
 }
 
-static void kbr_groups_topics_changed(struct kbr_groups *groups, const struct kbr_topic *deleted,
-				      bool keep)
+static void kbr_groups_topics_changed(struct kbr_groups *groups, const struct kbr_topic *topic,
+				      bool deleted, bool keep)
 {
 	struct kbr_str none = { .len = -1 };
 	struct kbr_group *group, *next;
@@ -346,7 +367,7 @@ static void kbr_groups_topics_changed(struct kbr_groups *groups, const struct kb
 	for (group = kbr_group_next_any(groups, &none); group; group = next) {
 		/* Of one that is being loaded a newer commit may come. */
 		if (kbr_coord_is_here(&groups->coord, group->partition))
-			kbr_group_topics_changed(group, deleted, keep);
+			kbr_group_topics_changed(group, topic, deleted, keep);
 		next = kbr_group_next_any(groups, &group->name);
 		kbr_group_put(group);
 		cond_resched();
@@ -357,7 +378,7 @@ void kbr_groups_topic_deleted(struct kbr_broker *broker, const struct kbr_topic 
 {
 	kbr_groups_topic_changed(broker);
 	if (broker->groups)
-		kbr_groups_topics_changed(broker->groups, topic, keep);
+		kbr_groups_topics_changed(broker->groups, topic, true, keep);
 }
 
 void kbr_groups_topic_changed(struct kbr_broker *broker)
@@ -367,9 +388,9 @@ void kbr_groups_topic_changed(struct kbr_broker *broker)
 		atomic_inc(&broker->groups->topics);
 }
 
-void kbr_groups_topic_added(struct kbr_broker *broker)
+void kbr_groups_topic_added(struct kbr_broker *broker, const struct kbr_topic *topic)
 {
 	kbr_groups_topic_changed(broker);
 	if (broker->groups && atomic_read(&broker->groups->kept))
-		kbr_groups_topics_changed(broker->groups, NULL, true);
+		kbr_groups_topics_changed(broker->groups, topic, false, true);
 }

@@ -18,7 +18,7 @@ void kbr_groups_topic_deleted(struct kbr_broker *broker, const struct kbr_topic 
 /** kbr_groups_topic_changed() - a topic has more partitions; also called by the two others */
 void kbr_groups_topic_changed(struct kbr_broker *broker);
 /** kbr_groups_topic_added() - a topic is there: if it was deleted before, its offsets come back */
-void kbr_groups_topic_added(struct kbr_broker *broker);
+void kbr_groups_topic_added(struct kbr_broker *broker, const struct kbr_topic *topic);
 /** kbr_group_expire_locked() - tombstones for offsets that are over at @now_ms; did it append any? */
 bool kbr_group_expire_locked(struct kbr_group *group, s64 now_ms);
 /** kbr_group_any_back_locked() - is there a topic again of which offsets were kept? */

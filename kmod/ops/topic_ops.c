@@ -508,7 +508,7 @@ int kbr_topic_add(struct kbr_broker *broker, struct kbr_topic_record *found,
 		kbr_groups_topic_told(broker, topic->name, 0);
 		kbr_txns_topic_told(broker, topic->name, 0);
 	}
-	kbr_groups_topic_added(broker);
+	kbr_groups_topic_added(broker, topic);
 	kbr_metadata_compact(broker);
 	return 0;
 

@@ -111,7 +111,7 @@ void kbr_undelete_condemned(struct kbr_topic *topic)
 		if (READ_ONCE(part->opened))
 			WRITE_ONCE(part->returned, kbr_log_end(&part->log));
 	WRITE_ONCE(topic->condemned, false);
-	kbr_groups_topic_added(topic->broker);
+	kbr_groups_topic_added(topic->broker, topic);
 }
 
 static int kbr_undelete_run(struct kbr_task *task)
