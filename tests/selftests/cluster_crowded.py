@@ -9,12 +9,12 @@ import socket
 import struct
 import subprocess
 
-from cluster_nodes import leader_of, run, whole
+from cluster_nodes import PORT, leader_of, run, whole
 from device_lib import equal, say, wait_for
 
 
 def connect(node):
-    return socket.create_connection(node.address, 60)
+    return socket.create_connection((node.address, PORT), 60)
 
 
 def is_refused(node):
