@@ -150,7 +150,11 @@ static int kbr_chardev_flush(struct file *file, fl_owner_t id)
 			return err;
 	}
 	kbr_open_reopen(kbr_chardev_slot(file), true);
-	return kbr_writer_close(file->private_data);
+	open = file->private_data;
+	err = kbr_writer_close(open);
+	/* After a failure, release() must not store it. */
+	WRITE_ONCE(open->writer.pending, 0);
+	return err;
 }
 
 static int kbr_chardev_release(struct inode *inode, struct file *file)
