@@ -26,6 +26,7 @@
 #include "broker/partition.h"
 #include "codec/compress.h"
 #include "codec/kafka_error.h"
+#include "server/server.h"
 #include "server/txn_ask.h"
 #include "txn/txn_own.h"
 
@@ -253,7 +254,7 @@ static noinline int kbr_produce_check_expansion(const struct kbr_request *req, c
  * What Produce asks of a batch beyond what every door does. What the checksum
  * covers is only to blame if that is right; if not, the append says so.
  */
-static int kbr_produce_check(const struct kbr_request *req, const struct kbr_produce *p,
+static int kbr_produce_check(const struct kbr_request *req, struct kbr_produce *p, s32 index,
 			     const char **why)
 {
 	struct kbr_batch batch;
@@ -279,7 +280,23 @@ static int kbr_produce_check(const struct kbr_request *req, const struct kbr_pro
 		*why = "zstd compression needs Produce version 7 or later";
 		return kbr_batch_check_crc(p->buf, batch.size) ? 0 : -EOPNOTSUPP;
 	}
+	if (batch.producer_id >= 0)
+		p->from_zero = (batch.attributes & KBR_BATCH_TRANSACTIONAL && req->header.version >= KBR_PRODUCE_ADDS) ||
+			       kbr_first_batch_was_refused(&req->conn->first_batches, &batch, index);
 	return kbr_batch_codec(&batch) == KBR_CODEC_NONE ? 0 : kbr_produce_check_expansion(req, &batch, buf, why);
+}
+
+/* The present partition is answered with an error. */
+static noinline void kbr_produce_note_refusal(struct kbr_request *req)
+{
+	struct kbr_produce_state *state = req->priv;
+	const struct kbr_produce *p = &state->produce;
+	struct kbr_batch batch;
+
+	state->failed = true;
+	/* Records that are wrong do not come again. */
+	if (!p->fault && !kbr_batch_decode(&batch, p->buf, p->len))
+		kbr_first_batch_refuse(&req->conn->first_batches, &batch, state->index);
 }
 
 /* What is wrong with the records themselves does not get better by sending them again. */
@@ -509,7 +526,7 @@ static int kbr_produce_partition(struct kbr_request *req, bool expired)
 		result.err = part ? 0 : -ENOENT;
 	}
 	if (!result.err && !state->again)
-		result.err = kbr_produce_check(req, p, &result.why);
+		result.err = kbr_produce_check(req, p, state->index, &result.why);
 	if (!result.err) {
 		result.why = NULL;
 		result.err = kbr_produce_reserve(req, state);
@@ -537,7 +554,7 @@ static int kbr_produce_partition(struct kbr_request *req, bool expired)
 	}
 	at = kbr_produce_answer(req, state, &result, part);
 	if (result.err) {
-		state->failed = true;
+		kbr_produce_note_refusal(req);
 	} else if (state->acks == KBR_ACKS_ALL) {
 		kbr_topic_get(state->topic);
 		state->pending[state->pending_count++] = (struct kbr_produce_pending) {
@@ -625,7 +642,6 @@ static void kbr_produce_next_partition(struct kbr_request *req)
 		.nowait = true,
 		.defer_sync = state->acks == KBR_ACKS_ALL,
 		.transactional = state->transactional_id.len >= 0,
-		.from_zero = req->header.version >= KBR_PRODUCE_ADDS,
 	};
 }
 

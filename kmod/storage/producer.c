@@ -159,7 +159,7 @@ static bool kbr_producer_is_full(const struct kbr_producer_table *table, unsigne
 	       atomic_long_read(&kbr_producers) >= kbr_producers_limit() + spare;
 }
 
-/* The largest tables leave an eighth of the memory for others to grow in. */
+/* Large tables leave an eighth of the memory for others to grow in. */
 static bool kbr_producer_must_give_way(const struct kbr_producer_table *table)
 {
 	return table->count > KBR_PRODUCERS_MANY &&

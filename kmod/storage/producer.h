@@ -75,7 +75,7 @@ int kbr_producer_check(struct kbr_producer_table *table, const struct kbr_batch 
 int kbr_producer_check_txn(struct kbr_producer_table *table, const struct kbr_batch *batch,
 			   u64 *guard);
 /**
- * kbr_producer_check_first() - in transaction.version 2 the first batch of each epoch has sequence 0
+ * kbr_producer_check_first() - the first batch of an epoch must have sequence 0
  * @batch: kbr_producer_check() let it through, which accepts any if it knows none of the epoch
  *
  * Return: 0; -EILSEQ it has overtaken the first one.
