@@ -115,7 +115,8 @@ struct kbr_produce_txn {
  * @final: the last close() of a device: no signal may end it, nor does it wait
  *	for room
  * @transactional: batches may be parts of transactions
- * @from_zero: see kbr_producer_check_first()
+ * @from_zero: the first batch of such a transaction has sequence 0 (transaction.version 2)
+ * @known_only: a producer that the partition does not know must begin with sequence 0; else -ESRCH
  * @txn: of a device, for batches that go to another broker; else NULL
  * @txn_guard: in/out: 0 at first; see kbr_partition_produce()
  * @marker: see kbr_partition_end_txn()
@@ -139,6 +140,7 @@ struct kbr_produce {
 	bool final;
 	bool transactional;
 	bool from_zero;
+	bool known_only;
 	const struct kbr_produce_txn *txn;
 	u64 txn_guard;
 	const struct kbr_txn_marker *marker;

@@ -87,7 +87,8 @@ struct kbr_produce_added {
  * @topics: topics not yet begun
  * @partitions: partitions of the present topic not yet begun
  * @begun: there is a present topic
- * @topic: the present one; a reference, or NULL
+ * @key: the present one, as the request names it
+ * @topic: that topic; a reference, or NULL
  * @topic_err: why it can't be written to
  * @index: partition that is being written
  * @index_err: why it can't be
@@ -118,6 +119,7 @@ struct kbr_produce_state {
 	s32 topics;
 	s32 partitions;
 	bool begun;
+	struct kbr_topic_key key;
 	struct kbr_topic *topic;
 	int topic_err;
 	s32 index;
@@ -254,7 +256,7 @@ static noinline int kbr_produce_check_expansion(const struct kbr_request *req, c
  * What Produce asks of a batch beyond what every door does. What the checksum
  * covers is only to blame if that is right; if not, the append says so.
  */
-static int kbr_produce_check(const struct kbr_request *req, struct kbr_produce *p, s32 index,
+static int kbr_produce_check(const struct kbr_request *req, const struct kbr_produce *p,
 			     const char **why)
 {
 	struct kbr_batch batch;
@@ -280,23 +282,7 @@ static int kbr_produce_check(const struct kbr_request *req, struct kbr_produce *
 		*why = "zstd compression needs Produce version 7 or later";
 		return kbr_batch_check_crc(p->buf, batch.size) ? 0 : -EOPNOTSUPP;
 	}
-	if (batch.producer_id >= 0)
-		p->from_zero = (batch.attributes & KBR_BATCH_TRANSACTIONAL && req->header.version >= KBR_PRODUCE_ADDS) ||
-			       kbr_first_batch_was_refused(&req->conn->first_batches, &batch, index);
 	return kbr_batch_codec(&batch) == KBR_CODEC_NONE ? 0 : kbr_produce_check_expansion(req, &batch, buf, why);
-}
-
-/* The present partition is answered with an error. */
-static noinline void kbr_produce_note_refusal(struct kbr_request *req)
-{
-	struct kbr_produce_state *state = req->priv;
-	const struct kbr_produce *p = &state->produce;
-	struct kbr_batch batch;
-
-	state->failed = true;
-	/* Records that are wrong do not come again. */
-	if (!p->fault && !kbr_batch_decode(&batch, p->buf, p->len))
-		kbr_first_batch_refuse(&req->conn->first_batches, &batch, state->index);
 }
 
 /* What is wrong with the records themselves does not get better by sending them again. */
@@ -526,7 +512,7 @@ static int kbr_produce_partition(struct kbr_request *req, bool expired)
 		result.err = part ? 0 : -ENOENT;
 	}
 	if (!result.err && !state->again)
-		result.err = kbr_produce_check(req, p, state->index, &result.why);
+		result.err = kbr_produce_check(req, p, &result.why);
 	if (!result.err) {
 		result.why = NULL;
 		result.err = kbr_produce_reserve(req, state);
@@ -547,6 +533,11 @@ static int kbr_produce_partition(struct kbr_request *req, bool expired)
 		result.err = state->asking ? -ENOLINK : -ETIMEDOUT;
 		result.why = state->asking ? "the transaction's coordinator does not answer" :
 			     "the disk is too slow: too many records are waiting to be written";
+	} else if (unlikely(result.err == -ESRCH)) {
+		/* It may be overtaking the one that was refused: refused.h */
+		req->last = true;
+		result.err = -ETIMEDOUT;
+		result.why = "an earlier batch was refused; connect again, and begin with the oldest one";
 	} else if (result.err && p->fault) {
 		result.err = kbr_produce_fault_errno(result.err, p->fault);
 		result.why = kbr_batch_fault_text(p->fault);
@@ -554,7 +545,8 @@ static int kbr_produce_partition(struct kbr_request *req, bool expired)
 	}
 	at = kbr_produce_answer(req, state, &result, part);
 	if (result.err) {
-		kbr_produce_note_refusal(req);
+		state->failed = true;
+		kbr_refused_add(&req->conn->refused, &state->key, state->index);
 	} else if (state->acks == KBR_ACKS_ALL) {
 		kbr_topic_get(state->topic);
 		state->pending[state->pending_count++] = (struct kbr_produce_pending) {
@@ -596,20 +588,19 @@ static void kbr_produce_end_topic(struct kbr_request *req)
 static void kbr_produce_next_topic(struct kbr_request *req)
 {
 	struct kbr_produce_state *state = req->priv;
-	struct kbr_topic_key key;
 
 	kbr_produce_end_topic(req);
 	state->begun = true;
 	kbr_topic_put(state->topic);
 	state->topic = NULL;
 	state->topics--;
-	kbr_get_topic_key(req, &req->body, KBR_PRODUCE_BY_ID, &key);
+	kbr_get_topic_key(req, &req->body, KBR_PRODUCE_BY_ID, &state->key);
 	state->partitions = kbr_get_count(&req->body);
-	kbr_put_topic_key(&req->reply, &key);
+	kbr_put_topic_key(&req->reply, &state->key);
 	kbr_put_count(&req->reply, state->partitions);
 	state->topic_err = state->refusal;
 	if (!state->topic_err)
-		state->topic = kbr_request_topic_by_key(req, &key, KBR_MAY_PRODUCE,
+		state->topic = kbr_request_topic_by_key(req, &state->key, KBR_MAY_PRODUCE,
 							&state->topic_err);
 }
 
@@ -642,6 +633,9 @@ static void kbr_produce_next_partition(struct kbr_request *req)
 		.nowait = true,
 		.defer_sync = state->acks == KBR_ACKS_ALL,
 		.transactional = state->transactional_id.len >= 0,
+		.from_zero = req->header.version >= KBR_PRODUCE_ADDS,
+		/* Another broker sends one batch at a time until its producer is known. */
+		.known_only = req->conn->peer_id < 0 && kbr_refused_has(&req->conn->refused, &state->key, state->index),
 	};
 }
 
@@ -700,6 +694,18 @@ static bool kbr_produce_append(struct kbr_request *req)
 	return true;
 }
 
+/* A batch that was appended is lost. With it the partition may forget its producer. */
+static void kbr_produce_note_lost(struct kbr_request *req, const struct kbr_produce_pending *pending)
+{
+	struct kbr_topic_key key = {
+		.by_id = req->header.version >= KBR_PRODUCE_BY_ID,
+		.name = { .at = pending->topic->name, .len = strlen(pending->topic->name) },
+	};
+
+	memcpy(key.id, pending->topic->id, sizeof(key.id));
+	kbr_refused_add(&req->conn->refused, &key, pending->part->index);
+}
+
 /* Wait for the acks of one after the other. True when through; false: parked. */
 static bool kbr_produce_settle(struct kbr_request *req)
 {
@@ -723,6 +729,8 @@ static bool kbr_produce_settle(struct kbr_request *req)
 				return false;
 			kbr_waiter_drop(&req->waiter);
 		}
+		if (fate < 0)
+			kbr_produce_note_lost(req, pending);
 		if (fate <= 0)
 			kbr_produce_correct(req, pending->at + state->moved, fate ?: -ETIMEDOUT);
 		else

@@ -328,7 +328,7 @@ static void kbr_conn_settle_request(struct kbr_conn *conn, struct kbr_request *r
 	trace_kbroker_request_handle(req, req->reply.len + req->slices_bytes);
 	if (state != KBR_REQUEST_PARKED)
 		kbr_conn_end_request(req);
-	if (state == KBR_REQUEST_CLOSE)
+	if (state == KBR_REQUEST_CLOSE || req->last)
 		kbr_conn_stop_receiving(conn);
 	else if (req->refused)
 		kbr_conn_refuse(conn, "%s (API %d)", req->refused, req->header.key);

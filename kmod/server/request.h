@@ -94,6 +94,7 @@ struct kbr_handler {
  * @began: from when on its time is counted: @received, or when the records came that a Fetch
  *	waited for; 0: it is not counted
  * @worked: for how long its handler has run since that was charged, if there are quotas, ns
+ * @last: nothing more is read from the connection, though the client has done nothing wrong
  * @refused: why the connection ends with this answer, NULL: it does not
  * @quiet: the handler looks what the client may see or do: refusals are not reported
  * @secret: @frame may have a password, and is wiped
@@ -124,6 +125,7 @@ struct kbr_request {
 	ktime_t received;
 	ktime_t began;
 	u64 worked;
+	bool last;
 	const char *refused;
 	bool quiet;
 	bool secret;

@@ -28,7 +28,7 @@
 #include "broker/server_ops.h"
 #include "codec/proof.h"
 #include "server/init.h"
-#include "server/first_batch.h"
+#include "server/refused.h"
 #include "server/request.h"
 
 /*
@@ -245,7 +245,7 @@ struct kbr_permits {
  * @quotas: the quotas of its client
  * @muted_until: the client has used too much: nothing is read before (ktime_get()), 0: it has not
  * @muted_by: kbr_quotas.generation of that time
- * @first_batches: see there
+ * @refused: see there
  * @active: jiffies of the last byte in either direction (READ_ONCE elsewhere)
  * @watched_at: jiffies when kbr_conn_hoards() last noted @watched_bytes
  * @watched_bytes: bytes received and sent by then
@@ -312,7 +312,7 @@ struct kbr_conn {
 	struct kbr_quota_shares quotas;
 	ktime_t muted_until;
 	u32 muted_by;
-	struct kbr_first_batches first_batches;
+	struct kbr_refused refused;
 	unsigned long active;
 	unsigned long watched_at;
 	u64 watched_bytes;

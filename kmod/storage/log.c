@@ -635,10 +635,13 @@ static noinline int kbr_append_check_producers(struct kbr_log *log, struct kbr_l
 			kbr_producer_begin(log->producers);
 		begun = true;
 		err = kbr_producer_check(log->producers, batch, &hit);
-		if (!err && append->from_zero)
-			err = kbr_producer_check_first(log->producers, batch);
-		if (!err && batch->attributes & KBR_BATCH_TRANSACTIONAL)
-			err = kbr_producer_check_txn(log->producers, batch, &append->txn_guard);
+		if (!err && batch->attributes & KBR_BATCH_TRANSACTIONAL) {
+			if (append->from_zero)
+				err = kbr_producer_check_first(log->producers, batch);
+			err = err ?: kbr_producer_check_txn(log->producers, batch, &append->txn_guard);
+		}
+		if (!err && unlikely(append->known_only) && kbr_producer_check_first(log->producers, batch))
+			err = -ESRCH;
 		if (err == 1 && i == a->first) {
 			if (!i) {
 				append->base_offset = hit.base_offset;

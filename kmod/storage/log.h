@@ -488,7 +488,8 @@ static inline u64 kbr_log_size(const struct kbr_log *log)
  *	their headers are stamped as the batches are
  * @batches: number of batches
  * @as_follower: keep the offsets and epochs that are in the batches
- * @from_zero: see kbr_producer_check_first()
+ * @from_zero: see kbr_producer_check_first(); for batches of transactions
+ * @known_only: the same for all batches, which fail with -ESRCH
  * @follows: a follower: the log's end that they go on from
  * @txn_guard: in/out: see kbr_producer_check_txn()
  * @marker: a leader appends this transaction marker, which is the one batch; or NULL
@@ -508,6 +509,7 @@ struct kbr_append {
 	unsigned int batches;
 	bool as_follower;
 	bool from_zero;
+	bool known_only;
 	s64 follows;
 	u64 txn_guard;
 	const struct kbr_txn_marker *marker;

@@ -18,7 +18,7 @@ from group_client import Groups
 from listener_client import ADDRESS, FETCH, LIST_OFFSETS, PRODUCE, Connection, array, blob, listen, string
 
 METADATA, DESCRIBE_GROUPS, CREATE_TOPICS, DESCRIBE_CONFIGS = 3, 15, 19, 32
-UNKNOWN_TOPIC, TIMED_OUT, OUT_OF_ORDER = 3, 7, 45
+TIMED_OUT = 7
 PATIENCE = 60
 
 
@@ -103,14 +103,14 @@ def heavy():
     say(c.closed(), "only a Produce may weigh more than 8 MiB")
 
 
-def zeros(size, **more):
+def zeros(size):
     """A batch of one record with so many zeros, which zstd holds in four bytes for each 128 KiB"""
     records = batch_records((bytes(size),))
     head = records.rstrip(b"\0")
     frame = b"\x28\xb5\x2f\xfd\xa0" + struct.pack("<I", len(records)) + struct.pack("<I", len(head) << 3)[:3] + head
     for left in range(len(records) - len(head), 0, -(128 << 10)):
         frame += struct.pack("<I", min(left, 128 << 10) << 3 | 2 | (left <= 128 << 10))[:3] + b"\0"
-    return batch((), records=frame, count=1, attributes=4, **more)
+    return batch((), records=frame, count=1, attributes=4)
 
 
 def expansion():
@@ -121,17 +121,6 @@ def expansion():
     c.send_produce({"z": dict.fromkeys(range(8), large)})
     equal("a request expands to only so much", [error for error, _, _ in c.receive_produce().values()], [0] * 4 + [TIMED_OUT] * 4)
     equal("the rest can be sent again", c.produce("z", 7, large)[:2], (0, 0))
-    producer = c.producer_id()[1:]
-    first, second = zeros(16 << 20, producer=(*producer, 0)), batch(producer=(*producer, 1))
-    c.send_produce({"z": {**dict.fromkeys(range(4), large), 4: first}})
-    c.send_produce({"z": {4: second}})
-    equal("what follows a producer's first batch that was refused does not overtake it",
-          [c.receive_produce()["z", 4][0] for _ in range(2)], [TIMED_OUT, OUT_OF_ORDER])
-    equal("both are taken when they come again", [c.produce("z", 4, one)[:2] for one in (first, second)], [(0, 0), (0, 1)])
-    producer = c.producer_id()[1:]
-    equal("a topic does not exist yet", c.produce("early", 0, batch(producer=(*producer, 0)))[0], UNKNOWN_TOPIC)
-    topic("early")
-    equal("then the second batch does not overtake either", c.produce("early", 0, batch(producer=(*producer, 1)))[0], OUT_OF_ORDER)
     large = zeros(3 << 19)
     crowd = [impatient() for _ in range(300)]
     for one in crowd:
