@@ -328,7 +328,9 @@ static void kbr_conn_settle_request(struct kbr_conn *conn, struct kbr_request *r
 	trace_kbroker_request_handle(req, req->reply.len + req->slices_bytes);
 	if (state != KBR_REQUEST_PARKED)
 		kbr_conn_end_request(req);
-	if (state == KBR_REQUEST_CLOSE || req->last)
+	/* Not while it waits to append: that would cut it short. Nothing behind it is read meanwhile. */
+	conn->dismissed |= req->last && (state != KBR_REQUEST_PARKED || req->settled);
+	if (state == KBR_REQUEST_CLOSE || conn->dismissed)
 		kbr_conn_stop_receiving(conn);
 	else if (req->refused)
 		kbr_conn_refuse(conn, "%s (API %d)", req->refused, req->header.key);
@@ -845,6 +847,8 @@ static bool kbr_conn_has_lingered(struct kbr_conn *conn)
 	if (conn->sock)
 		switch (READ_ONCE(conn->sock->sk->sk_state)) {
 		case TCP_FIN_WAIT2:
+			/* What it still sends would get a reset, and it would lose answers that it has not read. */
+			done = !conn->dismissed || time_after_eq(jiffies, conn->linger_until);
 			kbr_conn_limit_fin_wait(conn->sock->sk);
 			break;
 		case TCP_CLOSE:
@@ -1046,6 +1050,7 @@ unsigned long kbr_conn_create(struct kbr_listener *listener, struct socket *sock
 	id = ++server->conn_last;
 	xa_unlock(&server->conns);
 	conn->id = id;
+	conn->refused.seed = id;
 	if (xa_reserve(&server->conns, id, GFP_KERNEL)) {
 		kbr_conn_put(conn);
 		return 0;

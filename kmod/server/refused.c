@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* The partitions for which a connection has refused a batch; see refused.h. */
-#include <linux/bitops.h>
+#include <linux/bitmap.h>
 #include <linux/jhash.h>
-#include <linux/random.h>
 
+#include "base/clock.h"
 #include "server/refused.h"
 #include "server/request.h"
+
+/* What was sent behind a batch has been read by then: clients give up a request much sooner, ms */
+#define KBR_REFUSED_MS	(5 * 60 * 1000)
 
 static unsigned int kbr_refused_bit(const struct kbr_refused *refused, const struct kbr_topic_key *topic, s32 index)
 {
@@ -17,12 +20,17 @@ static unsigned int kbr_refused_bit(const struct kbr_refused *refused, const str
 
 void kbr_refused_add(struct kbr_refused *refused, const struct kbr_topic_key *topic, s32 index)
 {
-	if (!refused->seed)
-		refused->seed = get_random_u32() | 1;
+	refused->until_ms = kbr_clock_mono_ms() + KBR_REFUSED_MS;
 	__set_bit(kbr_refused_bit(refused, topic, index), refused->bits);
 }
 
-bool kbr_refused_has(const struct kbr_refused *refused, const struct kbr_topic_key *topic, s32 index)
+bool kbr_refused_has(struct kbr_refused *refused, const struct kbr_topic_key *topic, s32 index)
 {
-	return refused->seed && test_bit(kbr_refused_bit(refused, topic, index), refused->bits);
+	if (likely(!refused->until_ms))
+		return false;
+	if (kbr_clock_mono_ms() >= refused->until_ms) {
+		refused->until_ms = 0;
+		bitmap_zero(refused->bits, KBR_REFUSED_BITS);
+	}
+	return test_bit(kbr_refused_bit(refused, topic, index), refused->bits);
 }

@@ -20,15 +20,17 @@ struct kbr_topic_key;
 
 /**
  * struct kbr_refused - of one connection; only its work uses it
- * @seed: of the hash, so that other partitions share a bit on the next connection; 0: nothing was refused
+ * @until_ms: when all of them are forgotten (kbr_clock_mono_ms()); 0: nothing was refused
+ * @seed: of the hash, so that other partitions share a bit on the next connection
  * @bits: by a hash of topic and partition
  */
 struct kbr_refused {
+	s64 until_ms;
 	u32 seed;
 	DECLARE_BITMAP(bits, KBR_REFUSED_BITS);
 };
 
 void kbr_refused_add(struct kbr_refused *refused, const struct kbr_topic_key *topic, s32 index);
-bool kbr_refused_has(const struct kbr_refused *refused, const struct kbr_topic_key *topic, s32 index);
+bool kbr_refused_has(struct kbr_refused *refused, const struct kbr_topic_key *topic, s32 index);
 
 #endif /* _KBR_SERVER_REFUSED_H */

@@ -250,6 +250,7 @@ struct kbr_permits {
  * @watched_at: jiffies when kbr_conn_hoards() last noted @watched_bytes
  * @watched_bytes: bytes received and sent by then
  * @linger_until: jiffies when it is given up
+ * @dismissed: it ends because of &kbr_request.last
  * @ended: lingering, and the socket sends nothing more
  * @created: jiffies of its start
  * @received_bytes: READ_ONCE elsewhere
@@ -317,6 +318,7 @@ struct kbr_conn {
 	unsigned long watched_at;
 	u64 watched_bytes;
 	unsigned long linger_until;
+	bool dismissed;
 	bool ended;
 	unsigned long created;
 	u64 received_bytes;

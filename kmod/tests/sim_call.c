@@ -107,6 +107,9 @@ static void sim_call_run(struct sim *s, struct sim_call *call)
 		return;
 	sim_expect(s, kbr_test_finish(call->tr) == KBR_REQUEST_DONE, "a request is not answered",
 		   call->to, req->header.key, req->state);
+	/* The client connects again. */
+	if (req->last)
+		req->conn->refused = (struct kbr_refused) { };
 	if (!sim_below(s, s->habits.lateness))
 		sim_call_delay(s, call, 60);
 }
