@@ -18,12 +18,12 @@ def connect(node):
 
 
 def is_refused(node):
-    with connect(node) as client:
-        try:
+    try:
+        with connect(node) as client:
             client.sendall(struct.pack(">ihhih", 10, 18, 0, 1, -1))
             return not client.recv(1)
-        except ConnectionError:
-            return True
+    except ConnectionError:
+        return True
 
 
 def produces(node, size):
