@@ -36,7 +36,7 @@ struct kbr_unpacked {
  * -ENOMEM.
  */
 int kbr_unpack(const struct kbr_batch *batch, const void *buf, size_t max, struct kbr_unpacked *out);
-/** kbr_unpacked_size() - how large that buffer would be; 0 if the batch is not compressed, or would be refused at once */
+/** kbr_unpacked_size() - how large that buffer would be; 0 if the batch is not compressed, or is refused */
 size_t kbr_unpacked_size(const struct kbr_batch *batch, const void *buf);
 void kbr_unpacked_release(struct kbr_unpacked *out);
 /** kbr_unpacked_keep() - @out stays, as memory of its process: let the next large batch begin */

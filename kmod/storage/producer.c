@@ -146,8 +146,9 @@ static struct hlist_head *kbr_producer_bucket(const struct kbr_producer_table *t
 
 static unsigned long kbr_producers_limit(void)
 {
-	return kbr_producers_all_max ?:
-	       totalram_pages() / KBR_PRODUCERS_RAM_PART * (PAGE_SIZE / roundup_pow_of_two(sizeof(struct kbr_producer)));
+	const unsigned long per_page = PAGE_SIZE / roundup_pow_of_two(sizeof(struct kbr_producer));
+
+	return kbr_producers_all_max ?: totalram_pages() / KBR_PRODUCERS_RAM_PART * per_page;
 }
 
 /* Has @table all that it may have, with @spare more? While memory is short, only small ones grow. */
