@@ -9,6 +9,7 @@
 #include <linux/module.h>
 #include <net/genetlink.h>
 
+#include "base/deputy.h"
 #include "base/version.h"
 #include "broker/broker.h"
 #include "chardev/chardev.h"
@@ -23,9 +24,12 @@ static int __init kbr_init(void)
 {
 	int err;
 
-	err = kbr_broker_init();
+	err = kbr_deputy_init();
 	if (err)
 		return err;
+	err = kbr_broker_init();
+	if (err)
+		goto exit_deputy;
 	err = kbr_broker_ops_init();
 	if (err)
 		goto exit_broker;
@@ -56,6 +60,8 @@ exit_ops:
 	kbr_broker_ops_exit();
 exit_broker:
 	kbr_broker_exit();
+exit_deputy:
+	kbr_deputy_exit();
 	return err;
 }
 
@@ -72,6 +78,7 @@ static void __exit kbr_exit(void)
 	kbr_net_unregister();
 	kbr_broker_ops_exit();
 	kbr_broker_exit();
+	kbr_deputy_exit();
 }
 
 module_init(kbr_init);

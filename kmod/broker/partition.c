@@ -12,6 +12,7 @@
 #include <linux/srcu.h>
 
 #include "base/clock.h"
+#include "base/deputy.h"
 #include "base/kunit.h"
 #include "broker/partition.h"
 #include "broker/partition_txn.h"
@@ -371,6 +372,28 @@ out:
 	return err;
 }
 
+struct kbr_partition_call {
+	struct kbr_partition *part;
+	struct kbr_produce *p;
+	struct kbr_append *append;
+};
+
+static int kbr_partition_append_fn(void *arg)
+{
+	struct kbr_partition_call *call = arg;
+
+	return kbr_partition_append(call->part, call->p, call->append);
+}
+
+/* The same for a caller that may be a process whose cgroup is stopped now and then. */
+static int kbr_partition_append_any(struct kbr_partition *part, struct kbr_produce *p, struct kbr_append *append)
+{
+	/* Who writes to an internal topic holds its coordinator's lock anyway. */
+	if (current->flags & PF_KTHREAD || p->internal)
+		return kbr_partition_append(part, p, append);
+	return kbr_deputy_call(kbr_partition_append_fn, &(struct kbr_partition_call) { part, p, append });
+}
+
 void kbr_partition_request_sync(struct kbr_partition *part, const struct kbr_produce *p)
 {
 	struct kbr_broker *broker = part->topic->broker;
@@ -450,12 +473,12 @@ int kbr_partition_produce(struct kbr_partition *part, struct kbr_produce *p)
 		if (err)
 			goto out;
 	}
-	err = kbr_partition_append(part, p, &append);
+	err = kbr_partition_append_any(part, p, &append);
 	/* A group does that itself, without its lock. */
 	if (unlikely(err == -EOWNERDEAD) && !topic->internal) {
 		kbr_partition_abort_older(part, append.verdicts->batch.producer_id,
 					  append.verdicts->batch.producer_epoch);
-		err = kbr_partition_append(part, p, &append);
+		err = kbr_partition_append_any(part, p, &append);
 		if (err == -EOWNERDEAD)
 			err = -ENOLINK;
 	}
@@ -468,8 +491,10 @@ out:
 }
 KBR_EXPORT_IF_KUNIT(kbr_partition_produce);
 
-int kbr_partition_check_room(struct kbr_partition *part, const void *buf, size_t len)
+static int kbr_partition_check_room_fn(void *arg)
 {
+	const struct kbr_partition_call *call = arg;
+	struct kbr_partition *part = call->part;
 	struct kbr_broker *broker = part->topic->broker;
 	int idx = srcu_read_lock(&broker->io);
 	int err = kbr_partition_writable(part);
@@ -477,10 +502,17 @@ int kbr_partition_check_room(struct kbr_partition *part, const void *buf, size_t
 
 	/* Usually there is plenty. */
 	if (!err && (kbr_dir_stat_space(broker->dir, &total, &avail) ||
-		     avail < len + KBR_PARTITION_PLENTY))
-		err = kbr_log_check_room(&part->log, buf, len);
+		     avail < call->p->len + KBR_PARTITION_PLENTY))
+		err = kbr_log_check_room(&part->log, call->p->buf, call->p->len);
 	srcu_read_unlock(&broker->io, idx);
 	return err == -EREMOTE ? 0 : err;
+}
+
+int kbr_partition_check_room(struct kbr_partition *part, const void *buf, size_t len)
+{
+	struct kbr_produce p = { .buf = (void *)buf, .len = len };
+
+	return kbr_deputy_call(kbr_partition_check_room_fn, &(struct kbr_partition_call) { part, &p });
 }
 
 bool kbr_partition_lost(const struct kbr_partition *part, s64 offset, u32 failures)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* The calling process's cgroup of version 2. Without CONFIG_CGROUPS no process is in one. */
+/* The calling process's cgroups. Without CONFIG_CGROUPS no process is in one. */
 #ifndef _KBR_COMPAT_CGROUP_H
 #define _KBR_COMPAT_CGROUP_H
 
@@ -8,7 +8,7 @@
 
 #ifdef CONFIG_CGROUPS
 
-/* kbr_cgroup_current() - the cgroup, which stays until the caller's RCU section ends */
+/* kbr_cgroup_current() - the cgroup of version 2, which stays until the caller's RCU section ends */
 static inline struct cgroup *kbr_cgroup_current(void)
 {
 	return task_dfl_cgroup(current);
@@ -37,6 +37,41 @@ static inline struct cgroup *kbr_cgroup_current(void)
 static inline bool kbr_cgroup_path_at(struct cgroup *cgroup, int level, char *path, size_t size)
 {
 	return false;
+}
+
+#endif
+
+#if defined(CONFIG_CGROUP_SCHED) && defined(CONFIG_SCHED_INFO)
+
+/* kbr_cgroup_cpu_id() - a number for its cgroup of the cpu controller; 0: the root, which has no limit */
+static inline u64 kbr_cgroup_cpu_id(void)
+{
+	const struct cgroup_subsys_state *css;
+	u64 id;
+
+	rcu_read_lock();
+	css = task_css(current, cpu_cgrp_id);
+	id = css->parent ? css->serial_nr : 0;
+	rcu_read_unlock();
+	return id;
+}
+
+/* kbr_cgroup_cpu_delay_ns() - how long the task has been ready to run without running, also because of cpu.max */
+static inline u64 kbr_cgroup_cpu_delay_ns(void)
+{
+	return READ_ONCE(current->sched_info.run_delay);
+}
+
+#else
+
+static inline u64 kbr_cgroup_cpu_id(void)
+{
+	return 0;
+}
+
+static inline u64 kbr_cgroup_cpu_delay_ns(void)
+{
+	return 0;
 }
 
 #endif

@@ -1,0 +1,69 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+# long
+"""A writer that cpu.max stops for most of each second does not stop the others of its partition."""
+import os
+import subprocess
+import tempfile
+import time
+
+from device_lib import equal, open_, position, run, say, topic
+
+PERIODS = 25
+MOUNT = tempfile.mkdtemp(prefix="cgroup-", dir="/run")
+LIMITED = f"{MOUNT}/limited"
+
+
+def put(path, text):
+    with open(path, "w", encoding="ascii") as stream:
+        stream.write(text)
+
+
+def throttled():
+    with open(f"{LIMITED}/cpu.stat", encoding="ascii") as stream:
+        return int(dict(line.split() for line in stream)["nr_throttled"])
+
+
+def beside(node, writer):
+    """How long each write took while the limited writer was stopped so many times"""
+    fd, times = open_(node, os.O_WRONLY), []
+    while throttled() < PERIODS and writer.poll() is None:
+        began = time.monotonic()
+        os.write(fd, b"other\n")
+        times.append(time.monotonic() - began)
+        time.sleep(0.02)
+    os.close(fd)
+    return times
+
+
+def main():
+    put(f"{MOUNT}/cgroup.subtree_control", "+cpu")
+    os.mkdir(LIMITED)
+    put(f"{LIMITED}/cpu.max", "30000 1000000")
+    node = topic("t", 1, "flush.policy=async", "segment.bytes=16777216", "retention.bytes=67108864")
+    # Few records in large writes: it spends most of its time with the log's lock.
+    program = f"import os\nline = bytes(200000) + b'\\n'\nopen('{LIMITED}/cgroup.procs', 'wb', 0).write(b'0')\nwhile os.write(1, line): pass"
+    with open(node, "wb") as out:
+        writer = subprocess.Popen(("python3", "-c", program), stdout=out)
+    times = beside(node, writer)
+    equal("the limited writer is stopped again and again, and goes on", writer.poll(), None)
+    put(f"{LIMITED}/cpu.max", "max")
+    writer.kill()
+    writer.wait()
+    os.rmdir(LIMITED)
+    put(f"{MOUNT}/cgroup.subtree_control", "-cpu")
+    subprocess.run(("umount", MOUNT), check=True)
+    stalls = sum(seconds > 0.7 for seconds in times)
+    say(stalls <= 2, f"of {len(times)} writes beside it, {stalls} wait for its next period")
+    fd = open_(node)
+    say(position(fd)["high_watermark"] > len(times) + PERIODS, "the records of both are there")
+    os.close(fd)
+
+
+subprocess.run(("mount", "-t", "cgroup2", "none", MOUNT), check=True)
+with open(f"{MOUNT}/cgroup.controllers", encoding="ascii") as controllers:
+    has_cpu = "cpu" in controllers.read().split()
+if has_cpu:
+    run(main)
+subprocess.run(("umount", MOUNT), check=True)
+print("1..0 # SKIP no cpu controller")
