@@ -9,7 +9,7 @@
 #include "kbr_cgroup.h"
 
 /* A process that is kept from running for so long in one call is not trusted with the lock, ns */
-#define KBR_DEPUTY_DELAY_NS	(10 * NSEC_PER_MSEC)
+#define KBR_DEPUTY_DELAY_NS	(30 * NSEC_PER_MSEC)
 /* Its cgroup has the worker until that has not happened for so long, jiffies */
 #define KBR_DEPUTY_TIME		(300 * HZ)
 #define KBR_DEPUTY_ORDER	10

@@ -388,8 +388,7 @@ static int kbr_partition_append_fn(void *arg)
 /* The same for a caller that may be a process whose cgroup is stopped now and then. */
 static int kbr_partition_append_any(struct kbr_partition *part, struct kbr_produce *p, struct kbr_append *append)
 {
-	/* Who writes to an internal topic holds its coordinator's lock anyway. */
-	if (current->flags & PF_KTHREAD || p->internal)
+	if (current->flags & PF_KTHREAD)
 		return kbr_partition_append(part, p, append);
 	return kbr_deputy_call(kbr_partition_append_fn, &(struct kbr_partition_call) { part, p, append });
 }
@@ -494,7 +493,13 @@ KBR_EXPORT_IF_KUNIT(kbr_partition_produce);
 static int kbr_partition_check_room_fn(void *arg)
 {
 	const struct kbr_partition_call *call = arg;
-	struct kbr_partition *part = call->part;
+
+	return kbr_log_check_room(&call->part->log, call->p->buf, call->p->len);
+}
+
+int kbr_partition_check_room(struct kbr_partition *part, const void *buf, size_t len)
+{
+	struct kbr_produce p = { .buf = (void *)buf, .len = len };
 	struct kbr_broker *broker = part->topic->broker;
 	int idx = srcu_read_lock(&broker->io);
 	int err = kbr_partition_writable(part);
@@ -502,17 +507,10 @@ static int kbr_partition_check_room_fn(void *arg)
 
 	/* Usually there is plenty. */
 	if (!err && (kbr_dir_stat_space(broker->dir, &total, &avail) ||
-		     avail < call->p->len + KBR_PARTITION_PLENTY))
-		err = kbr_log_check_room(&part->log, call->p->buf, call->p->len);
+		     avail < len + KBR_PARTITION_PLENTY))
+		err = kbr_deputy_call(kbr_partition_check_room_fn, &(struct kbr_partition_call) { part, &p });
 	srcu_read_unlock(&broker->io, idx);
 	return err == -EREMOTE ? 0 : err;
-}
-
-int kbr_partition_check_room(struct kbr_partition *part, const void *buf, size_t len)
-{
-	struct kbr_produce p = { .buf = (void *)buf, .len = len };
-
-	return kbr_deputy_call(kbr_partition_check_room_fn, &(struct kbr_partition_call) { part, &p });
 }
 
 bool kbr_partition_lost(const struct kbr_partition *part, s64 offset, u32 failures)

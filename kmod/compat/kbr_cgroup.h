@@ -5,6 +5,7 @@
 
 #include <linux/cgroup.h>
 #include <linux/sched.h>
+#include <linux/version.h>
 
 #ifdef CONFIG_CGROUPS
 
@@ -41,9 +42,10 @@ static inline bool kbr_cgroup_path_at(struct cgroup *cgroup, int level, char *pa
 
 #endif
 
-#if defined(CONFIG_CGROUP_SCHED) && defined(CONFIG_SCHED_INFO)
+/* Since 6.18, cpu.max stops a task only when it returns to user space, where it holds no lock of ours. */
+#if defined(CONFIG_CFS_BANDWIDTH) && defined(CONFIG_SCHED_INFO) && LINUX_VERSION_CODE < KERNEL_VERSION(6, 18, 0)
 
-/* kbr_cgroup_cpu_id() - a number for its cgroup of the cpu controller; 0: the root, which has no limit */
+/* kbr_cgroup_cpu_id() - a number for its cgroup of the cpu controller; 0: none that can stop it in the kernel */
 static inline u64 kbr_cgroup_cpu_id(void)
 {
 	const struct cgroup_subsys_state *css;

@@ -45,14 +45,16 @@ def main():
     program = f"import os\nline = bytes(200000) + b'\\n'\nopen('{LIMITED}/cgroup.procs', 'wb', 0).write(b'0')\nwhile os.write(1, line): pass"
     with open(node, "wb") as out:
         writer = subprocess.Popen(("python3", "-c", program), stdout=out)
-    times = beside(node, writer)
-    equal("the limited writer is stopped again and again, and goes on", writer.poll(), None)
-    put(f"{LIMITED}/cpu.max", "max")
-    writer.kill()
-    writer.wait()
-    os.rmdir(LIMITED)
-    put(f"{MOUNT}/cgroup.subtree_control", "-cpu")
-    subprocess.run(("umount", MOUNT), check=True)
+    try:
+        times = beside(node, writer)
+        equal("the limited writer is stopped again and again, and goes on", writer.poll(), None)
+    finally:
+        put(f"{LIMITED}/cpu.max", "max")
+        writer.kill()
+        writer.wait()
+        os.rmdir(LIMITED)
+        put(f"{MOUNT}/cgroup.subtree_control", "-cpu")
+        subprocess.run(("umount", MOUNT), check=True)
     stalls = sum(seconds > 0.7 for seconds in times)
     say(stalls <= 2, f"of {len(times)} writes beside it, {stalls} wait for its next period")
     fd = open_(node)
