@@ -190,7 +190,11 @@ class Node:
         ip("link", "set", f"kbv{self.id}", state)
 
     def log(self, name, partition):
-        return batches_in(f"{self.dir}/{name}-{partition}/00000000000000000000.log")
+        """Its batches; equal to no other while it is missing, as before it is copied again."""
+        try:
+            return batches_in(f"{self.dir}/{name}-{partition}/00000000000000000000.log")
+        except FileNotFoundError:
+            return object()
 
     def end(self):
         self.kill_daemon()
