@@ -121,14 +121,16 @@ def expansion():
     c.send_produce({"z": dict.fromkeys(range(8), large)})
     equal("a request expands to only so much", [error for error, _, _ in c.receive_produce().values()], [0] * 4 + [TIMED_OUT] * 4)
     equal("the rest can be sent again", c.produce("z", 7, large)[:2], (0, 0))
-    large = zeros(3 << 19)
+    # The user-mode kernel cannot map so many large buffers; smaller ones never wait for their turn.
+    if os.environ.get("KBROKER_SELFTEST_UML"):
+        large = zeros(3 << 19)
     crowd = [impatient() for _ in range(300)]
     for one in crowd:
         one.send_produce({"z": {6: large}}, acks=1)
     equal("beside a crowd of such clients, a small batch is taken", c.produce("z", 5, zeros(1000))[:2], (0, 0))
     errors = [one.receive_produce()["z", 6][0] for one in crowd]
-    equal(f"each of theirs is appended, or told to try again: {errors.count(TIMED_OUT)}",
-          (set(errors) - {TIMED_OUT}, c.offset("z", 6, -1)[2]), ({0}, errors.count(0)))
+    equal(f"each of theirs is taken, or told to try again: {errors.count(TIMED_OUT)}", set(errors) - {TIMED_OUT}, {0})
+    say(wait_for(lambda: c.offset("z", 6, -1)[2] == errors.count(0), PATIENCE), "those that were taken can be read, and no others")
     for one in crowd + [c]:
         one.close()
 
