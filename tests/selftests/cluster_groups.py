@@ -83,7 +83,8 @@ def committed(node, group):
     """What is committed of partition 0 as the coordinator says, -1 nothing"""
     try:
         told = json.loads(node.run("group", "describe", group, "--json"))
-    except RuntimeError:
+    except RuntimeError as error:
+        print(f"# broker {node.id}: {' '.join(str(error).split())}", flush=True)
         return -1
     return max((-1 if part["committed_offset"] is None else part["committed_offset"] for part in told[0]["offsets"]),
                default=-1)
