@@ -77,6 +77,50 @@ static LIST_HEAD(kbr_nl_later_jobs);
 
 /* ---- the worker ---- */
 
+/* Ask the dump for a part that has no room: -EMSGSIZE if it has an object, otherwise what it ends with. */
+static int kbr_nl_later_probe(struct kbr_nl_later *job, struct netlink_callback *cb)
+{
+	struct sk_buff *skb = alloc_skb(0, GFP_KERNEL);
+	int err;
+
+	if (!skb)
+		return -ENOMEM;
+	skb_reserve(skb, skb_tailroom(skb));
+	cb->extack = &job->extack;
+	err = job->dumpit(skb, cb);
+	cb->extack = NULL;
+	consume_skb(skb);
+	return err;
+}
+
+/* NLMSG_DONE with @result. The reason is always added: a module cannot see NETLINK_EXT_ACK. 0 or -errno. */
+static int kbr_nl_later_send_end(struct kbr_nl_later *job, int result)
+{
+	const char *why = result ? job->extack._msg : NULL;
+	const void *bad = result ? job->extack.bad_attr : NULL;
+	struct sk_buff *skb = nlmsg_new(NLMSG_DEFAULT_SIZE, GFP_KERNEL);
+	u32 portid = NETLINK_CB(job->skb).portid;
+	struct nlmsghdr *nlh;
+
+	if (!skb)
+		return -ENOMEM;
+	nlh = nlmsg_put(skb, portid, job->nlh->nlmsg_seq, NLMSG_DONE, sizeof(result),
+			NLM_F_MULTI | (why || bad ? NLM_F_ACK_TLVS : 0));
+	if (!nlh || (why && nla_put_string(skb, NLMSGERR_ATTR_MSG, why)) ||
+	    (bad && nla_put_u32(skb, NLMSGERR_ATTR_OFFS, bad - (void *)job->nlh))) {
+		nlmsg_free(skb);
+		return -EMSGSIZE;
+	}
+	memcpy(nlmsg_data(nlh), &result, sizeof(result));
+	nlmsg_end(skb, nlh);
+	return genlmsg_unicast(job->net, skb, portid);
+}
+
+/*
+ * The core must not end a dump in the worker. It sends NLMSG_DONE before it notes the end, so a reader
+ * that is quick tries to continue the dump, and its socket gets EINVAL. A dump without objects
+ * therefore ends here, before the core runs it. One with objects ends in its reader's recvmsg().
+ */
 static int kbr_nl_later_start(struct netlink_callback *cb)
 {
 	struct kbr_nl_later *job = cb->data;
@@ -84,9 +128,18 @@ static int kbr_nl_later_start(struct netlink_callback *cb)
 
 	cb->data = &job->dump->info;
 	err = job->start(cb);
-	if (!err)
+	if (err)
+		return err;
+	err = kbr_nl_later_probe(job, cb);
+	if (err == -EMSGSIZE) {
 		job->dump = NULL;	/* kbr_nl_later_done() frees it */
-	return err;
+		return 0;
+	}
+	err = kbr_nl_later_send_end(job, err);
+	/* It may point into what the dump frees now. */
+	job->extack._msg = NULL;
+	job->dump->done(cb);
+	return err ?: -EINTR;
 }
 
 static int kbr_nl_later_done(struct netlink_callback *cb)

@@ -25,7 +25,7 @@ int kbr_nl_later_do(struct sk_buff *skb, struct genl_info *info, kbr_nl_doit doi
 /**
  * kbr_nl_later_dump() - have a worker begin a dump, from the start() of its command
  * @start: begins it
- * @dumpit: goes on with it
+ * @dumpit: goes on with it; returns the length of a part with objects, and -EMSGSIZE if not even one has room
  * @done: ends it
  *
  * Return: as kbr_nl_later_do().

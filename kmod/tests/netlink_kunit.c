@@ -378,10 +378,11 @@ static int nl_later_doit(struct sk_buff *skb, struct genl_info *info)
 	return kbr_nl_later_do(skb, info, nl_later_wait);
 }
 
-/* A dump of so many messages, each a part of its own */
-#define NL_LATER_PARTS	3
-
+/* The dump has so many messages, each a part of its own, and then ends with that result */
+static unsigned int nl_later_parts;
+static int nl_later_result;
 static unsigned int nl_later_ended;
+static DECLARE_COMPLETION(nl_later_read);
 
 static int nl_later_start(struct netlink_callback *cb)
 {
@@ -395,8 +396,11 @@ static struct genl_family nl_later_family;
 
 static int nl_later_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 {
-	if (cb->args[0] == NL_LATER_PARTS)
-		return 0;
+	if (cb->args[0] == nl_later_parts) {
+		if (nl_later_result)
+			NL_SET_ERR_MSG_ATTR(cb->extack, kbr_compat_dump_attrs(cb)[1], "why");
+		return nl_later_result;
+	}
 	if (!genlmsg_put(skb, NETLINK_CB(cb->skb).portid, cb->nlh->nlmsg_seq, &nl_later_family,
 			 NLM_F_MULTI, 1))
 		return -EMSGSIZE;
@@ -406,6 +410,9 @@ static int nl_later_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 
 static int nl_later_done(struct netlink_callback *cb)
 {
+	/* A worker is slow to finish, unless the reader has to wait for it. */
+	if (current->flags & PF_WQ_WORKER)
+		wait_for_completion_timeout(&nl_later_read, HZ);
 	nl_later_ended++;
 	return 0;
 }
@@ -545,8 +552,32 @@ static void nl_later_many(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, genl_unregister_family(&nl_later_family), 0);
 }
 
-/* The same for a dump, whose first part the core would ask for with its lock. */
-static void nl_later_dumps(struct kunit *test)
+/**
+ * struct nl_later_end - NLMSG_DONE
+ * @nlh: its header
+ * @result: of the dump
+ * @attrs: the reason
+ */
+struct nl_later_end {
+	struct nlmsghdr nlh;
+	int result;
+	struct nlattr attrs[16];
+};
+
+/* The next message, read as libnl does it: a look first. */
+static void nl_later_receive(struct kunit *test, struct socket *sock, struct nl_later_end *got, int type)
+{
+	struct kvec vec = { .iov_base = got, .iov_len = sizeof(*got) };
+	struct msghdr msg = {};
+
+	KUNIT_EXPECT_GE(test, kernel_recvmsg(sock, &msg, &vec, 1, sizeof(*got), MSG_PEEK), NLMSG_HDRLEN);
+	KUNIT_EXPECT_GE(test, kernel_recvmsg(sock, &msg, &vec, 1, sizeof(*got), 0), NLMSG_HDRLEN);
+	KUNIT_EXPECT_EQ(test, got->nlh.nlmsg_type, type);
+	KUNIT_EXPECT_EQ(test, got->nlh.nlmsg_seq, 7);
+}
+
+/* Other families can be registered while a dump waits. It has @parts, and its end is read into @end. */
+static void nl_later_dump(struct kunit *test, unsigned int parts, int result, struct nl_later_end *end)
 {
 	struct {
 		struct nlmsghdr nlh;
@@ -563,11 +594,12 @@ static void nl_later_dumps(struct kunit *test)
 	};
 	struct kvec vec = { .iov_base = &request, .iov_len = sizeof(request) };
 	struct msghdr msg = {};
-	struct nlmsghdr answer[4];
 	struct socket *sock;
-	unsigned int i;
 
 	reinit_completion(&nl_later_go);
+	reinit_completion(&nl_later_read);
+	nl_later_parts = parts;
+	nl_later_result = result;
 	nl_later_ended = 0;
 	KUNIT_ASSERT_EQ(test, genl_register_family(&nl_later_family), 0);
 	request.nlh.nlmsg_type = nl_later_family.id;
@@ -578,18 +610,48 @@ static void nl_later_dumps(struct kunit *test)
 			(int)sizeof(request));
 	KUNIT_EXPECT_EQ(test, genl_register_family(&nl_other_family), 0);
 	complete_all(&nl_later_go);
-	for (i = 0; i <= NL_LATER_PARTS; i++) {
-		vec = (struct kvec) { .iov_base = answer, .iov_len = sizeof(answer) };
-		KUNIT_ASSERT_GE(test, kernel_recvmsg(sock, &msg, &vec, 1, sizeof(answer), 0),
-				(int)sizeof(*answer));
-		KUNIT_EXPECT_EQ(test, answer->nlmsg_type,
-				i < NL_LATER_PARTS ? nl_later_family.id : NLMSG_DONE);
-		KUNIT_EXPECT_EQ(test, answer->nlmsg_seq, 7);
-	}
-	KUNIT_EXPECT_EQ(test, nl_later_ended, 1);
+	while (parts--)
+		nl_later_receive(test, sock, end, nl_later_family.id);
+	nl_later_receive(test, sock, end, NLMSG_DONE);
+	KUNIT_EXPECT_EQ(test, end->result, result);
+	complete_all(&nl_later_read);
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(READ_ONCE(nl_later_ended) == 1));
+	/* Nothing follows, and the socket has no error. */
+	KUNIT_EXPECT_EQ(test, kernel_recvmsg(sock, &msg, &vec, 1, sizeof(request), MSG_DONTWAIT), -EAGAIN);
 	sock_release(sock);
 	KUNIT_EXPECT_EQ(test, genl_unregister_family(&nl_other_family), 0);
 	KUNIT_EXPECT_EQ(test, genl_unregister_family(&nl_later_family), 0);
+}
+
+static void nl_later_dumps(struct kunit *test)
+{
+	struct nl_later_end end = {};
+
+	nl_later_dump(test, 3, 0, &end);
+	nl_later_dump(test, 1, 0, &end);
+}
+
+/* The reader is quicker than the worker. */
+static void nl_later_dump_empty(struct kunit *test)
+{
+	struct nl_later_end end = {};
+
+	nl_later_dump(test, 0, 0, &end);
+	KUNIT_EXPECT_EQ(test, end.nlh.nlmsg_flags, NLM_F_MULTI);
+}
+
+static void nl_later_dump_refused(struct kunit *test)
+{
+	struct nl_later_end end = {};
+	const struct nlattr *why, *where;
+
+	nl_later_dump(test, 0, -ENOENT, &end);
+	KUNIT_EXPECT_EQ(test, end.nlh.nlmsg_flags, NLM_F_MULTI | NLM_F_ACK_TLVS);
+	why = nlmsg_find_attr(&end.nlh, sizeof(end.result), NLMSGERR_ATTR_MSG);
+	where = nlmsg_find_attr(&end.nlh, sizeof(end.result), NLMSGERR_ATTR_OFFS);
+	KUNIT_ASSERT_TRUE(test, why && where);
+	KUNIT_EXPECT_STREQ(test, nla_data(why), "why");
+	KUNIT_EXPECT_EQ(test, nla_get_u32(where), NLMSG_HDRLEN + GENL_HDRLEN);
 }
 
 static struct kunit_case nl_cases[] = {
@@ -609,6 +671,8 @@ static struct kunit_case nl_cases[] = {
 	KUNIT_CASE(nl_later_many),
 	KUNIT_CASE(nl_later),
 	KUNIT_CASE(nl_later_dumps),
+	KUNIT_CASE(nl_later_dump_empty),
+	KUNIT_CASE(nl_later_dump_refused),
 	{ }
 };
 
