@@ -6,6 +6,7 @@
 #include <linux/workqueue.h>
 
 #include "base/deputy.h"
+#include "base/detour.h"
 #include "kbr_cgroup.h"
 
 /* A process that is kept from running for so long in one call is not trusted with the lock, ns */
@@ -18,31 +19,6 @@
 static unsigned long kbr_deputy_until[1 << KBR_DEPUTY_ORDER];
 static struct workqueue_struct *kbr_deputy_wq;
 
-struct kbr_deputy {
-	struct work_struct work;
-	int (*fn)(void *arg);
-	void *arg;
-	int ret;
-};
-
-static void kbr_deputy_work(struct work_struct *work)
-{
-	struct kbr_deputy *deputy = container_of(work, struct kbr_deputy, work);
-
-	deputy->ret = deputy->fn(deputy->arg);
-}
-
-static noinline int kbr_deputy_send(int (*fn)(void *arg), void *arg)
-{
-	struct kbr_deputy deputy = { .fn = fn, .arg = arg };
-
-	INIT_WORK_ONSTACK(&deputy.work, kbr_deputy_work);
-	queue_work(kbr_deputy_wq, &deputy.work);
-	flush_work(&deputy.work);
-	destroy_work_on_stack(&deputy.work);
-	return deputy.ret;
-}
-
 int kbr_deputy_call(int (*fn)(void *arg), void *arg)
 {
 	u64 id = kbr_cgroup_cpu_id(), before;
@@ -54,7 +30,7 @@ int kbr_deputy_call(int (*fn)(void *arg), void *arg)
 	entry = &kbr_deputy_until[hash_64(id, KBR_DEPUTY_ORDER)];
 	until = READ_ONCE(*entry);
 	before = kbr_cgroup_cpu_delay_ns();
-	ret = until && time_before(jiffies, until) ? kbr_deputy_send(fn, arg) : fn(arg);
+	ret = until && time_before(jiffies, until) ? kbr_detour(kbr_deputy_wq, fn, arg) : fn(arg);
 	if (kbr_cgroup_cpu_delay_ns() - before >= KBR_DEPUTY_DELAY_NS)
 		WRITE_ONCE(*entry, (jiffies + KBR_DEPUTY_TIME) | 1);
 	return ret;

@@ -41,6 +41,7 @@
 #include <linux/uio.h>
 #include <linux/workqueue.h>
 
+#include "base/detour.h"
 #include "base/kunit.h"
 #include "kbr_compat.h"
 #include "kbr_workqueue.h"
@@ -65,20 +66,6 @@ long kbr_vfs_err(long err)
 }
 KBR_EXPORT_IF_KUNIT(kbr_vfs_err);
 
-struct kbr_vfs_detour {
-	struct work_struct work;
-	int (*fn)(void *arg);
-	void *arg;
-	int ret;
-};
-
-static void kbr_vfs_detour_work(struct work_struct *work)
-{
-	struct kbr_vfs_detour *detour = container_of(work, struct kbr_vfs_detour, work);
-
-	detour->ret = detour->fn(detour->arg);
-}
-
 /**
  * kbr_vfs_detour() - call a function in a worker and wait for it
  * @fn: what to call; takes the broker's credentials itself
@@ -89,13 +76,7 @@ static void kbr_vfs_detour_work(struct work_struct *work)
  */
 int kbr_vfs_detour(int (*fn)(void *arg), void *arg)
 {
-	struct kbr_vfs_detour detour = { .fn = fn, .arg = arg };
-
-	INIT_WORK_ONSTACK(&detour.work, kbr_vfs_detour_work);
-	queue_work(system_dfl_wq, &detour.work);
-	flush_work(&detour.work);
-	destroy_work_on_stack(&detour.work);
-	return detour.ret;
+	return kbr_detour(system_dfl_wq, fn, arg);
 }
 
 /**
