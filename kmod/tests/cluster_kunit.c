@@ -604,21 +604,28 @@ static void kbr_cluster_test_undelete(struct kunit *test)
 }
 
 /*
- * The controller counts on min.insync.replicas as it has decided it: a member obeys it
+ * The controller counts on min.insync.replicas and flush.policy as it has decided them: a member obeys them
  * though its disk is full, and reports that.
  */
 static void kbr_request_test_unrecorded(struct kunit *test)
 {
 	struct kbr_test_broker *tb = kbr_test_member(test, NULL, NULL);
-	struct kbr_topic_change change = { .partitions = 3, .id = kbr_cluster_topic_id };
+	struct kbr_topic_change change = { .partitions = -1, .id = kbr_cluster_topic_id };
 	struct kbr_topic *topic;
 
 	kbr_test_decide(tb);
 	topic = kbr_test_topic(tb, "t");
 	KUNIT_ASSERT_NOT_NULL(test, topic);
+	KUNIT_ASSERT_EQ(test, kbr_config_set_put(&change.set, "flush.policy", "async"), 0);
+	KUNIT_EXPECT_EQ(test, kbr_test_alter(tb, "t", &change), 0);
+	KUNIT_EXPECT_TRUE(test, topic->config.flush_async);
+	kbr_config_set_free(&change.set);
+	change.partitions = 3;
+	KUNIT_ASSERT_EQ(test, kbr_config_set_put(&change.set, "flush.policy", "sync"), 0);
 	KUNIT_ASSERT_EQ(test, kbr_config_set_put(&change.set, "min.insync.replicas", "2"), 0);
 	kbr_ram_fail(tb->dir, KBR_RAM_WRITE, 0, 0, -ENOSPC, "__cluster_metadata");
 	KUNIT_EXPECT_EQ(test, kbr_test_alter(tb, "t", &change), -ENOSPC);
+	KUNIT_EXPECT_FALSE(test, topic->config.flush_async);
 	KUNIT_EXPECT_EQ(test, topic->config.min_insync_replicas, 2U);
 	KUNIT_EXPECT_EQ(test, kbr_topic_partitions(topic), 2U);
 	kbr_ram_heal(tb->dir);

@@ -1246,7 +1246,7 @@ static void kbr_replica_test_full_disk(struct kunit *test)
 	kbr_rep_end(&rt);
 }
 
-/* Likewise one that cannot make a segment, though the last one could grow, or cannot open that any more. */
+/* A leader also steps down if it cannot create a new segment, or cannot open its last one. */
 static void kbr_replica_test_no_files(struct kunit *test)
 {
 	static const int errors[] = { -ENOSPC, -EIO, -EIO };
