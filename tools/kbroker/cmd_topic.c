@@ -9,6 +9,7 @@
 #include "kbroker.h"
 #include "objects.h"
 #include "partitions.h"
+#include "undelete_replica.h"
 
 #define KB_OPT_PARTITIONS { "partitions", 'p', "N", "number of partitions" }
 
@@ -40,6 +41,7 @@ static const struct kb_opt delete_opts[] = {
 static const struct kb_opt undelete_opts[] = {
 	{ "as", 0, "NAME", "new name of the topic" },
 	{ "id", 0, "UUID", "the topic's id, if several of that name were deleted" },
+	{ "partition", 0, "N", "copy this node's replica of a partition that was moved away into the topic of --as" },
 	KB_OPT_NO_WAIT,
 	{ 0 }
 };
@@ -242,7 +244,7 @@ static const char *undelete_hint(int err)
 {
 	switch (-err) {
 	case ENOENT:
-		return "'kbroker topic list --deleted' lists the topics that can be brought back";
+		return "'kbroker topic list --deleted' lists what can be brought back; a replica needs --partition";
 	case EEXIST:
 		return "--as gives the topic another name";
 	default:
@@ -250,27 +252,40 @@ static const char *undelete_hint(int err)
 	}
 }
 
-static int cmd_undelete(int argc, char **argv)
+static int undelete_topic(struct kb_nl *nl, const char *topic, const char *as)
 {
-	const char *topic = argv[0], *as = kb_opt_get("as");
-	unsigned char id[16];
-	struct nl_msg *msg;
+	struct nl_msg *msg = kb_request(nl, KBROKER_CMD_TOPIC_UNDEL, 0);
 	uint32_t op = 0;
-	struct kb_nl nl;
-	int ret;
+	int err;
 
-	(void)argc;
-	if (kb_check_topic(topic) || (as && kb_check_topic(as)) || kb_opt_uuid("id", id))
-		return KB_USAGE;
-	if (kb_nl_open(&nl))
-		return KB_REFUSED;
-	msg = kb_request(&nl, KBROKER_CMD_TOPIC_UNDEL, 0);
 	kb_put_text(msg, KBROKER_A_DELETED_NAME, topic);
 	put_id_as(msg, KBROKER_A_DELETED_ID);
 	if (as)
 		kb_put_text(msg, KBROKER_A_DELETED_AS, as);
-	ret = kb_nl_call(&nl, msg, kb_op_take_id, &op);
-	ret = kb_op_result(&nl, ret, op, undelete_hint(ret), "cannot bring back topic %s", topic);
+	err = kb_nl_call(nl, msg, kb_op_take_id, &op);
+	return kb_op_result(nl, err, op, undelete_hint(err), "cannot bring back topic %s", topic);
+}
+
+static int cmd_undelete(int argc, char **argv)
+{
+	const char *topic = argv[0], *as = kb_opt_get("as");
+	int64_t partition = -1;
+	unsigned char id[16];
+	struct kb_nl nl;
+	int ret;
+
+	(void)argc;
+	if (kb_check_topic(topic) || (as && kb_check_topic(as)) || kb_opt_uuid("id", id) ||
+	    kb_opt_s64("partition", 0, KBROKER_TOPIC_PARTITIONS_MAX - 1, &partition))
+		return KB_USAGE;
+	if (partition >= 0 && !as)
+		return kb_usage("--partition needs --as, the name of a new topic for the replica's records");
+	if (partition >= 0 && kb_opt_has("no-wait"))
+		return kb_usage("--no-wait cannot be used with --partition: the command itself copies the records");
+	if (kb_nl_open(&nl))
+		return KB_REFUSED;
+	ret = partition < 0 ? undelete_topic(&nl, topic, as) :
+			      kb_undelete_replica(&nl, topic, (uint32_t)partition, kb_opt_has("id") ? id : NULL, as);
 	kb_nl_close(&nl);
 	return ret;
 }

@@ -90,6 +90,34 @@ void kb_txns_note(struct kb_txns *txns, const struct kbr_batch *batch, const voi
 	}
 }
 
+bool kb_txns_committed(struct kb_txns *txns, const struct kbr_batch *batch)
+{
+	const struct kb_txn_producer *producer;
+	size_t low = 0, high = txns->count;
+
+	if (batch->producer_id < 0 || !(batch->attributes & KBR_BATCH_TRANSACTIONAL))
+		return true;
+	producer = producer_of(txns, batch->producer_id);
+	if (producer->first >= 0 && producer->first <= batch->base_offset)
+		return false;
+	while (low < high) {
+		size_t middle = low + (high - low) / 2;
+
+		if (txns->aborts[middle].last < batch->base_offset)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	for (; low < txns->count; low++) {
+		if (txns->aborts[low].producer == producer->id)
+			return txns->aborts[low].first > batch->base_offset;
+		/* Its transaction had ended by then. */
+		if (txns->aborts[low].stable > batch->base_offset)
+			break;
+	}
+	return true;
+}
+
 void kb_txns_release(struct kb_txns *txns)
 {
 	tdestroy(txns->producers, free);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* Follows the transactions of a log batch by batch, to tell what its .txnindex files must say. */
+/* Follows the transactions of a log batch by batch, to tell which of them were aborted. */
 #ifndef KBROKER_TOOL_LOG_TXNS_H
 #define KBROKER_TOOL_LOG_TXNS_H
 
@@ -49,6 +49,8 @@ struct kb_txns {
 void kb_txns_init(struct kb_txns *txns);
 /** kb_txns_note() - the next batch; @data is all of it */
 void kb_txns_note(struct kb_txns *txns, const struct kbr_batch *batch, const void *data);
+/** kb_txns_committed() - once all batches are noted: is @batch in no transaction, or in a committed one? */
+bool kb_txns_committed(struct kb_txns *txns, const struct kbr_batch *batch);
 void kb_txns_release(struct kb_txns *txns);
 
 #endif /* KBROKER_TOOL_LOG_TXNS_H */
