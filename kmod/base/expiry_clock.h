@@ -3,11 +3,15 @@
 #ifndef _KBR_BASE_EXPIRY_CLOCK_H
 #define _KBR_BASE_EXPIRY_CLOCK_H
 
+#include <linux/limits.h>
+#include <linux/time64.h>
 #include <linux/types.h>
 
 /* A change of the wall clock by so much is a jump, and a jump is believed after so long, ms */
 #define KBR_CLOCK_JUMP_MS	60000
 #define KBR_CLOCK_DOUBT_MS	(24 * 3600 * 1000LL)
+/* No kernel has a later wall clock */
+#define KBR_CLOCK_MS_MAX	(S64_MAX / NSEC_PER_MSEC)
 
 /**
  * struct kbr_expiry_clock - the time by which records expire

@@ -138,6 +138,7 @@ enum kbr_broker_state {
  * @epoch_saved: the same as the disk has it (@checkpoint_lock)
  * @retained_ms: when retention last ran (upkeep)
  * @expiry: the time by which records expire (upkeep)
+ * @jumps_unsaved: the copy of @env.jumps on the disk is out of date (upkeep)
  * @peer_clock_ms: the earliest wall clock that other brokers have told since the last upkeep,
  *	less the time since boot; S64_MAX: none
  * @compare_until_ms: time since boot from which their clocks no longer count
@@ -244,6 +245,7 @@ struct kbr_broker {
 	atomic_t epoch_highest;
 	s32 epoch_saved;
 	struct kbr_expiry_clock expiry;
+	bool jumps_unsaved;
 	atomic64_t peer_clock_ms;
 	s64 compare_until_ms;
 	s64 scrub_ms;

@@ -20,8 +20,8 @@
 #define KBR_CLOCK_FILE		".clock"
 #define KBR_CLOCK_FORMAT	"version=1\nahead.ms=%lld\nbelieved.at.ms=%lld\n"
 #define KBR_CLOCK_BYTES_MAX	4096
-/* No kernel has a later wall clock */
-#define KBR_CLOCK_MS_MAX	(S64_MAX / NSEC_PER_MSEC)
+/* There from the first jump on: struct kbr_clock_jumps */
+#define KBR_JUMPS_FILE		".clock-jumps"
 
 /* When @path was last written, by the clock of that time; 0: not known */
 static s64 kbr_expiry_written_ms(struct kbr_broker *broker, const char *path)
@@ -34,6 +34,42 @@ static s64 kbr_expiry_written_ms(struct kbr_broker *broker, const char *path)
 	ms = kbr_file_mtime_ms(file);
 	kbr_file_close(file);
 	return ms;
+}
+
+static void kbr_expiry_load_jumps(struct kbr_broker *broker)
+{
+	size_t len;
+	char *text;
+
+	if (kbr_checkpoint_read(broker->dir, KBR_JUMPS_FILE, KBR_CLOCK_BYTES_MAX, &text, &len))
+		return;
+	kbr_clock_jumps_parse(&broker->env.jumps, text);
+	kvfree(text);
+}
+
+static int kbr_expiry_save_jumps(struct kbr_broker *broker)
+{
+	char *text;
+	int err;
+
+	if (!broker->jumps_unsaved)
+		return 0;
+	text = kmalloc(KBR_CLOCK_JUMPS_TEXT, GFP_KERNEL);
+	if (!text)
+		return -ENOMEM;
+	err = kbr_checkpoint_replace(broker->dir, KBR_JUMPS_FILE, text,
+				     kbr_clock_jumps_print(&broker->env.jumps, text));
+	kfree(text);
+	broker->jumps_unsaved = err;
+	return err;
+}
+
+static void kbr_expiry_note_jump(struct kbr_broker *broker, s64 now_ms, s64 jump_ms)
+{
+	if (abs(jump_ms) < KBR_CLOCK_JUMP_MS)
+		return;
+	kbr_clock_jumps_note(&broker->env.jumps, now_ms, jump_ms);
+	broker->jumps_unsaved = true;
 }
 
 void kbr_expiry_start(struct kbr_broker *broker)
@@ -49,12 +85,16 @@ void kbr_expiry_start(struct kbr_broker *broker)
 	if (jumped_ms && (last_ms < jumped_ms || last_ms - jumped_ms > KBR_CLOCK_DOUBT_MS))
 		last_ms = jumped_ms;
 	if (!kbr_checkpoint_read(broker->dir, KBR_CLOCK_FILE, KBR_CLOCK_BYTES_MAX, &text, &len)) {
-		if (sscanf(text, KBR_CLOCK_FORMAT, &ahead_ms, &believed_ms) != 2)
+		if (sscanf(text, KBR_CLOCK_FORMAT, &ahead_ms, &believed_ms) != 2 ||
+		    ahead_ms < -KBR_CLOCK_MS_MAX)
 			ahead_ms = 0;
 		kvfree(text);
 	}
 	kbr_expiry_clock_init(&broker->expiry, last_ms, boot_ms, ahead_ms, believed_ms - last_ms);
 	kbr_expiry_clock_read(&broker->expiry, now_ms, boot_ms);
+	kbr_expiry_load_jumps(broker);
+	/* A later time is the time that the broker was off, except for what the clock was behind. */
+	kbr_expiry_note_jump(broker, now_ms, min(now_ms - last_ms, ahead_ms < 0 ? -ahead_ms : 0));
 	atomic64_set(&broker->peer_clock_ms, S64_MAX);
 	/* Not for ever, or one clock that stays behind would keep all records. */
 	broker->compare_until_ms = boot_ms + KBR_CLOCK_DOUBT_MS;
@@ -115,14 +155,17 @@ s64 kbr_expiry_now_ms(struct kbr_broker *broker)
 {
 	struct kbr_expiry_clock *clock = &broker->expiry;
 	s64 until_ms = clock->until_ms, seen_ms = clock->seen_ms;
-	s64 now_ms = kbr_expiry_clock_read(clock, kbr_clock_now_ms(), kbr_clock_boot_ms());
+	s64 wall_ms = kbr_clock_now_ms();
+	s64 now_ms = kbr_expiry_clock_read(clock, wall_ms, kbr_clock_boot_ms());
 
+	kbr_expiry_note_jump(broker, wall_ms, clock->seen_ms - seen_ms);
 	if (clock->until_ms > until_ms && clock->seen_ms > max(seen_ms, clock->believed_ms))
 		pr_warn("%s: the clock jumped ahead by %lld seconds; if it is wrong, correct it within a day, before old records are deleted\n",
 			broker->name, div_s64(clock->seen_ms - seen_ms, MSEC_PER_SEC));
 	now_ms -= kbr_expiry_compare(broker);
 	WRITE_ONCE(broker->latest_ms, now_ms + abs(clock->seen_ms - clock->believed_ms));
-	if (unlikely(clock->unsaved))
+	/* The jumps first: after the other file, a start would not see the last one. */
+	if (!kbr_expiry_save_jumps(broker) && unlikely(clock->unsaved))
 		kbr_expiry_save(broker);
 	return now_ms;
 }

@@ -50,6 +50,7 @@ int kbr_log_env_init(struct kbr_log_env *env, struct kbr_dir *dir, unsigned int 
 {
 	memset(env, 0, sizeof(*env));
 	env->dir = dir;
+	kbr_clock_jumps_init(&env->jumps);
 	env->producer_expiration_ms = 24LL * 3600 * 1000;
 	env->prealloc_syncs = kbr_dir_prealloc_helps(dir) ? KBR_PREALLOC_SYNCS : UINT_MAX;
 	env->prealloc_appends = kbr_dir_overwrite_helps(dir) ? KBR_PREALLOC_APPENDS : UINT_MAX;

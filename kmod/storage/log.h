@@ -22,6 +22,7 @@
 #include <linux/types.h>
 #include <linux/uio.h>
 
+#include "base/clock_jumps.h"
 #include "codec/batch.h"
 #include "storage/file.h"
 #include "storage/prealloc.h"
@@ -107,6 +108,7 @@ extern const struct kbr_log_config kbr_log_config_default;
  * @make_room: called without a lock of a log when the disk is full. @room: the counter before
  *	the attempt that failed. True: something was removed since, and the attempt is
  *	repeated. May be NULL
+ * @jumps: of the clock, which do not make records older; the broker notes them
  */
 struct kbr_log_env {
 	struct kbr_dir *dir;
@@ -120,6 +122,7 @@ struct kbr_log_env {
 	void (*synced)(struct kbr_log *log, int err);
 	unsigned int room;
 	bool (*make_room)(struct kbr_log_env *env, unsigned int room);
+	struct kbr_clock_jumps jumps;
 };
 
 int kbr_log_env_init(struct kbr_log_env *env, struct kbr_dir *dir, unsigned int files_max);

@@ -186,7 +186,8 @@ static unsigned int kbr_log_count_due_locked(struct kbr_log *log, s64 hw, s64 no
 			if (retention_bytes >= 0 && total >= (u64)retention_bytes)
 				due = total - retention_bytes >= seg->size;
 			if (!due && retention_ms >= 0) {
-				s64 largest = kbr_log_largest_timestamp(log, seg);
+				s64 largest = kbr_clock_jumps_correct(&log->env->jumps,
+								      kbr_log_largest_timestamp(log, seg));
 
 				due = largest < now_ms && now_ms - largest > retention_ms;
 			}

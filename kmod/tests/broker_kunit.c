@@ -568,6 +568,102 @@ static void kbr_broker_test_clock_ahead(struct kunit *test)
 	kbr_clock_set_fake(NULL);
 }
 
+/* A new topic that keeps records for seven days, with one record */
+static void kbr_broker_test_week(struct kbr_test_broker *tb, const char *name)
+{
+	struct kbr_topic *topic;
+
+	KUNIT_ASSERT_EQ(tb->test, kbr_test_create(tb, name, 1, "retention.ms", "604800000"), 0);
+	topic = kbr_test_topic(tb, name);
+	KUNIT_EXPECT_EQ(tb->test, kbr_test_produce(kbr_topic_partition(topic, 0), "x", KBR_ACKS_ALL), 0);
+	kbr_topic_put(topic);
+}
+
+/**
+ * struct kbr_clock_case - a clock is behind for an hour
+ * @name: of the case
+ * @from_start: it is behind at the broker's first start; otherwise it is set back later
+ * @while_off: it is corrected while the broker is off
+ */
+struct kbr_clock_case {
+	const char *name;
+	bool from_start;
+	bool while_off;
+};
+
+static const struct kbr_clock_case kbr_clock_cases[] = {
+	{ "set back and corrected" },
+	{ "behind from the start", .from_start = true },
+	{ "corrected by a reboot", .while_off = true },
+};
+
+static void kbr_clock_case_name(const struct kbr_clock_case *how, char *name)
+{
+	strscpy(name, how->name, KUNIT_PARAM_DESC_SIZE);
+}
+
+KUNIT_ARRAY_PARAM(kbr_clock, kbr_clock_cases, kbr_clock_case_name);
+
+/* What is written while the clock is 30 days behind stays for its seven days, and no longer. */
+static void kbr_broker_test_clock_behind(struct kunit *test)
+{
+	const s64 day = KBR_CLOCK_DOUBT_MS, hour = day / 24;
+	const struct kbr_clock_case *how = test->param_value;
+	struct kbr_test_broker *tb = kbr_test_init(test);
+	s64 now_ms = 1700000000000;
+
+	kbr_clock_set_fake(&now_ms);
+	KUNIT_ASSERT_EQ(test, kbr_config_set_put(&tb->configs, "log.message.timestamp.type", "LogAppendTime"), 0);
+	kbr_clock_set_error(how->from_start ? -30 * day : 0);
+	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+	kbr_broker_test_week(tb, "before");
+	kbr_clock_set_error(-30 * day);
+	kbr_broker_test_upkeep(tb);
+	kbr_broker_test_week(tb, "t");
+	WRITE_ONCE(now_ms, now_ms + hour);
+	if (how->while_off)
+		kbr_test_stop(tb);
+	kbr_clock_set_error(0);
+	if (how->while_off)
+		KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+	kbr_broker_test_upkeep(tb);
+	WRITE_ONCE(now_ms, now_ms + hour);
+	KUNIT_EXPECT_EQ(test, kbr_broker_test_start_of(tb, "t"), 0LL);
+
+	kbr_test_stop(tb);
+	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+	WRITE_ONCE(now_ms, now_ms + 7 * day - 3 * hour);
+	KUNIT_EXPECT_EQ(test, kbr_broker_test_start_of(tb, "t"), 0LL);
+	KUNIT_EXPECT_EQ(test, kbr_broker_test_start_of(tb, "before"), 0LL);
+	WRITE_ONCE(now_ms, now_ms + 2 * hour);
+	KUNIT_EXPECT_EQ(test, kbr_broker_test_start_of(tb, "t"), 1LL);
+	KUNIT_EXPECT_EQ(test, kbr_broker_test_start_of(tb, "before"), 1LL);
+	kbr_test_exit(tb);
+	kbr_clock_set_fake(NULL);
+}
+
+/* Jumps far ahead that are taken back keep nothing longer, however many there are. */
+static void kbr_broker_test_clock_taken_back(struct kunit *test)
+{
+	struct kbr_test_broker *tb = kbr_test_init(test);
+	s64 now_ms = 1700000000000;
+	unsigned int i;
+
+	kbr_clock_set_fake(&now_ms);
+	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+	kbr_broker_test_week(tb, "t");
+	for (i = 0; i < 2 * (KBR_CLOCK_JUMPS_MAX + 2); i++) {
+		kbr_clock_set_error(i % 2 ? 0 : 1000 * KBR_CLOCK_DOUBT_MS);
+		KUNIT_EXPECT_EQ(test, kbr_broker_test_start_of(tb, "t"), 0LL);
+	}
+	kbr_test_stop(tb);
+	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+	WRITE_ONCE(now_ms, now_ms + 7 * KBR_CLOCK_DOUBT_MS + 1000);
+	KUNIT_EXPECT_EQ(test, kbr_broker_test_start_of(tb, "t"), 1LL);
+	kbr_test_exit(tb);
+	kbr_clock_set_fake(NULL);
+}
+
 static void kbr_broker_test_hear(struct kbr_test_broker *tb, s64 now_ms)
 {
 	struct kbr_broker *broker = kbr_test_get(tb);
@@ -891,6 +987,8 @@ static struct kunit_case kbr_broker_test_cases[] = {
 	KUNIT_CASE(kbr_broker_test_files_max),
 	KUNIT_CASE(kbr_broker_test_clock_back),
 	KUNIT_CASE(kbr_broker_test_expiry_clock),
+	KUNIT_CASE_PARAM(kbr_broker_test_clock_behind, kbr_clock_gen_params),
+	KUNIT_CASE(kbr_broker_test_clock_taken_back),
 	KUNIT_CASE(kbr_broker_test_clock_ahead),
 	KUNIT_CASE(kbr_broker_test_clock_of_peer),
 	KUNIT_CASE(kbr_broker_test_clock_tombstones),
