@@ -396,8 +396,8 @@ static int kbr_nl_view_dump(struct sk_buff *skb, struct netlink_callback *cb,
 }
 
 /*
- * Begin a dump here, or in a worker if it may wait for other brokers: the core
- * holds its lock while the first part is made.
+ * Begin a dump here, or have a worker send it if it may wait for other brokers: the core
+ * holds its locks while a part is made.
  */
 static int kbr_nl_view_begin(struct netlink_callback *cb, kbr_nl_start start, kbr_nl_dumpit dumpit)
 {

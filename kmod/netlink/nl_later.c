@@ -4,11 +4,15 @@
  * generic netlink's lock held. If one of them waited, so would the registration of any
  * family, and all requests behind that. So a worker handles these requests and replies
  * in place of the core. Requests of one socket are handled in order.
+ *
+ * The worker also sends the parts of a dump itself. The core would hold the socket's mutex while
+ * a part is made, and a second dump on that socket would wait for it with generic netlink's lock.
  */
 #include <linux/file.h>
 #include <linux/list.h>
 #include <linux/slab.h>
 #include <linux/uidgid.h>
+#include <linux/wait_bit.h>
 #include <linux/workqueue.h>
 #include <net/net_namespace.h>
 #include <net/sock.h>
@@ -20,18 +24,8 @@
 /* Requests of all users, and handled at the same time: more than one user may have */
 #define KBR_NL_LATER_MAX	1024
 #define KBR_NL_LATER_ACTIVE	(4 * KBR_NL_LATER_USER_MAX)
-
-/**
- * struct kbr_nl_later_dump - what the core keeps for a dump
- * @info: where the dump's functions look for the attributes
- * @attrs: likewise
- * @done: the dump's own
- */
-struct kbr_nl_later_dump {
-	struct genl_dumpit_info info;
-	struct nlattr *attrs[KBR_NL_LATER_ATTRS];
-	int (*done)(struct netlink_callback *cb);
-};
+/* Netlink tells no module that a reader has made room. The longest time between two looks, jiffies */
+#define KBR_NL_LATER_PAUSE_MAX	(HZ / 4)
 
 /**
  * struct kbr_nl_later - a request that was handed over
@@ -46,15 +40,19 @@ struct kbr_nl_later_dump {
  * @nlh: its header
  * @extack: of the answer
  * @info: for @doit
- * @attrs: of @info
+ * @attrs: of @info, or of @dump_info
  * @doit: handles it, or NULL:
  * @start: begins the dump
  * @dumpit: goes on with it
- * @dump: for the core; NULL once that has it
+ * @done: ends it
+ * @cb: for these three
+ * @dump_info: where they look for the attributes
+ * @begun: @start has succeeded
+ * @pause: how long the dump last waited for its reader, jiffies
  */
 struct kbr_nl_later {
 	struct list_head node;
-	struct work_struct work;
+	struct delayed_work work;
 	struct sock *sk;
 	kuid_t uid;
 	struct net *net;
@@ -67,31 +65,21 @@ struct kbr_nl_later {
 	kbr_nl_doit doit;
 	kbr_nl_start start;
 	kbr_nl_dumpit dumpit;
-	struct kbr_nl_later_dump *dump;
+	kbr_nl_start done;
+	struct netlink_callback cb;
+	struct genl_dumpit_info dump_info;
+	bool begun;
+	unsigned long pause;
 };
 
 static struct workqueue_struct *kbr_nl_later_wq;
 /* Guards the list; innermost */
 static DEFINE_SPINLOCK(kbr_nl_later_lock);
 static LIST_HEAD(kbr_nl_later_jobs);
+/* The module is being unloaded (READ_ONCE) */
+static bool kbr_nl_later_ending;
 
-/* ---- the worker ---- */
-
-/* Ask the dump for a part that has no room: -EMSGSIZE if it has an object, otherwise what it ends with. */
-static int kbr_nl_later_probe(struct kbr_nl_later *job, struct netlink_callback *cb)
-{
-	struct sk_buff *skb = alloc_skb(0, GFP_KERNEL);
-	int err;
-
-	if (!skb)
-		return -ENOMEM;
-	skb_reserve(skb, skb_tailroom(skb));
-	cb->extack = &job->extack;
-	err = job->dumpit(skb, cb);
-	cb->extack = NULL;
-	consume_skb(skb);
-	return err;
-}
+/* ---- dumps ---- */
 
 /* NLMSG_DONE with @result. The reason is always added: a module cannot see NETLINK_EXT_ACK. 0 or -errno. */
 static int kbr_nl_later_send_end(struct kbr_nl_later *job, int result)
@@ -112,61 +100,55 @@ static int kbr_nl_later_send_end(struct kbr_nl_later *job, int result)
 		return -EMSGSIZE;
 	}
 	memcpy(nlmsg_data(nlh), &result, sizeof(result));
+	nl_dump_check_consistent(&job->cb, nlh);
 	nlmsg_end(skb, nlh);
 	return genlmsg_unicast(job->net, skb, portid);
 }
 
-/*
- * The core must not end a dump in the worker. It sends NLMSG_DONE before it notes the end, so a reader
- * that is quick tries to continue the dump, and its socket gets EINVAL. A dump without objects
- * therefore ends here, before the core runs it. One with objects ends in its reader's recvmsg().
- */
-static int kbr_nl_later_start(struct netlink_callback *cb)
+/* Send the next part. 1: more follows; 0: it was the end; -errno: it cannot be sent. */
+static int kbr_nl_later_send_part(struct kbr_nl_later *job)
 {
-	struct kbr_nl_later *job = cb->data;
-	int err;
+	size_t size = max_t(size_t, job->cb.min_dump_alloc, NLMSG_GOODSIZE);
+	struct sk_buff *skb = alloc_skb(size, GFP_KERNEL);
+	int ret;
 
-	cb->data = &job->dump->info;
-	err = job->start(cb);
-	if (err)
-		return err;
-	err = kbr_nl_later_probe(job, cb);
-	if (err == -EMSGSIZE) {
-		job->dump = NULL;	/* kbr_nl_later_done() frees it */
-		return 0;
-	}
-	err = kbr_nl_later_send_end(job, err);
-	/* It may point into what the dump frees now. */
-	job->extack._msg = NULL;
-	job->dump->done(cb);
-	return err ?: -EINTR;
+	if (!skb)
+		return -ENOMEM;
+	/* No larger than the core's parts, for which readers have buffers. */
+	skb_reserve(skb, skb_tailroom(skb) - size);
+	ret = job->dumpit(skb, &job->cb);
+	if (ret > 0)
+		return genlmsg_unicast(job->net, skb, NETLINK_CB(job->skb).portid) ?: 1;
+	consume_skb(skb);
+	return kbr_nl_later_send_end(job, ret);
 }
 
-static int kbr_nl_later_done(struct netlink_callback *cb)
+/* Send parts while the socket is at most half full, as the core does. Returns as kbr_nl_later_send_part(). */
+static int kbr_nl_later_run_dump(struct kbr_nl_later *job)
 {
-	struct kbr_nl_later_dump *dump = container_of(cb->data, struct kbr_nl_later_dump, info);
-	int ret = dump->done(cb);
+	int ret = job->begun ? 0 : job->start(&job->cb);
 
-	kfree(dump);
+	if (ret)
+		return ret;
+	job->begun = true;
+	do {
+		if (READ_ONCE(kbr_nl_later_ending))
+			return kbr_nl_later_send_end(job, -ESHUTDOWN);
+		if (sk_rmem_alloc_get(job->sk) > READ_ONCE(job->sk->sk_rcvbuf) / 2)
+			return 1;
+		job->pause = 0;
+		ret = kbr_nl_later_send_part(job);
+		cond_resched();
+	} while (ret > 0);
 	return ret;
 }
 
-static int kbr_nl_later_run_dump(struct kbr_nl_later *job)
-{
-	struct netlink_dump_control control = {
-		.start = kbr_nl_later_start,
-		.dump = job->dumpit,
-		.done = kbr_nl_later_done,
-		.data = job,
-		.module = THIS_MODULE,
-	};
-
-	return netlink_dump_start(job->net->genl_sock, job->skb, job->nlh, &control);
-}
+/* ---- the worker ---- */
 
 static void kbr_nl_later_free(struct kbr_nl_later *job)
 {
-	kfree(job->dump);
+	if (job->begun)
+		job->done(&job->cb);
 	/* First: only the original knows how to free a large request. */
 	consume_skb(job->acked);
 	/* It is charged to the namespace's own socket. */
@@ -186,16 +168,18 @@ static void kbr_nl_later_end(struct kbr_nl_later *job)
 	list_for_each_entry(next, &kbr_nl_later_jobs, node) {
 		if (next->sk != job->sk)
 			continue;
-		queue_work(kbr_nl_later_wq, &next->work);
+		queue_delayed_work(kbr_nl_later_wq, &next->work, 0);
 		break;
 	}
 	spin_unlock(&kbr_nl_later_lock);
+	smp_mb();	/* pairs with the one in prepare_to_wait() of kbr_nl_later_exit() */
+	wake_up_var(&kbr_nl_later_jobs);
 	kbr_nl_later_free(job);
 }
 
 /*
- * Keep the socket open: a dump that began while it is being closed would have no
- * end. False: it is closed. @file: for fput(), NULL: the kernel's own has none.
+ * Keep the socket open, so that no other one gets its port and the
+ * answer. False: it is closed. @file: for fput(), NULL: the kernel's own has none.
  */
 static bool kbr_nl_later_hold(struct sock *sk, struct file **file)
 {
@@ -212,19 +196,23 @@ static bool kbr_nl_later_hold(struct sock *sk, struct file **file)
 
 static void kbr_nl_later_work(struct work_struct *work)
 {
-	struct kbr_nl_later *job = container_of(work, struct kbr_nl_later, work);
+	struct kbr_nl_later *job = container_of(to_delayed_work(work), struct kbr_nl_later, work);
 	struct file *file;
-	int err;
+	int ret;
 
 	if (!kbr_nl_later_hold(job->sk, &file)) {
 		kbr_nl_later_end(job);
 		return;
 	}
-	err = job->doit ? job->doit(job->skb, &job->info) : kbr_nl_later_run_dump(job);
-	/* As the core does it: -EINTR is a dump that has begun. */
-	if (err != -EINTR && (err || (job->nlh->nlmsg_flags & NLM_F_ACK)))
-		netlink_ack(job->acked, job->nlh, err, &job->extack);
-	kbr_nl_later_end(job);
+	ret = job->doit ? job->doit(job->skb, &job->info) : kbr_nl_later_run_dump(job);
+	if (ret < 0 || (job->doit && (job->nlh->nlmsg_flags & NLM_F_ACK)))
+		netlink_ack(job->acked, job->nlh, ret, &job->extack);
+	if (ret > 0) {
+		job->pause = min_t(unsigned long, 2 * job->pause ?: 1, KBR_NL_LATER_PAUSE_MAX);
+		queue_delayed_work(kbr_nl_later_wq, &job->work, job->pause);
+	} else {
+		kbr_nl_later_end(job);
+	}
 	if (file)
 		fput(file);
 }
@@ -245,12 +233,13 @@ static int kbr_nl_later_queue(struct kbr_nl_later *job)
 		users += uid_eq(other->uid, job->uid);
 		first &= other->sk != job->sk;
 	}
-	if (all >= KBR_NL_LATER_MAX || users >= KBR_NL_LATER_USER_MAX) {
+	/* Dumps that nobody reads stay, and must not lock the administrator out. */
+	if ((all >= KBR_NL_LATER_MAX && !uid_eq(job->uid, GLOBAL_ROOT_UID)) || users >= KBR_NL_LATER_USER_MAX) {
 		err = -EBUSY;
 	} else {
 		list_add_tail(&job->node, &kbr_nl_later_jobs);
 		if (first)
-			queue_work(kbr_nl_later_wq, &job->work);
+			queue_delayed_work(kbr_nl_later_wq, &job->work, 0);
 	}
 	spin_unlock(&kbr_nl_later_lock);
 	return err;
@@ -268,7 +257,7 @@ static struct kbr_nl_later *kbr_nl_later_new(struct sk_buff *skb, const struct n
 		return NULL;
 	}
 	job->acked->sk = skb->sk;
-	INIT_WORK(&job->work, kbr_nl_later_work);
+	INIT_DELAYED_WORK(&job->work, kbr_nl_later_work);
 	job->sk = NETLINK_CB(skb).sk;
 	sock_hold(job->sk);
 	job->uid = kbr_compat_sock_uid(job->sk);
@@ -316,14 +305,13 @@ int kbr_nl_later_dump(struct netlink_callback *cb, kbr_nl_start start, kbr_nl_du
 		return -ENOMEM;
 	job->start = start;
 	job->dumpit = dumpit;
-	job->dump = kzalloc(sizeof(*job->dump), GFP_KERNEL_ACCOUNT);
-	if (!job->dump) {
-		kbr_nl_later_free(job);
-		return -ENOMEM;
-	}
-	job->dump->done = done;
-	memcpy(job->dump->attrs, kbr_compat_dump_attrs(cb), sizeof(job->dump->attrs));
-	kbr_compat_set_dump_attrs(&job->dump->info, job->dump->attrs);
+	job->done = done;
+	job->cb.skb = job->skb;
+	job->cb.nlh = job->nlh;
+	job->cb.extack = &job->extack;
+	job->cb.data = &job->dump_info;
+	memcpy(job->attrs, kbr_compat_dump_attrs(cb), sizeof(job->attrs));
+	kbr_compat_set_dump_attrs(&job->dump_info, job->attrs);
 	return kbr_nl_later_submit(job, cb->extack);
 }
 KBR_EXPORT_IF_KUNIT(kbr_nl_later_dump);
@@ -338,5 +326,7 @@ int __init kbr_nl_later_init(void)
 
 void kbr_nl_later_exit(void)
 {
+	WRITE_ONCE(kbr_nl_later_ending, true);
+	wait_var_event(&kbr_nl_later_jobs, list_empty(&kbr_nl_later_jobs));
 	destroy_workqueue(kbr_nl_later_wq);
 }

@@ -23,9 +23,9 @@ typedef int (*kbr_nl_dumpit)(struct sk_buff *skb, struct netlink_callback *cb);
  */
 int kbr_nl_later_do(struct sk_buff *skb, struct genl_info *info, kbr_nl_doit doit);
 /**
- * kbr_nl_later_dump() - have a worker begin a dump, from the start() of its command
+ * kbr_nl_later_dump() - have a worker send a dump, from the start() of its command
  * @start: begins it
- * @dumpit: goes on with it; returns the length of a part with objects, and -EMSGSIZE if not even one has room
+ * @dumpit: goes on with it; returns the length of a part with objects, otherwise 0 or -errno
  * @done: ends it
  *
  * Return: as kbr_nl_later_do().

@@ -386,6 +386,7 @@ static DECLARE_COMPLETION(nl_later_read);
 
 static int nl_later_start(struct netlink_callback *cb)
 {
+	atomic_inc(&nl_later_begun);
 	/* the attributes are those of the request */
 	if (!kbr_compat_dump_attrs(cb)[1])
 		return -EINVAL;
@@ -410,10 +411,9 @@ static int nl_later_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 
 static int nl_later_done(struct netlink_callback *cb)
 {
-	/* A worker is slow to finish, unless the reader has to wait for it. */
-	if (current->flags & PF_WQ_WORKER)
-		wait_for_completion_timeout(&nl_later_read, HZ);
-	nl_later_ended++;
+	/* The worker is slower than the reader. */
+	wait_for_completion_timeout(&nl_later_read, HZ);
+	WRITE_ONCE(nl_later_ended, nl_later_ended + 1);
 	return 0;
 }
 
@@ -576,8 +576,7 @@ static void nl_later_receive(struct kunit *test, struct socket *sock, struct nl_
 	KUNIT_EXPECT_EQ(test, got->nlh.nlmsg_seq, 7);
 }
 
-/* Other families can be registered while a dump waits. It has @parts, and its end is read into @end. */
-static void nl_later_dump(struct kunit *test, unsigned int parts, int result, struct nl_later_end *end)
+static void nl_later_ask(struct kunit *test, struct socket *sock)
 {
 	struct {
 		struct nlmsghdr nlh;
@@ -594,30 +593,55 @@ static void nl_later_dump(struct kunit *test, unsigned int parts, int result, st
 	};
 	struct kvec vec = { .iov_base = &request, .iov_len = sizeof(request) };
 	struct msghdr msg = {};
+
+	request.nlh.nlmsg_type = nl_later_family.id;
+	KUNIT_EXPECT_EQ(test, kernel_sendmsg(sock, &msg, &vec, 1, sizeof(request)), (int)sizeof(request));
+}
+
+/* A socket that has asked for a dump of @parts, which has begun and waits for nl_later_go */
+static struct socket *nl_later_begin(struct kunit *test, unsigned int parts, int result)
+{
 	struct socket *sock;
 
+	atomic_set(&nl_later_begun, 0);
 	reinit_completion(&nl_later_go);
 	reinit_completion(&nl_later_read);
 	nl_later_parts = parts;
 	nl_later_result = result;
 	nl_later_ended = 0;
 	KUNIT_ASSERT_EQ(test, genl_register_family(&nl_later_family), 0);
-	request.nlh.nlmsg_type = nl_later_family.id;
 	KUNIT_ASSERT_EQ(test, sock_create_kern(&init_net, AF_NETLINK, SOCK_RAW, NETLINK_GENERIC,
 					       &sock), 0);
 	sock->sk->sk_rcvtimeo = 20 * HZ;
-	KUNIT_EXPECT_EQ(test, kernel_sendmsg(sock, &msg, &vec, 1, sizeof(request)),
-			(int)sizeof(request));
+	nl_later_ask(test, sock);
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(atomic_read(&nl_later_begun)));
+	return sock;
+}
+
+/*
+ * While a dump waits, its socket can ask for another one, and other families can be registered.
+ * Each has @parts, and the end of the second is read into @end.
+ */
+static void nl_later_dump(struct kunit *test, unsigned int parts, int result, struct nl_later_end *end)
+{
+	struct socket *sock = nl_later_begin(test, parts, result);
+	struct kvec vec = {};
+	struct msghdr msg = {};
+	unsigned int dump, i;
+
+	nl_later_ask(test, sock);
 	KUNIT_EXPECT_EQ(test, genl_register_family(&nl_other_family), 0);
 	complete_all(&nl_later_go);
-	while (parts--)
-		nl_later_receive(test, sock, end, nl_later_family.id);
-	nl_later_receive(test, sock, end, NLMSG_DONE);
-	KUNIT_EXPECT_EQ(test, end->result, result);
+	for (dump = 0; dump < 2; dump++) {
+		for (i = 0; i < parts; i++)
+			nl_later_receive(test, sock, end, nl_later_family.id);
+		nl_later_receive(test, sock, end, NLMSG_DONE);
+		KUNIT_EXPECT_EQ(test, end->result, result);
+	}
 	complete_all(&nl_later_read);
-	KUNIT_EXPECT_TRUE(test, kbr_test_until(READ_ONCE(nl_later_ended) == 1));
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(READ_ONCE(nl_later_ended) == 2));
 	/* Nothing follows, and the socket has no error. */
-	KUNIT_EXPECT_EQ(test, kernel_recvmsg(sock, &msg, &vec, 1, sizeof(request), MSG_DONTWAIT), -EAGAIN);
+	KUNIT_EXPECT_EQ(test, kernel_recvmsg(sock, &msg, &vec, 1, 0, MSG_DONTWAIT), -EAGAIN);
 	sock_release(sock);
 	KUNIT_EXPECT_EQ(test, genl_unregister_family(&nl_other_family), 0);
 	KUNIT_EXPECT_EQ(test, genl_unregister_family(&nl_later_family), 0);
@@ -629,6 +653,25 @@ static void nl_later_dumps(struct kunit *test)
 
 	nl_later_dump(test, 3, 0, &end);
 	nl_later_dump(test, 1, 0, &end);
+	/* more than the socket holds */
+	nl_later_dump(test, 1000, 0, &end);
+}
+
+/* A dump that nobody reads stops at half of the socket's buffer, and ends with the socket. */
+static void nl_later_dump_unread(struct kunit *test)
+{
+	struct socket *sock = nl_later_begin(test, UINT_MAX, 0);
+	struct sock *sk = sock->sk;
+
+	complete_all(&nl_later_read);
+	complete_all(&nl_later_go);
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(sk_rmem_alloc_get(sk) > sk->sk_rcvbuf / 2));
+	msleep(50);
+	KUNIT_EXPECT_LT(test, sk_rmem_alloc_get(sk), sk->sk_rcvbuf / 4 * 3);
+	KUNIT_EXPECT_EQ(test, READ_ONCE(nl_later_ended), 0);
+	sock_release(sock);
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(READ_ONCE(nl_later_ended) == 1));
+	KUNIT_EXPECT_EQ(test, genl_unregister_family(&nl_later_family), 0);
 }
 
 /* The reader is quicker than the worker. */
@@ -671,6 +714,7 @@ static struct kunit_case nl_cases[] = {
 	KUNIT_CASE(nl_later_many),
 	KUNIT_CASE(nl_later),
 	KUNIT_CASE(nl_later_dumps),
+	KUNIT_CASE(nl_later_dump_unread),
 	KUNIT_CASE(nl_later_dump_empty),
 	KUNIT_CASE(nl_later_dump_refused),
 	{ }
