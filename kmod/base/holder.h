@@ -39,6 +39,12 @@ static inline void kbr_holdings_add(struct kbr_holdings *holdings, u16 holder, s
 	atomic64_add(bytes, &holdings->bytes[holder]);
 }
 
+/** kbr_holdings_of() - what @holder holds */
+static inline s64 kbr_holdings_of(const struct kbr_holdings *holdings, u16 holder)
+{
+	return atomic64_read(&holdings->bytes[holder]);
+}
+
 /** kbr_holdings_are_small() - would @holder, with @bytes more, hold less than a 64th of @max? */
 bool kbr_holdings_are_small(const struct kbr_holdings *holdings, u16 holder, s64 bytes, s64 max);
 

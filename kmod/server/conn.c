@@ -18,7 +18,7 @@
  * field alone allocates nothing. The memory of frames and responses is counted
  * for the connection and for the broker. Over either limit no large frame
  * begins; small ones have room of their own, so that large ones that arrive
- * slowly do not hold them up.
+ * slowly do not hold them up. So have clients that hold little.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
@@ -176,6 +176,7 @@ void kbr_conn_charge(struct kbr_conn *conn, s64 bytes)
 	if (!bytes)
 		return;
 	WRITE_ONCE(conn->bytes, conn->bytes + bytes);
+	kbr_holdings_add(&server->holdings, conn->holder, bytes);
 	/* A full barrier, which pairs with that in kbr_conn_starves(). */
 	sum = atomic64_add_return(bytes, &server->bytes);
 	if (bytes < 0 && atomic_read(&server->starved) && sum < kbr_server_bytes_max(server))
@@ -191,6 +192,16 @@ static void kbr_conn_charge_request(struct kbr_conn *conn, struct kbr_request *r
 	req->charged = now;
 }
 
+/* May @conn use the memory that is kept for clients that hold little? @own: its bytes that do not count */
+static bool kbr_conn_is_modest(const struct kbr_conn *conn, size_t own)
+{
+	const struct kbr_server *server = conn->server;
+	u64 max = kbr_server_bytes_max(server);
+
+	return kbr_holdings_of(&server->holdings, conn->holder) - own < max / KBR_MODEST_PART &&
+	       atomic64_read(&server->bytes) - own < KBR_MODEST_SHARE * max;
+}
+
 /* A large reply is counted before it is there, and has to give way as a large frame has. */
 static bool kbr_conn_reply_may_grow(struct kbr_wire_writer *reply, size_t size)
 {
@@ -203,7 +214,8 @@ static bool kbr_conn_reply_may_grow(struct kbr_wire_writer *reply, size_t size)
 	kbr_conn_charge(conn, size - reply->size);
 	req->charged += size - reply->size;
 	if (conn->peer_id >= 0 ||
-	    atomic64_read(&conn->server->bytes) - conn->bytes < 2 * kbr_server_bytes_max(conn->server))
+	    atomic64_read(&conn->server->bytes) - conn->bytes < 2 * kbr_server_bytes_max(conn->server) ||
+	    kbr_conn_is_modest(conn, conn->bytes))
 		return true;
 	kbr_server_sweep_soon(conn->server);
 	return false;
@@ -219,7 +231,7 @@ static bool kbr_conn_lacks_room(const struct kbr_conn *conn)
 		return false;
 	if (conn->frame_len <= KBR_FRAME_SMALL)
 		max *= KBR_FRAME_SMALL_SHARE;
-	return atomic64_read(&conn->server->bytes) >= max;
+	return atomic64_read(&conn->server->bytes) >= max && !kbr_conn_is_modest(conn, 0);
 }
 
 /* Does its next frame have to wait for memory? Then it is woken when there is some. */
@@ -591,7 +603,8 @@ static int kbr_conn_grow_frame(struct kbr_conn *conn)
 	kbr_conn_charge(conn, room);
 	/* What has begun may go on, up to as much again; then a large one has to give way. */
 	if (conn->frame_room && conn->frame_len > KBR_FRAME_SMALL && conn->peer_id < 0 &&
-	    atomic64_read(&conn->server->bytes) - room >= 2 * kbr_server_bytes_max(conn->server))
+	    atomic64_read(&conn->server->bytes) - room >= 2 * kbr_server_bytes_max(conn->server) &&
+	    !kbr_conn_is_modest(conn, conn->bytes))
 		err = -ENOBUFS;
 	else
 		frame = kbr_spare_alloc(&conn->server->broker->spares, room);
@@ -1030,6 +1043,7 @@ static struct kbr_conn *kbr_conn_alloc(struct kbr_listener *listener, struct soc
 		kbr_conn_put(conn);
 		return NULL;
 	}
+	conn->holder = kbr_holder_of_host(&conn->peer);
 	return conn;
 }
 

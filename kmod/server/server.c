@@ -209,9 +209,8 @@ static void kbr_server_sweep(struct work_struct *work)
 	if (deserted)
 		pr_warn("%s: closing %u TLS connections, because kbroker-tlsd has not been running for %u seconds\n",
 			server->broker->name, deserted, KBR_TLS_AWAY_MS / 1000);
-	/* The limit may have been raised, or there is room for small requests. */
-	if (starved && atomic64_read(&server->bytes) <
-		       KBR_FRAME_SMALL_SHARE * kbr_server_bytes_max(server))
+	/* The limit may have been raised, or there is room for small requests and modest clients. */
+	if (starved && atomic64_read(&server->bytes) < KBR_MODEST_SHARE * kbr_server_bytes_max(server))
 		kbr_server_feed(server);
 	kbr_server_sweep_later(server, starved);
 }

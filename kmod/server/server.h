@@ -23,6 +23,7 @@
 #include "auth/plain.h"
 #include "auth/quota.h"
 #include "auth/scram.h"
+#include "base/holder.h"
 #include "base/ktls.h"
 #include "broker/broker.h"
 #include "broker/server_ops.h"
@@ -36,6 +37,12 @@
  * long are closed, and requests that wait for so long are answered, ms
  */
 #define KBR_STALL_MS	10000
+/*
+ * A client whose address holds less than this part of queued.max.request.bytes is served until that
+ * many times the limit is in use, which is more than all others can reach
+ */
+#define KBR_MODEST_PART		16
+#define KBR_MODEST_SHARE	4
 
 /**
  * struct kbr_server - the network side of one broker
@@ -57,6 +64,7 @@
  * @sweep: closes what is idle
  * @sweep_at: jiffies of its next run (READ_ONCE)
  * @bytes: what frames and replies hold
+ * @holdings: the same, by the address of the client
  * @starved: connections that @bytes keeps from receiving
  * @tls_at: jiffies when its TLS daemon was last there (@sweep)
  * @tls: it has, or had, a listener or a connection with TLS (READ_ONCE; written under @lock)
@@ -85,6 +93,7 @@ struct kbr_server {
 	bool tls;
 	bool sasl;
 	struct kbr_hasher *hasher;
+	struct kbr_holdings holdings;
 };
 
 /**
@@ -220,6 +229,7 @@ struct kbr_permits {
  * @frame_room: bytes allocated
  * @frame_got: bytes that came
  * @bytes: what frames and replies hold (READ_ONCE elsewhere)
+ * @holder: for whom these count: its address
  * @sent: bytes of the oldest request's reply buffer that were sent
  * @slice: its slice that comes next
  * @slice_sent: bytes of that slice that were sent
@@ -288,6 +298,7 @@ struct kbr_conn {
 	size_t frame_room;
 	size_t frame_got;
 	size_t bytes;
+	u16 holder;
 	size_t sent;
 	unsigned int slice;
 	size_t slice_sent;

@@ -51,8 +51,10 @@ struct kbr_conn_test {
 
 /* ---- the fixture ---- */
 
-static void kbr_conn_test_connect(struct kbr_conn_test *ct, unsigned int n)
+/* Client @n connects from 127.0.0.1 + @host */
+static void kbr_conn_test_connect_from(struct kbr_conn_test *ct, unsigned int n, unsigned int host)
 {
+	struct sockaddr_in from = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK + host) };
 	struct socket *sock;
 	int err;
 
@@ -61,8 +63,14 @@ static void kbr_conn_test_connect(struct kbr_conn_test *ct, unsigned int n)
 	ct->client[n] = sock;
 	sock->sk->sk_rcvtimeo = msecs_to_jiffies(KBR_TEST_PATIENCE_MS);
 	sock->sk->sk_sndtimeo = msecs_to_jiffies(KBR_TEST_PATIENCE_MS);
-	err = kernel_connect(sock, (struct sockaddr *)&ct->address, sizeof(ct->address), 0);
+	err = kernel_bind(sock, (struct sockaddr *)&from, sizeof(from)) ?:
+	      kernel_connect(sock, (struct sockaddr *)&ct->address, sizeof(ct->address), 0);
 	KUNIT_ASSERT_EQ(ct->test, err, 0);
+}
+
+static void kbr_conn_test_connect(struct kbr_conn_test *ct, unsigned int n)
+{
+	kbr_conn_test_connect_from(ct, n, 0);
 }
 
 static void kbr_conn_test_close(struct kbr_conn_test *ct, unsigned int n, bool reset)
@@ -367,6 +375,27 @@ static void kbr_conn_test_send_large(struct kbr_conn_test *ct, unsigned int n, s
 	kbr_conn_test_send(ct, n, &w);
 }
 
+/* One client holds three times the limit. Another at its address waits; one elsewhere is served. */
+static void kbr_conn_test_modest(struct kunit *test)
+{
+	struct kbr_conn_test *ct = kbr_conn_test_begin(test, "queued.max.request.bytes", "1048576");
+
+	kbr_conn_test_connect(ct, 1);
+	kbr_conn_test_connect_from(ct, 2, 1);
+	kbr_conn_test_announce(ct, 0, 3 << 20, 1200000);
+	while (kbr_conn_test_wait(ct, 0, 0, 0)->buffered_bytes < 3 << 20)
+		usleep_range(500, 1000);
+	kbr_conn_test_send_versions(ct, 1, 1);
+	kbr_conn_test_send_versions(ct, 2, 1);
+	kbr_conn_test_send_large(ct, 2, 2);
+	kbr_conn_test_expect(ct, 2, 1, NULL, 0);
+	kbr_conn_test_expect(ct, 2, 2, NULL, 0);
+	/* and not because the first one was closed */
+	kbr_conn_test_expect_silence(ct, 1);
+	kbr_conn_test_close(ct, 0, true);
+	kbr_conn_test_expect(ct, 1, 1, NULL, 0);
+}
+
 /* While one client's frame takes all memory, large ones wait for it, and small ones do not. */
 static void kbr_conn_test_starved(struct kunit *test)
 {
@@ -565,6 +594,7 @@ static struct kunit_case kbr_conn_test_cases[] = {
 	KUNIT_CASE(kbr_conn_test_order),
 	KUNIT_CASE(kbr_conn_test_parked),
 	KUNIT_CASE(kbr_conn_test_starved),
+	KUNIT_CASE(kbr_conn_test_modest),
 	KUNIT_CASE(kbr_conn_test_trickle),
 	KUNIT_CASE(kbr_conn_test_half_closed),
 	KUNIT_CASE(kbr_conn_test_gone),
