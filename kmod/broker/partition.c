@@ -509,9 +509,12 @@ int kbr_partition_check_room(struct kbr_partition *part, const void *buf, size_t
 	if (!err && (kbr_dir_stat_space(broker->dir, &total, &avail) ||
 		     avail < len + KBR_PARTITION_PLENTY))
 		err = kbr_deputy_call(kbr_partition_check_room_fn, &(struct kbr_partition_call) { part, &p });
+	if (unlikely(err == -ENOSPC || err == -EIO) && part->replicas)
+		WRITE_ONCE(part->replicas->no_room_for, len);
 	srcu_read_unlock(&broker->io, idx);
 	return err == -EREMOTE ? 0 : err;
 }
+KBR_EXPORT_IF_KUNIT(kbr_partition_check_room);
 
 bool kbr_partition_lost(const struct kbr_partition *part, s64 offset, u32 failures)
 {

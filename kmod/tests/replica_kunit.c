@@ -1246,6 +1246,20 @@ static void kbr_replica_test_full_disk(struct kunit *test)
 	kbr_rep_end(&rt);
 }
 
+/* The beginning of a line is refused before any append. That makes the leader step down, too. */
+static void kbr_replica_test_full_for_line(struct kunit *test)
+{
+	struct kbr_rep_test rt;
+
+	kbr_rep_begin_with(test, &rt, 1);
+	kbr_ram_set_space(rt.tb->dir, 1);
+	KUNIT_EXPECT_EQ(test, kbr_partition_check_room(rt.part, "line", 4), -ENOSPC);
+	kbr_replica_check_room(rt.part);
+	KUNIT_EXPECT_FALSE(test, kbr_replica_leads(rt.part));
+	kbr_ram_set_space(rt.tb->dir, 64 << 20);
+	kbr_rep_end(&rt);
+}
+
 /* A leader also steps down if it cannot create a new segment, or cannot open its last one. */
 static void kbr_replica_test_no_files(struct kunit *test)
 {
@@ -1308,6 +1322,7 @@ static struct kunit_case kbr_replica_cases[] = {
 	KUNIT_CASE(kbr_replica_test_lost_late),
 	KUNIT_CASE(kbr_replica_test_lost_leader),
 	KUNIT_CASE(kbr_replica_test_full_disk),
+	KUNIT_CASE(kbr_replica_test_full_for_line),
 	KUNIT_CASE(kbr_replica_test_no_files),
 	{}
 };
