@@ -883,6 +883,29 @@ static void kbr_topic_drop_grown(struct kbr_partition_array *array, unsigned int
 	kvfree(array);
 }
 
+/* The partitions of @topic and new ones, @count in all, which nobody sees yet; or an error. */
+static struct kbr_partition_array *kbr_topic_prepare_growth(struct kbr_topic *topic, unsigned int count,
+							    struct kbr_op *op)
+{
+	unsigned int before = kbr_topic_partitions(topic);
+	struct kbr_partition_array *grown;
+	int err;
+
+	err = kbr_topic_check_room(topic->broker, count - before, op);
+	if (err)
+		return ERR_PTR(err);
+	grown = kbr_topic_grow(topic, count);
+	if (!grown)
+		return ERR_PTR(-ENOMEM);
+	err = kbr_topic_alloc_minors(topic, grown, before);
+	if (!err && !kbr_cluster_is_member(topic->broker))
+		err = kbr_topic_create_logs(topic, grown, before, op);
+	if (!err)
+		return grown;
+	kbr_topic_drop_grown(grown, before);
+	return ERR_PTR(err);
+}
+
 /* Everything committed: let it be seen, in one go. */
 static void kbr_topic_publish_change(struct kbr_topic *topic, const struct kbr_topic_change *change,
 				     struct kbr_config_set *merged,
@@ -940,20 +963,11 @@ static int kbr_topic_alter_one(struct kbr_topic *topic, const struct kbr_topic_c
 	err = kbr_topic_merge_configs(topic, change, &merged, &config, &op->why);
 	if (err)
 		return err;
-	if (change->partitions > (s64)before) {
-		err = kbr_topic_check_room(broker, change->partitions - before, op);
-		if (err)
-			goto free_configs;
-		grown = kbr_topic_grow(topic, change->partitions);
-		err = -ENOMEM;
-		if (!grown)
-			goto free_configs;
-		err = kbr_topic_alloc_minors(topic, grown, before);
-		if (!err && !kbr_cluster_is_member(broker))
-			err = kbr_topic_create_logs(topic, grown, before, op);
-		if (err)
-			goto drop;
-	}
+	if (change->partitions > (s64)before)
+		grown = kbr_topic_prepare_growth(topic, change->partitions, op);
+	err = PTR_ERR_OR_ZERO(grown);
+	if (err)
+		grown = NULL;
 	kbr_metadata_of_topic(topic, &found);
 	found.configs = merged;
 	if (grown)
@@ -964,16 +978,17 @@ static int kbr_topic_alter_one(struct kbr_topic *topic, const struct kbr_topic_c
 		found.gid = from_kgid(&init_user_ns, owner->gid);
 	if (owner->set_mode)
 		found.mode = owner->mode;
-	err = kbr_metadata_put_topic(broker, &found);
-	if (err)
-		kbr_refuse(&op->why, err, 0, "cannot record the change in %s-0",
-			   KBR_METADATA_TOPIC);
+	if (!err) {
+		err = kbr_metadata_put_topic(broker, &found);
+		if (err)
+			kbr_refuse(&op->why, err, 0, "cannot record the change in %s-0", KBR_METADATA_TOPIC);
+	}
 	if (err && !kbr_cluster_is_member(broker))
 		goto remove;
 	/*
 	 * The controller elects leaders by the configs that it has decided: a member obeys
-	 * them at once, though it can't record them. After a restart it is sent them again
-	 * before it leads. New partitions wait until they can be recorded.
+	 * them at once, though it can't record them or make new partitions. After a restart it is
+	 * sent them again before it leads. New partitions wait until they can be recorded.
 	 */
 	if (err && grown) {
 		kbr_topic_drop_grown(grown, before);
@@ -988,12 +1003,10 @@ static int kbr_topic_alter_one(struct kbr_topic *topic, const struct kbr_topic_c
 	return err;
 
 remove:
-	if (grown)
+	if (grown) {
 		kbr_topic_remove_logs(topic, grown, before, NULL);
-drop:
-	if (grown)
 		kbr_topic_drop_grown(grown, before);
-free_configs:
+	}
 	kbr_config_set_free(&merged);
 	return err;
 }

@@ -636,6 +636,27 @@ static void kbr_request_test_unrecorded(struct kunit *test)
 	kbr_test_exit(tb);
 }
 
+/* It also obeys them if it has no room for the partitions that come with them. */
+static void kbr_request_test_ungrown(struct kunit *test)
+{
+	struct kbr_test_broker *tb = kbr_test_member(test, NULL, NULL);
+	struct kbr_topic_change change = { .partitions = 3, .id = kbr_cluster_topic_id };
+	struct kbr_topic *topic;
+
+	kbr_test_decide(tb);
+	topic = kbr_test_topic(tb, "t");
+	KUNIT_ASSERT_NOT_NULL(test, topic);
+	KUNIT_ASSERT_EQ(test, kbr_config_set_put(&change.set, "min.insync.replicas", "2"), 0);
+	topic->broker->partitions_count += KBR_BROKER_PARTITIONS_MAX;
+	KUNIT_EXPECT_EQ(test, kbr_test_alter(tb, "t", &change), -E2BIG);
+	topic->broker->partitions_count -= KBR_BROKER_PARTITIONS_MAX;
+	KUNIT_EXPECT_EQ(test, topic->config.min_insync_replicas, 2U);
+	KUNIT_EXPECT_EQ(test, kbr_topic_partitions(topic), 2U);
+	kbr_config_set_free(&change.set);
+	kbr_topic_put(topic);
+	kbr_test_exit(tb);
+}
+
 static int kbr_request_test_alter_broker(struct kbr_test_broker *tb, const struct kbr_broker_change *change)
 {
 	u32 op = 0;
@@ -644,7 +665,7 @@ static int kbr_request_test_alter_broker(struct kbr_test_broker *tb, const struc
 	return kbr_test_wait_op(tb, err, op);
 }
 
-/* It also obeys the configs of all brokers, which may keep clients out; its own ones fail as a whole. */
+/* A member also obeys the configs of all brokers, which may keep clients out; its own ones fail as a whole. */
 static void kbr_request_test_unrecorded_defaults(struct kunit *test)
 {
 	struct kbr_test_broker *tb = kbr_test_member(test, NULL, NULL);
@@ -1236,6 +1257,7 @@ static struct kunit_case kbr_cluster_cases[] = {
 	KUNIT_CASE(kbr_request_test_undelete),
 	KUNIT_CASE(kbr_cluster_test_undelete),
 	KUNIT_CASE(kbr_request_test_unrecorded),
+	KUNIT_CASE(kbr_request_test_ungrown),
 	KUNIT_CASE(kbr_request_test_unrecorded_defaults),
 	KUNIT_CASE(kbr_request_test_isr),
 	KUNIT_CASE(kbr_request_test_join),
