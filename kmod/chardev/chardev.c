@@ -328,9 +328,9 @@ static ssize_t kbr_open_write(struct kbr_open *open, struct iov_iter *from,
  * to be on stable storage whatever the topic says wait in a thread of theirs.
  */
 static ssize_t kbr_open_write_async(struct kbr_open *open, struct kiocb *iocb,
-				    struct iov_iter *from, bool nowait)
+				    struct iov_iter *from, bool nowait, bool nonblock)
 {
-	struct kbr_write write = { .nowait = nowait, .at_once = nowait };
+	struct kbr_write write = { .nowait = nowait || nonblock, .at_once = nowait, .settled = nonblock };
 	struct kbr_async *async;
 	ssize_t ret;
 
@@ -391,9 +391,9 @@ again:
 	/* Who polls it has been polling the old broker, and would not learn when to try again. */
 	if (unlikely(open->former))
 		nonblock = false;
-	if (!is_sync_kiocb(iocb) && !nonblock) {
+	if (!is_sync_kiocb(iocb) && (!nonblock || READ_ONCE(open->writer.acks) == KBR_ACKS_ALL)) {
 		if (!(iocb->ki_flags & IOCB_DSYNC))
-			return kbr_open_write_async(open, iocb, from, nowait);
+			return kbr_open_write_async(open, iocb, from, nowait, nonblock);
 		if (nowait)
 			return -EAGAIN;
 	}
@@ -403,8 +403,7 @@ again:
 	 */
 	write.nowait = nonblock || nowait;
 	write.at_once = nowait;
-	write.settled = nonblock && !nowait && is_sync_kiocb(iocb) &&
-			READ_ONCE(open->writer.acks) == KBR_ACKS_ALL;
+	write.settled = nonblock && !nowait && READ_ONCE(open->writer.acks) == KBR_ACKS_ALL;
 	write.detached = write.nowait && !write.settled;
 	ret = kbr_open_lock(&open->writer.lock, nowait);
 	if (ret)

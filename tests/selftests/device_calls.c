@@ -247,6 +247,7 @@ static void test_ring(void)
 	nonblock = open(node, O_WRONLY | O_NONBLOCK);
 	ring_submit(&ring, IORING_OP_WRITE, nonblock, "nonblock\n", 9, -1, 0, 13);
 	say_equal(ring_wait(&ring, PATIENCE_MS, &data), 9, "W14: a write to an O_NONBLOCK file");
+	say(committed(writer), "W14: completes when it is committed, too");
 	close(nonblock);
 
 	/* the ring goes away with a read and writes under way */
