@@ -87,6 +87,11 @@ def main(nodes):
         "damage is reported")
     say(records(three, "part", 0) == wanted[:-1], "and the records before it are copied")
 
+    with open(f"{kept(three)[0]}/{0:020}.log", "r+b") as log, open(f"{kept(three)[0]}/{1000:020}.log", "wb"):
+        log.write(bytes(os.path.getsize(log.name)))
+    say(fails(undelete(three, "--partition", "1", "--as", "none"), 1, "damaged at offset 0 (zero bytes"),
+        "so are zeros in the place of records")
+
     move(nodes, "1,2,3")
     say(whole(nodes, "orders") and produce(one, "after=return\n"), "the replica returns")
     move(nodes, "1,2")

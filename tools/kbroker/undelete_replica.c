@@ -126,6 +126,14 @@ static int find_replica(struct kb_nl *nl, struct rescue *r)
 
 /* ---- read it ---- */
 
+/* Segment @i was read up to its last batch, @seg. Are records missing behind that? Zeros may be reserved space. */
+static bool is_cut_short(const struct rescue *r, size_t i, const struct kb_seg *seg)
+{
+	if (seg->end != KB_SEG_ZEROS)
+		return seg->end != KB_SEG_COMPLETE;
+	return i + 1 < r->dir.segments_count && r->end != r->dir.segments[i + 1];
+}
+
 /* Call @one for each batch, until it returns an error or finds damage. KB_OK or KB_REFUSED (reported). */
 static int each_batch(struct rescue *r, int (*one)(struct rescue *r, const struct kb_seg *seg))
 {
@@ -136,20 +144,23 @@ static int each_batch(struct rescue *r, int (*one)(struct rescue *r, const struc
 
 	r->damage = NULL;
 	for (i = 0; i < r->dir.segments_count && ret == KB_OK && !r->damage; i++) {
-		path = kb_logdir_file(&r->dir, r->dir.segments[i], ".log");
+		r->end = r->dir.segments[i];
+		path = kb_logdir_file(&r->dir, r->end, ".log");
 		ret = kb_seg_open(path, &seg);
 		free(path);
 		if (ret != KB_OK)
 			break;
-		while (ret == KB_OK && !r->damage && (more = kb_seg_next(&seg)) > 0) {
-			if (kbr_batch_check_crc(seg.data, seg.batch.size))
+		while (ret == KB_OK && (more = kb_seg_next(&seg)) > 0) {
+			if (kbr_batch_check_crc(seg.data, seg.batch.size)) {
 				r->damage = "wrong checksum";
-			else
-				ret = one(r, &seg);
+				break;
+			}
+			r->end = kbr_batch_last_offset(&seg.batch) + 1;
+			ret = one(r, &seg);
 		}
 		if (more < 0)
 			ret = kb_fail(seg.error, NULL, "cannot read %s: %s", seg.path, strerror(seg.error));
-		else if (!more && seg.end != KB_SEG_COMPLETE && seg.end != KB_SEG_ZEROS)
+		else if (!more && is_cut_short(r, i, &seg))
 			r->damage = kb_seg_end_text(seg.end);
 		kb_seg_close(&seg);
 	}
@@ -159,7 +170,6 @@ static int each_batch(struct rescue *r, int (*one)(struct rescue *r, const struc
 static int note_batch(struct rescue *r, const struct kb_seg *seg)
 {
 	kb_txns_note(&r->txns, &seg->batch, seg->data);
-	r->end = kbr_batch_last_offset(&seg->batch) + 1;
 	r->bytes += seg->batch.size;
 	r->codec = (int)kbr_batch_codec(&seg->batch) ?: r->codec;
 	return KB_OK;
