@@ -40,9 +40,8 @@ void kbr_clock_jumps_note(struct kbr_clock_jumps *jumps, s64 now_ms, s64 jump_ms
 	spin_lock(&jumps->lock);
 	for (i = 0; i < jumps->count; i++)
 		jumps->span[i].behind_ms = kbr_clock_jumps_clamp(jumps->span[i].behind_ms + jump_ms);
-	if (jump_ms > 0)
-		kbr_clock_jumps_add(jumps, jumps->since_ms - KBR_CLOCK_JUMP_MS,
-				    now_ms - jump_ms + KBR_CLOCK_JUMP_MS, jump_ms);
+	kbr_clock_jumps_add(jumps, jumps->since_ms - KBR_CLOCK_JUMP_MS, now_ms - jump_ms + KBR_CLOCK_JUMP_MS,
+			    jump_ms);
 	jumps->since_ms = now_ms;
 	spin_unlock(&jumps->lock);
 }

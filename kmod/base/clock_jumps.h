@@ -9,12 +9,12 @@
 #include <linux/spinlock.h>
 #include <linux/types.h>
 
-#define KBR_CLOCK_JUMPS_MAX	8
+#define KBR_CLOCK_JUMPS_MAX	16
 /* Room for kbr_clock_jumps_print() */
 #define KBR_CLOCK_JUMPS_TEXT	(64 + 80 * KBR_CLOCK_JUMPS_MAX)
 
 /**
- * struct kbr_clock_span - what the clock showed from one jump to a jump ahead
+ * struct kbr_clock_span - what the clock showed from one jump to the next
  * @from_ms: the first time
  * @to_ms: the last
  * @behind_ms: sum of all jumps since; 0 or less: it was not behind today's clock

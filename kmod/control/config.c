@@ -201,7 +201,7 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	{ "retention.bytes", "log.retention.bytes", KBR_CONFIG_S64, TOPIC(log.retention_bytes),
 	  -1, S64_MAX, -1 },
 	/*
-	 * A segment is deleted once its newest record is older than this, or up to a day later if
+	 * A segment is deleted once its newest record is older than this, or later if
 	 * the clock has jumped. -1: no limit.
 	 */
 	{ "retention.ms", "log.retention.ms", KBR_CONFIG_S64, TOPIC(log.retention_ms),

@@ -165,6 +165,35 @@ s64 kbr_log_largest_timestamp(struct kbr_log *log, struct kbr_segment *seg)
 	return timestamp;
 }
 
+static bool kbr_log_is_older(s64 ms, s64 now_ms, s64 retention_ms)
+{
+	return ms < now_ms && now_ms - ms > retention_ms;
+}
+
+/* Is segment @i of @list older than @retention_ms, however the clock has jumped since? */
+static bool kbr_log_is_expired(struct kbr_log *log, const struct kbr_segment_list *list, unsigned int i,
+			       s64 now_ms, s64 retention_ms)
+{
+	s64 first = kbr_log_largest_timestamp(log, list->seg[i]);
+
+	if (!kbr_log_is_older(first, now_ms, retention_ms))
+		return false;
+	/*
+	 * A machine that always boots in 1970 shows the same times again and again, and each of them
+	 * may be from its last boot. But no segment is younger than a later one.
+	 */
+	for (; i < list->count; i++) {
+		s64 largest = kbr_log_largest_timestamp(log, list->seg[i]);
+
+		if (!kbr_log_is_older(largest, now_ms, retention_ms))
+			break;
+		if (largest >= first &&
+		    kbr_log_is_older(kbr_clock_jumps_correct(&log->env->jumps, largest), now_ms, retention_ms))
+			return true;
+	}
+	return false;
+}
+
 /* how many segments from the front are due */
 static unsigned int kbr_log_count_due_locked(struct kbr_log *log, s64 hw, s64 now_ms)
 {
@@ -185,12 +214,8 @@ static unsigned int kbr_log_count_due_locked(struct kbr_log *log, s64 hw, s64 no
 		if (!due && READ_ONCE(log->config->retain)) {
 			if (retention_bytes >= 0 && total >= (u64)retention_bytes)
 				due = total - retention_bytes >= seg->size;
-			if (!due && retention_ms >= 0) {
-				s64 largest = kbr_clock_jumps_correct(&log->env->jumps,
-								      kbr_log_largest_timestamp(log, seg));
-
-				due = largest < now_ms && now_ms - largest > retention_ms;
-			}
+			if (!due && retention_ms >= 0)
+				due = kbr_log_is_expired(log, list, i, now_ms, retention_ms);
 		}
 		if (!due)
 			break;

@@ -568,32 +568,39 @@ static void kbr_broker_test_clock_ahead(struct kunit *test)
 	kbr_clock_set_fake(NULL);
 }
 
+static void kbr_broker_test_write(struct kbr_test_broker *tb, const char *name)
+{
+	struct kbr_topic *topic = kbr_test_topic(tb, name);
+
+	KUNIT_EXPECT_GE(tb->test, kbr_test_produce(kbr_topic_partition(topic, 0), "x", KBR_ACKS_ALL), 0);
+	kbr_topic_put(topic);
+}
+
 /* A new topic that keeps records for seven days, with one record */
 static void kbr_broker_test_week(struct kbr_test_broker *tb, const char *name)
 {
-	struct kbr_topic *topic;
-
 	KUNIT_ASSERT_EQ(tb->test, kbr_test_create(tb, name, 1, "retention.ms", "604800000"), 0);
-	topic = kbr_test_topic(tb, name);
-	KUNIT_EXPECT_EQ(tb->test, kbr_test_produce(kbr_topic_partition(topic, 0), "x", KBR_ACKS_ALL), 0);
-	kbr_topic_put(topic);
+	kbr_broker_test_write(tb, name);
 }
 
 /**
  * struct kbr_clock_case - a clock is behind for an hour
  * @name: of the case
  * @from_start: it is behind at the broker's first start; otherwise it is set back later
+ * @further: it is set back further before it is corrected
  * @while_off: it is corrected while the broker is off
  */
 struct kbr_clock_case {
 	const char *name;
 	bool from_start;
+	bool further;
 	bool while_off;
 };
 
 static const struct kbr_clock_case kbr_clock_cases[] = {
 	{ "set back and corrected" },
 	{ "behind from the start", .from_start = true },
+	{ "set back twice", .further = true },
 	{ "corrected by a reboot", .while_off = true },
 };
 
@@ -621,6 +628,10 @@ static void kbr_broker_test_clock_behind(struct kunit *test)
 	kbr_broker_test_upkeep(tb);
 	kbr_broker_test_week(tb, "t");
 	WRITE_ONCE(now_ms, now_ms + hour);
+	if (how->further) {
+		kbr_clock_set_error(-31 * day);
+		kbr_broker_test_upkeep(tb);
+	}
 	if (how->while_off)
 		kbr_test_stop(tb);
 	kbr_clock_set_error(0);
@@ -638,6 +649,35 @@ static void kbr_broker_test_clock_behind(struct kunit *test)
 	WRITE_ONCE(now_ms, now_ms + 2 * hour);
 	KUNIT_EXPECT_EQ(test, kbr_broker_test_start_of(tb, "t"), 1LL);
 	KUNIT_EXPECT_EQ(test, kbr_broker_test_start_of(tb, "before"), 1LL);
+	kbr_test_exit(tb);
+	kbr_clock_set_fake(NULL);
+}
+
+/* A machine boots in 1970 every day. What it wrote then on the first day does not hold up retention for ever. */
+static void kbr_broker_test_clock_none(struct kunit *test)
+{
+	struct kbr_test_broker *tb = kbr_test_init(test);
+	s64 now_ms = 1700000000000, start;
+	unsigned int day;
+
+	kbr_clock_set_fake(&now_ms);
+	KUNIT_ASSERT_EQ(test, kbr_config_set_put(&tb->configs, "log.message.timestamp.type", "LogAppendTime"), 0);
+	KUNIT_ASSERT_EQ(test, kbr_config_set_put(&tb->configs, "log.roll.ms", "3600000"), 0);
+	for (day = 0; day < 10; day++) {
+		kbr_clock_set_error(30000 - now_ms);
+		KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+		if (!day)
+			kbr_broker_test_week(tb, "t");
+		kbr_clock_set_error(0);
+		kbr_broker_test_upkeep(tb);
+		kbr_broker_test_write(tb, "t");
+		WRITE_ONCE(now_ms, now_ms + KBR_CLOCK_DOUBT_MS + 1000);
+		start = kbr_broker_test_start_of(tb, "t");
+		if (day < 6)
+			KUNIT_EXPECT_EQ(test, start, 0LL);
+		kbr_test_stop(tb);
+	}
+	KUNIT_EXPECT_GE(test, start, 2LL);
 	kbr_test_exit(tb);
 	kbr_clock_set_fake(NULL);
 }
@@ -988,6 +1028,7 @@ static struct kunit_case kbr_broker_test_cases[] = {
 	KUNIT_CASE(kbr_broker_test_clock_back),
 	KUNIT_CASE(kbr_broker_test_expiry_clock),
 	KUNIT_CASE_PARAM(kbr_broker_test_clock_behind, kbr_clock_gen_params),
+	KUNIT_CASE(kbr_broker_test_clock_none),
 	KUNIT_CASE(kbr_broker_test_clock_taken_back),
 	KUNIT_CASE(kbr_broker_test_clock_ahead),
 	KUNIT_CASE(kbr_broker_test_clock_of_peer),
