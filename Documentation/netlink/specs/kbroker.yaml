@@ -3467,7 +3467,8 @@ operations:
       name: broker-del
       doc: |
         Stop the broker, even if its devices are open. Their readers get end of
-        file, their writers ENODEV. In a cluster, the broker first waits until
+        file. Writers that opened them only for writing wait for the next start,
+        for at most delivery.timeout.ms; the others get ENODEV. In a cluster, the broker first waits until
         the controller has moved its leaderships to other brokers, for at most
         controlled.shutdown.timeout.ms, unless now or crash is given.
       attribute-set: broker
