@@ -105,10 +105,15 @@ static int kbr_nl_later_send_end(struct kbr_nl_later *job, int result)
 	return genlmsg_unicast(job->net, skb, portid);
 }
 
+static size_t kbr_nl_later_part_size(const struct kbr_nl_later *job)
+{
+	return max_t(size_t, job->cb.min_dump_alloc, NLMSG_GOODSIZE);
+}
+
 /* Send the next part. 1: more follows; 0: it was the end; -errno: it cannot be sent. */
 static int kbr_nl_later_send_part(struct kbr_nl_later *job)
 {
-	size_t size = max_t(size_t, job->cb.min_dump_alloc, NLMSG_GOODSIZE);
+	size_t size = kbr_nl_later_part_size(job);
 	struct sk_buff *skb = alloc_skb(size, GFP_KERNEL);
 	int ret;
 
@@ -116,6 +121,9 @@ static int kbr_nl_later_send_part(struct kbr_nl_later *job)
 		return -ENOMEM;
 	/* No larger than the core's parts, for which readers have buffers. */
 	skb_reserve(skb, skb_tailroom(skb) - size);
+	/* A socket's filter can read from these headers on, and older kernels leave that to the sender. */
+	skb_reset_network_header(skb);
+	skb_reset_mac_header(skb);
 	ret = job->dumpit(skb, &job->cb);
 	if (ret > 0)
 		return genlmsg_unicast(job->net, skb, NETLINK_CB(job->skb).portid) ?: 1;
@@ -123,7 +131,14 @@ static int kbr_nl_later_send_part(struct kbr_nl_later *job)
 	return kbr_nl_later_send_end(job, ret);
 }
 
-/* Send parts while the socket is at most half full, as the core does. Returns as kbr_nl_later_send_part(). */
+/* Would the socket be at most half full with another part? Its allocation may be rounded up to twice its size. */
+static bool kbr_nl_later_has_room(const struct kbr_nl_later *job)
+{
+	return sk_rmem_alloc_get(job->sk) + SKB_TRUESIZE(2 * kbr_nl_later_part_size(job)) <=
+	       READ_ONCE(job->sk->sk_rcvbuf) / 2;
+}
+
+/* Send as many parts as the socket has room for. Returns as kbr_nl_later_send_part(). */
 static int kbr_nl_later_run_dump(struct kbr_nl_later *job)
 {
 	int ret = job->begun ? 0 : job->start(&job->cb);
@@ -131,15 +146,16 @@ static int kbr_nl_later_run_dump(struct kbr_nl_later *job)
 	if (ret)
 		return ret;
 	job->begun = true;
+	if (READ_ONCE(kbr_nl_later_ending))
+		return kbr_nl_later_send_end(job, -ESHUTDOWN);
+	/* Only an empty socket takes a part for sure: it may be small, or events may have overrun it. */
+	if (sk_rmem_alloc_get(job->sk))
+		return 1;
+	job->pause = 0;
 	do {
-		if (READ_ONCE(kbr_nl_later_ending))
-			return kbr_nl_later_send_end(job, -ESHUTDOWN);
-		if (sk_rmem_alloc_get(job->sk) > READ_ONCE(job->sk->sk_rcvbuf) / 2)
-			return 1;
-		job->pause = 0;
 		ret = kbr_nl_later_send_part(job);
 		cond_resched();
-	} while (ret > 0);
+	} while (ret > 0 && kbr_nl_later_has_room(job) && !READ_ONCE(kbr_nl_later_ending));
 	return ret;
 }
 

@@ -657,6 +657,25 @@ static void nl_later_dumps(struct kunit *test)
 	nl_later_dump(test, 1000, 0, &end);
 }
 
+/* A socket that has room for less than a part gets all of them, also if its reader is slow. */
+static void nl_later_dump_small(struct kunit *test)
+{
+	struct socket *sock = nl_later_begin(test, 3, 0);
+	struct nl_later_end end = {};
+	unsigned int i;
+
+	sock_set_rcvbuf(sock->sk, 0);
+	complete_all(&nl_later_read);
+	complete_all(&nl_later_go);
+	for (i = 0; i <= 3; i++) {
+		msleep(20);
+		nl_later_receive(test, sock, &end, i < 3 ? nl_later_family.id : NLMSG_DONE);
+	}
+	sock_release(sock);
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(READ_ONCE(nl_later_ended) == 1));
+	KUNIT_EXPECT_EQ(test, genl_unregister_family(&nl_later_family), 0);
+}
+
 /* A dump that nobody reads stops at half of the socket's buffer, and ends with the socket. */
 static void nl_later_dump_unread(struct kunit *test)
 {
@@ -665,9 +684,9 @@ static void nl_later_dump_unread(struct kunit *test)
 
 	complete_all(&nl_later_read);
 	complete_all(&nl_later_go);
-	KUNIT_EXPECT_TRUE(test, kbr_test_until(sk_rmem_alloc_get(sk) > sk->sk_rcvbuf / 2));
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(sk_rmem_alloc_get(sk)));
 	msleep(50);
-	KUNIT_EXPECT_LT(test, sk_rmem_alloc_get(sk), sk->sk_rcvbuf / 4 * 3);
+	KUNIT_EXPECT_LE(test, sk_rmem_alloc_get(sk), sk->sk_rcvbuf / 2);
 	KUNIT_EXPECT_EQ(test, READ_ONCE(nl_later_ended), 0);
 	sock_release(sock);
 	KUNIT_EXPECT_TRUE(test, kbr_test_until(READ_ONCE(nl_later_ended) == 1));
@@ -714,6 +733,7 @@ static struct kunit_case nl_cases[] = {
 	KUNIT_CASE(nl_later_many),
 	KUNIT_CASE(nl_later),
 	KUNIT_CASE(nl_later_dumps),
+	KUNIT_CASE(nl_later_dump_small),
 	KUNIT_CASE(nl_later_dump_unread),
 	KUNIT_CASE(nl_later_dump_empty),
 	KUNIT_CASE(nl_later_dump_refused),
