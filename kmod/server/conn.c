@@ -192,14 +192,14 @@ static void kbr_conn_charge_request(struct kbr_conn *conn, struct kbr_request *r
 	req->charged = now;
 }
 
-/* May @conn use the memory that is kept for clients that hold little? @own: its bytes that do not count */
-static bool kbr_conn_is_modest(const struct kbr_conn *conn, size_t own)
+/* May @conn use the memory that is kept for clients that hold little, if it holds @more bytes more, or less? */
+static bool kbr_conn_is_modest(const struct kbr_conn *conn, s64 more)
 {
 	const struct kbr_server *server = conn->server;
 	u64 max = kbr_server_bytes_max(server);
 
-	return kbr_holdings_of(&server->holdings, conn->holder) - own < max / KBR_MODEST_PART &&
-	       atomic64_read(&server->bytes) - own < KBR_MODEST_SHARE * max;
+	return kbr_holdings_of(&server->holdings, conn->holder) + more < max / KBR_MODEST_PART &&
+	       atomic64_read(&server->bytes) < KBR_MODEST_SHARE * max;
 }
 
 /* A large reply is counted before it is there, and has to give way as a large frame has. */
@@ -215,7 +215,7 @@ static bool kbr_conn_reply_may_grow(struct kbr_wire_writer *reply, size_t size)
 	req->charged += size - reply->size;
 	if (conn->peer_id >= 0 ||
 	    atomic64_read(&conn->server->bytes) - conn->bytes < 2 * kbr_server_bytes_max(conn->server) ||
-	    kbr_conn_is_modest(conn, conn->bytes))
+	    kbr_conn_is_modest(conn, 0))
 		return true;
 	kbr_server_sweep_soon(conn->server);
 	return false;
@@ -231,7 +231,7 @@ static bool kbr_conn_lacks_room(const struct kbr_conn *conn)
 		return false;
 	if (conn->frame_len <= KBR_FRAME_SMALL)
 		max *= KBR_FRAME_SMALL_SHARE;
-	return atomic64_read(&conn->server->bytes) >= max && !kbr_conn_is_modest(conn, 0);
+	return atomic64_read(&conn->server->bytes) >= max && !kbr_conn_is_modest(conn, conn->frame_len);
 }
 
 /* Does its next frame have to wait for memory? Then it is woken when there is some. */
@@ -604,7 +604,7 @@ static int kbr_conn_grow_frame(struct kbr_conn *conn)
 	/* What has begun may go on, up to as much again; then a large one has to give way. */
 	if (conn->frame_room && conn->frame_len > KBR_FRAME_SMALL && conn->peer_id < 0 &&
 	    atomic64_read(&conn->server->bytes) - room >= 2 * kbr_server_bytes_max(conn->server) &&
-	    !kbr_conn_is_modest(conn, conn->bytes))
+	    !kbr_conn_is_modest(conn, -(s64)conn->frame_room))
 		err = -ENOBUFS;
 	else
 		frame = kbr_spare_alloc(&conn->server->broker->spares, room);

@@ -378,12 +378,12 @@ static void kbr_conn_test_send_large(struct kbr_conn_test *ct, unsigned int n, s
 /* One client holds three times the limit. Another at its address waits; one elsewhere is served. */
 static void kbr_conn_test_modest(struct kunit *test)
 {
-	struct kbr_conn_test *ct = kbr_conn_test_begin(test, "queued.max.request.bytes", "1048576");
+	struct kbr_conn_test *ct = kbr_conn_test_begin(test, "queued.max.request.bytes", "2097152");
 
 	kbr_conn_test_connect(ct, 1);
 	kbr_conn_test_connect_from(ct, 2, 1);
-	kbr_conn_test_announce(ct, 0, 3 << 20, 1200000);
-	while (kbr_conn_test_wait(ct, 0, 0, 0)->buffered_bytes < 3 << 20)
+	kbr_conn_test_announce(ct, 0, 6 << 20, 1200000);
+	while (kbr_conn_test_wait(ct, 0, 0, 0)->buffered_bytes < 6 << 20)
 		usleep_range(500, 1000);
 	kbr_conn_test_send_versions(ct, 1, 1);
 	kbr_conn_test_send_versions(ct, 2, 1);
