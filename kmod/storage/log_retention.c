@@ -149,20 +149,25 @@ int kbr_log_unlink_doomed(struct kbr_log *log)
 	return kbr_log_reap(log, S64_MAX);
 }
 
-s64 kbr_log_largest_timestamp(struct kbr_log *log, struct kbr_segment *seg)
+/* When the file of @seg was last written; S64_MAX: not known */
+static s64 kbr_log_written_ms(struct kbr_log *log, struct kbr_segment *seg)
 {
-	struct kbr_files *files;
+	struct kbr_files *files = kbr_files_get(log, seg);
 	s64 timestamp;
 
-	if (!kbr_segment_load_times(log, seg) && seg->max_timestamp >= 0)
-		return seg->max_timestamp;
-	/* no record has one: the file's own time, as Kafka does */
-	files = kbr_files_get(log, seg);
 	if (IS_ERR(files))
 		return S64_MAX;
 	timestamp = kbr_file_mtime_ms(files->log);
 	kbr_files_put(files);
 	return timestamp;
+}
+
+s64 kbr_log_largest_timestamp(struct kbr_log *log, struct kbr_segment *seg)
+{
+	if (!kbr_segment_load_times(log, seg) && seg->max_timestamp >= 0)
+		return seg->max_timestamp;
+	/* no record has one: the file's own time, as Kafka does */
+	return kbr_log_written_ms(log, seg);
 }
 
 static bool kbr_log_is_older(s64 ms, s64 now_ms, s64 retention_ms)
@@ -174,22 +179,18 @@ static bool kbr_log_is_older(s64 ms, s64 now_ms, s64 retention_ms)
 static bool kbr_log_is_expired(struct kbr_log *log, const struct kbr_segment_list *list, unsigned int i,
 			       s64 now_ms, s64 retention_ms)
 {
-	s64 first = kbr_log_largest_timestamp(log, list->seg[i]);
+	s64 ms = kbr_log_largest_timestamp(log, list->seg[i]);
 
-	if (!kbr_log_is_older(first, now_ms, retention_ms))
-		return false;
-	/*
-	 * A machine that always boots in 1970 shows the same times again and again, and each of them
-	 * may be from its last boot. But no segment is younger than a later one.
-	 */
-	for (; i < list->count; i++) {
-		s64 largest = kbr_log_largest_timestamp(log, list->seg[i]);
-
-		if (!kbr_log_is_older(largest, now_ms, retention_ms))
-			break;
-		if (largest >= first &&
-		    kbr_log_is_older(kbr_clock_jumps_correct(&log->env->jumps, largest), now_ms, retention_ms))
+	while (kbr_log_is_older(ms, now_ms, retention_ms)) {
+		if (kbr_log_is_older(kbr_clock_jumps_correct(&log->env->jumps, ms), now_ms, retention_ms))
 			return true;
+		/*
+		 * A machine that always boots in 1970 shows the same times again and again, and each of
+		 * them may be from its last boot. But no segment was written after a later one.
+		 */
+		if (++i == list->count)
+			break;
+		ms = kbr_log_written_ms(log, list->seg[i]);
 	}
 	return false;
 }
