@@ -282,8 +282,8 @@ static int report(const struct rescue *r, int ret)
 	}
 	if (r->damage)
 		return kb_fail(EBADMSG, "'kbroker log dump' prints what follows the damage",
-			       "%s is damaged at offset %" PRId64 " (%s); topic %s has the %" PRIu64 " records before that",
-			       r->dir.path, r->end, r->damage, r->as, r->records);
+			       "%s is damaged at offset %" PRId64 " (%s); topic %s has the %" PRIu64
+			       " records before that", r->dir.path, r->end, r->damage, r->as, r->records);
 	kb_note("copied %" PRIu64 " record%s into topic %s, which has mode 0600 and keeps them until it is deleted",
 		r->records, r->records == 1 ? "" : "s", r->as);
 	return KB_OK;
