@@ -39,6 +39,17 @@ def u64(kind, value):
     return attr(kind, struct.pack(">Q", value))
 
 
+def in_namespace(net, function):
+    """What the function returns in that network namespace"""
+    with open("/proc/self/ns/net", encoding="ascii") as home, open(f"/run/netns/{net}", encoding="ascii") as there:
+        if libc.setns(there.fileno(), CLONE_NEWNET):
+            raise OSError(ctypes.get_errno(), "setns")
+        try:
+            return function()
+        finally:
+            libc.setns(home.fileno(), CLONE_NEWNET)
+
+
 class Broker:
     """One broker in a namespace of its own."""
 
@@ -59,13 +70,7 @@ class Broker:
         self.client = self.in_namespace(nlclient.Client)
 
     def in_namespace(self, function):
-        with open("/proc/self/ns/net", encoding="ascii") as home, open(f"/run/netns/{self.net}", encoding="ascii") as there:
-            if libc.setns(there.fileno(), CLONE_NEWNET):
-                raise OSError(ctypes.get_errno(), "setns")
-            try:
-                return function()
-            finally:
-                libc.setns(home.fileno(), CLONE_NEWNET)
+        return in_namespace(self.net, function)
 
     def run(self, *argv, broker=True):
         return kbroker("--netns", self.net, *(("--broker", self.name) if broker else ()), *argv)
