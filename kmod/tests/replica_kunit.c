@@ -20,6 +20,7 @@
 #include "codec/record.h"
 #include "codec/txn_marker.h"
 #include "control/fetcher_ops.h"
+#include "ops/topic_ops.h"
 #include "storage/log_internal.h"
 
 struct kbr_rep_test {
