@@ -190,7 +190,10 @@ static bool kbr_log_is_expired(struct kbr_log *log, const struct kbr_segment_lis
 		 */
 		if (++i == list->count)
 			break;
-		ms = kbr_log_written_ms(log, list->seg[i]);
+		ms = list->seg[i]->written_ms ?: kbr_log_written_ms(log, list->seg[i]);
+		/* So that not every check opens all these files, while appends wait */
+		if (i + 1 < list->count && ms != S64_MAX)
+			list->seg[i]->written_ms = ms;
 	}
 	return false;
 }
