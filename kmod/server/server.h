@@ -39,7 +39,7 @@
 #define KBR_STALL_MS	10000
 /*
  * A client whose address holds less than this part of queued.max.request.bytes is served until that
- * many times the limit is in use. The others stop at three times, or at twice and one large frame
+ * many times the limit is in use. The others stop at three times, or at twice and one large frame or reply
  */
 #define KBR_MODEST_PART		16
 #define KBR_MODEST_SHARE	4
