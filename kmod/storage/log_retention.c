@@ -190,10 +190,10 @@ static bool kbr_log_is_expired(struct kbr_log *log, const struct kbr_segment_lis
 		 */
 		if (++i == list->count)
 			break;
-		ms = list->seg[i]->written_ms ?: kbr_log_written_ms(log, list->seg[i]);
+		ms = (s64)list->seg[i]->written_s * MSEC_PER_SEC ?: kbr_log_written_ms(log, list->seg[i]);
 		/* So that not every check opens all these files, while appends wait */
-		if (i + 1 < list->count && ms != S64_MAX)
-			list->seg[i]->written_ms = ms;
+		if (i + 1 < list->count && ms > 0 && ms < (s64)U32_MAX * MSEC_PER_SEC)
+			list->seg[i]->written_s = DIV_ROUND_UP_ULL(ms, MSEC_PER_SEC);
 	}
 	return false;
 }

@@ -52,7 +52,8 @@
  *	(READ_ONCE; written under log->lock, or once by whoever loads it)
  * @max_timestamp_offset: last offset of the batch that holds it (likewise)
  * @created_ms: when it was made (constant); once doomed: when that was (log->lock)
- * @written_ms: its file's time, once retention has asked for that after it was closed; else 0 (log->lock)
+ * @written_s: its file's time in seconds, once retention has asked for that after it was closed; else 0
+ *	(log->lock)
  * @collecting: the running round covers it (log->tail)
  * @cut_back: it was shortened and needs a sync for that (log->tail)
  * @cut_collected: and the running round covers this (log->tail)
@@ -89,7 +90,6 @@ struct kbr_segment {
 	s64 max_timestamp;
 	s64 max_timestamp_offset;
 	s64 created_ms;
-	s64 written_ms;
 	bool collecting;
 	bool cut_back;
 	bool cut_collected;
@@ -101,6 +101,7 @@ struct kbr_segment {
 	bool index_lost;
 	bool snapshot_dirty;
 	bool aborted;
+	u32 written_s;
 	struct kbr_aborts __rcu *aborts;
 };
 
