@@ -146,7 +146,7 @@ def members(daemon):
     return voters, leaders[0] if leaders else None
 
 
-def join_request(number, address, level=4):
+def join_request(number, address, level=5):
     """The first release says nothing of levels: 0."""
     daemon = attr(1, struct.pack(">I", number)) + attr(2, address.encode() + b"\0")
     uuid = bytes(range(16))
@@ -255,8 +255,8 @@ def levels():
     # not while the one that is not there is tried again
     ok(wait_for(lambda: one.request(leave_request(13)) != 16) and wait_for(lambda: two.request(upgrade) == 0),
        "without it the level rises")
-    ok("the cluster is now at level 4" in one.log() and
-       wait_for(lambda: "the cluster is now at level 4" in two.log()), "everywhere")
+    ok("the cluster is now at level 5" in one.log() and
+       wait_for(lambda: "the cluster is now at level 5" in two.log()), "everywhere")
     ok(one.request(join_request(13, "127.0.0.1:1", 0)) == 22, "and it cannot join any more")
     for daemon in (one, two):
         daemon.end(signal.SIGTERM)

@@ -88,7 +88,7 @@ def lost(at, last, isr, elr=()):
 
 DONE = message(ANSWER, u32(A_ERROR, 0))
 STATE = message(
-    ANSWER, u32(A_ERROR, 0), attr(A_EPOCH, struct.pack(">Q", 4)), broker(1, "192.0.2.1", rack="north"), broker(2, "2001:db8::2", fenced=1),
+    ANSWER, u32(A_ERROR, 0), attr(A_EPOCH, struct.pack(">Q", 5)), broker(1, "192.0.2.1", rack="north"), broker(2, "2001:db8::2", fenced=1),
     broker(3, "192.0.2.3", stopping=1),
     nest(A_PARTITION, nest(A_REPLICA, text(REPLICA_TOPIC, "orders"), u32(REPLICA_PARTITION, 4),
                            ids(REPLICA_REPLICAS, 1, 2, 3), ids(REPLICA_ISR, 1, 2)), ids(A_TARGET, 2, 3)),
@@ -182,12 +182,12 @@ def status():
     lines = done.stdout.splitlines()
     for line in ("1\t192.0.2.1:9092\tnorth\t11\talive\t-\t-", "2\t[2001:db8::2]:9092\t-\t12\tfenced\t-\t-",
                  "3\t192.0.2.3:9092\t-\t13\tstopping\t-\t-", "1\t192.0.2.1:9094\tcontroller",
-                 "2\t[2001:db8::2]:9094\tvoter", "3\t192.0.2.3:9094\tobserver", "cluster level 4", "orders\t4\t2,3\t1,2,3\t1,2"):
+                 "2\t[2001:db8::2]:9094\tvoter", "3\t192.0.2.3:9094\tobserver", "cluster level 5", "orders\t4\t2,3\t1,2,3\t1,2"):
         ok(line in lines, f"a line {' '.join(line.split())}", *lines)
     done, _ = exchange("status --json", [STATE], ["cluster", "status", "--json"])
     state = json.loads(done.stdout)
     ok([b["state"] for b in state["brokers"]] == ["alive", "fenced", "stopping"] and
-       [d["role"] for d in state["daemons"]] == ["controller", "voter", "spare"] and state["level"] == 4 and
+       [d["role"] for d in state["daemons"]] == ["controller", "voter", "spare"] and state["level"] == 5 and
        state["reassigned"] == [{"topic": "orders", "partition": 4, "to": [2, 3], "replicas": [1, 2, 3], "isr": [1, 2]}],
        "tells the same", done.stdout)
     done, _ = exchange("lost logs", [losses(lost(1, 1, [1], [2]), lost(2, 0, [1]), lost(3, 0, [1, 3]))], ["cluster", "status"],
