@@ -19,7 +19,7 @@
 /* First allocation of a writer: most replies fit */
 #define KBR_WRITER_FIRST	512
 
-/* a string's length is an int16 in versions that are not flexible */
+/* Longest string, as in Kafka: its length is an int16 in versions that are not flexible */
 #define KBR_STRING_MAX		0x7fff
 
 void kbr_wire_reader_init(struct kbr_wire_reader *r, const void *buf, size_t len, bool flexible)
@@ -155,15 +155,24 @@ static struct kbr_str kbr_get_text(struct kbr_wire_reader *r, s32 len, bool null
 	return str;
 }
 
+static s32 kbr_get_string_length(struct kbr_wire_reader *r)
+{
+	s32 len = r->flexible ? kbr_get_compact_length(r) : kbr_get_s16(r);
+
+	if (len > KBR_STRING_MAX)
+		r->bad = true;
+	return len;
+}
+
 struct kbr_str kbr_get_nullable_string(struct kbr_wire_reader *r)
 {
-	return kbr_get_text(r, r->flexible ? kbr_get_compact_length(r) : kbr_get_s16(r), true);
+	return kbr_get_text(r, kbr_get_string_length(r), true);
 }
 KBR_EXPORT_IF_KUNIT(kbr_get_nullable_string);
 
 struct kbr_str kbr_get_string(struct kbr_wire_reader *r)
 {
-	return kbr_get_text(r, r->flexible ? kbr_get_compact_length(r) : kbr_get_s16(r), false);
+	return kbr_get_text(r, kbr_get_string_length(r), false);
 }
 KBR_EXPORT_IF_KUNIT(kbr_get_string);
 

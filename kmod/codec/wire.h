@@ -50,7 +50,7 @@ s64 kbr_get_s64(struct kbr_wire_reader *r);
 void kbr_get_uuid(struct kbr_wire_reader *r, u8 id[16]);
 /** kbr_get_uvarint() - unsigned varint of at most 5 bytes and 32 bits */
 u32 kbr_get_uvarint(struct kbr_wire_reader *r);
-/** kbr_get_nullable_string() - a string, length -1 for null */
+/** kbr_get_nullable_string() - a string of at most 32,767 bytes, length -1 for null */
 struct kbr_str kbr_get_nullable_string(struct kbr_wire_reader *r);
 /** kbr_get_string() - a string; null is a fault */
 struct kbr_str kbr_get_string(struct kbr_wire_reader *r);
