@@ -114,6 +114,14 @@
 #define KBR_FRAME_SMALL_SHARE	3
 /* A request that brings no records, bytes: what is done for each of them is bounded so */
 #define KBR_REQUEST_BYTES_MAX	(8u << 20)
+/*
+ * Elements of one array of a request's schema, all its occurrences together: filters and the like;
+ * topics, groups and ids (a Fetch may repeat the topic for each partition); and what each of those
+ * has several of, such as partitions
+ */
+#define KBR_REQUEST_FEW_MAX	1000
+#define KBR_REQUEST_NAMES_MAX	KBR_BROKER_PARTITIONS_MAX
+#define KBR_REQUEST_PARTS_MAX	1000000
 /* Names of configs in one DescribeConfigs of a resource: many more than there are */
 #define KBR_CONFIG_NAMES_MAX	1000
 /* A reply beside the batches that are sent from the page cache, bytes */

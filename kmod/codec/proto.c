@@ -45,8 +45,36 @@ int kbr_request_decode_header(struct kbr_wire_reader *r, struct kbr_request_head
 }
 KBR_EXPORT_IF_KUNIT(kbr_request_decode_header);
 
+/**
+ * struct kbr_tally - elements that the arrays of a request have had so far
+ * @field: the arrays, in the order in which they were met
+ * @count: their elements
+ * @over: the one that has too many, or NULL
+ */
+struct kbr_tally {
+	const struct kbr_field *field[KBR_REQUEST_ARRAYS];
+	u32 count[KBR_REQUEST_ARRAYS];
+	const struct kbr_field *over;
+};
+
+static bool kbr_tally_add(struct kbr_tally *tally, const struct kbr_field *field, u32 count)
+{
+	unsigned int i = 0;
+
+	while (i < KBR_REQUEST_ARRAYS && tally->field[i] && tally->field[i] != field)
+		i++;
+	if (i == KBR_REQUEST_ARRAYS || count > field->most - tally->count[i]) {
+		tally->over = field;
+		return false;
+	}
+	tally->field[i] = field;
+	tally->count[i] += count;
+	return true;
+}
+
+/* @tally is NULL where arrays have no limits. */
 static void kbr_struct_check(struct kbr_wire_reader *r, const struct kbr_field *fields,
-			     s16 version);
+			     s16 version, struct kbr_tally *tally);
 
 /* One value of a primitive type */
 static void kbr_value_check(struct kbr_wire_reader *r, enum kbr_field_type type, bool nullable)
@@ -92,42 +120,51 @@ static void kbr_value_check(struct kbr_wire_reader *r, enum kbr_field_type type,
 }
 
 static void kbr_array_check(struct kbr_wire_reader *r, const struct kbr_field *field, bool nullable,
-			    s16 version)
+			    s16 version, struct kbr_tally *tally)
 {
 	s32 count = nullable ? kbr_get_nullable_count(r) : kbr_get_count(r);
 
+	if (tally && count > 0 && !kbr_tally_add(tally, field, count))
+		r->bad = true;
 	for (; count > 0 && !r->bad; count--) {
 		if (field->type_of == KBR_FIELD_END)
-			kbr_struct_check(r, field->fields, version);
+			kbr_struct_check(r, field->fields, version, tally);
 		else
 			kbr_value_check(r, field->type_of, false);
 	}
 }
 
-void kbr_field_skip(struct kbr_wire_reader *r, const struct kbr_field *field, s16 version)
+static void kbr_field_check(struct kbr_wire_reader *r, const struct kbr_field *field, s16 version,
+			    struct kbr_tally *tally)
 {
 	bool nullable = field->nullable && version >= field->null_min;
 
 	if (version < field->min || version > field->max)
 		return;
 	if (field->type == KBR_FIELD_ARRAY) {
-		kbr_array_check(r, field, nullable, version);
+		kbr_array_check(r, field, nullable, version, tally);
 	} else if (field->type == KBR_FIELD_STRUCT) {
 		if (!nullable || kbr_get_struct(r))
-			kbr_struct_check(r, field->fields, version);
+			kbr_struct_check(r, field->fields, version, tally);
 	} else {
 		kbr_value_check(r, field->type, nullable);
 	}
 }
+
+void kbr_field_skip(struct kbr_wire_reader *r, const struct kbr_field *field, s16 version)
+{
+	kbr_field_check(r, field, version, NULL);
+}
 KBR_EXPORT_IF_KUNIT(kbr_field_skip);
 
 /* Recursion ends with the schema: no message nests deeper than four */
-static void kbr_struct_check(struct kbr_wire_reader *r, const struct kbr_field *fields, s16 version)
+static void kbr_struct_check(struct kbr_wire_reader *r, const struct kbr_field *fields, s16 version,
+			     struct kbr_tally *tally)
 {
 	const struct kbr_field *field;
 
 	for (field = fields; field->type != KBR_FIELD_END && !r->bad; field++)
-		kbr_field_skip(r, field, version);
+		kbr_field_check(r, field, version, tally);
 	kbr_get_tags(r);
 }
 
@@ -135,10 +172,24 @@ int kbr_message_check(const struct kbr_wire_reader *r, const struct kbr_field *f
 {
 	struct kbr_wire_reader copy = *r;
 
-	kbr_struct_check(&copy, fields, version);
+	kbr_struct_check(&copy, fields, version, NULL);
 	return copy.bad ? -EPROTO : 0;
 }
 KBR_EXPORT_IF_KUNIT(kbr_message_check);
+
+int kbr_request_check(const struct kbr_wire_reader *r, const struct kbr_request_header *header,
+		      const struct kbr_field **over)
+{
+	struct kbr_wire_reader copy = *r;
+	struct kbr_tally tally = {};
+
+	kbr_struct_check(&copy, header->api->request, header->version, &tally);
+	*over = tally.over;
+	if (tally.over)
+		return -E2BIG;
+	return copy.bad ? -EPROTO : 0;
+}
+KBR_EXPORT_IF_KUNIT(kbr_request_check);
 
 void kbr_put_identity(struct kbr_wire_writer *w, const u8 id[16], s32 partition_epoch)
 {

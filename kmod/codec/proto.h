@@ -116,6 +116,7 @@ enum kbr_field_type {
  * @min: first version that has the field
  * @max: last version that has it
  * @null_min: see @nullable
+ * @most: most elements of an array in one request, all its occurrences together
  * @fields: fields of an array's element or of a struct
  */
 struct kbr_field {
@@ -126,6 +127,7 @@ struct kbr_field {
 	s8 min;
 	s8 max;
 	s8 null_min;
+	u32 most;
 	const struct kbr_field *fields;
 };
 
@@ -194,6 +196,18 @@ int kbr_request_decode_header(struct kbr_wire_reader *r, struct kbr_request_head
  * Return: 0, or -EPROTO.
  */
 int kbr_message_check(const struct kbr_wire_reader *r, const struct kbr_field *fields, s16 version);
+
+/* Arrays in the schema of one request */
+#define KBR_REQUEST_ARRAYS	8
+
+/**
+ * kbr_request_check() - kbr_message_check() for a request, whose arrays have limits
+ * @over: out, with -E2BIG: the array that has more than its @most elements
+ *
+ * Return: 0, -EPROTO or -E2BIG.
+ */
+int kbr_request_check(const struct kbr_wire_reader *r, const struct kbr_request_header *header,
+		      const struct kbr_field **over);
 
 /**
  * kbr_put_identity() - the tagged field KBR_TAG_IDENTITY of a partition

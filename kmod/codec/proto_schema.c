@@ -12,6 +12,7 @@
 #include <linux/types.h>
 
 #include "base/kunit.h"
+#include "base/limits.h"
 #include "codec/proto.h"
 
 #define KBR_NEWEST	127
@@ -45,27 +46,31 @@
 #define INNER(_name, _fields) \
 	{ .name = _name, .type = KBR_FIELD_STRUCT, .fields = _fields, .max = KBR_NEWEST }
 
+/*
+ * The last argument of each array in a request: how many elements it may have (kbr_field.most).
+ * Without it, the array must be empty. Arrays of responses need none.
+ */
+#define MOST(_kind)	.most = KBR_REQUEST_##_kind##_MAX
+
 /* Arrays of one primitive type */
-#define LIST_IN(_name, _of, _first, _last) \
+#define LIST_IN(_name, _of, _first, _last, ...) \
 	{ .name = _name, .type = KBR_FIELD_ARRAY, .type_of = KBR_FIELD_##_of, \
-	  .min = _first, .max = _last }
-#define LIST_SINCE(_name, _of, _first)	LIST_IN(_name, _of, _first, KBR_NEWEST)
-#define LIST(_name, _of)		LIST_SINCE(_name, _of, 0)
-#define NULLABLE_LIST(_name, _of) \
-	{ .name = _name, .type = KBR_FIELD_ARRAY, .type_of = KBR_FIELD_##_of, \
-	  .nullable = true, .max = KBR_NEWEST }
+	  .min = _first, .max = _last, __VA_ARGS__ }
+#define LIST_SINCE(_name, _of, _first, ...) LIST_IN(_name, _of, _first, KBR_NEWEST, __VA_ARGS__)
+#define LIST(_name, _of, ...)		LIST_SINCE(_name, _of, 0, __VA_ARGS__)
+#define NULLABLE_LIST(_name, _of, ...)	LIST(_name, _of, .nullable = true, __VA_ARGS__)
 
 /* Arrays of structs; null from version @null on */
-#define ARRAY_IN(_name, _fields, _first, _last) \
+#define ARRAY_IN(_name, _fields, _first, _last, ...) \
 	{ .name = _name, .type = KBR_FIELD_ARRAY, .fields = _fields, \
-	  .min = _first, .max = _last }
-#define ARRAY_SINCE(_name, _fields, _first) ARRAY_IN(_name, _fields, _first, KBR_NEWEST)
-#define ARRAY(_name, _fields)		ARRAY_SINCE(_name, _fields, 0)
-#define NULLABLE_ARRAY_IN(_name, _fields, _null, _first, _last) \
-	{ .name = _name, .type = KBR_FIELD_ARRAY, .fields = _fields, .nullable = true, \
-	  .null_min = _null, .min = _first, .max = _last }
-#define NULLABLE_ARRAY(_name, _fields, _null) \
-	NULLABLE_ARRAY_IN(_name, _fields, _null, 0, KBR_NEWEST)
+	  .min = _first, .max = _last, __VA_ARGS__ }
+#define ARRAY_SINCE(_name, _fields, _first, ...) \
+	ARRAY_IN(_name, _fields, _first, KBR_NEWEST, __VA_ARGS__)
+#define ARRAY(_name, _fields, ...)	ARRAY_SINCE(_name, _fields, 0, __VA_ARGS__)
+#define NULLABLE_ARRAY_IN(_name, _fields, _null, _first, _last, ...) \
+	ARRAY_IN(_name, _fields, _first, _last, .nullable = true, .null_min = _null, __VA_ARGS__)
+#define NULLABLE_ARRAY(_name, _fields, _null, ...) \
+	NULLABLE_ARRAY_IN(_name, _fields, _null, 0, KBR_NEWEST, __VA_ARGS__)
 
 /* Versions before @first name a topic by its name, later ones by its id. */
 #define TOPIC_NAME_BEFORE(_first)	FIELD_IN("name", STRING, 0, (_first) - 1)
@@ -84,7 +89,7 @@ static const struct kbr_field produce_request_partition[] = {
 static const struct kbr_field produce_request_topic[] = {
 	TOPIC_NAME_BEFORE(13),
 	TOPIC_ID_SINCE(13),
-	ARRAY("partitions", produce_request_partition),
+	ARRAY("partitions", produce_request_partition, MOST(PARTS)),
 	END
 };
 
@@ -92,7 +97,7 @@ static const struct kbr_field produce_request[] = {
 	NULLABLE("transactional_id", STRING),
 	FIELD("acks", S16),
 	FIELD("timeout_ms", S32),
-	ARRAY("topics", produce_request_topic),
+	ARRAY("topics", produce_request_topic, MOST(NAMES)),
 	END
 };
 
@@ -141,14 +146,14 @@ static const struct kbr_field fetch_request_partition[] = {
 static const struct kbr_field fetch_request_topic[] = {
 	TOPIC_NAME_BEFORE(13),
 	TOPIC_ID_SINCE(13),
-	ARRAY("partitions", fetch_request_partition),
+	ARRAY("partitions", fetch_request_partition, MOST(PARTS)),
 	END
 };
 
 static const struct kbr_field fetch_request_forgotten[] = {
 	TOPIC_NAME_BEFORE(13),
 	TOPIC_ID_SINCE(13),
-	LIST("partitions", S32),
+	LIST("partitions", S32, MOST(PARTS)),
 	END
 };
 
@@ -160,8 +165,8 @@ static const struct kbr_field fetch_request[] = {
 	FIELD("isolation_level", S8),
 	FIELD_SINCE("session_id", S32, 7),
 	FIELD_SINCE("session_epoch", S32, 7),
-	ARRAY("topics", fetch_request_topic),
-	ARRAY_SINCE("forgotten", fetch_request_forgotten, 7),
+	ARRAY("topics", fetch_request_topic, MOST(NAMES)),
+	ARRAY_SINCE("forgotten", fetch_request_forgotten, 7, MOST(NAMES)),
 	FIELD_SINCE("rack_id", STRING, 11),
 	END
 };
@@ -210,14 +215,14 @@ static const struct kbr_field list_offsets_request_partition[] = {
 
 static const struct kbr_field list_offsets_request_topic[] = {
 	FIELD("name", STRING),
-	ARRAY("partitions", list_offsets_request_partition),
+	ARRAY("partitions", list_offsets_request_partition, MOST(PARTS)),
 	END
 };
 
 static const struct kbr_field list_offsets_request[] = {
 	FIELD("replica_id", S32),
 	FIELD_SINCE("isolation_level", S8, 2),
-	ARRAY("topics", list_offsets_request_topic),
+	ARRAY("topics", list_offsets_request_topic, MOST(NAMES)),
 	FIELD_SINCE("timeout_ms", S32, 10),
 	END
 };
@@ -252,7 +257,7 @@ static const struct kbr_field metadata_request_topic[] = {
 };
 
 static const struct kbr_field metadata_request[] = {
-	NULLABLE_ARRAY("topics", metadata_request_topic, 1),
+	NULLABLE_ARRAY("topics", metadata_request_topic, 1, MOST(NAMES)),
 	FIELD_SINCE("allow_auto_topic_creation", BOOL, 4),
 	FIELD_IN("include_cluster_authorized_operations", BOOL, 8, 10),
 	FIELD_SINCE("include_topic_authorized_operations", BOOL, 8),
@@ -312,7 +317,7 @@ static const struct kbr_field offset_commit_request_partition[] = {
 static const struct kbr_field offset_commit_request_topic[] = {
 	TOPIC_NAME_BEFORE(10),
 	TOPIC_ID_SINCE(10),
-	ARRAY("partitions", offset_commit_request_partition),
+	ARRAY("partitions", offset_commit_request_partition, MOST(PARTS)),
 	END
 };
 
@@ -322,7 +327,7 @@ static const struct kbr_field offset_commit_request[] = {
 	FIELD("member_id", STRING),
 	NULLABLE_SINCE("group_instance_id", STRING, 7),
 	FIELD_IN("retention_ms", S64, 2, 4),
-	ARRAY("topics", offset_commit_request_topic),
+	ARRAY("topics", offset_commit_request_topic, MOST(NAMES)),
 	END
 };
 
@@ -350,7 +355,7 @@ static const struct kbr_field offset_commit_response[] = {
 static const struct kbr_field offset_fetch_request_topic[] = {
 	TOPIC_NAME_BEFORE(10),
 	TOPIC_ID_SINCE(10),
-	LIST("partitions", S32),
+	LIST("partitions", S32, MOST(PARTS)),
 	END
 };
 
@@ -358,14 +363,14 @@ static const struct kbr_field offset_fetch_request_group[] = {
 	FIELD("group", STRING),
 	NULLABLE_SINCE("member_id", STRING, 9),
 	FIELD_SINCE("member_epoch", S32, 9),
-	NULLABLE_ARRAY("topics", offset_fetch_request_topic, 0),
+	NULLABLE_ARRAY("topics", offset_fetch_request_topic, 0, MOST(PARTS)),
 	END
 };
 
 static const struct kbr_field offset_fetch_request[] = {
 	FIELD_IN("group", STRING, 0, 7),
-	NULLABLE_ARRAY_IN("topics", offset_fetch_request_topic, 2, 0, 7),
-	ARRAY_SINCE("groups", offset_fetch_request_group, 8),
+	NULLABLE_ARRAY_IN("topics", offset_fetch_request_topic, 2, 0, 7, MOST(NAMES)),
+	ARRAY_SINCE("groups", offset_fetch_request_group, 8, MOST(NAMES)),
 	FIELD_SINCE("require_stable", BOOL, 7),
 	END
 };
@@ -406,7 +411,7 @@ static const struct kbr_field offset_fetch_response[] = {
 static const struct kbr_field find_coordinator_request[] = {
 	FIELD_IN("key", STRING, 0, 3),
 	FIELD_SINCE("key_type", S8, 1),
-	LIST_SINCE("keys", STRING, 4),
+	LIST_SINCE("keys", STRING, 4, MOST(NAMES)),
 	END
 };
 
@@ -446,7 +451,7 @@ static const struct kbr_field join_group_request[] = {
 	FIELD("member_id", STRING),
 	NULLABLE_SINCE("group_instance_id", STRING, 5),
 	FIELD("protocol_type", STRING),
-	ARRAY("protocols", join_group_request_protocol),
+	ARRAY("protocols", join_group_request_protocol, MOST(FEW)),
 	NULLABLE_SINCE("reason", STRING, 8),
 	END
 };
@@ -499,7 +504,7 @@ static const struct kbr_field leave_group_request_member[] = {
 static const struct kbr_field leave_group_request[] = {
 	FIELD("group", STRING),
 	FIELD_IN("member_id", STRING, 0, 2),
-	ARRAY_SINCE("members", leave_group_request_member, 3),
+	ARRAY_SINCE("members", leave_group_request_member, 3, MOST(NAMES)),
 	END
 };
 
@@ -532,7 +537,7 @@ static const struct kbr_field sync_group_request[] = {
 	NULLABLE_SINCE("group_instance_id", STRING, 3),
 	NULLABLE_SINCE("protocol_type", STRING, 5),
 	NULLABLE_SINCE("protocol_name", STRING, 5),
-	ARRAY("assignments", sync_group_request_assignment),
+	ARRAY("assignments", sync_group_request_assignment, MOST(NAMES)),
 	END
 };
 
@@ -548,7 +553,7 @@ static const struct kbr_field sync_group_response[] = {
 /* DescribeGroups 0-6 */
 
 static const struct kbr_field describe_groups_request[] = {
-	LIST("groups", STRING),
+	LIST("groups", STRING, MOST(NAMES)),
 	FIELD_SINCE("include_authorized_operations", BOOL, 3),
 	END
 };
@@ -584,8 +589,8 @@ static const struct kbr_field describe_groups_response[] = {
 /* ListGroups 0-5 */
 
 static const struct kbr_field list_groups_request[] = {
-	LIST_SINCE("states_filter", STRING, 4),
-	LIST_SINCE("types_filter", STRING, 5),
+	LIST_SINCE("states_filter", STRING, 4, MOST(FEW)),
+	LIST_SINCE("types_filter", STRING, 5, MOST(FEW)),
 	END
 };
 
@@ -658,7 +663,7 @@ static const struct kbr_field api_versions_response[] = {
 
 static const struct kbr_field create_topics_request_assignment[] = {
 	FIELD("partition", S32),
-	LIST("broker_ids", S32),
+	LIST("broker_ids", S32, MOST(PARTS)),
 	END
 };
 
@@ -672,13 +677,13 @@ static const struct kbr_field create_topics_request_topic[] = {
 	FIELD("name", STRING),
 	FIELD("num_partitions", S32),
 	FIELD("replication_factor", S16),
-	ARRAY("assignments", create_topics_request_assignment),
-	ARRAY("configs", create_topics_request_config),
+	ARRAY("assignments", create_topics_request_assignment, MOST(NAMES)),
+	ARRAY("configs", create_topics_request_config, MOST(PARTS)),
 	END
 };
 
 static const struct kbr_field create_topics_request[] = {
-	ARRAY("topics", create_topics_request_topic),
+	ARRAY("topics", create_topics_request_topic, MOST(NAMES)),
 	FIELD("timeout_ms", S32),
 	FIELD("validate_only", BOOL),
 	END
@@ -719,8 +724,8 @@ static const struct kbr_field delete_topics_request_topic[] = {
 };
 
 static const struct kbr_field delete_topics_request[] = {
-	ARRAY_SINCE("topics", delete_topics_request_topic, 6),
-	LIST_IN("names", STRING, 0, 5),
+	ARRAY_SINCE("topics", delete_topics_request_topic, 6, MOST(NAMES)),
+	LIST_IN("names", STRING, 0, 5, MOST(NAMES)),
 	FIELD("timeout_ms", S32),
 	END
 };
@@ -749,12 +754,12 @@ static const struct kbr_field delete_records_request_partition[] = {
 
 static const struct kbr_field delete_records_request_topic[] = {
 	FIELD("name", STRING),
-	ARRAY("partitions", delete_records_request_partition),
+	ARRAY("partitions", delete_records_request_partition, MOST(PARTS)),
 	END
 };
 
 static const struct kbr_field delete_records_request[] = {
-	ARRAY("topics", delete_records_request_topic),
+	ARRAY("topics", delete_records_request_topic, MOST(NAMES)),
 	FIELD("timeout_ms", S32),
 	END
 };
@@ -800,7 +805,7 @@ static const struct kbr_field init_producer_id_response[] = {
 
 static const struct kbr_field add_partitions_to_txn_request_topic[] = {
 	FIELD("name", STRING),
-	LIST("partitions", S32),
+	LIST("partitions", S32, MOST(PARTS)),
 	END
 };
 
@@ -809,16 +814,16 @@ static const struct kbr_field add_partitions_to_txn_request_transaction[] = {
 	FIELD("producer_id", S64),
 	FIELD("producer_epoch", S16),
 	FIELD("verify_only", BOOL),
-	ARRAY("topics", add_partitions_to_txn_request_topic),
+	ARRAY("topics", add_partitions_to_txn_request_topic, MOST(NAMES)),
 	END
 };
 
 static const struct kbr_field add_partitions_to_txn_request[] = {
-	ARRAY_SINCE("transactions", add_partitions_to_txn_request_transaction, 4),
+	ARRAY_SINCE("transactions", add_partitions_to_txn_request_transaction, 4, MOST(NAMES)),
 	FIELD_IN("transactional_id", STRING, 0, 3),
 	FIELD_IN("producer_id", S64, 0, 3),
 	FIELD_IN("producer_epoch", S16, 0, 3),
-	ARRAY_IN("topics", add_partitions_to_txn_request_topic, 0, 3),
+	ARRAY_IN("topics", add_partitions_to_txn_request_topic, 0, 3, MOST(NAMES)),
 	END
 };
 
@@ -886,14 +891,14 @@ static const struct kbr_field write_txn_markers_request_marker[] = {
 	FIELD("producer_id", S64),
 	FIELD("producer_epoch", S16),
 	FIELD("transaction_result", BOOL),
-	ARRAY("topics", add_partitions_to_txn_request_topic),
+	ARRAY("topics", add_partitions_to_txn_request_topic, MOST(NAMES)),
 	FIELD("coordinator_epoch", S32),
 	FIELD_SINCE("transaction_version", S8, 2),
 	END
 };
 
 static const struct kbr_field write_txn_markers_request[] = {
-	ARRAY("markers", write_txn_markers_request_marker),
+	ARRAY("markers", write_txn_markers_request_marker, MOST(NAMES)),
 	END
 };
 
@@ -920,7 +925,7 @@ static const struct kbr_field txn_offset_commit_request_partition[] = {
 
 static const struct kbr_field txn_offset_commit_request_topic[] = {
 	FIELD("name", STRING),
-	ARRAY("partitions", txn_offset_commit_request_partition),
+	ARRAY("partitions", txn_offset_commit_request_partition, MOST(PARTS)),
 	END
 };
 
@@ -932,7 +937,7 @@ static const struct kbr_field txn_offset_commit_request[] = {
 	FIELD_SINCE("generation", S32, 3),
 	FIELD_SINCE("member_id", STRING, 3),
 	NULLABLE_SINCE("group_instance_id", STRING, 3),
-	ARRAY("topics", txn_offset_commit_request_topic),
+	ARRAY("topics", txn_offset_commit_request_topic, MOST(NAMES)),
 	END
 };
 
@@ -945,7 +950,7 @@ static const struct kbr_field txn_offset_commit_response[] = {
 /* DescribeTransactions 0 */
 
 static const struct kbr_field describe_transactions_request[] = {
-	LIST("transactional_ids", STRING),
+	LIST("transactional_ids", STRING, MOST(NAMES)),
 	END
 };
 
@@ -970,8 +975,8 @@ static const struct kbr_field describe_transactions_response[] = {
 /* ListTransactions 0-1 */
 
 static const struct kbr_field list_transactions_request[] = {
-	LIST("state_filters", STRING),
-	LIST("producer_id_filters", S64),
+	LIST("state_filters", STRING, MOST(FEW)),
+	LIST("producer_id_filters", S64, MOST(NAMES)),
 	FIELD_SINCE("duration_filter", S64, 1),
 	END
 };
@@ -1002,13 +1007,13 @@ static const struct kbr_field offset_for_leader_epoch_request_partition[] = {
 
 static const struct kbr_field offset_for_leader_epoch_request_topic[] = {
 	FIELD("name", STRING),
-	ARRAY("partitions", offset_for_leader_epoch_request_partition),
+	ARRAY("partitions", offset_for_leader_epoch_request_partition, MOST(PARTS)),
 	END
 };
 
 static const struct kbr_field offset_for_leader_epoch_request[] = {
 	FIELD_SINCE("replica_id", S32, 3),
-	ARRAY("topics", offset_for_leader_epoch_request_topic),
+	ARRAY("topics", offset_for_leader_epoch_request_topic, MOST(NAMES)),
 	END
 };
 
@@ -1037,12 +1042,12 @@ static const struct kbr_field offset_for_leader_epoch_response[] = {
 static const struct kbr_field describe_configs_request_resource[] = {
 	FIELD("type", S8),
 	FIELD("name", STRING),
-	NULLABLE_LIST("keys", STRING),
+	NULLABLE_LIST("keys", STRING, MOST(PARTS)),
 	END
 };
 
 static const struct kbr_field describe_configs_request[] = {
-	ARRAY("resources", describe_configs_request_resource),
+	ARRAY("resources", describe_configs_request_resource, MOST(NAMES)),
 	FIELD("include_synonyms", BOOL),
 	FIELD_SINCE("include_documentation", BOOL, 3),
 	END
@@ -1093,12 +1098,12 @@ static const struct kbr_field alter_configs_request_config[] = {
 static const struct kbr_field alter_configs_request_resource[] = {
 	FIELD("type", S8),
 	FIELD("name", STRING),
-	ARRAY("configs", alter_configs_request_config),
+	ARRAY("configs", alter_configs_request_config, MOST(PARTS)),
 	END
 };
 
 static const struct kbr_field alter_configs_request[] = {
-	ARRAY("resources", alter_configs_request_resource),
+	ARRAY("resources", alter_configs_request_resource, MOST(NAMES)),
 	FIELD("validate_only", BOOL),
 	END
 };
@@ -1120,19 +1125,19 @@ static const struct kbr_field alter_configs_response[] = {
 /* CreatePartitions 0-3 */
 
 static const struct kbr_field create_partitions_request_assignment[] = {
-	LIST("broker_ids", S32),
+	LIST("broker_ids", S32, MOST(PARTS)),
 	END
 };
 
 static const struct kbr_field create_partitions_request_topic[] = {
 	FIELD("name", STRING),
 	FIELD("count", S32),
-	NULLABLE_ARRAY("assignments", create_partitions_request_assignment, 0),
+	NULLABLE_ARRAY("assignments", create_partitions_request_assignment, 0, MOST(NAMES)),
 	END
 };
 
 static const struct kbr_field create_partitions_request[] = {
-	ARRAY("topics", create_partitions_request_topic),
+	ARRAY("topics", create_partitions_request_topic, MOST(NAMES)),
 	FIELD("timeout_ms", S32),
 	FIELD("validate_only", BOOL),
 	END
@@ -1154,7 +1159,7 @@ static const struct kbr_field create_partitions_response[] = {
 /* DeleteGroups 0-2 */
 
 static const struct kbr_field delete_groups_request[] = {
-	LIST("groups", STRING),
+	LIST("groups", STRING, MOST(NAMES)),
 	END
 };
 
@@ -1182,12 +1187,12 @@ static const struct kbr_field incremental_alter_configs_request_config[] = {
 static const struct kbr_field incremental_alter_configs_request_resource[] = {
 	FIELD("type", S8),
 	FIELD("name", STRING),
-	ARRAY("configs", incremental_alter_configs_request_config),
+	ARRAY("configs", incremental_alter_configs_request_config, MOST(PARTS)),
 	END
 };
 
 static const struct kbr_field incremental_alter_configs_request[] = {
-	ARRAY("resources", incremental_alter_configs_request_resource),
+	ARRAY("resources", incremental_alter_configs_request_resource, MOST(NAMES)),
 	FIELD("validate_only", BOOL),
 	END
 };
@@ -1201,13 +1206,13 @@ static const struct kbr_field offset_delete_request_partition[] = {
 
 static const struct kbr_field offset_delete_request_topic[] = {
 	FIELD("name", STRING),
-	ARRAY("partitions", offset_delete_request_partition),
+	ARRAY("partitions", offset_delete_request_partition, MOST(PARTS)),
 	END
 };
 
 static const struct kbr_field offset_delete_request[] = {
 	FIELD("group", STRING),
-	ARRAY("topics", offset_delete_request_topic),
+	ARRAY("topics", offset_delete_request_topic, MOST(NAMES)),
 	END
 };
 
@@ -1279,7 +1284,7 @@ static const struct kbr_field create_acls_request_creation[] = {
 };
 
 static const struct kbr_field create_acls_request[] = {
-	ARRAY("creations", create_acls_request_creation),
+	ARRAY("creations", create_acls_request_creation, MOST(NAMES)),
 	END
 };
 
@@ -1296,7 +1301,7 @@ static const struct kbr_field create_acls_response[] = {
 };
 
 static const struct kbr_field delete_acls_request[] = {
-	ARRAY("filters", acl_filter),
+	ARRAY("filters", acl_filter, MOST(NAMES)),
 	END
 };
 
@@ -1328,7 +1333,7 @@ static const struct kbr_field delete_acls_response[] = {
 
 static const struct kbr_field named_partitions[] = {
 	FIELD("name", STRING),
-	LIST("partitions", S32),
+	LIST("partitions", S32, MOST(PARTS)),
 	END
 };
 
@@ -1336,12 +1341,12 @@ static const struct kbr_field named_partitions[] = {
 
 static const struct kbr_field alter_log_dirs_request_dir[] = {
 	FIELD("path", STRING),
-	ARRAY("topics", named_partitions),
+	ARRAY("topics", named_partitions, MOST(NAMES)),
 	END
 };
 
 static const struct kbr_field alter_log_dirs_request[] = {
-	ARRAY("dirs", alter_log_dirs_request_dir),
+	ARRAY("dirs", alter_log_dirs_request_dir, MOST(FEW)),
 	END
 };
 
@@ -1366,7 +1371,7 @@ static const struct kbr_field alter_log_dirs_response[] = {
 /* DescribeLogDirs 1-4 */
 
 static const struct kbr_field describe_log_dirs_request[] = {
-	NULLABLE_ARRAY("topics", named_partitions, 0),
+	NULLABLE_ARRAY("topics", named_partitions, 0, MOST(NAMES)),
 	END
 };
 
@@ -1404,7 +1409,7 @@ static const struct kbr_field describe_log_dirs_response[] = {
 
 static const struct kbr_field elect_leaders_request[] = {
 	FIELD_SINCE("election_type", S8, 1),
-	NULLABLE_ARRAY("topics", named_partitions, 0),
+	NULLABLE_ARRAY("topics", named_partitions, 0, MOST(NAMES)),
 	FIELD("timeout_ms", S32),
 	END
 };
@@ -1433,20 +1438,20 @@ static const struct kbr_field elect_leaders_response[] = {
 
 static const struct kbr_field alter_reassignments_request_partition[] = {
 	FIELD("partition", S32),
-	NULLABLE_LIST("replicas", S32),
+	NULLABLE_LIST("replicas", S32, MOST(PARTS)),
 	END
 };
 
 static const struct kbr_field alter_reassignments_request_topic[] = {
 	FIELD("name", STRING),
-	ARRAY("partitions", alter_reassignments_request_partition),
+	ARRAY("partitions", alter_reassignments_request_partition, MOST(PARTS)),
 	END
 };
 
 static const struct kbr_field alter_reassignments_request[] = {
 	FIELD("timeout_ms", S32),
 	FIELD_SINCE("allow_replication_factor_change", BOOL, 1),
-	ARRAY("topics", alter_reassignments_request_topic),
+	ARRAY("topics", alter_reassignments_request_topic, MOST(NAMES)),
 	END
 };
 
@@ -1463,7 +1468,7 @@ static const struct kbr_field alter_reassignments_response[] = {
 
 static const struct kbr_field list_reassignments_request[] = {
 	FIELD("timeout_ms", S32),
-	NULLABLE_ARRAY("topics", named_partitions, 0),
+	NULLABLE_ARRAY("topics", named_partitions, 0, MOST(NAMES)),
 	END
 };
 
@@ -1501,7 +1506,7 @@ static const struct kbr_field update_features_request_update[] = {
 
 static const struct kbr_field update_features_request[] = {
 	FIELD("timeout_ms", S32),
-	ARRAY("updates", update_features_request_update),
+	ARRAY("updates", update_features_request_update, MOST(FEW)),
 	FIELD_SINCE("validate_only", BOOL, 1),
 	END
 };
@@ -1531,7 +1536,7 @@ static const struct kbr_field describe_quotas_request_component[] = {
 };
 
 static const struct kbr_field describe_quotas_request[] = {
-	ARRAY("components", describe_quotas_request_component),
+	ARRAY("components", describe_quotas_request_component, MOST(FEW)),
 	FIELD("strict", BOOL),
 	END
 };
@@ -1570,13 +1575,13 @@ static const struct kbr_field alter_quotas_request_op[] = {
 };
 
 static const struct kbr_field alter_quotas_request_entry[] = {
-	ARRAY("entity", quota_entity),
-	ARRAY("ops", alter_quotas_request_op),
+	ARRAY("entity", quota_entity, MOST(PARTS)),
+	ARRAY("ops", alter_quotas_request_op, MOST(PARTS)),
 	END
 };
 
 static const struct kbr_field alter_quotas_request[] = {
-	ARRAY("entries", alter_quotas_request_entry),
+	ARRAY("entries", alter_quotas_request_entry, MOST(NAMES)),
 	FIELD("validate_only", BOOL),
 	END
 };
@@ -1600,7 +1605,7 @@ static const struct kbr_field describe_users_request_user[] = {
 };
 
 static const struct kbr_field describe_users_request[] = {
-	NULLABLE_ARRAY("users", describe_users_request_user, 0),
+	NULLABLE_ARRAY("users", describe_users_request_user, 0, MOST(NAMES)),
 	END
 };
 
@@ -1642,8 +1647,8 @@ static const struct kbr_field alter_users_request_upsertion[] = {
 };
 
 static const struct kbr_field alter_users_request[] = {
-	ARRAY("deletions", alter_users_request_deletion),
-	ARRAY("upsertions", alter_users_request_upsertion),
+	ARRAY("deletions", alter_users_request_deletion, MOST(NAMES)),
+	ARRAY("upsertions", alter_users_request_upsertion, MOST(NAMES)),
 	END
 };
 
@@ -1693,7 +1698,7 @@ static const struct kbr_field describe_cluster_response[] = {
 /* DescribeProducers 0 */
 
 static const struct kbr_field describe_producers_request[] = {
-	ARRAY("topics", named_partitions),
+	ARRAY("topics", named_partitions, MOST(NAMES)),
 	END
 };
 
@@ -1741,7 +1746,7 @@ static const struct kbr_field describe_topics_request_topic[] = {
 };
 
 static const struct kbr_field describe_topics_request[] = {
-	ARRAY("topics", describe_topics_request_topic),
+	ARRAY("topics", describe_topics_request_topic, MOST(NAMES)),
 	FIELD("partition_limit", S32),
 	STRUCT("cursor", describe_topics_cursor),
 	END
@@ -1781,7 +1786,7 @@ static const struct kbr_field describe_topics_response[] = {
 
 static const struct kbr_field consumer_topic_partitions[] = {
 	FIELD("topic_id", UUID),
-	LIST("partitions", S32),
+	LIST("partitions", S32, MOST(PARTS)),
 	END
 };
 
@@ -1792,10 +1797,10 @@ static const struct kbr_field consumer_heartbeat_request[] = {
 	NULLABLE("instance_id", STRING),
 	NULLABLE("rack_id", STRING),
 	FIELD("rebalance_timeout_ms", S32),
-	NULLABLE_LIST("subscribed_topic_names", STRING),
+	NULLABLE_LIST("subscribed_topic_names", STRING, MOST(NAMES)),
 	NULLABLE_SINCE("subscribed_topic_regex", STRING, 1),
 	NULLABLE("server_assignor", STRING),
-	NULLABLE_ARRAY("topic_partitions", consumer_topic_partitions, 0),
+	NULLABLE_ARRAY("topic_partitions", consumer_topic_partitions, 0, MOST(NAMES)),
 	END
 };
 
@@ -1818,7 +1823,7 @@ static const struct kbr_field consumer_heartbeat_response[] = {
 /* ConsumerGroupDescribe 0-1 */
 
 static const struct kbr_field consumer_describe_request[] = {
-	LIST("groups", STRING),
+	LIST("groups", STRING, MOST(NAMES)),
 	FIELD("include_authorized_operations", BOOL),
 	END
 };
@@ -1895,8 +1900,8 @@ static const struct kbr_field devgroup_request[] = {
 	FIELD("sequence", S64),
 	FIELD("synced", S64),
 	FIELD("members", S32),
-	ARRAY("readers", devgroup_request_member),
-	ARRAY("partitions", devgroup_request_partition),
+	ARRAY("readers", devgroup_request_member, MOST(NAMES)),
+	ARRAY("partitions", devgroup_request_partition, MOST(PARTS)),
 	END
 };
 

@@ -408,6 +408,7 @@ static enum kbr_request_state kbr_conn_handle(struct kbr_request *req, bool begi
 static void kbr_conn_start_request(struct kbr_conn *conn, struct kbr_request *req)
 {
 	struct kbr_request_header *header = &req->header;
+	const struct kbr_field *over = NULL;
 	const char *why = NULL;
 	int err;
 
@@ -432,7 +433,7 @@ static void kbr_conn_start_request(struct kbr_conn *conn, struct kbr_request *re
 		else if (header->key != KBR_API_PRODUCE && req->frame_len > KBR_REQUEST_BYTES_MAX)
 			err = -EPROTO;
 		else
-			err = kbr_message_check(&req->body, header->api->request, header->version);
+			err = kbr_request_check(&req->body, header, &over);
 	}
 	if (!err && !(kbr_conn_take_cred(conn) && kbr_conn_identify(conn)))
 		err = -ENOMEM;
@@ -445,6 +446,9 @@ static void kbr_conn_start_request(struct kbr_conn *conn, struct kbr_request *re
 		else if (err == -EPROTONOSUPPORT)
 			kbr_conn_refuse(conn, "unsupported version %d of API %d", header->version,
 					header->key);
+		else if (over)
+			kbr_conn_refuse(conn, "request of API %d has more than %u %s", header->key,
+					over->most, over->name);
 		else if (err == -EPROTO)
 			kbr_conn_refuse(conn, "malformed request of API %d", header->key);
 		kbr_conn_settle_request(conn, req, KBR_REQUEST_CLOSE);

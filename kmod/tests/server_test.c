@@ -90,7 +90,7 @@ struct kbr_test_request *kbr_test_request(struct kbr_test_server *ts, s16 key, s
 enum kbr_request_state kbr_test_send(struct kbr_test_request *tr)
 {
 	struct kbr_request *req = &tr->req;
-	const struct kbr_api *api = req->header.api;
+	const struct kbr_field *over;
 
 	KUNIT_ASSERT_EQ(tr->ts->test, tr->body.err, 0);
 	/* taken over, as a frame is by its request */
@@ -98,8 +98,7 @@ enum kbr_request_state kbr_test_send(struct kbr_test_request *tr)
 	req->frame_len = tr->body.len;
 	req->received = ktime_get();
 	kbr_wire_reader_init(&req->body, req->frame, req->frame_len, tr->body.flexible);
-	KUNIT_ASSERT_EQ(tr->ts->test,
-			kbr_message_check(&req->body, api->request, req->header.version), 0);
+	KUNIT_ASSERT_EQ(tr->ts->test, kbr_request_check(&req->body, &req->header, &over), 0);
 	kbr_response_begin(&req->reply, &req->header);
 	reinit_completion(&tr->ts->ran);
 	req->state = req->handler->start(req);

@@ -75,12 +75,13 @@ def heavy():
     say(c.closed(), "a name that no topic can have is not remembered for each of 3000 partitions")
 
     c = impatient()
-    names = struct.pack(">i", 4000000) + bytes(8000000)
+    names = struct.pack(">i", 1000000) + bytes(2000000)
     c.send(DESCRIBE_CONFIGS, 1, struct.pack(">ib", 1, 2) + string("p0") + names + b"\0")
     reader = c.receive()
     reader.take("ii")
-    equal("four million names of configs are not looked for", reader.take("h"), 42)
-    c.close()
+    equal("a million names of configs are not looked for", reader.take("h"), 42)
+    c.send(METADATA, 1, struct.pack(">i", 200001) + bytes(400002))
+    say(c.closed(), "a request that names too many topics closes the connection")
 
     c = impatient()
     looked = [struct.pack(">iiq", 0, -1, 1 << 40)] * 500000

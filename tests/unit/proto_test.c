@@ -298,6 +298,88 @@ static void test_proto_damage(void)
 	proto_each(proto_damage, 8);
 }
 
+/* How many arrays @field and the fields behind it have; each needs a limit */
+static unsigned int proto_count_arrays(const struct kbr_api *api, const struct kbr_field *field)
+{
+	unsigned int count = 0;
+
+	for (; field->type != KBR_FIELD_END; field++) {
+		if (field->type == KBR_FIELD_ARRAY) {
+			tap_context("%s of %s needs a MOST()", field->name, api->name);
+			expect(field->most > 0);
+			count++;
+		}
+		if (field->fields)
+			count += proto_count_arrays(api, field->fields);
+	}
+	return count;
+}
+
+static void test_proto_limits_given(void)
+{
+	unsigned int i;
+
+	for (i = 0; i < kbr_apis_count; i++)
+		expect(proto_count_arrays(&kbr_apis[i], kbr_apis[i].request) <= KBR_REQUEST_ARRAYS);
+}
+
+/* The array that is too long in a DescribeProducers of @topics with @partitions each, or "" */
+static const char *proto_check_counts(s32 topics, s32 partitions)
+{
+	const struct kbr_request_header header = { .api = kbr_api_find(KBR_API_DESCRIBE_PRODUCERS) };
+	const struct kbr_field *over;
+	struct kbr_wire_reader r;
+	struct kbr_wire_writer w;
+	int ret;
+	s32 i;
+
+	kbr_wire_writer_init(&w, SIZE_MAX, true);
+	kbr_put_count(&w, topics);
+	for (; topics > 0; topics--) {
+		kbr_put_string(&w, "t");
+		kbr_put_count(&w, partitions);
+		for (i = 0; i < partitions; i++)
+			kbr_put_s32(&w, i);
+		kbr_put_tags(&w);
+	}
+	kbr_put_tags(&w);
+	kbr_wire_reader_init(&r, w.buf, w.len, true);
+	ret = kbr_request_check(&r, &header, &over);
+	expect_eq(ret, over ? -E2BIG : 0);
+	kbr_wire_writer_free(&w);
+	return over ? over->name : "";
+}
+
+static void test_proto_limits_hold(void)
+{
+	expect(!strcmp(proto_check_counts(200000, 1), ""));
+	expect(!strcmp(proto_check_counts(200001, 0), "topics"));
+	expect(!strcmp(proto_check_counts(100, 10000), ""));
+	expect(!strcmp(proto_check_counts(101, 10000), "partitions"));
+}
+
+static void test_proto_long_strings(void)
+{
+	static const char text[32768];
+	struct kbr_wire_reader r;
+	struct kbr_wire_writer w;
+	size_t len;
+
+	for (len = sizeof(text) - 1; len <= sizeof(text); len++) {
+		kbr_wire_writer_init(&w, SIZE_MAX, true);
+		kbr_put_bytes(&w, text, len);
+		kbr_wire_reader_init(&r, w.buf, w.len, true);
+		kbr_get_string(&r);
+		expect_eq(r.bad, len == sizeof(text));
+		kbr_wire_reader_init(&r, w.buf, w.len, true);
+		kbr_get_nullable_string(&r);
+		expect_eq(r.bad, len == sizeof(text));
+		kbr_wire_reader_init(&r, w.buf, w.len, true);
+		expect_eq(kbr_get_bytes(&r).len, (s32)len);
+		kbr_wire_writer_free(&w);
+	}
+}
+
 const struct tap_case proto_cases[] = {
 	{ "proto: the ranges that clients are told", test_proto_ranges },
 	{ "proto: heads of requests", test_proto_heads },
@@ -305,5 +387,8 @@ const struct tap_case proto_cases[] = {
 	{ "proto: messages of kafka-python, whole and cut", test_proto_vectors },
 	{ "proto: every API and version, whole and cut", test_proto_round },
 	{ "proto: damaged messages are read within their bounds", test_proto_damage },
+	{ "proto: every array of a request has a limit", test_proto_limits_given },
+	{ "proto: a limit counts all occurrences of its array", test_proto_limits_hold },
+	{ "proto: compact strings end at 32,767 bytes", test_proto_long_strings },
 	{ NULL, NULL }
 };
