@@ -314,7 +314,7 @@ s32 kbr_admin_each_topic(struct kbr_request *req,
 				 kbr_admin_put_topic(req, topic, *r, -1, put);
 		kbr_topic_put(topic);
 	}
-	for (; topics > 0 && !kbr_request_is_futile(req); topics--) {
+	kbr_request_for_each(req, topics) {
 		name = kbr_get_string(r);
 		count = kbr_get_count(r);
 		parts = *r;

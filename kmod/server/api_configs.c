@@ -304,7 +304,7 @@ static enum kbr_request_state kbr_describe_configs_start(struct kbr_request *req
 	count = kbr_get_count(&req->body);
 	kbr_put_s32(&req->reply, 0);	/* throttle */
 	kbr_put_count(&req->reply, count);
-	for (; count > 0 && !kbr_request_is_futile(req); count--)
+	kbr_request_for_each(req, count)
 		kbr_describe_resource(req, view);
 	kbr_put_tags(&req->reply);
 	kfree(view);

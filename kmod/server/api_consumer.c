@@ -70,9 +70,6 @@ static int kbr_beat_get_lists(struct kbr_request *req, struct kbr_consumer_beat 
 	s32 i, count = kbr_get_nullable_count(r);
 	u32 parts;
 
-	/* Empty names take one byte each. */
-	if (count > KBR_BROKER_TOPICS_MAX)
-		return -ENOMEM;
 	beat->names_count = count;
 	*names = kvmalloc_array(max(count, 1), sizeof(**names), GFP_KERNEL);
 	if (!*names)
@@ -156,19 +153,18 @@ static bool kbr_beat_may_read(void *ctx, const struct kbr_topic *topic)
 static s16 kbr_beat_check_topics(struct kbr_request *req, const struct kbr_consumer_beat *beat,
 				 const char **why)
 {
-	struct kbr_topic *topic;
-	int err = 0;
-	s32 i;
+	const struct kbr_str *name = beat->names;
+	s32 left = beat->names_count;
+	int err;
 
-	for (i = 0; i < beat->names_count && err != -EACCES; i++) {
-		topic = kbr_request_topic(req, &beat->names[i], KBR_MAY_LOOK, &err);
-		kbr_topic_put(topic);
-		cond_resched();
+	kbr_request_for_each(req, left) {
+		kbr_topic_put(kbr_request_topic(req, name++, KBR_MAY_LOOK, &err));
+		if (err == -EACCES) {
+			*why = "this client may not read one of the topics";
+			return KBR_KAFKA_TOPIC_AUTHORIZATION;
+		}
 	}
-	if (err != -EACCES)
-		return 0;
-	*why = "this client may not read one of the topics";
-	return KBR_KAFKA_TOPIC_AUTHORIZATION;
+	return left > 0 ? KBR_KAFKA_COORDINATOR_NOT_AVAILABLE : 0;
 }
 
 static bool kbr_beat_run(struct kbr_request *req, struct kbr_group_ask *ask,
@@ -447,7 +443,7 @@ static bool kbr_consumer_describe_begin(struct kbr_request *req, struct kbr_grou
 	kbr_put_s32(w, 0);	/* throttle */
 	count = kbr_get_count(&req->body);
 	kbr_put_count(w, count);
-	for (; count > 0 && !w->err; count--) {
+	kbr_request_for_each(req, count) {
 		name = kbr_get_string(&req->body);
 		group = kbr_group_ask_find(req, &name, false, KBR_KAFKA_GROUP_ID_NOT_FOUND, &code);
 		if (group) {
@@ -459,7 +455,6 @@ static bool kbr_consumer_describe_begin(struct kbr_request *req, struct kbr_grou
 		kbr_put_s32(w, !code && rights ? kbr_group_ask_operations(req, &name) :
 						 KBR_OPERATIONS_NOT_ASKED);
 		kbr_put_tags(w);
-		cond_resched();
 	}
 	kbr_put_tags(w);
 	return true;

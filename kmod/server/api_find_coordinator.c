@@ -109,7 +109,7 @@ static void kbr_find_coordinators(struct kbr_request *req, s8 type)
 
 	kbr_put_s32(w, 0);	/* throttle */
 	kbr_put_count(w, count);
-	for (; count > 0 && !kbr_request_is_futile(req); count--) {
+	kbr_request_for_each(req, count) {
 		key = kbr_get_string(&req->body);
 		code = kbr_find_coordinator(req, type, &key, &found);
 		kbr_put_str(w, &key);
@@ -165,7 +165,8 @@ static bool kbr_find_coordinator_may(const struct kbr_request *req, struct kbr_w
 
 	if (req->header.version < 4)
 		return !kbr_find_coordinator_check(req, type, key);
-	for (count = kbr_get_count(r); count > 0; count--) {
+	count = kbr_get_count(r);
+	kbr_request_for_each(req, count) {
 		*key = kbr_get_string(r);
 		if (!kbr_find_coordinator_check(req, type, key))
 			return true;

@@ -384,7 +384,7 @@ static void kbr_leave_members(struct kbr_request *req, struct kbr_group *group)
 	struct kbr_group_id id;
 
 	kbr_put_count(w, count);
-	for (; count > 0 && !w->err; count--) {
+	kbr_request_for_each(req, count) {
 		id = kbr_group_read_id(&req->body, true);
 		if (req->header.version >= 5)
 			kbr_get_nullable_string(&req->body);	/* why */
@@ -393,7 +393,6 @@ static void kbr_leave_members(struct kbr_request *req, struct kbr_group *group)
 		kbr_put_str(w, &id.instance_id);
 		kbr_put_s16(w, kbr_leave_member(group, &id));
 		kbr_put_tags(w);
-		cond_resched();
 	}
 }
 

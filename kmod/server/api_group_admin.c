@@ -205,7 +205,7 @@ static bool kbr_describe_begin(struct kbr_request *req, struct kbr_group_ask *as
 	count = kbr_get_count(&req->body);
 	kbr_group_ask_throttle(req, 1);
 	kbr_put_count(w, count);
-	for (; count > 0 && !w->err; count--) {
+	kbr_request_for_each(req, count) {
 		name = kbr_get_string(&req->body);
 		group = kbr_group_ask_find(req, &name, false,
 					   missing ? KBR_KAFKA_GROUP_ID_NOT_FOUND : KBR_KAFKA_NONE,
@@ -232,7 +232,6 @@ static bool kbr_describe_begin(struct kbr_request *req, struct kbr_group_ask *as
 			kbr_put_s32(w, code || !asks ? KBR_OPERATIONS_NOT_ASKED :
 						       kbr_group_ask_operations(req, &name));
 		kbr_put_tags(w);
-		cond_resched();
 	}
 	kbr_put_tags(w);
 	return true;
@@ -343,7 +342,7 @@ static bool kbr_list_begin(struct kbr_request *req, struct kbr_group_ask *ask)
 	kbr_group_ask_throttle(req, 1);
 	kbr_put_s16(w, loaded ? KBR_KAFKA_NONE : KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
 	count_at = kbr_put_open_count(w);
-	while (!w->err) {
+	while (!kbr_request_is_futile(req)) {
 		group = kbr_group_next(broker, &name);
 		if (last)
 			kbr_group_put(last);
@@ -353,7 +352,6 @@ static bool kbr_list_begin(struct kbr_request *req, struct kbr_group_ask *ask)
 		/* lives as long as the group */
 		name = kbr_group_name(group);
 		count += kbr_list_put_group(req, group, &filter);
-		cond_resched();
 	}
 	if (last)
 		kbr_group_put(last);
@@ -389,7 +387,6 @@ static bool kbr_delete_next(struct kbr_request *req, struct kbr_group_ask *ask)
 	bool done = true;
 	s16 code;
 
-	ask->left--;
 	ask->name = kbr_get_string(&req->body);
 	group = kbr_group_ask_find(req, &ask->name, false, KBR_KAFKA_GROUP_ID_NOT_FOUND, &code);
 	if (group) {
@@ -403,11 +400,9 @@ static bool kbr_delete_next(struct kbr_request *req, struct kbr_group_ask *ask)
 
 static bool kbr_delete_go_on(struct kbr_request *req, struct kbr_group_ask *ask)
 {
-	while (ask->left > 0 && !req->reply.err) {
+	kbr_request_for_each(req, ask->left)
 		if (!kbr_delete_next(req, ask))
 			return false;
-		cond_resched();
-	}
 	kbr_put_tags(&req->reply);
 	return true;
 }
@@ -430,6 +425,7 @@ static bool kbr_delete_again(struct kbr_request *req, struct kbr_group_ask *ask)
 	kbr_waiter_drop(&req->waiter);
 	kbr_group_wait_drop(&ask->wait);
 	kbr_delete_put(req, ask, code);
+	ask->left--;
 	return kbr_delete_go_on(req, ask);
 }
 
@@ -437,7 +433,8 @@ static bool kbr_delete_again(struct kbr_request *req, struct kbr_group_ask *ask)
 static void kbr_delete_expire(struct kbr_request *req, struct kbr_group_ask *ask)
 {
 	kbr_delete_put(req, ask, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
-	for (; ask->left > 0; ask->left--) {
+	ask->left--;
+	kbr_request_for_each(req, ask->left) {
 		ask->name = kbr_get_string(&req->body);
 		kbr_delete_put(req, ask, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
 	}

@@ -178,7 +178,7 @@ static enum kbr_request_state kbr_list_offsets_start(struct kbr_request *req)
 	xa_init(&list.searched);
 	topics = kbr_get_count(r);
 	kbr_put_count(w, topics);
-	while (topics-- > 0 && !kbr_request_is_futile(req)) {
+	kbr_request_for_each(req, topics) {
 		name = kbr_get_string(r);
 		topic = kbr_request_topic(req, &name, KBR_MAY_LOOK, &err);
 		if (replica && !err)
@@ -186,7 +186,7 @@ static enum kbr_request_state kbr_list_offsets_start(struct kbr_request *req)
 		count = kbr_get_count(r);
 		kbr_put_str(w, &name);
 		kbr_put_count(w, count);
-		while (count-- > 0 && !kbr_request_is_futile(req))
+		kbr_request_for_each(req, count)
 			kbr_list_offsets_partition(req, topic, err, &list);
 		kbr_topic_put(topic);
 		kbr_get_tags(r);

@@ -100,7 +100,7 @@ static void kbr_move_put_topic(struct kbr_request *req, bool here)
 		topic = kbr_topic_lookup(kbr_request_broker(req), text);
 	kbr_put_str(w, &name);
 	kbr_put_count(w, count);
-	for (; count > 0 && !kbr_request_is_futile(req); count--) {
+	kbr_request_for_each(req, count) {
 		index = kbr_get_s32(r);
 		kbr_put_s32(w, index);
 		kbr_put_s16(w, kbr_move_check(req, here, topic, index));
@@ -121,11 +121,12 @@ static enum kbr_request_state kbr_alter_replica_log_dirs_start(struct kbr_reques
 
 	kbr_put_s32(w, 0);		/* throttle */
 	at = kbr_put_open_count(w);
-	for (; dirs > 0 && !kbr_request_is_futile(req); dirs--) {
+	kbr_request_for_each(req, dirs) {
 		path = kbr_get_string(&req->body);
 		here = kbr_str_equal(&path, kbr_request_broker(req)->dir_path);
-		for (topics = kbr_get_count(&req->body); topics > 0 && !kbr_request_is_futile(req);
-		     topics--, found++)
+		topics = kbr_get_count(&req->body);
+		found += topics;
+		kbr_request_for_each(req, topics)
 			kbr_move_put_topic(req, here);
 		kbr_get_tags(&req->body);
 	}
@@ -194,13 +195,13 @@ static enum kbr_request_state kbr_describe_producers_start(struct kbr_request *r
 
 	kbr_put_s32(w, 0);		/* throttle */
 	kbr_put_count(w, topics);
-	for (; topics > 0 && !kbr_request_is_futile(req); topics--) {
+	kbr_request_for_each(req, topics) {
 		name = kbr_get_string(r);
 		topic = kbr_request_topic(req, &name, KBR_MAY_CONSUME, &err);
 		count = kbr_get_count(r);
 		kbr_put_str(w, &name);
 		kbr_put_count(w, count);
-		for (; count > 0 && !kbr_request_is_futile(req); count--)
+		kbr_request_for_each(req, count)
 			kbr_producers_partition(req, topic, err);
 		kbr_topic_put(topic);
 		kbr_get_tags(r);

@@ -128,7 +128,7 @@ static void kbr_offset_fetch_some(struct kbr_request *req, struct kbr_group *gro
 	int err;
 
 	kbr_put_count(w, topics);
-	for (; topics > 0 && !kbr_request_is_futile(req); topics--) {
+	kbr_request_for_each(req, topics) {
 		kbr_get_topic_key(req, r, KBR_OFFSET_FETCH_BY_ID, &key);
 		topic = kbr_request_topic_by_key(req, &key, KBR_MAY_LOOK, &err);
 		parts = kbr_get_count(r);
@@ -282,7 +282,7 @@ static void kbr_offset_fetch_groups(struct kbr_request *req)
 	s32 epoch = -1;
 
 	kbr_put_count(w, count);
-	for (; count > 0 && !kbr_request_is_futile(req); count--) {
+	kbr_request_for_each(req, count) {
 		name = kbr_get_string(&req->body);
 		if (req->header.version >= KBR_FETCH_EPOCHS) {
 			member_id = kbr_get_nullable_string(&req->body);

@@ -127,11 +127,13 @@ static s16 kbr_offsets_read(struct kbr_request *req, struct kbr_group_ask *ask, 
 	if (!ask->offsets)
 		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	req->pinned += room * sizeof(*ask->offsets);
-	for (topics = kbr_get_count(&req->body); topics > 0 && ask->offsets_count < room; topics--) {
+	topics = kbr_get_count(&req->body);
+	kbr_request_for_each(req, topics) {
 		kbr_offsets_read_topic(req, ask, room, expire_ms);
-		cond_resched();
+		if (ask->offsets_count == room)
+			return KBR_KAFKA_INVALID_COMMIT_OFFSET_SIZE;
 	}
-	return ask->offsets_count < room ? 0 : KBR_KAFKA_INVALID_COMMIT_OFFSET_SIZE;
+	return topics > 0 ? KBR_KAFKA_COORDINATOR_NOT_AVAILABLE : 0;
 }
 
 /* Each partition with its code, or with @code if that is set */
@@ -145,12 +147,12 @@ static void kbr_offsets_put(struct kbr_request *req, struct kbr_group_ask *ask, 
 	struct kbr_topic_key key;
 
 	kbr_put_count(w, topics);
-	for (; topics > 0 && !w->err; topics--) {
+	kbr_request_for_each(req, topics) {
 		kbr_offsets_get_key(req, r, &key);
 		parts = kbr_get_count(r);
 		kbr_put_topic_key(w, &key);
 		kbr_put_count(w, parts);
-		for (; parts > 0 && !kbr_request_is_futile(req); parts--) {
+		kbr_request_for_each(req, parts) {
 			kbr_offsets_get(req, r, &skipped);
 			kbr_put_s32(w, skipped.partition);
 			kbr_put_s16(w, code ?: (offset++)->code);

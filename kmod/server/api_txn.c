@@ -59,7 +59,7 @@ static void kbr_add_put(struct kbr_request *req, const struct kbr_txn_request *t
 
 	kbr_put_s32(w, 0);	/* throttle_time_ms */
 	kbr_put_count(w, topics);
-	for (; topics > 0 && !w->err; topics--) {
+	kbr_request_for_each(req, topics) {
 		name = kbr_get_string(&r);
 		kbr_put_str(w, &name);
 		if (refused)
@@ -78,7 +78,6 @@ static void kbr_add_put(struct kbr_request *req, const struct kbr_txn_request *t
 		}
 		kbr_get_tags(&r);
 		kbr_put_tags(w);
-		cond_resched();
 	}
 	kbr_put_tags(w);
 }
@@ -115,7 +114,8 @@ static bool kbr_add_take(struct kbr_request *req, struct kbr_txn_request *tr)
 	s32 topics, count, partition, partitions;
 	struct kbr_str name;
 
-	for (topics = kbr_get_count(&r); topics > 0; topics--) {
+	topics = kbr_get_count(&r);
+	kbr_request_for_each(req, topics) {
 		name = kbr_get_string(&r);
 		if (kbr_add_check_topic(req, &name, &partitions))
 			return false;
@@ -129,9 +129,8 @@ static bool kbr_add_take(struct kbr_request *req, struct kbr_txn_request *tr)
 			};
 		}
 		kbr_get_tags(&r);
-		cond_resched();
 	}
-	return true;
+	return !topics;
 }
 
 static const struct kbr_txn_request_calls kbr_add_calls = {

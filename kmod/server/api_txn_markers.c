@@ -102,19 +102,18 @@ static void kbr_write_marker_topics(struct kbr_request *req, struct kbr_wire_rea
 	int err;
 
 	kbr_put_count(w, topics);
-	for (; topics > 0; topics--) {
+	kbr_request_for_each(req, topics) {
 		topic = kbr_txn_post_lookup_topic(kbr_request_broker(req), *r);
 		name = kbr_get_string(r);
 		kbr_put_str(w, &name);
 		count = kbr_get_count(r);
 		kbr_put_count(w, count);
-		for (; count > 0; count--) {
+		kbr_request_for_each(req, count) {
 			index = kbr_get_s32(r);
 			err = allowed ? kbr_write_marker(req, topic, index, marker) : -EPERM;
 			kbr_put_s32(w, index);
 			kbr_put_s16(w, kbr_write_markers_code(err));
 			kbr_put_tags(w);
-			cond_resched();
 		}
 		kbr_topic_put(topic);
 		kbr_get_tags(r);
@@ -132,7 +131,7 @@ static void kbr_write_markers_each(struct kbr_request *req, bool allowed)
 	struct kbr_wire_reader r;
 
 	kbr_put_count(w, markers);
-	for (; markers > 0; markers--) {
+	kbr_request_for_each(req, markers) {
 		marker.producer_id = kbr_get_s64(&req->body);
 		marker.producer_epoch = kbr_get_s16(&req->body);
 		marker.commit = kbr_get_bool(&req->body);

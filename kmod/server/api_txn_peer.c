@@ -196,7 +196,7 @@ static enum kbr_request_state kbr_txn_peer_answer(struct kbr_request *req,
 	kbr_put_s32(w, 0);	/* throttle_time_ms */
 	kbr_put_s16(w, code);
 	kbr_put_count(w, count);
-	for (; count > 0 && !kbr_request_is_futile(req); count--)
+	kbr_request_for_each(req, count)
 		kbr_txn_peer_put(req, &next);
 	kbr_put_tags(w);
 	return KBR_REQUEST_DONE;

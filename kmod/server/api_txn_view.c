@@ -94,7 +94,7 @@ static enum kbr_request_state kbr_describe_transactions_start(struct kbr_request
 
 	kbr_put_s32(w, 0);	/* throttle_time_ms */
 	kbr_put_count(w, count);
-	for (; count > 0 && !kbr_request_is_futile(req); count--) {
+	kbr_request_for_each(req, count) {
 		id = kbr_get_string(&req->body);
 		kbr_describe_txn_put(req, &id);
 	}

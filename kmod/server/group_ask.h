@@ -48,7 +48,7 @@ struct kbr_group_ask_calls {
  * @wait: what it waits for once it was begun
  * @entries: its wait queues
  * @body: the body from a field on that is read twice
- * @left: items that were not begun
+ * @left: items that are not answered
  * @name: current item
  * @names: names of topics that the client knows by their ids, for @offsets
  * @txn: TxnOffsetCommit: the transaction, or NULL

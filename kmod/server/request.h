@@ -176,6 +176,16 @@ struct kbr_address {
  * true no answer is sent, whatever the handler says.
  */
 bool kbr_request_is_futile(const struct kbr_request *req);
+/**
+ * kbr_request_for_each() - the loop over an array of a request; it ends early if the request is futile
+ * @left: variable with the number of elements; above 0 afterwards if some were not read
+ *
+ * Every loop that looks something up or answers for each element is written so. After an early end the
+ * reader is within the array: change nothing that depends on the rest. Loops that only decode are
+ * bounded by the schema.
+ */
+#define kbr_request_for_each(req, left) \
+	for (; (left) > 0 && !kbr_request_is_futile(req); (left)--)
 /** kbr_request_address() - advertised address of the listener, or the one this client connected to */
 void kbr_request_address(const struct kbr_request *req, struct kbr_address *address);
 /** kbr_request_tls_port() - the port of that address at a TLS listener that the cluster does not know; else 0 */
