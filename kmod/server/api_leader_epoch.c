@@ -39,44 +39,23 @@ static void kbr_leader_epoch_partition(struct kbr_request *req, struct kbr_topic
 	kbr_put_tags(w);
 }
 
-/* A follower reads whatever it is told to follow. */
-static struct kbr_topic *kbr_leader_epoch_topic(struct kbr_request *req, const struct kbr_str *name,
-						bool follower, int *err)
-{
-	char text[KBR_TOPIC_NAME_MAX + 1];
-	struct kbr_topic *topic = NULL;
-
-	if (!follower)
-		return kbr_request_topic(req, name, KBR_MAY_LOOK, err);
-	if (!kbr_str_copy(name, text, sizeof(text)))
-		topic = kbr_topic_lookup(kbr_request_broker(req), text);
-	*err = topic ? 0 : -ENOENT;
-	return topic;
-}
-
 static enum kbr_request_state kbr_leader_epoch_start(struct kbr_request *req)
 {
 	struct kbr_wire_writer *w = &req->reply;
 	struct kbr_wire_reader *r = &req->body;
 	struct kbr_topic *topic;
 	struct kbr_str name;
-	s32 replica = -1;
-	bool refused;
-	s64 epoch;
 	s32 topics, count;
 	int err;
 
 	if (req->header.version >= 3)
-		replica = kbr_get_s32(r);
-	refused = replica >= 0 && kbr_request_peer(req, &epoch) != replica;
+		kbr_get_s32(r);	/* replica_id, as in ListOffsets */
 	kbr_put_s32(w, 0);	/* throttle_time_ms */
 	topics = kbr_get_count(r);
 	kbr_put_count(w, topics);
 	kbr_request_for_each(req, topics) {
 		name = kbr_get_string(r);
-		topic = kbr_leader_epoch_topic(req, &name, replica >= 0 && !refused, &err);
-		if (refused)
-			err = -EPERM;
+		topic = kbr_request_topic(req, &name, KBR_MAY_LOOK, &err);
 		count = kbr_get_count(r);
 		kbr_put_str(w, &name);
 		kbr_put_count(w, count);

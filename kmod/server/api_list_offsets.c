@@ -166,11 +166,9 @@ static enum kbr_request_state kbr_list_offsets_start(struct kbr_request *req)
 	struct kbr_topic *topic;
 	struct kbr_str name;
 	s32 topics, count;
-	bool replica;
 	int err;
 
-	/* Nobody has proved yet to be a replica. */
-	replica = kbr_get_s32(r) >= 0;
+	kbr_get_s32(r);		/* replica_id: followers never ask, and some consumers leave it at 0 */
 	if (req->header.version >= 2) {
 		list.committed = kbr_get_s8(r) == KBR_ISOLATION_COMMITTED;
 		kbr_put_s32(w, 0);	/* throttle_time_ms */
@@ -181,8 +179,6 @@ static enum kbr_request_state kbr_list_offsets_start(struct kbr_request *req)
 	kbr_request_for_each(req, topics) {
 		name = kbr_get_string(r);
 		topic = kbr_request_topic(req, &name, KBR_MAY_LOOK, &err);
-		if (replica && !err)
-			err = -EACCES;
 		count = kbr_get_count(r);
 		kbr_put_str(w, &name);
 		kbr_put_count(w, count);
