@@ -1,22 +1,21 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * AddPartitionsToTxn 0-4, AddOffsetsToTxn 0-4 and EndTxn 0-5: requests of
- * transactional producers to the coordinator of their transactional id. Version 4 of
- * the first comes from other brokers of the cluster; see api_txn_peer.c.
+ * transactional producers to the coordinator of their transactional id. What only
+ * brokers need of version 4 of the first is in api_txn_peer.c.
  */
 #include <linux/mm.h>
 
 #include "base/error.h"
 #include "groups/group.h"
 #include "groups/group_lead.h"
-#include "server/api_txn_peer.h"
 #include "server/group_ask.h"
 #include "server/txn_ask.h"
 
 /* First version of all three that knows PRODUCER_FENCED */
 #define KBR_TXN_FENCED		2
-/* First version of AddPartitionsToTxn for brokers */
-#define KBR_ADD_BROKERS		4
+/* First version of AddPartitionsToTxn with a list of transactions */
+#define KBR_ADD_LIST		4
 /* First version of EndTxn of transaction.version 2 */
 #define KBR_END_RAISES		5
 /* Partitions in one AddPartitionsToTxn */
@@ -54,10 +53,16 @@ static void kbr_add_put(struct kbr_request *req, const struct kbr_txn_request *t
 	struct kbr_wire_reader r = tr->topics;
 	struct kbr_wire_writer *w = &req->reply;
 	s32 topics = kbr_get_count(&r), count, partition, partitions = 0;
+	bool list = req->header.version >= KBR_ADD_LIST;
 	struct kbr_str name;
 	s16 topic_code = 0, own;
 
 	kbr_put_s32(w, 0);	/* throttle_time_ms */
+	if (list) {
+		kbr_put_s16(w, KBR_KAFKA_NONE);
+		kbr_put_count(w, 1);
+		kbr_put_str(w, &tr->who.id);
+	}
 	kbr_put_count(w, topics);
 	kbr_request_for_each(req, topics) {
 		name = kbr_get_string(&r);
@@ -79,6 +84,8 @@ static void kbr_add_put(struct kbr_request *req, const struct kbr_txn_request *t
 		kbr_get_tags(&r);
 		kbr_put_tags(w);
 	}
+	if (list)
+		kbr_put_tags(w);
 	kbr_put_tags(w);
 }
 
@@ -138,18 +145,37 @@ static const struct kbr_txn_request_calls kbr_add_calls = {
 	.answer = kbr_add_answer,
 };
 
+/* Does a client add partitions to one transaction, as in the older versions? If so, read up to them. */
+static bool kbr_add_get_producer(struct kbr_request *req, struct kbr_txn_who *who)
+{
+	bool list = req->header.version >= KBR_ADD_LIST;
+	struct kbr_wire_reader r = req->body;
+	s64 epoch;
+
+	if (list && (kbr_request_peer(req, &epoch) >= 0 || kbr_get_count(&r) != 1))
+		return false;
+	kbr_txn_get_who(&r, who);
+	if (list && kbr_get_bool(&r))	/* verify_only */
+		return false;
+	req->body = r;
+	return true;
+}
+
 static enum kbr_request_state kbr_add_partitions_start(struct kbr_request *req)
 {
 	struct kbr_txn_request *tr;
+	struct kbr_txn_who who;
 	s16 code = 0;
 	u32 count;
 
-	if (req->header.version >= KBR_ADD_BROKERS)
-		return kbr_txn_peer_start(req);
+	if (!kbr_add_get_producer(req, &who)) {
+		req->handler = &kbr_handle_txn_peer;
+		return req->handler->start(req);
+	}
 	tr = kbr_txn_request_alloc(req, &kbr_add_calls);
 	if (!tr)
 		return KBR_REQUEST_CLOSE;
-	kbr_txn_get_who(&req->body, &tr->who);
+	tr->who = who;
 	tr->topics = req->body;
 	count = kbr_add_count(tr);
 	if (!kbr_txn_request_may(req, &tr->who.id))
@@ -171,24 +197,10 @@ static enum kbr_request_state kbr_add_partitions_start(struct kbr_request *req)
 	return kbr_txn_request_run(req, false);
 }
 
-static enum kbr_request_state kbr_add_partitions_resume(struct kbr_request *req, bool expired)
-{
-	return req->header.version >= KBR_ADD_BROKERS ? kbr_txn_peer_run(req, expired) :
-							kbr_txn_request_run(req, expired);
-}
-
-static void kbr_add_partitions_drop(struct kbr_request *req)
-{
-	if (req->header.version >= KBR_ADD_BROKERS)
-		kbr_txn_peer_drop(req);
-	else
-		kbr_txn_request_drop(req);
-}
-
 const struct kbr_handler kbr_handle_add_partitions_to_txn = {
 	.start = kbr_add_partitions_start,
-	.resume = kbr_add_partitions_resume,
-	.drop = kbr_add_partitions_drop,
+	.resume = kbr_txn_request_run,
+	.drop = kbr_txn_request_drop,
 	.lasting = true,
 };
 

@@ -6,11 +6,12 @@
  *
  * The leader sends its next request only after this one's response. So an addition that
  * takes long is answered with CONCURRENT_TRANSACTIONS, and the leader asks again.
+ *
+ * As in Kafka, a client that may act for the cluster may ask the same.
  */
 #include <linux/mm.h>
 #include <linux/overflow.h>
 
-#include "server/api_txn_peer.h"
 #include "server/txn_ask.h"
 #include "txn/txn_post.h"
 
@@ -235,7 +236,7 @@ static bool kbr_txn_peer_park(struct kbr_request *req, struct kbr_txn_peer *peer
 	return req->waiter.count;
 }
 
-enum kbr_request_state kbr_txn_peer_run(struct kbr_request *req, bool expired)
+static enum kbr_request_state kbr_txn_peer_run(struct kbr_request *req, bool expired)
 {
 	struct kbr_txn_peer *peer = req->priv;
 
@@ -247,13 +248,14 @@ enum kbr_request_state kbr_txn_peer_run(struct kbr_request *req, bool expired)
 	return kbr_txn_peer_answer(req, peer, 0);
 }
 
-enum kbr_request_state kbr_txn_peer_start(struct kbr_request *req)
+static enum kbr_request_state kbr_txn_peer_start(struct kbr_request *req)
 {
 	struct kbr_txn_peer *peer;
 	s64 epoch;
 	u32 count;
 
-	if (kbr_request_peer(req, &epoch) < 0)
+	if (kbr_request_peer(req, &epoch) < 0 &&
+	    !(kbr_txns_supported(kbr_request_broker(req)) && kbr_request_may_admin(req, KBR_ACL_CLUSTER_ACTION)))
 		return kbr_txn_peer_answer(req, NULL, KBR_KAFKA_CLUSTER_AUTHORIZATION);
 	count = kbr_txn_peer_read(req, NULL);
 	if (!count || count > KBR_TXN_PEER_MAX)
@@ -271,7 +273,7 @@ enum kbr_request_state kbr_txn_peer_start(struct kbr_request *req)
 	return kbr_txn_peer_run(req, false);
 }
 
-void kbr_txn_peer_drop(struct kbr_request *req)
+static void kbr_txn_peer_drop(struct kbr_request *req)
 {
 	struct kbr_txn_peer *peer = req->priv;
 	u32 i;
@@ -287,3 +289,10 @@ void kbr_txn_peer_drop(struct kbr_request *req)
 	kvfree(peer);
 	req->priv = NULL;
 }
+
+const struct kbr_handler kbr_handle_txn_peer = {
+	.start = kbr_txn_peer_start,
+	.resume = kbr_txn_peer_run,
+	.drop = kbr_txn_peer_drop,
+	.lasting = true,
+};

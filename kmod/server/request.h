@@ -302,6 +302,8 @@ extern const struct kbr_handler kbr_handle_delete_records;
 extern const struct kbr_handler kbr_handle_init_producer_id;
 extern const struct kbr_handler kbr_handle_offset_for_leader_epoch;
 extern const struct kbr_handler kbr_handle_add_partitions_to_txn;
+/* It hands those requests over to this one that are not a producer's */
+extern const struct kbr_handler kbr_handle_txn_peer;
 extern const struct kbr_handler kbr_handle_add_offsets_to_txn;
 extern const struct kbr_handler kbr_handle_end_txn;
 extern const struct kbr_handler kbr_handle_write_txn_markers;

@@ -351,8 +351,7 @@ static const struct kbr_versions_rule kbr_versions_rules[] = {
 	NEEDS(DELETE_RECORDS, TOPIC(DELETE)),
 	NEEDS(INIT_PRODUCER_ID, CLUSTER(IDEMPOTENT_WRITE)),
 	NEEDS(OFFSET_FOR_LEADER_EPOCH, TOPIC(DESCRIBE)),
-	{ .key = KBR_API_ADD_PARTITIONS_TO_TXN, .version = 3, .needs = { TXN(WRITE), TOPIC(WRITE) } },
-	PEERS(ADD_PARTITIONS_TO_TXN),
+	NEEDS(ADD_PARTITIONS_TO_TXN, TXN(WRITE), TOPIC(WRITE)),
 	NEEDS(ADD_OFFSETS_TO_TXN, TXN(WRITE), GROUP(READ)),
 	NEEDS(END_TXN, TXN(WRITE)),
 	NEEDS(WRITE_TXN_MARKERS, CLUSTER(CLUSTER_ACTION)),
@@ -471,6 +470,8 @@ static void kbr_versions_test_acls(struct kunit *test)
 		for (version = api->serve_min; version <= api->max; version++) {
 			rule = kbr_versions_rule(api->key, version);
 			KUNIT_ASSERT_NOT_NULL_MSG(test, rule, "%s has no rule", api->name);
+			/* What ApiVersions offers is served to some client. */
+			KUNIT_EXPECT_EQ_MSG(test, rule->peers, api->key >= KBR_API_PRIVATE, "%s", api->name);
 			vt->round = version + (api->key == KBR_API_DELETE_TOPICS);
 			/* its older versions have no field for an error */
 			if (api->key != KBR_API_DESCRIBE_LOG_DIRS || version >= 3)
