@@ -393,6 +393,18 @@ static int kbr_partition_append_any(struct kbr_partition *part, struct kbr_produ
 	return kbr_deputy_call(kbr_partition_append_fn, &(struct kbr_partition_call) { part, p, append });
 }
 
+static bool kbr_partition_has_followers(const struct kbr_partition *part)
+{
+	return part->replicas && READ_ONCE(part->replicas->state.replicas.count) != 1;
+}
+
+s64 kbr_partition_synced_hw(const struct kbr_partition *part)
+{
+	if (READ_ONCE(part->state) != KBR_PARTITION_LEADER || kbr_partition_has_followers(part))
+		return kbr_partition_hw(part);
+	return kbr_log_end(&part->log);
+}
+
 void kbr_partition_request_sync(struct kbr_partition *part, const struct kbr_produce *p)
 {
 	struct kbr_broker *broker = part->topic->broker;
@@ -538,7 +550,7 @@ static int kbr_partition_last_fate(const struct kbr_partition *part, s64 offset,
 	bool leads, synced;
 
 	if (READ_ONCE(part->topic->state) >= KBR_TOPIC_DELETING || part->topic->internal ||
-	    (part->replicas && READ_ONCE(part->replicas->state.replicas.count) != 1))
+	    kbr_partition_has_followers(part))
 		return -ENODEV;
 	/* Pairs with the release in kbr_stop_end_waits(): the last sync comes before. */
 	leads = smp_load_acquire(&part->state) == KBR_PARTITION_LEADER;

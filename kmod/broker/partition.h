@@ -179,6 +179,12 @@ int kbr_partition_produce(struct kbr_partition *part, struct kbr_produce *p);
  */
 int kbr_partition_check(struct kbr_partition *part, struct kbr_produce *p);
 
+/**
+ * kbr_partition_synced_hw() - the high watermark, once the leader's own disk has all of the log
+ *
+ * Only without other replicas is that known to be the log end. Context: any.
+ */
+s64 kbr_partition_synced_hw(const struct kbr_partition *part);
 /** kbr_partition_request_sync() - the sync that @p->defer_sync left out, if @p->acks needs it */
 void kbr_partition_request_sync(struct kbr_partition *part, const struct kbr_produce *p);
 /** kbr_partition_sync_markers() - likewise, of markers: see kbr_partition_marked() */

@@ -79,11 +79,9 @@ bool kbr_topic_deletes_elsewhere(struct kbr_partition *part)
 
 /* ---- at the leader ---- */
 
-static int kbr_delete_check_here(const struct kbr_partition *part, s64 offset,
+static int kbr_delete_check_here(const struct kbr_partition *part, s64 offset, s64 hw,
 				 struct kbr_refusal *why)
 {
-	s64 hw = kbr_partition_hw(part);
-
 	if (kbr_partition_check_leader(part))
 		return kbr_refuse(why, -EREMOTE, 0, "this broker no longer leads %s-%u; try again",
 				  part->topic->name, part->index);
@@ -97,7 +95,10 @@ static int kbr_delete_check_here(const struct kbr_partition *part, s64 offset,
 /* A repair may have cut the log below @end. */
 static bool kbr_delete_is_synced(const struct kbr_partition *part, s64 end)
 {
-	return kbr_log_synced(&part->log) >= min(end, kbr_log_end(&part->log));
+	s64 hw = min(end, kbr_partition_synced_hw(part));
+
+	return kbr_log_synced(&part->log) >= min(end, kbr_log_end(&part->log)) &&
+	       kbr_partition_hw(part) >= hw;
 }
 
 /* Segments are removed only when they are synced, and the log up to the producers' newest snapshot. */
@@ -144,8 +145,13 @@ static void kbr_delete_files(struct kbr_partition *part)
 static int kbr_delete_here(struct kbr_partition *part, s64 offset, struct kbr_refusal *why)
 {
 	struct kbr_broker *broker = part->topic->broker;
-	int err = kbr_delete_check_here(part, offset, why);
+	s64 hw = kbr_partition_hw(part);
+	int err;
 
+	/* Records that were acknowledged with acks=1 may be meant, too. */
+	if ((offset < 0 || offset > hw) && kbr_partition_synced_hw(part) > hw)
+		kbr_delete_sync(part);
+	err = kbr_delete_check_here(part, offset, kbr_partition_hw(part), why);
 	if (!err)
 		err = kbr_partition_delete_records(part, offset);
 	if (err)
@@ -356,7 +362,7 @@ static int kbr_delete_check(struct kbr_topic *topic, u32 partition, s64 offset, 
 				  "the offset must not be negative, except -1 for the high watermark");
 	part = kbr_topic_partition(topic, partition);
 	*there = kbr_topic_deletes_elsewhere(part);
-	return *there ? 0 : kbr_delete_check_here(part, offset, why);
+	return *there ? 0 : kbr_delete_check_here(part, offset, kbr_partition_synced_hw(part), why);
 }
 
 int kbr_topic_delete_records(struct kbr_broker *broker, const char *name, u32 partition,

@@ -4,7 +4,12 @@
  * partition, or the offset of the first record with at least the given
  * timestamp. For readers of committed records the last offset is the last stable
  * one. Nothing is moved to remote storage.
+ *
+ * Without followers, clients expect to find a record as soon as it is acknowledged with
+ * acks=1. If a partition has such records that are not synced yet, the response is discarded,
+ * and written again after their sync.
  */
+#include <linux/slab.h>
 #include <linux/string.h>
 #include <linux/xarray.h>
 
@@ -22,6 +27,9 @@
 #define KBR_TIMESTAMP_EARLIEST_LOCAL	(-4)
 #define KBR_TIMESTAMP_LATEST_REMOTE	(-5)
 #define KBR_TIMESTAMP_EARLIEST_PENDING	(-6)
+
+/* How long syncs are waited for, ms */
+#define KBR_LIST_OFFSETS_SYNC_MS	5000
 
 /* Searches the log, which may mean to expand a batch */
 static bool kbr_list_offsets_searches(s64 timestamp)
@@ -102,14 +110,59 @@ static int kbr_list_offsets_find(struct kbr_request *req, struct kbr_partition *
 }
 
 /**
+ * struct kbr_awaited_sync - records that a ListOffsets waits for
+ * @node: in kbr_list_offsets.syncs
+ * @part: their partition; a reference on its topic
+ * @last: offset of the last one
+ * @failures: syncs of @part that had failed before
+ */
+struct kbr_awaited_sync {
+	struct list_head node;
+	struct kbr_partition *part;
+	s64 last;
+	u32 failures;
+};
+
+/**
  * struct kbr_list_offsets - a request under way
  * @committed: for a reader of committed records
  * @searched: minors of the partitions that it has searched
+ * @syncs: what it waits for
+ * @syncs_left: how many more it may add
+ * @entry: where it waits
+ * @body: the request from its first field on
+ * @reply_at: where the response begins, behind the header
  */
 struct kbr_list_offsets {
 	bool committed;
 	struct xarray searched;
+	struct list_head syncs;
+	u32 syncs_left;
+	struct kbr_waiter_entry entry;
+	struct kbr_wire_reader body;
+	size_t reply_at;
 };
+
+/* Have the records of @part synced that lack nothing else to be committed. */
+static void kbr_list_offsets_sync(struct kbr_request *req, struct kbr_partition *part)
+{
+	u32 failures = READ_ONCE(part->sync_failures);
+	struct kbr_list_offsets *list = req->priv;
+	s64 end = kbr_partition_synced_hw(part);
+	struct kbr_awaited_sync *sync;
+
+	if (!list->syncs_left || end <= kbr_partition_hw(part))
+		return;
+	sync = kmalloc(sizeof(*sync), GFP_KERNEL);
+	if (!sync)
+		return;
+	kbr_topic_get(part->topic);
+	*sync = (struct kbr_awaited_sync) { .part = part, .last = end - 1, .failures = failures };
+	list_add_tail(&sync->node, &list->syncs);
+	list->syncs_left--;
+	req->pinned += sizeof(*sync);
+	kbr_partition_request_sync(part, &(struct kbr_produce) { .acks = KBR_ACKS_ALL });
+}
 
 static void kbr_list_offsets_partition(struct kbr_request *req, struct kbr_topic *topic, int err,
 				       struct kbr_list_offsets *list)
@@ -137,6 +190,11 @@ static void kbr_list_offsets_partition(struct kbr_request *req, struct kbr_topic
 		err = kbr_partition_check_epoch(part, epoch);
 	if (!err)
 		err = kbr_partition_check_leader(part);
+	if (!err && (timestamp == KBR_TIMESTAMP_LATEST || kbr_list_offsets_searches(timestamp)))
+		kbr_list_offsets_sync(req, part);
+	/* This response will be discarded. */
+	if (!list_empty(&list->syncs))
+		return;
 	if (!err && kbr_list_offsets_searches(timestamp)) {
 		err = xa_insert(&list->searched, part->minor, xa_mk_value(0), GFP_KERNEL);
 		if (err == -EBUSY)
@@ -158,22 +216,23 @@ static void kbr_list_offsets_partition(struct kbr_request *req, struct kbr_topic
 	kbr_put_tags(w);
 }
 
-static enum kbr_request_state kbr_list_offsets_start(struct kbr_request *req)
+static void kbr_list_offsets_answer(struct kbr_request *req, struct kbr_list_offsets *list)
 {
 	struct kbr_wire_writer *w = &req->reply;
 	struct kbr_wire_reader *r = &req->body;
-	struct kbr_list_offsets list = {};
 	struct kbr_topic *topic;
 	struct kbr_str name;
 	s32 topics, count;
 	int err;
 
+	*r = list->body;
+	w->len = list->reply_at;
 	kbr_get_s32(r);		/* replica_id: followers never ask, and some consumers leave it at 0 */
 	if (req->header.version >= 2) {
-		list.committed = kbr_get_s8(r) == KBR_ISOLATION_COMMITTED;
+		list->committed = kbr_get_s8(r) == KBR_ISOLATION_COMMITTED;
 		kbr_put_s32(w, 0);	/* throttle_time_ms */
 	}
-	xa_init(&list.searched);
+	xa_init(&list->searched);
 	topics = kbr_get_count(r);
 	kbr_put_count(w, topics);
 	kbr_request_for_each(req, topics) {
@@ -183,17 +242,80 @@ static enum kbr_request_state kbr_list_offsets_start(struct kbr_request *req)
 		kbr_put_str(w, &name);
 		kbr_put_count(w, count);
 		kbr_request_for_each(req, count)
-			kbr_list_offsets_partition(req, topic, err, &list);
+			kbr_list_offsets_partition(req, topic, err, list);
 		kbr_topic_put(topic);
 		kbr_get_tags(r);
 		kbr_put_tags(w);
 	}
 	kbr_put_tags(w);
-	xa_destroy(&list.searched);
+	xa_destroy(&list->searched);
+}
+
+static void kbr_awaited_sync_free(struct kbr_awaited_sync *sync)
+{
+	list_del(&sync->node);
+	kbr_topic_put(sync->part->topic);
+	kfree(sync);
+}
+
+static enum kbr_request_state kbr_list_offsets_resume(struct kbr_request *req, bool expired)
+{
+	s64 left_ms = KBR_LIST_OFFSETS_SYNC_MS - ktime_ms_delta(ktime_get(), req->received);
+	struct kbr_list_offsets *list = req->priv;
+	struct kbr_awaited_sync *sync, *next;
+
+	kbr_waiter_drop(&req->waiter);
+	list_for_each_entry_safe(sync, next, &list->syncs, node) {
+		kbr_request_park(req, &list->entry, left_ms);
+		kbr_waiter_add_partition(&req->waiter, sync->part, sync->last);
+		if (!expired && !kbr_partition_acked(sync->part, sync->last, sync->failures))
+			return KBR_REQUEST_PARKED;
+		kbr_waiter_drop(&req->waiter);
+		kbr_awaited_sync_free(sync);
+	}
+	list->syncs_left = 0;
+	/* Refusals were reported the first time. */
+	req->quiet = true;
+	kbr_list_offsets_answer(req, list);
 	return KBR_REQUEST_DONE;
+}
+
+static enum kbr_request_state kbr_list_offsets_start(struct kbr_request *req)
+{
+	struct kbr_list_offsets *list = kzalloc(sizeof(*list), GFP_KERNEL);
+	s64 epoch;
+
+	if (!list)
+		return KBR_REQUEST_CLOSE;
+	req->priv = list;
+	req->pinned = sizeof(*list);
+	INIT_LIST_HEAD(&list->syncs);
+	/* Devices do not wait for this, on whichever broker they are. */
+	if (kbr_request_peer(req, &epoch) < 0)
+		list->syncs_left = KBR_FETCH_PARTITIONS_MAX;
+	list->body = req->body;
+	list->reply_at = req->reply.len;
+	kbr_list_offsets_answer(req, list);
+	return list_empty(&list->syncs) ? KBR_REQUEST_DONE : kbr_list_offsets_resume(req, false);
+}
+
+static void kbr_list_offsets_drop(struct kbr_request *req)
+{
+	struct kbr_list_offsets *list = req->priv;
+	struct kbr_awaited_sync *sync, *next;
+
+	if (!list)
+		return;
+	kbr_waiter_drop(&req->waiter);
+	list_for_each_entry_safe(sync, next, &list->syncs, node)
+		kbr_awaited_sync_free(sync);
+	kfree(list);
+	req->priv = NULL;
 }
 
 const struct kbr_handler kbr_handle_list_offsets = {
 	.start = kbr_list_offsets_start,
+	.resume = kbr_list_offsets_resume,
+	.drop = kbr_list_offsets_drop,
 	.looks = true,
 };

@@ -587,7 +587,7 @@ static s16 kbr_delete_records_begin(struct kbr_request *req, struct kbr_admin *a
 		err = -ENOENT;
 	else if (kbr_topic_deletes_elsewhere(part))
 		err = -EREMOTE;
-	else if (offset < -1 || offset > kbr_partition_hw(part))
+	else if (offset < -1 || offset > kbr_partition_synced_hw(part))
 		err = -ERANGE;
 	else
 		err = kbr_admin_check_room(req, why) ?:
