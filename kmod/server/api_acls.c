@@ -12,6 +12,10 @@
 /* How long a change is waited for: the request brings no time of its own, ms */
 #define KBR_ACLS_TIMEOUT_MS	30000
 
+/* Kafka's last type of resource and last operation; the broker has no ACLs with those beyond its own */
+#define KBR_KAFKA_RESOURCE_MAX	7
+#define KBR_KAFKA_OPERATION_MAX	14
+
 #define KBR_NO_ACLS \
 	"authorizer.class.name is not set: a topic's owner, group and mode decide who may use it"
 
@@ -26,6 +30,20 @@ static void kbr_acls_get(struct kbr_wire_reader *r, bool filter, struct kbr_acl 
 	acl->operation = kbr_get_s8(r);
 	acl->permission = kbr_get_s8(r);
 	kbr_get_tags(r);
+}
+
+/* As kbr_acl_take(); -ENOENT: a filter that is valid for Kafka, and that no ACL can match */
+static int kbr_acls_take(struct kbr_acl *acl, bool filter, char host[KBR_ACL_HOST_MAX + 1],
+			 struct kbr_refusal *why)
+{
+	int err = kbr_acl_take(acl, filter, host, why);
+
+	if (err && filter && acl->resource && acl->resource <= KBR_KAFKA_RESOURCE_MAX &&
+	    acl->operation && acl->operation <= KBR_KAFKA_OPERATION_MAX &&
+	    acl->pattern && acl->pattern <= KBR_ACL_PREFIXED &&
+	    acl->permission && acl->permission <= KBR_ACL_ALLOW)
+		return -ENOENT;
+	return err;
 }
 
 /* May the client do that with ACLs? 0 or Kafka's code and @why */
@@ -111,16 +129,18 @@ static enum kbr_request_state kbr_describe_acls_start(struct kbr_request *req)
 	struct kbr_acl filter;
 	size_t at;
 	s16 code;
+	int err;
 
 	kbr_acls_get(&req->body, true, &filter);
 	code = kbr_acls_check(req, KBR_ACL_DESCRIBE, &why);
-	if (!code && kbr_acl_take(&filter, true, host, &why))
+	err = code ? -EACCES : kbr_acls_take(&filter, true, host, &why);
+	if (err == -EINVAL)
 		code = KBR_KAFKA_INVALID_REQUEST;
 	kbr_put_s32(w, 0);		/* throttle */
 	kbr_put_s16(w, code);
 	kbr_put_string(w, code ? why.text : NULL);
 	at = kbr_put_open_count(w);
-	if (!code) {
+	if (!err) {
 		kbr_acl_each(kbr_request_broker(req), &filter, 0, kbr_acls_describe, &page);
 		kbr_acls_end_resource(&page);
 	}
@@ -179,9 +199,9 @@ static u32 kbr_delete_acls_list(struct kbr_request *req, struct kbr_admin *admin
 		int err;
 
 		kbr_acls_get(&r, true, &filter);
-		err = kbr_acl_take(&filter, true, host, &why);
-		kbr_put_s16(w, err ? KBR_KAFKA_INVALID_REQUEST : 0);
-		kbr_put_string(w, err ? why.text : NULL);
+		err = kbr_acls_take(&filter, true, host, &why);
+		kbr_put_s16(w, err == -EINVAL ? KBR_KAFKA_INVALID_REQUEST : 0);
+		kbr_put_string(w, err == -EINVAL ? why.text : NULL);
 		at = kbr_put_open_count(w);
 		page.count = 0;
 		if (!err)
@@ -251,7 +271,7 @@ static void kbr_change_acls_answer(struct kbr_request *req, struct kbr_admin *ad
 		bool wrong;
 
 		kbr_acls_get(&req->body, deletes, &acl);
-		wrong = !admin->validate_only && kbr_acl_take(&acl, deletes, host, &why);
+		wrong = !admin->validate_only && kbr_acls_take(&acl, deletes, host, &why) == -EINVAL;
 		kbr_put_s16(w, wrong ? KBR_KAFKA_INVALID_REQUEST : code);
 		kbr_put_string(w, wrong ? why.text : message);
 		if (deletes)

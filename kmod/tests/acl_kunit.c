@@ -723,7 +723,7 @@ static void kbr_acl_test_expect(struct kbr_test_request *tr, const s16 codes[3])
 
 static const struct kbr_acl_test_rule kbr_acl_test_but_bob[3] = {
 	{ KBR_ACL_ALLOW, "User:*", "*", KBR_ACL_READ, KBR_ACL_TOPIC, KBR_ACL_LITERAL, "t" },
-	{ KBR_ACL_ALLOW, "nobody", "*", KBR_ACL_READ, KBR_ACL_TOPIC, KBR_ACL_LITERAL, "t" },
+	{ KBR_ACL_ALLOW, "User:eve", "*", 0, KBR_ACL_TOPIC, KBR_ACL_LITERAL, "t" },
 	{ KBR_ACL_DENY, "User:bob", "*", KBR_ACL_READ, KBR_ACL_TOPIC, KBR_ACL_LITERAL, "t" },
 };
 
