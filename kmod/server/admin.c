@@ -95,6 +95,7 @@ void kbr_admin_drop(struct kbr_request *req)
 		return;
 	if (admin->op)
 		kbr_op_put(admin->op);
+	kvfree(admin->repeats);
 	kfree(admin);
 	req->priv = NULL;
 }

@@ -57,6 +57,7 @@ struct kbr_admin_calls {
  * @body: the request's body from its first field on, where that is read twice
  * @left: items that were not begun
  * @inner_left: of the current topic's partitions, likewise
+ * @repeats: for each item, the last one first: does another one name the same topic? Or NULL
  * @error_at: where the error of the request as a whole is in the reply
  * @validate_only: nothing is changed
  * @same_factor: a reassignment must not change the number of replicas
@@ -79,6 +80,7 @@ struct kbr_admin {
 	struct kbr_wire_reader body;
 	s32 left;
 	s32 inner_left;
+	u8 *repeats;
 	size_t error_at;
 	bool validate_only;
 	bool same_factor;

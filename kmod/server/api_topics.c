@@ -5,6 +5,7 @@
  */
 #include <linux/bitmap.h>
 #include <linux/cred.h>
+#include <linux/sort.h>
 
 #include "broker/cluster.h"
 #include "broker/partition.h"
@@ -33,13 +34,108 @@ static s32 kbr_topics_timeout(struct kbr_request *req, bool *validate_only)
 	return timeout_ms;
 }
 
+/* Entries of kbr_admin.repeats. A topic that is named twice is left alone, and answered once. */
+enum { KBR_NAMED_ONCE, KBR_NAMED_FIRST, KBR_NAMED_AGAIN };
+
+/**
+ * struct kbr_named_topic - an item of a request
+ * @key: the name of its topic, or the bytes of a null name and an id
+ * @at: its entry of kbr_admin.repeats
+ */
+struct kbr_named_topic {
+	struct kbr_str key;
+	s32 at;
+};
+
+/* Go on behind the item at @r; its kbr_named_topic.key */
+static struct kbr_str kbr_topics_skip(const struct kbr_request *req, struct kbr_wire_reader *r)
+{
+	const struct kbr_field *field = req->header.api->request;
+	const char *begin = (const char *)r->at;
+	struct kbr_str name = kbr_get_nullable_string(r);
+	s16 version = req->header.version;
+
+	while (version < field->min || version > field->max)
+		field++;
+	if (!field->fields)
+		return name;
+	for (field = field->fields + 1; field->type != KBR_FIELD_END; field++)
+		kbr_field_skip(r, field, version);
+	kbr_get_tags(r);
+	return name.len >= 0 ? name : (struct kbr_str) { .at = begin, .len = 1 + KBROKER_UUID_SIZE };
+}
+
+static int kbr_named_topic_compare(const void *one, const void *other)
+{
+	const struct kbr_named_topic *a = one, *b = other;
+
+	cond_resched();
+	return kbr_str_cmp(&a->key, &b->key) ?: b->at - a->at;
+}
+
+/* Fill @admin->repeats; how many different topics there are, or -ENOMEM */
+static s32 kbr_topics_find_repeats(struct kbr_request *req, struct kbr_admin *admin)
+{
+	struct kbr_named_topic *named = kvmalloc_array(admin->left, sizeof(*named), GFP_KERNEL);
+	struct kbr_wire_reader r = req->body;
+	s32 i, first = 0, topics = admin->left;
+
+	admin->repeats = kvzalloc(admin->left, GFP_KERNEL);
+	if (!named || !admin->repeats) {
+		kvfree(named);
+		return -ENOMEM;
+	}
+	req->pinned += admin->left;
+	for (i = admin->left - 1; i >= 0; i--)
+		named[i] = (struct kbr_named_topic) { .key = kbr_topics_skip(req, &r), .at = i };
+	sort(named, admin->left, sizeof(*named), kbr_named_topic_compare, NULL);
+	for (i = 1; i < admin->left; i++) {
+		if (!kbr_str_same(&named[first].key, &named[i].key)) {
+			first = i;
+			continue;
+		}
+		admin->repeats[named[first].at] = KBR_NAMED_FIRST;
+		admin->repeats[named[i].at] = KBR_NAMED_AGAIN;
+		topics--;
+	}
+	kvfree(named);
+	return topics;
+}
+
+/* Go on to the next topic that is named once, and refuse those before it. */
+static bool kbr_topics_next(struct kbr_request *req, struct kbr_admin *admin)
+{
+	struct kbr_wire_reader r;
+
+	while (admin->left > 0) {
+		if (admin->repeats[--admin->left] == KBR_NAMED_ONCE)
+			return true;
+		r = req->body;
+		kbr_topics_skip(req, &req->body);
+		if (admin->repeats[admin->left] == KBR_NAMED_AGAIN)
+			continue;
+		admin->name = kbr_get_nullable_string(&r);
+		if (req->header.key == KBR_API_DELETE_TOPICS && req->header.version >= KBR_DELETE_BY_ID)
+			kbr_get_uuid(&r, admin->topic_id);
+		admin->calls->answer(req, admin, KBR_KAFKA_INVALID_REQUEST,
+				     "the request names this topic more than once");
+	}
+	kbr_put_tags(&req->reply);
+	return false;
+}
+
 /* Begin the reply and the work: the answers follow one another in it. */
 static enum kbr_request_state kbr_topics_run(struct kbr_request *req, struct kbr_admin *admin,
 					     s32 timeout_ms)
 {
-	kbr_put_s32(&req->reply, 0);	/* throttle */
+	s32 topics;
+
 	admin->left = kbr_get_count(&req->body);
-	kbr_put_count(&req->reply, admin->left);
+	topics = admin->calls->next == kbr_topics_next ? kbr_topics_find_repeats(req, admin) : admin->left;
+	if (topics < 0)
+		return KBR_REQUEST_CLOSE;
+	kbr_put_s32(&req->reply, 0);	/* throttle */
+	kbr_put_count(&req->reply, topics);
 	return kbr_admin_run(req, timeout_ms);
 }
 
@@ -350,6 +446,7 @@ static void kbr_create_topics_answer(struct kbr_request *req, struct kbr_admin *
 }
 
 static const struct kbr_admin_calls kbr_create_topics_calls = {
+	.next = kbr_topics_next,
 	.begin = kbr_create_topics_begin,
 	.answer = kbr_create_topics_answer,
 };
@@ -456,6 +553,7 @@ static void kbr_delete_topics_answer(struct kbr_request *req, struct kbr_admin *
 }
 
 static const struct kbr_admin_calls kbr_delete_topics_calls = {
+	.next = kbr_topics_next,
 	.begin = kbr_delete_topics_begin,
 	.answer = kbr_delete_topics_answer,
 };
@@ -546,6 +644,7 @@ free:
 }
 
 static const struct kbr_admin_calls kbr_create_partitions_calls = {
+	.next = kbr_topics_next,
 	.begin = kbr_create_partitions_begin,
 	.answer = kbr_topics_answer,
 };
