@@ -1,16 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/*
- * DescribeCluster 0-2 and UpdateFeatures 0-2. Features follow the level of a cluster; the error names
- * the command that raises it.
- */
+/* DescribeCluster 0-2: the brokers of the cluster. */
 #include "broker/cluster.h"
 #include "server/admin.h"
 
 /* Kind of endpoints that a client may ask for; others are controllers */
 #define KBR_ENDPOINT_BROKERS	1
 
-#define KBR_NO_FEATURES \
-	"features cannot be set; they follow the cluster's level, which kbroker cluster upgrade raises"
 #define KBR_NO_CONTROLLER \
 	"this is a broker: use --bootstrap-server instead of --bootstrap-controller"
 
@@ -49,33 +44,5 @@ static enum kbr_request_state kbr_describe_cluster_start(struct kbr_request *req
 
 const struct kbr_handler kbr_handle_describe_cluster = {
 	.start = kbr_describe_cluster_start,
-	.looks = true,
-};
-
-/* ---- UpdateFeatures ---- */
-
-static enum kbr_request_state kbr_update_features_start(struct kbr_request *req)
-{
-	const struct kbr_client client = kbr_request_client(req);
-	struct kbr_wire_writer *w = &req->reply;
-	struct kbr_refusal why = {};
-
-	kbr_put_s32(w, 0);		/* throttle */
-	if (kbr_access_uses_acls(client.broker) && !kbr_client_may_admin(&client, KBR_ACL_ALTER)) {
-		kbr_client_refuse(&client, "", &why);
-		kbr_put_s16(w, KBR_KAFKA_CLUSTER_AUTHORIZATION);
-		kbr_put_string(w, why.text);
-	} else {
-		kbr_put_s16(w, KBR_KAFKA_FEATURE_UPDATE_FAILED);
-		kbr_put_string(w, KBR_NO_FEATURES);
-	}
-	if (req->header.version <= 1)
-		kbr_put_count(w, 0);
-	kbr_put_tags(w);
-	return KBR_REQUEST_DONE;
-}
-
-const struct kbr_handler kbr_handle_update_features = {
-	.start = kbr_update_features_start,
 	.looks = true,
 };

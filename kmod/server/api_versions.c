@@ -7,21 +7,9 @@
 
 #include "groups/group_consumer.h"
 #include "server/admin.h"
-#include "txn/txn.h"
 
-/* First version with features, and the first that may list one whose lowest level is 0 */
+/* First version with features */
 #define KBR_VERSIONS_FEATURES		3
-#define KBR_VERSIONS_FEATURES_OFF	4
-#define KBR_TXN_FEATURE			"transaction.version"
-/* Clients take the features with the highest epoch. Any change of them needs a higher one. */
-#define KBR_FEATURES_EPOCH		1
-
-/* Tagged fields of the response */
-enum {
-	KBR_VERSIONS_TAG_SUPPORTED,
-	KBR_VERSIONS_TAG_EPOCH,
-	KBR_VERSIONS_TAG_FINALIZED,
-};
 
 /* Kafka's rule for a client's software: nothing that a terminal would obey */
 static bool kbr_software_valid(const struct kbr_str *text)
@@ -55,35 +43,6 @@ static bool kbr_api_is_served(const struct kbr_request *req, const struct kbr_ap
 	return api->key < KBR_API_PRIVATE && kbr_handler_find(api->key);
 }
 
-/* A list with the one feature, whose lowest level is @low */
-static void kbr_api_versions_put_feature(struct kbr_wire_writer *w, u32 tag, s16 low)
-{
-	/* The number of features, the name's length and the tags are a byte each. */
-	kbr_put_tag(w, tag, 3 + strlen(KBR_TXN_FEATURE) + 2 * sizeof(s16));
-	kbr_put_count(w, 1);
-	kbr_put_string(w, KBR_TXN_FEATURE);
-	/* Finalized features have their highest level first, but there both are the same. */
-	kbr_put_s16(w, low);
-	kbr_put_s16(w, KBR_TXN_VERSION_2);
-	kbr_put_tags(w);
-}
-
-static void kbr_api_versions_put_features(struct kbr_request *req)
-{
-	bool supported = req->header.version >= KBR_VERSIONS_FEATURES_OFF;
-	bool finalized = kbr_txns_offer_v2(kbr_request_broker(req));
-	struct kbr_wire_writer *w = &req->reply;
-
-	kbr_put_uvarint(w, supported + 2 * finalized);
-	if (supported)
-		kbr_api_versions_put_feature(w, KBR_VERSIONS_TAG_SUPPORTED, 0);
-	if (!finalized)
-		return;
-	kbr_put_tag(w, KBR_VERSIONS_TAG_EPOCH, sizeof(s64));
-	kbr_put_s64(w, KBR_FEATURES_EPOCH);
-	kbr_api_versions_put_feature(w, KBR_VERSIONS_TAG_FINALIZED, KBR_TXN_VERSION_2);
-}
-
 static enum kbr_request_state kbr_api_versions_start(struct kbr_request *req)
 {
 	struct kbr_wire_writer *w = &req->reply;
@@ -109,7 +68,7 @@ static enum kbr_request_state kbr_api_versions_start(struct kbr_request *req)
 	if (version >= 1)
 		kbr_put_s32(w, 0);	/* throttle */
 	if (version >= KBR_VERSIONS_FEATURES && !code)
-		kbr_api_versions_put_features(req);
+		kbr_features_put(req);
 	else
 		kbr_put_tags(w);
 	return KBR_REQUEST_DONE;
