@@ -466,11 +466,10 @@ int kbr_partition_produce(struct kbr_partition *part, struct kbr_produce *p)
 		if (err)
 			return err;
 	}
-	if (unlikely(p->acks == KBR_ACKS_ALL &&
+	if (unlikely(p->acks == KBR_ACKS_ALL && part->replicas &&
 		     (READ_ONCE(topic->config.min_insync_replicas) > 1 ||
-		      (part->replicas && READ_ONCE(part->replicas->state.min_isr) > 1)))) {
-		/* The in-sync set of a standalone partition is its leader. */
-		err = part->replicas ? kbr_replica_check_isr(part) : -ENOLINK;
+		      READ_ONCE(part->replicas->state.min_isr) > 1))) {
+		err = kbr_replica_check_isr(part);
 		if (err)
 			return err;
 	}

@@ -171,7 +171,7 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	/*
 	 * How many replicas must be in sync for a write with ``acks=all`` to be accepted. In a
 	 * cluster, set it on the topic: values for one broker or for all brokers do not count there.
-	 * A standalone broker with a value above 1 refuses all such writes.
+	 * A value above the number of replicas counts as that number.
 	 * Kafka: 1 for every topic that does not set it; here a topic of a cluster with 3 or more
 	 * replicas gets a majority of them.
 	 */

@@ -168,7 +168,7 @@ const struct kbr_config_text kbr_config_texts[] = {
 	{ "min.compaction.lag.ms", KBR_CONFIG_TYPE_LONG,
 	  "How long a record is safe from compaction, so that consumers can see it even if a newer record has its key. Only for compacted topics." },
 	{ "min.insync.replicas", KBR_CONFIG_TYPE_INT,
-	  "How many replicas must be in sync for a write with acks=all to be accepted. In a cluster, set it on the topic: values for one broker or for all brokers do not count there. A standalone broker with a value above 1 refuses all such writes." },
+	  "How many replicas must be in sync for a write with acks=all to be accepted. In a cluster, set it on the topic: values for one broker or for all brokers do not count there. A value above the number of replicas counts as that number." },
 	{ "num.partitions", KBR_CONFIG_TYPE_INT,
 	  "Partitions of a new topic if its creator gives no number." },
 	{ "num.recovery.threads.per.data.dir", KBR_CONFIG_TYPE_INT,

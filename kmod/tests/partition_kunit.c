@@ -177,9 +177,8 @@ static void kbr_partition_test_min_isr(struct kunit *test)
 	struct kbr_part_test pt;
 
 	kbr_part_test_begin(test, &pt, "min.insync.replicas", "2");
-	KUNIT_EXPECT_EQ(test, kbr_test_produce(pt.part, "x", KBR_ACKS_ALL), -ENOLINK);
-	KUNIT_EXPECT_EQ(test, kbr_log_end(&pt.part->log), 0);
-	KUNIT_EXPECT_EQ(test, kbr_test_produce(pt.part, "x", KBR_ACKS_LEADER), 0);
+	KUNIT_EXPECT_EQ(test, kbr_test_produce(pt.part, "x", KBR_ACKS_ALL), 0);
+	KUNIT_EXPECT_EQ(test, kbr_partition_hw(pt.part), 1);
 	kbr_part_test_end(&pt);
 }
 

@@ -1081,14 +1081,7 @@ def writes():
     equal("W11 two threads that write through one open do not mix",
           [i for i in range(0, 180, 3) if [v[-2:] for v in wrote[i:i + 3]] != [b"-1", b"-2", b"-3"] or len({v[:-1] for v in wrote[i:i + 3]}) != 1], [])
     os.close(reader)
-    fails("W6 (a broker that stands alone takes no min.insync.replicas that it cannot keep)", {0, errno.ENOLINK}, min_isr)
     os.close(fd)
-
-
-def min_isr():
-    """Refused when set, or by the write: never taken and then forgotten."""
-    refuse("topic", "create", "isr", "--config", "min.insync.replicas=2")
-    put(f"{DEV}/isr/0", b"x\n")
 
 
 def signals():

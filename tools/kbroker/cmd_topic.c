@@ -105,6 +105,25 @@ static struct nl_msg *topic_request(struct kb_nl *nl, uint8_t cmd, const char *t
 	return msg;
 }
 
+static void take_replicas(const struct kb_nl_msg *msg, void *replicas)
+{
+	*(long *)replicas = kb_attr_u16(msg->attrs[KBROKER_A_TOPIC_REPLICATION_FACTOR]);
+}
+
+/* Brokers never wait for more replicas than there are. */
+static void check_min_insync(struct kb_nl *nl, const char *topic)
+{
+	char *isr = kb_config_value(nl, topic, "min.insync.replicas");
+	long wanted = isr ? strtol(isr, NULL, 10) : 0, replicas = 0;
+
+	if (wanted > 1)
+		kb_nl_call(nl, topic_request(nl, KBROKER_CMD_TOPIC_GET, topic), take_replicas, &replicas);
+	if (replicas && replicas < wanted)
+		kb_warn("min.insync.replicas=%ld counts as %ld: topic %s has only %ld replica%s",
+			wanted, replicas, topic, replicas, replicas == 1 ? "" : "s");
+	free(isr);
+}
+
 /* how safe an acknowledged record is, for a user who may not know */
 static void explain_durability(struct kb_nl *nl, const char *topic)
 {
@@ -117,6 +136,7 @@ static void explain_durability(struct kb_nl *nl, const char *topic)
 		kb_note("min.insync.replicas=1: a record is acknowledged once it is on one broker's disk");
 	free(isr);
 	free(flush);
+	check_min_insync(nl, topic);
 }
 
 /**
@@ -455,6 +475,8 @@ static int cmd_alter(int argc, char **argv)
 		return KB_REFUSED;
 	ret = kb_nl_call(&nl, change_request(&nl, KBROKER_CMD_TOPIC_SET, topic, &options), kb_op_take_id, &op);
 	ret = kb_op_result(&nl, ret, op, topic_hint(&nl, ret), "cannot alter topic %s", topic);
+	if (ret == KB_OK && kb_opt_has("config") && !kb_opt_has("no-wait"))
+		check_min_insync(&nl, topic);
 	kb_nl_close(&nl);
 	return ret;
 }
