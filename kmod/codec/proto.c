@@ -233,15 +233,15 @@ void kbr_response_set_throttle(struct kbr_wire_writer *w, const struct kbr_reque
 	const struct kbr_field *field = header->api->response;
 	unsigned int tags = header->version >= header->api->flexible;
 	size_t at = 2 * sizeof(__be32) + tags;
+	struct kbr_wire_reader r;
 
-	/* It is the first field, behind an error, or the last one of a Produce. */
-	if (header->key == KBR_API_PRODUCE) {
-		kbr_wire_writer_patch_s32(w, w->len - sizeof(__be32) - tags, ms);
+	if (w->err || w->len < at)
 		return;
-	}
-	if (field->type == KBR_FIELD_S16) {
-		at += sizeof(__be16);
-		field++;
+	/* It is the first field, or behind an error or the results of a Produce. */
+	if (header->key == KBR_API_PRODUCE || field->type == KBR_FIELD_S16) {
+		kbr_wire_reader_init(&r, w->buf + at, w->len - at, tags);
+		kbr_field_skip(&r, field++, header->version);
+		at = r.at - w->buf;
 	}
 	if (field->name && !strcmp(field->name, "throttle_time_ms") && header->version >= field->min)
 		kbr_wire_writer_patch_s32(w, at, ms);

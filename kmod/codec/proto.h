@@ -79,7 +79,10 @@ enum kbr_api_key {
 
 /* Tagged field of a topic in the answer to a CreateTopics: why it has no configs */
 #define KBR_TAG_CONFIG_ERROR	0
-/* Tagged fields of a partition: in the answer to a Fetch */
+/* Tagged field of the answer to a Produce or a Fetch: addresses of brokers */
+#define KBR_TAG_NODE_ENDPOINTS		0
+/* Tagged fields of a partition: in the answer to a Produce, and to a Fetch */
+#define KBR_TAG_PRODUCE_CURRENT_LEADER	0
 #define KBR_TAG_FETCH_DIVERGING_EPOCH	0
 #define KBR_TAG_FETCH_CURRENT_LEADER	1
 /* Between brokers of ours: up to where the follower's disk has it; all others skip it */

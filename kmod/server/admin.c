@@ -367,7 +367,7 @@ static void kbr_admin_put_broker(struct kbr_request *req, s32 id, const struct k
 	kbr_put_s32(w, address->port);
 	if (!metadata || version >= 1)
 		kbr_put_string(w, rack[0] ? rack : NULL);
-	if (!metadata && version >= 2)
+	if (req->header.key == KBR_API_DESCRIBE_CLUSTER && version >= 2)
 		kbr_put_bool(w, fenced);
 	kbr_put_tags(w);
 }
@@ -391,6 +391,22 @@ void kbr_admin_put_brokers(struct kbr_request *req, const struct kbr_cluster_inf
 		count++;
 	}
 	kbr_wire_writer_patch_count(&req->reply, at, count);
+}
+
+void kbr_admin_put_endpoints(struct kbr_request *req)
+{
+	struct kbr_wire_writer *w = &req->reply;
+	struct kbr_cluster_info info;
+	size_t at, begin;
+
+	kbr_cluster_describe(kbr_request_broker(req), &info);
+	kbr_put_uvarint(w, 1);
+	kbr_put_uvarint(w, KBR_TAG_NODE_ENDPOINTS);
+	at = kbr_put_open_count(w);
+	begin = w->len;
+	kbr_admin_put_brokers(req, &info, false);
+	/* The length of a tagged field is written like a count that is less by one. */
+	kbr_wire_writer_patch_count(w, at, w->len - begin - 1);
 }
 
 struct kbr_owner kbr_admin_owner(const struct kbr_request *req)

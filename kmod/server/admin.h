@@ -154,6 +154,8 @@ s32 kbr_admin_each_topic(struct kbr_request *req,
  * @fenced: also those without a session
  */
 void kbr_admin_put_brokers(struct kbr_request *req, const struct kbr_cluster_info *info, bool fenced);
+/** kbr_admin_put_endpoints() - the tagged fields of a response that names leaders: the addresses of the brokers */
+void kbr_admin_put_endpoints(struct kbr_request *req);
 /** kbr_features_put() - the tagged fields of the response to ApiVersions (api_features.c) */
 void kbr_features_put(struct kbr_request *req);
 /** kbr_admin_owner() - the owner of what this client creates: the user of its listener */

@@ -27,13 +27,15 @@
 #include "broker/replica_isr.h"
 #include "broker/replica_nearest.h"
 #include "broker/replica_throttle.h"
+#include "server/admin.h"
 #include "server/fetch_session.h"
-#include "server/request.h"
 
 /* First version that names topics by their ids; brokers of ours fetch with an older one */
 #define KBR_FETCH_BY_ID		13
 /* First version without the number of a replica, which is in a tagged field since then */
 #define KBR_FETCH_NO_REPLICA	15
+/* First version with the addresses of the leaders that it names */
+#define KBR_FETCH_ENDPOINTS	16
 
 /* How often records are mapped if the list of aborted transactions does not fit them */
 #define KBR_FETCH_TRIES		20
@@ -98,6 +100,7 @@ struct kbr_fetch_state {
  * @left: bytes of records that it may still take
  * @have: bytes that count for min_bytes
  * @now: it has what can't wait
+ * @hints: it names the current leader of a partition
  */
 struct kbr_fetch_answer {
 	bool all;
@@ -111,6 +114,7 @@ struct kbr_fetch_answer {
 	s64 left;
 	s64 have;
 	bool now;
+	bool hints;
 };
 
 /* ---- reading ---- */
@@ -373,7 +377,8 @@ static void kbr_fetch_answer_topic(struct kbr_request *req, struct kbr_fetch_ans
 }
 
 /* What only some answers have: where the reader's log stopped to be the leader's; who leads instead */
-static void kbr_fetch_answer_tags(struct kbr_request *req, const struct kbr_fetch_part *fp, int ret)
+static void kbr_fetch_answer_tags(struct kbr_request *req, struct kbr_fetch_answer *answer,
+				  const struct kbr_fetch_part *fp, int ret)
 {
 	struct kbr_wire_writer *w = &req->reply;
 	bool cleaned = fp->cleaned_now >= 0;
@@ -392,6 +397,7 @@ static void kbr_fetch_answer_tags(struct kbr_request *req, const struct kbr_fetc
 		kbr_put_tags(w);
 	}
 	if (other) {
+		answer->hints = true;
 		kbr_put_tag(w, KBR_TAG_FETCH_CURRENT_LEADER, 2 * sizeof(s32) + 1);
 		kbr_put_s32(w, now.leader);
 		kbr_put_s32(w, now.leader_epoch);
@@ -442,7 +448,7 @@ static int kbr_fetch_answer_partition(struct kbr_request *req, struct kbr_fetch_
 		fp->served = true;
 		err = kbr_request_add_slice(req, fp->topic, slice);
 	}
-	kbr_fetch_answer_tags(req, fp, ret);
+	kbr_fetch_answer_tags(req, answer, fp, ret);
 	return err;
 }
 
@@ -556,7 +562,10 @@ static int kbr_fetch_answer(struct kbr_request *req, struct kbr_fetch_answer *an
 		return err;
 	kbr_fetch_end_topic(req, answer);
 	kbr_wire_writer_patch_count(w, answer->topics_at, answer->topics);
-	kbr_put_tags(w);
+	if (answer->hints && req->header.version >= KBR_FETCH_ENDPOINTS)
+		kbr_admin_put_endpoints(req);
+	else
+		kbr_put_tags(w);
 	return 0;
 }
 

@@ -24,12 +24,16 @@
 #include "base/unpack_turn.h"
 #include "broker/access.h"
 #include "broker/partition.h"
+#include "broker/replica.h"
 #include "codec/compress.h"
 #include "codec/kafka_error.h"
+#include "server/admin.h"
 #include "server/server.h"
 #include "server/txn_ask.h"
 #include "txn/txn_own.h"
 
+/* First version that names the current leader; brokers of ours produce with an older one */
+#define KBR_PRODUCE_HINTS	10
 /* First version that knows TRANSACTION_ABORTABLE */
 #define KBR_PRODUCE_ABORTABLE	11
 /* First version that adds its partitions to the transaction */
@@ -40,7 +44,7 @@
 #define KBR_PRODUCE_BY_ID	13
 /* Partitions whose acks are waited for that there is room for at first */
 #define KBR_PRODUCE_PENDING	2
-/* Late failures that get a sentence: each moves the rest of the answer, which may be long */
+/* Late failures that get a sentence and a hint: each moves the rest of the answer, which may be long */
 #define KBR_PRODUCE_LATE_TEXTS	16
 /* How often a transaction's coordinator is asked about one batch */
 #define KBR_PRODUCE_VERIFY_MAX	3
@@ -101,6 +105,7 @@ struct kbr_produce_added {
  * @adding: partitions that @ask adds to the transaction, a reference, or NULL
  * @added: the last addition that has ended
  * @failed: a partition was refused
+ * @hints: the answer names the current leader of one
  * @entry: where it waits
  * @pending: appended
  * @pending_done: the first of them whose end is not known
@@ -109,7 +114,7 @@ struct kbr_produce_added {
  * @pending_room: entries
  * @late: partitions that failed after they were answered, with a sentence
  * @expanded: bytes that its zstd batches expand to
- * @moved: bytes by which these sentences have moved what is behind them
+ * @moved: bytes by which these sentences and hints have moved what is behind them
  */
 struct kbr_produce_state {
 	s16 acks;
@@ -133,6 +138,7 @@ struct kbr_produce_state {
 	struct kbr_txn_set *adding;
 	struct kbr_produce_added added;
 	bool failed;
+	bool hints;
 	struct kbr_waiter_entry entry;
 	struct kbr_produce_pending *pending;
 	unsigned int pending_done;
@@ -157,6 +163,29 @@ struct kbr_produce_result {
 };
 
 /* ---- the answer ---- */
+
+/* If another broker leads @part, name it in the tagged fields @at, which are empty; the bytes that this adds */
+static size_t kbr_produce_hint(struct kbr_request *req, struct kbr_partition *part, size_t at)
+{
+	struct kbr_produce_state *state = req->priv;
+	enum kbroker_replica_role role;
+	struct kbr_replica_state now;
+	struct {
+		u8 tag, len;
+		__be32 leader, epoch;
+		u8 tags;
+	} __packed hint = { .tag = KBR_TAG_PRODUCE_CURRENT_LEADER, .len = 2 * sizeof(s32) + 1 };
+
+	if (req->header.version < KBR_PRODUCE_HINTS || !part || !kbr_replica_get(part, &now, &role) ||
+	    now.leader < 0 || now.leader == READ_ONCE(part->topic->broker->id))
+		return 0;
+	hint.leader = cpu_to_be32(now.leader);
+	hint.epoch = cpu_to_be32(now.leader_epoch);
+	kbr_wire_writer_patch_s8(&req->reply, at, 1);
+	kbr_wire_writer_insert(&req->reply, at + 1, &hint, sizeof(hint));
+	state->hints = true;
+	return sizeof(hint);
+}
 
 /* One partition's part of it. Returns where its error is, for kbr_produce_correct(). */
 static size_t kbr_produce_answer(struct kbr_request *req, const struct kbr_produce_state *state,
@@ -188,6 +217,8 @@ static size_t kbr_produce_answer(struct kbr_request *req, const struct kbr_produ
 		kbr_put_string(w, result->why);
 	}
 	kbr_put_tags(w);
+	if (unlikely(result->err == -EREMOTE))
+		kbr_produce_hint(req, part, w->len - 1);
 	return at;
 }
 
@@ -198,13 +229,15 @@ static const char *kbr_produce_late_text(int err)
 		return "the records were appended but are not on disk yet";
 	case -ENODEV:
 		return "the records were appended but the topic is being deleted";
+	case -EREMOTE:
+		return "the records were appended but this broker no longer leads the partition";
 	default:
 		return "the records were appended but could not be written to disk";
 	}
 }
 
-/* The partition whose error is @at in the answer failed after all. */
-static void kbr_produce_correct(struct kbr_request *req, size_t at, int err)
+/* @part, whose error is @at in the answer, failed after all. */
+static void kbr_produce_correct(struct kbr_request *req, struct kbr_partition *part, size_t at, int err)
 {
 	struct kbr_produce_state *state = req->priv;
 	const char *why = kbr_produce_late_text(err);
@@ -223,6 +256,8 @@ static void kbr_produce_correct(struct kbr_request *req, size_t at, int err)
 		/* a varint of one byte, for texts of less than 127 */
 		kbr_wire_writer_patch_s8(w, at + 27, len + 1);
 		kbr_wire_writer_insert(w, at + 28, why, len);
+		if (err == -EREMOTE)
+			len += kbr_produce_hint(req, part, at + 28 + len);
 	} else {
 		kbr_wire_writer_patch_s16(w, at + 30, len);
 		kbr_wire_writer_insert(w, at + 32, why, len);
@@ -732,7 +767,7 @@ static bool kbr_produce_settle(struct kbr_request *req)
 		if (fate < 0)
 			kbr_produce_note_lost(req, pending);
 		if (fate <= 0)
-			kbr_produce_correct(req, pending->at + state->moved, fate ?: -ETIMEDOUT);
+			kbr_produce_correct(req, pending->part, pending->at + state->moved, fate ?: -ETIMEDOUT);
 		else
 			kbr_produce_count(req, pending->topic, now);
 		kbr_topic_put(pending->topic);
@@ -749,13 +784,16 @@ static enum kbr_request_state kbr_produce_run(struct kbr_request *req)
 			return KBR_REQUEST_PARKED;
 		kbr_produce_end_topic(req);
 		kbr_put_s32(&req->reply, 0);	/* throttle_time_ms */
-		kbr_put_tags(&req->reply);
 		kbr_produce_sync(state);
 		kbr_request_drop_frame(req);
 		req->settled = true;
 	}
 	if (!kbr_produce_settle(req))
 		return KBR_REQUEST_PARKED;
+	if (unlikely(state->hints))
+		kbr_admin_put_endpoints(req);
+	else
+		kbr_put_tags(&req->reply);
 	if (state->acks)
 		return KBR_REQUEST_DONE;
 	/* The only way to tell a client that asked for no answer. */

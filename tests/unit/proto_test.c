@@ -235,6 +235,25 @@ static void test_proto_vectors(void)
 	}
 }
 
+/* The addresses of leaders may follow it. */
+static void test_proto_throttle(void)
+{
+	struct kbr_request_header header = { .key = KBR_API_PRODUCE, .version = 10, .correlation_id = 1 };
+	struct kbr_wire_writer w;
+	u8 want[64];
+	size_t len;
+
+	header.api = kbr_api_find(KBR_API_PRODUCE);
+	kbr_wire_writer_init(&w, SIZE_MAX, false);
+	kbr_response_begin(&w, &header);
+	len = kbr_vector_bytes("02 0274 01 00 00000000 01 00 01 01", want, sizeof(want));
+	kbr_put_raw(&w, want, len);
+	kbr_response_set_throttle(&w, &header, 0x1234);
+	len = kbr_vector_bytes("00000000 00000001 00 02 0274 01 00 00001234 01 00 01 01", want, sizeof(want));
+	expect_bytes(w.buf, w.len, want, len);
+	kbr_wire_writer_free(&w);
+}
+
 static void proto_each(void (*run)(const u8 *bytes, size_t len, const struct kbr_api *api,
 				   bool response, s16 version), unsigned int times)
 {
@@ -384,6 +403,7 @@ const struct tap_case proto_cases[] = {
 	{ "proto: the ranges that clients are told", test_proto_ranges },
 	{ "proto: heads of requests", test_proto_heads },
 	{ "proto: heads of responses", test_proto_responses },
+	{ "proto: the throttle time of a Produce", test_proto_throttle },
 	{ "proto: messages of kafka-python, whole and cut", test_proto_vectors },
 	{ "proto: every API and version, whole and cut", test_proto_round },
 	{ "proto: damaged messages are read within their bounds", test_proto_damage },

@@ -1,0 +1,101 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+"""A broker that does not lead a partition names the leader and its address (KIP-951). The test is the controller."""
+import os
+import struct
+
+from cluster_lib import BROKERS, join, run
+from device_lib import batch, equal, say, wait_for
+from flexible_lib import ask, receive, send, structs
+from listener_client import FETCH, PRODUCE, Connection
+from txn_client import compact
+
+UUID = bytes(range(64, 80))
+
+
+def hint(tags, tag):
+    """(leader, epoch)"""
+    return tags[tag].take("ii") if tag in tags else None
+
+
+def addresses(tags):
+    r = tags.get(0)
+    if not r:
+        return {}
+    found = dict(r.structs(lambda: (r.take("i"), (r.string(), r.take("i"), r.string()))))
+    r.end()
+    return found
+
+
+def send_produce(conn, version, indexes=(0,)):
+    parts = structs([struct.pack(">i", index) + compact(batch()) for index in indexes])
+    send(conn, PRODUCE, version, b"\0" + struct.pack(">hi", -1, 60000) + structs([(UUID if version >= 13 else compact("t")) + parts]))
+
+
+def receive_produce(conn, version):
+    """[(error, hint)], addresses"""
+    def partition():
+        error = r.take("ihqqq")[1]
+        r.structs(lambda: (r.take("i"), r.string()))
+        r.string()
+        return error, hint(r.tags(), 0)
+    r = receive(conn)
+    (_, parts), = r.structs(lambda: (r.bytes(16) if version >= 13 else r.string(), r.array(partition)))
+    r.take("i")
+    return parts, addresses(r.last_tags())
+
+
+def produce(conn, version, indexes=(0,)):
+    send_produce(conn, version, indexes)
+    return receive_produce(conn, version)
+
+
+def fetch(conn, version, epoch):
+    """(error, hint), addresses"""
+    def partition():
+        error = r.take("ihqqq")[1]
+        r.structs(lambda: r.take("qq"))
+        r.take("i")
+        r.array(lambda: r.take("b"))
+        return error, hint(r.tags(), 1)
+    wanted = structs([UUID + structs([struct.pack(">iiqiqi", 0, epoch, 0, -1, -1, 0)])])
+    r = ask(conn, FETCH, version, struct.pack(">iiibii", 0, 0, 0, 0, 0, -1) + wanted + structs([]) + compact(""))
+    r.take("ihi")
+    (_, (part,)), = r.structs(lambda: (r.bytes(16), r.array(partition)))
+    return part, addresses(r.last_tags())
+
+
+def main(one, two, three):
+    everybody = (one, two, three)
+    two.rack = "b"
+    join(everybody, os.urandom(32))
+    for broker in everybody:
+        broker.topic("t", UUID)
+    conn = one.in_namespace(lambda: Connection((one.address, 9092)))
+    there = (two.address, 9092, "b")
+
+    # The followers do not know of the partition yet, so nothing is committed.
+    one.replica("t", UUID, 1, 4, 0, BROKERS)
+    send_produce(conn, 10, (0, 7, 0))
+    say(wait_for(lambda: one.log().count(b"value") == 2), "two batches wait for their acks")
+    one.replica("t", UUID, 2, 5, 1, BROKERS)
+    parts, brokers = receive_produce(conn, 10)
+    equal("the leader steps down, and names its successor", (parts, brokers.get(2)), ([(6, (2, 5)), (3, None), (6, (2, 5))], there))
+
+    for broker in two, three:
+        broker.replica("t", UUID, 2, 5, 1, BROKERS)
+    for version in 10, 13:
+        parts, brokers = produce(conn, version)
+        equal(f"a follower names the leader in Produce {version}", (parts, brokers.get(2)), ([(6, (2, 5))], there))
+    equal("not in Produce 9, which brokers use", produce(conn, 9), ([(6, None)], {}))
+    equal("nor with other errors", produce(conn, 10, (7,)), ([(3, None)], {}))
+    part, brokers = fetch(conn, 16, 4)
+    equal("Fetch 16 with an old epoch gets the leader's address", (part, brokers.get(2)), ((74, (2, 5)), there))
+    equal("Fetch 15 only its id", fetch(conn, 15, 4), ((74, (2, 5)), {}))
+    equal("and a Fetch without an error neither", fetch(conn, 16, 5), ((0, None), {}))
+    equal("a follower still forwards what its devices write", one.produce(["x"])[0], 0)
+    one.replica("t", UUID, -1, 6, 2, (2,))
+    equal("without a leader there is no hint", produce(conn, 10), ([(6, None)], {}))
+
+
+run(main)
