@@ -972,12 +972,13 @@ static const struct kbr_field describe_transactions_response[] = {
 	END
 };
 
-/* ListTransactions 0-1 */
+/* ListTransactions 0-2 */
 
 static const struct kbr_field list_transactions_request[] = {
 	LIST("state_filters", STRING, MOST(FEW)),
 	LIST("producer_id_filters", S64, MOST(NAMES)),
 	FIELD_SINCE("duration_filter", S64, 1),
+	NULLABLE_SINCE("transactional_id_pattern", STRING, 2),
 	END
 };
 
@@ -2022,7 +2023,7 @@ const struct kbr_api kbr_apis[] = {
 	    describe_producers_response),
 	API(DESCRIBE_TRANSACTIONS, "DescribeTransactions", 0, 0, 0, 0, describe_transactions_request,
 	    describe_transactions_response),
-	API(LIST_TRANSACTIONS, "ListTransactions", 0, 0, 1, 0, list_transactions_request,
+	API(LIST_TRANSACTIONS, "ListTransactions", 0, 0, 2, 0, list_transactions_request,
 	    list_transactions_response),
 	API(CONSUMER_HEARTBEAT, "ConsumerGroupHeartbeat", 0, 0, 1, 0, consumer_heartbeat_request,
 	    consumer_heartbeat_response),

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-only OR LGPL-2.1-or-later */
 /*
  * Regular expressions for the names of topics, in RE2's syntax: consumers subscribe to them.
+ * ListTransactions uses them for transactional ids.
  *
  * An expression must match a whole name. There is no backtracking: the time for a name is at most
- * its length times the size of the expression. Names are ASCII, so that other characters match
- * nothing. Unicode classes (\p{...}) are refused.
+ * its length times the size of the expression. Only "." matches bytes that are
+ * not ASCII. Unicode classes (\p{...}) are refused.
  */
 #ifndef _KBR_CODEC_REGEX_H
 #define _KBR_CODEC_REGEX_H

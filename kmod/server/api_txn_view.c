@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * DescribeTransactions 0 and ListTransactions 0-1: transactional ids that this
+ * DescribeTransactions 0 and ListTransactions 0-2: transactional ids that this
  * broker coordinates. Tools ask every broker of a cluster for its list.
  */
 #include "base/clock.h"
 #include "broker/topic.h"
+#include "codec/regex.h"
 #include "server/admin.h"
 #include "txn/txn.h"
 #include "txn/txn_set.h"
 
-/* First version of ListTransactions with the shortest duration */
+/* First version of ListTransactions with the shortest duration, and with a regular expression */
 #define KBR_LIST_TXNS_DURATION	1
+#define KBR_LIST_TXNS_PATTERN	2
 
 static bool kbr_txn_may_see(const struct kbr_request *req, const struct kbr_str *id)
 {
@@ -114,11 +116,13 @@ const struct kbr_handler kbr_handle_describe_transactions = {
  * @states: bits; 0 all
  * @producers: array of producer ids, which may be empty: all
  * @age_ms: the open transaction is at least so old, -1 any
+ * @pattern: matches the id; NULL: any
  */
 struct kbr_list_txns {
 	unsigned long states;
 	struct kbr_wire_reader producers;
 	s64 age_ms;
+	struct kbr_regex *pattern;
 };
 
 static bool kbr_list_txns_wants(const struct kbr_list_txns *filter, const struct kbr_txn_info *info,
@@ -132,17 +136,19 @@ static bool kbr_list_txns_wants(const struct kbr_list_txns *filter, const struct
 		found = kbr_get_s64(&r) == info->producer_id;
 	return found && (!filter->states || filter->states & BIT(info->state)) &&
 	       (filter->age_ms < 0 ||
-		(info->start_ms >= 0 && now_ms - info->start_ms >= filter->age_ms));
+		(info->start_ms >= 0 && now_ms - info->start_ms >= filter->age_ms)) &&
+	       (!filter->pattern || kbr_regex_match(filter->pattern, info->id.at, info->id.len));
 }
 
-/* Read the filter. States that are not known go to the reply. */
-static void kbr_list_txns_filter(struct kbr_request *req, struct kbr_list_txns *filter)
+/* Read the filter. States that are not known go to the reply. Returns 0 or Kafka's error. */
+static s16 kbr_list_txns_filter(struct kbr_request *req, struct kbr_list_txns *filter)
 {
 	struct kbr_wire_writer *w = &req->reply;
 	size_t unknown_at = kbr_put_open_count(w);
 	enum kbr_txn_state state;
-	struct kbr_str name;
+	struct kbr_str name, pattern = {};
 	s32 count, unknown = 0;
+	const char *why;
 
 	*filter = (struct kbr_list_txns) { .age_ms = -1 };
 	for (count = kbr_get_count(&req->body); count > 0; count--) {
@@ -160,6 +166,14 @@ static void kbr_list_txns_filter(struct kbr_request *req, struct kbr_list_txns *
 		kbr_get_s64(&req->body);
 	if (req->header.version >= KBR_LIST_TXNS_DURATION)
 		filter->age_ms = kbr_get_s64(&req->body);
+	if (req->header.version >= KBR_LIST_TXNS_PATTERN)
+		pattern = kbr_get_nullable_string(&req->body);
+	if (pattern.len <= 0)
+		return KBR_KAFKA_NONE;
+	filter->pattern = kbr_regex_compile(&pattern, &why);
+	if (filter->pattern)
+		return KBR_KAFKA_NONE;
+	return why ? KBR_KAFKA_INVALID_REGULAR_EXPRESSION : KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 }
 
 static enum kbr_request_state kbr_list_transactions_start(struct kbr_request *req)
@@ -173,13 +187,17 @@ static enum kbr_request_state kbr_list_transactions_start(struct kbr_request *re
 	struct kbr_txn_info info;
 	size_t at;
 	s32 count = 0;
+	s16 code;
 
 	req->quiet = true;
 	kbr_put_s32(w, 0);	/* throttle_time_ms */
+	at = w->len;
 	kbr_put_s16(w, kbr_txns_loading(broker) ? KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS : KBR_KAFKA_NONE);
-	kbr_list_txns_filter(req, &filter);
+	code = kbr_list_txns_filter(req, &filter);
+	if (code)
+		kbr_wire_writer_patch_s16(w, at, code);
 	at = kbr_put_open_count(w);
-	while (!w->err && !kbr_request_is_futile(req)) {
+	while (!code && !kbr_request_is_futile(req)) {
 		txn = kbr_txn_next(broker, &id);
 		kbr_txn_put(last);
 		last = txn;
@@ -198,6 +216,7 @@ static enum kbr_request_state kbr_list_transactions_start(struct kbr_request *re
 		id = info.id;
 	}
 	kbr_txn_put(last);
+	kbr_regex_free(filter.pattern);
 	kbr_wire_writer_patch_count(w, at, count);
 	kbr_put_tags(w);
 	return KBR_REQUEST_DONE;
