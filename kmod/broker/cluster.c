@@ -170,6 +170,7 @@ void kbr_cluster_describe(struct kbr_broker *broker, struct kbr_cluster_info *in
 	info->fenced = cluster->fenced;
 	info->controller = cluster->controller;
 	info->controller_lost = cluster->controller_lost;
+	info->voters = cluster->voters;
 	info->metadata_offset = cluster->metadata_offset;
 	kbr_cluster_rack_locked(cluster, info->rack);
 	spin_unlock(&cluster->lock);
@@ -272,6 +273,7 @@ int kbr_cluster_apply(struct kbr_broker *broker, const struct kbr_cluster_change
 	if (change->has_controller) {
 		cluster->controller = change->controller;
 		cluster->controller_lost = change->controller < 0;
+		cluster->voters = change->voters;
 	} else if (change->epoch >= 0) {
 		/* Only a controller gives epochs; the first release of the daemon does not name it. */
 		cluster->controller_lost = false;

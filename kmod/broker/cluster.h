@@ -54,6 +54,16 @@ enum kbr_cluster_state {
 };
 
 /**
+ * struct kbr_id_set - node.ids, each once
+ * @count: entries of @id
+ * @id: the ids, in an order that means something
+ */
+struct kbr_id_set {
+	u8 count;
+	s32 id[KBROKER_REPLICAS_MAX];
+};
+
+/**
  * struct kbr_cluster_info - a copy of what a broker knows of its cluster
  * @state: how it stands to it
  * @id: UUID of the cluster, unless standalone
@@ -63,6 +73,7 @@ enum kbr_cluster_state {
  * @incarnation: a UUID made by this start
  * @controller: node.id, -1 not known
  * @controller_lost: the daemon says that there is none
+ * @voters: the daemons that elect it; none: not known
  * @metadata_offset: how far it has been told of the cluster's metadata
  * @rack: where it stands, "" not known
  * @requests: open requests
@@ -76,6 +87,7 @@ struct kbr_cluster_info {
 	u8 incarnation[16];
 	s32 controller;
 	bool controller_lost;
+	struct kbr_id_set voters;
 	u64 metadata_offset;
 	char rack[KBROKER_RACK_MAX + 1];
 	u32 requests;
@@ -92,8 +104,9 @@ struct kbr_cluster_info {
  * @fenced: the controller has taken the session
  * @has_incarnation: @incarnation counts
  * @incarnation: which start of the broker all this was decided for
- * @has_controller: @controller counts
+ * @has_controller: @controller and @voters count
  * @controller: node.id, -1 there is none
+ * @voters: the daemons that elect it
  * @has_metadata_offset: @metadata_offset counts
  * @metadata_offset: how far the broker has been told of the metadata
  * @rack: NULL: not changed
@@ -115,6 +128,7 @@ struct kbr_cluster_change {
 	u8 incarnation[16];
 	bool has_controller;
 	s32 controller;
+	struct kbr_id_set voters;
 	bool has_metadata_offset;
 	u64 metadata_offset;
 	const char *rack;

@@ -50,6 +50,7 @@ struct kbr_requests {
  * @fenced: the controller has taken the session
  * @controller: node.id, -1 not known
  * @controller_lost: the daemon says that there is none
+ * @voters: the daemons that elect it
  * @metadata_offset: how far the broker has been told of the metadata
  * @rack: where it stands
  * @secret_len: bytes of @secret, 0 none yet
@@ -71,6 +72,7 @@ struct kbr_cluster {
 	bool fenced;
 	s32 controller;
 	bool controller_lost;
+	struct kbr_id_set voters;
 	u64 metadata_offset;
 	char rack[KBROKER_RACK_MAX + 1];
 	size_t secret_len;

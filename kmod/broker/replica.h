@@ -28,20 +28,11 @@
 #include <linux/types.h>
 #include <linux/kbroker_netlink.h>
 
+#include "broker/cluster.h"
 #include "broker/partition.h"
 
 struct kbr_cluster;
 struct kbr_link_part;
-
-/**
- * struct kbr_id_set - node.ids, each once
- * @count: entries of @id
- * @id: the ids, in an order that means something
- */
-struct kbr_id_set {
-	u8 count;
-	s32 id[KBROKER_REPLICAS_MAX];
-};
 
 bool kbr_id_set_has(const struct kbr_id_set *set, s32 id);
 

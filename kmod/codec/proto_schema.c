@@ -1495,6 +1495,72 @@ static const struct kbr_field list_reassignments_response[] = {
 	END
 };
 
+/* DescribeQuorum 0-2 */
+
+static const struct kbr_field describe_quorum_request_partition[] = {
+	FIELD("index", S32),
+	END
+};
+
+static const struct kbr_field describe_quorum_request_topic[] = {
+	FIELD("name", STRING),
+	ARRAY("partitions", describe_quorum_request_partition, MOST(FEW)),
+	END
+};
+
+static const struct kbr_field describe_quorum_request[] = {
+	ARRAY("topics", describe_quorum_request_topic, MOST(FEW)),
+	END
+};
+
+static const struct kbr_field describe_quorum_response_replica[] = {
+	FIELD("replica_id", S32),
+	FIELD_SINCE("directory_id", UUID, 2),
+	FIELD("log_end_offset", S64),
+	FIELD_SINCE("last_fetch_timestamp", S64, 1),
+	FIELD_SINCE("last_caught_up_timestamp", S64, 1),
+	END
+};
+
+static const struct kbr_field describe_quorum_response_partition[] = {
+	FIELD("index", S32),
+	FIELD("error", S16),
+	NULLABLE_SINCE("error_message", STRING, 2),
+	FIELD("leader_id", S32),
+	FIELD("leader_epoch", S32),
+	FIELD("high_watermark", S64),
+	ARRAY("voters", describe_quorum_response_replica),
+	ARRAY("observers", describe_quorum_response_replica),
+	END
+};
+
+static const struct kbr_field describe_quorum_response_topic[] = {
+	FIELD("name", STRING),
+	ARRAY("partitions", describe_quorum_response_partition),
+	END
+};
+
+static const struct kbr_field describe_quorum_response_listener[] = {
+	FIELD("name", STRING),
+	FIELD("host", STRING),
+	FIELD("port", S16),
+	END
+};
+
+static const struct kbr_field describe_quorum_response_node[] = {
+	FIELD("node_id", S32),
+	ARRAY("listeners", describe_quorum_response_listener),
+	END
+};
+
+static const struct kbr_field describe_quorum_response[] = {
+	FIELD("error", S16),
+	NULLABLE_SINCE("error_message", STRING, 2),
+	ARRAY("topics", describe_quorum_response_topic),
+	ARRAY_SINCE("nodes", describe_quorum_response_node, 2),
+	END
+};
+
 /* UpdateFeatures 0-2 */
 
 static const struct kbr_field update_features_request_update[] = {
@@ -2015,6 +2081,8 @@ const struct kbr_api kbr_apis[] = {
 	    describe_users_response),
 	API(ALTER_USERS, "AlterUserScramCredentials", 0, 0, 0, 0, alter_users_request,
 	    alter_users_response),
+	API(DESCRIBE_QUORUM, "DescribeQuorum", 0, 0, 2, 0, describe_quorum_request,
+	    describe_quorum_response),
 	API(UPDATE_FEATURES, "UpdateFeatures", 0, 0, 2, 0, update_features_request,
 	    update_features_response),
 	API(DESCRIBE_CLUSTER, "DescribeCluster", 0, 0, 2, 0, describe_cluster_request,

@@ -184,7 +184,7 @@ static const struct nla_policy kbroker_cluster_get_nl_policy[KBROKER_A_CLUSTER_B
 	[KBROKER_A_CLUSTER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 };
 
-static const struct nla_policy kbroker_cluster_set_nl_policy[KBROKER_A_CLUSTER_LACKS_TOPICS + 1] = {
+static const struct nla_policy kbroker_cluster_set_nl_policy[KBROKER_A_CLUSTER_VOTERS + 1] = {
 	[KBROKER_A_CLUSTER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 	[KBROKER_A_CLUSTER_CLUSTER_ID] = NLA_POLICY_EXACT_LEN(KBROKER_UUID_SIZE),
 	[KBROKER_A_CLUSTER_SECRET] = NLA_POLICY_RANGE(NLA_BINARY, KBROKER_SECRET_MIN, KBROKER_SECRET_MAX),
@@ -192,6 +192,7 @@ static const struct nla_policy kbroker_cluster_set_nl_policy[KBROKER_A_CLUSTER_L
 	[KBROKER_A_CLUSTER_FENCED] = NLA_POLICY_MAX(NLA_U8, 1),
 	[KBROKER_A_CLUSTER_INCARNATION] = NLA_POLICY_EXACT_LEN(KBROKER_UUID_SIZE),
 	[KBROKER_A_CLUSTER_CONTROLLER] = { .type = NLA_S32, },
+	[KBROKER_A_CLUSTER_VOTERS] = { .type = NLA_BINARY, },
 	[KBROKER_A_CLUSTER_METADATA_OFFSET] = { .type = NLA_U64, },
 	[KBROKER_A_CLUSTER_RACK] = { .type = NLA_NUL_STRING, .len = KBROKER_RACK_MAX, },
 	[KBROKER_A_CLUSTER_AGREED_LEVEL] = { .type = NLA_BE32, },
@@ -600,7 +601,7 @@ const struct genl_ops kbroker_nl_ops[57] = {
 		.cmd = KBROKER_CMD_CLUSTER_SET,
 		.doit = kbroker_nl_cluster_set_doit,
 		.policy = kbroker_cluster_set_nl_policy,
-		.maxattr = KBROKER_A_CLUSTER_LACKS_TOPICS,
+		.maxattr = KBROKER_A_CLUSTER_VOTERS,
 		.flags = GENL_ADMIN_PERM,
 	},
 	{

@@ -241,6 +241,9 @@ int kbr_nl_cluster_fill(struct sk_buff *skb, void *obj);
 int kbr_nl_peer_fill(struct sk_buff *skb, void *obj);
 int kbr_nl_request_fill_hint(struct sk_buff *skb, const struct kbr_cluster_request *request);
 
+/* nl_replica.c */
+int kbr_nl_replica_get_ids(const struct nlattr *attr, struct kbr_id_set *set, struct netlink_ext_ack *extack);
+
 /* nl_audit.c */
 struct kbr_audit_record;
 void kbr_nl_audit_send(struct net *net, const struct kbr_broker *broker,

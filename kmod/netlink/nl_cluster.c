@@ -117,7 +117,8 @@ static int kbr_nl_cluster_get_change(struct genl_info *info, struct kbr_cluster_
 	struct nlattr **attrs = info->attrs;
 	const struct nlattr *epoch = attrs[KBROKER_A_CLUSTER_BROKER_EPOCH];
 	const struct nlattr *secret = attrs[KBROKER_A_CLUSTER_SECRET];
-	int err = kbr_nl_check_rack(attrs[KBROKER_A_CLUSTER_RACK], info->extack);
+	int err = kbr_nl_check_rack(attrs[KBROKER_A_CLUSTER_RACK], info->extack) ?:
+		  kbr_nl_replica_get_ids(attrs[KBROKER_A_CLUSTER_VOTERS], &change->voters, info->extack);
 
 	if (err)
 		return err;

@@ -100,8 +100,9 @@ int kbroker_nl_replica_get_dumpit(struct sk_buff *skb, struct netlink_callback *
 
 /* ---- set ---- */
 
-static int kbr_nl_replica_get_ids(const struct nlattr *attr, struct kbr_id_set *set,
-				  struct netlink_ext_ack *extack)
+/** kbr_nl_replica_get_ids() - a list of node.ids; empty without @attr */
+int kbr_nl_replica_get_ids(const struct nlattr *attr, struct kbr_id_set *set,
+			   struct netlink_ext_ack *extack)
 {
 	__be32 ids[KBROKER_REPLICAS_MAX];
 	int i, len;

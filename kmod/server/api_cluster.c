@@ -1,10 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* DescribeCluster 0-2: the brokers of the cluster. */
+/*
+ * DescribeCluster 0-2 and DescribeQuorum 0-2: the brokers of the cluster, and the daemons that elect its
+ * controller. How far their logs are only the daemons know.
+ */
 #include "broker/cluster.h"
+#include "broker/replica.h"
 #include "server/admin.h"
 
 /* Kind of endpoints that a client may ask for; others are controllers */
 #define KBR_ENDPOINT_BROKERS	1
+
+/* First version of DescribeQuorum with times, and with messages, directories and addresses */
+#define KBR_QUORUM_TIMES	1
+#define KBR_QUORUM_MESSAGES	2
 
 #define KBR_NO_CONTROLLER \
 	"this is a broker: use --bootstrap-server instead of --bootstrap-controller"
@@ -44,5 +52,120 @@ static enum kbr_request_state kbr_describe_cluster_start(struct kbr_request *req
 
 const struct kbr_handler kbr_handle_describe_cluster = {
 	.start = kbr_describe_cluster_start,
+	.looks = true,
+};
+
+/* ---- DescribeQuorum ---- */
+
+static void kbr_quorum_put_error(struct kbr_request *req, s16 code, const char *message)
+{
+	kbr_put_s16(&req->reply, code);
+	if (req->header.version >= KBR_QUORUM_MESSAGES)
+		kbr_put_string(&req->reply, code ? message : NULL);
+}
+
+static void kbr_quorum_put_node(struct kbr_request *req, s32 id)
+{
+	static const u8 no_id[KBROKER_UUID_SIZE];
+	struct kbr_wire_writer *w = &req->reply;
+
+	kbr_put_s32(w, id);
+	if (req->header.version >= KBR_QUORUM_MESSAGES)
+		kbr_put_uuid(w, no_id);
+	kbr_put_s64(w, -1);		/* log_end_offset */
+	if (req->header.version >= KBR_QUORUM_TIMES) {
+		kbr_put_s64(w, -1);
+		kbr_put_s64(w, -1);
+	}
+	kbr_put_tags(w);
+}
+
+/* Voters, and the other brokers as observers. The controller votes, also if the daemon does not say who does. */
+static void kbr_quorum_put_nodes(struct kbr_request *req, s32 leader, const struct kbr_id_set *voters)
+{
+	struct kbr_wire_writer *w = &req->reply;
+	bool listed = kbr_id_set_has(voters, leader);
+	struct kbr_peer peer = { .id = -1 };
+	s32 i, observers = 0;
+	size_t at;
+
+	kbr_put_count(w, voters->count + !listed);
+	if (!listed)
+		kbr_quorum_put_node(req, leader);
+	for (i = 0; i < voters->count; i++)
+		kbr_quorum_put_node(req, voters->id[i]);
+	at = kbr_put_open_count(w);
+	while (!kbr_cluster_next_peer(kbr_request_broker(req), peer.id, &peer)) {
+		if (peer.fenced || peer.id == leader || kbr_id_set_has(voters, peer.id))
+			continue;
+		kbr_quorum_put_node(req, peer.id);
+		observers++;
+	}
+	kbr_wire_writer_patch_count(w, at, observers);
+}
+
+/* @known: the request names only this partition, of the controller's log */
+static void kbr_quorum_put_partition(struct kbr_request *req, s32 index, bool known)
+{
+	struct kbr_broker *broker = kbr_request_broker(req);
+	struct kbr_wire_writer *w = &req->reply;
+	struct kbr_cluster_info info;
+	s32 leader = -1;
+
+	kbr_cluster_describe(broker, &info);
+	kbr_put_s32(w, index);
+	if (known && !index) {
+		leader = info.state == KBR_CLUSTER_STANDALONE ? broker->id : info.controller;
+		kbr_quorum_put_error(req, leader < 0 ? KBR_KAFKA_LEADER_NOT_AVAILABLE : 0,
+				     "this broker knows of no controller; see kbroker cluster status");
+	} else {
+		kbr_quorum_put_error(req, KBR_KAFKA_UNKNOWN_TOPIC, "ask only for " KBR_METADATA_TOPIC "-0");
+	}
+	kbr_put_s32(w, leader);
+	kbr_put_s32(w, -1);		/* leader_epoch */
+	kbr_put_s64(w, -1);		/* high_watermark */
+	if (leader >= 0) {
+		kbr_quorum_put_nodes(req, leader, &info.voters);
+	} else {
+		kbr_put_count(w, 0);
+		kbr_put_count(w, 0);
+	}
+	kbr_put_tags(w);
+}
+
+static enum kbr_request_state kbr_describe_quorum_start(struct kbr_request *req)
+{
+	bool may = !kbr_access_uses_acls(kbr_request_broker(req)) ||
+		   kbr_request_may_admin(req, KBR_ACL_DESCRIBE);
+	struct kbr_wire_reader *r = &req->body;
+	struct kbr_wire_writer *w = &req->reply;
+	s32 count, topics = may ? kbr_get_count(r) : 0;
+	bool known = topics == 1;
+	struct kbr_str name;
+
+	kbr_quorum_put_error(req, may ? 0 : KBR_KAFKA_CLUSTER_AUTHORIZATION, NULL);
+	kbr_put_count(w, topics);
+	kbr_request_for_each(req, topics) {
+		name = kbr_get_string(r);
+		count = kbr_get_count(r);
+		known &= count == 1 && kbr_str_equal(&name, KBR_METADATA_TOPIC);
+		kbr_put_str(w, &name);
+		kbr_put_count(w, count);
+		kbr_request_for_each(req, count) {
+			kbr_quorum_put_partition(req, kbr_get_s32(r), known);
+			kbr_get_tags(r);
+		}
+		kbr_get_tags(r);
+		kbr_put_tags(w);
+	}
+	/* The daemons have no listeners for Kafka clients. */
+	if (req->header.version >= KBR_QUORUM_MESSAGES)
+		kbr_put_count(w, 0);
+	kbr_put_tags(w);
+	return KBR_REQUEST_DONE;
+}
+
+const struct kbr_handler kbr_handle_describe_quorum = {
+	.start = kbr_describe_quorum_start,
 	.looks = true,
 };

@@ -314,6 +314,7 @@ extern const struct kbr_handler kbr_handle_alter_configs;
 extern const struct kbr_handler kbr_handle_create_partitions;
 extern const struct kbr_handler kbr_handle_incremental_alter_configs;
 extern const struct kbr_handler kbr_handle_describe_cluster;
+extern const struct kbr_handler kbr_handle_describe_quorum;
 extern const struct kbr_handler kbr_handle_update_features;
 extern const struct kbr_handler kbr_handle_describe_acls;
 extern const struct kbr_handler kbr_handle_change_acls;

@@ -84,6 +84,7 @@ static const struct {
 	{ KBR_API_ELECT_LEADERS, &kbr_handle_elect_leaders },
 	{ KBR_API_ALTER_REASSIGNMENTS, &kbr_handle_alter_reassignments },
 	{ KBR_API_LIST_REASSIGNMENTS, &kbr_handle_list_reassignments },
+	{ KBR_API_DESCRIBE_QUORUM, &kbr_handle_describe_quorum },
 	{ KBR_API_UPDATE_FEATURES, &kbr_handle_update_features },
 	{ KBR_API_DESCRIBE_CLUSTER, &kbr_handle_describe_cluster },
 	{ KBR_API_DESCRIBE_PRODUCERS, &kbr_handle_describe_producers },

@@ -94,6 +94,8 @@ static const char *kbr_versions_text(const struct kbr_versions_test *vt, s16 key
 				     char text[16])
 {
 	if (!strcmp(field, "name") || !strcmp(field, "names")) {
+		if (key == KBR_API_DESCRIBE_QUORUM)
+			return KBR_METADATA_TOPIC;
 		if (key != KBR_API_CREATE_TOPICS && key != KBR_API_DELETE_TOPICS)
 			return "t";
 		/* each topic is deleted in the version of DeleteTopics that follows its CreateTopics */
@@ -375,6 +377,7 @@ static const struct kbr_versions_rule kbr_versions_rules[] = {
 	NEEDS(ALTER_QUOTAS, CLUSTER(ALTER_CONFIGS)),
 	NEEDS(DESCRIBE_USERS, CLUSTER(DESCRIBE)),
 	NEEDS(ALTER_USERS, CLUSTER(ALTER)),
+	NEEDS(DESCRIBE_QUORUM, CLUSTER(DESCRIBE)),
 	NEEDS(UPDATE_FEATURES, CLUSTER(ALTER)),
 	OPEN(DESCRIBE_CLUSTER),
 	NEEDS(DESCRIBE_PRODUCERS, TOPIC(READ)),

@@ -22,7 +22,7 @@ public class Schemas {
         String nullable = type.isNullable() ? "?" : "";
         if (type.arrayElementType().isPresent())
             return "[" + print(type.arrayElementType().get()) + "]" + nullable;
-        String name = type.toString().replace("COMPACT_", "").replace("NULLABLE_", "");
+        String name = type.toString().replace("COMPACT_", "").replace("NULLABLE_", "").replace("UINT16", "INT16");
         return (name.equals("RECORDS") ? "BYTES" : name) + nullable;
     }
 

@@ -59,6 +59,8 @@ static struct daemon {
 	bool fenced;
 	s32 controller;
 	s32 told_controller;
+	struct kbd_set voters;
+	size_t told_voters;
 	u32 level;
 	bool lacks;
 	bool topic;
@@ -252,6 +254,8 @@ static int kernel_tell(void *arg, enum kbd_tell what, const struct kbd_buf *buf)
 		}
 		if (what == KBD_TELL_CLUSTER && attr.type == KBROKER_A_CLUSTER_CONTROLLER)
 			node.told_controller = kbd_u32(&attr);
+		if (what == KBD_TELL_CLUSTER && attr.type == KBROKER_A_CLUSTER_VOTERS)
+			node.told_voters = attr.len / sizeof(s32);
 		if (what == KBD_TELL_CLUSTER && attr.type == KBROKER_A_CLUSTER_INCARNATION)
 			expect(!memcmp(attr.data, node.kernel.incarnation, KBD_UUID_SIZE));
 		if (what == KBD_TELL_CLUSTER && attr.type == KBROKER_A_CLUSTER_FENCED)
@@ -352,9 +356,15 @@ static s32 daemon_controller(void *arg)
 	return node.controller;
 }
 
+static void daemon_voters(void *arg, struct kbd_set *voters)
+{
+	(void)arg;
+	*voters = node.voters;
+}
+
 static const struct kbd_session_ops session_ops = {
 	kernel_look, kernel_known, kernel_requests, kernel_busy, kernel_tell, daemon_ask,
-	daemon_forget, fake_log, kernel_kept, daemon_controller, NULL,
+	daemon_forget, fake_log, kernel_kept, daemon_controller, NULL, daemon_voters,
 };
 
 /* @ms pass in steps of 50; whatever is under way arrives in each. */
@@ -1353,6 +1363,17 @@ static void test_controller(void)
 	node.swallows = false;
 	kbd_buf_free(&buf);
 	pass(500);
+	/* only a module of level 5 accepts the voters, and hears of each new one */
+	kbd_set_add(&node.voters, 7);
+	pass(100);
+	expect_eq(node.told_voters, 0);
+	node.kernel.level = 5;
+	node.kernel.incarnation[0] = 3;
+	pass(1000);
+	expect_eq(node.told_voters, 1);
+	kbd_set_add(&node.voters, 3);
+	pass(100);
+	expect_eq(node.told_voters, 2);
 	/* the first release of the module */
 	node.kernel.level = 0;
 	node.kernel.incarnation[0] = 2;

@@ -381,6 +381,17 @@ static s32 session_controller(void *arg)
 	return daemon->raft ? kbd_raft_leader(daemon->raft, &address) : -1;
 }
 
+static void session_voters(void *arg, struct kbd_set *voters)
+{
+	struct kbd_daemon *daemon = arg;
+	struct kbd_raft_member member;
+	unsigned int at;
+
+	for (at = 0; daemon->raft && kbd_raft_member(daemon->raft, at, &member); at++)
+		if (member.role == KBD_RAFT_VOTER)
+			kbd_set_add(voters, member.id);
+}
+
 static const struct kbd_session_ops session_ops = {
 	.look = session_look,
 	.found = session_found,
@@ -393,6 +404,7 @@ static const struct kbd_session_ops session_ops = {
 	.log = log_line,
 	.kept = session_kept,
 	.controller = session_controller,
+	.voters = session_voters,
 };
 
 /* Called from the thread that talks to the kernel */

@@ -48,6 +48,8 @@
  * takes less
  */
 #define NO_CONTROLLER_MS	2000
+/* Lowest level of a module that accepts the voters */
+#define VOTERS_LEVEL		5
 /* With more changes than this, everything is compared instead */
 #define DIRTY_MAX	100000
 
@@ -255,15 +257,23 @@ static s32 find_controller(struct kbd_session *session)
 static void tell_controller(struct kbd_session *session)
 {
 	s32 id = find_controller(session);
+	struct kbd_set voters = { 0 };
 	struct kbd_buf buf = { 0 };
 
-	if (id == session->told_controller || !session->kernel.level || session->ops->busy(session->arg))
+	if (session->kernel.level >= VOTERS_LEVEL)
+		session->ops->voters(session->arg, &voters);
+	if ((id == session->told_controller && kbd_set_equal(&voters, &session->told_voters)) ||
+	    !session->kernel.level || session->ops->busy(session->arg))
 		return;
 	kbd_begin(&buf, KBD_ANSWER);
 	kbd_put_u32(&buf, KBROKER_A_CLUSTER_CONTROLLER, id);
+	if (voters.count)
+		kbd_put_set(&buf, KBROKER_A_CLUSTER_VOTERS, &voters);
 	kbd_put(&buf, KBROKER_A_CLUSTER_INCARNATION, session->kernel.incarnation, KBD_UUID_SIZE);
-	if (!kbd_tell(session, KBD_TELL_CLUSTER, &buf))
-		session->told_controller = id;
+	if (kbd_tell(session, KBD_TELL_CLUSTER, &buf))
+		return;
+	session->told_controller = id;
+	session->told_voters = voters;
 }
 
 static void tell_answer(struct kbd_session *session, struct asked *asked)

@@ -85,6 +85,7 @@ enum kbd_tell {
  * @forget: neither of them is to be called for @token any more
  * @log: write a line to the daemon's log
  * @controller: node.id of the present controller as far as this daemon knows, or -1
+ * @voters: add the node.ids of the daemons that vote to an empty set
  * @kept: read which deleted topics the kernel has kept (deleted-get): begin with NULL, then
  *	get the result. Returns 0, or -EAGAIN while they are being read
  * @found: read what the kernel has on its disk (found-get) into an empty buffer, as a message with a
@@ -102,6 +103,7 @@ struct kbd_session_ops {
 	int (*kept)(void *arg, struct kbd_kept *kept);
 	s32 (*controller)(void *arg);
 	int (*found)(void *arg, struct kbd_buf *found);
+	void (*voters)(void *arg, struct kbd_set *voters);
 };
 
 /**

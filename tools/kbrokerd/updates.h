@@ -103,6 +103,7 @@ struct found_report {
  * @told_epoch: the kernel was sent @epoch
  * @told_fenced: whether the kernel was told that the broker is fenced
  * @told_controller: the controller that the kernel was told, -1 none, or NOT_TOLD
+ * @told_voters: the voters that it was told with that
  * @led_ms: when there was a controller last
  * @heard_ms: when it last answered something without an error
  * @told_level: the cluster's level that the kernel was told, 0 none
@@ -150,6 +151,7 @@ struct kbd_session {
 	bool told_epoch;
 	int told_fenced;
 	s32 told_controller;
+	struct kbd_set told_voters;
 	u64 led_ms;
 	u64 heard_ms;
 	u32 told_level;

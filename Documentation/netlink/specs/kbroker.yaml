@@ -2276,6 +2276,14 @@ attribute-sets:
           know; 0 after each start. The daemon sets it before it sends new ones, and
           clears it when the kernel has accepted them. Meanwhile a coordinator of
           transactions does not take an unknown topic for a deleted one. Not in events.
+      -
+        name: voters
+        type: binary
+        doc: |
+          node.ids of the daemons that elect the controller: at most replicas-max
+          big-endian 32-bit numbers. They count only beside controller, and a module
+          accepts them from level 5 on. The broker only repeats them to Kafka clients
+          (DescribeQuorum). They are never in a reply.
   -
     name: link
     doc: An encrypted connection to another broker that the daemon is asked for.
@@ -4067,6 +4075,7 @@ operations:
             - fenced
             - incarnation
             - controller
+            - voters
             - metadata-offset
             - rack
             - agreed-level

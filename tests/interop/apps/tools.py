@@ -109,7 +109,7 @@ def refusals(server):
     tool("kafka-features describes", "transaction.version", TOOLS + "FeatureCommand", *server, "describe")
     tool("and says what raises them", "kbroker cluster upgrade",
          TOOLS + "FeatureCommand", *server, "upgrade", "--feature", "metadata.version=7")
-    tool("kafka-metadata-quorum", "does not support", TOOLS + "MetadataQuorumCommand", *server, "describe", "--status")
+    tool("kafka-metadata-quorum", "CurrentVoters", TOOLS + "MetadataQuorumCommand", *server, "describe", "--status")
 
 
 def main():
