@@ -23,6 +23,7 @@
 #include "broker/broker.h"
 #include "broker/broker_offsets.h"
 #include "broker/partition.h"
+#include "broker/replica.h"
 #include "broker/topic.h"
 #include "storage/checkpoint.h"
 
@@ -128,14 +129,26 @@ int kbr_offset_table_read(struct kbr_dir *dir, const char *path, struct kbr_offs
 }
 KBR_EXPORT_IF_KUNIT(kbr_offset_table_read);
 
-s64 kbr_offset_table_find(const struct kbr_offset_table *table, const char *topic, u32 partition)
+static const struct kbr_offset_row *kbr_offset_table_row(const struct kbr_offset_table *table,
+							 const char *topic, u32 partition)
 {
 	struct kbr_offset_row key = { .topic = (char *)topic, .partition = partition };
-	const struct kbr_offset_row *row;
 
-	if (!table || !table->count)
-		return 0;
-	row = bsearch(&key, table->rows, table->count, sizeof(key), kbr_offset_row_order);
+	if (kbr_offset_table_is_empty(table))
+		return NULL;
+	return bsearch(&key, table->rows, table->count, sizeof(key), kbr_offset_row_order);
+}
+
+/* A file that can be read lists at least the metadata log. */
+bool kbr_offset_table_lacks(const struct kbr_offset_table *table, const char *topic, u32 partition)
+{
+	return !kbr_offset_table_is_empty(table) && !kbr_offset_table_row(table, topic, partition);
+}
+
+s64 kbr_offset_table_find(const struct kbr_offset_table *table, const char *topic, u32 partition)
+{
+	const struct kbr_offset_row *row = kbr_offset_table_row(table, topic, partition);
+
 	return row ? max(row->offset, 0LL) : 0;
 }
 KBR_EXPORT_IF_KUNIT(kbr_offset_table_find);
@@ -295,8 +308,9 @@ static s64 kbr_offset_hw(struct kbr_partition *part)
 	/* The limit first: once it is lifted, the truncation has lowered what is read next. */
 	s64 most = smp_load_acquire(&part->log.checkpoint_max);	/* pairs with kbr_log_limit_checkpoint() */
 
+	/* A log that is missed stays in the file. */
 	if (kbr_offset_is_void(part))
-		return -1;
+		return part->replicas && READ_ONCE(part->replicas->absent) ? 0 : -1;
 	/* Records that are appended after a truncation are not committed yet. */
 	part->hw_noted = min(kbr_partition_hw(part), most);
 	return part->hw_noted;
@@ -378,6 +392,20 @@ int kbr_broker_save_starts(struct kbr_broker *broker)
 	if (err)
 		WRITE_ONCE(broker->checkpoints_unknown, true);
 	atomic_set(&broker->checkpoints_due, 1);
+	mutex_unlock(&broker->checkpoint_lock);
+	return err;
+}
+
+int kbr_broker_save_logs(struct kbr_broker *broker)
+{
+	int err = kbr_dir_sync(broker->dir, "");
+
+	if (err)
+		return err;
+	mutex_lock(&broker->checkpoint_lock);
+	err = kbr_offsets_write(broker, KBR_HW_CHECKPOINT, kbr_offset_hw, kbr_offset_log_synced);
+	if (err)
+		WRITE_ONCE(broker->checkpoints_unknown, true);
 	mutex_unlock(&broker->checkpoint_lock);
 	return err;
 }

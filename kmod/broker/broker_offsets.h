@@ -26,6 +26,8 @@ int kbr_offset_table_read(struct kbr_dir *dir, const char *path, struct kbr_offs
 /** kbr_offset_table_find() - a partition's offset as checkpointed; 0: none, or @table is NULL */
 s64 kbr_offset_table_find(const struct kbr_offset_table *table, const char *topic, u32 partition);
 bool kbr_offset_table_is_empty(const struct kbr_offset_table *table);
+/** kbr_offset_table_lacks() - was the file read, and has no offset for that partition? */
+bool kbr_offset_table_lacks(const struct kbr_offset_table *table, const char *topic, u32 partition);
 void kbr_offset_table_free(struct kbr_offset_table *table);
 /** kbr_broker_write_checkpoints() - sync the indexes of all logs, and write the files */
 int kbr_broker_write_checkpoints(struct kbr_broker *broker);
@@ -33,6 +35,12 @@ int kbr_broker_write_checkpoints(struct kbr_broker *broker);
 int kbr_broker_save_offsets(struct kbr_broker *broker);
 /** kbr_broker_save_starts() - write only the file of log starts, which lists no log that begins at 0 */
 int kbr_broker_save_starts(struct kbr_broker *broker);
+/**
+ * kbr_broker_save_logs() - make the new logs of a member durable, before it leads or follows with them
+ *
+ * The file of high watermarks lists them then. A log that it does not list was never made, and is not lost.
+ */
+int kbr_broker_save_logs(struct kbr_broker *broker);
 /** kbr_broker_save_cleaned() - write for good how far logs were compacted: once closed they forget it */
 int kbr_broker_save_cleaned(struct kbr_broker *broker);
 /**

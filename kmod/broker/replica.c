@@ -14,6 +14,7 @@
 
 #include "base/clock.h"
 #include "base/kunit.h"
+#include "broker/broker_offsets.h"
 #include "broker/cluster.h"
 #include "broker/controller_request.h"
 #include "broker/partition_life.h"
@@ -473,6 +474,7 @@ static bool kbr_replica_note(struct kbr_partition *part, const struct kbr_replic
 		reps->unsynced_end = 0;
 		reps->cleaned = 0;
 		reps->inherited = S64_MAX;
+		reps->set_aside = S64_MAX;
 	}
 	if (followers)
 		kbr_replica_begin_progress(part, progress, kbr_clock_mono_ms(), anew);
@@ -561,11 +563,7 @@ static int kbr_replica_judge(struct kbr_partition *part, const struct kbr_replic
 	return 1;
 }
 
-/*
- * The broker had no log of it when it started, though others count on what it has:
- * its directory is gone. Or the broker died before it made it: then it had nothing,
- * and loses nothing by being lost.
- */
+/* The directory of a log that the broker had is gone: it is lost if others count on it. */
 static void kbr_replica_check_absent(struct kbr_partition *part,
 				     const struct kbr_replica_state *state)
 {
@@ -573,12 +571,15 @@ static void kbr_replica_check_absent(struct kbr_partition *part,
 
 	if (likely(!part->replicas->absent))
 		return;
-	part->replicas->absent = false;
-	if (!kbr_id_set_has(&state->isr, me) && !kbr_id_set_has(&state->elr, me))
-		return;
-	pr_err("%s: %s-%u: log missing, although this replica was in sync\n",
-	       part->topic->broker->name, part->topic->name, part->index);
-	kbr_partition_fail(part, -ENODATA, -1);
+	if (kbr_id_set_has(&state->isr, me) || kbr_id_set_has(&state->elr, me)) {
+		pr_err("%s: %s-%u: log missing, although this replica was in sync\n",
+		       part->topic->broker->name, part->topic->name, part->index);
+		kbr_partition_fail(part, -ENODATA, -1);
+	}
+	/* A checkpoint that came in between would not list the log. */
+	mutex_lock(&part->topic->broker->checkpoint_lock);
+	WRITE_ONCE(part->replicas->absent, false);
+	mutex_unlock(&part->topic->broker->checkpoint_lock);
 }
 
 int kbr_replica_prepare(struct kbr_partition *part, const struct kbr_replica_state *state,
@@ -673,7 +674,7 @@ int kbr_replica_apply(struct kbr_partition *part, const struct kbr_replica_state
 	if (role != KBROKER_REPLICA_ROLE_NONE && !READ_ONCE(part->opened)) {
 		err = kbr_partition_join(part);
 		if (!err) {
-			err = kbr_dir_sync(part->topic->broker->dir, "");
+			err = kbr_broker_save_logs(part->topic->broker);
 			if (err)
 				kbr_partition_remove(part);
 		}

@@ -17,7 +17,7 @@
  * A log is truncated according to leader epochs only (KIP-101, KIP-279,
  * KIP-320).
  *
- * tests/model/replication.pml checks these rules. Its assumptions, M1 to M8,
+ * tests/model/replication.pml checks these rules. Its assumptions, M1 to M9,
  * are named where the code fulfils them: here, in the fetcher and in the
  * daemon.
  */
@@ -48,6 +48,7 @@ bool kbr_id_set_has(const struct kbr_id_set *set, s32 id);
  * @adding: which of @replicas a reassignment adds: bit 0 the first
  * @removing: which it will remove
  * @added_epoch: leader epoch in which it added the replica here, if it did; 0: not known
+ * @unclean_epoch: the last leader epoch whose leader may have lacked committed records; 0: none
  */
 struct kbr_replica_state {
 	s32 leader;
@@ -60,6 +61,7 @@ struct kbr_replica_state {
 	u16 adding;
 	u16 removing;
 	s32 added_epoch;
+	s32 unclean_epoch;
 };
 
 /* What a follower whose disk is full says instead of its partition epoch; it is older than any state */
@@ -104,8 +106,8 @@ struct kbr_replica_progress {
  * @state: as told; @state.leader_epoch is -1 before anything was told
  * @wanted: in-sync set that was asked for; empty: none
  * @epoch_start: leader: the log's end when its leadership began
- * @absent: there was no log when the broker started or the topic was brought back (operations
- *	alone)
+ * @absent: a log that the broker may have had was missing when it started or the topic was brought
+ *	back (written by operations alone)
  * @resigned: leader epoch in which it led, and will not again; -1 none
  * @lost: leader epoch in which it first asked to be in no set, as its log is lost; -1 none
  * @lost_asked: partition epoch in which it last asked for that
@@ -116,6 +118,8 @@ struct kbr_replica_progress {
  * @cleaned: follower: up to where all replicas are compacted, as its leader said; 0 not known
  * @inherited: follower: its log below this offset is not from the present leadership; S64_MAX
  *	until the first append (the fetcher's, while it follows)
+ * @set_aside: follower: the trash has its records from this offset on, which it has yet to cut off;
+ *	S64_MAX: none (likewise)
  * @no_room_for: size of the last append that failed because the disk was full, or had an error; 0: none (READ_ONCE)
  * @unsynced_end: leader: its end at @unsynced_ms, which its disk is to have by now
  * @unsynced_ms: monotonic
@@ -139,6 +143,7 @@ struct kbr_replicas {
 	struct kbr_replica_progress *progress;
 	s64 cleaned;
 	s64 inherited;
+	s64 set_aside;
 	u32 no_room_for;
 	s64 unsynced_end;
 	s64 unsynced_ms;
@@ -172,7 +177,7 @@ void kbr_replica_unfollow(struct kbr_partition *part);
 /**
  * kbr_replica_prepare() - before kbr_replica_apply(), for many: make the log of a new replica
  *
- * Return: 1: it was made, and the broker's directory is to be synced before it is
+ * Return: 1: it was made, and kbr_broker_save_logs() is to be called before it is
  * applied; 0: it is there, or is not to be; or what kbr_replica_apply() will say.
  */
 int kbr_replica_prepare(struct kbr_partition *part, const struct kbr_replica_state *state,

@@ -19,6 +19,7 @@
 #include "broker/expiry.h"
 #include "broker/partition.h"
 #include "broker/partition_life.h"
+#include "broker/replica.h"
 #include "broker/server_ops.h"
 #include "broker/topic.h"
 #include "control/config_set.h"
@@ -186,6 +187,8 @@ static void kbr_start_open_one(struct kbr_start *start, struct kbr_partition *pa
 		atomic_inc(&start->failed);
 		return;
 	}
+	if (part->replicas && kbr_offset_table_lacks(start->hws, topic, part->index))
+		WRITE_ONCE(part->replicas->absent, false);
 	cleaned = kbr_offset_table_find(start->cleaned, topic, part->index);
 	if (cleaned && READ_ONCE(part->opened))
 		kbr_log_set_cleaned(&part->log, cleaned);

@@ -4,6 +4,7 @@
 #include <linux/slab.h>
 
 #include "base/kunit.h"
+#include "broker/broker_offsets.h"
 #include "broker/cluster.h"
 #include "broker/partition_life.h"
 #include "control/op.h"
@@ -86,13 +87,13 @@ static int kbr_replica_make_logs(struct kbr_task *task, struct kbr_replica_task 
 		some |= item->made;
 		cond_resched();
 	}
-	err = some ? kbr_dir_sync(broker->dir, "") : 0;
+	err = some ? kbr_broker_save_logs(broker) : 0;
 	if (!err)
 		return 0;
 	for (i = 0; i < todo->count; i++)
 		if (todo->items[i].made)
 			kbr_replica_set_one(broker, &todo->items[i], kbr_replica_unmake, &why);
-	return kbr_refuse(&task->op->why, err, 0, "cannot sync the broker's directory");
+	return kbr_refuse(&task->op->why, err, 0, "cannot store the new logs");
 }
 
 static int kbr_replica_set_run(struct kbr_task *task)
