@@ -45,7 +45,7 @@ const struct nla_policy kbroker_listener_params_nl_policy[KBROKER_A_LISTENER_PRI
 	[KBROKER_A_LISTENER_PRINCIPAL_RULES] = { .type = NLA_NUL_STRING, .len = KBROKER_PRINCIPAL_RULES_MAX, },
 };
 
-const struct nla_policy kbroker_replica_item_nl_policy[KBROKER_A_REPLICA_ITEM_ADDED_EPOCH + 1] = {
+const struct nla_policy kbroker_replica_item_nl_policy[KBROKER_A_REPLICA_ITEM_UNCLEAN_EPOCH + 1] = {
 	[KBROKER_A_REPLICA_ITEM_TOPIC] = { .type = NLA_NUL_STRING, .len = KBROKER_TOPIC_NAME_MAX, },
 	[KBROKER_A_REPLICA_ITEM_TOPIC_ID] = NLA_POLICY_EXACT_LEN(KBROKER_UUID_SIZE),
 	[KBROKER_A_REPLICA_ITEM_PARTITION] = NLA_POLICY_MAX(NLA_BE32, KBROKER_PARTITION_MAX),
@@ -59,6 +59,7 @@ const struct nla_policy kbroker_replica_item_nl_policy[KBROKER_A_REPLICA_ITEM_AD
 	[KBROKER_A_REPLICA_ITEM_ADDING] = { .type = NLA_BE16, },
 	[KBROKER_A_REPLICA_ITEM_REMOVING] = { .type = NLA_BE16, },
 	[KBROKER_A_REPLICA_ITEM_ADDED_EPOCH] = { .type = NLA_S32, },
+	[KBROKER_A_REPLICA_ITEM_UNCLEAN_EPOCH] = { .type = NLA_S32, },
 };
 
 const struct nla_policy kbroker_broker_record_nl_policy[KBROKER_A_BROKER_DEFAULT + 1] = {

@@ -432,6 +432,7 @@ bool kbr_partition_get_tail(struct kbr_partition *part, struct kbr_partition_tai
 		tail->epoch = kbr_log_epoch_at(log, tail->end - 1);
 	return true;
 }
+KBR_EXPORT_IF_KUNIT(kbr_partition_get_tail);
 
 int kbr_partition_delete_records(struct kbr_partition *part, s64 offset)
 {

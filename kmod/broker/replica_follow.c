@@ -21,6 +21,7 @@
 #include "broker/replica.h"
 #include "broker/replica_clean.h"
 #include "broker/replica_follow.h"
+#include "broker/trash.h"
 
 /* Is the follower still what it was when it fetched? Inside an I/O section. */
 static int kbr_replica_check_follower(const struct kbr_partition *part, s32 leader_epoch)
@@ -351,11 +352,42 @@ static struct kbr_replica_cut kbr_replica_find_cut(struct kbr_partition *part,
 	return (struct kbr_replica_cut) { .to = to };
 }
 
+/*
+ * The leader lacks the records from @from on. Keep a copy if they may have been committed. After a
+ * crash the high watermark is an old one, so that also holds for all from before an unclean election.
+ */
+static int kbr_replica_set_aside(struct kbr_partition *part, s64 from)
+{
+	const char *broker = part->topic->broker->name, *topic = part->topic->name;
+	struct kbr_replicas *reps = part->replicas;
+	s64 last = kbr_log_end(&part->log) - 1;
+	int ret;
+
+	if (from > last || from >= reps->set_aside ||
+	    (from >= kbr_partition_hw(part) &&
+	     max(kbr_log_epoch_at(&part->log, from), 0) >= READ_ONCE(reps->state.unclean_epoch)))
+		return 0;
+	ret = kbr_trash_copy(part, from);
+	if (ret < 0) {
+		pr_warn_ratelimited("%s: %s-%u: cannot set aside records %lld to %lld, which the leader lacks (%d); trying again\n",
+				    broker, topic, part->index, from, last, ret);
+		return ret;
+	}
+	if (ret)
+		pr_warn_ratelimited("%s: %s-%u: the leader lacks records %lld to %lld, which may have been acknowledged; set them aside\n",
+				    broker, topic, part->index, from, last);
+	else
+		pr_warn_ratelimited("%s: %s-%u: the leader lacks records %lld to %lld, which may have been acknowledged; removed them, since deleted records are not kept\n",
+				    broker, topic, part->index, from, last);
+	reps->set_aside = from;
+	return 0;
+}
+
 int kbr_replica_truncate(struct kbr_partition *part, s32 leader_epoch,
 			 const struct kbr_replica_diverging *diverging)
 {
 	struct kbr_broker *broker = part->topic->broker;
-	s64 start = kbr_log_start(&part->log), hw;
+	s64 start = kbr_log_start(&part->log);
 	int idx = srcu_read_lock(&broker->io);
 	struct kbr_replica_cut cut;
 	int err;
@@ -364,18 +396,14 @@ int kbr_replica_truncate(struct kbr_partition *part, s32 leader_epoch,
 	if (err)
 		goto out;
 	cut = kbr_replica_find_cut(part, diverging);
-	hw = kbr_partition_hw(part);
-	if (cut.to < hw && (!cut.anew || cut.to <= start))
-		pr_warn_ratelimited("%s: %s-%u: the leader's log differs below the high watermark; removed records %lld to %lld (unclean election?)\n",
-				    broker->name, part->topic->name, part->index, max(cut.to, start),
-				    hw - 1);
-	if (!cut.anew) {
-		err = kbr_replica_cut(part, &cut);
+	err = kbr_replica_set_aside(part, max(cut.to, start));
+	if (err)
 		goto out;
-	}
-	err = kbr_replica_begin_anew(part, cut.to);
+	err = cut.anew ? kbr_replica_begin_anew(part, cut.to) : kbr_replica_cut(part, &cut);
+	if (kbr_log_end(&part->log) <= part->replicas->set_aside)
+		part->replicas->set_aside = S64_MAX;
 	/* Otherwise a start after a crash would take the copied records for deleted ones. */
-	if (!err && cut.to < start)
+	if (!err && cut.anew && cut.to < start)
 		err = kbr_broker_save_offsets(broker);
 out:
 	srcu_read_unlock(&broker->io, idx);

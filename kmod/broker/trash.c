@@ -30,6 +30,8 @@
 #define KBR_KEPT_MARK		"." KBR_KEPT_PREFIX
 #define KBR_KEPT_SUFFIX		"-stray"
 #define KBR_KEPT_DIGITS		16
+/* An empty file in a directory of kbr_trash_copy() that is complete */
+#define KBR_KEPT_DIVERGED	"diverged"
 /* Behind "<topic>-<n>" */
 #define KBR_KEPT_TAIL		(strlen(KBR_KEPT_MARK) + KBR_KEPT_DIGITS + strlen(KBR_KEPT_SUFFIX))
 /* Other programs get this part of the file system before it is full */
@@ -453,8 +455,9 @@ static struct kbr_kept *kbr_trash_create(struct kbr_topic *topic, s32 partition)
 	kept = kzalloc(sizeof(*kept), GFP_KERNEL);
 	if (!kept)
 		return NULL;
-	/* Operations only: one after the other. */
+	mutex_lock(&broker->trash.lock);
 	kept->key = (u64)max(now_ms, 0LL) << 16 | broker->trash.turn++;
+	mutex_unlock(&broker->trash.lock);
 	kept->partition = partition;
 	kept->partitions = partition < 0 ? kbr_topic_partitions(topic) : 0;
 	kept->measured = true;
@@ -567,6 +570,52 @@ int kbr_trash_drop(struct kbr_partition *part, bool open)
 	return err;
 }
 
+/* Look for the file KBR_KEPT_DIVERGED in directory @name, or create it. */
+static int kbr_kept_open_mark(struct kbr_dir *dir, const char *name, unsigned int flags)
+{
+	char *path = kasprintf(GFP_KERNEL, "%s/" KBR_KEPT_DIVERGED, name);
+	struct kbr_file *file;
+	int err = path ? kbr_file_open(dir, path, flags, &file) : -ENOMEM;
+
+	if (!err)
+		kbr_file_close(file);
+	kfree(path);
+	return err;
+}
+
+int kbr_trash_copy(struct kbr_partition *part, s64 from)
+{
+	struct kbr_broker *broker = part->topic->broker;
+	char name[KBR_KEPT_NAME_SIZE];
+	struct kbr_log_lag lag;
+	struct kbr_kept *kept;
+	u64 total, avail;
+	int err;
+
+	if (!READ_ONCE(broker->config.deleted_retention_ms) || !kbr_trash_max_ms(part->topic))
+		return 0;
+	kbr_log_get_lag(&part->log, from, &lag);
+	if (!kbr_dir_stat_space(broker->dir, &total, &avail) &&
+	    avail < lag.bytes + 2 * div_u64(total, KBR_TRASH_FREE_PART))
+		return -ENOSPC;
+	kept = kbr_trash_create(part->topic, part->index);
+	if (!kept)
+		return -ENOMEM;
+	kbr_kept_dir(kept, part->index, name);
+	err = kbr_log_copy_tail(&part->log, from, name, part->topic->id, &broker->dead) ?:
+	      kbr_kept_open_mark(broker->dir, name, KBR_FILE_CREATE) ?:
+	      kbr_dir_sync(broker->dir, name) ?: kbr_dir_sync(broker->dir, "");
+	if (err) {
+		kbr_trash_remove(broker, kept);
+		return err;
+	}
+	kept->logs = 1;
+	kept->measured = false;
+	kept->diverged = true;
+	kbr_trash_end(broker, kept);
+	return 1;
+}
+
 int kbr_trash_clear_way(struct kbr_partition *part)
 {
 	char name[KBR_PARTITION_NAME_SIZE], to[KBR_KEPT_NAME_SIZE];
@@ -639,6 +688,7 @@ void kbr_trash_found_log(struct kbr_broker *broker, const char *name)
 		goto free;
 	kept->logs = 1;
 	kept->max_ms = S64_MAX;
+	kept->diverged = !kbr_kept_open_mark(broker->dir, name, KBR_FILE_RDONLY);
 	kbr_log_read_topic_id(broker->dir, name, kept->id);
 	live = kbr_topic_lookup(broker, kept->name);
 	if (live)

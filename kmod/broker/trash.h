@@ -4,7 +4,8 @@
  *
  * A directory "<topic>-<n>" is renamed to "<topic>-<n>.deleted-<key>-stray", which neither
  * kbroker nor Kafka takes for a partition. What else is needed to bring a topic back is in the
- * file "deleted-<key>"; a replica has none. The files are removed when their time is over, and
+ * file "deleted-<key>"; a replica has none. Records that a follower cuts off although they may have
+ * been committed are kept like a replica. The files are removed when their time is over, and
  * earlier, oldest first, when the disk is full.
  */
 #ifndef _KBR_BROKER_TRASH_H
@@ -26,7 +27,7 @@ struct kbr_topic;
 
 /**
  * struct kbr_trash - what a broker keeps of deleted topics and replicas
- * @lock: @kept and @count; never held over a disk
+ * @lock: @kept, @count and @turn; never held over a disk
  * @emptying: held while something is removed to make room: others who need room wait for it
  * @kept: struct kbr_kept, oldest first
  * @count: how many
@@ -53,6 +54,7 @@ struct kbr_trash {
  * @logs: directories that are kept
  * @bytes: of their segments
  * @measured: @bytes is known
+ * @diverged: it is not a whole replica, but records that its leader lacked
  * @max_ms: kept no longer than this, whatever the broker's config is
  * @id: of the topic; zero: not known
  * @name: of the topic
@@ -65,6 +67,7 @@ struct kbr_kept {
 	unsigned int logs;
 	u64 bytes;
 	bool measured;
+	bool diverged;
 	s64 max_ms;
 	u8 id[16];
 	char name[KBR_TOPIC_NAME_MAX + 1];
@@ -109,6 +112,13 @@ int kbr_trash_take(struct kbr_kept *kept, struct kbr_partition *part, bool open)
 void kbr_trash_end(struct kbr_broker *broker, struct kbr_kept *kept);
 /** kbr_trash_drop() - kbr_trash_take() for one replica that this broker loses */
 int kbr_trash_drop(struct kbr_partition *part, bool open);
+/**
+ * kbr_trash_copy() - keep a durable copy of @part's records from @from on, which are about to be cut off
+ *
+ * Context: an I/O section in which nobody else appends or cuts.
+ * Return: 1; 0: the configs say that nothing is to be kept; -ENOSPC it would have to be removed at once; -errno.
+ */
+int kbr_trash_copy(struct kbr_partition *part, s64 from);
 /**
  * kbr_trash_clear_way() - the directory of a log that was to be removed is in the way of @part's new one
  *

@@ -33,6 +33,7 @@ static int kbr_nl_deleted_fill(struct sk_buff *skb, void *obj)
 		kbr_nl_put_u32(skb, KBROKER_A_DELETED_PARTITION, kept->partition);
 	if (err ||
 	    (kept->measured && kbr_nl_put_u64(skb, KBROKER_A_DELETED_BYTES, kept->bytes)) ||
+	    (kept->diverged && nla_put_flag(skb, KBROKER_A_DELETED_DIVERGED)) ||
 	    kbr_nl_put_u64(skb, KBROKER_A_DELETED_DELETED_MS, kbr_kept_since_ms(kept)) ||
 	    (until_ms < S64_MAX && kbr_nl_put_u64(skb, KBROKER_A_DELETED_UNTIL_MS, until_ms)))
 		return -EMSGSIZE;

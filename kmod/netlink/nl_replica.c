@@ -5,8 +5,10 @@
  * leader also shows how far its followers are.
  */
 #include <linux/mm.h>
+#include <linux/srcu.h>
 
 #include "base/clock.h"
+#include "broker/partition_life.h"
 #include "netlink/nl.h"
 #include "ops/replica_ops.h"
 
@@ -64,6 +66,20 @@ static int kbr_nl_replica_fill_state(struct sk_buff *skb, struct kbr_partition *
 	return 0;
 }
 
+/* How far the log goes, for an election that compares the logs */
+static int kbr_nl_replica_fill_tail(struct sk_buff *skb, struct kbr_partition *part)
+{
+	struct kbr_partition_tail tail = { .end = -1, .epoch = -1 };
+	struct kbr_broker *broker = part->topic->broker;
+	int idx = srcu_read_lock(&broker->io);
+
+	if (!kbr_topic_gone(part->topic))
+		kbr_partition_get_tail(part, &tail);
+	srcu_read_unlock(&broker->io, idx);
+	return kbr_nl_put_u64(skb, KBROKER_A_REPLICA_LOG_END, tail.end) ?:
+	       kbr_nl_put_u32(skb, KBROKER_A_REPLICA_LAST_EPOCH, tail.epoch);
+}
+
 /* Attributes of a partition of a member. */
 static int kbr_nl_replica_fill(struct sk_buff *skb, void *obj)
 {
@@ -77,7 +93,8 @@ static int kbr_nl_replica_fill(struct sk_buff *skb, void *obj)
 	    nla_put_string(skb, KBROKER_A_REPLICA_TOPIC, topic->name) ||
 	    nla_put(skb, KBROKER_A_REPLICA_TOPIC_ID, sizeof(topic->id), topic->id) ||
 	    kbr_nl_put_u32(skb, KBROKER_A_REPLICA_PARTITION, part->index) ||
-	    nla_put_u8(skb, KBROKER_A_REPLICA_ROLE, role))
+	    nla_put_u8(skb, KBROKER_A_REPLICA_ROLE, role) ||
+	    (role == KBROKER_REPLICA_ROLE_FOLLOWER && state.leader < 0 && kbr_nl_replica_fill_tail(skb, part)))
 		return -EMSGSIZE;
 	return told ? kbr_nl_replica_fill_state(skb, part, &state) : 0;
 }
@@ -163,6 +180,8 @@ static int kbr_nl_replica_get_item(const struct nlattr *nest, struct kbr_replica
 		item->state.removing = kbr_nl_get_u16(tb[KBROKER_A_REPLICA_ITEM_REMOVING]);
 	if (tb[KBROKER_A_REPLICA_ITEM_ADDED_EPOCH])
 		item->state.added_epoch = kbr_nl_get_u32(tb[KBROKER_A_REPLICA_ITEM_ADDED_EPOCH]);
+	if (tb[KBROKER_A_REPLICA_ITEM_UNCLEAN_EPOCH])
+		item->state.unclean_epoch = kbr_nl_get_u32(tb[KBROKER_A_REPLICA_ITEM_UNCLEAN_EPOCH]);
 	return 0;
 }
 

@@ -223,17 +223,17 @@ static int kbr_log_metadata_text(const u8 topic_id[16], char text[64])
 	return scnprintf(text, 64, "version: 0\n" KBR_LOG_METADATA_ID "%s\n", id);
 }
 
-static int kbr_log_put_metadata(struct kbr_log *log, const u8 topic_id[16], bool sync)
+int kbr_log_put_metadata(struct kbr_dir *dir, const char *name, const u8 topic_id[16], bool sync)
 {
 	struct kbr_file *file;
 	char text[64], *path;
 	int err, len;
 
 	len = kbr_log_metadata_text(topic_id, text);
-	path = kbr_log_path(log, KBR_LOG_METADATA_FILE);
+	path = kasprintf(GFP_KERNEL, "%s/" KBR_LOG_METADATA_FILE, name);
 	if (!path)
 		return -ENOMEM;
-	err = kbr_file_open(log->env->dir, path, KBR_FILE_CREATE | KBR_FILE_TRUNC, &file);
+	err = kbr_file_open(dir, path, KBR_FILE_CREATE | KBR_FILE_TRUNC, &file);
 	kfree(path);
 	if (err)
 		return err;
@@ -246,7 +246,7 @@ static int kbr_log_put_metadata(struct kbr_log *log, const u8 topic_id[16], bool
 
 int kbr_log_write_metadata(struct kbr_log *log, const u8 topic_id[16])
 {
-	return kbr_log_put_metadata(log, topic_id, true);
+	return kbr_log_put_metadata(log->env->dir, log->name, topic_id, true);
 }
 
 int kbr_log_check_metadata(struct kbr_log *log, const u8 topic_id[16])
@@ -321,7 +321,7 @@ static int kbr_log_try_make(struct kbr_log *log, struct kbr_log_env *env, const 
 	err = kbr_log_roll_locked(log);
 	mutex_unlock(&log->lock);
 	if (!err)
-		err = kbr_log_put_metadata(log, topic_id, false);
+		err = kbr_log_put_metadata(env->dir, name, topic_id, false);
 	if (!err)
 		return 0;
 	kbr_log_delete(log);

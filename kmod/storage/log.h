@@ -381,6 +381,14 @@ int kbr_log_discard_unopened(struct kbr_dir *dir, const char *name);
  * gone. The broker directory is synced by the caller.
  */
 int kbr_log_set_aside(struct kbr_log *log, const char *to);
+/**
+ * kbr_log_copy_tail() - copy the batches from offset @from on into segments in the new directory @to
+ * @stop: give up, with -ECANCELED, once this is true
+ *
+ * The copy has no indexes, and ends where the log is damaged. The caller syncs the directories, or
+ * removes @to after an error.
+ */
+int kbr_log_copy_tail(struct kbr_log *log, s64 from, const char *to, const u8 topic_id[16], const bool *stop);
 /** kbr_log_read_topic_id() - the topic of directory @name, whose log is not open; -ENOENT, -EBADMSG, ... */
 int kbr_log_read_topic_id(struct kbr_dir *dir, const char *name, u8 topic_id[16]);
 /** kbr_log_dir_bytes() - size of the segments in directory @name, whose log is not open */

@@ -62,6 +62,8 @@ int kbr_log_note_epoch_locked(struct kbr_log *log, s32 epoch, s64 start);
 int kbr_log_set_epochs_locked(struct kbr_log *log, struct kbr_epoch_cache *cache);
 /** kbr_log_write_metadata() - partition.metadata, not synced */
 int kbr_log_write_metadata(struct kbr_log *log, const u8 topic_id[16]);
+/** kbr_log_put_metadata() - the same in directory @name */
+int kbr_log_put_metadata(struct kbr_dir *dir, const char *name, const u8 topic_id[16], bool sync);
 /** kbr_log_check_metadata() - it names @topic_id: 0; -EBADMSG another one; written if missing */
 int kbr_log_check_metadata(struct kbr_log *log, const u8 topic_id[16]);
 

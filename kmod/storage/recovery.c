@@ -7,7 +7,8 @@
  * only the batches behind the last entry are read. After a crash, everything
  * from the recovery point on is read and checked. The first batch that is
  * torn, wrong or out of order ends the log, and everything from there on is
- * removed: none of it was ever acknowledged. A bad batch below the recovery
+ * removed: none of it was acknowledged, unless the disk has damaged it. That
+ * cannot be told here, so a cluster compares its logs (M9). A bad batch below the recovery
  * point means that the disk has lost synced records: nothing is removed then,
  * and the log ends before the damage.
  *

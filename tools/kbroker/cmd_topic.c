@@ -333,7 +333,8 @@ static void deleted_row(struct kb_table *tab, const struct kb_nl_msg *msg)
 
 	kb_table_cell(tab, "%s", kb_attr_text(msg->attrs[KBROKER_A_DELETED_NAME]));
 	if (partition)
-		kb_table_cell(tab, "only %" PRIu32, kb_attr_u32(partition));
+		kb_table_cell(tab, "%s %" PRIu32, msg->attrs[KBROKER_A_DELETED_DIVERGED] ? "end of" : "only",
+			      kb_attr_u32(partition));
 	else
 		kb_table_cell(tab, "%" PRIu32, kb_attr_u32(msg->attrs[KBROKER_A_DELETED_PARTITIONS]));
 	kb_table_cell(tab, "%s", bytes ? kb_human_bytes(kb_attr_u64(bytes), size) : "?");

@@ -290,6 +290,28 @@ static void check_replicas(struct kb_watch *watch)
 		    refuse, refuse == 1 ? " refuses" : "s refuse", now->topics[refusing->topic].name, refusing->index);
 }
 
+static void check_asides(struct kb_watch *watch)
+{
+	const struct kb_snap *now = &watch->now;
+	size_t i;
+
+	for (i = 0; i < now->asides_count && i < NAMED_MAX; i++) {
+		const struct kb_snap_aside *aside = &now->asides[i];
+		char *word = shell_word(aside->topic);
+
+		add(watch, KB_NOTICE_WARNING,
+		    word ? kbroker("topic undelete %s --partition %" PRIu32 " --as %.200s-%" PRIu32 "-rescued", word,
+				   aside->partition, word, aside->partition) : kbroker("topic list --deleted"),
+		    "The leader of %s/%" PRIu32
+		    " lacks records that may have been acknowledged. This broker has set aside its copy for a time.",
+		    aside->topic, aside->partition);
+		free(word);
+	}
+	if (now->asides_count > NAMED_MAX)
+		add(watch, KB_NOTICE_WARNING, kbroker("topic list --deleted"),
+		    "This broker has set aside such records %zu more times.", now->asides_count - NAMED_MAX);
+}
+
 /* ---- consumers ---- */
 
 static bool is_behind(const struct kb_snap *now, size_t i)
@@ -374,6 +396,7 @@ void kb_notices_find(struct kb_watch *watch, const struct kb_snap *before)
 		check_membership(watch);
 		check_replicas(watch);
 		check_peers(watch);
+		check_asides(watch);
 	}
 	check_broken(watch);
 	check_space(watch);

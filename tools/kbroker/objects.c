@@ -121,6 +121,7 @@ const struct kb_attr_def kb_deleted_attrs[] = {
 	{ KBROKER_A_DELETED_BYTES, KB_ATTR_U64, "bytes" },
 	{ KBROKER_A_DELETED_DELETED_MS, KB_ATTR_U64, "deleted_ms" },
 	{ KBROKER_A_DELETED_UNTIL_MS, KB_ATTR_U64, "until_ms" },
+	{ KBROKER_A_DELETED_DIVERGED, KB_ATTR_FLAG, "diverged" },
 	{ 0 }
 };
 
@@ -422,6 +423,8 @@ const struct kb_attr_def kb_replica_attrs[] = {
 	{ KBROKER_A_REPLICA_MIN_INSYNC_REPLICAS, KB_ATTR_U32, "min_insync_replicas" },
 	{ KBROKER_A_REPLICA_ADDING, KB_ATTR_U16, "adding" },
 	{ KBROKER_A_REPLICA_REMOVING, KB_ATTR_U16, "removing" },
+	{ KBROKER_A_REPLICA_LOG_END, KB_ATTR_S64, "log_end" },
+	{ KBROKER_A_REPLICA_LAST_EPOCH, KB_ATTR_S32, "last_epoch" },
 	{ 0 }
 };
 

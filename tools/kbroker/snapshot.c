@@ -86,6 +86,19 @@ static void take_peer(const struct kb_nl_msg *msg, void *arg)
 	};
 }
 
+static void take_aside(const struct kb_nl_msg *msg, void *arg)
+{
+	struct kb_snap *snap = arg;
+
+	if (!msg->attrs[KBROKER_A_DELETED_DIVERGED])
+		return;
+	snap->asides = grow(snap->asides, snap->asides_count, sizeof(*snap->asides));
+	snap->asides[snap->asides_count++] = (struct kb_snap_aside){
+		.topic = text_of(msg->attrs[KBROKER_A_DELETED_NAME]),
+		.partition = kb_attr_u32(msg->attrs[KBROKER_A_DELETED_PARTITION]),
+	};
+}
+
 static void take_listener(const struct kb_nl_msg *msg, void *arg)
 {
 	struct kb_snap *snap = arg;
@@ -440,6 +453,14 @@ static int take_processes(struct kb_nl *nl, struct kb_snap *snap)
 	return err == -EPERM ? 0 : err;
 }
 
+static int take_asides(struct kb_nl *nl, struct kb_snap *snap)
+{
+	int err = dump(nl, KBROKER_CMD_DELETED_GET, take_aside, snap);
+
+	/* the first release of the module does not know the command */
+	return err == -EOPNOTSUPP ? 0 : err;
+}
+
 static int take_all(struct kb_nl *nl, struct kb_snap *snap)
 {
 	int err = nl->sock ? 0 : kb_nl_connect(nl);
@@ -454,7 +475,7 @@ static int take_all(struct kb_nl *nl, struct kb_snap *snap)
 		return err;
 	err = dump(nl, KBROKER_CMD_CLUSTER_GET, take_cluster, snap);
 	if (!err && snap->cluster.member)
-		err = dump(nl, KBROKER_CMD_PEER_GET, take_peer, snap);
+		err = dump(nl, KBROKER_CMD_PEER_GET, take_peer, snap) ?: take_asides(nl, snap);
 	if (!err)
 		err = dump(nl, KBROKER_CMD_LISTENER_GET, take_listener, snap);
 	if (!err)
@@ -503,12 +524,15 @@ void kb_snap_free(struct kb_snap *snap)
 		free(snap->peers[i].address);
 		free(snap->peers[i].rack);
 	}
+	for (i = 0; i < snap->asides_count; i++)
+		free(snap->asides[i].topic);
 	for (i = 0; i < snap->listeners_count; i++)
 		free(snap->listeners[i].address);
 	free(snap->topics);
 	free(snap->parts);
 	free(snap->processes);
 	free(snap->peers);
+	free(snap->asides);
 	free(snap->listeners);
 	free(snap->requests);
 	kb_groups_free(&snap->groups);

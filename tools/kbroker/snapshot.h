@@ -161,6 +161,16 @@ struct kb_snap_peer {
 };
 
 /**
+ * struct kb_snap_aside - records that a replica has set aside because its leader lacks them
+ * @topic: name of their topic
+ * @partition: their partition
+ */
+struct kb_snap_aside {
+	char *topic;
+	uint32_t partition;
+};
+
+/**
  * struct kb_snap_listener - where Kafka clients connect
  * @address: HOST:PORT
  * @connections: open connections
@@ -288,6 +298,8 @@ struct kb_snap_cluster {
  * @processes_hidden: this user may not see them
  * @peers: brokers of the cluster, by id
  * @peers_count: how many
+ * @asides: what replicas have set aside, oldest first
+ * @asides_count: how many
  * @listeners: listeners
  * @listeners_count: how many
  * @requests: other requests, by API
@@ -315,6 +327,8 @@ struct kb_snap {
 	bool processes_hidden;
 	struct kb_snap_peer *peers;
 	size_t peers_count;
+	struct kb_snap_aside *asides;
+	size_t asides_count;
 	struct kb_snap_listener *listeners;
 	size_t listeners_count;
 	struct kb_snap_request *requests;

@@ -2536,6 +2536,18 @@ attribute-sets:
         type: u16
         byte-order: big-endian
         doc: Replicas that a reassignment will remove, in the same form.
+      -
+        name: log-end
+        type: s64
+        byte-order: big-endian
+        doc: |
+          Offset behind the last record that this broker's replica may have
+          acknowledged, or -1 if its log is lost. Only while there is no leader.
+      -
+        name: last-epoch
+        type: s32
+        byte-order: big-endian
+        doc: Leader epoch of that record, or -1. Only with log-end.
   -
     name: replica-item
     doc: A partition of the cluster, as the controller has decided.
@@ -2620,6 +2632,13 @@ attribute-sets:
           Leader epoch in which the reassignment added this broker's own replica. If it
           is another one than before, the replica was removed and added again. Absent
           if the broker is not being added.
+      -
+        name: unclean-epoch
+        type: s32
+        byte-order: big-endian
+        doc: |
+          The last leader epoch whose leader may have lacked committed records. A
+          follower sets aside the records of earlier epochs that it has to cut off.
   -
     name: replica-list
     doc: Several partitions of the cluster.
@@ -2933,6 +2952,12 @@ attribute-sets:
         type: u32
         byte-order: big-endian
         doc: Id of the operation that the request has started.
+      -
+        name: diverged
+        type: flag
+        doc: |
+          It is not a whole replica, but the end of one: records that may have been
+          committed, and that the leader lacks.
   -
     name: latency-bucket
     doc: How many took a time between two limits.
@@ -4260,6 +4285,8 @@ operations:
             - min-insync-replicas
             - adding
             - removing
+            - log-end
+            - last-epoch
             - follower
       dump:
         request:
@@ -4303,7 +4330,7 @@ operations:
         request:
           attributes: [ broker ]
         reply:
-          attributes: [ broker, name, id, partitions, partition, bytes, deleted-ms, until-ms ]
+          attributes: [ broker, name, id, partitions, partition, bytes, deleted-ms, until-ms, diverged ]
     -
       name: deleted-del
       doc: |
