@@ -25,6 +25,7 @@
  *	sim_daemon.c		the log that the daemons replicate
  *	sim_net.c		messages on their way
  *	sim_node.c		brokers and their disks
+ *	sim_outage.c		outages that damage synced records, and the elections after them
  *	sim_txn.h		lists the files about transactions
  */
 #ifndef _KBR_TESTS_SIM_H
@@ -82,6 +83,7 @@ enum sim_bug {
 	SIM_BUG_DELETED,	/* a topic's records go at once when daemons, maybe with an old log, delete it */
 	SIM_BUG_FULL,		/* a leader whose disk is full goes on leading */
 	SIM_BUG_COPY,		/* a daemon whose directory is an old copy votes */
+	SIM_BUG_UNCOMPARED,	/* after an outage the first eligible replica leads, however short its log is */
 	SIM_BUG_TOMBSTONES,	/* tombstones expire though a replica was not compacted up to them */
 	SIM_BUG_UNHEARD,	/* they do if it has not fetched since the leader changed */
 	SIM_BUG_UNDECIDED,	/* a coordinator writes markers before its decision is committed */
@@ -381,6 +383,8 @@ struct sim_record {
  * @promised: by value: offset that it was acknowledged at, and one more; 0 it was not
  * @asked: records below were to be deleted, by a client's request
  * @start: where the shortest log began
+ * @tails: how far brokers have said that their logs go
+ * @tails_epoch: the leader epoch in which they did
  */
 struct sim_part {
 	u32 nth;
@@ -392,6 +396,8 @@ struct sim_part {
 	s64 promised[SIM_VALUES_MAX];
 	s64 asked;
 	s64 start;
+	struct kbd_tails tails;
+	s32 tails_epoch;
 };
 
 /**
@@ -414,6 +420,7 @@ struct sim_part {
  * @level: of the cluster; from 1 on no leader epoch comes again with a topic's name or with
  *	a replica, and a leader is told the minimum of in-sync replicas
  * @compact: the last partition is compacted
+ * @outages: several brokers lose power at once, and one of them synced records; needs level 5
  * @txns: there are transactions
  * @mixed: brokers run two versions, at level 0. What only the newer one survives does not happen
  *	then: that a topic is deleted and created again, or a replica removed and added again
@@ -435,6 +442,7 @@ struct sim_habits {
 	bool slow;
 	unsigned int level;
 	bool compact;
+	bool outages;
 	bool txns;
 	bool mixed;
 };
@@ -464,6 +472,9 @@ struct sim_habits {
  * @daemon_rnd: what happens to the daemons' log is drawn from here
  * @clean_rnd: keys, and when a broker compacts its logs, are drawn from here
  * @key: of the record that is being made
+ * @outage_rnd: outages are drawn from here
+ * @rotten: node.id of the broker that has lost synced records and may still be counted on; 0: none
+ * @rots: how often one has
  * @daemon: the daemons that vote
  * @term: of their log
  * @chief: which of them is the controller
@@ -508,6 +519,9 @@ struct sim {
 	struct rnd_state daemon_rnd;
 	struct rnd_state clean_rnd;
 	u8 key;
+	struct rnd_state outage_rnd;
+	s32 rotten;
+	unsigned int rots;
 	struct sim_daemon daemon[SIM_VOTERS];
 	u64 term;
 	unsigned int chief;
@@ -612,6 +626,14 @@ void sim_clean_key(struct sim *s, struct kbr_record *rec);
 void sim_clean_saw(struct sim *s, unsigned int p, size_t len, s64 next);
 /** sim_clean_check() - in the end: the log of @p at @i has the newest record of each key */
 void sim_clean_check(struct sim *s, unsigned int i, unsigned int p);
+
+/* ---- sim_outage.c ---- */
+
+void sim_outage_begin(struct sim *s);
+/** sim_outage_event() - there may be an outage; no node waits for its disk */
+void sim_outage_event(struct sim *s);
+/** sim_outage_report() - the daemon of @i says how far its logs go; true: that has led to an election */
+bool sim_outage_report(struct sim *s, unsigned int i);
 
 /* ---- sim_node.c: brokers and disks ---- */
 

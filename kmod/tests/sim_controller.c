@@ -241,8 +241,10 @@ void sim_register(struct sim *s, unsigned int i)
 		return sim_expire(s, i);
 	for (p = 0; p < s->logs; p++) {
 		if (known->epoch >= 0 &&
-		    (other || !READ_ONCE(node->broker->clean) || info.previous_epoch != known->epoch))
-			kbd_partition_forget(&s->part[p].decided, i + 1, other);
+		    (other || !READ_ONCE(node->broker->clean) || info.previous_epoch != known->epoch) &&
+		    !kbd_partition_forget(&s->part[p].decided, i + 1, other) &&
+		    s->habits.level >= 5 && s->bug != SIM_BUG_UNCOMPARED)
+			kbd_partition_doubt(&s->part[p].decided, i + 1);
 		node->replica[p].lost = false;
 	}
 	memcpy(known->directory_id, node->broker->directory_id, sizeof(known->directory_id));
@@ -263,7 +265,11 @@ void sim_heartbeat(struct sim *s, unsigned int i)
 	struct kbd_broker *known = kbd_broker_find(&s->brokers, i + 1);
 	struct sim_node *node = &s->node[i];
 
-	if (node->joined < 0 || node->joined != known->epoch || !known->fenced)
+	if (node->joined < 0 || node->joined != known->epoch)
+		return;
+	if (sim_outage_report(s, i))
+		sim_decide(s);
+	if (!known->fenced)
 		return;
 	known->fenced = false;
 	sim_trace(s, "session", i, node->life, 0);
@@ -434,6 +440,7 @@ static int sim_tell_parts(struct sim *s, struct sim_node *node, const struct sim
 		items[p].state.leader = part->leader;
 		items[p].state.leader_epoch = part->leader_epoch;
 		items[p].state.partition_epoch = part->partition_epoch;
+		items[p].state.unclean_epoch = part->unclean_epoch;
 		sim_copy_set(&items[p].state.replicas, &part->replicas);
 		sim_copy_set(&items[p].state.isr, &part->isr);
 		sim_copy_set(&items[p].state.elr, &part->elr);
@@ -515,7 +522,7 @@ bool sim_may_lose(const struct sim *s, unsigned int i)
 	bool other;
 
 	/* what one has is enough then, and that may be this one yet */
-	if (s->habits.min_isr < 2)
+	if (s->habits.min_isr < 2 || s->rotten)
 		return false;
 	for (p = 0; p < s->logs; p++) {
 		other = false;

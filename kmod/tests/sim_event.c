@@ -7,20 +7,6 @@
 
 /* ---- what may not ---- */
 
-/*
- * A log that can't be made is missed once its broker was away; where it is counted on,
- * and nothing was ever committed, that is nobody's loss but nobody knows it.
- */
-static bool sim_may_refuse(const struct sim *s, unsigned int i)
-{
-	unsigned int p;
-
-	for (p = 0; p < s->logs; p++)
-		if ((!sim_opened(&s->node[i], p) || !sim_is_current(s, i, p)) && sim_counts(s, i, p))
-			return false;
-	return true;
-}
-
 /* Is there another one in sync, with a session, to copy @p from? */
 static bool sim_may_damage(const struct sim *s, unsigned int i, unsigned int p)
 {
@@ -305,7 +291,7 @@ static void sim_trouble(struct sim *s, unsigned int i, unsigned int busy)
 			sim_net_ask(s, i);
 		break;
 	case SIM_TROUBLE_REFUSE:
-		if (i != busy && node->up && sim_may_refuse(s, i))
+		if (i != busy && node->up)
 			sim_node_refuse(s, i);
 		break;
 	case SIM_TROUBLE_DELETE:
@@ -313,7 +299,8 @@ static void sim_trouble(struct sim *s, unsigned int i, unsigned int busy)
 			sim_delete_records(s, i, p);
 		break;
 	case SIM_TROUBLE_REASSIGN:
-		if (!s->stalled && !s->habits.mixed)
+		/* It could leave only the replica that has lost records. */
+		if (!s->stalled && !s->habits.mixed && !s->rotten)
 			sim_reassign(s, p);
 		break;
 	case SIM_TROUBLE_BALANCE:
@@ -350,6 +337,8 @@ void sim_event(struct sim *s, unsigned int busy)
 	s->step++;
 	sim_daemons_event(s);
 	sim_clean_event(s, busy);
+	if (busy == SIM_NODES)
+		sim_outage_event(s);
 	if (s->txns)
 		sim_txn_event(s, busy);
 	if (dice >= 100 - s->habits.trouble) {

@@ -258,7 +258,6 @@ static void sim_begin(struct sim *s)
 {
 	unsigned int i;
 
-	/* all have a log: one that has none yet can't tell that from one that is gone */
 	s->calm = true;
 	for (i = 0; i < SIM_NODES; i++) {
 		s->brokers.broker[s->brokers.count++] = (struct kbd_broker) {
@@ -325,6 +324,10 @@ static void sim_help_bug(struct sim_habits *habits, enum sim_bug bug)
 	case SIM_BUG_ABORTED:
 		habits->often = SIM_TROUBLE_ABORT;
 		break;
+	case SIM_BUG_UNCOMPARED:
+		habits->outages = true;
+		habits->level = 5;
+		break;
 	case SIM_BUG_TOMBSTONES:
 	case SIM_BUG_UNHEARD:
 		/* brokers that stay away while others compact */
@@ -379,6 +382,9 @@ static void sim_draw_habits(struct sim *s)
 		habits->trouble = 1 + habits->trouble / 4;
 	if (habits->compact || habits->txns)
 		habits->level = 2;
+	if (habits->level && s->seed % 5 < 2)
+		habits->level = 5;
+	habits->outages = habits->level >= 5 && !habits->async;
 	habits->slow = false;
 	habits->often = SIM_TROUBLES;
 	sim_help_bug(habits, s->help);
@@ -395,6 +401,7 @@ static const char *sim_play(struct sim *s)
 	INIT_LIST_HEAD(&s->msgs);
 	sim_daemons_begin(s);
 	sim_clean_begin(s);
+	sim_outage_begin(s);
 	s->logs = s->habits.txns ? SIM_LOGS : SIM_PARTS;
 	if (s->habits.txns)
 		sim_txn_begin(s);
@@ -440,6 +447,7 @@ static const char *sim_play(struct sim *s)
  * @hash: of all that happened
  * @acks: records that were acknowledged
  * @cleaned: passes of compaction that got further
+ * @rots: outages that damaged synced records
  * @elections: leader epochs
  * @txns: what became of transactions
  */
@@ -449,6 +457,7 @@ struct sim_result {
 	u32 hash;
 	unsigned int acks;
 	unsigned int cleaned;
+	unsigned int rots;
 	s32 elections;
 	struct sim_txn_counts txns;
 };
@@ -482,6 +491,7 @@ static struct sim_result sim_run(struct kunit *test, u64 seed, enum sim_bug bug,
 	result.hash = s->hash;
 	result.acks = s->acks;
 	result.cleaned = s->cleaned;
+	result.rots = s->rots;
 	for (p = 0; p < SIM_PARTS; p++)
 		result.elections += s->part[p].decided.leader_epoch;
 	if (result.what && !bug)
@@ -496,7 +506,7 @@ static struct sim_result sim_run(struct kunit *test, u64 seed, enum sim_bug bug,
 
 static void sim_test_seeds(struct kunit *test)
 {
-	unsigned int n, bad = 0, acks = 0, elections = 0, cleaned = 0;
+	unsigned int n, bad = 0, acks = 0, elections = 0, cleaned = 0, rots = 0;
 	struct sim_txn_counts txns = {};
 	struct sim_result result;
 
@@ -509,6 +519,7 @@ static void sim_test_seeds(struct kunit *test)
 		bad += !!result.what;
 		acks += result.acks;
 		cleaned += result.cleaned;
+		rots += result.rots;
 		elections += result.elections;
 		txns.committed += result.txns.committed;
 		txns.aborted += result.txns.aborted;
@@ -516,8 +527,8 @@ static void sim_test_seeds(struct kunit *test)
 		cond_resched();
 	}
 	KUNIT_EXPECT_EQ(test, bad, 0U);
-	kunit_info(test, "%u clusters: %u records acknowledged, %u elections, %u compactions\n", n,
-		   acks, elections, cleaned);
+	kunit_info(test, "%u clusters: %u records acknowledged, %u elections, %u compactions, %u outages with damage\n",
+		   n, acks, elections, cleaned, rots);
 	kunit_info(test, "%u clusters: %u transactions committed, %u aborted, %u power cuts within commits\n",
 		   n, txns.committed, txns.aborted, txns.cuts);
 	/* else it tries nothing */
@@ -530,6 +541,7 @@ static void sim_test_seeds(struct kunit *test)
 	KUNIT_EXPECT_GT(test, txns.committed, n / 4);
 	KUNIT_EXPECT_GT(test, txns.aborted, n / 20);
 	KUNIT_EXPECT_GE(test, txns.cuts, n / 20);
+	KUNIT_EXPECT_TRUE(test, sim_kind || rots >= n / 20);
 }
 
 /* What a seed does it does again. */
@@ -642,6 +654,11 @@ static void sim_test_copy(struct kunit *test)
 	sim_find(test, SIM_BUG_COPY, 1);
 }
 
+static void sim_test_uncompared(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_UNCOMPARED, 1);
+}
+
 static void sim_test_tombstones(struct kunit *test)
 {
 	sim_find(test, SIM_BUG_TOMBSTONES, 1);
@@ -694,6 +711,7 @@ static struct kunit_case sim_cases[] = {
 	KUNIT_CASE_SLOW(sim_test_deleted),
 	KUNIT_CASE_SLOW(sim_test_full),
 	KUNIT_CASE_SLOW(sim_test_copy),
+	KUNIT_CASE_SLOW(sim_test_uncompared),
 	KUNIT_CASE_SLOW(sim_test_tombstones),
 	KUNIT_CASE_SLOW(sim_test_unheard),
 	KUNIT_CASE_SLOW(sim_test_undecided),

@@ -27,13 +27,16 @@
  *	    (kbd_partition_forget()).
  *	M8  What a start finds is on the disk before anybody is told of it
  *	    (kbr_partition_settle()).
+ *	M9  An eligible replica that has lost power leads only after the logs were
+ *	    compared (kbd_partition_choose()). The controller's wait for them has
+ *	    no end here; after that end records may be lost, and are set aside.
  *
  * Checked: a record below any high watermark never changes or vanishes; who is
  * elected has all of them; there are never two leaders in one leader epoch.
  *
  * Faults: the loss of power with any part of what was not synced, the loss of a
- * disk, a session that ends though its broker lives, requests that arrive late,
- * answers that never do.
+ * disk or of a synced record, a session that ends though its broker lives,
+ * requests that arrive late, answers that never do.
  *
  * Each of these plants a bug, which the model must find:
  *	BUG_UNSYNCED	M3 over log ends instead of synced ends
@@ -41,6 +44,7 @@
  *	BUG_STALE_EPOCH	M6 without the broker epochs
  *	BUG_ISR_LOCAL	M6 by the leader itself
  *	BUG_SAME_EPOCH	M5 without the end of what it led
+ *	BUG_UNCOMPARED	M9 left out
  *
  * ONE_RECORD: producers send but one record, so that logs can differ in their
  * lengths alone.
@@ -59,6 +63,12 @@
 #endif
 #ifndef LOSSES
 #define LOSSES	1		/* disks */
+#endif
+#ifndef OUTAGES
+#define OUTAGES	0		/* losses of power of all three at once */
+#endif
+#ifndef DAMAGES
+#define DAMAGES	0		/* synced records that a start cuts off */
 #endif
 #ifndef FENCES
 #define FENCES	1		/* sessions that end though the broker lives */
@@ -120,13 +130,13 @@ change c[N];
 
 /* ---- the controller ---- */
 byte k_leader = 0, k_leader_epoch = 1, k_partition_epoch = 1, k_isr = 7, k_elr = 0, k_fenced = 0;
-byte k_broker_epoch[N];
+byte k_doubted, k_broker_epoch[N];
 
 /* ---- what was committed, for the checks alone ---- */
 byte committed, committed_record[LEN], committed_epoch[LEN];
 byte led[EPOCHS + 1];		/* who led in that epoch, NONE + 1: nobody */
 
-byte crashes, losses, fences, changes;
+byte crashes, outages, losses, damages, fences, changes;
 
 /* for use within one step */
 byte i, e, o, x, g;
@@ -217,7 +227,8 @@ inline set_isr(to) {
 	:: COUNT(to) >= MIN_ISR -> k_elr = 0
 	:: else -> k_elr = (k_elr | (k_isr & ~(to))) & ~(to)
 	fi;
-	k_isr = to
+	k_isr = to;
+	k_doubted = k_doubted & k_elr
 }
 
 /* Elect whoever can, if the leader can't. */
@@ -240,7 +251,7 @@ inline elect() {
 			do
 			:: i > 0 -> i--;
 				if
-				:: HAS(k_elr, i) && !HAS(k_fenced, i) -> x = i
+				:: HAS(k_elr & ~k_doubted, i) && !HAS(k_fenced, i) -> x = i
 				:: else
 				fi
 			:: else -> break
@@ -269,6 +280,38 @@ inline fence(b) {
 	elect()
 }
 
+/* The controller has heard how far the log of @b goes. */
+#define HEARD(b)	(r[b].up && !HAS(k_fenced, b) && r[b].leader_epoch == k_leader_epoch)
+#define AWAITED(b)	((COUNT(k_elr) == 1 || HAS(k_elr, b)) && !HEARD(b))
+
+/* The eligible log that goes furthest leads, or another one that continues it. */
+inline compare() {
+	x = NONE; i = 0;
+	do
+	:: i < N ->
+		if
+		:: HAS(k_elr, i) && (x == NONE || LAST(i) > e || (LAST(i) == e && r[i].end > o)) ->
+			x = i; e = LAST(i); o = r[i].end
+		:: else
+		fi;
+		i++
+	:: else -> break
+	od;
+	i = 0;
+	do
+	:: i < N ->
+		if
+		:: HEARD(i) && r[i].end > o && (o == 0 || LAST(i) == e) -> x = i; e = LAST(i); o = r[i].end
+		:: else
+		fi;
+		i++
+	:: else -> break
+	od;
+	k_leader = x; k_isr = BIT(x); k_elr = k_elr & ~BIT(x); k_doubted = k_doubted & k_elr;
+	k_leader_epoch++; k_partition_epoch++;
+	i = 0; x = 0; e = 0; o = 0
+}
+
 /* ---- what happens ---- */
 
 proctype broker(byte b) {
@@ -285,9 +328,12 @@ end:	do
 	/* power is lost: any part of what was not synced may be there */
 	:: d_step { r[b].up && crashes < CRASHES -> crashes++; r[b].up = 0; stop(b) }
 	:: d_step { !r[b].up && r[b].synced < r[b].end -> x = r[b].end - 1; cut(b, x); x = 0 }
+	/* a synced record is damaged, and taken for an incomplete one */
+	:: d_step { !r[b].up && damages < DAMAGES && r[b].end > 0 -> damages++; x = r[b].end - 1; cut(b, x); x = 0 }
 	/* the disk is lost with it */
 	:: d_step { !r[b].up && losses < LOSSES && r[b].end > 0 -> losses++; cut(b, 0);
 		k_isr = k_isr & ~BIT(b); k_elr = k_elr & ~BIT(b);	/* seen as it registers */
+		k_doubted = k_doubted & k_elr;
 		elect() }
 	/* it starts again, and registers */
 	:: d_step { !r[b].up ->
@@ -297,6 +343,9 @@ end:	do
 		:: !HAS(k_fenced, b) -> fence(b)
 		:: else
 		fi;
+#endif
+#ifndef BUG_UNCOMPARED
+		k_doubted = (k_doubted | BIT(b)) & k_elr;
 #endif
 		k_fenced = k_fenced & ~BIT(b);
 		k_broker_epoch[b]++; r[b].broker_epoch = k_broker_epoch[b];
@@ -482,6 +531,9 @@ end:	do
 	:: d_step { c[0].sent -> decide(0) }
 	:: d_step { c[1].sent -> decide(1) }
 	:: d_step { c[2].sent -> decide(2) }
+	:: d_step { k_leader == NONE && k_doubted && !AWAITED(0) && !AWAITED(1) && !AWAITED(2) -> compare() }
+	:: d_step { outages < OUTAGES && r[0].up && r[1].up && r[2].up -> outages++;
+		r[0].up = 0; r[1].up = 0; r[2].up = 0; stop(0); stop(1); stop(2) }
 	/* no heartbeat came for too long: the broker has died, or has not */
 	:: d_step { !r[0].up && !HAS(k_fenced, 0) -> fence(0) }
 	:: d_step { !r[1].up && !HAS(k_fenced, 1) -> fence(1) }

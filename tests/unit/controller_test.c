@@ -160,7 +160,7 @@ static const u8 cluster_id[KBD_UUID_SIZE] = { 0xc1 };
 static void begin(void)
 {
 	static const struct kbd_controller_options options = {
-		.session_ms = 500, .balance_ms = 10000, .balance_delay_ms = 2000,
+		.session_ms = 500, .balance_ms = 10000, .balance_delay_ms = 2000, .log_wait_ms = 3000,
 	};
 	struct kbd_buf buf = { 0 };
 	size_t nest;
@@ -208,9 +208,10 @@ static void end(void)
 		kbd_buf_free(&group.entry[i].bytes);
 }
 
-static s64 ask_register(s32 id)
+/* @life: another one after each crash */
+static s64 ask_register_as(s32 id, u8 life)
 {
-	u8 uuid[KBD_UUID_SIZE] = { id };
+	u8 uuid[KBD_UUID_SIZE] = { id }, incarnation[KBD_UUID_SIZE] = { id, life };
 	struct kbd_buf buf = { 0 };
 	size_t nest, inner;
 
@@ -219,7 +220,7 @@ static s64 ask_register(s32 id)
 	inner = kbd_nest(&buf, KBD_A_CLUSTER);
 	kbd_put(&buf, KBROKER_A_CLUSTER_CLUSTER_ID, cluster_id, sizeof(cluster_id));
 	kbd_put(&buf, KBROKER_A_CLUSTER_DIRECTORY_ID, uuid, sizeof(uuid));
-	kbd_put(&buf, KBROKER_A_CLUSTER_INCARNATION, uuid, sizeof(uuid));
+	kbd_put(&buf, KBROKER_A_CLUSTER_INCARNATION, incarnation, sizeof(incarnation));
 	kbd_nest_end(&buf, inner);
 	inner = kbd_nest(&buf, KBD_A_PEER);
 	kbd_put_u32(&buf, KBROKER_A_PEER_ID, id);
@@ -228,6 +229,11 @@ static s64 ask_register(s32 id)
 	ask_done(&buf);
 	expect_eq(group.err, 0);
 	return group.epoch;
+}
+
+static s64 ask_register(s32 id)
+{
+	return ask_register_as(id, 0);
 }
 
 static void beat_as(s32 id, s64 epoch, u64 index)
@@ -667,6 +673,116 @@ static void test_released(void)
 	end();
 }
 
+/* ---- elections after an outage ---- */
+
+static void crash(s32 id)
+{
+	ask_register_as(id, group.entries);
+	beat(id);
+}
+
+/* Broker 3 falls silent, then the other two: these stay eligible. */
+static const struct kbd_partition *outage(u32 level)
+{
+	const struct kbd_partition *part = three();
+	struct kbd_buf buf = { 0 };
+
+	kbd_begin(&buf, KBD_UPGRADE);
+	kbd_put_u32(&buf, KBD_A_LEVEL, level);
+	ask_done(&buf);
+	pass(600, (const s32[]){ 1, 2, 0 });
+	pass(600, NULL);
+	expect_eq(part->elr.count, 2);
+	return part;
+}
+
+static void report(s32 id, s32 leader_epoch, s32 epoch, s64 end)
+{
+	struct kbd_buf buf = { 0 };
+	size_t nest;
+
+	kbd_begin(&buf, KBD_TAILS);
+	put_self(&buf, id);
+	nest = kbd_nest(&buf, KBD_A_REPLICA);
+	kbd_put(&buf, KBROKER_A_REPLICA_TOPIC_ID, kbd_controller_state(group.ctl[0])->by_id[0]->id, KBD_UUID_SIZE);
+	kbd_put_u32(&buf, KBROKER_A_REPLICA_LEADER_EPOCH, leader_epoch);
+	kbd_put_u32(&buf, KBROKER_A_REPLICA_LAST_EPOCH, epoch);
+	kbd_put_u64(&buf, KBROKER_A_REPLICA_LOG_END, end);
+	kbd_nest_end(&buf, nest);
+	ask_done(&buf);
+	expect_eq(group.err, 0);
+}
+
+static void test_compare(void)
+{
+	/* last leader epoch and end of each broker's log */
+	static const struct {
+		struct kbd_tail tail[3];
+		s32 leader;
+		bool unclean;
+	} cases[] = {
+		{ { { 0, 4 }, { 0, 20 }, { 0, 10 } }, 2 },
+		{ { { 1, 12 }, { 0, 20 }, { 0, 30 } }, 1 },
+		{ { { -1, 0 }, { 0, 20 }, { 0, 10 } }, 2 },
+		{ { { 0, 4 }, { 0, 10 }, { 0, 20 } }, 3 },
+		/* not eligible: its leader may have lacked what was committed later */
+		{ { { 0, 4 }, { 0, 10 }, { 1, 20 } }, 2 },
+		{ { { 0, 4 }, { -1, -1 }, { 0, 2 } }, 1, true },
+	};
+	const struct kbd_partition *part;
+	unsigned int i;
+	s32 id;
+
+	for (i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		tap_context("case %u", i);
+		part = outage(KBD_COMPARE_LEVEL);
+		for (id = 1; id <= 3; id++)
+			crash(id);
+		for (id = 3; id >= 1; id--) {
+			expect_eq(part->leader, KBD_NO_BROKER);
+			report(id, part->leader_epoch, cases[i].tail[id - 1].epoch, cases[i].tail[id - 1].end);
+			pass(50, all);
+		}
+		expect_eq(part->leader, cases[i].leader);
+		expect_eq(part->unclean_epoch, cases[i].unclean * part->leader_epoch);
+		end();
+	}
+}
+
+static void test_compare_late(void)
+{
+	const struct kbd_partition *part = outage(KBD_COMPARE_LEVEL);
+
+	crash(1);
+	crash(2);
+	report(2, part->leader_epoch, 0, 20);
+	/* Neither a report from before a restart counts, nor one from another leader epoch. */
+	crash(2);
+	report(2, part->leader_epoch - 1, 0, 20);
+	report(1, part->leader_epoch, 0, 4);
+	pass(2900, all);
+	expect_eq(part->leader, KBD_NO_BROKER);
+	pass(100, all);
+	expect_eq(part->leader, 1);
+	expect_eq(part->unclean_epoch, part->leader_epoch);
+	end();
+}
+
+/* A broker that has not crashed leads at once, and below level 5 any eligible one does. */
+static void test_compare_not(void)
+{
+	const struct kbd_partition *part = outage(KBD_COMPARE_LEVEL);
+
+	crash(1);
+	beat(2);
+	expect_eq(part->leader, 2);
+	end();
+	part = outage(KBD_COMPARE_LEVEL - 1);
+	crash(1);
+	expect_eq(part->leader, 1);
+	end();
+}
+
 const struct tap_case controller_cases[] = {
 	{ "controller: a session begins, ends, and goes on", test_session },
 	{ "controller: who falls silent leads no longer", test_failover },
@@ -676,6 +792,9 @@ const struct tap_case controller_cases[] = {
 	{ "controller: a new one gives everybody a whole session", test_new_leader },
 	{ "controller: one that stood still fences nobody for it", test_stall },
 	{ "controller: each request is answered once", test_calls },
+	{ "controller: after an outage the log that goes furthest is elected", test_compare },
+	{ "controller: it waits for the other logs only for a time", test_compare_late },
+	{ "controller: it does not wait without a crash, or below level 5", test_compare_not },
 	{ "controller: new attributes need a new level", test_level },
 	{ "controller: level 0 has the entries of the first release", test_released },
 	{ NULL, NULL }

@@ -364,7 +364,7 @@ static void daemon_voters(void *arg, struct kbd_set *voters)
 
 static const struct kbd_session_ops session_ops = {
 	kernel_look, kernel_known, kernel_requests, kernel_busy, kernel_tell, daemon_ask,
-	daemon_forget, fake_log, kernel_kept, daemon_controller, NULL, daemon_voters,
+	daemon_forget, fake_log, kernel_kept, daemon_controller, NULL, daemon_voters, NULL,
 };
 
 /* @ms pass in steps of 50; whatever is under way arrives in each. */

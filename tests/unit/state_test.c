@@ -981,7 +981,7 @@ static void test_undelete_holders(void)
 	expect_eq(part->leader, KBD_NO_BROKER);
 	expect_eq(part->replicas.count, 3);
 	expect_eq(part->isr.count, 0);
-	start(&world, c, 0, -1);
+	start(&world, c, 0, kbd_broker_find(&world.state->brokers, c)->epoch);
 	expect_eq(part->leader, c);
 	/* a new disk has nothing of it, nor has a broker that has left the cluster */
 	delete(&world, "logs", NULL, false);

@@ -378,6 +378,8 @@ static void show_json(const struct kbd_message *msg, const struct count *count)
 	kb_json_u64(&js, "level", kbd_u64(&msg->attr[KBD_A_EPOCH]));
 	json_moves(&js, msg);
 	json_lost(&js, msg);
+	if (msg->attr[KBD_A_MESSAGE].data)
+		kb_json_string(&js, "waiting", kbd_text(&msg->attr[KBD_A_MESSAGE]));
 	if (count->known) {
 		kb_json_object(&js, "partitions");
 		kb_json_u64(&js, "count", count->partitions);
@@ -426,6 +428,8 @@ int kb_cluster_status(int argc, char **argv)
 			printf("\n%u partition%s, %u without a leader, %u under-replicated\n", count->partitions,
 			       count->partitions == 1 ? "" : "s",
 			       count->leaderless, count->behind);
+		if (answer.msg.attr[KBD_A_MESSAGE].data)
+			printf("%s\n", kbd_text(&answer.msg.attr[KBD_A_MESSAGE]));
 		print_moves(&answer.msg);
 		print_lost(&answer.msg);
 	}

@@ -121,7 +121,7 @@ static void update_configs(struct apply *apply, struct kbd_topic *topic, u32 num
 /**
  * enum trust - which records a restarted broker still has
  * @TRUST: all
- * @TRUST_SYNCED: those that were synced to the disk, because it stopped uncleanly
+ * @TRUST_SYNCED: those that were synced to the disk and are not damaged, because it stopped uncleanly
  * @TRUST_NOT: none, because its directory is a new one
  */
 enum trust {
@@ -129,6 +129,13 @@ enum trust {
 	TRUST_SYNCED,
 	TRUST_NOT,
 };
+
+/* Broker @id may lack records of @part. Return: true if anything changed. */
+static bool distrust(const struct kbd_state *state, struct kbd_partition *part, s32 id, enum trust trust)
+{
+	return kbd_partition_forget(part, id, trust == TRUST_NOT) ||
+	       (state->level >= KBD_COMPARE_LEVEL && kbd_partition_doubt(part, id));
+}
 
 /*
  * Update the partitions of broker @id after it has changed. The end of a reassignment
@@ -152,7 +159,7 @@ static void update_broker(struct apply *apply, s32 id, enum trust trust)
 		bool changed = false;
 
 		if (trust != TRUST)
-			changed = kbd_partition_forget(part, id, trust == TRUST_NOT);
+			changed = distrust(apply->state, part, id, trust);
 		changed |= kbd_partition_update(part, &apply->state->brokers);
 		if (changed)
 			touched(apply, list[i].topic, list[i].partition, &before);
@@ -176,7 +183,7 @@ static void update_deleted(struct kbd_state *state, s32 id, enum trust trust)
 			kbd_state_drop_holder(state, deleted, id);
 		else
 			for (number = 0; number < deleted->topic->partitions; number++)
-				kbd_partition_forget(&deleted->topic->partition[number], id, false);
+				distrust(state, &deleted->topic->partition[number], id, trust);
 	}
 }
 
@@ -1203,7 +1210,10 @@ static void elect(struct apply *apply, struct kbd_topic *topic, u32 number, bool
 /* Refuse the command if a partition that it named did not get the leader that it asked for. */
 static void check_elected(struct apply *apply, const struct kbd_partition *part, bool unclean)
 {
-	if (part->leader == KBD_NO_BROKER)
+	if (kbd_partition_waits(part, &apply->state->brokers))
+		refuse(apply, EAGAIN,
+		       "the controller waits for the logs of other replicas: start their brokers, or try again later");
+	else if (part->leader == KBD_NO_BROKER)
 		refuse(apply, EHOSTUNREACH, "no active broker has a replica%s",
 		       unclean ? "" : " with all committed records");
 	else if (!unclean && part->target.count)
@@ -1240,6 +1250,40 @@ static void apply_elect(struct apply *apply)
 	for (i = 0; i < apply->state->topics; i++)
 		for (number = 0; number < apply->state->by_name[i]->partitions; number++)
 			elect(apply, apply->state->by_name[i], number, false);
+}
+
+/* The logs that were compared count only while the leader epoch and the chosen broker's epoch last. */
+static void appoint(struct apply *apply, const struct kbd_attr *nest)
+{
+	struct kbd_attr attr[KBD_A_END], replica[KBROKER_A_REPLICA_MAX + 1];
+	struct kbd_brokers *brokers = &apply->state->brokers;
+	const struct kbd_broker *broker;
+	struct kbd_partition *part;
+	struct kbd_topic *topic;
+	struct kbd_set before;
+	u32 number;
+
+	kbd_open(nest, attr, KBD_A_END);
+	kbd_open(&attr[KBD_A_REPLICA], replica, KBROKER_A_REPLICA_MAX + 1);
+	topic = replica_partition(apply, replica, &number);
+	broker = kbd_broker_find(brokers, kbd_u32(&replica[KBROKER_A_REPLICA_LEADER]));
+	if (!topic || !broker || broker->epoch != (s64)kbd_u64(&attr[KBD_A_EPOCH]))
+		return;
+	part = &topic->partition[number];
+	before = part->replicas;
+	if (part->leader_epoch == (s32)kbd_u32(&replica[KBROKER_A_REPLICA_LEADER_EPOCH]) &&
+	    kbd_partition_appoint(part, brokers, broker->id, kbd_u8(&attr[KBD_A_UNCLEAN])))
+		touched(apply, topic, number, &before);
+}
+
+static void apply_appoint(struct apply *apply)
+{
+	struct kbd_attr attr;
+	size_t pos = 0;
+
+	while (kbd_each(apply->msg->body, apply->msg->len, &pos, &attr))
+		if (attr.type == KBD_A_PARTITION)
+			appoint(apply, &attr);
 }
 
 static void apply_reassign(struct apply *apply)
@@ -1303,6 +1347,8 @@ void kbd_apply(struct kbd_state *state, u64 index, const struct kbd_message *msg
 		return apply_recover(&apply);
 	case KBD_FOUND:
 		return apply_found(&apply);
+	case KBD_APPOINT:
+		return apply_appoint(&apply);
 	default:
 		refuse(&apply, EINVAL, "message kind %u is not a command", msg->kind);
 	}

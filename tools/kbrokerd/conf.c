@@ -121,6 +121,8 @@ static bool take_node(void *arg, const char *key, const char *value, bool *known
 		fits = time_ms(value, 2 * KBD_HEARTBEAT_MS, &conf->session_ms);
 	} else if (!strcmp(key, "election.timeout.ms")) {
 		fits = time_ms(value, KBD_RAFT_HEARTBEAT_MS, &conf->election_ms);
+	} else if (!strcmp(key, "log.wait.ms")) {
+		fits = time_ms(value, 1000, &conf->log_wait_ms);
 	} else if (!strcmp(key, "broker.tls")) {
 		fits = number(value, 1, &n);
 		conf->self.clients_tls = n;

@@ -31,6 +31,7 @@
  * @endpoint: broker.address, broker.port, broker.host, broker.host.port, rack
  * @session_ms: session.timeout.ms, 0 the default
  * @election_ms: election.timeout.ms, likewise
+ * @log_wait_ms: log.wait.ms, likewise
  */
 struct kbd_conf {
 	char dir[200];
@@ -45,6 +46,7 @@ struct kbd_conf {
 	struct kbd_endpoint endpoint;
 	unsigned int session_ms;
 	unsigned int election_ms;
+	unsigned int log_wait_ms;
 };
 
 /**

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "compare.h"
 #include "controller.h"
 #include "state.h"
 
@@ -84,6 +85,7 @@ struct loss {
  * @call: requests that wait for their entries, by token
  * @losses: number of lost logs in @loss
  * @loss: logs that were reported as lost
+ * @contests: partitions whose logs are being compared, while this daemon leads
  * @token: the last one that was given to an entry
  * @ticked_ms: when kbd_controller_tick() or a heartbeat last set the time
  * @balance_ms: when preferred leaders are next elected
@@ -100,6 +102,7 @@ struct kbd_controller {
 	struct call call[CALLS_MAX];
 	unsigned int losses;
 	struct loss loss[LOSSES_MAX];
+	struct kbd_contests contests;
 	u64 token;
 	u64 ticked_ms;
 	u64 balance_ms;
@@ -109,6 +112,7 @@ static const struct kbd_controller_options defaults = {
 	.session_ms = KBD_SESSION_MS,
 	.balance_ms = KBD_BALANCE_MS,
 	.balance_delay_ms = KBD_BALANCE_DELAY_MS,
+	.log_wait_ms = KBD_LOG_WAIT_MS,
 };
 
 struct kbd_controller *kbd_controller_new(const struct kbd_controller_ops *ops, void *arg,
@@ -129,6 +133,7 @@ void kbd_controller_free(struct kbd_controller *ctl)
 {
 	if (!ctl)
 		return;
+	kbd_contests_clear(&ctl->contests);
 	kbd_state_free(ctl->state);
 	free(ctl);
 }
@@ -273,6 +278,7 @@ static void answer_status(struct kbd_controller *ctl, u64 call, u64 now_ms)
 	kbd_state_save_brokers(ctl->state, &buf);
 	kbd_state_save_moves(ctl->state, &buf);
 	put_losses(ctl, &buf, now_ms);
+	kbd_contests_describe(&ctl->contests, ctl->state, now_ms, ctl->options.log_wait_ms, &buf);
 	ctl->ops->reply(ctl->arg, call, buf.data, buf.len);
 	kbd_buf_free(&buf);
 }
@@ -500,6 +506,25 @@ static bool balance(struct kbd_controller *ctl, u64 now_ms)
 	return count == BALANCE_MAX;
 }
 
+/* ---- elections after an outage ---- */
+
+static void appoint(struct kbd_controller *ctl, u64 now_ms)
+{
+	struct kbd_buf buf = { 0 };
+	unsigned int count, late;
+
+	count = kbd_contests_decide(&ctl->contests, ctl->state, now_ms, ctl->options.log_wait_ms, &buf, &late);
+	if (count && propose(ctl, &buf)) {
+		if (count > late)
+			say(ctl, "electing the leaders of %u partitions after comparing their logs", count - late);
+		if (late)
+			say(ctl,
+			    "electing the leaders of %u partitions without the logs of brokers that are still away",
+			    late);
+	}
+	kbd_buf_free(&buf);
+}
+
 /* ---- functions for the daemon ---- */
 
 int kbd_controller_apply(struct kbd_controller *ctl, u64 index, const void *entry, size_t len,
@@ -516,6 +541,7 @@ int kbd_controller_apply(struct kbd_controller *ctl, u64 index, const void *entr
 		return -EPROTO;
 	}
 	kbd_apply(ctl->state, index, &msg, &result);
+	ctl->contests.current = false;
 	if (ctl->leads && msg.kind == KBD_SESSIONS)
 		sessions_applied(ctl, &msg, now_ms);
 	if (msg.kind == KBD_UPGRADE)
@@ -556,6 +582,7 @@ int kbd_controller_restore(struct kbd_controller *ctl, const void *data, size_t 
 	}
 	kbd_state_free(ctl->state);
 	ctl->state = state;
+	ctl->contests.current = false;
 	ctl->ops->applied(ctl->arg, state->index, NULL);
 	return 0;
 }
@@ -566,6 +593,7 @@ void kbd_controller_lead(struct kbd_controller *ctl, bool leads, u64 now_ms)
 
 	ctl->leads = leads;
 	ctl->sessions = 0;
+	kbd_contests_clear(&ctl->contests);
 	ctl->losses = 0;
 	ctl->ticked_ms = now_ms;
 	ctl->balance_ms = now_ms + ctl->options.balance_ms;
@@ -595,6 +623,7 @@ unsigned int kbd_controller_tick(struct kbd_controller *ctl, u64 now_ms)
 	if (!ctl->leads)
 		return TICK_MS;
 	fence_silent(ctl, now_ms);
+	appoint(ctl, now_ms);
 	if (ctl->options.balance_ms && now_ms >= ctl->balance_ms)
 		ctl->balance_ms = now_ms + (balance(ctl, now_ms) ? BALANCE_MORE_MS :
 								   ctl->options.balance_ms);
@@ -667,6 +696,10 @@ void kbd_controller_rpc(struct kbd_controller *ctl, u64 call, const void *data, 
 		return;
 	case KBD_STATUS:
 		answer_status(ctl, call, now_ms);
+		return;
+	case KBD_TAILS:
+		kbd_contests_hear(&ctl->contests, ctl->state, &msg, now_ms);
+		answer(ctl, call, 0, -1, NULL);
 		return;
 	case KBD_INIT:
 	case KBD_REGISTER:

@@ -50,17 +50,20 @@ struct kbd_controller_ops {
  * @balance_ms: how often preferred leaders are elected again
  *	(leader.imbalance.check.interval.seconds); 0: never
  * @balance_delay_ms: how long a broker must be active before it is preferred again
+ * @log_wait_ms: how long an election after an outage waits for the logs of other replicas
  */
 struct kbd_controller_options {
 	u64 session_ms;
 	u64 balance_ms;
 	u64 balance_delay_ms;
+	u64 log_wait_ms;
 };
 
 #define KBD_SESSION_MS		500
 #define KBD_HEARTBEAT_MS	100
 #define KBD_BALANCE_MS		300000
 #define KBD_BALANCE_DELAY_MS	30000
+#define KBD_LOG_WAIT_MS		30000
 
 /**
  * kbd_controller_new() - create a controller with an empty state

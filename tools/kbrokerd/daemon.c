@@ -373,6 +373,13 @@ static int session_found(void *arg, struct kbd_buf *found)
 	return kbd_kernel_found(daemon->kernel, found);
 }
 
+static int session_tails(void *arg, struct kbd_buf *tails)
+{
+	struct kbd_daemon *daemon = arg;
+
+	return kbd_kernel_tails(daemon->kernel, tails);
+}
+
 static s32 session_controller(void *arg)
 {
 	struct kbd_daemon *daemon = arg;
@@ -395,6 +402,7 @@ static void session_voters(void *arg, struct kbd_set *voters)
 static const struct kbd_session_ops session_ops = {
 	.look = session_look,
 	.found = session_found,
+	.tails = session_tails,
 	.known = session_known,
 	.requests = session_requests,
 	.busy = session_busy,
@@ -729,6 +737,7 @@ static int init(struct kbd_daemon *daemon)
 		.session_ms = daemon->conf.session_ms ?: KBD_SESSION_MS,
 		.balance_ms = KBD_BALANCE_MS,
 		.balance_delay_ms = KBD_BALANCE_DELAY_MS,
+		.log_wait_ms = daemon->conf.log_wait_ms ?: KBD_LOG_WAIT_MS,
 	};
 	static const int signals[] = { SIGTERM, SIGINT };
 	char dir[256];

@@ -186,6 +186,16 @@ bool kbd_partition_forget(struct kbd_partition *part, s32 id, bool gone)
 	return true;
 }
 
+bool kbd_partition_doubt(struct kbd_partition *part, s32 id)
+{
+	/* A single log has nothing to be compared with. */
+	if (part->replicas.count == 1 || (!kbd_set_has(&part->isr, id) && !kbd_set_has(&part->elr, id)) ||
+	    !kbd_set_add(&part->doubted, id))
+		return false;
+	part->partition_epoch++;
+	return true;
+}
+
 /* ---- election ---- */
 
 /* The first replica in @set that may lead and is not @not */
@@ -217,7 +227,9 @@ static void kbd_partition_lead_alone(struct kbd_partition *part, s32 id)
 
 static void kbd_partition_elect(struct kbd_partition *part, const struct kbd_brokers *brokers)
 {
+	struct kbd_set trusted = part->elr;
 	s32 id;
+	int i;
 
 	if (kbd_set_has(&part->isr, part->leader) && kbd_broker_may_lead(brokers, part->leader))
 		return;
@@ -229,7 +241,15 @@ static void kbd_partition_elect(struct kbd_partition *part, const struct kbd_bro
 	/* The leader is stopping, but nobody else can lead: it stays until it has stopped. */
 	if (kbd_set_has(&part->isr, part->leader) && kbd_broker_lives(brokers, part->leader))
 		return;
-	id = kbd_partition_pick(part, brokers, &part->elr, KBD_NO_BROKER);
+	for (i = 0; i < part->doubted.count; i++)
+		kbd_set_del(&trusted, part->doubted.id[i]);
+	id = kbd_partition_pick(part, brokers, &trusted, KBD_NO_BROKER);
+	if (id == KBD_NO_BROKER && part->unclean) {
+		id = kbd_partition_pick(part, brokers, &part->elr, KBD_NO_BROKER);
+		/* the epoch that the caller begins */
+		if (id != KBD_NO_BROKER)
+			part->unclean_epoch = part->leader_epoch + 1;
+	}
 	if (id == KBD_NO_BROKER && part->unclean) {
 		id = kbd_partition_pick(part, brokers, &part->replicas, KBD_NO_BROKER);
 		/* The logs of the others may be longer or contain other records. */
@@ -240,6 +260,106 @@ static void kbd_partition_elect(struct kbd_partition *part, const struct kbd_bro
 		kbd_partition_lead_alone(part, id);
 	else
 		part->leader = KBD_NO_BROKER;
+}
+
+/* ---- election after an outage ---- */
+
+/* A log whose records have all expired has no epoch, but still its end. */
+int kbd_tail_compare(const struct kbd_tail *a, const struct kbd_tail *b)
+{
+	if (a->epoch >= 0 && b->epoch >= 0 && a->epoch != b->epoch)
+		return a->epoch < b->epoch ? -1 : 1;
+	return (a->end > b->end) - (a->end < b->end);
+}
+
+void kbd_tails_set(struct kbd_tails *tails, s32 id, s64 broker_epoch, const struct kbd_tail *tail)
+{
+	int i;
+
+	kbd_set_add(&tails->from, id);
+	i = kbd_set_find(&tails->from, id);
+	if (i < 0)
+		return;
+	tails->broker_epoch[i] = broker_epoch;
+	tails->tail[i] = *tail;
+}
+
+/* What broker @id has reported since it registered; NULL if nothing, or if it cannot lead */
+static const struct kbd_tail *kbd_tails_find(const struct kbd_tails *tails, const struct kbd_brokers *brokers,
+					     s32 id)
+{
+	int i = kbd_set_find(&tails->from, id);
+
+	return i >= 0 && kbd_broker_may_lead(brokers, id) &&
+	       kbd_broker_get(brokers, id)->epoch == tails->broker_epoch[i] ? &tails->tail[i] : NULL;
+}
+
+bool kbd_partition_waits(const struct kbd_partition *part, const struct kbd_brokers *brokers)
+{
+	return part->leader == KBD_NO_BROKER &&
+	       kbd_partition_pick(part, brokers, &part->doubted, KBD_NO_BROKER) != KBD_NO_BROKER;
+}
+
+/*
+ * Does log @a have all records of @b, and more? A later epoch does not show that: its leader may have
+ * been elected before the last records of @b were committed.
+ */
+static bool kbd_tail_continues(const struct kbd_tail *a, const struct kbd_tail *b)
+{
+	return a->end > b->end && (!b->end || (b->epoch >= 0 && a->epoch == b->epoch));
+}
+
+/*
+ * An eligible log that has lost committed records is the beginning of one that has not, so the one that
+ * goes furthest has them if any does. Another replica is safe only if it continues that log.
+ */
+s32 kbd_partition_choose(const struct kbd_partition *part, const struct kbd_brokers *brokers,
+			 const struct kbd_tails *tails, struct kbd_set *awaited, bool *unclean)
+{
+	s32 leader = kbd_partition_pick(part, brokers, &part->elr, KBD_NO_BROKER);
+	struct kbd_tail best = { -1, -1 };
+	const struct kbd_tail *tail;
+	int i;
+
+	for (i = 0; i < part->replicas.count; i++) {
+		s32 id = part->replicas.id[i];
+
+		tail = kbd_tails_find(tails, brokers, id);
+		if (tail && kbd_set_has(&part->elr, id) && kbd_tail_compare(tail, &best) > 0) {
+			best = *tail;
+			leader = id;
+		}
+	}
+	awaited->count = 0;
+	*unclean = false;
+	for (i = 0; i < part->replicas.count; i++) {
+		s32 id = part->replicas.id[i];
+		bool needed = part->elr.count == 1 || kbd_set_has(&part->elr, id);
+
+		tail = kbd_tails_find(tails, brokers, id);
+		if (tail && kbd_tail_continues(tail, &best)) {
+			best = *tail;
+			leader = id;
+		}
+		if (needed && !tail)
+			kbd_set_add(awaited, id);
+		*unclean |= needed && (!tail || tail->end < 0 || kbd_tail_compare(tail, &best) > 0);
+	}
+	return leader;
+}
+
+bool kbd_partition_appoint(struct kbd_partition *part, const struct kbd_brokers *brokers, s32 id, bool unclean)
+{
+	if (!kbd_partition_waits(part, brokers) || !kbd_set_has(&part->replicas, id) ||
+	    !kbd_broker_may_lead(brokers, id))
+		return false;
+	kbd_partition_lead_alone(part, id);
+	part->leader_epoch++;
+	part->partition_epoch++;
+	if (unclean)
+		part->unclean_epoch = part->leader_epoch;
+	kbd_partition_update(part, brokers);
+	return true;
 }
 
 /* ---- reassignment ---- */
@@ -376,6 +496,7 @@ bool kbd_partition_update(struct kbd_partition *part, const struct kbd_brokers *
 	kbd_partition_elect(part, brokers);
 	if (part->isr.count >= kbd_min_isr(part))
 		part->elr.count = 0;
+	kbd_set_keep(&part->doubted, &part->elr);
 	if (kbd_partition_same(part, &before))
 		return false;
 	if (part->leader != before.leader)
@@ -403,6 +524,9 @@ enum kbd_refusal kbd_partition_restore(struct kbd_partition *part, const struct 
 		kbd_set_add(&part->isr, part->elr.id[i]);
 	part->elr.count = 0;
 	kbd_set_keep(&part->isr, &replicas);
+	for (i = 0; i < part->doubted.count; i++)
+		if (kbd_set_del(&part->isr, part->doubted.id[i]))
+			kbd_set_add(&part->elr, part->doubted.id[i]);
 	part->leader = KBD_NO_BROKER;
 	part->leader_epoch = epoch;
 	part->partition_epoch++;
@@ -624,6 +748,8 @@ const char *kbd_partition_check(const struct kbd_partition *part,
 			return "a broker is in both ISR and ELR";
 	if (part->isr.count >= kbd_min_isr(part) && part->elr.count)
 		return "ELR not empty although the ISR is large enough";
+	if (!kbd_set_within(&part->doubted, &part->elr))
+		return "a doubted replica is not eligible";
 	if (part->target.count && !kbd_set_within(&part->target, &part->replicas))
 		return "a target of the reassignment is not a replica";
 	if (part->leader == KBD_NO_BROKER)

@@ -16,10 +16,11 @@
  *	- the leader is registered and not fenced; it is shutting down only if no
  *	  other broker could lead
  *	- the ELR is empty while the ISR has min_isr members or more
+ *	- the doubted replicas are members of the ELR
  *	- the leader epoch increases with each change of the leader, the partition
  *	  epoch with every change
  *
- * "M5" to "M7" below refer to the assumptions that tests/model/replication.pml lists.
+ * "M5" to "M9" below refer to the assumptions that tests/model/replication.pml lists.
  */
 #ifndef _KBROKERD_DECIDE_H
 #define _KBROKERD_DECIDE_H
@@ -81,9 +82,12 @@ struct kbd_set {
  *	and below level 2 of the cluster
  * @isr: in-sync replicas
  * @elr: eligible leader replicas: not in sync, but they have all committed records
+ * @doubted: members of @elr that stopped uncleanly, so that a start may have taken damage for an incomplete
+ *	batch and cut off committed records; none below level 5 of the cluster
  * @leader: node.id of the leader, or KBD_NO_BROKER
  * @leader_epoch: increases with each change of @leader, and when a replica is added
  * @partition_epoch: increases with each change
+ * @unclean_epoch: the last leader epoch that began without the logs that were awaited, or 0
  * @min_isr: min.insync.replicas of its topic, at most the number of replicas
  * @async: flush.policy=async: after an unclean stop, a broker may lack records that it
  *	had acknowledged
@@ -96,9 +100,11 @@ struct kbd_partition {
 	s32 added[KBD_REPLICAS_MAX];
 	struct kbd_set isr;
 	struct kbd_set elr;
+	struct kbd_set doubted;
 	s32 leader;
 	s32 leader_epoch;
 	s32 partition_epoch;
+	s32 unclean_epoch;
 	u8 min_isr;
 	bool async;
 	bool unclean;
@@ -159,13 +165,68 @@ bool kbd_partition_update(struct kbd_partition *part, const struct kbd_brokers *
 bool kbd_partition_forget(struct kbd_partition *part, s32 id, bool gone);
 
 /**
+ * kbd_partition_doubt() - broker @id stopped uncleanly: it leads only after a comparison of the logs (M9)
+ *
+ * Call kbd_partition_update() afterwards. Return: true if anything changed.
+ */
+bool kbd_partition_doubt(struct kbd_partition *part, s32 id);
+
+/**
+ * struct kbd_tail - how far a log goes
+ * @epoch: leader epoch of its last record; -1 if that is not known
+ * @end: offset behind that record; -1 if the log is lost
+ */
+struct kbd_tail {
+	s32 epoch;
+	s64 end;
+};
+
+/** kbd_tail_compare() - above 0 if @a goes further than @b, below 0 if @b does */
+int kbd_tail_compare(const struct kbd_tail *a, const struct kbd_tail *b);
+
+/**
+ * struct kbd_tails - what brokers have reported of a partition in one leader epoch without a leader
+ * @from: the brokers
+ * @broker_epoch: of each of them at that time, in the same order
+ * @tail: of their logs, likewise
+ */
+struct kbd_tails {
+	struct kbd_set from;
+	s64 broker_epoch[KBD_REPLICAS_MAX];
+	struct kbd_tail tail[KBD_REPLICAS_MAX];
+};
+
+/** kbd_tails_set() - note a report, which replaces an earlier one of that broker */
+void kbd_tails_set(struct kbd_tails *tails, s32 id, s64 broker_epoch, const struct kbd_tail *tail);
+
+/** kbd_partition_waits() - whether it has no leader although an eligible replica, a doubted one, is active */
+bool kbd_partition_waits(const struct kbd_partition *part, const struct kbd_brokers *brokers);
+
+/**
+ * kbd_partition_choose() - compare the logs of a partition that waits
+ * @awaited: set to the replicas whose reports are missing: eligible ones, or any if only one is eligible
+ * @unclean: set to whether the result may lack committed records that another replica has
+ *
+ * Return: the best leader as far as @tails show.
+ */
+s32 kbd_partition_choose(const struct kbd_partition *part, const struct kbd_brokers *brokers,
+			 const struct kbd_tails *tails, struct kbd_set *awaited, bool *unclean);
+
+/**
+ * kbd_partition_appoint() - let the broker lead that kbd_partition_choose() has returned
+ *
+ * Return: false if the partition no longer waits, or the broker cannot lead.
+ */
+bool kbd_partition_appoint(struct kbd_partition *part, const struct kbd_brokers *brokers, s32 id, bool unclean);
+
+/**
  * kbd_partition_restore() - a partition of a deleted topic comes back
  * @part: as it was; ISR and ELR without brokers that no longer have its records
  * @epoch: its leader epoch; higher than any that it had
  *
  * Brokers that have left the cluster lose their replicas, and a reassignment ends. All that
- * were in the ISR or ELR have the committed records, so any of them may lead. If none is
- * active, the partition waits for one.
+ * were in the ISR or ELR have the committed records, so any of them may lead unless it is
+ * doubted. If none is active, the partition waits for one.
  *
  * Return: KBD_OK; KBD_INELIGIBLE if no broker with a replica is registered.
  */

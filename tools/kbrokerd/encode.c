@@ -259,6 +259,8 @@ static const struct kbd_rule replica_rules[] = {
 	[KBROKER_A_REPLICA_REPLICAS]	= IDS("replicas"),
 	[KBROKER_A_REPLICA_ISR]		= IDS("replica isr"),
 	[KBROKER_A_REPLICA_ELR]		= IDS("elr"),
+	[KBROKER_A_REPLICA_LOG_END]	= NEW_NUMBER(KBD_COMPARE_LEVEL, "log-end", 8),
+	[KBROKER_A_REPLICA_LAST_EPOCH]	= NEW_NUMBER(KBD_COMPARE_LEVEL, "last-epoch", 4),
 };
 
 static const struct kbd_rule broker_rules[] = {
@@ -276,6 +278,11 @@ static const struct kbd_rule partition_rules[] = {
 					    .level = 2 },
 	[KBD_A_LOST]			= NUMBER("lost", 4),
 	[KBD_A_LAST]			= NUMBER("last", 1),
+	[KBD_A_DOUBTED]			= { .name = "doubted", .form = FORM_IDS, .max = 4 * KBD_REPLICAS_MAX,
+					    .level = KBD_COMPARE_LEVEL },
+	[KBD_A_UNCLEAN_EPOCH]		= NEW_NUMBER(KBD_COMPARE_LEVEL, "unclean-epoch", 4),
+	[KBD_A_EPOCH]			= NEW_NUMBER(KBD_COMPARE_LEVEL, "leader's broker epoch", 8),
+	[KBD_A_UNCLEAN]			= NEW_NUMBER(KBD_COMPARE_LEVEL, "unclean", 1),
 };
 
 static const struct kbd_rule deleted_rules[] = {
@@ -514,6 +521,8 @@ static u32 kind_level(const struct kbd_message *msg)
 		return 2;
 	if (msg->kind == KBD_RECOVER || msg->kind == KBD_FOUND)
 		return KBD_RECOVER_LEVEL;
+	if (msg->kind == KBD_TAILS || msg->kind == KBD_APPOINT)
+		return KBD_COMPARE_LEVEL;
 	if (msg->kind == KBD_REQUEST && request == KBROKER_REQUEST_KIND_ENTRIES)
 		return KBD_ENTRIES_LEVEL;
 	return msg->kind == KBD_FORGET ||

@@ -27,6 +27,7 @@
 /* The highest level that this version supports; new clusters begin with it */
 #define KBD_LEVEL	5
 #define KBD_RECOVER_LEVEL 4
+#define KBD_COMPARE_LEVEL 5
 #define KBD_HEADER_SIZE	4
 #define KBD_WHY_SIZE	192
 
@@ -46,7 +47,10 @@ enum kbd_kind {
 	 * broker and ignores it.
 	 */
 	KBD_HEARTBEAT,
-	/* list all KBD_A_BROKER, KBD_A_DAEMON, and KBD_A_PARTITION if reassigned or lost; KBD_A_EPOCH: level */
+	/*
+	 * list all KBD_A_BROKER, KBD_A_DAEMON, and KBD_A_PARTITION if reassigned or lost; KBD_A_EPOCH: level;
+	 * KBD_A_MESSAGE if elections wait for logs
+	 */
 	KBD_STATUS,
 	KBD_ANSWER,		/* KBD_A_ERROR, KBD_A_MESSAGE, KBD_A_EPOCH, KBD_A_INDEX */
 	KBD_SNAPSHOT,
@@ -64,6 +68,16 @@ enum kbd_kind {
 	KBD_RECOVER,		/* level 4: forget all topics, and wait for KBD_FOUND of all brokers (recover.h) */
 	/* level 4: a broker's topics; KBD_A_PEER: id, epoch; KBD_A_TOPIC each, from found-get; KBD_A_LAST: the end */
 	KBD_FOUND,
+	/*
+	 * level 5, never an entry: a broker's logs of partitions without a leader (compare.h); KBD_A_PEER: id,
+	 * epoch; KBD_A_REPLICA each: topic-id, partition, leader-epoch, log-end, last-epoch
+	 */
+	KBD_TAILS,
+	/*
+	 * level 5: leaders after a comparison of logs; KBD_A_PARTITION each, with KBD_A_REPLICA: topic-id,
+	 * partition, leader, the present leader-epoch; KBD_A_EPOCH: the leader's broker epoch; KBD_A_UNCLEAN
+	 */
+	KBD_APPOINT,
 	KBD_KINDS
 };
 
@@ -100,6 +114,8 @@ enum kbd_attr_type {
 	KBD_A_ENTRIES_FORGOTTEN,	/* u64: the same of the last deletion that is not remembered */
 	KBD_A_RECOVERING,		/* snapshots: u8, kbd_state.recovering */
 	KBD_A_FOUND,			/* snapshots: nest of KBD_A_PEER and KBD_A_TOPIC, see kbd_state.found */
+	KBD_A_DOUBTED,			/* snapshots: ids, kbd_partition.doubted */
+	KBD_A_UNCLEAN_EPOCH,		/* snapshots: u32, kbd_partition.unclean_epoch */
 	KBD_A_END
 };
 

@@ -93,6 +93,8 @@ struct listing {
  * @kept: the deleted topics that the kernel has kept
  * @want_found: the main thread wants to know what the broker has on its disk
  * @found: that; empty until it is read
+ * @want_tails: the main thread wants to know how far the logs of partitions without a leader go
+ * @tails: that; empty until it is read
  * @want_open: the main thread wants the kernel's open requests
  * @listed: @open has all of them
  * @open: open requests
@@ -131,6 +133,8 @@ struct kbd_kernel_io {
 	struct kbd_kept kept;
 	bool want_found;
 	struct kbd_buf found;
+	bool want_tails;
+	struct kbd_buf tails;
 	bool want_open;
 	bool listed;
 	struct open *open;
@@ -473,6 +477,7 @@ static void look_at_broker(struct kbd_kernel_io *io)
 		drop_kept(io);
 		kbd_buf_free(&io->found);
 		io->want_found = false;
+		kbd_buf_free(&io->tails);
 		free_open(io->open);
 		io->open = NULL;
 		io->listed = false;
@@ -650,6 +655,41 @@ static void find_found(struct kbd_kernel_io *io)
 		io->wake(io->arg);
 }
 
+static void take_tail(const struct kb_nl_msg *msg, void *arg)
+{
+	static const u16 types[] = {
+		KBROKER_A_REPLICA_TOPIC_ID, KBROKER_A_REPLICA_PARTITION, KBROKER_A_REPLICA_LEADER_EPOCH,
+		KBROKER_A_REPLICA_LOG_END, KBROKER_A_REPLICA_LAST_EPOCH,
+	};
+	unsigned int i;
+	size_t nest;
+
+	if (!msg->attrs[KBROKER_A_REPLICA_LOG_END])
+		return;
+	nest = kbd_nest(arg, KBD_A_REPLICA);
+	for (i = 0; i < sizeof(types) / sizeof(types[0]); i++)
+		if (msg->attrs[types[i]])
+			kbd_put(arg, types[i], nla_data(msg->attrs[types[i]]), nla_len(msg->attrs[types[i]]));
+	kbd_nest_end(arg, nest);
+}
+
+static void find_tails(struct kbd_kernel_io *io)
+{
+	struct kbd_buf tails = { 0 };
+
+	kbd_begin(&tails, KBD_TAILS);
+	if (dump(io, KBROKER_CMD_REPLICA_GET, KBROKER_A_REPLICA_BROKER, take_tail, &tails)) {
+		kbd_buf_free(&tails);
+		return;
+	}
+	pthread_mutex_lock(&io->lock);
+	kbd_buf_free(&io->tails);
+	io->tails = tails;
+	io->want_tails = false;
+	pthread_mutex_unlock(&io->lock);
+	io->wake(io->arg);
+}
+
 /* The request is passed on unchanged, except for attributes that only matter to this kernel. */
 static void take_open(const struct kb_nl_msg *msg, void *arg)
 {
@@ -790,7 +830,7 @@ static void tell_queued(struct kbd_kernel_io *io)
 static void *talk(void *arg)
 {
 	struct kbd_kernel_io *io = arg;
-	bool known, kept, found, open;
+	bool known, kept, found, tails, open;
 	unsigned int asked;
 
 	while (!stopping(io)) {
@@ -802,6 +842,7 @@ static void *talk(void *arg)
 		kept = io->want_kept && !io->err;
 		asked = io->kept_asked;
 		found = io->want_found && !io->err;
+		tails = io->want_tails && !io->err;
 		open = io->want_open && !io->err;
 		pthread_mutex_unlock(&io->lock);
 		if (known)
@@ -810,6 +851,8 @@ static void *talk(void *arg)
 			find_kept(io, asked);
 		if (found)
 			find_found(io);
+		if (tails)
+			find_tails(io);
 		if (open)
 			find_open(io);
 		wait_news(io, LOOK_MS);
@@ -890,6 +933,18 @@ int kbd_kernel_found(struct kbd_kernel_io *io, struct kbd_buf *found)
 	io->want_found = !found->len;
 	pthread_mutex_unlock(&io->lock);
 	return found->len ? 0 : -EAGAIN;
+}
+
+int kbd_kernel_tails(struct kbd_kernel_io *io, struct kbd_buf *tails)
+{
+	pthread_mutex_lock(&io->lock);
+	*tails = io->tails;
+	memset(&io->tails, 0, sizeof(io->tails));
+	io->want_tails = !tails->len;
+	pthread_mutex_unlock(&io->lock);
+	if (!tails->len)
+		nudge(io);
+	return tails->len ? 0 : -EAGAIN;
 }
 
 void kbd_kernel_requests(struct kbd_kernel_io *io)
@@ -1010,6 +1065,7 @@ void kbd_kernel_free(struct kbd_kernel_io *io)
 	kbd_state_free(io->known);
 	drop_kept(io);
 	kbd_buf_free(&io->found);
+	kbd_buf_free(&io->tails);
 	kb_nl_close(&io->requests);
 	kb_nl_close(&io->events);
 	kb_nl_close(&io->presence);

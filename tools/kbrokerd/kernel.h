@@ -43,6 +43,8 @@ int kbd_kernel_known(struct kbd_kernel_io *io, struct kbd_state *state);
 int kbd_kernel_kept(struct kbd_kernel_io *io, struct kbd_kept *kept);
 /** kbd_kernel_found() - see kbd_session_ops.found; -EAGAIN: call it again after @wake */
 int kbd_kernel_found(struct kbd_kernel_io *io, struct kbd_buf *found);
+/** kbd_kernel_tails() - see kbd_session_ops.tails; -EAGAIN: call it again after @wake */
+int kbd_kernel_tails(struct kbd_kernel_io *io, struct kbd_buf *tails);
 /** kbd_kernel_requests() - read the open requests, which kbd_kernel_handle() then passes to the session */
 void kbd_kernel_requests(struct kbd_kernel_io *io);
 /** kbd_kernel_tell() - queue an update for the kernel */

@@ -13,16 +13,6 @@
 #define EPOCH_MAX	(3 << 29)
 
 /**
- * struct tail - how far a log goes
- * @epoch: leader epoch of its last record; -1 if that is not known
- * @end: offset behind that record; -1 if that is not known
- */
-struct tail {
-	s32 epoch;
-	s64 end;
-};
-
-/**
  * struct report - what a broker says about some partitions of a topic
  * @broker: node.id
  * @nest: all attributes
@@ -64,7 +54,7 @@ struct found {
 struct copies {
 	struct kbd_set all;
 	struct kbd_set best;
-	struct tail tail;
+	struct kbd_tail tail;
 	unsigned int whole;
 };
 
@@ -129,7 +119,7 @@ bool kbd_recover_is_valid(const struct kbd_attr *topic)
 }
 
 /* The next log of @report. Return: false if there is none. */
-static bool report_next_log(const struct report *report, size_t *pos, u32 *number, struct tail *tail)
+static bool report_next_log(const struct report *report, size_t *pos, u32 *number, struct kbd_tail *tail)
 {
 	const u8 *at;
 
@@ -213,25 +203,14 @@ static struct report *reports_collect(const struct kbd_state *state, size_t *cou
 
 /* ---- partitions ---- */
 
-/*
- * A leader has all records that were acknowledged before its epoch, so a log with a record of a later
- * epoch has them, too. A log whose records have all expired has no epoch, but still its end.
- */
-static int compare_tails(const struct tail *a, const struct tail *b)
-{
-	if (a->epoch >= 0 && b->epoch >= 0 && a->epoch != b->epoch)
-		return a->epoch < b->epoch ? -1 : 1;
-	return (a->end > b->end) - (a->end < b->end);
-}
-
-static void copies_add(struct copies *copies, s32 id, const struct tail *tail)
+static void copies_add(struct copies *copies, s32 id, const struct kbd_tail *tail)
 {
 	int order;
 
 	/* A report may have come twice. */
 	if (!kbd_set_add(&copies->all, id) || tail->end < 0)
 		return;
-	order = copies->whole++ ? compare_tails(tail, &copies->tail) : 1;
+	order = copies->whole++ ? kbd_tail_compare(tail, &copies->tail) : 1;
 	if (order > 0)
 		copies->best.count = 0;
 	/* Of two that are equal, the one that has an epoch says more. */
@@ -270,14 +249,14 @@ static void partition_build(const struct kbd_state *state, struct kbd_topic *top
 /* ---- topics ---- */
 
 /* The tail of the log in @report that goes furthest */
-static struct tail report_tail(const struct report *report)
+static struct kbd_tail report_tail(const struct report *report)
 {
-	struct tail best = { -1, -1 }, tail;
+	struct kbd_tail best = { -1, -1 }, tail;
 	size_t pos = 0;
 	u32 number;
 
 	while (report_next_log(report, &pos, &number, &tail))
-		if (compare_tails(&tail, &best) > 0)
+		if (kbd_tail_compare(&tail, &best) > 0)
 			best = tail;
 	return best;
 }
@@ -285,11 +264,11 @@ static struct tail report_tail(const struct report *report)
 /* Brokers that were off may have missed changes. Is @a likely to be newer than @b? */
 static bool report_is_newer(const struct report *a, const struct report *b)
 {
-	struct tail x = report_tail(a), y = report_tail(b);
+	struct kbd_tail x = report_tail(a), y = report_tail(b);
 
 	if (a->partitions != b->partitions)
 		return a->partitions > b->partitions;
-	return compare_tails(&x, &y) > 0;
+	return kbd_tail_compare(&x, &y) > 0;
 }
 
 /* Add @found to the state, as a topic or a deleted one. */
@@ -300,7 +279,7 @@ static void topic_build(struct kbd_state *state, const struct found *found)
 	struct kbd_topic *topic;
 	struct copies *copies;
 	bool deleted, some = false;
-	struct tail tail;
+	struct kbd_tail tail;
 	unsigned int i;
 	size_t pos;
 	u32 number;
@@ -349,7 +328,7 @@ static void topics_build(struct kbd_state *state, const struct report *reports, 
 {
 	struct found *found = zeroed_array(count, sizeof(*found));
 	size_t topics = 0, i, pos;
-	struct tail tail;
+	struct kbd_tail tail;
 	bool first;
 	u32 number;
 

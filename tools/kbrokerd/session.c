@@ -41,8 +41,11 @@
 #define KEPT_MS		10000
 /* Most deleted topics in a message to the controller */
 #define FORGET_MAX	1000
-/* Size of a message with found topics at which the next one begins */
+/* Size of a message with found topics, or with the ends of logs, at which the next one begins */
 #define FOUND_BYTES	65536
+/* Milliseconds until the ends of logs are reported again: if the state has changed since, and otherwise */
+#define TAILS_DUE_MS	100
+#define TAILS_MS	1000
 /*
  * Milliseconds without a controller until the kernel is told so: the election of the next one
  * takes less
@@ -512,6 +515,49 @@ static void answered_report(struct kbd_session *session, const struct kbd_messag
 		kbd_buf_free(&report->topics);
 }
 
+/* ---- elections after an outage ---- */
+
+static bool some_election_waits(struct kbd_session *session, const struct kbd_state *state)
+{
+	const struct kbd_member *self = kbd_member_find(state, session->kernel.id);
+	const struct kbd_ref *ref;
+	unsigned int i;
+
+	if (session->waits_index == state->index)
+		return session->waits;
+	session->waits_index = state->index;
+	session->waits = false;
+	for (i = 0; self && i < self->replicas.count && !session->waits; i++) {
+		ref = &self->replicas.ref[i];
+		session->waits = kbd_partition_waits(&ref->topic->partition[ref->partition], &state->brokers);
+	}
+	return session->waits;
+}
+
+/* Tell the controller how far the logs go, again and again: it does not store that (compare.h). */
+static void report_tails(struct kbd_session *session)
+{
+	const struct kbd_state *state = kbd_controller_state(session->ctl);
+	struct kbd_buf tails = { 0 }, buf = { 0 };
+	size_t pos = KBD_HEADER_SIZE;
+	struct kbd_attr attr;
+
+	if (session->now_ms - session->tails_ms < (session->tails_index == state->index ? TAILS_MS : TAILS_DUE_MS) ||
+	    !session->told_epoch || session->ops->busy(session->arg) || !some_election_waits(session, state) ||
+	    session->ops->tails(session->arg, &tails))
+		return;
+	session->tails_ms = session->now_ms;
+	session->tails_index = state->index;
+	while (pos < tails.len) {
+		kbd_begin(&buf, KBD_TAILS);
+		put_self(session, &buf);
+		while (buf.len < FOUND_BYTES && kbd_each(tails.data, tails.len, &pos, &attr))
+			kbd_put(&buf, attr.type, attr.data, attr.len);
+		ask(session, &buf);
+	}
+	kbd_buf_free(&tails);
+}
+
 /* ---- requests to the controller ---- */
 
 static void ask_register(struct kbd_session *session)
@@ -876,6 +922,7 @@ void kbd_session_tick(struct kbd_session *session, u64 now_ms)
 		ask_heartbeat(session);
 	report_found(session);
 	tell_all(session);
+	report_tails(session);
 	answer_requests(session);
 	tell_complete(session);
 	tell_controller(session);

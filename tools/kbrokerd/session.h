@@ -90,6 +90,8 @@ enum kbd_tell {
  *	get the result. Returns 0, or -EAGAIN while they are being read
  * @found: read what the kernel has on its disk (found-get) into an empty buffer, as a message with a
  *	KBD_A_TOPIC for each answer. Returns 0, or -EAGAIN while that is being read
+ * @tails: read how far the logs of partitions without a leader go (replica-get) into an empty buffer, as a
+ *	message with the KBD_A_REPLICA of KBD_TAILS. Returns 0, or -EAGAIN while that is being read
  */
 struct kbd_session_ops {
 	int (*look)(void *arg, struct kbd_kernel *kernel);
@@ -104,6 +106,7 @@ struct kbd_session_ops {
 	s32 (*controller)(void *arg);
 	int (*found)(void *arg, struct kbd_buf *found);
 	void (*voters)(void *arg, struct kbd_set *voters);
+	int (*tails)(void *arg, struct kbd_buf *tails);
 };
 
 /**

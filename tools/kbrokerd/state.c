@@ -557,6 +557,10 @@ static void put_partition(const struct kbd_partition *part, const char *topic, u
 		kbd_put_set(buf, KBD_A_TARGET, &part->target);
 		kbd_put_set(buf, KBD_A_FROM, &part->from);
 	}
+	if (!topic && part->doubted.count)
+		kbd_put_set(buf, KBD_A_DOUBTED, &part->doubted);
+	if (!topic && part->unclean_epoch)
+		kbd_put_u32(buf, KBD_A_UNCLEAN_EPOCH, part->unclean_epoch);
 	/* Below level 2 there are none, and other messages may go to older versions. */
 	for (i = 0; !topic && i < part->target.count; i++) {
 		if (!part->added[i])
@@ -865,6 +869,7 @@ static bool load_partition(struct kbd_state *state, struct kbd_topic *topic, boo
 	    !kbd_ids(&replica[KBROKER_A_REPLICA_REPLICAS], &part->replicas) ||
 	    !kbd_ids(&replica[KBROKER_A_REPLICA_ISR], &part->isr) ||
 	    !kbd_ids(&replica[KBROKER_A_REPLICA_ELR], &part->elr) ||
+	    !kbd_ids(&attr[KBD_A_DOUBTED], &part->doubted) ||
 	    !kbd_ids(&attr[KBD_A_TARGET], &part->target) ||
 	    !kbd_ids(&attr[KBD_A_FROM], &part->from))
 		return false;
@@ -873,6 +878,7 @@ static bool load_partition(struct kbd_state *state, struct kbd_topic *topic, boo
 	part->leader = kbd_u32(&replica[KBROKER_A_REPLICA_LEADER]);
 	part->leader_epoch = kbd_u32(&replica[KBROKER_A_REPLICA_LEADER_EPOCH]);
 	part->partition_epoch = kbd_u32(&replica[KBROKER_A_REPLICA_PARTITION_EPOCH]);
+	part->unclean_epoch = kbd_u32(&attr[KBD_A_UNCLEAN_EPOCH]);
 	/* Its brokers may have left the cluster since. */
 	if (deleted)
 		return true;

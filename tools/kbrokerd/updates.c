@@ -531,6 +531,8 @@ static int chunk_add(struct chunk *chunk, struct kbd_topic *topic, u32 number)
 		kbd_put_u32(&chunk->buf, KBROKER_A_REPLICA_ITEM_MIN_INSYNC_REPLICAS, part->min_isr);
 	if (chunk->session->kernel.level >= 1 && part->target.count)
 		put_reassignment(chunk->session, &chunk->buf, part);
+	if (part->unclean_epoch)
+		kbd_put_u32(&chunk->buf, KBROKER_A_REPLICA_ITEM_UNCLEAN_EPOCH, part->unclean_epoch);
 	kbd_nest_end(&chunk->buf, nest);
 	kbd_refs_add(&chunk->refs, topic, number);
 	return chunk->refs.count == KBROKER_REPLICA_SET_MAX ? chunk_send(chunk) : 0;

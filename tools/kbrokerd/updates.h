@@ -120,6 +120,10 @@ struct found_report {
  * @kept_index: Raft index of the state that they are being compared with, or 0
  * @kept_ms: when they were last compared
  * @report: its report during a recovery
+ * @waits: the election in one of its partitions waits for reports of the logs
+ * @waits_index: Raft index of the state in which that was found
+ * @tails_ms: when the logs were last reported
+ * @tails_index: Raft index of the state at that time
  * @now_ms: time of the last kbd_session_tick()
  * @token: the last one that was used for a message to the controller
  * @registering: token of the registration that waits for its answer, or 0
@@ -168,6 +172,10 @@ struct kbd_session {
 	u64 kept_index;
 	u64 kept_ms;
 	struct found_report report;
+	bool waits;
+	u64 waits_index;
+	u64 tails_ms;
+	u64 tails_index;
 	u64 now_ms;
 	u64 token;
 	u64 registering;
