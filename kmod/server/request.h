@@ -185,7 +185,7 @@ bool kbr_request_is_futile(const struct kbr_request *req);
  * bounded by the schema.
  */
 #define kbr_request_for_each(req, left) \
-	for (; (left) > 0 && !kbr_request_is_futile(req); (left)--)
+	for (typeof(left) *__left = &(left); *__left > 0 && !kbr_request_is_futile(req); (*__left)--)
 /** kbr_request_address() - advertised address of the listener, or the one this client connected to */
 void kbr_request_address(const struct kbr_request *req, struct kbr_address *address);
 /** kbr_request_tls_port() - the port of that address at a TLS listener that the cluster does not know; else 0 */
