@@ -509,6 +509,7 @@ static bool kbr_group_tell_over(const struct kbr_group_wait *wait, kbr_group_tel
 static void kbr_group_wait_for(struct kbr_group *group, struct kbr_group_member *member,
 			       struct kbr_group_wait *wait)
 {
+	WARN_ON_ONCE(wait->group);
 	kbr_group_get(group);
 	kref_get(&member->ref);
 	member->code = 0;

@@ -362,6 +362,7 @@ bool kbr_group_wait_for_append_locked(struct kbr_group *group, u32 seq, struct k
 
 	if (!pending)
 		return false;
+	WARN_ON_ONCE(wait->group);
 	wait->part = kbr_group_log_part(group);
 	wait->last = pending->last;
 	wait->failures = pending->failures;

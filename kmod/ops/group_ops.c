@@ -212,7 +212,6 @@ static void kbr_group_await(struct kbr_group_wait *wait,
 		kbr_group_sleep_end(&sleep);
 	} while (!answered);
 	destroy_work_on_stack(&sleep.work);
-	kbr_group_wait_drop(wait);
 }
 
 static bool kbr_group_offsets_again(struct kbr_group_wait *wait, void *ctx)
@@ -293,6 +292,7 @@ static int kbr_group_reset_here(struct kbr_task *task)
 			kbr_group_await(&wait, kbr_group_offsets_again, todo);
 		err = kbr_group_task_result(todo);
 	}
+	kbr_group_wait_drop(&wait);
 	kbr_group_put(group);
 	return err;
 }
@@ -308,6 +308,7 @@ static int kbr_group_forget_here(struct kbr_task *task)
 		return PTR_ERR(group);
 	if (!kbr_group_delete_offsets(group, todo->offsets, todo->count, kbr_clock_now_ms(), &wait))
 		kbr_group_await(&wait, kbr_group_offsets_again, todo);
+	kbr_group_wait_drop(&wait);
 	kbr_group_put(group);
 	return kbr_group_task_result(todo);
 }
@@ -324,6 +325,7 @@ static int kbr_group_remove_here(struct kbr_task *task)
 		return PTR_ERR(group);
 	if (!kbr_group_delete(group, kbr_clock_now_ms(), &wait, &code))
 		kbr_group_await(&wait, kbr_group_remove_again, &code);
+	kbr_group_wait_drop(&wait);
 	kbr_group_put(group);
 	return kbr_group_refuse(task->broker, &task->op->why, code, todo->name);
 }

@@ -375,6 +375,9 @@ const struct kbr_handler kbr_handle_list_groups = {
 
 static void kbr_delete_put(struct kbr_request *req, struct kbr_group_ask *ask, s16 code)
 {
+	/* the next one may wait for another group */
+	kbr_waiter_drop(&req->waiter);
+	kbr_group_wait_drop(&ask->wait);
 	kbr_put_str(&req->reply, &ask->name);
 	kbr_put_s16(&req->reply, code);
 	kbr_put_tags(&req->reply);
@@ -421,9 +424,6 @@ static bool kbr_delete_again(struct kbr_request *req, struct kbr_group_ask *ask)
 
 	if (!kbr_group_delete_again(&ask->wait, &code))
 		return false;
-	/* the next one may wait for another group */
-	kbr_waiter_drop(&req->waiter);
-	kbr_group_wait_drop(&ask->wait);
 	kbr_delete_put(req, ask, code);
 	ask->left--;
 	return kbr_delete_go_on(req, ask);
