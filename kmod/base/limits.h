@@ -70,7 +70,7 @@
 /* Partitions in a consumer's Fetch; in a follower's, and in all sessions of consumers */
 #define KBR_FETCH_PARTITIONS_MAX	50000
 #define KBR_SESSION_PARTITIONS_MAX	200000
-/* Members of a group for which the broker assigns the partitions */
+/* Members of a consumer group, of either protocol */
 #define KBR_CONSUMER_MEMBERS_MAX	5000
 /* Regular expressions that are matched at the same time for the groups of one client */
 #define KBR_CONSUMER_MATCHING_MAX	8

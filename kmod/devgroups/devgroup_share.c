@@ -111,7 +111,7 @@ static void kbr_share_give(struct kbr_devgroup *dg, struct kbr_share_round *roun
 			dg->parts[i]->share = KBR_SEAT_THEIRS;
 		return;
 	}
-	if (!kbr_group_parts_alloc(&held, dg->count)) {
+	if (!kbr_group_parts_alloc(NULL, &held, dg->count)) {
 		round->again = true;
 		return;
 	}

@@ -24,19 +24,6 @@
 
 /* ---- texts ---- */
 
-bool kbr_group_str_dup(struct kbr_str *to, const struct kbr_str *from)
-{
-	char *at = NULL;
-
-	if (from->len >= 0) {
-		at = kmemdup_nul(from->at, from->len, GFP_KERNEL_ACCOUNT);
-		if (!at)
-			return false;
-	}
-	*to = (struct kbr_str) { .at = at, .len = from->len };
-	return true;
-}
-
 const char *kbr_group_state_name(enum kbr_group_state state)
 {
 	static const char * const names[] = {
@@ -72,9 +59,9 @@ static void kbr_group_release(struct kref *ref)
 	kbr_group_forget_offsets_locked(group);
 	kbr_consumer_free(group);
 	mutex_unlock(&group->lock);
+	kbr_group_mem_free(group->protocol_type.at);
+	kbr_group_mem_free(group->protocol.at);
 	kbr_group_uncharge(group);
-	kfree(group->protocol_type.at);
-	kfree(group->protocol.at);
 	kfree(group->name.at);
 	mutex_destroy(&group->lock);
 	kfree(group);
@@ -163,7 +150,9 @@ static struct kbr_group *kbr_group_alloc(struct kbr_groups *groups, const struct
 
 	if (!group)
 		return NULL;
-	if (!kbr_group_str_dup(&group->name, name)) {
+	group->name.at = kmemdup_nul(name->at, name->len, GFP_KERNEL_ACCOUNT);
+	group->name.len = name->len;
+	if (!group->name.at) {
 		kfree(group);
 		return NULL;
 	}
@@ -171,6 +160,7 @@ static struct kbr_group *kbr_group_alloc(struct kbr_groups *groups, const struct
 	kref_get(&groups->ref);
 	group->groups = groups;
 	mutex_init(&group->lock);
+	spin_lock_init(&group->memory_lock);
 	init_waitqueue_head(&group->wait);
 	group->protocol_type.len = -1;
 	group->protocol.len = -1;
@@ -480,7 +470,7 @@ void kbr_group_info_locked(struct kbr_group *group, struct kbr_group_info *info)
 		.protocol = kbr_group_text_or_empty(&group->protocol),
 		.leader = group->leader ? group->leader->id : (struct kbr_str) { .at = "" },
 		.state_ms = group->state_ms,
-		.bytes = group->bytes,
+		.bytes = READ_ONCE(group->bytes),
 	};
 	if (group->kind == KBR_GROUP_CONSUMER) {
 		info->protocol.at = group->consumer->assignor->name;
@@ -510,20 +500,33 @@ void kbr_group_member_tell_locked(const struct kbr_group *group,
 			info->metadata = member->protocols[i].metadata;
 }
 
-bool kbr_group_member_locked(struct kbr_group *group, unsigned int n,
-			     struct kbr_group_member_info *info)
+/* The @n-th client after @member */
+static bool kbr_group_member_after(struct kbr_group *group, struct kbr_group_member *member,
+				   unsigned int n, struct kbr_group_member_info *info)
 {
-	struct kbr_group_member *member;
-
-	list_for_each_entry(member, &group->members, node) {
+	list_for_each_entry_continue(member, &group->members, node) {
 		if (!kbr_group_member_is_client(member) || n--)
 			continue;
 		if (member->consumer)
 			kbr_consumer_encode_locked(group, member);
 		kbr_group_member_tell_locked(group, member, info);
+		info->at = member;
 		return true;
 	}
 	return false;
+}
+
+bool kbr_group_member_next_locked(struct kbr_group *group, struct kbr_group_member_info *info)
+{
+	return kbr_group_member_after(group, info->at, 0, info);
+}
+KBR_EXPORT_IF_KUNIT(kbr_group_member_next_locked);
+
+bool kbr_group_member_locked(struct kbr_group *group, unsigned int n,
+			     struct kbr_group_member_info *info)
+{
+	return kbr_group_member_after(group, list_entry(&group->members, struct kbr_group_member, node),
+				      n, info);
 }
 KBR_EXPORT_IF_KUNIT(kbr_group_member_locked);
 

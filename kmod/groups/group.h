@@ -160,11 +160,17 @@ struct kbr_group_member_info {
 	struct kbr_str assignment;
 	s32 session_timeout_ms;
 	s32 rebalance_timeout_ms;
+	struct kbr_group_member *at;	/* for kbr_group_member_next_locked() */
 };
 
 /** kbr_group_member_locked() - the @n-th member that is a client; false past the end */
 bool kbr_group_member_locked(struct kbr_group *group, unsigned int n,
 			     struct kbr_group_member_info *info);
+/** kbr_group_member_next_locked() - the one after @info, which was filled since the lock was taken */
+bool kbr_group_member_next_locked(struct kbr_group *group, struct kbr_group_member_info *info);
+
+/* Called for a topic that members read */
+typedef void (*kbr_group_topic_fn)(void *ctx, const struct kbr_str *topic);
 
 /* Waiting */
 

@@ -13,7 +13,9 @@
  * timer: kbr_group_tick_locked() handles what has timed out, and returns when to call it
  * again. Times are monotonic, in ms.
  */
+#include <linux/bsearch.h>
 #include <linux/slab.h>
+#include <linux/sort.h>
 #include <linux/string.h>
 
 #include "base/clock.h"
@@ -57,7 +59,6 @@ static void kbr_group_drop_promise(struct kbr_group *group, struct kbr_group_mem
 	list_del_init(&member->node);
 	group->promised_count--;
 	atomic_dec(&group->groups->promises);
-	kbr_group_member_charge(group, -(ssize_t)member->bytes);
 	kbr_group_member_put(member);
 }
 
@@ -90,6 +91,7 @@ static bool kbr_group_all_support(const struct kbr_group *group, const struct kb
 {
 	const struct kbr_group_member *member;
 
+	cond_resched();
 	list_for_each_entry(member, &group->members, node)
 		if (member != except && (!member->consumer || member->consumer->classic) &&
 		    !kbr_group_member_supports(member, protocol))
@@ -137,9 +139,9 @@ static bool kbr_group_set_protocol(struct kbr_group *group, const struct kbr_str
 {
 	struct kbr_str text;
 
-	if (!kbr_group_str_dup(&text, protocol))
+	if (!kbr_group_str_dup(group, &text, protocol))
 		return false;
-	kfree(group->protocol.at);
+	kbr_group_mem_free(group->protocol.at);
 	group->protocol = text;
 	return true;
 }
@@ -233,7 +235,7 @@ static void kbr_group_rebalance(struct kbr_group *group, s64 now)
 
 static void kbr_group_clear_protocol(struct kbr_group *group)
 {
-	kfree(group->protocol.at);
+	kbr_group_mem_free(group->protocol.at);
 	group->protocol = (struct kbr_str) { .len = -1 };
 	group->leader = NULL;
 }
@@ -362,6 +364,7 @@ again:
 			continue;
 		}
 		kbr_group_member_gone(group, member, KBR_KAFKA_UNKNOWN_MEMBER_ID, now);
+		cond_resched();
 		goto again;
 	}
 	return min(soonest, kbr_group_tick_promises(group, now));
@@ -432,7 +435,7 @@ KBR_EXPORT_IF_KUNIT(kbr_group_tick_locked);
 
 static void kbr_group_forget_former(struct kbr_group_member *member)
 {
-	kfree(member->former.at);
+	kbr_group_mem_free(member->former.at);
 	member->former = (struct kbr_str) { .len = -1 };
 	member->storing = 0;
 }
@@ -538,27 +541,19 @@ static void kbr_group_await_join(struct kbr_group *group, struct kbr_group_membe
 static s16 kbr_group_join_new(struct kbr_group *group, const struct kbr_group_join *join, s64 now,
 			      struct kbr_group_wait *wait)
 {
-	struct kbr_group_member *member = kbr_group_member_new(join);
-	struct kbr_str type;
-	s16 code;
+	struct kbr_group_member *member = kbr_group_member_new(group, join);
+	struct kbr_str type = { .len = -1 };
+	s16 code = KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 
 	if (!member)
-		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
-	if (!group->members_count) {
-		if (!kbr_group_str_dup(&type, &join->protocol_type)) {
-			kbr_group_member_put(member);
-			return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
-		}
-		kfree(group->protocol_type.at);
-		group->protocol_type = type;
-	}
-	if (!kbr_group_member_charge_new(group, member)) {
-		kbr_group_member_put(member);
-		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
-	}
-	code = kbr_group_member_update(group, member, join);
+		return code;
+	/* The update finds out whether there is room for all of it. */
+	if (group->members_count || kbr_group_str_dup(group, &type, &join->protocol_type))
+		code = kbr_group_member_update(group, member, join);
+	if (!code && !group->members_count)
+		swap(group->protocol_type, type);
+	kbr_group_mem_free(type.at);
 	if (code) {
-		kbr_group_member_charge(group, -(ssize_t)member->bytes);
 		kbr_group_member_put(member);
 		return code;
 	}
@@ -589,14 +584,13 @@ static s16 kbr_group_promise(struct kbr_group *group, const struct kbr_group_joi
 	if (atomic_read(&group->groups->promises) >= KBR_GROUP_PROMISES_MAX)
 		return 0;
 	/* Its id is all that counts: the rest comes with it again. */
-	member = kbr_group_member_alloc();
-	if (!member || !kbr_group_member_make_id(&member->id, &join->client_id)) {
+	member = kbr_group_member_alloc(group);
+	if (!member || !kbr_group_member_make_id(group, &member->id, &join->client_id)) {
 		if (member)
 			kbr_group_member_put(member);
 		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	}
-	member->bytes = sizeof(*member) + member->id.len + 1;
-	if (!kbr_group_member_charge_new(group, member)) {
+	if (!kbr_group_members_fit(group)) {
 		kbr_group_member_put(member);
 		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
 	}
@@ -627,7 +621,7 @@ static void kbr_group_store_id(struct kbr_group *group, struct kbr_group_member 
 	LIST_HEAD(none);
 
 	kbr_group_wait_for(group, member, wait);
-	kfree(member->former.at);
+	kbr_group_mem_free(member->former.at);
 	member->former = *old;
 	old->at = NULL;
 	/* If it can't be written down, it is fenced by a crash and begins anew. */
@@ -647,11 +641,11 @@ static s16 kbr_group_join_static(struct kbr_group *group, struct kbr_group_membe
 	struct kbr_str id, old;
 	s16 code;
 
-	if (!kbr_group_member_make_id(&id, &join->id.instance_id))
+	if (!kbr_group_member_make_id(group, &id, &join->id.instance_id))
 		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	code = kbr_group_member_update(group, member, join);
 	if (code) {
-		kfree(id.at);
+		kbr_group_mem_free(id.at);
 		return code;
 	}
 	old = member->id;
@@ -667,7 +661,7 @@ static s16 kbr_group_join_static(struct kbr_group *group, struct kbr_group_membe
 		kbr_group_store_id(group, member, &old, wait);
 	else
 		kbr_group_await_join(group, member, now, wait);
-	kfree(old.at);
+	kbr_group_mem_free(old.at);
 	return 0;
 }
 
@@ -751,8 +745,7 @@ static s16 kbr_group_do_join(struct kbr_group *group, const struct kbr_group_joi
 		return kbr_group_join_known(group, member, join, now, wait, tell, ctx, told);
 	if (member)
 		return kbr_group_join_static(group, member, join, now, wait);
-	if (group->members_count + (promise ? 0 : group->promised_count) >=
-	    READ_ONCE(group->groups->broker->config.group_size_max))
+	if (group->members_count + (promise ? 0 : group->promised_count) >= kbr_group_size_max(group))
 		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
 	if (!promise && join->id_first && join->id.instance_id.len < 0)
 		code = kbr_group_promise(group, join, now, id);
@@ -836,25 +829,44 @@ static s16 kbr_group_identify(struct kbr_group *group, const struct kbr_group_id
 	return 0;
 }
 
+static int kbr_group_assignment_cmp(const void *a, const void *b)
+{
+	const struct kbr_group_assignment *x = a, *y = b;
+
+	return kbr_str_cmp(&x->member_id, &y->member_id);
+}
+
 /* The leader's word: everybody gets an assignment, those it left out an empty one. */
 static s16 kbr_group_assign(struct kbr_group *group, const struct kbr_group_assignment *assignments,
 			    unsigned int count)
 {
-	static const struct kbr_str nothing = { .at = "", .len = 0 };
+	struct kbr_group_assignment *shares, *share;
 	struct kbr_group_member *member;
+	unsigned int i, members = 0;
+	bool fits = true;
 	LIST_HEAD(none);
-	unsigned int i;
 
+	shares = kvcalloc(group->members_count, sizeof(*shares), GFP_KERNEL);
+	if (!shares)
+		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+	list_for_each_entry(member, &group->members, node)
+		shares[members++].member_id = member->id;
+	sort(shares, members, sizeof(*shares), kbr_group_assignment_cmp, NULL);
+	for (i = 0; i < count; i++) {
+		share = bsearch(&assignments[i], shares, members, sizeof(*shares), kbr_group_assignment_cmp);
+		if (share)
+			share->assignment = assignments[i].assignment;
+	}
 	list_for_each_entry(member, &group->members, node) {
-		const struct kbr_str *mine = &nothing;
+		const struct kbr_group_assignment key = { .member_id = member->id };
 
-		for (i = 0; i < count; i++)
-			if (kbr_group_str_same(&assignments[i].member_id, &member->id))
-				mine = &assignments[i].assignment;
-		if (!kbr_group_member_assign(group, member, mine))
-			return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
+		share = bsearch(&key, shares, members, sizeof(*shares), kbr_group_assignment_cmp);
+		fits = fits && kbr_group_member_assign(group, member, &share->assignment);
 		cond_resched();
 	}
+	kvfree(shares);
+	if (!fits)
+		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
 	if (kbr_group_append_locked(group, &none, KBR_GROUP_PUT_FULL, NULL))
 		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	group->storing = group->seq;
@@ -1146,72 +1158,41 @@ void kbr_group_adopt_locked(struct kbr_group *group, s32 generation, s64 now)
 
 /* ---- subscriptions, loading ---- */
 
-/* The topics of a subscription by the consumer protocol: version, topics, whatever follows */
-static s32 kbr_group_subscription_open(struct kbr_wire_reader *r, const struct kbr_str *metadata)
-{
-	kbr_wire_reader_init(r, metadata->at, max(metadata->len, 0), false);
-	kbr_get_s16(r);
-	return kbr_get_count(r);
-}
-
-static bool kbr_group_subscription_has(const struct kbr_str *metadata, const struct kbr_str *topic)
+/* A subscription by the consumer protocol: version, topics, whatever follows. False: it is none. */
+static bool kbr_group_subscription_each(const struct kbr_str *metadata, kbr_group_topic_fn fn, void *ctx)
 {
 	struct kbr_wire_reader r;
-	s32 count = kbr_group_subscription_open(&r, metadata);
 	struct kbr_str name;
-
-	for (; count > 0 && !r.bad; count--) {
-		name = kbr_get_string(&r);
-		if (!r.bad && kbr_group_str_same(&name, topic))
-			return true;
-	}
-	return false;
-}
-
-bool kbr_group_subscribed_locked(struct kbr_group *group, const struct kbr_str *topic)
-{
-	const struct kbr_group_member *member;
-	unsigned int i;
-
-	if (!kbr_str_equal(&group->protocol_type, "consumer"))
-		return false;
-	list_for_each_entry(member, &group->members, node) {
-		if (member->consumer && kbr_consumer_subscribes_locked(group, member, topic))
-			return true;
-		for (i = 0; i < member->protocols_count && !member->consumer; i++)
-			if (kbr_group_subscription_has(&member->protocols[i].metadata, topic))
-				return true;
-	}
-	return false;
-}
-
-bool kbr_group_each_subscribed_locked(struct kbr_group *group,
-				      void (*tell)(struct kbr_group *group, const struct kbr_str *topic))
-{
-	const struct kbr_group_member *member;
-	struct kbr_wire_reader r;
-	struct kbr_str name;
-	unsigned int i;
 	s32 count;
 
-	if (!kbr_str_equal(&group->protocol_type, "consumer"))
-		return false;
-	list_for_each_entry(member, &group->members, node) {
-		if (member->consumer)
-			kbr_consumer_each_topic_locked(group, member, tell);
-		for (i = 0; i < member->protocols_count && !member->consumer; i++) {
-			count = kbr_group_subscription_open(&r, &member->protocols[i].metadata);
-			for (; count > 0 && !r.bad; count--) {
-				name = kbr_get_string(&r);
-				if (!r.bad)
-					tell(group, &name);
-			}
-			if (r.bad)
-				return false;
-		}
+	kbr_wire_reader_init(&r, metadata->at, max(metadata->len, 0), false);
+	kbr_get_s16(&r);
+	for (count = kbr_get_count(&r); count > 0; count--) {
+		name = kbr_get_string(&r);
+		if (r.bad)
+			break;
+		fn(ctx, &name);
 		cond_resched();
 	}
-	return true;
+	return !r.bad;
+}
+
+bool kbr_group_each_subscribed_locked(struct kbr_group *group, kbr_group_topic_fn fn, void *ctx)
+{
+	const struct kbr_group_member *member;
+	bool known = true;
+	unsigned int i;
+
+	if (!kbr_str_equal(&group->protocol_type, "consumer"))
+		return false;
+	if (group->kind == KBR_GROUP_CONSUMER) {
+		kbr_consumer_each_topic_locked(group, fn, ctx);
+		return true;
+	}
+	list_for_each_entry(member, &group->members, node)
+		for (i = 0; i < member->protocols_count; i++)
+			known &= kbr_group_subscription_each(&member->protocols[i].metadata, fn, ctx);
+	return known;
 }
 
 static int kbr_group_load_member(struct kbr_group *group,
@@ -1234,13 +1215,9 @@ static int kbr_group_load_member(struct kbr_group *group,
 
 	if (value->id.len <= 0)
 		return -EBADMSG;
-	member = kbr_group_member_new(&join);
+	member = kbr_group_member_new(group, &join);
 	if (!member)
 		return -ENOMEM;
-	if (!kbr_group_member_charge_new(group, member)) {
-		kbr_group_member_put(member);
-		return -ENOMEM;
-	}
 	member->fresh = false;
 	list_add_tail(&member->node, &group->members);
 	group->members_count++;
@@ -1265,9 +1242,9 @@ int kbr_group_load_members_locked(struct kbr_group *group, const struct kbr_grou
 	group->generation = value->generation;
 	group->state = KBR_GROUP_EMPTY;
 	group->state_ms = value->state_ms >= 0 ? value->state_ms : kbr_clock_now_ms();
-	if (!kbr_group_str_dup(&type, &value->protocol_type))
+	if (!kbr_group_str_dup(group, &type, &value->protocol_type))
 		return -ENOMEM;
-	kfree(group->protocol_type.at);
+	kbr_group_mem_free(group->protocol_type.at);
 	group->protocol_type = type;
 	if (!value->members)
 		return 0;

@@ -35,11 +35,8 @@ void kbr_group_stored_locked(struct kbr_group *group, bool ok, s64 now);
 /** kbr_group_load_members_locked() - members as the group record @value has them */
 int kbr_group_load_members_locked(struct kbr_group *group, const struct kbr_group_value *value,
 				  struct kbr_wire_reader *r, s64 now);
-/** kbr_group_subscribed_locked() - does any member name @topic in its subscription? */
-bool kbr_group_subscribed_locked(struct kbr_group *group, const struct kbr_str *topic);
-/** kbr_group_each_subscribed_locked() - tell each topic that members read, some twice; false: not all are known */
-bool kbr_group_each_subscribed_locked(struct kbr_group *group,
-				      void (*tell)(struct kbr_group *group, const struct kbr_str *topic));
+/** kbr_group_each_subscribed_locked() - @fn for each topic that members read, some twice; false: not all are known */
+bool kbr_group_each_subscribed_locked(struct kbr_group *group, kbr_group_topic_fn fn, void *ctx);
 /** kbr_group_abandon_locked() - the connection of a JoinGroup or SyncGroup that waits has closed */
 void kbr_group_abandon_locked(struct kbr_group *group, struct kbr_group_member *member, u32 seq,
 			      s64 now);

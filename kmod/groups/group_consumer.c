@@ -76,19 +76,19 @@ bool kbr_consumer_open_locked(struct kbr_group *group)
 	struct kbr_consumer *consumer = group->consumer;
 	struct kbr_str text;
 
-	if (!kbr_group_str_dup(&text, &type))
+	if (!kbr_group_str_dup(group, &text, &type))
 		return false;
 	if (!consumer) {
-		consumer = kzalloc(sizeof(*consumer), GFP_KERNEL_ACCOUNT);
+		consumer = kbr_group_mem_alloc(group, sizeof(*consumer), KBR_GROUP_GRANTED);
 		if (!consumer) {
-			kfree(text.at);
+			kbr_group_mem_free(text.at);
 			return false;
 		}
 		INIT_LIST_HEAD(&consumer->regexes);
 		INIT_LIST_HEAD(&consumer->gone);
 		group->consumer = consumer;
 	}
-	kfree(group->protocol_type.at);
+	kbr_group_mem_free(group->protocol_type.at);
 	group->protocol_type = text;
 	consumer->assignor = kbr_assignors;
 	consumer->over = false;
@@ -133,11 +133,11 @@ void kbr_consumer_free(struct kbr_group *group)
 		kbr_consumer_live(group, &ext->client_slot, 0);
 		kbr_consumer_live(group, &ext->target_slot, 0);
 		kbr_consumer_live(group, &ext->current_slot, 0);
-		kbr_consumer_buried_free(group, ext);
+		kbr_consumer_member_free(ext);
 	}
 	kbr_consumer_live(group, &consumer->epoch_slot, 0);
 	kbr_consumer_live(group, &consumer->target_slot, 0);
-	kfree(consumer);
+	kbr_group_mem_free(consumer);
 	group->consumer = NULL;
 }
 
@@ -174,14 +174,14 @@ void kbr_consumer_set_state_locked(struct kbr_group *group)
 
 /* ---- members ---- */
 
-struct kbr_consumer_member *kbr_consumer_member_alloc(const struct kbr_str *id)
+struct kbr_consumer_member *kbr_consumer_member_alloc(struct kbr_group *group, const struct kbr_str *id)
 {
-	struct kbr_consumer_member *ext = kzalloc(sizeof(*ext), GFP_KERNEL_ACCOUNT);
+	struct kbr_consumer_member *ext = kbr_group_mem_alloc(group, sizeof(*ext), KBR_GROUP_GRANTED);
 
 	if (!ext)
 		return NULL;
-	if (!kbr_group_str_dup(&ext->id, id)) {
-		kfree(ext);
+	if (!kbr_group_str_dup(group, &ext->id, id)) {
+		kbr_group_mem_free(ext);
 		return NULL;
 	}
 	INIT_LIST_HEAD(&ext->gone);
@@ -197,10 +197,10 @@ struct kbr_consumer_member *kbr_consumer_member_alloc(const struct kbr_str *id)
 /* What it says of its client and its partitions; its id and its slots stay. */
 static void kbr_consumer_member_clear(struct kbr_consumer_member *ext)
 {
-	kfree(ext->rack.at);
-	kfree(ext->regex.at);
-	kfree(ext->assignor.at);
-	kvfree(ext->names);
+	kbr_group_mem_free(ext->rack.at);
+	kbr_group_mem_free(ext->regex.at);
+	kbr_group_mem_free(ext->assignor.at);
+	kbr_group_mem_free(ext->names);
 	kbr_group_parts_free(&ext->target);
 	kbr_group_parts_free(&ext->assigned);
 	kbr_group_parts_free(&ext->revoking);
@@ -216,8 +216,8 @@ void kbr_consumer_member_free(struct kbr_consumer_member *ext)
 		return;
 	kbr_consumer_member_clear(ext);
 	list_del(&ext->gone);
-	kfree(ext->id.at);
-	kfree(ext);
+	kbr_group_mem_free(ext->id.at);
+	kbr_group_mem_free(ext);
 }
 
 /* Nobody has the id of @ext any more: keep it until tombstones for its records are on disk. */
@@ -241,15 +241,7 @@ static void kbr_consumer_bury(struct kbr_group *group, struct kbr_consumer_membe
 	}
 	for (i = 0; i < ARRAY_SIZE(slots); i++)
 		kbr_consumer_mark_locked(group, slots[i]);
-	ext->bytes = sizeof(*ext) + ext->id.len + 1;
-	kbr_group_member_account(group, ext->bytes);
 	list_add_tail(&ext->gone, &group->consumer->gone);
-}
-
-void kbr_consumer_buried_free(struct kbr_group *group, struct kbr_consumer_member *ext)
-{
-	kbr_group_member_account(group, -(ssize_t)ext->bytes);
-	kbr_consumer_member_free(ext);
 }
 
 void kbr_consumer_detach_locked(struct kbr_group *group, struct kbr_group_member *member)
@@ -259,7 +251,6 @@ void kbr_consumer_detach_locked(struct kbr_group *group, struct kbr_group_member
 	if (ext->seat)
 		ext->seat->member = NULL;
 	member->consumer = NULL;
-	kbr_group_member_resize(group, member, -(ssize_t)ext->bytes);
 	kbr_consumer_bury(group, ext);
 }
 
@@ -267,24 +258,20 @@ struct kbr_group_member *kbr_consumer_member_add_locked(struct kbr_group *group,
 							const struct kbr_group_join *join,
 							s16 *code)
 {
-	u32 max = min_t(u32, READ_ONCE(group->groups->broker->config.group_size_max),
-			KBR_CONSUMER_MEMBERS_MAX);
 	struct kbr_group_member *member;
 
 	*code = KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
-	if (group->members_count >= max && !group->loading)
+	if (group->members_count >= kbr_group_size_max(group) && !group->loading)
 		return NULL;
 	*code = KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
-	member = kbr_group_member_new(join);
+	member = kbr_group_member_new(group, join);
 	if (!member)
 		return NULL;
-	member->consumer = kbr_consumer_member_alloc(&member->id);
+	member->consumer = kbr_consumer_member_alloc(group, &member->id);
 	if (!member->consumer)
 		goto out;
-	member->consumer->bytes = sizeof(*member->consumer) + member->id.len + 1;
-	member->bytes += member->consumer->bytes;
 	*code = KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
-	if (!kbr_group_member_charge_new(group, member))
+	if (!kbr_group_members_fit(group))
 		goto out;
 	*code = 0;
 	member->fresh = false;
@@ -300,7 +287,7 @@ bool kbr_consumer_member_rename_locked(struct kbr_group *group, struct kbr_group
 				       struct kbr_str *id)
 {
 	struct kbr_consumer_member *ext = member->consumer;
-	struct kbr_consumer_member *old = kbr_consumer_member_alloc(id);
+	struct kbr_consumer_member *old = kbr_consumer_member_alloc(group, id);
 	u32 i;
 
 	if (!old)
@@ -311,7 +298,7 @@ bool kbr_consumer_member_rename_locked(struct kbr_group *group, struct kbr_group
 	swap(old->target_slot, ext->target_slot);
 	swap(old->current_slot, ext->current_slot);
 	kbr_consumer_bury(group, old);
-	kfree(member->id.at);
+	kbr_group_mem_free(member->id.at);
 	member->id = *id;
 	*id = (struct kbr_str) { .len = -1 };
 	/* What its former self waits for: somebody else is it now. */
@@ -434,13 +421,7 @@ void kbr_consumer_move_locked(struct kbr_group *group, struct kbr_group_member *
 {
 	struct kbr_consumer_member *ext = member->consumer;
 	s32 epoch = state == KBR_CONSUMER_REVOKING ? ext->epoch : group->consumer->target_epoch;
-	ssize_t bytes;
 
-	bytes = kbr_group_parts_bytes(assigned) + kbr_group_parts_bytes(revoking) -
-		kbr_group_parts_bytes(&ext->assigned) - kbr_group_parts_bytes(&ext->revoking);
-	/* It was to get them before: there was room for the targets. */
-	kbr_group_member_resize(group, member, bytes);
-	ext->bytes += bytes;
 	if (!kbr_group_parts_same(&ext->assigned, assigned)) {
 		ext->encoded = false;
 		ext->told = false;
@@ -467,9 +448,9 @@ static bool kbr_consumer_revoke_more(struct kbr_group *group, struct kbr_group_m
 	struct kbr_group_parts keep = {}, revoke = {};
 	bool ok;
 
-	ok = kbr_group_parts_pick(&ext->assigned, &ext->target, true, &keep) &&
-	     kbr_group_parts_pick(&ext->assigned, &ext->target, false, &revoke) &&
-	     kbr_group_parts_add(&revoke, &ext->revoking);
+	ok = kbr_group_parts_pick(group, &ext->assigned, &ext->target, true, &keep) &&
+	     kbr_group_parts_pick(group, &ext->assigned, &ext->target, false, &revoke) &&
+	     kbr_group_parts_add(group, &revoke, &ext->revoking);
 	if (ok && keep.count != ext->assigned.count)
 		kbr_consumer_move_locked(group, member, KBR_CONSUMER_REVOKING, &keep, &revoke, now);
 	kbr_group_parts_free(&keep);
@@ -487,13 +468,13 @@ static bool kbr_consumer_go_on(struct kbr_group *group, struct kbr_group_member 
 	bool ok;
 	u32 i;
 
-	ok = kbr_group_parts_pick(&ext->assigned, &ext->target, true, &keep) &&
-	     kbr_group_parts_pick(&ext->assigned, &ext->target, false, &revoke);
+	ok = kbr_group_parts_pick(group, &ext->assigned, &ext->target, true, &keep) &&
+	     kbr_group_parts_pick(group, &ext->assigned, &ext->target, false, &revoke);
 	if (ok && revoke.count && (!owned || kbr_group_parts_meet(owned, &revoke))) {
 		kbr_consumer_move_locked(group, member, KBR_CONSUMER_REVOKING, &keep, &revoke, now);
 		goto out;
 	}
-	ok = ok && kbr_group_parts_pick(&ext->target, &ext->assigned, false, &more);
+	ok = ok && kbr_group_parts_pick(group, &ext->target, &ext->assigned, false, &more);
 	if (!ok)
 		goto out;
 	state = kbr_consumer_leave_taken(group, member, &more) ? KBR_CONSUMER_WAITING :
@@ -504,7 +485,7 @@ static bool kbr_consumer_go_on(struct kbr_group *group, struct kbr_group_member 
 		goto out;
 	for (i = 0; i < more.count; i++)
 		more.at[i].epoch = group->consumer->target_epoch;
-	ok = kbr_group_parts_add(&keep, &more);
+	ok = kbr_group_parts_add(group, &keep, &more);
 	if (ok)
 		kbr_consumer_move_locked(group, member, state, &keep, &none, now);
 out:
@@ -538,7 +519,8 @@ bool kbr_consumer_may_go_on_locked(struct kbr_group *group, struct kbr_group_mem
 	struct kbr_group_parts more = {};
 	bool free;
 
-	free = kbr_group_parts_pick(&member->consumer->target, &member->consumer->assigned, false, &more) &&
+	free = kbr_group_parts_pick(group, &member->consumer->target, &member->consumer->assigned, false,
+				    &more) &&
 	       !kbr_consumer_leave_taken(group, member, &more);
 	kbr_group_parts_free(&more);
 	return free;
@@ -632,13 +614,13 @@ static s16 kbr_consumer_join_static(struct kbr_group *group, const struct kbr_co
 		*why = "another member has this group.instance.id";
 		return KBR_KAFKA_UNRELEASED_INSTANCE_ID;
 	}
-	ok = beat->member_id.len > 0 ? kbr_group_str_dup(&id, &beat->member_id) :
-				       kbr_group_member_make_id(&id, &beat->instance_id);
+	ok = beat->member_id.len > 0 ? kbr_group_str_dup(group, &id, &beat->member_id) :
+				       kbr_group_member_make_id(group, &id, &beat->instance_id);
 	if (!ok)
 		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	if (kbr_consumer_member_rename_locked(group, other, &id))
 		return 0;
-	kfree(id.at);
+	kbr_group_mem_free(id.at);
 	return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 }
 
@@ -671,42 +653,17 @@ static s16 kbr_consumer_identify(struct kbr_group *group, const struct kbr_consu
 	return KBR_KAFKA_UNKNOWN_MEMBER_ID;
 }
 
-int kbr_consumer_set_text_locked(struct kbr_group *group, struct kbr_group_member *member,
-				 struct kbr_str *to, const struct kbr_str *from)
+int kbr_consumer_set_text_locked(struct kbr_group *group, struct kbr_str *to, const struct kbr_str *from)
 {
 	struct kbr_str text;
 
 	if (from->len < 0 || kbr_group_str_same(to, from))
 		return 0;
-	if (!kbr_group_str_dup(&text, from))
-		return -ENOMEM;
 	/* Over the limit, too: see kbr_consumer_texts_fit(). */
-	kbr_group_member_resize(group, member, from->len - max(to->len, 0));
-	kfree(to->at);
+	if (!kbr_group_str_dup(group, &text, from))
+		return -ENOMEM;
+	kbr_group_mem_free(to->at);
 	*to = text;
-	return 1;
-}
-
-/* Its topics; likewise, or -EDQUOT */
-static int kbr_consumer_set_names(struct kbr_group *group, struct kbr_group_member *member,
-				  struct kbr_consumer_names *names)
-{
-	struct kbr_consumer_member *ext = member->consumer;
-	ssize_t bytes;
-
-	if (kbr_consumer_names_same(ext->names, names)) {
-		kvfree(names);
-		return 0;
-	}
-	bytes = names->bytes - (ext->names ? ext->names->bytes : 0);
-	if (!kbr_group_member_charge(group, bytes)) {
-		kvfree(names);
-		return -EDQUOT;
-	}
-	member->bytes += bytes;
-	ext->bytes += bytes;
-	kvfree(ext->names);
-	ext->names = names;
 	return 1;
 }
 
@@ -714,12 +671,14 @@ s16 kbr_consumer_subscribe_locked(struct kbr_group *group, struct kbr_group_memb
 				  struct kbr_consumer_names *names, const struct kbr_str *regex,
 				  bool *changed)
 {
-	int ret = names ? kbr_consumer_set_names(group, member, names) : 0;
+	int ret;
 
-	if (ret == -EDQUOT)
-		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
-	*changed |= ret;
-	ret = kbr_consumer_set_text_locked(group, member, &member->consumer->regex, regex);
+	if (names && !kbr_consumer_names_same(member->consumer->names, names)) {
+		swap(member->consumer->names, names);
+		*changed = true;
+	}
+	kbr_group_mem_free(names);
+	ret = kbr_consumer_set_text_locked(group, &member->consumer->regex, regex);
 	if (ret < 0)
 		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	*changed |= ret;
@@ -740,12 +699,7 @@ static bool kbr_consumer_texts_fit(struct kbr_group *group, const struct kbr_gro
 			kbr_consumer_text_growth(&ext->regex, &beat->regex) +
 			kbr_consumer_text_growth(&ext->rack, &beat->rack);
 
-	if (bytes <= 0)
-		return true;
-	if (!kbr_group_member_charge(group, bytes))
-		return false;
-	kbr_group_member_account(group, -bytes);
-	return true;
+	return kbr_group_members_may_grow(group, bytes);
 }
 
 /* What a heartbeat says of its client */
@@ -761,17 +715,18 @@ static s16 kbr_consumer_update(struct kbr_group *group, struct kbr_group_member 
 	if (!kbr_consumer_texts_fit(group, member, beat))
 		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
 	if (beat->names_count >= 0) {
-		names = kbr_consumer_names_make(beat->names, beat->names_count);
+		names = kbr_consumer_names_make(group, beat->names, beat->names_count,
+						kbr_group_mem_size(ext->names));
 		if (!names)
-			return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+			return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
 	}
 	code = kbr_consumer_subscribe_locked(group, member, names, &beat->regex, changed);
 	if (code)
 		return code;
-	client = kbr_consumer_set_text_locked(group, member, &member->client_id, &beat->client_id);
-	host = kbr_consumer_set_text_locked(group, member, &member->client_host, &beat->client_host);
-	rack = kbr_consumer_set_text_locked(group, member, &ext->rack, &beat->rack);
-	preferred = kbr_consumer_set_text_locked(group, member, &ext->assignor, &beat->assignor);
+	client = kbr_consumer_set_text_locked(group, &member->client_id, &beat->client_id);
+	host = kbr_consumer_set_text_locked(group, &member->client_host, &beat->client_host);
+	rack = kbr_consumer_set_text_locked(group, &ext->rack, &beat->rack);
+	preferred = kbr_consumer_set_text_locked(group, &ext->assignor, &beat->assignor);
 	if (client < 0 || host < 0 || rack < 0 || preferred < 0)
 		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	if (*changed || client || host || rack || preferred || ext->classic ||
@@ -798,7 +753,6 @@ static s16 kbr_consumer_leave(struct kbr_group *group, struct kbr_group_member *
 			      const struct kbr_consumer_beat *beat, s64 now)
 {
 	struct kbr_consumer_member *ext = member->consumer;
-	ssize_t bytes = kbr_group_parts_bytes(&ext->revoking);
 	u32 i;
 
 	if (beat->epoch != KBR_CONSUMER_AWAY) {
@@ -809,8 +763,6 @@ static s16 kbr_consumer_leave(struct kbr_group *group, struct kbr_group_member *
 	for (i = 0; i < ext->assigned.count; i++)
 		ext->assigned.at[i].epoch = 0;
 	kbr_group_parts_free(&ext->revoking);
-	kbr_group_member_resize(group, member, -bytes);
-	ext->bytes -= bytes;
 	ext->state = KBR_CONSUMER_STABLE;
 	ext->revoke_end = KBR_GROUP_NEVER;
 	ext->previous_epoch = ext->epoch;

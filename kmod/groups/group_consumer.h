@@ -86,7 +86,6 @@ struct kbr_consumer_slot {
  * @sync_end: classic: when it must have asked for its assignment
  * @told: its client was told @assigned
  * @encoded: kbr_group_member.assignment is up to date
- * @bytes: memory accounted
  * @client_slot: record of what its client said
  * @target_slot: record of @target
  * @current_slot: record of @assigned and the like
@@ -114,7 +113,6 @@ struct kbr_consumer_member {
 	s64 sync_end;
 	bool told;
 	bool encoded;
-	size_t bytes;
 	struct kbr_consumer_slot client_slot;
 	struct kbr_consumer_slot target_slot;
 	struct kbr_consumer_slot current_slot;
@@ -261,10 +259,8 @@ void kbr_consumer_free(struct kbr_group *group);
 /** kbr_consumer_live() - a record takes @bytes from now on: what compaction has to keep */
 void kbr_consumer_live(struct kbr_group *group, struct kbr_consumer_slot *slot, u32 bytes);
 
-struct kbr_consumer_member *kbr_consumer_member_alloc(const struct kbr_str *id);
+struct kbr_consumer_member *kbr_consumer_member_alloc(struct kbr_group *group, const struct kbr_str *id);
 void kbr_consumer_member_free(struct kbr_consumer_member *ext);
-/** kbr_consumer_buried_free() - one of kbr_consumer.gone */
-void kbr_consumer_buried_free(struct kbr_group *group, struct kbr_consumer_member *ext);
 /** kbr_consumer_member_add_locked() - a new member as @join has it; NULL and Kafka's error */
 struct kbr_group_member *kbr_consumer_member_add_locked(struct kbr_group *group,
 							const struct kbr_group_join *join,
@@ -278,9 +274,8 @@ void kbr_consumer_detach_locked(struct kbr_group *group, struct kbr_group_member
 void kbr_consumer_gone_locked(struct kbr_group *group, struct kbr_group_member *member, s16 code,
 			      s64 now);
 
-/** kbr_consumer_set_text_locked() - a text of @member; null: as before; 1 it has changed, 0 it has not, -ENOMEM */
-int kbr_consumer_set_text_locked(struct kbr_group *group, struct kbr_group_member *member,
-				 struct kbr_str *to, const struct kbr_str *from);
+/** kbr_consumer_set_text_locked() - a text of a member; null: as before; 1 it has changed, 0 it has not, -ENOMEM */
+int kbr_consumer_set_text_locked(struct kbr_group *group, struct kbr_str *to, const struct kbr_str *from);
 /**
  * kbr_consumer_subscribe_locked() - topics of @member from now on
  * @names: taken over; NULL as before

@@ -15,6 +15,7 @@
 #include "groups/group_internal.h"
 #include "groups/group_log.h"
 #include "groups/group_member.h"
+#include "groups/group_memory.h"
 #include "groups/group_seat.h"
 #include "groups/group_topics.h"
 
@@ -56,6 +57,21 @@ static void kbr_consumer_each_slot(struct kbr_group *group, kbr_consumer_slot_fn
 
 /* ---- writing ---- */
 
+/* More than the texts that the client of @member has sent take in a record */
+static size_t kbr_consumer_estimate_client(const struct kbr_group_member *member)
+{
+	const struct kbr_consumer_member *ext = member->consumer;
+	const void * const held[] = {
+		member->instance_id.at, member->client_id.at, member->client_host.at, member->protocols,
+		ext->rack.at, ext->regex.at, ext->assignor.at, ext->names,
+	};
+	size_t i, bytes = 0;
+
+	for (i = 0; i < ARRAY_SIZE(held); i++)
+		bytes += kbr_group_mem_size(held[i]);
+	return bytes;
+}
+
 size_t kbr_consumer_estimate_locked(const struct kbr_group *group)
 {
 	size_t bytes = 2 * KBR_CONSUMER_RECORD_BYTES, each;
@@ -69,7 +85,7 @@ size_t kbr_consumer_estimate_locked(const struct kbr_group *group)
 	list_for_each_entry(regex, &consumer->regexes, node)
 		if (regex->slot.dirty)
 			bytes += KBR_CONSUMER_RECORD_BYTES + group->name.len + regex->text.len +
-				 (regex->names ? regex->names->bytes : 0);
+				 kbr_group_mem_size(regex->names);
 	list_for_each_entry(ext, &consumer->gone, gone)
 		bytes += 3 * (KBR_CONSUMER_RECORD_BYTES + group->name.len + ext->id.len);
 	list_for_each_entry(member, &group->members, node) {
@@ -78,7 +94,7 @@ size_t kbr_consumer_estimate_locked(const struct kbr_group *group)
 			continue;
 		each = KBR_CONSUMER_RECORD_BYTES + group->name.len + member->id.len;
 		if (ext->client_slot.dirty)
-			bytes += each + member->bytes;
+			bytes += each + kbr_consumer_estimate_client(member);
 		if (ext->target_slot.dirty)
 			bytes += each + ext->target.count * KBR_CONSUMER_PART_BYTES;
 		if (ext->current_slot.dirty)
@@ -259,7 +275,7 @@ void kbr_consumer_settled_locked(struct kbr_group *group, u32 seq, bool ok)
 		one = (struct kbr_consumer_settling) { .seq = seq, .ok = true };
 		kbr_consumer_each_of(group, ext, kbr_consumer_slot_settle, &one);
 		if (!one.left)
-			kbr_consumer_buried_free(group, ext);
+			kbr_consumer_member_free(ext);
 	}
 	list_for_each_entry_safe(regex, next_regex, &consumer->regexes, node)
 		if (regex->over && !regex->slot.seq && !regex->slot.dirty)
@@ -326,7 +342,7 @@ static int kbr_consumer_load_texts(struct kbr_group *group, struct kbr_group_mem
 	unsigned int i;
 
 	for (i = 0; i < ARRAY_SIZE(texts); i++)
-		if (kbr_consumer_set_text_locked(group, member, texts[i].to, texts[i].from) < 0)
+		if (kbr_consumer_set_text_locked(group, texts[i].to, texts[i].from) < 0)
 			return -ENOMEM;
 	return 0;
 }
@@ -360,7 +376,6 @@ static int kbr_consumer_load_client(struct kbr_group *group, struct kbr_group_me
 	struct kbr_consumer_member *ext = member->consumer;
 	struct kbr_group_client_value value;
 	struct kbr_consumer_names *names;
-	ssize_t bytes;
 	int err;
 
 	err = kbr_group_client_decode(&value, rec->value, rec->value_len);
@@ -372,13 +387,10 @@ static int kbr_consumer_load_client(struct kbr_group *group, struct kbr_group_me
 		err = kbr_consumer_load_protocols(group, member, &value);
 	if (err)
 		return err;
-	names = kbr_consumer_names_get(&value.names_at, value.names_count);
+	names = kbr_consumer_names_get(group, &value.names_at, value.names_count, KBR_GROUP_GRANTED);
 	if (!names)
 		return -ENOMEM;
-	bytes = names->bytes - (ext->names ? ext->names->bytes : 0);
-	kbr_group_member_resize(group, member, bytes);
-	ext->bytes += bytes;
-	kvfree(ext->names);
+	kbr_group_mem_free(ext->names);
 	ext->names = names;
 	ext->classic = value.classic;
 	member->rebalance_timeout_ms = value.rebalance_timeout_ms;
@@ -386,25 +398,20 @@ static int kbr_consumer_load_client(struct kbr_group *group, struct kbr_group_me
 }
 
 /* A list of partitions; the set that it replaces is freed */
-static int kbr_consumer_load_parts(struct kbr_group *group, struct kbr_group_member *member,
-				   struct kbr_wire_reader *r, bool epochs,
+static int kbr_consumer_load_parts(struct kbr_group *group, struct kbr_wire_reader *r, bool epochs,
 				   struct kbr_group_parts *set)
 {
 	struct kbr_wire_reader again = *r;
 	struct kbr_group_parts parts;
-	ssize_t bytes;
 	u32 count;
 
 	count = kbr_group_parts_get(&again, NULL, 0, epochs);
 	if (again.bad)
 		return -EBADMSG;
-	if (!kbr_group_parts_alloc(&parts, count))
+	if (!kbr_group_parts_alloc(group, &parts, count))
 		return -ENOMEM;
 	parts.count = kbr_group_parts_get(r, parts.at, count, epochs);
 	kbr_group_parts_sort(&parts);
-	bytes = kbr_group_parts_bytes(&parts) - kbr_group_parts_bytes(set);
-	kbr_group_member_resize(group, member, bytes);
-	member->consumer->bytes += bytes;
 	kbr_group_parts_free(set);
 	*set = parts;
 	return 0;
@@ -420,9 +427,9 @@ static int kbr_consumer_load_current(struct kbr_group *group, struct kbr_group_m
 
 	err = kbr_group_current_decode(&value, &r, rec->value, rec->value_len);
 	if (!err)
-		err = kbr_consumer_load_parts(group, member, &r, true, &ext->assigned);
+		err = kbr_consumer_load_parts(group, &r, true, &ext->assigned);
 	if (!err)
-		err = kbr_consumer_load_parts(group, member, &r, true, &ext->revoking);
+		err = kbr_consumer_load_parts(group, &r, true, &ext->revoking);
 	if (err)
 		return err;
 	ext->epoch = value.epoch;
@@ -462,8 +469,7 @@ static int kbr_consumer_load_member(struct kbr_group *group, const struct kbr_gr
 		slot = &member->consumer->target_slot;
 		err = kbr_group_target_decode(&r, rec->value, rec->value_len);
 		if (!err)
-			err = kbr_consumer_load_parts(group, member, &r, false,
-						      &member->consumer->target);
+			err = kbr_consumer_load_parts(group, &r, false, &member->consumer->target);
 		break;
 	default:
 		slot = &member->consumer->current_slot;
@@ -495,15 +501,16 @@ static int kbr_consumer_load_regex(struct kbr_group *group, const struct kbr_gro
 		return -EBADMSG;
 	if (!kbr_consumer_load_open(group))
 		return -ENOMEM;
-	names = kbr_consumer_names_get(&r, count);
+	names = kbr_consumer_names_get(group, &r, count, KBR_GROUP_GRANTED);
 	regex = kbr_consumer_regex_find(group->consumer, &key->name);
 	if (!regex && names)
 		regex = kbr_consumer_regex_add_locked(group, &key->name);
 	if (!regex || !names) {
-		kvfree(names);
+		kbr_group_mem_free(names);
 		return -ENOMEM;
 	}
-	kbr_consumer_regex_set_locked(group, regex, names);
+	kbr_group_mem_free(regex->names);
+	regex->names = names;
 	kbr_consumer_slot_load(group, &regex->slot, rec);
 	return 0;
 }

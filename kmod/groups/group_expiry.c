@@ -187,8 +187,9 @@ static bool kbr_group_entry_expired(struct kbr_group *group, const struct kbr_gr
 	return !entry->topic->read && kbr_group_entry_due(group, entry, now_ms);
 }
 
-static void kbr_group_set_read(struct kbr_group *group, const struct kbr_str *topic)
+static void kbr_group_set_read(void *ctx, const struct kbr_str *topic)
 {
+	struct kbr_group *group = ctx;
 	struct kbr_group_entry *entry = kbr_group_entry_after(group, topic, -1);
 	struct kbr_str name;
 
@@ -222,7 +223,7 @@ static void kbr_group_find_read(struct kbr_group *group, s64 now_ms)
 		return;
 	known = ((group->state == KBR_GROUP_STABLE && group->kind == KBR_GROUP_CLASSIC) ||
 		 group->kind == KBR_GROUP_CONSUMER) &&
-		kbr_group_each_subscribed_locked(group, kbr_group_set_read);
+		kbr_group_each_subscribed_locked(group, kbr_group_set_read, group);
 	while ((entry = kbr_group_entry_walk(group, entry)))
 		if (!known || kbr_group_entry_is_kept(entry))
 			entry->topic->read = true;

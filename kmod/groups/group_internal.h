@@ -121,6 +121,7 @@ struct kbr_groups {
  * @seq: number of the last pending one
  * @record: offset of the newest group record, -1 none
  * @record_bytes: its size
+ * @memory_lock: guards changes of @bytes, @member_bytes and @holder
  * @bytes: memory accounted to it in kbr_groups.bytes
  * @member_bytes: of that, what its members hold
  * @holder: the client for whom that counts (READ_ONCE without @lock)
@@ -167,6 +168,7 @@ struct kbr_group {
 	u32 seq;
 	s64 record;
 	u32 record_bytes;
+	spinlock_t memory_lock;
 	size_t bytes;
 	size_t member_bytes;
 	u16 holder;
@@ -181,6 +183,7 @@ struct kbr_group {
 /**
  * struct kbr_group_member - a client that is a member
  * @ref: kref: the group's list and each waiting request
+ * @group: its group, which these hold, too
  * @node: in kbr_group.members, or .promised
  * @id: owned, as all of the texts
  * @instance_id: null: a dynamic member
@@ -189,11 +192,9 @@ struct kbr_group {
  * @session_timeout_ms: without a sign of life
  * @rebalance_timeout_ms: for it to rejoin
  * @deadline: when its session ends (monotonic)
- * @protocols: as it named them
+ * @protocols: as it named them; their texts follow in the same allocation
  * @protocols_count: entries
- * @blob: their texts, one allocation
  * @assignment: owned
- * @bytes: memory accounted
  * @seq: number of its newest JoinGroup or SyncGroup that waits
  * @fenced: the last one of them that a former self of a static member asked
  * @former: static: its id before, while its new one is being stored; else null
@@ -207,6 +208,7 @@ struct kbr_group {
  */
 struct kbr_group_member {
 	struct kref ref;
+	struct kbr_group *group;
 	struct list_head node;
 	struct kbr_str id;
 	struct kbr_str instance_id;
@@ -217,9 +219,7 @@ struct kbr_group_member {
 	s64 deadline;
 	struct kbr_group_protocol *protocols;
 	unsigned int protocols_count;
-	char *blob;
 	struct kbr_str assignment;
-	size_t bytes;
 	u32 seq;
 	u32 fenced;
 	struct kbr_str former;
@@ -349,8 +349,6 @@ enum kbr_group_put {
 };
 
 /* group.c */
-/** kbr_group_str_dup() - an owned, terminated copy; null of null; false on -ENOMEM */
-bool kbr_group_str_dup(struct kbr_str *to, const struct kbr_str *from);
 static inline bool kbr_group_str_same(const struct kbr_str *a, const struct kbr_str *b)
 {
 	return !kbr_str_cmp(a, b);

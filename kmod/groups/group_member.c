@@ -13,26 +13,26 @@
 /* Longest text of a client that goes into a member id, bytes */
 #define KBR_GROUP_ID_TEXT_MAX	255
 
-bool kbr_group_member_charge_new(struct kbr_group *group, struct kbr_group_member *member)
+/* Each member also counts for its group, which may be there for it alone. */
+static ssize_t kbr_group_member_surcharge(const struct kbr_group *group)
 {
-	member->bytes += sizeof(*group) + group->name.len + 1;
-	return kbr_group_member_charge(group, member->bytes);
+	return sizeof(*group) + group->name.len + 1;
 }
 
 static void kbr_group_member_release(struct kref *ref)
 {
 	struct kbr_group_member *member = container_of(ref, struct kbr_group_member, ref);
 
+	kbr_group_member_account(member->group, -kbr_group_member_surcharge(member->group));
 	kbr_consumer_member_free(member->consumer);
-	kfree(member->id.at);
-	kfree(member->former.at);
-	kfree(member->instance_id.at);
-	kfree(member->client_id.at);
-	kfree(member->client_host.at);
-	kvfree(member->protocols);
-	kvfree(member->blob);
-	kvfree(member->assignment.at);
-	kfree(member);
+	kbr_group_mem_free(member->id.at);
+	kbr_group_mem_free(member->former.at);
+	kbr_group_mem_free(member->instance_id.at);
+	kbr_group_mem_free(member->client_id.at);
+	kbr_group_mem_free(member->client_host.at);
+	kbr_group_mem_free(member->protocols);
+	kbr_group_mem_free(member->assignment.at);
+	kbr_group_mem_free(member);
 }
 
 void kbr_group_member_put(struct kbr_group_member *member)
@@ -40,10 +40,9 @@ void kbr_group_member_put(struct kbr_group_member *member)
 	kref_put(&member->ref, kbr_group_member_release);
 }
 
-void kbr_group_member_resize(struct kbr_group *group, struct kbr_group_member *member, ssize_t bytes)
+u32 kbr_group_size_max(const struct kbr_group *group)
 {
-	kbr_group_member_account(group, bytes);
-	member->bytes += bytes;
+	return min_t(u32, READ_ONCE(group->groups->broker->config.group_size_max), KBR_CONSUMER_MEMBERS_MAX);
 }
 
 bool kbr_group_member_is_client(const struct kbr_group_member *member)
@@ -75,32 +74,30 @@ struct kbr_group_member *kbr_group_member_find_instance(struct kbr_group *group,
 	return NULL;
 }
 
-bool kbr_group_member_make_id(struct kbr_str *id, const struct kbr_str *text)
+bool kbr_group_member_make_id(struct kbr_group *group, struct kbr_str *id, const struct kbr_str *text)
 {
 	int len = clamp(text->len, 0, KBR_GROUP_ID_TEXT_MAX);
+	size_t size = len + 1 + UUID_STRING_LEN + 1;
+	char *at = kbr_group_mem_alloc(group, size, KBR_GROUP_GRANTED);
 	uuid_t uuid;
-	char *at;
 
-	generate_random_uuid(uuid.b);
-	at = kasprintf(GFP_KERNEL_ACCOUNT, "%.*s-%pUb", len, len ? text->at : "", &uuid);
 	if (!at)
 		return false;
+	generate_random_uuid(uuid.b);
+	snprintf(at, size, "%.*s-%pUb", len, len ? text->at : "", &uuid);
 	*id = (struct kbr_str) { .at = at, .len = strlen(at) };
 	return true;
 }
 
-static ssize_t kbr_group_text_bytes(const struct kbr_str *text)
+struct kbr_group_member *kbr_group_member_alloc(struct kbr_group *group)
 {
-	return text->len < 0 ? 0 : text->len + 1;
-}
-
-struct kbr_group_member *kbr_group_member_alloc(void)
-{
-	struct kbr_group_member *member = kzalloc(sizeof(*member), GFP_KERNEL_ACCOUNT);
+	struct kbr_group_member *member = kbr_group_mem_alloc(group, sizeof(*member), KBR_GROUP_GRANTED);
 
 	if (!member)
 		return NULL;
+	kbr_group_member_account(group, kbr_group_member_surcharge(group));
 	kref_init(&member->ref);
+	member->group = group;
 	INIT_LIST_HEAD(&member->node);
 	member->instance_id.len = -1;
 	member->assignment.len = -1;
@@ -109,31 +106,25 @@ struct kbr_group_member *kbr_group_member_alloc(void)
 	return member;
 }
 
-struct kbr_group_member *kbr_group_member_new(const struct kbr_group_join *join)
+struct kbr_group_member *kbr_group_member_new(struct kbr_group *group, const struct kbr_group_join *join)
 {
-	struct kbr_group_member *member = kbr_group_member_alloc();
+	struct kbr_group_member *member = kbr_group_member_alloc(group);
 	bool ok;
 
 	if (!member)
 		return NULL;
-	ok = kbr_group_str_dup(&member->instance_id, &join->id.instance_id) &&
-	     kbr_group_str_dup(&member->client_id, &join->client_id) &&
-	     kbr_group_str_dup(&member->client_host, &join->client_host);
+	ok = kbr_group_str_dup(group, &member->instance_id, &join->id.instance_id) &&
+	     kbr_group_str_dup(group, &member->client_id, &join->client_id) &&
+	     kbr_group_str_dup(group, &member->client_host, &join->client_host);
 	if (ok && join->id.member_id.len > 0)
-		ok = kbr_group_str_dup(&member->id, &join->id.member_id);
+		ok = kbr_group_str_dup(group, &member->id, &join->id.member_id);
 	else if (ok)
-		ok = kbr_group_member_make_id(&member->id, join->id.instance_id.len >= 0 ?
+		ok = kbr_group_member_make_id(group, &member->id, join->id.instance_id.len >= 0 ?
 					      &join->id.instance_id : &join->client_id);
 	if (!ok) {
 		kbr_group_member_put(member);
 		return NULL;
 	}
-	member->bytes = sizeof(*member) + kbr_group_text_bytes(&member->id) +
-			kbr_group_text_bytes(&member->instance_id) +
-			kbr_group_text_bytes(&member->client_id) +
-			kbr_group_text_bytes(&member->client_host);
-	if (member->instance_id.len >= 0)
-		member->bytes += kbr_group_text_bytes(&member->id);	/* @former */
 	return member;
 }
 
@@ -141,25 +132,16 @@ s16 kbr_group_member_update(struct kbr_group *group, struct kbr_group_member *me
 			    const struct kbr_group_join *join)
 {
 	struct kbr_group_protocol *protocols;
-	size_t len = 0, old = 0;
+	size_t len = array_size(join->protocols_count, sizeof(*protocols));
 	unsigned int i;
-	char *blob, *at;
+	char *at;
 
 	for (i = 0; i < join->protocols_count; i++)
 		len += join->protocols[i].name.len + max(join->protocols[i].metadata.len, 0);
-	for (i = 0; i < member->protocols_count; i++)
-		old += member->protocols[i].name.len + max(member->protocols[i].metadata.len, 0) +
-		       sizeof(*member->protocols);
-	protocols = kvmalloc_array(join->protocols_count, sizeof(*protocols), GFP_KERNEL_ACCOUNT);
-	blob = kvmalloc(len + 1, GFP_KERNEL_ACCOUNT);
-	len += join->protocols_count * sizeof(*protocols);
-	if (!protocols || !blob || !kbr_group_member_charge(group, (ssize_t)len - (ssize_t)old)) {
-		kvfree(protocols);
-		kvfree(blob);
+	protocols = kbr_group_mem_alloc(group, len, kbr_group_mem_size(member->protocols));
+	if (!protocols)
 		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
-	}
-	member->bytes += len - old;
-	at = blob;
+	at = (char *)&protocols[join->protocols_count];
 	for (i = 0; i < join->protocols_count; i++) {
 		struct kbr_str name = join->protocols[i].name, meta = join->protocols[i].metadata;
 
@@ -171,11 +153,9 @@ s16 kbr_group_member_update(struct kbr_group *group, struct kbr_group_member *me
 			memcpy(at, meta.at, meta.len);
 		at += meta.len;
 	}
-	kvfree(member->protocols);
-	kvfree(member->blob);
+	kbr_group_mem_free(member->protocols);
 	member->protocols = protocols;
 	member->protocols_count = join->protocols_count;
-	member->blob = blob;
 	member->session_timeout_ms = join->session_timeout_ms;
 	member->rebalance_timeout_ms = join->rebalance_timeout_ms;
 	return 0;
@@ -184,21 +164,15 @@ s16 kbr_group_member_update(struct kbr_group *group, struct kbr_group_member *me
 bool kbr_group_member_assign(struct kbr_group *group, struct kbr_group_member *member,
 			     const struct kbr_str *assignment)
 {
-	ssize_t diff = max(assignment->len, 0) - max(member->assignment.len, 0);
 	char *at = NULL;
 
 	if (assignment->len > 0) {
-		at = kvmalloc(assignment->len, GFP_KERNEL_ACCOUNT);
+		at = kbr_group_mem_alloc(group, assignment->len, kbr_group_mem_size(member->assignment.at));
 		if (!at)
 			return false;
 		memcpy(at, assignment->at, assignment->len);
 	}
-	if (!kbr_group_member_charge(group, diff)) {
-		kvfree(at);
-		return false;
-	}
-	member->bytes += diff;
-	kvfree(member->assignment.at);
+	kbr_group_mem_free(member->assignment.at);
 	member->assignment = (struct kbr_str) { .at = at, .len = max(assignment->len, 0) };
 	return true;
 }
@@ -214,7 +188,6 @@ void kbr_group_member_remove(struct kbr_group *group, struct kbr_group_member *m
 		group->leader = NULL;
 	list_del_init(&member->node);
 	group->members_count--;
-	kbr_group_member_charge(group, -(ssize_t)member->bytes);
 	kbr_group_wake_locked(group);
 	kbr_group_member_put(member);
 }

@@ -11,18 +11,15 @@ struct kbr_group;
 struct kbr_group_member;
 struct list_head;
 
-struct kbr_group_member *kbr_group_member_alloc(void);
-/** kbr_group_member_new() - a member as @join has it, in no list and not accounted for; its id is made if need be */
-struct kbr_group_member *kbr_group_member_new(const struct kbr_group_join *join);
+struct kbr_group_member *kbr_group_member_alloc(struct kbr_group *group);
+/** kbr_group_member_new() - a member as @join has it, in no list, its memory granted; its id is made if need be */
+struct kbr_group_member *kbr_group_member_new(struct kbr_group *group, const struct kbr_group_join *join);
 void kbr_group_member_put(struct kbr_group_member *member);
 /** kbr_group_member_make_id() - client id or instance id, "-", a UUID; false on -ENOMEM */
-bool kbr_group_member_make_id(struct kbr_str *id, const struct kbr_str *text);
+bool kbr_group_member_make_id(struct kbr_group *group, struct kbr_str *id, const struct kbr_str *text);
 
-/** kbr_group_member_charge_new() - for a new member, and for its group, which may be there for it alone */
-bool kbr_group_member_charge_new(struct kbr_group *group, struct kbr_group_member *member);
-/** kbr_group_member_resize() - @member takes @bytes more, or less; over the limit, too */
-void kbr_group_member_resize(struct kbr_group *group, struct kbr_group_member *member,
-			     ssize_t bytes);
+/** kbr_group_size_max() - how many members a group may have */
+u32 kbr_group_size_max(const struct kbr_group *group);
 
 /** kbr_group_member_is_client() - false if it stands for devices (group_seat.h) */
 bool kbr_group_member_is_client(const struct kbr_group_member *member);

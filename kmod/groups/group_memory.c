@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* The memory that groups may use; see group_memory.h. */
 #include <linux/minmax.h>
+#include <linux/mm.h>
+#include <linux/overflow.h>
+#include <linux/slab.h>
+#include <linux/string.h>
 
 #include "groups/group_internal.h"
 #include "groups/group_memory.h"
@@ -20,8 +24,10 @@ static s64 kbr_groups_free_bytes(const struct kbr_groups *groups)
 void kbr_group_account(struct kbr_group *group, ssize_t bytes)
 {
 	atomic64_add(bytes, &group->groups->bytes);
+	spin_lock(&group->memory_lock);
 	kbr_holdings_add(&group->groups->offset_holdings, group->holder, bytes);
-	group->bytes += bytes;
+	WRITE_ONCE(group->bytes, group->bytes + bytes);
+	spin_unlock(&group->memory_lock);
 }
 
 /* First taken, then checked: two groups that ask at once cannot both get the last bytes. */
@@ -74,12 +80,14 @@ void kbr_group_member_account(struct kbr_group *group, ssize_t bytes)
 {
 	atomic64_add(bytes, &group->groups->member_bytes);
 	atomic64_add(bytes, &group->groups->bytes);
+	spin_lock(&group->memory_lock);
 	kbr_holdings_add(&group->groups->member_holdings, group->holder, bytes);
 	group->member_bytes += bytes;
-	group->bytes += bytes;
+	WRITE_ONCE(group->bytes, group->bytes + bytes);
+	spin_unlock(&group->memory_lock);
 }
 
-static bool kbr_group_members_fit(const struct kbr_group *group)
+bool kbr_group_members_fit(const struct kbr_group *group)
 {
 	const struct kbr_groups *groups = group->groups;
 	s64 max = kbr_groups_max(groups) / 2, free = kbr_groups_free_bytes(groups);
@@ -88,7 +96,8 @@ static bool kbr_group_members_fit(const struct kbr_group *group)
 	if (group->loading)
 		return free >= 0;
 	free = min(free, max - atomic64_read(&groups->member_bytes));
-	return free >= 0 && kbr_holdings_allow(&groups->member_holdings, group->holder, 0, free, max);
+	return free >= 0 &&
+	       kbr_holdings_allow(&groups->member_holdings, READ_ONCE(group->holder), 0, free, max);
 }
 
 bool kbr_group_member_charge(struct kbr_group *group, ssize_t bytes)
@@ -104,6 +113,84 @@ bool kbr_group_member_charge(struct kbr_group *group, ssize_t bytes)
 	return false;
 }
 
+bool kbr_group_members_may_grow(struct kbr_group *group, ssize_t bytes)
+{
+	if (bytes <= 0)
+		return true;
+	if (!kbr_group_member_charge(group, bytes))
+		return false;
+	kbr_group_member_account(group, -bytes);
+	return true;
+}
+
+/** struct kbr_group_mem - an allocation of @size bytes in all, which are charged to @group */
+struct kbr_group_mem {
+	struct kbr_group *group;
+	size_t size;
+	u8 data[] __aligned(sizeof(u64));
+};
+
+static const struct kbr_group_mem *kbr_group_mem_of(const void *mem)
+{
+	return mem - offsetof(struct kbr_group_mem, data);
+}
+
+void *kbr_group_mem_alloc(struct kbr_group *group, size_t bytes, size_t granted)
+{
+	struct kbr_group_mem *mem;
+	size_t size = struct_size(mem, data, bytes);
+
+	if (size > INT_MAX)
+		return NULL;
+	granted = min(granted, size);
+	if (group) {
+		if (!kbr_group_member_charge(group, size - granted))
+			return NULL;
+		kbr_group_member_account(group, granted);
+	}
+	mem = kvzalloc(size, GFP_KERNEL_ACCOUNT);
+	if (!mem) {
+		if (group)
+			kbr_group_member_account(group, -(ssize_t)size);
+		return NULL;
+	}
+	mem->group = group;
+	mem->size = size;
+	return mem->data;
+}
+
+void kbr_group_mem_free(const void *mem)
+{
+	const struct kbr_group_mem *head;
+
+	if (!mem)
+		return;
+	head = kbr_group_mem_of(mem);
+	if (head->group)
+		kbr_group_member_account(head->group, -(ssize_t)head->size);
+	kvfree(head);
+}
+
+size_t kbr_group_mem_size(const void *mem)
+{
+	return mem ? kbr_group_mem_of(mem)->size : 0;
+}
+
+bool kbr_group_str_dup(struct kbr_group *group, struct kbr_str *to, const struct kbr_str *from)
+{
+	char *at = NULL;
+
+	if (from->len >= 0) {
+		at = kbr_group_mem_alloc(group, from->len + 1, KBR_GROUP_GRANTED);
+		if (!at)
+			return false;
+		if (from->len)
+			memcpy(at, from->at, from->len);
+	}
+	*to = (struct kbr_str) { .at = at, .len = from->len };
+	return true;
+}
+
 /* ---- both ---- */
 
 static void kbr_group_add_to_holder(struct kbr_group *group, int sign)
@@ -117,13 +204,15 @@ static void kbr_group_add_to_holder(struct kbr_group *group, int sign)
 
 void kbr_group_set_holder(struct kbr_group *group, u16 holder)
 {
+	spin_lock(&group->memory_lock);
 	kbr_group_add_to_holder(group, -1);
 	WRITE_ONCE(group->holder, holder);
 	kbr_group_add_to_holder(group, 1);
+	spin_unlock(&group->memory_lock);
 }
 
 void kbr_group_uncharge(struct kbr_group *group)
 {
-	kbr_group_member_account(group, -(ssize_t)group->member_bytes);
+	WARN_ON_ONCE(group->member_bytes);
 	kbr_group_account(group, -(ssize_t)group->bytes);
 }

@@ -21,6 +21,7 @@
 #include "groups/group_internal.h"
 #include "groups/group_log.h"
 #include "groups/group_member.h"
+#include "groups/group_memory.h"
 #include "groups/group_mixed.h"
 #include "groups/group_offsets.h"
 #include "groups/group_seat.h"
@@ -28,17 +29,18 @@
 
 /* ---- assignments of the classic protocol ---- */
 
-/* The partitions of @count topics, which are told by name */
+/* The partitions of @count topics, which are told by name; @parts is not charged, and must not be kept */
 static int kbr_consumer_get_parts(struct kbr_group *group, struct kbr_wire_reader *r, s32 count,
 				  s32 epoch, struct kbr_group_parts *parts)
 {
+	/* Each takes four bytes. Beyond the broker's limit some are there twice. */
+	u32 room = min_t(size_t, kbr_wire_reader_left(r) / sizeof(s32), KBR_BROKER_PARTITIONS_MAX);
 	char name[KBR_TOPIC_NAME_MAX + 1];
 	struct kbr_topic *topic;
 	struct kbr_str text;
 	s32 i, n;
 
-	/* each takes four bytes */
-	if (!kbr_group_parts_alloc(parts, kbr_wire_reader_left(r) / sizeof(s32)))
+	if (!kbr_group_parts_alloc(NULL, parts, room))
 		return -ENOMEM;
 	for (; count > 0 && !r->bad; count--) {
 		text = kbr_get_string(r);
@@ -46,13 +48,14 @@ static int kbr_consumer_get_parts(struct kbr_group *group, struct kbr_wire_reade
 			kbr_topic_lookup(group->groups->broker, name);
 		for (n = kbr_get_count(r); n > 0 && !r->bad; n--) {
 			i = kbr_get_s32(r);
-			if (!topic || i < 0 || i >= kbr_topic_partitions(topic))
+			if (!topic || i < 0 || i >= kbr_topic_partitions(topic) || parts->count == room)
 				continue;
 			memcpy(parts->at[parts->count].topic, topic->id, sizeof(topic->id));
 			parts->at[parts->count].partition = i;
 			parts->at[parts->count++].epoch = epoch;
 		}
 		kbr_topic_put(topic);
+		cond_resched();
 	}
 	kbr_group_parts_sort(parts);
 	return 0;
@@ -126,9 +129,10 @@ bool kbr_consumer_encode_locked(struct kbr_group *group, struct kbr_group_member
 /* What @member has in the classic group, as a member of the other protocol */
 static int kbr_consumer_adopt(struct kbr_group *group, struct kbr_group_member *member)
 {
-	struct kbr_consumer_member *ext = kbr_consumer_member_alloc(&member->id);
+	struct kbr_consumer_member *ext = kbr_consumer_member_alloc(group, &member->id);
 	struct kbr_consumer_names *names;
 	struct kbr_group_subscription sub;
+	struct kbr_group_parts parts;
 	struct kbr_wire_reader r;
 	bool changed = false;
 	s32 count;
@@ -141,25 +145,22 @@ static int kbr_consumer_adopt(struct kbr_group *group, struct kbr_group_member *
 	ext->encoded = true;
 	ext->epoch = group->generation;
 	ext->previous_epoch = group->generation;
-	kbr_group_member_resize(group, member, sizeof(*ext) + member->id.len + 1);
-	ext->bytes = sizeof(*ext) + member->id.len + 1;
 	if (!member->protocols_count ||
 	    kbr_group_subscription_decode(&sub, &member->protocols[0].metadata))
 		return -EBADMSG;
 	err = kbr_group_assignment_decode(&r, &count, &member->assignment);
 	if (!err)
-		err = kbr_consumer_get_parts(group, &r, count, group->generation, &ext->assigned);
+		err = kbr_consumer_get_parts(group, &r, count, group->generation, &parts);
 	if (err)
 		return err;
-	names = kbr_consumer_names_get(&sub.names, sub.names_count);
-	if (!names || kbr_consumer_subscribe_locked(group, member, names, &ext->regex, &changed) ||
-	    !kbr_group_parts_alloc(&ext->target, ext->assigned.count))
+	if (!kbr_group_parts_add(group, &ext->assigned, &parts) ||
+	    !kbr_group_parts_add(group, &ext->target, &parts))
+		err = -ENOMEM;
+	kbr_group_parts_free(&parts);
+	/* This finds out whether there is room for all of it. */
+	names = err ? NULL : kbr_consumer_names_get(group, &sub.names, sub.names_count, 0);
+	if (!names || kbr_consumer_subscribe_locked(group, member, names, &ext->regex, &changed))
 		return -ENOMEM;
-	if (ext->assigned.count)
-		memcpy(ext->target.at, ext->assigned.at, kbr_group_parts_bytes(&ext->assigned));
-	ext->target.count = ext->assigned.count;
-	kbr_group_member_resize(group, member, 2 * kbr_group_parts_bytes(&ext->assigned));
-	ext->bytes += 2 * kbr_group_parts_bytes(&ext->assigned);
 	return 0;
 }
 
@@ -167,7 +168,6 @@ static int kbr_consumer_adopt(struct kbr_group *group, struct kbr_group_member *
 static bool kbr_consumer_adopt_owned(struct kbr_group *group, struct kbr_group_member *member)
 {
 	struct kbr_consumer_member *ext = member->consumer;
-	ssize_t bytes = kbr_group_parts_bytes(&ext->assigned);
 	struct kbr_group_subscription sub;
 	struct kbr_group_parts owned = {};
 	bool ok;
@@ -176,12 +176,9 @@ static bool kbr_consumer_adopt_owned(struct kbr_group *group, struct kbr_group_m
 	     !kbr_consumer_get_parts(group, &sub.owned, sub.owned_count, group->generation, &owned);
 	if (ok)
 		kbr_consumer_leave_taken(group, member, &owned);
-	ok = ok && kbr_group_parts_add(&ext->assigned, &owned);
+	ok = ok && kbr_group_parts_add(group, &ext->assigned, &owned);
 	kbr_group_parts_free(&owned);
-	bytes = kbr_group_parts_bytes(&ext->assigned) - bytes;
-	ext->encoded = !bytes;
-	kbr_group_member_resize(group, member, bytes);
-	ext->bytes += bytes;
+	ext->encoded = ext->assigned.count == ext->target.count;
 	return ok;
 }
 
@@ -265,11 +262,11 @@ static s16 kbr_consumer_rejoin_static(struct kbr_group *group, struct kbr_group_
 
 	if (join->id.member_id.len > 0)
 		return 0;
-	if (!kbr_group_member_make_id(&id, &join->id.instance_id))
+	if (!kbr_group_member_make_id(group, &id, &join->id.instance_id))
 		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	if (kbr_consumer_member_rename_locked(group, member, &id))
 		return 0;
-	kfree(id.at);
+	kbr_group_mem_free(id.at);
 	return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 }
 
@@ -303,9 +300,9 @@ s16 kbr_consumer_join_locked(struct kbr_group *group, struct kbr_group_member *m
 	ext->classic = true;
 	ext->revoke_end = KBR_GROUP_NEVER;
 	kbr_group_member_alive(member, now);
-	names = kbr_consumer_names_get(&sub.names, sub.names_count);
+	names = kbr_consumer_names_get(group, &sub.names, sub.names_count, kbr_group_mem_size(ext->names));
 	if (!names)
-		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
 	code = kbr_consumer_subscribe_locked(group, member, names, &no_regex, &changed);
 	if (code)
 		return code;
@@ -416,7 +413,7 @@ static void kbr_consumer_check_owners(struct kbr_group *group, const struct kbr_
 	struct kbr_group_part key;
 	unsigned int i;
 
-	if (!kbr_group_parts_alloc(&allowed, count)) {
+	if (!kbr_group_parts_alloc(NULL, &allowed, count)) {
 		kbr_group_set_codes(offsets, count, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
 		return;
 	}

@@ -5,7 +5,9 @@
  * becomes visible. Whoever holds the group's lock completes pending commits,
  * in order.
  */
+#include <linux/bsearch.h>
 #include <linux/slab.h>
+#include <linux/sort.h>
 #include <linux/string.h>
 
 #include "base/clock.h"
@@ -644,15 +646,56 @@ bool kbr_group_commit_again(struct kbr_group_wait *wait, struct kbr_group_offset
 }
 KBR_EXPORT_IF_KUNIT(kbr_group_commit_again);
 
+/** struct kbr_group_doomed - the @count offsets that are to be deleted, @sorted by their topics */
+struct kbr_group_doomed {
+	struct kbr_group_offset **sorted;
+	unsigned int count;
+};
+
+static int kbr_group_doomed_cmp(const void *a, const void *b)
+{
+	const struct kbr_group_offset * const *x = a, * const *y = b;
+
+	return kbr_str_cmp(&(*x)->topic, &(*y)->topic);
+}
+
+/* A member reads @topic, so its offsets stay. */
+static void kbr_group_doomed_spare(void *ctx, const struct kbr_str *topic)
+{
+	const struct kbr_group_offset wanted = { .topic = *topic }, *key = &wanted;
+	const struct kbr_group_doomed *doomed = ctx;
+	struct kbr_group_offset **at;
+
+	at = bsearch(&key, doomed->sorted, doomed->count, sizeof(*at), kbr_group_doomed_cmp);
+	if (!at || (*at)->code)
+		return;
+	while (at > doomed->sorted && !kbr_group_doomed_cmp(at - 1, &key))
+		at--;
+	for (; at < doomed->sorted + doomed->count && !kbr_group_doomed_cmp(at, &key); at++)
+		(*at)->code = KBR_KAFKA_GROUP_SUBSCRIBED_TO_TOPIC;
+}
+
 bool kbr_group_delete_offsets(struct kbr_group *group, struct kbr_group_offset *offsets,
 			      unsigned int count, s64 now_ms, struct kbr_group_wait *wait)
 {
+	struct kbr_group_doomed doomed = {};
 	struct kbr_group_offset found;
 	unsigned int i;
 	bool done;
 
+	doomed.sorted = kvmalloc_array(count, sizeof(*doomed.sorted), GFP_KERNEL);
+	if (!doomed.sorted) {
+		kbr_group_set_codes(offsets, count, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
+		return true;
+	}
+	for (i = 0; i < count; i++)
+		if (!offsets[i].code)
+			doomed.sorted[doomed.count++] = &offsets[i];
+	sort(doomed.sorted, doomed.count, sizeof(*doomed.sorted), kbr_group_doomed_cmp, NULL);
 	mutex_lock(&group->lock);
 	kbr_group_settle_locked(group);
+	kbr_group_each_subscribed_locked(group, kbr_group_doomed_spare, &doomed);
+	kvfree(doomed.sorted);
 	for (i = 0; i < count; i++) {
 		struct kbr_group_offset *offset = &offsets[i];
 
@@ -661,8 +704,6 @@ bool kbr_group_delete_offsets(struct kbr_group *group, struct kbr_group_offset *
 		if (group->kind == KBR_GROUP_DEVICE ||
 		    (group->members_count && !kbr_str_equal(&group->protocol_type, "consumer")))
 			offset->code = KBR_KAFKA_NON_EMPTY_GROUP;
-		else if (kbr_group_subscribed_locked(group, &offset->topic))
-			offset->code = KBR_KAFKA_GROUP_SUBSCRIBED_TO_TOPIC;
 		else if (!kbr_group_offset_locked(group, &offset->topic, offset->partition, &found))
 			/* that nothing was committed is no error */
 			offset->code = kbr_group_check_offset(group->groups->broker, offset);

@@ -1,24 +1,25 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Sets of partitions; see group_parts.h. */
-#include <linux/mm.h>
+#include <linux/overflow.h>
 #include <linux/sort.h>
 #include <linux/string.h>
 
 #include "base/kunit.h"
+#include "groups/group_memory.h"
 #include "groups/group_parts.h"
 
-bool kbr_group_parts_alloc(struct kbr_group_parts *set, u32 room)
+bool kbr_group_parts_alloc(struct kbr_group *group, struct kbr_group_parts *set, u32 room)
 {
 	*set = (struct kbr_group_parts) {};
 	if (room)
-		set->at = kvmalloc_array(room, sizeof(*set->at), GFP_KERNEL_ACCOUNT);
+		set->at = kbr_group_mem_alloc(group, array_size(room, sizeof(*set->at)), KBR_GROUP_GRANTED);
 	return set->at || !room;
 }
 KBR_EXPORT_IF_KUNIT(kbr_group_parts_alloc);
 
 void kbr_group_parts_free(struct kbr_group_parts *set)
 {
-	kvfree(set->at);
+	kbr_group_mem_free(set->at);
 	*set = (struct kbr_group_parts) {};
 }
 KBR_EXPORT_IF_KUNIT(kbr_group_parts_free);
@@ -95,26 +96,29 @@ bool kbr_group_parts_within(const struct kbr_group_parts *a, const struct kbr_gr
 	return true;
 }
 
-bool kbr_group_parts_pick(const struct kbr_group_parts *a, const struct kbr_group_parts *b,
-			  bool common, struct kbr_group_parts *to)
+bool kbr_group_parts_pick(struct kbr_group *group, const struct kbr_group_parts *a,
+			  const struct kbr_group_parts *b, bool common, struct kbr_group_parts *to)
 {
-	u32 i;
+	u32 i, count = 0;
 
-	if (!kbr_group_parts_alloc(to, a->count))
-		return false;
 	for (i = 0; i < a->count; i++)
+		count += !kbr_group_parts_find(b, &a->at[i]) == !common;
+	if (!kbr_group_parts_alloc(group, to, count))
+		return false;
+	for (i = 0; to->count < count; i++)
 		if (!kbr_group_parts_find(b, &a->at[i]) == !common)
 			to->at[to->count++] = a->at[i];
 	return true;
 }
 
-bool kbr_group_parts_add(struct kbr_group_parts *set, const struct kbr_group_parts *more)
+bool kbr_group_parts_add(struct kbr_group *group, struct kbr_group_parts *set,
+			 const struct kbr_group_parts *more)
 {
 	struct kbr_group_parts both;
 
 	if (!more->count)
 		return true;
-	if (!kbr_group_parts_alloc(&both, set->count + more->count))
+	if (!kbr_group_parts_alloc(group, &both, set->count + more->count))
 		return false;
 	if (set->count)
 		memcpy(both.at, set->at, kbr_group_parts_bytes(set));

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* Sets of partitions: arrays that are sorted by topic id and partition. Pure functions. */
+/* Sets of partitions: arrays that are sorted by topic id and partition. */
 #ifndef _KBR_GROUPS_GROUP_PARTS_H
 #define _KBR_GROUPS_GROUP_PARTS_H
 
 #include <linux/types.h>
 
 #include "codec/consumer_record.h"
+
+struct kbr_group;
 
 /**
  * struct kbr_group_parts - a set
@@ -17,8 +19,8 @@ struct kbr_group_parts {
 	u32 count;
 };
 
-/** kbr_group_parts_alloc() - room for @room partitions; false on -ENOMEM */
-bool kbr_group_parts_alloc(struct kbr_group_parts *set, u32 room);
+/** kbr_group_parts_alloc() - room for @room partitions, granted by kbr_group_mem_alloc(); false on -ENOMEM */
+bool kbr_group_parts_alloc(struct kbr_group *group, struct kbr_group_parts *set, u32 room);
 /** kbr_group_parts_free() - the set is empty then */
 void kbr_group_parts_free(struct kbr_group_parts *set);
 /** kbr_group_parts_sort() - and leave out what is there twice */
@@ -43,9 +45,10 @@ static inline bool kbr_group_parts_same(const struct kbr_group_parts *a,
 }
 
 /** kbr_group_parts_pick() - what of @a is not in @b; or, with @common, what is. False on -ENOMEM */
-bool kbr_group_parts_pick(const struct kbr_group_parts *a, const struct kbr_group_parts *b,
-			  bool common, struct kbr_group_parts *to);
+bool kbr_group_parts_pick(struct kbr_group *group, const struct kbr_group_parts *a,
+			  const struct kbr_group_parts *b, bool common, struct kbr_group_parts *to);
 /** kbr_group_parts_add() - add @more to @set; false on -ENOMEM */
-bool kbr_group_parts_add(struct kbr_group_parts *set, const struct kbr_group_parts *more);
+bool kbr_group_parts_add(struct kbr_group *group, struct kbr_group_parts *set,
+			 const struct kbr_group_parts *more);
 
 #endif /* _KBR_GROUPS_GROUP_PARTS_H */

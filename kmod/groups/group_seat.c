@@ -7,6 +7,7 @@
 #include "groups/group_event.h"
 #include "groups/group_internal.h"
 #include "groups/group_member.h"
+#include "groups/group_memory.h"
 #include "groups/group_offsets.h"
 #include "groups/group_seat.h"
 #include "groups/group_topics.h"
@@ -52,7 +53,7 @@ static s16 kbr_seat_add(struct kbr_group *group, struct kbr_seat *seat)
 	member = kbr_consumer_member_add_locked(group, &join, &code);
 	if (!member)
 		return code;
-	names = kbr_consumer_names_make(&topic, 1);
+	names = kbr_consumer_names_make(group, &topic, 1, KBR_GROUP_GRANTED);
 	code = names ? kbr_consumer_subscribe_locked(group, member, names, &regex, &changed) :
 		       KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	if (code) {
@@ -125,11 +126,12 @@ void kbr_seats_wake_locked(struct kbr_group *group)
 
 /* ---- the first client comes, the last one goes ---- */
 
-static bool kbr_seat_all_parts(const struct kbr_seat *seat, u32 count, struct kbr_group_parts *parts)
+static bool kbr_seat_all_parts(struct kbr_group *group, const struct kbr_seat *seat, u32 count,
+			       struct kbr_group_parts *parts)
 {
 	u32 i;
 
-	if (!kbr_group_parts_alloc(parts, count))
+	if (!kbr_group_parts_alloc(group, parts, count))
 		return false;
 	for (i = 0; i < count; i++) {
 		parts->at[i] = (struct kbr_group_part) { .partition = i };
@@ -146,14 +148,13 @@ static bool kbr_seat_keep_all(struct kbr_group *group, struct kbr_seat *seat, s6
 	struct kbr_group_parts target = {}, assigned = {}, none = {};
 	u32 count = kbr_topic_partitions(seat->topic);
 
-	if (!kbr_seat_all_parts(seat, count, &target) || !kbr_seat_all_parts(seat, count, &assigned)) {
+	if (!kbr_seat_all_parts(group, seat, count, &target) ||
+	    !kbr_seat_all_parts(group, seat, count, &assigned)) {
 		kbr_group_parts_free(&target);
 		return false;
 	}
 	ext->weight = kbr_seat_weight(seat, READ_ONCE(seat->devices));
 	ext->target = target;
-	ext->bytes += kbr_group_parts_bytes(&target);
-	kbr_group_member_resize(group, seat->member, kbr_group_parts_bytes(&target));
 	kbr_consumer_mark_locked(group, &ext->target_slot);
 	kbr_consumer_move_locked(group, seat->member, KBR_CONSUMER_STABLE, &assigned, &none, now);
 	return true;
@@ -265,10 +266,11 @@ static bool kbr_seat_reconcile(struct kbr_group *group, struct kbr_group_member 
 	enum kbr_consumer_state state;
 	bool ok;
 
-	ok = kbr_group_parts_add(&had, &ext->assigned) && kbr_group_parts_add(&had, &ext->revoking) &&
-	     kbr_group_parts_pick(&had, &ext->target, false, &extra) &&
-	     kbr_group_parts_pick(&extra, held, true, &revoking) &&
-	     kbr_group_parts_add(&assigned, &ext->target);
+	ok = kbr_group_parts_add(group, &had, &ext->assigned) &&
+	     kbr_group_parts_add(group, &had, &ext->revoking) &&
+	     kbr_group_parts_pick(group, &had, &ext->target, false, &extra) &&
+	     kbr_group_parts_pick(group, &extra, held, true, &revoking) &&
+	     kbr_group_parts_add(group, &assigned, &ext->target);
 	if (!ok)
 		goto out;
 	state = kbr_consumer_leave_taken(group, member, &assigned) ? KBR_CONSUMER_WAITING :

@@ -34,17 +34,20 @@ static int kbr_consumer_name_cmp(const void *a, const void *b)
 	return kbr_str_cmp(a, b);
 }
 
-struct kbr_consumer_names *kbr_consumer_names_make(const struct kbr_str *names, u32 count)
+struct kbr_consumer_names *kbr_consumer_names_make(struct kbr_group *group, const struct kbr_str *names,
+						   u32 count, size_t granted)
 {
 	struct kbr_consumer_names *made;
 	u32 i, kept = 0;
 	size_t bytes;
 	char *text;
 
+	if (count > KBR_BROKER_TOPICS_MAX)
+		return NULL;
 	bytes = struct_size(made, at, count);
 	for (i = 0; i < count; i++)
 		bytes += names[i].len + 1;
-	made = kvmalloc(bytes, GFP_KERNEL_ACCOUNT);
+	made = kbr_group_mem_alloc(group, bytes, granted);
 	if (!made)
 		return NULL;
 	memcpy(made->at, names, count * sizeof(*names));
@@ -61,11 +64,11 @@ struct kbr_consumer_names *kbr_consumer_names_make(const struct kbr_str *names, 
 		text += name.len + 1;
 	}
 	made->count = kept;
-	made->bytes = bytes;
 	return made;
 }
 
-struct kbr_consumer_names *kbr_consumer_names_get(struct kbr_wire_reader *r, u32 count)
+struct kbr_consumer_names *kbr_consumer_names_get(struct kbr_group *group, struct kbr_wire_reader *r,
+						  u32 count, size_t granted)
 {
 	struct kbr_consumer_names *made;
 	struct kbr_str *names;
@@ -78,7 +81,7 @@ struct kbr_consumer_names *kbr_consumer_names_get(struct kbr_wire_reader *r, u32
 		return NULL;
 	for (i = 0; i < count; i++)
 		names[i] = kbr_get_string(r);
-	made = kbr_consumer_names_make(names, r->bad ? 0 : count);
+	made = kbr_consumer_names_make(group, names, r->bad ? 0 : count, granted);
 	kvfree(names);
 	return made;
 }
@@ -142,51 +145,25 @@ bool kbr_consumer_regex_fits_locked(const struct kbr_consumer *consumer, const s
 struct kbr_consumer_regex *kbr_consumer_regex_add_locked(struct kbr_group *group,
 							 const struct kbr_str *text)
 {
-	struct kbr_consumer_regex *regex = kzalloc(sizeof(*regex), GFP_KERNEL_ACCOUNT);
+	struct kbr_consumer_regex *regex = kbr_group_mem_alloc(group, sizeof(*regex), KBR_GROUP_GRANTED);
 
 	if (!regex)
 		return NULL;
-	if (!kbr_group_str_dup(&regex->text, text)) {
-		kfree(regex);
+	if (!kbr_group_str_dup(group, &regex->text, text)) {
+		kbr_group_mem_free(regex);
 		return NULL;
 	}
 	list_add_tail(&regex->node, &group->consumer->regexes);
 	return regex;
 }
 
-static ssize_t kbr_consumer_regex_growth(const struct kbr_consumer_regex *regex,
-					 const struct kbr_consumer_names *names)
-{
-	return (names ? names->bytes : 0) - (regex->names ? regex->names->bytes : 0);
-}
-
-/* Is there room for @names, in the members' part of the memory? */
-static bool kbr_consumer_regex_has_room(struct kbr_group *group, const struct kbr_consumer_regex *regex,
-					const struct kbr_consumer_names *names)
-{
-	ssize_t bytes = kbr_consumer_regex_growth(regex, names);
-
-	if (!kbr_group_member_charge(group, bytes))
-		return false;
-	kbr_group_member_account(group, -bytes);
-	return true;
-}
-
-void kbr_consumer_regex_set_locked(struct kbr_group *group, struct kbr_consumer_regex *regex,
-				   struct kbr_consumer_names *names)
-{
-	kbr_group_member_account(group, kbr_consumer_regex_growth(regex, names));
-	kvfree(regex->names);
-	regex->names = names;
-}
-
 void kbr_consumer_regex_free(struct kbr_group *group, struct kbr_consumer_regex *regex)
 {
 	kbr_consumer_live(group, &regex->slot, 0);
-	kbr_consumer_regex_set_locked(group, regex, NULL);
+	kbr_group_mem_free(regex->names);
 	list_del(&regex->node);
-	kfree(regex->text.at);
-	kfree(regex);
+	kbr_group_mem_free(regex->text.at);
+	kbr_group_mem_free(regex);
 }
 
 void kbr_consumer_found_free(struct list_head *found)
@@ -194,23 +171,26 @@ void kbr_consumer_found_free(struct list_head *found)
 	struct kbr_consumer_found *item, *next;
 
 	list_for_each_entry_safe(item, next, found, node) {
-		kvfree(item->names);
-		kfree(item->text.at);
-		kfree(item);
+		kbr_group_mem_free(item->names);
+		kbr_group_mem_free(item->text.at);
+		kbr_group_mem_free(item);
 	}
 	INIT_LIST_HEAD(found);
 }
 
-static bool kbr_consumer_found_add(struct list_head *found, const struct kbr_str *text)
+/* @old: what @text has matched so far, or NULL */
+static bool kbr_consumer_found_add(struct kbr_group *group, struct list_head *found,
+				   const struct kbr_str *text, const struct kbr_consumer_names *old)
 {
-	struct kbr_consumer_found *item = kzalloc(sizeof(*item), GFP_KERNEL_ACCOUNT);
+	struct kbr_consumer_found *item = kbr_group_mem_alloc(group, sizeof(*item), KBR_GROUP_GRANTED);
 
 	if (!item)
 		return false;
-	if (!kbr_group_str_dup(&item->text, text)) {
-		kfree(item);
+	if (!kbr_group_str_dup(group, &item->text, text)) {
+		kbr_group_mem_free(item);
 		return false;
 	}
+	item->granted = kbr_group_mem_size(old);
 	list_add_tail(&item->node, found);
 	return true;
 }
@@ -228,7 +208,7 @@ static bool kbr_consumer_list_stale_locked(struct kbr_group *group, const struct
 		own = kbr_consumer_regex_find(group->consumer, text);
 		known = own && own->names && !own->over;
 		if (text->len > 0 && !known)
-			ok = kbr_consumer_found_add(found, text);
+			ok = kbr_consumer_found_add(group, found, text, own ? own->names : NULL);
 		list_for_each_entry(regex, &group->consumer->regexes, node) {
 			if (!ok || !all || regex->over || (regex == own && !known) ||
 			    now - regex->found_ms < KBR_CONSUMER_REGEX_MS ||
@@ -237,21 +217,19 @@ static bool kbr_consumer_list_stale_locked(struct kbr_group *group, const struct
 			/* Other heartbeats leave it to that of a member, which is not refused. */
 			if (kbr_group_member_find(&group->members, &beat->member_id))
 				regex->found_ms = now;
-			ok = kbr_consumer_found_add(found, &regex->text);
+			ok = kbr_consumer_found_add(group, found, &regex->text, regex->names);
 		}
 	} else if (text->len > 0) {
-		ok = kbr_consumer_found_add(found, text);
+		ok = kbr_consumer_found_add(group, found, text, NULL);
 	}
 	return ok;
 }
 
-/* All topics that @regex matches and the client may read */
-static struct kbr_consumer_names *kbr_consumer_match(const struct kbr_group *group,
-						     struct kbr_regex *regex,
-						     const struct kbr_consumer_beat *beat)
+/* Give @item all topics that @regex matches and the client may read, if they fit. 0, -ENOMEM or -ENODEV */
+static int kbr_consumer_match(struct kbr_group *group, struct kbr_regex *regex,
+			      const struct kbr_consumer_beat *beat, struct kbr_consumer_found *item)
 {
 	struct kbr_broker *broker = group->groups->broker;
-	struct kbr_consumer_names *names = NULL;
 	struct kbr_wire_writer matched;
 	struct kbr_wire_reader r;
 	struct kbr_topic *topic;
@@ -260,7 +238,7 @@ static struct kbr_consumer_names *kbr_consumer_match(const struct kbr_group *gro
 	kbr_wire_writer_init(&matched, KBR_CONSUMER_FOUND_MAX, false);
 	for (topic = kbr_topic_next(broker, NULL); topic;
 	     topic = kbr_topic_walk_next(broker, topic)) {
-		if (!topic->internal && kbr_regex_match(regex, topic->name, strlen(topic->name)) &&
+		if (kbr_regex_match(regex, topic->name, strlen(topic->name)) &&
 		    beat->may_read(beat->ctx, topic)) {
 			kbr_put_string(&matched, topic->name);
 			count++;
@@ -274,10 +252,10 @@ static struct kbr_consumer_names *kbr_consumer_match(const struct kbr_group *gro
 	}
 	if (!matched.err) {
 		kbr_wire_reader_init(&r, matched.buf, matched.len, false);
-		names = kbr_consumer_names_get(&r, count);
+		item->names = kbr_consumer_names_get(group, &r, count, item->granted);
 	}
 	kbr_wire_writer_free(&matched);
-	return names;
+	return matched.err;
 }
 
 static s16 kbr_consumer_match_all(struct kbr_group *group, const struct kbr_consumer_beat *beat,
@@ -285,6 +263,7 @@ static s16 kbr_consumer_match_all(struct kbr_group *group, const struct kbr_cons
 {
 	struct kbr_consumer_found *item;
 	struct kbr_regex *regex;
+	int err;
 
 	list_for_each_entry(item, found, node) {
 		item->topics = atomic_read(&group->groups->topics);
@@ -293,7 +272,7 @@ static s16 kbr_consumer_match_all(struct kbr_group *group, const struct kbr_cons
 		/* Other members have what another broker took: they get no topics by it. */
 		if (!regex && *why && !kbr_group_str_same(&item->text, &beat->regex)) {
 			*why = NULL;
-			item->names = kbr_consumer_names_make(&item->text, 0);
+			item->names = kbr_consumer_names_make(group, &item->text, 0, KBR_GROUP_GRANTED);
 			if (!item->names)
 				return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 			continue;
@@ -301,9 +280,9 @@ static s16 kbr_consumer_match_all(struct kbr_group *group, const struct kbr_cons
 		if (!regex)
 			return *why ? KBR_KAFKA_INVALID_REGULAR_EXPRESSION :
 				      KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
-		item->names = kbr_consumer_match(group, regex, beat);
+		err = kbr_consumer_match(group, regex, beat, item);
 		kbr_regex_free(regex);
-		if (!item->names)
+		if (err)
 			return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	}
 	return 0;
@@ -378,19 +357,20 @@ bool kbr_consumer_regexes_update_locked(struct kbr_group *group, struct list_hea
 		regex->topics = item->topics;
 		regex->access = item->access;
 		regex->found_ms = now;
-		if (regex->slot.stored && kbr_consumer_names_same(regex->names, item->names))
-			continue;
 		/* It keeps the topics that it has, and is matched again later. */
-		regex->no_room = !kbr_consumer_regex_has_room(group, regex, item->names);
+		regex->no_room = !item->names;
 		if (regex->no_room) {
 			regex->topics--;
 			continue;
 		}
-		kbr_consumer_regex_set_locked(group, regex, item->names);
-		item->names = NULL;
+		if (regex->slot.stored && kbr_consumer_names_same(regex->names, item->names))
+			continue;
+		swap(regex->names, item->names);
 		kbr_consumer_mark_locked(group, &regex->slot);
 		changed = true;
 	}
+	/* What was replaced must not take the room of the new targets. */
+	kbr_consumer_found_free(found);
 	kbr_consumer_regexes_check(group, now);
 	return changed;
 }
@@ -406,25 +386,33 @@ static const struct kbr_consumer_names *kbr_consumer_matched(const struct kbr_gr
 	return regex ? regex->names : NULL;
 }
 
-bool kbr_consumer_subscribes_locked(struct kbr_group *group, const struct kbr_group_member *member,
-				    const struct kbr_str *topic)
+static void kbr_consumer_names_each(const struct kbr_consumer_names *names, kbr_group_topic_fn fn,
+				    void *ctx)
 {
-	return kbr_consumer_names_have(member->consumer->names, topic) ||
-	       kbr_consumer_names_have(kbr_consumer_matched(group, member), topic);
+	u32 i;
+
+	for (i = 0; names && i < names->count; i++) {
+		fn(ctx, &names->at[i]);
+		cond_resched();
+	}
 }
 
-void kbr_consumer_each_topic_locked(struct kbr_group *group, const struct kbr_group_member *member,
-				    void (*tell)(struct kbr_group *group, const struct kbr_str *topic))
+void kbr_consumer_each_topic_locked(struct kbr_group *group, kbr_group_topic_fn fn, void *ctx)
 {
-	const struct kbr_consumer_names *lists[] = {
-		member->consumer->names, kbr_consumer_matched(group, member),
-	};
-	unsigned int i;
-	u32 n;
+	const struct kbr_group_member *member;
+	struct kbr_consumer_regex *regex;
 
-	for (i = 0; i < ARRAY_SIZE(lists); i++)
-		for (n = 0; lists[i] && n < lists[i]->count; n++)
-			tell(group, &lists[i]->at[n]);
+	list_for_each_entry(regex, &group->consumer->regexes, node)
+		regex->used = false;
+	list_for_each_entry(member, &group->members, node) {
+		kbr_consumer_names_each(member->consumer->names, fn, ctx);
+		/* Members share the topics of an expression. */
+		regex = kbr_consumer_regex_find(group->consumer, &member->consumer->regex);
+		if (regex && !regex->used) {
+			regex->used = true;
+			kbr_consumer_names_each(regex->names, fn, ctx);
+		}
+	}
 }
 
 /* ---- plans ---- */
@@ -677,7 +665,8 @@ static bool kbr_consumer_plan_owners(struct kbr_consumer_plan *plan)
 }
 
 /* What each member gets, sorted; NULL on -ENOMEM */
-static struct kbr_group_parts *kbr_consumer_plan_parts(const struct kbr_consumer_plan *plan)
+static struct kbr_group_parts *kbr_consumer_plan_parts(struct kbr_group *group,
+						       const struct kbr_consumer_plan *plan)
 {
 	const struct kbr_assign *assign = &plan->assign;
 	struct kbr_group_parts *parts;
@@ -692,7 +681,7 @@ static struct kbr_group_parts *kbr_consumer_plan_parts(const struct kbr_consumer
 			parts[plan->whose[assign->owners[i]]].count++;
 	for (i = 0; i < plan->count; i++) {
 		n = ok ? parts[i].count : 0;
-		ok &= kbr_group_parts_alloc(&parts[i], n);
+		ok &= kbr_group_parts_alloc(group, &parts[i], n);
 	}
 	for (i = 0; ok && i < assign->topics_count; i++) {
 		const struct kbr_assign_topic *topic = &assign->topics[i];
@@ -721,38 +710,31 @@ static struct kbr_group_parts *kbr_consumer_plan_parts(const struct kbr_consumer
 /* Give each member its new target. */
 static int kbr_consumer_plan_install(struct kbr_group *group, const struct kbr_consumer_plan *plan)
 {
-	struct kbr_group_parts *parts = kbr_consumer_plan_parts(plan);
+	struct kbr_consumer_member *ext;
+	struct kbr_group_parts *parts;
 	ssize_t bytes = 0;
-	int err = 0;
 	u32 i;
 
+	for (i = 0; i < plan->assign.owners_count; i++)
+		if (plan->assign.owners[i] != KBR_ASSIGN_NOBODY)
+			bytes += sizeof(*parts->at);
+	for (i = 0; i < plan->count; i++)
+		bytes -= kbr_group_parts_bytes(&plan->members[i]->consumer->target);
+	if (!kbr_group_members_may_grow(group, bytes))
+		return -EDQUOT;
+	parts = kbr_consumer_plan_parts(group, plan);
 	if (!parts)
 		return -ENOMEM;
-	for (i = 0; i < plan->count; i++)
-		bytes += kbr_group_parts_bytes(&parts[i]) -
-			 kbr_group_parts_bytes(&plan->members[i]->consumer->target);
-	/* Is there room? Each member then takes its part. */
-	if (bytes > 0) {
-		if (kbr_group_member_charge(group, bytes))
-			kbr_group_member_charge(group, -bytes);
-		else
-			err = -EDQUOT;
-	}
 	for (i = 0; i < plan->count; i++) {
-		struct kbr_group_member *member = plan->members[i];
-		struct kbr_consumer_member *ext = member->consumer;
-
-		if (!err && !kbr_group_parts_same(&parts[i], &ext->target)) {
-			bytes = kbr_group_parts_bytes(&parts[i]) - kbr_group_parts_bytes(&ext->target);
-			kbr_group_member_resize(group, member, bytes);
-			ext->bytes += bytes;
+		ext = plan->members[i]->consumer;
+		if (!kbr_group_parts_same(&parts[i], &ext->target)) {
 			swap(parts[i], ext->target);
 			kbr_consumer_mark_locked(group, &ext->target_slot);
 		}
 		kbr_group_parts_free(&parts[i]);
 	}
 	kvfree(parts);
-	return err;
+	return 0;
 }
 
 /* ---- targets ---- */

@@ -10,20 +10,20 @@
 
 /**
  * struct kbr_consumer_names - names, sorted, each once; one allocation
- * @bytes: of that
  * @count: entries
  * @at: terminated
  */
 struct kbr_consumer_names {
-	size_t bytes;
 	u32 count;
 	struct kbr_str at[];
 };
 
-/** kbr_consumer_names_make() - a copy of @count names, released by kvfree(); NULL on -ENOMEM */
-struct kbr_consumer_names *kbr_consumer_names_make(const struct kbr_str *names, u32 count);
+/** kbr_consumer_names_make() - a copy of @count names, by kbr_group_mem_alloc(); NULL also if they are too many */
+struct kbr_consumer_names *kbr_consumer_names_make(struct kbr_group *group, const struct kbr_str *names,
+						   u32 count, size_t granted);
 /** kbr_consumer_names_get() - the same of @count strings that @r reads */
-struct kbr_consumer_names *kbr_consumer_names_get(struct kbr_wire_reader *r, u32 count);
+struct kbr_consumer_names *kbr_consumer_names_get(struct kbr_group *group, struct kbr_wire_reader *r,
+						  u32 count, size_t granted);
 /** kbr_consumer_names_same() - NULL is none */
 bool kbr_consumer_names_same(const struct kbr_consumer_names *a,
 			     const struct kbr_consumer_names *b);
@@ -35,7 +35,8 @@ bool kbr_consumer_names_have(const struct kbr_consumer_names *names, const struc
  * struct kbr_consumer_found - topics that an expression matches
  * @node: in a list
  * @text: the expression
- * @names: topics, NULL none
+ * @names: topics; NULL: there is no room for them
+ * @granted: size of those that they replace
  * @topics: kbr_groups.topics before they were looked for
  * @access: kbr_consumer_beat.access
  */
@@ -43,6 +44,7 @@ struct kbr_consumer_found {
 	struct list_head node;
 	struct kbr_str text;
 	struct kbr_consumer_names *names;
+	size_t granted;
 	int topics;
 	u32 access;
 };
@@ -67,16 +69,9 @@ struct kbr_consumer_regex *kbr_consumer_regex_find(const struct kbr_consumer *co
 struct kbr_consumer_regex *kbr_consumer_regex_add_locked(struct kbr_group *group,
 							 const struct kbr_str *text);
 void kbr_consumer_regex_free(struct kbr_group *group, struct kbr_consumer_regex *regex);
-/** kbr_consumer_regex_set_locked() - topics that it matches, taken over */
-void kbr_consumer_regex_set_locked(struct kbr_group *group, struct kbr_consumer_regex *regex,
-				   struct kbr_consumer_names *names);
 
-/** kbr_consumer_subscribes_locked() - does @member read @topic? */
-bool kbr_consumer_subscribes_locked(struct kbr_group *group, const struct kbr_group_member *member,
-				    const struct kbr_str *topic);
-/** kbr_consumer_each_topic_locked() - tell all topics that @member reads */
-void kbr_consumer_each_topic_locked(struct kbr_group *group, const struct kbr_group_member *member,
-				    void (*tell)(struct kbr_group *group, const struct kbr_str *topic));
+/** kbr_consumer_each_topic_locked() - call @fn for all topics that members read */
+void kbr_consumer_each_topic_locked(struct kbr_group *group, kbr_group_topic_fn fn, void *ctx);
 
 /* Targets */
 

@@ -156,14 +156,12 @@ static bool kbr_group_view_clients(struct kbr_group_viewing *v, struct kbr_group
 {
 	struct kbr_group_member_info info;
 	struct kbr_group_member_told told;
-	bool all = false;
+	bool more;
 	u32 part;
 
 	kbr_group_lock(group);
-	while (!kbr_group_view_full(v)) {
-		all = !kbr_group_member_locked(group, v->at.nth, &info);
-		if (all)
-			break;
+	more = kbr_group_member_locked(group, v->at.nth, &info);
+	while (more && !kbr_group_view_full(v)) {
 		/* it may have another, shorter one since the page before */
 		part = min_t(u32, v->at.part, max(info.assignment.len, 0));
 		told = (struct kbr_group_member_told){
@@ -183,9 +181,10 @@ static bool kbr_group_view_clients(struct kbr_group_viewing *v, struct kbr_group
 			continue;
 		v->at.part = 0;
 		v->at.nth++;
+		more = kbr_group_member_next_locked(group, &info);
 	}
 	kbr_group_unlock(group);
-	return all;
+	return !more && !kbr_group_view_full(v);
 }
 
 /* The devices of @group, likewise; they come after its @clients. */

@@ -62,18 +62,22 @@ static void kbr_beat_withdraw(struct kbr_request *req, struct kbr_group_ask *ask
 	kbr_beat_refuse(req, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE, NULL);
 }
 
-/* Lists of the request; -ENOMEM. @names is released by the caller, also on error */
-static int kbr_beat_get_lists(struct kbr_request *req, struct kbr_consumer_beat *beat,
-			      struct kbr_str **names)
+/* Lists of the request; Kafka's error. @names is released by the caller, also on error */
+static s16 kbr_beat_get_lists(struct kbr_request *req, struct kbr_consumer_beat *beat,
+			      struct kbr_str **names, const char **why)
 {
 	struct kbr_wire_reader *r = &req->body, again;
 	s32 i, count = kbr_get_nullable_count(r);
 	u32 parts;
 
+	if (count > KBR_BROKER_TOPICS_MAX) {
+		*why = "the member subscribes to more topics than a broker can have";
+		return KBR_KAFKA_INVALID_REQUEST;
+	}
 	beat->names_count = count;
 	*names = kvmalloc_array(max(count, 1), sizeof(**names), GFP_KERNEL);
 	if (!*names)
-		return -ENOMEM;
+		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	for (i = 0; i < count; i++)
 		(*names)[i] = kbr_get_string(r);
 	beat->names = *names;
@@ -87,8 +91,12 @@ static int kbr_beat_get_lists(struct kbr_request *req, struct kbr_consumer_beat 
 		return 0;
 	again = *r;
 	parts = kbr_group_parts_get(&again, NULL, 0, false);
-	if (!kbr_group_parts_alloc(&beat->owned, parts))
-		return -ENOMEM;
+	if (parts > KBR_BROKER_PARTITIONS_MAX) {
+		*why = "the member names more partitions than a broker can have";
+		return KBR_KAFKA_INVALID_REQUEST;
+	}
+	if (!kbr_group_parts_alloc(NULL, &beat->owned, parts))
+		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	beat->owned.count = kbr_group_parts_get(r, beat->owned.at, parts, false);
 	kbr_group_parts_sort(&beat->owned);
 	return 0;
@@ -168,7 +176,8 @@ static s16 kbr_beat_check_topics(struct kbr_request *req, const struct kbr_consu
 }
 
 static bool kbr_beat_run(struct kbr_request *req, struct kbr_group_ask *ask,
-			 struct kbr_consumer_beat *beat, const struct kbr_str *name)
+			 struct kbr_consumer_beat *beat, const struct kbr_str *name,
+			 struct kbr_str **names)
 {
 	struct kbr_group *group = NULL;
 	const char *why = NULL;
@@ -178,7 +187,8 @@ static bool kbr_beat_run(struct kbr_request *req, struct kbr_group_ask *ask,
 	if (!kbr_group_ask_may(req, name, KBR_ACL_READ))
 		code = KBR_KAFKA_GROUP_AUTHORIZATION;
 	else
-		code = kbr_beat_check_topics(req, beat, &why) ?:
+		code = kbr_beat_get_lists(req, beat, names, &why) ?:
+		       kbr_beat_check_topics(req, beat, &why) ?:
 		       kbr_beat_check(req, beat, name, &why);
 	/* A member of a group that is gone joins again. */
 	if (!code)
@@ -203,7 +213,7 @@ static bool kbr_beat_begin(struct kbr_request *req, struct kbr_group_ask *ask)
 			  READ_ONCE(kbr_request_broker(req)->mappings->generation),
 		.ctx = req,
 	};
-	bool answered = true;
+	bool answered;
 	char host[64];
 
 	ask->answer_at = req->reply.len;
@@ -214,10 +224,7 @@ static bool kbr_beat_begin(struct kbr_request *req, struct kbr_group_ask *ask)
 	beat.rebalance_timeout_ms = kbr_get_s32(&req->body);
 	kbr_request_client_host(req, host, sizeof(host));
 	beat.client_host = (struct kbr_str) { .at = host, .len = strlen(host) };
-	if (kbr_beat_get_lists(req, &beat, &names))
-		kbr_beat_refuse(req, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE, NULL);
-	else
-		answered = kbr_beat_run(req, ask, &beat, &name);
+	answered = kbr_beat_run(req, ask, &beat, &name, &names);
 	kbr_group_parts_free(&beat.owned);
 	kvfree(names);
 	return answered;
@@ -373,7 +380,7 @@ static s16 kbr_consumer_put_group_locked(struct kbr_request *req, struct kbr_gro
 	if (info.kind != KBR_GROUP_CONSUMER)
 		return KBR_KAFKA_GROUP_ID_NOT_FOUND;
 	if (kbr_access_uses_acls(kbr_request_broker(req))) {
-		if (!kbr_group_parts_alloc(topics, kbr_consumer_note_group(group, NULL)))
+		if (!kbr_group_parts_alloc(NULL, topics, kbr_consumer_note_group(group, NULL)))
 			return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 		kbr_consumer_note_group(group, topics);
 	}

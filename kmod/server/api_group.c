@@ -55,9 +55,10 @@ static void kbr_join_put_members(struct kbr_request *req, struct kbr_group *grou
 {
 	struct kbr_group_member_info member;
 	struct kbr_wire_writer *w = &req->reply;
-	unsigned int n;
+	bool more;
 
-	for (n = 0; !w->err && kbr_group_member_locked(group, n, &member); n++) {
+	for (more = kbr_group_member_locked(group, 0, &member); more;
+	     more = kbr_group_member_next_locked(group, &member)) {
 		kbr_put_str(w, &member.id);
 		if (req->header.version >= 5)
 			kbr_put_str(w, &member.instance_id);

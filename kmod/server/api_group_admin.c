@@ -108,12 +108,11 @@ static void kbr_describe_put_devices(struct kbr_request *req, struct kbr_group *
 	kbr_put_str(w, &kbr_group_consumer);
 	kbr_put_string(w, "device");
 	at = kbr_put_open_count(w);
-	for (nth = 0; list && !w->err; nth++) {
+	for (nth = 0; list && !kbr_request_is_futile(req); nth++) {
 		if (!kbr_devgroup_nth_member(group, nth, &info, list, KBR_TOPIC_PARTITIONS_MAX))
 			break;
 		info.count = min_t(u32, info.count, KBR_TOPIC_PARTITIONS_MAX);
 		kbr_describe_put_device(req, nth, &info, list);
-		cond_resched();
 	}
 	kbr_wire_writer_patch_count(w, at, nth);
 	kvfree(list);
@@ -149,8 +148,7 @@ static void kbr_describe_put_group(struct kbr_request *req, struct kbr_group *gr
 	struct kbr_group_member_info member;
 	struct kbr_wire_writer *w = &req->reply;
 	struct kbr_group_info info;
-	unsigned int n;
-	bool stable;
+	bool stable, more;
 
 	kbr_group_lock(group);
 	kbr_group_info_locked(group, &info);
@@ -174,7 +172,8 @@ static void kbr_describe_put_group(struct kbr_request *req, struct kbr_group *gr
 	else
 		kbr_put_string(w, "");
 	kbr_put_count(w, info.members);
-	for (n = 0; n < info.members && kbr_group_member_locked(group, n, &member); n++)
+	for (more = kbr_group_member_locked(group, 0, &member); more;
+	     more = kbr_group_member_next_locked(group, &member))
 		kbr_describe_put_member(req, &member, stable);
 	kbr_group_unlock(group);
 }

@@ -35,8 +35,11 @@ static void kbr_gt_tell(void *ctx, const struct kbr_group_answer *answer)
 	kbr_gt_copy(m->leader, sizeof(m->leader), &answer->leader);
 	kbr_gt_copy(m->protocol, sizeof(m->protocol), &answer->protocol);
 	kbr_gt_copy(m->assignment, sizeof(m->assignment), &answer->assignment);
-	while (answer->lead && kbr_group_member_locked(answer->group, m->members, &info))
+	if (!answer->lead || !kbr_group_member_locked(answer->group, 0, &info))
+		return;
+	do {
 		m->members++;
+	} while (kbr_group_member_next_locked(answer->group, &info));
 }
 
 /* What was answered is waited for no more. */
