@@ -25,7 +25,7 @@ static int kbr_batch_look(struct kbr_open *open, unsigned int index)
 	if (err)
 		return err;
 	part = kbr_reader_partition(open, index);
-	return kbr_reader_cursors(open)->pos[index].offset < kbr_reader_end(open, part);
+	return kbr_cursor_pos(open, index)->offset < kbr_reader_end(open, part);
 }
 
 /**
@@ -85,7 +85,7 @@ static ssize_t kbr_batch_copy(const struct kbr_batches *from, s64 *offset, struc
 /* Note what kbr_batch_copy() did: the user got the batches below @next, or there are none (@ret <= 0). */
 static void kbr_batch_copied(struct kbr_open *open, unsigned int index, ssize_t ret, s64 next)
 {
-	struct kbr_log_pos *pos = &kbr_reader_cursors(open)->pos[index];
+	struct kbr_log_pos *pos = kbr_cursor_pos(open, index);
 
 	if (ret > 0)
 		kbr_reader_given(open, index, next);
@@ -99,7 +99,7 @@ static void kbr_batch_copied(struct kbr_open *open, unsigned int index, ssize_t 
 static ssize_t kbr_batch_read_far(struct kbr_open *open, unsigned int index,
 				  struct iov_iter *to, size_t *room)
 {
-	struct kbr_log_pos *pos = &kbr_reader_cursors(open)->pos[index];
+	struct kbr_log_pos *pos = kbr_cursor_pos(open, index);
 	struct kbr_remote_chunk *chunk;
 	struct kbr_batches batches;
 	ssize_t ret;
@@ -148,7 +148,7 @@ static ssize_t kbr_batch_read_kept(struct kbr_open *open, unsigned int index,
 	if (ret <= 0)
 		return ret;
 	batches = (struct kbr_batches) {
-		open->reader.buf, ret, kbr_reader_cursors(open)->pos[index].offset
+		open->reader.buf, ret, kbr_cursor_pos(open, index)->offset
 	};
 	next = kbr_reader_position(open, index);
 	ret = kbr_batch_copy(&batches, &next, to, room);
@@ -164,9 +164,8 @@ static ssize_t kbr_batch_read_from(struct kbr_open *open, unsigned int index,
 				   struct iov_iter *to, size_t *room)
 {
 	struct kbr_partition *part = kbr_reader_partition(open, index);
-	struct kbr_cursors *cursors = kbr_reader_cursors(open);
 	struct kbr_log_committed committed = { .direct = true };
-	struct kbr_log_pos *pos = &cursors->pos[index];
+	struct kbr_log_pos *pos = kbr_cursor_pos(open, index);
 	ssize_t ret;
 
 	if (unlikely(kbr_reader_is_far(part, pos->offset)))
@@ -196,7 +195,7 @@ static ssize_t kbr_batch_read_from(struct kbr_open *open, unsigned int index,
 		open->handle.read_any = true;
 	/* It also moves, backwards, where a failed sync cut the log. */
 	if (!ret)
-		WRITE_ONCE(cursors->positions[index], pos->offset);
+		WRITE_ONCE(*kbr_cursor_position(open, index), pos->offset);
 	/* The log has just gone from here: its leader is asked the next time. */
 	return ret == -EREMOTE ? 0 : ret;
 }

@@ -10,6 +10,7 @@
 #include <linux/uaccess.h>
 
 #include "auth/access.h"
+#include "base/kunit.h"
 #include "broker/replica.h"
 #include "chardev/open.h"
 
@@ -138,15 +139,15 @@ static long kbr_ioctl_get_info(struct kbr_open *open, void __user *arg)
 static s64 kbr_ioctl_far_position(struct kbr_open *open, unsigned int index,
 				  const struct kbr_remote_bounds *bounds)
 {
-	s64 position = kbr_reader_cursors(open)->positions[index];
+	s64 position = *kbr_cursor_position(open, index);
 
 	return position < 0 ? bounds->start : position;
 }
 
 static long kbr_ioctl_get_position(struct kbr_open *open, void __user *arg)
 {
-	struct kbr_open_group *group = kbr_open_group(open);
 	struct kbr_remote_bounds bounds = { };
+	struct kbr_open_group *group;
 	struct kbroker_position pos;
 	struct kbr_partition *part;
 	int index, err;
@@ -166,6 +167,7 @@ static long kbr_ioctl_get_position(struct kbr_open *open, void __user *arg)
 	}
 	if (mutex_lock_interruptible(&open->reader.lock))
 		return -ERESTARTSYS;
+	group = kbr_open_group(open);
 	err = kbr_reader_grow(open);
 	pos = (struct kbroker_position) {
 		.partition = part->index,
@@ -535,3 +537,4 @@ long kbr_open_ioctl(struct file *file, unsigned int cmd, unsigned long arg)
 		return -ENOTTY;
 	}
 }
+KBR_EXPORT_IF_KUNIT(kbr_open_ioctl);

@@ -100,12 +100,11 @@ int kbr_member_enter(struct kbr_open *open, enum kbr_devgroup_entry how)
 /** kbr_member_exit() - the read has ended; reader lock held */
 void kbr_member_exit(struct kbr_open *open)
 {
-	struct kbr_cursors *cursors = kbr_reader_cursors(open);
 	struct kbr_reader *reader = &open->reader;
 	struct kbr_devgroup_part *begun = NULL;
 
 	if (reader->done && !reader->orphan)
-		begun = cursors->parts[reader->current_index];
+		begun = kbr_cursor_share(open, reader->current_index);
 	kbr_devgroup_exit(&kbr_open_group(open)->member, begun);
 }
 

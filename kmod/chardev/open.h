@@ -42,7 +42,7 @@ struct kbr_async;
 /**
  * struct kbr_cursors - where a reader stands, one entry a partition
  * @rcu: to free it
- * @count: entries
+ * @count: entries; one more follows, see kbr_cursors_index()
  * @positions: offset of the next record for the user, -1: not begun (the log
  *	start); the handle shows them
  * @parts: member of a group: the partitions that it has, in order; else NULL:
@@ -267,7 +267,10 @@ static inline struct kbr_cursors *kbr_reader_cursors(struct kbr_open *open)
 					 lockdep_is_held(&open->reader.lock));
 }
 
-/* NULL: no member of a group. An open becomes one at most once, and stays it. */
+/*
+ * NULL: no member of a group. An open becomes one at most once, and stays it. So NULL
+ * holds only as long as the reader's lock does.
+ */
 static inline struct kbr_open_group *kbr_open_group(const struct kbr_open *open)
 {
 	return smp_load_acquire(&open->joined);	/* pairs with the release in kbr_member_join() */
@@ -280,12 +283,45 @@ static inline struct kbr_partition *kbr_open_partition(const struct kbr_open *op
 	return open->part ?: kbr_topic_partition(kbr_open_topic(open), index);
 }
 
-/* Index of a cursor to its partition. */
-static inline struct kbr_partition *kbr_reader_partition(struct kbr_open *open, unsigned int index)
+/*
+ * A member's cursors are not indexed by the numbers of the partitions. An index that
+ * confuses the two leads to a spare entry instead of other memory.
+ */
+static inline unsigned int kbr_cursors_index(const struct kbr_cursors *cursors, unsigned int index)
+{
+	return WARN_ON_ONCE(index >= cursors->count) ? cursors->count : index;
+}
+
+/* The entry of kbr_cursors.positions */
+static inline s64 *kbr_cursor_position(struct kbr_open *open, unsigned int index)
 {
 	struct kbr_cursors *cursors = kbr_reader_cursors(open);
 
-	return cursors->parts ? cursors->parts[index]->part : kbr_open_partition(open, index);
+	return &cursors->positions[kbr_cursors_index(cursors, index)];
+}
+
+/* The entry of kbr_cursors.pos */
+static inline struct kbr_log_pos *kbr_cursor_pos(struct kbr_open *open, unsigned int index)
+{
+	struct kbr_cursors *cursors = kbr_reader_cursors(open);
+
+	return &cursors->pos[kbr_cursors_index(cursors, index)];
+}
+
+/* The entry of kbr_cursors.parts; NULL: no member of a group */
+static inline struct kbr_devgroup_part *kbr_cursor_share(struct kbr_open *open, unsigned int index)
+{
+	struct kbr_cursors *cursors = kbr_reader_cursors(open);
+
+	return cursors->parts ? cursors->parts[kbr_cursors_index(cursors, index)] : NULL;
+}
+
+/* Index of a cursor to its partition. */
+static inline struct kbr_partition *kbr_reader_partition(struct kbr_open *open, unsigned int index)
+{
+	struct kbr_devgroup_part *sp = kbr_cursor_share(open, index);
+
+	return sp ? sp->part : kbr_open_partition(open, index);
 }
 
 /* Where to wait for records. */

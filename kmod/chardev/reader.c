@@ -24,22 +24,22 @@
 static struct kbr_cursors *kbr_cursors_alloc(unsigned int count, bool shared)
 {
 	struct kbr_cursors *cursors;
+	unsigned int i, room = count + 1;
 	size_t beside = sizeof(s64);
-	unsigned int i;
 
 	if (shared)
 		beside += sizeof(cursors->parts[0]) + sizeof(cursors->moves[0]);
 	/* All arrays in one piece; count is at most KBR_TOPIC_PARTITIONS_MAX. */
-	cursors = kvzalloc(struct_size(cursors, pos, count) + count * beside, GFP_KERNEL_ACCOUNT);
+	cursors = kvzalloc(struct_size(cursors, pos, room) + room * beside, GFP_KERNEL_ACCOUNT);
 	if (!cursors)
 		return NULL;
 	cursors->count = count;
-	cursors->positions = (s64 *)&cursors->pos[count];
-	for (i = 0; i < count; i++)
+	cursors->positions = (s64 *)&cursors->pos[room];
+	for (i = 0; i < room; i++)
 		cursors->positions[i] = -1;
 	if (shared) {
-		cursors->parts = (void *)&cursors->positions[count];
-		cursors->moves = (void *)&cursors->parts[count];
+		cursors->parts = (void *)&cursors->positions[room];
+		cursors->moves = (void *)&cursors->parts[room];
 	}
 	return cursors;
 }
@@ -232,13 +232,13 @@ int kbr_reader_adopt(struct kbr_open *open)
 
 static void kbr_reader_set_position(struct kbr_open *open, unsigned int index, s64 offset)
 {
-	WRITE_ONCE(kbr_reader_cursors(open)->positions[index], offset);
+	WRITE_ONCE(*kbr_cursor_position(open, index), offset);
 }
 
 /** kbr_reader_position() - offset of the next record of partition @index; reader lock held */
 s64 kbr_reader_position(struct kbr_open *open, unsigned int index)
 {
-	s64 position = kbr_reader_cursors(open)->positions[index];
+	s64 position = *kbr_cursor_position(open, index);
 
 	if (position < 0)
 		position = kbr_log_start(&kbr_reader_partition(open, index)->log);
@@ -248,21 +248,21 @@ s64 kbr_reader_position(struct kbr_open *open, unsigned int index)
 /** kbr_reader_given() - everything of partition @index up to @offset was handed out; reader lock held */
 void kbr_reader_given(struct kbr_open *open, unsigned int index, s64 offset)
 {
-	struct kbr_cursors *cursors = kbr_reader_cursors(open);
+	struct kbr_devgroup_part *sp = kbr_cursor_share(open, index);
 
 	kbr_reader_set_position(open, index, offset);
-	if (cursors->parts)
-		kbr_devgroup_give(&kbr_open_group(open)->member, cursors->parts[index], offset);
+	if (sp)
+		kbr_devgroup_give(&kbr_open_group(open)->member, sp, offset);
 }
 
 /** kbr_reader_skip() - up to @offset partition @index has nothing more for the user; reader lock held */
 void kbr_reader_skip(struct kbr_open *open, unsigned int index, s64 offset)
 {
-	struct kbr_cursors *cursors = kbr_reader_cursors(open);
+	struct kbr_devgroup_part *sp = kbr_cursor_share(open, index);
 
 	kbr_reader_set_position(open, index, offset);
-	if (cursors->parts)
-		kbr_devgroup_skip(&kbr_open_group(open)->member, cursors->parts[index], offset);
+	if (sp)
+		kbr_devgroup_skip(&kbr_open_group(open)->member, sp, offset);
 }
 
 /**
@@ -303,7 +303,7 @@ void kbr_reader_drop(struct kbr_open *open)
 	reader->len = 0;
 	reader->pos = 0;
 	if (loaded && cursors && !reader->orphan)
-		cursors->pos[reader->current_index] = (struct kbr_log_pos) {
+		*kbr_cursor_pos(open, reader->current_index) = (struct kbr_log_pos) {
 			.offset = kbr_reader_position(open, reader->current_index),
 		};
 	reader->orphan = false;
@@ -328,7 +328,7 @@ void kbr_reader_seek(struct kbr_open *open, unsigned int index, s64 offset)
 	if (reader->current_index == index && !reader->orphan)
 		kbr_reader_drop(open);
 	kbr_reader_set_position(open, index, offset);
-	kbr_reader_cursors(open)->pos[index] = (struct kbr_log_pos) {
+	*kbr_cursor_pos(open, index) = (struct kbr_log_pos) {
 		.offset = max(offset, 0LL),
 	};
 }
@@ -345,7 +345,7 @@ KBR_EXPORT_IF_KUNIT(kbr_reader_seek);
  */
 int kbr_reader_check_start(struct kbr_open *open, unsigned int index)
 {
-	s64 position = kbr_reader_cursors(open)->positions[index];
+	s64 position = *kbr_cursor_position(open, index);
 	struct kbr_partition *part = kbr_reader_partition(open, index);
 	s64 start = kbr_log_start(&part->log);
 
@@ -453,8 +453,8 @@ static struct kbr_remote_want *kbr_reader_want(struct kbr_open *open, struct kbr
  */
 int kbr_reader_look_far(struct kbr_open *open, unsigned int index, struct kbr_remote_chunk **chunk)
 {
-	struct kbr_log_pos *pos = &kbr_reader_cursors(open)->pos[index];
-	s64 position = kbr_reader_cursors(open)->positions[index];
+	struct kbr_log_pos *pos = kbr_cursor_pos(open, index);
+	s64 position = *kbr_cursor_position(open, index);
 	struct kbr_remote_bounds bounds;
 	struct kbr_remote_want *want;
 	int ret;
@@ -490,7 +490,7 @@ void kbr_reader_took_far(struct kbr_open *open, unsigned int index, struct kbr_r
 {
 	s64 end = chunk->end;
 
-	kbr_reader_cursors(open)->pos[index] = (struct kbr_log_pos) { .offset = end };
+	*kbr_cursor_pos(open, index) = (struct kbr_log_pos) { .offset = end };
 	kbr_remote_put_chunk(chunk);
 	kbr_remote_ahead(kbr_reader_want(open, kbr_reader_partition(open, index)), end);
 }
@@ -662,7 +662,7 @@ static ssize_t kbr_reader_fill(struct kbr_open *open, struct kbr_partition *part
 ssize_t kbr_reader_fetch(struct kbr_open *open, unsigned int index, size_t want)
 {
 	struct kbr_partition *part = kbr_reader_partition(open, index);
-	struct kbr_log_pos *pos = &kbr_reader_cursors(open)->pos[index];
+	struct kbr_log_pos *pos = kbr_cursor_pos(open, index);
 	struct kbr_reader *reader = &open->reader;
 	ssize_t ret;
 	int err;
@@ -709,15 +709,15 @@ ssize_t kbr_reader_fetch(struct kbr_open *open, unsigned int index, size_t want)
 static int kbr_reader_load_from(struct kbr_open *open, unsigned int index)
 {
 	struct kbr_partition *part = kbr_reader_partition(open, index);
-	struct kbr_cursors *cursors = kbr_reader_cursors(open);
+	struct kbr_log_pos *pos = kbr_cursor_pos(open, index);
+	s64 position = *kbr_cursor_position(open, index);
 	struct kbr_reader *reader = &open->reader;
 	ssize_t ret;
 
 	/* What was loaded last was read to its end, behind which there was aborted data. */
-	if (unlikely(cursors->positions[index] >= 0 &&
-		     cursors->positions[index] < cursors->pos[index].offset))
-		kbr_reader_skip(open, index, cursors->pos[index].offset);
-	if (unlikely(kbr_reader_is_far(part, cursors->pos[index].offset)))
+	if (unlikely(position >= 0 && position < pos->offset))
+		kbr_reader_skip(open, index, pos->offset);
+	if (unlikely(kbr_reader_is_far(part, pos->offset)))
 		return kbr_reader_load_far(open, index);
 	ret = kbr_reader_fetch(open, index, reader->size ?: KBR_READER_BUF_MIN);
 	if (ret <= 0)

@@ -5,8 +5,11 @@
  * moves at the critical moment. The selftests device_* test the system calls.
  */
 #include <kunit/test.h>
+#include <linux/kmemleak.h>
+#include <linux/mman.h>
 #include <linux/pid.h>
 #include <linux/slab.h>
+#include <linux/uaccess.h>
 #include <linux/uio.h>
 
 #include "broker/replica.h"
@@ -48,6 +51,8 @@ static struct kbr_open *kbr_chardev_test_open(struct kunit *test, struct kbr_top
 static void kbr_chardev_test_close(struct kbr_open *open)
 {
 	kbr_handle_del(&open->handle);
+	if (kbr_open_group(open))
+		kbr_member_leave(open);
 	kbr_open_destroy_reader(open);
 	kbr_open_destroy_writer(open);
 }
@@ -569,7 +574,86 @@ static void kbr_chardev_test_latencies(struct kunit *test)
 	kbr_chardev_test_end(ct);
 }
 
+/**
+ * struct kbr_chardev_race - a join that gets the reader's lock just before another call
+ * @open: of "all"
+ * @hold: holds that lock until both wait for it
+ * @join: joins a group
+ * @err: its result
+ */
+struct kbr_chardev_race {
+	struct kbr_open *open;
+	struct work_struct hold;
+	struct work_struct join;
+	int err;
+};
+
+static const struct kbr_str kbr_chardev_race_group = { .at = "g", .len = 1 };
+
+static size_t kbr_chardev_race_waiters(struct kbr_chardev_race *race)
+{
+	struct mutex *lock = &race->open->reader.lock;
+	size_t count;
+
+	raw_spin_lock(&lock->wait_lock);
+	count = list_count_nodes(&lock->wait_list);
+	raw_spin_unlock(&lock->wait_lock);
+	return count;
+}
+
+static void kbr_chardev_race_hold(struct work_struct *work)
+{
+	struct kbr_chardev_race *race = container_of(work, struct kbr_chardev_race, hold);
+
+	mutex_lock(&race->open->reader.lock);
+	queue_work(system_unbound_wq, &race->join);
+	kbr_test_until(kbr_chardev_race_waiters(race) == 2);
+	mutex_unlock(&race->open->reader.lock);
+}
+
+static void kbr_chardev_race_join(struct work_struct *work)
+{
+	struct kbr_chardev_race *race = container_of(work, struct kbr_chardev_race, join);
+
+	race->err = kbr_member_join(race->open, NULL, &kbr_chardev_race_group);
+}
+
+/* An open joins a group while GET_POSITION waits: the answer is the group's, also for another member's partition. */
+static void kbr_chardev_test_position_joined(struct kunit *test)
+{
+	struct kbr_chardev_test *ct = kbr_chardev_test_begin(test, 4, NULL, NULL);
+	struct kbr_chardev_race race = { .open = kbr_chardev_test_open(test, ct->topic) };
+	struct file *file = kunit_kzalloc(test, sizeof(*file), GFP_KERNEL);
+	unsigned long user = kunit_vm_mmap(test, NULL, 0, PAGE_SIZE, PROT_READ | PROT_WRITE,
+					   MAP_ANONYMOUS | MAP_PRIVATE, 0);
+	struct kbroker_position pos = { .partition = 3 };
+
+	KUNIT_ASSERT_TRUE(test, file && user && !IS_ERR_VALUE(user));
+	/* KUnit never frees the address space that it has made for this. */
+	kmemleak_not_leak(current->mm);
+	KUNIT_ASSERT_EQ(test, copy_to_user((void __user *)user, &pos, sizeof(pos)), 0);
+	file->private_data = race.open;
+	KUNIT_ASSERT_EQ(test, kbr_test_produce(kbr_topic_partition(ct->topic, 3), "x", KBR_ACKS_ALL), 0);
+	KUNIT_ASSERT_EQ(test, kbr_test_delete_records(ct->tb, "t", 3, 1), 0);
+	KUNIT_ASSERT_EQ(test, kbr_member_join(ct->open, NULL, &kbr_chardev_race_group), 0);
+	INIT_WORK_ONSTACK(&race.hold, kbr_chardev_race_hold);
+	INIT_WORK_ONSTACK(&race.join, kbr_chardev_race_join);
+	queue_work(system_unbound_wq, &race.hold);
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(kbr_chardev_race_waiters(&race)));
+	KUNIT_EXPECT_EQ(test, kbr_open_ioctl(file, KBROKER_IOC_GET_POSITION, user), 0);
+	flush_work(&race.hold);
+	flush_work(&race.join);
+	destroy_work_on_stack(&race.hold);
+	destroy_work_on_stack(&race.join);
+	KUNIT_EXPECT_EQ(test, race.err, 0);
+	KUNIT_EXPECT_EQ(test, copy_from_user(&pos, (void __user *)user, sizeof(pos)), 0);
+	KUNIT_EXPECT_EQ(test, pos.position, 1);
+	kbr_chardev_test_close(race.open);
+	kbr_chardev_test_end(ct);
+}
+
 static struct kunit_case kbr_chardev_cases[] = {
+	KUNIT_CASE(kbr_chardev_test_position_joined),
 	KUNIT_CASE(kbr_chardev_test_pending),
 	KUNIT_CASE(kbr_chardev_test_restored),
 	KUNIT_CASE(kbr_chardev_test_close_reports),
