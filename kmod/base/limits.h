@@ -98,6 +98,8 @@
 /* A request of a client that has still to authenticate, bytes, and how long it may take, ms */
 #define KBR_AUTH_FRAME_MAX	(16u << 10)
 #define KBR_AUTH_MS_MAX		30000
+/* Connections of such clients; for another one, one of them is closed */
+#define KBR_STRANGERS_MAX	4096
 /* Passwords that wait for the TLS daemon to hash them; those of one address; and for how long, ms */
 #define KBR_HASHES_MAX		1024
 #define KBR_HASHES_HOST_MAX	256

@@ -337,6 +337,8 @@ static void kbr_conn_settle_request(struct kbr_conn *conn, struct kbr_request *r
 			state = KBR_REQUEST_CLOSE;
 	}
 	req->state = state;
+	if (unlikely(test_bit(KBR_CONN_STRANGER, &conn->flags)) && !kbr_conn_is_stranger(conn))
+		kbr_strangers_del(conn);
 	trace_kbroker_request_handle(req, req->reply.len + req->slices_bytes);
 	if (state != KBR_REQUEST_PARKED)
 		kbr_conn_end_request(req);
@@ -925,6 +927,7 @@ static void kbr_conn_tear_down(struct kbr_conn *conn, bool reset)
 	struct kbr_server *server = conn->server;
 
 	kbr_conn_release_socket(conn, reset);
+	kbr_strangers_del(conn);
 	xa_erase(&server->conns, conn->id);
 	kbr_conn_stop_receiving(conn);
 	kbr_conn_drop_requests(conn);
@@ -996,7 +999,7 @@ static void kbr_conn_work(struct work_struct *work)
 {
 	struct kbr_conn *conn = container_of(work, struct kbr_conn, work);
 
-	if (READ_ONCE(conn->server->dead)) {
+	if (READ_ONCE(conn->server->dead) || test_bit(KBR_CONN_EVICTED, &conn->flags)) {
 		/* Released with something to say it would stay for ever, without timers. */
 		kbr_conn_tear_down(conn, true);
 		return;
@@ -1079,6 +1082,8 @@ unsigned long kbr_conn_create(struct kbr_listener *listener, struct socket *sock
 	atomic64_inc(&listener->accepted);
 	/* From the first callback on it may run, but not tear itself down before it is in the table. */
 	xa_lock(&server->conns);
+	if (kbr_conn_is_stranger(conn))
+		kbr_strangers_add_locked(conn);
 	kbr_conn_take_callbacks(conn);
 	__xa_store(&server->conns, id, conn, GFP_NOWAIT);
 	/* Bytes may have come before the callbacks were taken. */

@@ -130,17 +130,18 @@ static bool kbr_listener_has_reserve(struct kbr_listener *listener, struct socke
 	return false;
 }
 
-bool kbr_listener_is_full(struct kbr_listener *listener, struct socket *sock)
+bool kbr_listener_make_room(struct kbr_listener *listener, struct socket *sock)
 {
 	struct kbr_server *server = listener->server;
 	const struct kbr_broker_config *config = &server->broker->config;
 	u32 per_host = READ_ONCE(config->connections_per_ip_max);
 	u32 count = atomic_read(&server->conns_count), max = READ_ONCE(config->connections_max);
 
-	if (count >= max && !kbr_listener_has_reserve(listener, sock, count - max))
-		return true;
 	/* Counting costs a walk: only for those who asked for it. */
-	return per_host < INT_MAX && kbr_listener_count_host(server, sock) >= per_host;
+	if (per_host < INT_MAX && kbr_listener_count_host(server, sock) >= per_host)
+		return false;
+	return kbr_strangers_make_room(server, max) || count < max ||
+	       kbr_listener_has_reserve(listener, sock, count - max);
 }
 
 static void kbr_listener_accept(struct work_struct *work)
@@ -175,7 +176,7 @@ static void kbr_listener_accept(struct work_struct *work)
 		default:
 			return;
 		}
-		if (kbr_listener_is_full(listener, sock)) {
+		if (!kbr_listener_make_room(listener, sock)) {
 			atomic64_inc(&listener->refused);
 			sock_no_linger(sock->sk);
 			sock_release(sock);

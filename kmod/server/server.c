@@ -271,6 +271,7 @@ static struct kbr_server *kbr_server_create(struct kbr_broker *broker)
 	mutex_init(&server->lock);
 	INIT_LIST_HEAD(&server->listeners);
 	xa_init(&server->conns);
+	INIT_LIST_HEAD(&server->strangers.list);
 	init_waitqueue_head(&server->gone);
 	INIT_DELAYED_WORK(&server->sweep, kbr_server_sweep);
 	return server;
@@ -555,7 +556,7 @@ static int kbr_server_connection_add_locked(struct kbr_server *server, u32 id, s
 		return kbr_refuse(why, -EINVAL, 0, "listener %u does not use TLS", id);
 	if (server->draining || server->dead)
 		return kbr_refuse(why, -ENODEV, 0, "broker %s is stopping", server->broker->name);
-	if (kbr_listener_is_full(listener, sock)) {
+	if (!kbr_listener_make_room(listener, sock)) {
 		atomic64_inc(&listener->refused);
 		return kbr_refuse(why, -EUSERS, 0, "too many connections");
 	}

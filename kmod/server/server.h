@@ -45,6 +45,18 @@
 #define KBR_MODEST_SHARE	4
 
 /**
+ * struct kbr_strangers - connections that have still to authenticate; see strangers.c
+ * @list: oldest first
+ * @count: how many
+ * @of_holder: the same, by &kbr_conn.holder
+ */
+struct kbr_strangers {
+	struct list_head list;
+	unsigned int count;
+	unsigned int of_holder[KBR_HOLDERS];
+};
+
+/**
  * struct kbr_server - the network side of one broker
  * @ref: the broker's table holds one until the stop, each look from netlink one
  * @broker: a reference
@@ -60,6 +72,7 @@
  *	stays there and may be kicked
  * @conn_last: last id given (@conns' lock)
  * @conns_count: connections that exist
+ * @strangers: those that may have to give way (@conns' lock)
  * @gone: told when @conns_count reaches 0
  * @sweep: closes what is idle
  * @sweep_at: jiffies of its next run (READ_ONCE)
@@ -94,6 +107,7 @@ struct kbr_server {
 	bool sasl;
 	struct kbr_hasher *hasher;
 	struct kbr_holdings holdings;
+	struct kbr_strangers strangers;
 };
 
 /**
@@ -146,6 +160,8 @@ enum kbr_conn_state {
 #define KBR_CONN_FINISHED	2	/* the client sends nothing more, and may still read */
 #define KBR_CONN_GONE		3	/* nothing reaches the client any more */
 #define KBR_CONN_EARLY		4	/* its address connects too often: it ends once it is not muted any more */
+#define KBR_CONN_STRANGER	5	/* in kbr_server.strangers; changes with kbr_server.conns' lock */
+#define KBR_CONN_EVICTED	6	/* a new connection has its place: it is reset */
 
 /* How far a connection has come in proving that it is a broker's of our cluster */
 enum kbr_conn_proof {
@@ -210,6 +226,7 @@ struct kbr_permits {
  * @id: rising, never 0
  * @server: its server
  * @listener: its listener, a reference
+ * @stranger: in kbr_server.strangers
  * @work: does everything
  * @timer: queues @work at the next deadline
  * @sock_lock: over each call of the socket; nothing is taken inside but the socket's locks
@@ -279,6 +296,7 @@ struct kbr_conn {
 	unsigned long id;
 	struct kbr_server *server;
 	struct kbr_listener *listener;
+	struct list_head stranger;
 	struct work_struct work;
 	struct timer_list timer;
 	struct mutex sock_lock;
@@ -372,8 +390,8 @@ static inline u64 kbr_server_bytes_max(const struct kbr_server *server)
 struct kbr_listener *kbr_listener_create(struct kbr_server *server,
 					 const struct kbr_listener_params *params,
 					 struct kbr_refusal *why);
-/** kbr_listener_is_full() - is there no room for the client of @sock? */
-bool kbr_listener_is_full(struct kbr_listener *listener, struct socket *sock);
+/** kbr_listener_make_room() - for the client of @sock, if need be by closing a stranger; false: there is none */
+bool kbr_listener_make_room(struct kbr_listener *listener, struct socket *sock);
 /** kbr_listener_is_at() - does it get what is sent to @address? */
 bool kbr_listener_is_at(const struct kbr_listener *listener, const struct sockaddr_storage *address);
 /** kbr_listener_open() - accept what waits, once the broker runs */
@@ -419,6 +437,14 @@ bool kbr_conn_waits_for_us(const struct kbr_conn *conn);
 void kbr_conn_get_info(struct kbr_conn *conn, struct kbr_connection_info *info);
 /** kbr_conn_charge() - the memory that frames and replies hold has changed */
 void kbr_conn_charge(struct kbr_conn *conn, s64 bytes);
+
+/* strangers.c */
+/** kbr_strangers_add_locked() - the client of the new @conn has to authenticate. With kbr_server.conns' lock */
+void kbr_strangers_add_locked(struct kbr_conn *conn);
+/** kbr_strangers_del() - it has done so, or @conn ends */
+void kbr_strangers_del(struct kbr_conn *conn);
+/** kbr_strangers_make_room() - close one if a new connection needs its place among @max; true: it has that place */
+bool kbr_strangers_make_room(struct kbr_server *server, u32 max);
 
 /* auth.c */
 /** kbr_conn_is_stranger() - must its client still prove who it is? */
