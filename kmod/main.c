@@ -10,6 +10,7 @@
 #include <net/genetlink.h>
 
 #include "base/deputy.h"
+#include "base/holder.h"
 #include "base/version.h"
 #include "broker/broker.h"
 #include "chardev/chardev.h"
@@ -24,6 +25,7 @@ static int __init kbr_init(void)
 {
 	int err;
 
+	kbr_holder_init();
 	err = kbr_deputy_init();
 	if (err)
 		return err;

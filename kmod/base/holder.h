@@ -4,7 +4,7 @@
  * of it: a client may hold seven times what is still free. One client alone
  * gets seven eighths, the next one seven eighths of the rest, and so on.
  *
- * A holder is a hash of the client's name. Clients with the same hash count as
+ * A holder is a keyed hash of the client's name. Clients with the same hash count as
  * one, which keeps the table small and lets nothing fail.
  */
 #ifndef _KBR_BASE_HOLDER_H
@@ -24,13 +24,15 @@ struct kbr_holdings {
 	atomic64_t bytes[KBR_HOLDERS];
 };
 
+/** kbr_holder_init() - choose the keys, once when the module is loaded */
+void kbr_holder_init(void);
 /** kbr_holder_of_user() - a client that has authenticated, wherever it connects from */
 u16 kbr_holder_of_user(const char *name);
-/** kbr_holder_of_host() - all other clients at an address */
+/** kbr_holder_of_host() - all other clients at an IPv4 address, or in an IPv6 /64 */
 u16 kbr_holder_of_host(const struct sockaddr_storage *address);
 /** kbr_holder_of_broker() - the programs on the machine of another broker */
 u16 kbr_holder_of_broker(s32 id);
-/** kbr_holder_of_current() - the Unix user of the calling process */
+/** kbr_holder_of_current() - the Unix user of the calling process; see kbr_user_charged() */
 u16 kbr_holder_of_current(void);
 
 /** kbr_holdings_add() - @holder holds @bytes more, or less */

@@ -1,6 +1,23 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Limits that one user cannot exhaust; see user_limit.h. */
+#include <linux/cred.h>
+#include <linux/user_namespace.h>
+
 #include "base/user_limit.h"
+
+kuid_t kbr_user_charged(kuid_t uid)
+{
+	struct user_namespace *ns = current_user_ns();
+	kuid_t user;
+
+	if (ns == &init_user_ns)
+		return uid;
+	while (ns->parent != &init_user_ns)
+		ns = ns->parent;
+	/* What root has made is a container or a sandbox, which must not get root's part. */
+	user = uid_eq(ns->owner, GLOBAL_ROOT_UID) ? make_kuid(ns, 0) : ns->owner;
+	return uid_valid(user) && !uid_eq(user, GLOBAL_ROOT_UID) ? user : uid;
+}
 
 void kbr_user_limit_init(struct kbr_user_limit *limit)
 {
@@ -10,13 +27,15 @@ void kbr_user_limit_init(struct kbr_user_limit *limit)
 
 int kbr_user_limit_take(struct kbr_user_limit *limit, kuid_t uid, unsigned int max)
 {
-	unsigned int most = uid_eq(uid, GLOBAL_ROOT_UID) ? max : max / KBR_USER_LIMIT_PARTS;
-	unsigned long id = __kuid_val(uid), mine;
+	unsigned long id = __kuid_val(uid), mine, users;
 	int err = -EUSERS;
 
 	xa_lock(&limit->users);
 	mine = xa_to_value(xa_load(&limit->users, id));
-	if (limit->count < max && mine < most)
+	users = limit->count - xa_to_value(xa_load(&limit->users, __kuid_val(GLOBAL_ROOT_UID)));
+	if (limit->count < max &&
+	    (uid_eq(uid, GLOBAL_ROOT_UID) ||
+	     (mine < max / KBR_USER_LIMIT_PARTS && users < max - max / KBR_USER_LIMIT_RESERVE)))
 		err = xa_err(__xa_store(&limit->users, id, xa_mk_value(mine + 1), GFP_ATOMIC));
 	if (!err)
 		WRITE_ONCE(limit->count, limit->count + 1);

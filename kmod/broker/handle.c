@@ -39,7 +39,7 @@ int kbr_handle_add(struct kbr_handle *handle, struct kbr_topic *topic, s32 parti
 {
 	int err;
 
-	handle->uid = current_fsuid();
+	handle->uid = kbr_user_charged(current_fsuid());
 	err = kbr_user_limit_take(&topic->opens, handle->uid, KBR_TOPIC_OPENS_MAX);
 	if (err)
 		return err == -EUSERS ? -ENFILE : err;

@@ -61,7 +61,7 @@ void kbr_node_free(u32 minor)
 struct kbr_node_group *kbr_node_create_group(struct kbr_topic *topic, const char *name, size_t len)
 {
 	struct kbr_node_group *group;
-	kuid_t uid = current_fsuid();
+	kuid_t uid = kbr_user_charged(current_fsuid());
 	int err;
 
 	err = kbr_user_limit_take(&kbr_nodes_groups, uid, KBR_GROUP_NODES_MAX);

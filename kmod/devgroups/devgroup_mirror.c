@@ -425,7 +425,7 @@ static struct kbr_devgroup_mirror *kbr_mirror_create(struct kbr_topic *topic,
 
 	if (!mirror)
 		return ERR_PTR(-ENOMEM);
-	mirror->uid = current_fsuid();
+	mirror->uid = kbr_user_charged(current_fsuid());
 	err = kbr_user_limit_take(&kbr_mirrors_limit, mirror->uid, KBR_GROUP_NODES_MAX);
 	if (err) {
 		kfree(mirror);

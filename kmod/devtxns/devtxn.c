@@ -182,7 +182,7 @@ int kbr_devtxn_begin(struct kbr_broker *broker, u32 timeout_ms, struct kbr_devtx
 	txn = kzalloc(sizeof(*txn), GFP_KERNEL_ACCOUNT);
 	if (!txn)
 		return -ENOMEM;
-	txn->uid = current_fsuid();
+	txn->uid = kbr_user_charged(current_fsuid());
 	err = kbr_user_limit_take(&kbr_devtxns_limit, txn->uid, KBR_DEVTXNS_MAX);
 	if (err) {
 		kfree(txn);

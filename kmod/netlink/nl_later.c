@@ -18,6 +18,7 @@
 #include <net/sock.h>
 
 #include "base/kunit.h"
+#include "base/user_limit.h"
 #include "kbr_genetlink.h"
 #include "netlink/nl_later.h"
 
@@ -32,7 +33,7 @@
  * @node: in kbr_nl_later_jobs
  * @work: handles it; queued when it is the first of its socket
  * @sk: the socket that it came from, a reference
- * @uid: that socket's owner
+ * @uid: who is charged for it: that socket's owner
  * @net: its namespace, a reference
  * @skb: the request, a reference
  * @acked: a clone that still begins with the request. The core pulls that off @skb, and
@@ -276,7 +277,7 @@ static struct kbr_nl_later *kbr_nl_later_new(struct sk_buff *skb, const struct n
 	INIT_DELAYED_WORK(&job->work, kbr_nl_later_work);
 	job->sk = NETLINK_CB(skb).sk;
 	sock_hold(job->sk);
-	job->uid = kbr_compat_sock_uid(job->sk);
+	job->uid = kbr_user_charged(kbr_compat_sock_uid(job->sk));
 	job->net = get_net(sock_net(skb->sk));
 	job->skb = skb_get(skb);
 	job->nlh = (struct nlmsghdr *)nlh;
