@@ -43,14 +43,4 @@ static inline kuid_t kbr_compat_sock_uid(struct sock *sk)
 #endif
 }
 
-/* What genl_dumpit_info() returns to a dump that the core did not begin */
-static inline void kbr_compat_set_dump_attrs(struct genl_dumpit_info *info, struct nlattr **attrs)
-{
-#if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 7, 0)
-	info->info.attrs = attrs;
-#else
-	info->attrs = attrs;
-#endif
-}
-
 #endif /* _KBR_COMPAT_GENETLINK_H */

@@ -41,14 +41,11 @@
  * @nlh: its header
  * @extack: of the answer
  * @info: for @doit
- * @attrs: of @info, or of @dump_info
+ * @attrs: of @info
  * @doit: handles it, or NULL:
- * @start: begins the dump
- * @dumpit: goes on with it
+ * @dumpit: goes on with the dump
  * @done: ends it
- * @cb: for these three
- * @dump_info: where they look for the attributes
- * @begun: @start has succeeded
+ * @cb: for these two: a copy of the core's, in which the dump has begun
  * @pause: how long the dump last waited for its reader, jiffies
  */
 struct kbr_nl_later {
@@ -64,12 +61,9 @@ struct kbr_nl_later {
 	struct genl_info info;
 	struct nlattr *attrs[KBR_NL_LATER_ATTRS];
 	kbr_nl_doit doit;
-	kbr_nl_start start;
 	kbr_nl_dumpit dumpit;
 	kbr_nl_start done;
 	struct netlink_callback cb;
-	struct genl_dumpit_info dump_info;
-	bool begun;
 	unsigned long pause;
 };
 
@@ -142,11 +136,8 @@ static bool kbr_nl_later_has_room(const struct kbr_nl_later *job)
 /* Send as many parts as the socket has room for. Returns as kbr_nl_later_send_part(). */
 static int kbr_nl_later_run_dump(struct kbr_nl_later *job)
 {
-	int ret = job->begun ? 0 : job->start(&job->cb);
+	int ret;
 
-	if (ret)
-		return ret;
-	job->begun = true;
 	if (READ_ONCE(kbr_nl_later_ending))
 		return kbr_nl_later_send_end(job, -ESHUTDOWN);
 	/* Only an empty socket takes a part for sure: it may be small, or events may have overrun it. */
@@ -164,7 +155,7 @@ static int kbr_nl_later_run_dump(struct kbr_nl_later *job)
 
 static void kbr_nl_later_free(struct kbr_nl_later *job)
 {
-	if (job->begun)
+	if (job->done)
 		job->done(&job->cb);
 	/* First: only the original knows how to free a large request. */
 	consume_skb(job->acked);
@@ -316,19 +307,22 @@ KBR_EXPORT_IF_KUNIT(kbr_nl_later_do);
 int kbr_nl_later_dump(struct netlink_callback *cb, kbr_nl_start start, kbr_nl_dumpit dumpit,
 		      kbr_nl_start done)
 {
-	struct kbr_nl_later *job = kbr_nl_later_new(cb->skb, cb->nlh);
+	struct kbr_nl_later *job;
+	int err = start(cb);
 
-	if (!job)
+	if (err)
+		return err;
+	job = kbr_nl_later_new(cb->skb, cb->nlh);
+	if (!job) {
+		done(cb);
 		return -ENOMEM;
-	job->start = start;
+	}
 	job->dumpit = dumpit;
 	job->done = done;
-	job->cb.skb = job->skb;
-	job->cb.nlh = job->nlh;
+	job->cb = *cb;
+	/* The core frees these two when this returns. */
 	job->cb.extack = &job->extack;
-	job->cb.data = &job->dump_info;
-	memcpy(job->attrs, kbr_compat_dump_attrs(cb), sizeof(job->attrs));
-	kbr_compat_set_dump_attrs(&job->dump_info, job->attrs);
+	job->cb.data = NULL;
 	return kbr_nl_later_submit(job, cb->extack);
 }
 KBR_EXPORT_IF_KUNIT(kbr_nl_later_dump);

@@ -24,11 +24,11 @@ typedef int (*kbr_nl_dumpit)(struct sk_buff *skb, struct netlink_callback *cb);
 int kbr_nl_later_do(struct sk_buff *skb, struct genl_info *info, kbr_nl_doit doit);
 /**
  * kbr_nl_later_dump() - have a worker send a dump, from the start() of its command
- * @start: begins it
+ * @start: begins it, before this returns: it must not wait, and it alone sees the attributes
  * @dumpit: goes on with it; returns the length of a part with objects, otherwise 0 or -errno
  * @done: ends it
  *
- * Return: as kbr_nl_later_do().
+ * Return: as kbr_nl_later_do(), or the error of @start.
  */
 int kbr_nl_later_dump(struct netlink_callback *cb, kbr_nl_start start, kbr_nl_dumpit dumpit,
 		      kbr_nl_start done);

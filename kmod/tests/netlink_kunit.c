@@ -386,20 +386,23 @@ static DECLARE_COMPLETION(nl_later_read);
 
 static int nl_later_start(struct netlink_callback *cb)
 {
-	atomic_inc(&nl_later_begun);
-	/* the attributes are those of the request */
-	if (!kbr_compat_dump_attrs(cb)[1])
-		return -EINVAL;
-	return wait_for_completion_timeout(&nl_later_go, 5 * HZ) ? 0 : -ETIMEDOUT;
+	cb->args[1] = (long)kbr_compat_dump_attrs(cb)[1];
+	return cb->args[1] ? 0 : -EINVAL;
 }
 
 static struct genl_family nl_later_family;
 
 static int nl_later_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 {
+	atomic_inc(&nl_later_begun);
+	/* What the core has set is there, also where the worker does not know of it. */
+	if (cb->module != THIS_MODULE)
+		return -EFAULT;
+	if (!wait_for_completion_timeout(&nl_later_go, 5 * HZ))
+		return -ETIMEDOUT;
 	if (cb->args[0] == nl_later_parts) {
 		if (nl_later_result)
-			NL_SET_ERR_MSG_ATTR(cb->extack, kbr_compat_dump_attrs(cb)[1], "why");
+			NL_SET_ERR_MSG_ATTR(cb->extack, (struct nlattr *)cb->args[1], "why");
 		return nl_later_result;
 	}
 	if (!genlmsg_put(skb, NETLINK_CB(cb->skb).portid, cb->nlh->nlmsg_seq, &nl_later_family,
