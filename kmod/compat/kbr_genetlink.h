@@ -23,6 +23,20 @@ static inline struct nlattr **kbr_compat_dump_attrs(struct netlink_callback *cb)
 #define genl_split_ops genl_ops
 #endif
 
+/* Multicast to those members of @group for which @skips returns 0. -EOPNOTSUPP: 6.1 has no such filter. */
+static inline int kbr_compat_multicast_filtered(const struct genl_family *family, struct net *net,
+						struct sk_buff *skb, unsigned int group,
+						int (*skips)(struct sock *, struct sk_buff *, void *),
+						void *arg)
+{
+#if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 8, 0)
+	return genlmsg_multicast_netns_filtered(family, net, skb, 0, group, GFP_KERNEL, skips, arg);
+#else
+	nlmsg_free(skb);
+	return -EOPNOTSUPP;
+#endif
+}
+
 /* A reference to @file, whose memory is there; false: it is being closed. */
 static inline bool kbr_compat_get_file(struct file *file)
 {

@@ -266,6 +266,9 @@ void kbr_nl_view_free(struct kbr_nl_view *view);
 
 /* nl_event.c */
 void kbr_nl_event(const struct kbr_event *event);
+
+/* nl_members.c */
+void kbr_nl_members_send(struct net *net, struct sk_buff *skb, unsigned int group);
 bool kbr_nl_has_daemon(struct net *net, enum kbr_daemon daemon);
 
 /* The family's integers are big-endian, and those of 64 bits are not aligned. */

@@ -51,7 +51,7 @@ void kbr_nl_audit_send(struct net *net, const struct kbr_broker *broker,
 		return;
 	}
 	genlmsg_end(skb, hdr);
-	genlmsg_multicast_netns(&kbr_nl_family, net, skb, 0, KBROKER_NLGRP_AUDIT, GFP_KERNEL);
+	kbr_nl_members_send(net, skb, KBROKER_NLGRP_AUDIT);
 }
 
 /* The broker whose rights the request may change, or NULL */

@@ -185,28 +185,6 @@ static int kbr_nl_event_fill(struct sk_buff *skb, const struct kbr_event *event)
 }
 
 /**
- * kbr_nl_has_daemon() - has a daemon subscribed to its group of @net?
- * @net: network namespace
- * @daemon: which one
- *
- * Who only watches, as "kbroker monitor" does, is in the group of events alone.
- * genl_has_listeners() would count those of all namespaces; an error is sent to one,
- * and its return says how many sockets want to hear of no such errors, as daemons do.
- * Context: as kbr_event_presence.
- */
-bool kbr_nl_has_daemon(struct net *net, enum kbr_daemon daemon)
-{
-	static const u8 groups[] = {
-		[KBR_DAEMON_CONTROLLER] = KBROKER_NLGRP_DAEMON,
-		[KBR_DAEMON_LINKS] = KBROKER_NLGRP_LINKS,
-		[KBR_DAEMON_TLS] = KBROKER_NLGRP_TLS,
-	};
-
-	return genl_set_err(&kbr_nl_family, net, 0, groups[daemon], -ENOBUFS) > 0;
-}
-KBR_EXPORT_IF_KUNIT(kbr_nl_has_daemon);
-
-/**
  * kbr_nl_event() - the broker layer's event listener
  * @event: what changed
  *
