@@ -4,6 +4,7 @@
 #include <net/tls.h>
 
 #include "base/ktls.h"
+#include "kbr_unaligned.h"
 
 static bool kbr_tls_is_on(struct sock *sk)
 {
@@ -60,9 +61,16 @@ int kbr_tls_recv(struct socket *sock, void *buf, size_t len)
 	case KBR_TLS_ALERT:
 		return 0;
 	default:
-		/* It wants new keys, which the socket cannot take. */
+		/* It wants new keys, which only the daemon could have derived. */
 		return -EKEYEXPIRED;
 	}
+}
+
+u64 kbr_tls_records(const struct socket *sock)
+{
+	const struct tls_context *ctx = tls_get_ctx(sock->sk);
+
+	return max(get_unaligned_be64(ctx->rx.rec_seq), get_unaligned_be64(ctx->tx.rec_seq));
 }
 
 void kbr_socket_put(struct socket *sock)

@@ -34,6 +34,8 @@ int kbr_tls_claim(struct socket *sock, struct kbr_refusal *why);
 void kbr_tls_unclaim(struct socket *sock);
 /** kbr_tls_recv() - as kernel_recvmsg(), without waiting; -EKEYEXPIRED: the other side wants new keys */
 int kbr_tls_recv(struct socket *sock, void *buf, size_t len);
+/** kbr_tls_records() - records in the direction that has had more; not while @sock sends or receives */
+u64 kbr_tls_records(const struct socket *sock);
 /** kbr_socket_put() - end a connection, whether the kernel has made its socket or a daemon */
 void kbr_socket_put(struct socket *sock);
 

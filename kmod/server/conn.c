@@ -55,10 +55,12 @@
 /* Pause between two tries to end an encrypted connection whose socket is full, ms */
 #define KBR_CONN_GOODBYE_MS	20
 /*
- * An encrypted connection ends after so many bytes in one direction. Some clients want
- * new keys after 128 GiB, which the socket cannot take; its ciphers are safe for longer.
+ * An encrypted connection ends after so many bytes or records in one direction, because it cannot
+ * get new keys. Some clients want them after 128 GiB and others after 2^24 records, of which some
+ * may be on their way; the ciphers are safe for longer.
  */
-#define KBR_CONN_KEY_BYTES_MAX	(100ull << 30)
+#define KBR_CONN_KEY_BYTES_MAX		(100ull << 30)
+#define KBR_CONN_KEY_RECORDS_MAX	(15ull << 20)
 /* How each record of a TLS handshake begins */
 #define KBR_TLS_HANDSHAKE	0x1603
 
@@ -627,9 +629,16 @@ static int kbr_conn_grow_frame(struct kbr_conn *conn)
 }
 
 /* Is it time for new keys? Then the client connects again. */
-static bool kbr_conn_wears_keys(const struct kbr_conn *conn)
+static bool kbr_conn_wears_keys(struct kbr_conn *conn)
 {
-	return conn->tls && max(conn->received_bytes, conn->sent_bytes) >= KBR_CONN_KEY_BYTES_MAX;
+	bool worn;
+
+	if (!conn->tls)
+		return false;
+	mutex_lock(&conn->sock_lock);
+	worn = conn->sock && kbr_tls_records(conn->sock) >= KBR_CONN_KEY_RECORDS_MAX;
+	mutex_unlock(&conn->sock_lock);
+	return worn || max(conn->received_bytes, conn->sent_bytes) >= KBR_CONN_KEY_BYTES_MAX;
 }
 
 static void kbr_conn_refuse_size(struct kbr_conn *conn, u32 len)
@@ -648,10 +657,8 @@ static int kbr_conn_receive_head(struct kbr_conn *conn)
 
 	if (!conn->head_len && !kbr_conn_may_receive(conn))
 		return 0;
-	if (!conn->head_len && kbr_conn_wears_keys(conn)) {
-		kbr_conn_stop_receiving(conn);
-		return 0;
-	}
+	if (!conn->head_len && kbr_conn_wears_keys(conn))
+		return -EKEYEXPIRED;
 	while (conn->head_len < sizeof(conn->head)) {
 		ret = kbr_conn_recv(conn, (u8 *)&conn->head + conn->head_len,
 				    sizeof(conn->head) - conn->head_len);
@@ -675,7 +682,7 @@ static int kbr_conn_receive_head(struct kbr_conn *conn)
 
 /*
  * At most one frame. 1: something came, try again; 0: nothing more for now;
- * -errno: the socket is useless.
+ * -EKEYEXPIRED: it is time for new keys; -errno: the socket is useless.
  */
 static int kbr_conn_receive(struct kbr_conn *conn)
 {
@@ -979,8 +986,13 @@ static int kbr_conn_run(struct kbr_conn *conn)
 	while (turns--) {
 		moved = kbr_conn_resume(conn);
 		got = kbr_conn_receive(conn);
-		if (got < 0)
+		if (got == -EKEYEXPIRED) {
+			/* What it has asked for so far is answered. */
+			conn->dismissed = true;
+			kbr_conn_stop_receiving(conn);
+		} else if (got < 0) {
 			return got;
+		}
 		sent = kbr_conn_send(conn);
 		if (sent < 0 && sent != -EAGAIN)
 			return sent;

@@ -277,7 +277,7 @@ struct kbr_permits {
  * @watched_at: jiffies when kbr_conn_hoards() last noted @watched_bytes
  * @watched_bytes: bytes received and sent by then
  * @linger_until: jiffies when it is given up
- * @dismissed: it ends because of &kbr_request.last
+ * @dismissed: it ends because of &kbr_request.last or of its keys, while its client may still send
  * @ended: lingering, and the socket sends nothing more
  * @created: jiffies of its start
  * @received_bytes: READ_ONCE elsewhere
