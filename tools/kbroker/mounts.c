@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Mounting the module's file system; see mounts.h. */
 #include <errno.h>
+#include <ftw.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -102,8 +103,50 @@ bool kb_mounted(const char *broker, const char *target)
 	return kb_mounts_each(0, is_wanted, &want) > 0;
 }
 
+/* the first file that nftw() has found; it has no argument for its callback */
+static char *first_file;
+
+static int take_file(const char *path, const struct stat *st, int type, struct FTW *ftw)
+{
+	(void)st;
+	(void)ftw;
+	if (type != FTW_F && type != FTW_SL)
+		return 0;
+	first_file = kb_strdup(path);
+	return 1;
+}
+
+/* a file below @dir, to be freed; NULL: there are only directories */
+static char *find_file(const char *dir)
+{
+	return nftw(dir, take_file, 16, FTW_PHYS | FTW_MOUNT) > 0 ? first_file : NULL;
+}
+
+static const char *mount_hint(int err)
+{
+	if (err == ENOTDIR)
+		return "a program may have written there while no broker ran: stop the broker and move the file away";
+	return err == ENODEV ? "the loaded kbroker module has no file system: it may be old" : NULL;
+}
+
+/* @target exists, and its path has no links */
+static int mount_on(const char *broker, const char *target)
+{
+	char *hidden = find_file(target);
+	int err = mount(broker, target, KB_FSTYPE, MS_NOSUID | MS_NOEXEC, NULL) ? errno : 0;
+
+	if (!err && hidden)
+		kb_warn("the devices hide %s and all else that was written below %s while they were not mounted; it is in no topic. Stop the broker, move these files away, and restart the programs that write to them",
+			hidden, target);
+	free(hidden);
+	if (err)
+		return kb_fail(err, mount_hint(err), "cannot mount the devices of broker %s on %s: %s", broker, target,
+			       strerror(err));
+	return KB_OK;
+}
+
 /**
- * kb_mount() - mount the devices of a broker
+ * kb_mount() - mount the devices of a broker, with a warning if that hides files
  * @broker: its name
  * @target: directory, made if it isn't there
  *
@@ -111,21 +154,14 @@ bool kb_mounted(const char *broker, const char *target)
  */
 int kb_mount(const char *broker, const char *target)
 {
-	int err;
+	char *real = !mkdir(target, 0755) || errno == EEXIST ? realpath(target, NULL) : NULL;
+	int err = errno, ret;
 
-	if (kb_mounted(broker, target))
-		return KB_OK;
-	if (mkdir(target, 0755) && errno != EEXIST) {
-		err = errno;
+	if (!real)
 		return kb_fail(err, NULL, "cannot create directory %s: %s", target, strerror(err));
-	}
-	if (mount(broker, target, KB_FSTYPE, MS_NOSUID | MS_NOEXEC, NULL)) {
-		err = errno;
-		return kb_fail(err,
-			       err == ENODEV ? "the loaded kbroker module has no file system: it may be old" : NULL,
-			       "cannot mount the devices of broker %s on %s: %s", broker, target, strerror(err));
-	}
-	return KB_OK;
+	ret = kb_mounted(broker, real) ? KB_OK : mount_on(broker, real);
+	free(real);
+	return ret;
 }
 
 struct found {
