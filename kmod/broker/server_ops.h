@@ -61,6 +61,7 @@ struct kbr_listener_tls {
  * @gid: likewise; invalid: the broker's group
  * @tls: the TLS daemon accepts its clients; NULL: it has no TLS
  * @sasl: set of KBROKER_SASL_MECHANISM_*: clients must authenticate with one; 0: they need not
+ * @data_only: it serves clients only the requests of producers and consumers
  */
 struct kbr_listener_params {
 	struct sockaddr_storage address;
@@ -70,6 +71,7 @@ struct kbr_listener_params {
 	kgid_t gid;
 	struct kbr_listener_tls *tls;
 	u8 sasl;
+	bool data_only;
 };
 
 /* Characters of what the TLS daemon says about a listener */

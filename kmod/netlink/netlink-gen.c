@@ -112,7 +112,7 @@ static const struct nla_policy kbroker_config_get_nl_policy[KBROKER_A_CONFIG_ENT
 	[KBROKER_A_CONFIG_ENTRY_TOPIC] = { .type = NLA_NUL_STRING, .len = KBROKER_TOPIC_NAME_MAX, },
 };
 
-static const struct nla_policy kbroker_listener_new_nl_policy[KBROKER_A_LISTENER_PRINCIPAL_RULES + 1] = {
+static const struct nla_policy kbroker_listener_new_nl_policy[KBROKER_A_LISTENER_DATA_ONLY + 1] = {
 	[KBROKER_A_LISTENER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 	[KBROKER_A_LISTENER_ADDRESS] = { .type = NLA_NUL_STRING, .len = KBROKER_ADDRESS_MAX, },
 	[KBROKER_A_LISTENER_PORT] = { .type = NLA_BE16, },
@@ -126,6 +126,7 @@ static const struct nla_policy kbroker_listener_new_nl_policy[KBROKER_A_LISTENER
 	[KBROKER_A_LISTENER_CLIENT_AUTH] = NLA_POLICY_MAX(NLA_U8, 2),
 	[KBROKER_A_LISTENER_SASL] = NLA_POLICY_MASK(NLA_U8, 0x7),
 	[KBROKER_A_LISTENER_PRINCIPAL_RULES] = { .type = NLA_NUL_STRING, .len = KBROKER_PRINCIPAL_RULES_MAX, },
+	[KBROKER_A_LISTENER_DATA_ONLY] = { .type = NLA_FLAG, },
 };
 
 static const struct nla_policy kbroker_listener_get_nl_policy[KBROKER_A_LISTENER_ID + 1] = {
@@ -505,7 +506,7 @@ const struct genl_ops kbroker_nl_ops[57] = {
 		.cmd = KBROKER_CMD_LISTENER_NEW,
 		.doit = kbroker_nl_listener_new_doit,
 		.policy = kbroker_listener_new_nl_policy,
-		.maxattr = KBROKER_A_LISTENER_PRINCIPAL_RULES,
+		.maxattr = KBROKER_A_LISTENER_DATA_ONLY,
 		.flags = GENL_ADMIN_PERM,
 	},
 	{

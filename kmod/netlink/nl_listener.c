@@ -86,6 +86,7 @@ int kbr_nl_listener_fill(struct sk_buff *skb, void *obj)
 	    kbr_nl_put_u64(skb, KBROKER_A_LISTENER_REFUSED, info->refused) ||
 	    kbr_nl_put_u64(skb, KBROKER_A_LISTENER_MALFORMED, info->malformed) ||
 	    (params->sasl && nla_put_u8(skb, KBROKER_A_LISTENER_SASL, params->sasl)) ||
+	    (params->data_only && nla_put_flag(skb, KBROKER_A_LISTENER_DATA_ONLY)) ||
 	    kbr_nl_listener_put_tls(skb, listener))
 		return -EMSGSIZE;
 	return 0;
@@ -210,6 +211,7 @@ static int kbr_nl_listener_get(struct nlattr **attrs, const struct nlattr *nest,
 	memset(params, 0, sizeof(*params));
 	params->uid = INVALID_UID;
 	params->gid = INVALID_GID;
+	params->data_only = nla_get_flag(attrs[KBROKER_A_LISTENER_DATA_ONLY]);
 	if (!attrs[KBROKER_A_LISTENER_ADDRESS]) {
 		NL_SET_ERR_ATTR_MISS(extack, nest, KBROKER_A_LISTENER_ADDRESS);
 		return kbr_nl_refuse(extack, nest, -EINVAL, "a listener needs an address");

@@ -37,6 +37,8 @@ static s16 kbr_api_versions_take_software(struct kbr_request *req)
 
 static bool kbr_api_is_served(const struct kbr_request *req, const struct kbr_api *api)
 {
+	if (!kbr_request_may_use_api(req, api->key))
+		return false;
 	if ((api->key == KBR_API_CONSUMER_HEARTBEAT || api->key == KBR_API_CONSUMER_DESCRIBE) &&
 	    !kbr_consumer_supported(kbr_request_broker(req)))
 		return false;

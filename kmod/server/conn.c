@@ -429,6 +429,8 @@ static void kbr_conn_start_request(struct kbr_conn *conn, struct kbr_request *re
 	}
 	if (!err) {
 		why = kbr_conn_check_allowed(conn, header->key);
+		if (!why && !kbr_request_may_use_api(req, header->key))
+			why = "it has sent an admin request, but this listener serves only producers and consumers";
 		req->handler = kbr_handler_find(header->key);
 		if (why)
 			err = -EACCES;

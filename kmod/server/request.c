@@ -175,6 +175,44 @@ s32 kbr_request_peer(const struct kbr_request *req, s64 *epoch)
 	return req->conn->peer_id;
 }
 
+/* Do producers or consumers need it? An API that is not named here counts as one for administrators. */
+static bool kbr_api_is_for_data(s16 key)
+{
+	switch (key) {
+	case KBR_API_API_VERSIONS:
+	case KBR_API_SASL_HANDSHAKE:
+	case KBR_API_SASL_AUTHENTICATE:
+	case KBR_API_METADATA:
+	case KBR_API_PRODUCE:
+	case KBR_API_FETCH:
+	case KBR_API_LIST_OFFSETS:
+	case KBR_API_OFFSET_FOR_LEADER_EPOCH:
+	case KBR_API_FIND_COORDINATOR:
+	case KBR_API_JOIN_GROUP:
+	case KBR_API_SYNC_GROUP:
+	case KBR_API_HEARTBEAT:
+	case KBR_API_LEAVE_GROUP:
+	case KBR_API_CONSUMER_HEARTBEAT:
+	case KBR_API_OFFSET_COMMIT:
+	case KBR_API_OFFSET_FETCH:
+	case KBR_API_INIT_PRODUCER_ID:
+	case KBR_API_ADD_PARTITIONS_TO_TXN:
+	case KBR_API_ADD_OFFSETS_TO_TXN:
+	case KBR_API_TXN_OFFSET_COMMIT:
+	case KBR_API_END_TXN:
+		return true;
+	default:
+		return false;
+	}
+}
+
+bool kbr_request_may_use_api(const struct kbr_request *req, s16 key)
+{
+	const struct kbr_conn *conn = req->conn;
+
+	return !conn->listener->params.data_only || conn->peer_id >= 0 || kbr_api_is_for_data(key);
+}
+
 void kbr_request_close_after(struct kbr_request *req, const char *why)
 {
 	req->refused = why;

@@ -208,6 +208,8 @@ void kbr_request_set_software(struct kbr_request *req, const struct kbr_str *nam
  * Return: node.id, -1: it is an ordinary client's.
  */
 s32 kbr_request_peer(const struct kbr_request *req, s64 *epoch);
+/** kbr_request_may_use_api() - does its listener serve the API @key to its client? */
+bool kbr_request_may_use_api(const struct kbr_request *req, s16 key);
 /** kbr_request_close_after() - close the connection after the response; count it as malformed and log @why */
 void kbr_request_close_after(struct kbr_request *req, const char *why);
 /** kbr_request_drop_frame() - free the frame early: nothing in it is needed while parked */

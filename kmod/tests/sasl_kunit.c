@@ -202,7 +202,34 @@ static void kbr_sasl_test_refused(struct kunit *test)
 	kbr_test_server_end(ts);
 }
 
+/* How many APIs ApiVersions offers */
+static s32 kbr_sasl_test_offered(struct kbr_test_server *ts)
+{
+	struct kbr_test_request *tr = kbr_test_request(ts, KBR_API_API_VERSIONS, 0);
+	s32 count;
+
+	kbr_test_ask(tr);
+	KUNIT_EXPECT_EQ(ts->test, kbr_get_s16(&tr->reply), 0);
+	count = kbr_get_count(&tr->reply);
+	kbr_test_release(tr);
+	return count;
+}
+
+/* A listener that is limited to producers and consumers serves everything to a broker that has proved itself. */
+static void kbr_sasl_test_data_only(struct kunit *test)
+{
+	struct kbr_test_server *ts = kbr_test_server_begin(test);
+	s32 all = kbr_sasl_test_offered(ts);
+
+	ts->listener.params.data_only = true;
+	KUNIT_EXPECT_LT(test, kbr_sasl_test_offered(ts), all);
+	ts->conn.peer_id = 2;
+	KUNIT_EXPECT_EQ(test, kbr_sasl_test_offered(ts), all);
+	kbr_test_server_end(ts);
+}
+
 static struct kunit_case kbr_sasl_test_cases[] = {
+	KUNIT_CASE(kbr_sasl_test_data_only),
 	KUNIT_CASE(kbr_sasl_test_good),
 	KUNIT_CASE(kbr_sasl_test_refused),
 	{}

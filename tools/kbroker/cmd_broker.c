@@ -29,6 +29,8 @@ static const struct kb_opt start_opts[] = {
 	{ "mount", 0, "DIR", "where to mount its devices (default: /dev/NAME)" },
 	{ "no-mount", 0, NULL, "do not mount its devices" },
 	{ "listener", 0, "HOST:PORT", "listen on this address for Kafka clients, with TLS on SSL://HOST:PORT, with users on SASL_SSL://HOST:PORT; repeatable" },
+	{ "data-only-listener", 0, "HOST:PORT",
+	  "serve only producers and consumers at this one of the listeners; repeatable" },
 	KB_OPT_ADVERTISED,
 	KB_OPT_LISTENER_USER,
 	KB_OPTS_TLS,
@@ -140,6 +142,8 @@ static int find_listeners(struct kb_listeners *listeners)
 	listeners->count = 0;
 	for (i = 0; ret == KB_OK && (text = kb_opt_nth("listener", i)); i++)
 		ret = kb_listeners_add(listeners, text, i);
+	for (i = 0; ret == KB_OK && (text = kb_opt_nth("data-only-listener", i)); i++)
+		ret = kb_listeners_limit(listeners, text);
 	if (ret == KB_OK && !listeners->count &&
 	    (kb_opt_has("advertised-listener") || kb_opt_has("listener-user")))
 		ret = kb_usage("--advertised-listener and --listener-user need --listener");

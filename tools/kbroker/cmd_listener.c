@@ -14,6 +14,7 @@ static const struct kb_opt add_opts[] = {
 	KB_OPTS_TLS,
 	{ "sasl", 0, NULL, "serve only clients that authenticate as a user (see 'kbroker user')" },
 	KB_OPT_SASL_MECHANISM,
+	{ "data-only", 0, NULL, "serve only producers and consumers, and no admin requests" },
 	KB_OPT_ADVERTISED,
 	KB_OPT_LISTENER_USER,
 	{ 0 }
@@ -84,12 +85,13 @@ static void listener_row(struct kb_table *tab, const struct kb_nl_msg *msg)
 	kb_table_cell(tab, "%s", buf);
 	sasl_text(msg, buf, sizeof(buf));
 	kb_table_cell(tab, "%s", buf);
+	kb_table_cell(tab, "%s", msg->attrs[KBROKER_A_LISTENER_DATA_ONLY] ? "data" : "all");
 }
 
 static int cmd_list(int argc, char **argv)
 {
 	static const char *const heads[] = { ">ID", "ADDRESS", "ADVERTISED", "USER", ">CONNECTIONS",
-		">ACCEPTED", ">REFUSED", ">MALFORMED", "TLS", "SASL" };
+		">ACCEPTED", ">REFUSED", ">MALFORMED", "TLS", "SASL", "REQUESTS" };
 	static const struct kb_list listeners = { heads, ARRAY_SIZE(heads), listener_row, NULL,
 		kb_listener_attrs, .of_broker = true };
 

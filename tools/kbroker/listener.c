@@ -200,6 +200,7 @@ int kb_listeners_add(struct kb_listeners *listeners, const char *text, size_t ad
 	struct kb_endpoint end = {
 		.tls = kb_opt_known("tls") && kb_opt_has("tls"),
 		.sasl = kb_opt_known("sasl") && kb_opt_has("sasl"),
+		.data_only = kb_opt_known("data-only") && kb_opt_has("data-only"),
 	};
 	const char *address = skip_protocol(text, &end);
 	char host[KBROKER_HOST_MAX + 1];
@@ -224,6 +225,34 @@ int kb_listeners_add(struct kb_listeners *listeners, const char *text, size_t ad
 	if (ret == KB_OK && end.port && !access("/proc/self/net/if_inet6", R_OK))
 		ret = add_one(listeners, "::", &end, advertised);
 	return ret;
+}
+
+/**
+ * kb_listeners_limit() - apply a --data-only-listener
+ * @listeners: all listeners of the start
+ * @text: as for kb_listeners_add(); an address that stands for all means each listener on that port
+ *
+ * Return: KB_OK or KB_USAGE (reported).
+ */
+int kb_listeners_limit(struct kb_listeners *listeners, const char *text)
+{
+	struct kb_listeners named = { 0 };
+	const struct kb_endpoint *want = &named.list[0];
+	int ret = kb_listeners_add(&named, text, 0);
+	bool found = false;
+	size_t i;
+
+	if (ret != KB_OK)
+		return ret;
+	for (i = 0; i < listeners->count; i++) {
+		struct kb_endpoint *end = &listeners->list[i];
+
+		if (end->port != want->port || (strcmp(end->address, want->address) && !stands_for_all(want->address)))
+			continue;
+		end->data_only = true;
+		found = true;
+	}
+	return found ? KB_OK : kb_usage("--data-only-listener: %s is not one of the broker's listeners", text);
 }
 
 static int get_advertised(size_t n, char *host, size_t size, uint16_t *port)
@@ -380,6 +409,8 @@ void kb_listener_put(struct nl_msg *msg, const struct kb_listeners *listeners, s
 		put_tls(msg);
 	if (listeners->list[n].sasl)
 		kb_put_u8(msg, KBROKER_A_LISTENER_SASL, mechanisms_of(&listeners->list[n]));
+	if (listeners->list[n].data_only)
+		nla_put_flag(msg, KBROKER_A_LISTENER_DATA_ONLY);
 }
 
 /* a broker or topic whose mode denies access to other users */

@@ -35,12 +35,14 @@
  * @port: port
  * @tls: with TLS
  * @sasl: clients must authenticate
+ * @data_only: it serves only producers and consumers
  */
 struct kb_endpoint {
 	char address[KBROKER_ADDRESS_MAX + 1];
 	uint16_t port;
 	bool tls;
 	bool sasl;
+	bool data_only;
 };
 
 /**
@@ -57,6 +59,7 @@ struct kb_listeners {
 
 bool kb_listener_is_valid(const char *text);
 int kb_listeners_add(struct kb_listeners *listeners, const char *text, size_t advertised);
+int kb_listeners_limit(struct kb_listeners *listeners, const char *text);
 uint8_t kb_mechanism_parse(const char *name);
 uint8_t kb_mechanisms_given(void);
 bool kb_unix_user_find(const char *text, uint32_t *uid, uint32_t *gid);

@@ -28,6 +28,7 @@ static void take_listener(const struct kb_nl_msg *msg, void *arg)
 		KBROKER_A_LISTENER_ADVERTISED_PORT, KBROKER_A_LISTENER_UID, KBROKER_A_LISTENER_GID,
 		KBROKER_A_LISTENER_CERTIFICATE, KBROKER_A_LISTENER_KEY, KBROKER_A_LISTENER_CLIENT_CA,
 		KBROKER_A_LISTENER_CLIENT_AUTH, KBROKER_A_LISTENER_SASL, KBROKER_A_LISTENER_PRINCIPAL_RULES,
+		KBROKER_A_LISTENER_DATA_ONLY,
 	};
 	struct kb_restart *restart = arg;
 	/* the default: clients act as the broker's owner, whoever that will be */

@@ -1633,6 +1633,12 @@ attribute-sets:
           they have no effect. By default the subject is the principal's name.
         checks:
           max-len: principal-rules-max
+      -
+        name: data-only
+        type: flag
+        doc: |
+          The listener serves only the requests of producers and consumers. ApiVersions offers
+          no others, and a client that sends one is closed. Brokers of the cluster are exempt.
   -
     name: listener-params
     subset-of: listener
@@ -1662,6 +1668,8 @@ attribute-sets:
         name: sasl
       -
         name: principal-rules
+      -
+        name: data-only
   -
     name: api
     doc: The version in which a client uses an API.
@@ -3782,6 +3790,7 @@ operations:
             - client-auth
             - sasl
             - principal-rules
+            - data-only
         reply: &listener-reply
           attributes:
             - broker
@@ -3805,6 +3814,7 @@ operations:
             - valid-until-ms
             - sasl
             - principal-rules
+            - data-only
     -
       name: listener-get
       doc: Show one listener, or all listeners in the order of their ids.
@@ -3903,6 +3913,7 @@ operations:
           - valid-until-ms
           - sasl
           - principal-rules
+          - data-only
     -
       name: group-get
       doc: |
