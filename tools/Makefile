@@ -54,7 +54,7 @@ ifeq ($(shell command -v $(RST2MAN)),)
 MAN	:=
 endif
 
-# kbrokerd needs libraft 0.22, which setup.sh unpacks into the cache; the rest does not
+# kbrokerd needs libraft 0.22.1, which setup.sh unpacks into the cache; the rest does not
 # unset in services of systemd
 HOME ?= $(shell bash -c 'echo ~')
 KB_CACHE ?= $(or $(KBROKER_CACHE),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/kbroker)

@@ -49,7 +49,7 @@ packages_for()
 	fuzz)       echo clang libclang-rt-14-dev llvm make libc6-dev pkg-config libzstd-dev liblz4-dev zlib1g-dev libpcre2-dev
 		    echo libuv1-dev libgnutls28-dev ;;
 	checks)     echo sparse perl shellcheck flake8 mypy python3-typeshed python3 python3-yaml python3-jsonschema linux-source-6.12 xz-utils ;;
-	selftests)  echo dmsetup python3 util-linux strace xfsprogs btrfs-progs ;;
+	selftests)  echo dmsetup python3 python3-prometheus-client util-linux strace xfsprogs btrfs-progs ;;
 	docs)       echo python3-sphinx python3-docutils man-db ;;
 	bench)      echo redis-server redis-tools nats-server gcc libc6-dev python3 python3-confluent-kafka ;;
 	coverage)   echo lcov ;;
@@ -270,7 +270,7 @@ fetch_libraft()
 	[ ! -e "$dir/usr/include/raft.h" ] || return 0
 	kb_say "setup: unpacking libraft into the cache"
 	(
-		dpkg --compare-versions "$(apt-cache show --no-all-versions libraft-dev 2>/dev/null | sed -n 's/^Version: //p')" ge 0.22 ||
+		[[ $(apt-cache show --no-all-versions libraft-dev 2>/dev/null | sed -n 's/^Version: //p') = 0.22.1-* ]] ||
 			backports bookworm
 		unpack "$dir" libraft0 libraft-dev
 	) || {

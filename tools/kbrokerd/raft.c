@@ -16,6 +16,11 @@
 #include "keeper.h"
 #include "raft.h"
 
+/* This file works around bugs of that version, reads a private field, and relies on who frees a snapshot. */
+#if RAFT_VERSION_NUMBER != 2201
+#error "kbrokerd needs libraft 0.22.1"
+#endif
+
 struct waiting {
 	struct raft_apply request;
 	struct kbd_raft *log;
@@ -33,10 +38,11 @@ struct kbd_raft {
 	struct raft raft;
 	struct kbd_keeper keeper;
 	struct raft_fsm fsm;
-	/* the library's functions that start to listen and that handle a message */
-	int (*listen)(struct raft_io *io, unsigned int ms, raft_io_tick_cb tick,
-		      raft_io_recv_cb receive);
+	/* the functions for disk and network that this file stands in front of */
+	struct raft_io inner;
+	/* the library's function that handles a message, and whether that message has an old term */
 	raft_io_recv_cb receive;
+	bool old_term;
 	/* a snapshot that must wait (receive_snapshot()); none if it has no address */
 	struct raft_message early;
 	uv_prepare_t watch;
@@ -60,6 +66,25 @@ struct kbd_raft {
 	unsigned int election_ms;
 	void (*stopped)(void *arg);
 };
+
+/**
+ * struct appending - entries on their way to the disk
+ * @request: to the disk
+ * @log: their log
+ * @theirs: the library's request
+ * @done: the library's function to call
+ */
+struct appending {
+	struct raft_io_append request;
+	struct kbd_raft *log;
+	struct raft_io_append *theirs;
+	raft_io_append_cb done;
+};
+
+static struct kbd_raft *log_of(struct raft_io *io)
+{
+	return (void *)((char *)io - offsetof(struct kbd_raft, keeper.io));
+}
 
 static s32 node_id(raft_id id)
 {
@@ -153,7 +178,91 @@ static int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buf)
 	return 0;
 }
 
+/* ---- errors of disk and network ---- */
+
+/*
+ * libraft retries a write to a full disk, but cannot go on after other errors: it frees entries twice, or
+ * only asserts that there are none, and Debian builds it without assertions. What is on the disk is
+ * consistent, as after a crash.
+ */
+static int must(struct kbd_raft *log, int rv)
+{
+	char text[512];
+
+	if (!rv || log->stopped)
+		return rv;
+	snprintf(text, sizeof(text), "the cluster's log has failed, and the daemon stops: %s (%s)",
+		 raft_strerror(rv), log->keeper.io.errmsg);
+	log->ops->log(log->arg, text);
+	_exit(1);
+}
+
+static void appended(struct raft_io_append *request, int status)
+{
+	struct appending *appending = request->data;
+
+	appending->done(appending->theirs, must(appending->log, status));
+	free(appending);
+}
+
+static int append(struct raft_io *io, struct raft_io_append *request, const struct raft_entry entries[],
+		  unsigned int n, raft_io_append_cb done)
+{
+	struct appending *appending = malloc(sizeof(*appending));
+	struct kbd_raft *log = log_of(io);
+	int rv;
+
+	if (!appending)
+		return must(log, RAFT_NOMEM);
+	*appending = (struct appending) { .request.data = appending, .log = log, .theirs = request, .done = done };
+	rv = log->inner.append(io, &appending->request, entries, n, appended);
+	if (rv)
+		free(appending);
+	return must(log, rv);
+}
+
+static int truncate_log(struct raft_io *io, raft_index index)
+{
+	return must(log_of(io), log_of(io)->inner.truncate(io, index));
+}
+
+static int set_term(struct raft_io *io, raft_term term)
+{
+	return must(log_of(io), log_of(io)->inner.set_term(io, term));
+}
+
+static int set_vote(struct raft_io *io, raft_id id)
+{
+	return must(log_of(io), log_of(io)->inner.set_vote(io, id));
+}
+
+/*
+ * libraft 0.22 leaves last_log_index uninitialized when it rejects an old term. If the sender leads again
+ * by then, it may take that for entries that this daemon has stored.
+ */
+static int send_message(struct raft_io *io, struct raft_io_send *request, const struct raft_message *message,
+			raft_io_send_cb done)
+{
+	struct kbd_raft *log = log_of(io);
+	struct raft_message copy = *message;
+
+	if (log->old_term && copy.type == RAFT_APPEND_ENTRIES_RESULT)
+		copy.append_entries_result.last_log_index = 0;
+	return must(log, log->inner.send(io, request, &copy, done));
+}
+
 /* ---- messages from other daemons ---- */
+
+/* Let the library handle entries or a snapshot. It answers an old term before it returns. */
+static void pass_on(struct kbd_raft *log, struct raft_message *message)
+{
+	raft_term term = message->type == RAFT_APPEND_ENTRIES ? message->append_entries.term :
+			 message->install_snapshot.term;
+
+	log->old_term = term < raft_current_term(&log->raft);
+	log->receive(&log->keeper.io, message);
+	log->old_term = false;
+}
 
 /* Handle the first @n entries of @message as a message of their own, and remove them from it. */
 static void receive_first(struct kbd_raft *log, struct raft_message *message, unsigned int n)
@@ -182,7 +291,7 @@ static void receive_first(struct kbd_raft *log, struct raft_message *message, un
 	rest->prev_log_term = entries[n - 1].term;
 	rest->n_entries -= n;
 	memmove(rest->entries, rest->entries + n, rest->n_entries * sizeof(*rest->entries));
-	log->receive(&log->keeper.io, &first);
+	pass_on(log, &first);
 }
 
 /*
@@ -202,7 +311,7 @@ static void receive_entries(struct kbd_raft *log, struct raft_message *message)
 		receive_first(log, message, i);
 		i = 0;
 	}
-	log->receive(&log->keeper.io, message);
+	pass_on(log, message);
 }
 
 static void drop_early(struct kbd_raft *log)
@@ -222,7 +331,7 @@ static void drop_early(struct kbd_raft *log)
 static void receive_snapshot(struct kbd_raft *log, struct raft_message *message)
 {
 	if (!log->raft.legacy.snapshot_taking) {
-		log->receive(&log->keeper.io, message);
+		pass_on(log, message);
 		return;
 	}
 	drop_early(log);
@@ -234,7 +343,7 @@ static void receive_snapshot(struct kbd_raft *log, struct raft_message *message)
 
 static void receive(struct raft_io *io, struct raft_message *message)
 {
-	struct kbd_raft *log = (void *)((char *)io - offsetof(struct kbd_raft, keeper.io));
+	struct kbd_raft *log = log_of(io);
 
 	if (message->type == RAFT_APPEND_ENTRIES)
 		receive_entries(log, message);
@@ -251,17 +360,30 @@ static void receive_early(struct kbd_raft *log)
 	if (!message.server_address || log->raft.legacy.snapshot_taking)
 		return;
 	log->early.server_address = NULL;
-	log->receive(&log->keeper.io, &message);
+	pass_on(log, &message);
 	free((char *)message.server_address);
 }
 
 static int listen_first(struct raft_io *io, unsigned int ms, raft_io_tick_cb tick,
 			raft_io_recv_cb theirs)
 {
-	struct kbd_raft *log = (void *)((char *)io - offsetof(struct kbd_raft, keeper.io));
+	struct kbd_raft *log = log_of(io);
 
 	log->receive = theirs;
-	return log->listen(io, ms, tick, receive);
+	return log->inner.start(io, ms, tick, receive);
+}
+
+static void wrap_io(struct kbd_raft *log)
+{
+	struct raft_io *io = &log->keeper.io;
+
+	log->inner = *io;
+	io->start = listen_first;
+	io->append = append;
+	io->truncate = truncate_log;
+	io->set_term = set_term;
+	io->set_vote = set_vote;
+	io->send = send_message;
 }
 
 /* ---- leadership ---- */
@@ -466,8 +588,7 @@ int kbd_raft_start(struct uv_loop_s *loop, struct raft_uv_transport *transport,
 		return raft_errno(rv);
 	}
 	init_keeper(log, loop, options);
-	log->listen = log->keeper.io.start;
-	log->keeper.io.start = listen_first;
+	wrap_io(log);
 	raft_uv_set_connect_retry_delay(&log->keeper.io, election_ms / 2);
 	rv = raft_init(&log->raft, &log->keeper.io, &log->fsm, kbd_raft_id(options->id, options->life),
 		       options->address);
@@ -550,6 +671,9 @@ int kbd_raft_propose(struct kbd_raft *log, const void *entry, size_t len, u64 to
 	log->last = &waiting->next;
 	log->n_waiting++;
 	rv = raft_apply(&log->raft, &waiting->request, &buf, 1, applied);
+	/* After any other error the library may have freed the entry, whatever its header says. */
+	if (rv != RAFT_NOTLEADER && rv != RAFT_NOSPACE)
+		must(log, rv);
 	if (rv) {
 		applied(&waiting->request, rv, NULL);
 		raft_free(buf.base);

@@ -113,7 +113,8 @@ void kbd_raft_stop(struct kbd_raft *log, void (*done)(void *arg));
  * @token: passed to @ops->apply with the entry; not 0
  *
  * Return: 0; -EREMOTE if this daemon does not lead; -EBUSY if too many entries wait;
- * -ENOSPC if the disks of most daemons are full; -EMSGSIZE; -ENOMEM; -EIO.
+ * -ENOSPC if the disks of most daemons are full; -EMSGSIZE; -ENOMEM. After other errors
+ * the process exits.
  */
 int kbd_raft_propose(struct kbd_raft *log, const void *entry, size_t len, u64 token);
 

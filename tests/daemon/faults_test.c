@@ -1,0 +1,214 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * The replicated log where libraft goes wrong: when its functions for disk and network fail, and when
+ * it rejects an old term. Each case is a process with a cluster of one node, which may exit.
+ *
+ *	faults_test DIRECTORY
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <raft/uv.h>
+
+#include "kbrokerd/raft.h"
+
+/* Exit status after the log has said that it gives up */
+#define GAVE_UP		42
+#define DEADLINE_S	60
+
+static enum { WORKS, FAILS_AT_ONCE, FAILS_LATER } disk;
+static struct raft_io real, *io;
+static raft_io_recv_cb receive;
+static struct raft_message sent;
+static struct kbd_raft *raft;
+static bool leads, applied;
+static uv_loop_t loop;
+
+/* ---- the library's functions for disk and network ---- */
+
+static raft_io_append_cb appended;
+
+static void append_fails(struct raft_io_append *request, int status)
+{
+	(void)status;
+	appended(request, RAFT_IOERR);
+	_exit(0);
+}
+
+static int append(struct raft_io *self, struct raft_io_append *request, const struct raft_entry entries[],
+		  unsigned int n, raft_io_append_cb cb)
+{
+	if (disk == FAILS_AT_ONCE)
+		return RAFT_IOERR;
+	appended = cb;
+	return real.append(self, request, entries, n, disk == FAILS_LATER ? append_fails : cb);
+}
+
+static int start(struct raft_io *self, unsigned int ms, raft_io_tick_cb tick, raft_io_recv_cb cb)
+{
+	receive = cb;
+	return real.start(self, ms, tick, cb);
+}
+
+static int keep_message(struct raft_io *self, struct raft_io_send *request, const struct raft_message *message,
+			raft_io_send_cb cb)
+{
+	(void)self;
+	(void)request;
+	(void)cb;
+	sent = *message;
+	return 0;
+}
+
+__typeof__(raft_uv_init) __real_raft_uv_init, __wrap_raft_uv_init;
+
+int __wrap_raft_uv_init(struct raft_io *self, struct uv_loop_s *uv, const char *dir,
+			struct raft_uv_transport *transport)
+{
+	int rv = __real_raft_uv_init(self, uv, dir, transport);
+
+	io = self;
+	real = *self;
+	io->append = append;
+	io->start = start;
+	io->send = keep_message;
+	return rv;
+}
+
+/* ---- the node ---- */
+
+static int apply(void *arg, u64 index, const void *entry, size_t len, u64 token)
+{
+	(void)arg;
+	(void)index;
+	(void)entry;
+	(void)len;
+	(void)token;
+	applied = true;
+	return 0;
+}
+
+static void lead(void *arg, bool now)
+{
+	(void)arg;
+	leads = now;
+}
+
+static void log_line(void *arg, const char *text)
+{
+	(void)arg;
+	printf("# %s\n", text);
+	_exit(GAVE_UP);
+}
+
+static void begin(const char *dir)
+{
+	static const struct kbd_raft_ops ops = { .apply = apply, .lead = lead, .log = log_line };
+	static struct raft_uv_transport transport = { .version = 1 };
+	const struct kbd_raft_options options = { .dir = dir, .address = "127.0.0.1:0", .bootstrap = true };
+	char error[512];
+
+	alarm(DEADLINE_S);
+	if (mkdir(dir, 0700) || uv_loop_init(&loop) || raft_uv_tcp_init(&transport, &loop) ||
+	    kbd_raft_start(&loop, &transport, &options, &ops, NULL, &raft, error, sizeof(error)))
+		_exit(2);
+}
+
+static void await_lead(void)
+{
+	while (!leads)
+		uv_run(&loop, UV_RUN_ONCE);
+}
+
+/* ---- cases ---- */
+
+static void entry_fails(void)
+{
+	await_lead();
+	disk = FAILS_AT_ONCE;
+	kbd_raft_propose(raft, "entry", 5, 1);
+}
+
+static void barrier_fails(void)
+{
+	disk = FAILS_AT_ONCE;
+	await_lead();
+}
+
+static void entry_fails_later(void)
+{
+	await_lead();
+	disk = FAILS_LATER;
+	kbd_raft_propose(raft, "entry", 5, 1);
+	while (!applied)
+		uv_run(&loop, UV_RUN_ONCE);
+}
+
+/* What the library does not initialize is not zero by chance. */
+static __attribute__((__noinline__, __no_sanitize_address__)) void soil_stack(void)
+{
+	volatile char stack[16384];
+	size_t i;
+
+	for (i = 0; i < sizeof(stack); i++)
+		stack[i] = 0x55;
+}
+
+/* The sender may lead again by now, and would take the index for what this node has stored. */
+static void rejects_old_term(void)
+{
+	struct raft_message message = { .server_id = 9, .server_address = "127.0.0.1:0" };
+	int i;
+
+	await_lead();
+	for (i = 0; i < 2; i++) {
+		message.type = i ? RAFT_INSTALL_SNAPSHOT : RAFT_APPEND_ENTRIES;
+		sent.type = 0;
+		soil_stack();
+		receive(io, &message);
+		if (sent.type != RAFT_APPEND_ENTRIES_RESULT || sent.append_entries_result.last_log_index) {
+			printf("# last_log_index %llx\n", sent.append_entries_result.last_log_index);
+			_exit(1);
+		}
+	}
+}
+
+static const struct {
+	const char *name;
+	void (*run)(void);
+	int status;
+} cases[] = {
+	{ "the daemon gives up if the disk refuses an entry", entry_fails, GAVE_UP },
+	{ "or the empty entry of a new leader", barrier_fails, GAVE_UP },
+	{ "or fails later", entry_fails_later, GAVE_UP },
+	{ "the rejection of an old term claims no entries", rejects_old_term, 0 },
+};
+
+int main(int argc, char **argv)
+{
+	unsigned int i, n = sizeof(cases) / sizeof(cases[0]);
+	int status, failed = 0;
+	char dir[256];
+	bool good;
+
+	if (argc != 2)
+		return 2;
+	setvbuf(stdout, NULL, _IOLBF, 0);
+	printf("TAP version 13\n1..%u\n", n);
+	for (i = 0; i < n; i++) {
+		snprintf(dir, sizeof(dir), "%s/%u", argv[1], i);
+		if (!fork()) {
+			begin(dir);
+			cases[i].run();
+			_exit(0);
+		}
+		good = wait(&status) > 0 && WIFEXITED(status) && WEXITSTATUS(status) == cases[i].status;
+		printf("%sok %u - %s\n", good ? "" : "not ", i + 1, cases[i].name);
+		failed |= !good;
+	}
+	return failed;
+}
