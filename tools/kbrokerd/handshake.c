@@ -249,6 +249,12 @@ static void advance(uv_poll_t *poll, int status, int events)
 		uv_poll_start(poll, gnutls_record_get_direction(hs->session) ? UV_WRITABLE : UV_READABLE, advance);
 }
 
+/* With its own function for this, and ktls = true in its settings, GnuTLS would give the kernel the keys itself. */
+static ssize_t pull(gnutls_transport_ptr_t fd, void *data, size_t size)
+{
+	return recv((int)(intptr_t)fd, data, size, 0);
+}
+
 static int begin_session(struct kbd_handshake *hs)
 {
 	/* A client sends its certificate also if the server trusts other authorities, which can then say so. */
@@ -262,6 +268,7 @@ static int begin_session(struct kbd_handshake *hs)
 	gnutls_session_set_ptr(hs->session, hs);
 	gnutls_session_set_verify_function(hs->session, check_peer);
 	gnutls_transport_set_int(hs->session, hs->fd);
+	gnutls_transport_set_pull_function(hs->session, pull);
 	gnutls_handshake_set_max_packet_length(hs->session, MESSAGE_MAX);
 	if (!*hs->host)
 		gnutls_certificate_server_set_request(hs->session, GNUTLS_CERT_REQUIRE);

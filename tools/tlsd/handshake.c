@@ -287,7 +287,7 @@ static int begin_session(struct handshake *hs)
 	gnutls_transport_set_ptr2(hs->session, hs, (gnutls_transport_ptr_t)(intptr_t)hs->source.fd);
 	gnutls_transport_set_pull_function(hs->session, pull);
 	gnutls_handshake_set_max_packet_length(hs->session, MESSAGE_MAX);
-	err = gnutls_priority_set(hs->session, priorities);
+	err = kt_ktls_prepare(hs->session) ?: gnutls_priority_set(hs->session, priorities);
 	if (err >= 0)
 		err = gnutls_credentials_set(hs->session, GNUTLS_CRD_CERTIFICATE, hs->creds->gnutls);
 	if (hs->listener->client_auth != KBROKER_CLIENT_AUTH_NONE) {

@@ -39,6 +39,19 @@ int kt_ktls_check(void)
 	return err == ENOTCONN ? 0 : -err;
 }
 
+/* An extension without functions takes the place of the library's, and is ignored. */
+static int ignore_extension(gnutls_session_t session, const char *name, int id)
+{
+	return gnutls_session_ext_register(session, name, id, GNUTLS_EXT_TLS, NULL, NULL, NULL, NULL, NULL,
+					   GNUTLS_EXT_FLAG_OVERRIDE_INTERNAL);
+}
+
+int kt_ktls_prepare(gnutls_session_t session)
+{
+	return ignore_extension(session, "max_fragment_length", 1) ?:
+	       ignore_extension(session, "record_size_limit", 28);
+}
+
 /*
  * Both ciphers build the nonce of a record from a fixed part, the salt, and one that is in the record
  * (TLS 1.2) or is combined with the record's number (TLS 1.3). With TLS 1.2 GnuTLS and the kernel count

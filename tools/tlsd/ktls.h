@@ -25,6 +25,15 @@ void kt_ktls_cipher(gnutls_session_t session, char *text, size_t size);
 int kt_ktls_check(void);
 
 /**
+ * kt_ktls_prepare() - keep a server's session from promising what the kernel does not do
+ *
+ * The kernel sends records of up to 16 KiB, so a request for smaller ones is not granted.
+ *
+ * Return: 0 or an error of GnuTLS.
+ */
+int kt_ktls_prepare(gnutls_session_t session);
+
+/**
  * kt_ktls_start() - let the kernel encrypt and decrypt a connection
  * @fd: its socket
  * @session: its session, whose handshake is done; useless afterwards
