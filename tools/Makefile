@@ -44,7 +44,8 @@ NETLINK_OBJ := $(patsubst $(TOP)/tools/%.c,$(BUILD)/%.o,$(wildcard $(TOP)/tools/
 TOOL_SRC := $(wildcard $(TOP)/tools/kbroker/*.c)
 TOOL_OBJ := $(patsubst $(TOP)/tools/kbroker/%.c,$(BUILD)/obj/%.o,$(TOOL_SRC))
 # What the daemon and the command have in common
-MSG_OBJ	:= $(patsubst %,$(BUILD)/daemon/%.o,tools/kbrokerd/encode tools/kbrokerd/decide tools/kbrokerd/secret kmod/base/base64)
+MSG_OBJ	:= $(patsubst %,$(BUILD)/daemon/%.o,tools/kbrokerd/encode tools/kbrokerd/decide tools/kbrokerd/secret tools/tlsd/text \
+	   kmod/base/base64)
 MAN_SRC	:= $(wildcard $(TOP)/tools/man/*.rst)
 MAN	:= $(patsubst $(TOP)/tools/man/%.rst,$(BUILD)/man/%,$(MAN_SRC))
 GEN	:= $(BUILD)/gen/completion_script.h $(BUILD)/gen/config_names.h
@@ -59,7 +60,8 @@ endif
 HOME ?= $(shell bash -c 'echo ~')
 KB_CACHE ?= $(or $(KBROKER_CACHE),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/kbroker)
 RAFT	?= $(KB_CACHE)/libraft/usr
-DAEMON_SRC := $(wildcard $(TOP)/tools/kbrokerd/*.c) $(TOP)/kmod/base/base64.c $(TOP)/tools/tlsd/creds.c $(TOP)/tools/tlsd/ktls.c
+DAEMON_SRC := $(wildcard $(TOP)/tools/kbrokerd/*.c) $(TOP)/kmod/base/base64.c \
+	   $(addprefix $(TOP)/tools/tlsd/,creds.c formats.c ktls.c text.c)
 DAEMON_OBJ := $(patsubst $(TOP)/%.c,$(BUILD)/daemon/%.o,$(DAEMON_SRC))
 DAEMON_LIBS := $(wildcard $(RAFT)/lib/*/libraft.a) $(shell $(PKG_CONFIG) --libs libnl-3.0 libnl-genl-3.0) \
 	   -luv -llz4 -lgnutls -lhogweed -lgmp -lpthread

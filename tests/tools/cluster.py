@@ -342,6 +342,13 @@ def directory():
     ok(made[:21] == token[:21] and made != token and made in run("cluster", "token", *there).stdout, "rekey makes a new secret", made)
     expect("or takes one", run(*rekey, "--token", "-", input=token + "\n"), 0, "")
     expect("which the node then has", run("cluster", "token", *there), 0, token)
+    expect("also with spaces and CRLF", run(*rekey, "--token", "-", input=f" {token} \r\n"), 1, "has that token already")
+    with open(f"{where}/secret", encoding="ascii") as secret:
+        digits = secret.read().strip()
+    for encoding in "utf-8-sig", "utf-16":
+        with open(f"{where}/secret", "w", encoding=encoding, newline="\r\n") as secret:
+            secret.write(digits + "\n")
+        expect(f"a secret in {encoding} with CRLF", run("cluster", "token", *there), 0, token)
     with open(f"{where}/secret", "w", encoding="ascii") as secret:
         secret.write("no" * 32 + "\n")
     expect("a secret that is none", run("cluster", "token", *there), 1, "64 hexadecimal digits")

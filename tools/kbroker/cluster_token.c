@@ -12,6 +12,7 @@
 #include "base/base64.h"
 #include "cluster_setup.h"
 #include "objects.h"
+#include "tlsd/text.h"
 
 #define TOKEN_LEN	KBR_BASE64_LEN(sizeof(((struct kb_setup *)0)->token))
 
@@ -33,8 +34,7 @@ const struct kb_opt kb_cluster_rekey_opts[] = {
 int kb_setup_find_token(struct kb_setup *setup)
 {
 	const char *text = kb_opt_get("token");
-	char line[TOKEN_LEN + 2];
-	size_t len;
+	char line[2 * TOKEN_LEN];
 
 	if (!text)
 		text = getenv("KBROKER_CLUSTER_TOKEN");
@@ -43,10 +43,10 @@ int kb_setup_find_token(struct kb_setup *setup)
 	if (!strcmp(text, "-")) {
 		if (!fgets(line, sizeof(line), stdin))
 			line[0] = '\0';
-		len = strcspn(line, "\n");
-		line[len] = '\0';
-		text = line;
+	} else {
+		snprintf(line, sizeof(line), "%s", text);
 	}
+	text = kt_text_trim(line, strlen(line), sizeof(line));
 	if (kbr_base64_parse(text, &setup->token, sizeof(setup->token)))
 		return KB_OK;
 	return kb_fail(EINVAL, "'kbroker cluster token' on a node of the cluster prints it",

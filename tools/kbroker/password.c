@@ -12,8 +12,13 @@
 #include <nettle/pbkdf2.h>
 #include <nettle/sha2.h>
 
+#include "json.h"
 #include "kbroker.h"
 #include "password.h"
+#include "tlsd/text.h"
+
+/* Room for more than the longest password, also in UTF-16 */
+#define TEXT_SIZE	(2 * KB_PASSWORD_MAX + 16)
 
 /* ---- reading ---- */
 
@@ -36,20 +41,19 @@ static ssize_t read_all(int fd, char *text, size_t size, bool line)
 	return (ssize_t)len;
 }
 
-/* without a byte order mark and the end of its line, which editors add */
-static int take_password(char *text, size_t len, char password[KB_PASSWORD_MAX + 1])
+/* in UTF-8, and without the end of its line, which editors add */
+static int take_password(char text[TEXT_SIZE + 1], size_t len, char password[KB_PASSWORD_MAX + 1])
 {
-	if (len >= 3 && !memcmp(text, "\xef\xbb\xbf", 3)) {
-		text += 3;
-		len -= 3;
-	}
+	len = kt_text_decode(text, len, TEXT_SIZE + 1);
 	while (len && (text[len - 1] == '\n' || text[len - 1] == '\r'))
 		len--;
 	if (!len)
 		return kb_fail(EINVAL, NULL, "the password is empty");
 	if (len > KB_PASSWORD_MAX)
 		return kb_fail(EINVAL, NULL, "the password has more than %d bytes", KB_PASSWORD_MAX);
-	if (memchr(text, '\n', len) || memchr(text, '\0', len))
+	if (memchr(text, '\0', len))
+		return kb_fail(EINVAL, "save the file as UTF-8", "the password has a NUL byte, as text in UTF-16 does");
+	if (memchr(text, '\n', len) || memchr(text, '\r', len))
 		return kb_fail(EINVAL, "the file must have nothing but the password",
 			       "the password has more than one line");
 	memcpy(password, text, len);
@@ -60,8 +64,8 @@ static int take_password(char *text, size_t len, char password[KB_PASSWORD_MAX +
 static int read_file(const char *path, char password[KB_PASSWORD_MAX + 1])
 {
 	int fd = strcmp(path, "-") ? open(path, O_RDONLY | O_CLOEXEC) : STDIN_FILENO;
-	char text[KB_PASSWORD_MAX + 8];
-	ssize_t len = fd < 0 ? -errno : read_all(fd, text, sizeof(text), false);
+	char text[TEXT_SIZE + 1];
+	ssize_t len = fd < 0 ? -errno : read_all(fd, text, TEXT_SIZE, false);
 	int ret;
 
 	if (fd > STDIN_FILENO)
@@ -76,7 +80,7 @@ static int read_file(const char *path, char password[KB_PASSWORD_MAX + 1])
 
 static int ask(int tty, const char *prompt, char password[KB_PASSWORD_MAX + 1])
 {
-	char text[KB_PASSWORD_MAX + 8];
+	char text[TEXT_SIZE + 1];
 	struct termios old, quiet;
 	ssize_t len;
 	int ret;
@@ -88,7 +92,7 @@ static int ask(int tty, const char *prompt, char password[KB_PASSWORD_MAX + 1])
 	/* First, since it drops what was typed before the question */
 	tcsetattr(tty, TCSAFLUSH, &quiet);
 	dprintf(tty, "%s: ", prompt);
-	len = read_all(tty, text, sizeof(text), true);
+	len = read_all(tty, text, TEXT_SIZE, true);
 	tcsetattr(tty, TCSADRAIN, &old);
 	dprintf(tty, "\n");
 	if (len < 0)
@@ -99,13 +103,25 @@ static int ask(int tty, const char *prompt, char password[KB_PASSWORD_MAX + 1])
 	return ret;
 }
 
+/* Some clients can send such a password, so it is taken. */
+static int warn_of_slips(const char *password)
+{
+	size_t len = strlen(password);
+
+	if (!kb_utf8_valid(password, len))
+		kb_warn("the password is not UTF-8, which Kafka clients send: save its file as UTF-8");
+	if (strchr(" \t", password[0]) || strchr(" \t", password[len - 1]))
+		kb_warn("the password begins or ends with a space, which clients must send, too");
+	return KB_OK;
+}
+
 int kb_password_read(const char *path, char password[KB_PASSWORD_MAX + 1])
 {
 	char again[KB_PASSWORD_MAX + 1];
 	int tty, ret;
 
 	if (path)
-		return read_file(path, password);
+		return read_file(path, password) ?: warn_of_slips(password);
 	tty = open("/dev/tty", O_RDWR | O_CLOEXEC);
 	if (tty < 0)
 		return kb_usage("no terminal to ask for the password; "
@@ -119,7 +135,7 @@ int kb_password_read(const char *path, char password[KB_PASSWORD_MAX + 1])
 		ret = kb_fail(EINVAL, NULL, "the passwords differ");
 	explicit_bzero(again, sizeof(again));
 	close(tty);
-	return ret;
+	return ret ?: warn_of_slips(password);
 }
 
 /* ---- hashing ---- */

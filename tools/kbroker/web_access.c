@@ -12,6 +12,7 @@
 
 #include "base/base64.h"
 #include "kbroker.h"
+#include "tlsd/text.h"
 #include "web.h"
 
 /* Bytes of a token that is made here */
@@ -55,17 +56,17 @@ static int store_token(const char *token, const char *path)
 
 static int read_token(char token[KB_WEB_TOKEN_MAX + 1], const char *path, FILE *file)
 {
-	char line[KB_WEB_TOKEN_MAX + 16] = "", *from = line;
+	char text[2 * KB_WEB_TOKEN_MAX + 64], *from;
 	struct stat st;
+	size_t len;
 
 	if (!fstat(fileno(file), &st) && st.st_mode & 0004)
 		kb_warn("every user of this machine can read the token in %s: change its mode with 'chmod 600'", path);
 	/* a longer line stays too long */
-	if (!fgets(line, sizeof(line), file) && ferror(file))
+	len = fread(text, 1, sizeof(text) - 2, file);
+	if (ferror(file))
 		return kb_fail(errno, NULL, "cannot read %s: %s", path, strerror(errno));
-	if (!strncmp(from, "\xef\xbb\xbf", 3))
-		from += 3;
-	from += strspn(from, " \t");
+	from = kt_text_trim(text, len, sizeof(text));
 	from[strcspn(from, " \t\r\n")] = '\0';
 	if (check_token(from, path) != KB_OK)
 		return KB_REFUSED;

@@ -8,13 +8,14 @@
 #include <sys/stat.h>
 
 #include "secret.h"
+#include "tlsd/text.h"
 
-/* Hexadecimal digits, and perhaps the end of the line; 0 or -EINVAL */
-static int parse(const char *digits, size_t len, unsigned char secret[KBD_SECRET_SIZE])
+/* Hexadecimal digits, up to the end of the line; 0 or -EINVAL */
+static int parse(const char *digits, unsigned char secret[KBD_SECRET_SIZE])
 {
 	unsigned int i;
 
-	if (len < 2 * KBD_SECRET_SIZE || (len > 2 * KBD_SECRET_SIZE && digits[len - 1] != '\n'))
+	if (strcspn(digits, "\r\n") != 2 * KBD_SECRET_SIZE)
 		return -EINVAL;
 	for (i = 0; i < KBD_SECRET_SIZE; i++) {
 		char two[3] = { digits[2 * i], digits[2 * i + 1] };
@@ -28,7 +29,7 @@ static int parse(const char *digits, size_t len, unsigned char secret[KBD_SECRET
 
 int kbd_secret_read(const char *path, unsigned char secret[KBD_SECRET_SIZE], char *why, size_t size)
 {
-	char digits[2 * KBD_SECRET_SIZE + 1];
+	char text[8 * KBD_SECRET_SIZE];
 	FILE *file = fopen(path, "re");
 	struct stat st;
 	size_t len;
@@ -44,9 +45,10 @@ int kbd_secret_read(const char *path, unsigned char secret[KBD_SECRET_SIZE], cha
 		snprintf(why, size, "%s can be read by other users: change its mode with 'chmod 600'", path);
 		return -EPERM;
 	}
-	len = fread(digits, 1, sizeof(digits), file);
+	len = fread(text, 1, sizeof(text) - 2, file);
 	fclose(file);
-	err = parse(digits, len, secret);
+	err = parse(kt_text_trim(text, len, sizeof(text)), secret);
+	explicit_bzero(text, sizeof(text));
 	if (err)
 		snprintf(why, size, "%s must have %d hexadecimal digits", path, 2 * KBD_SECRET_SIZE);
 	return err;

@@ -10,9 +10,13 @@
 #include <unistd.h>
 
 #include "creds.h"
+#include "formats.h"
+#include "text.h"
 
 /* Largest file, bytes */
 #define FILE_MAX	(1 << 20)
+/* Most certificates of a chain, which is what GnuTLS sorts */
+#define CHAIN_MAX	16
 
 static const char crl_head[] = "-----BEGIN X509 CRL-----";
 
@@ -51,7 +55,7 @@ static void forget(gnutls_datum_t *data)
 	data->data = NULL;
 }
 
-/* The whole file; a NUL follows it. */
+/* The whole file, decoded if it is text; a NUL follows it. */
 static int read_file(const char *path, bool secret, gnutls_datum_t *data, char *why)
 {
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -84,7 +88,7 @@ static int read_file(const char *path, bool secret, gnutls_datum_t *data, char *
 		return -1;
 	}
 	close(fd);
-	data->data[size] = '\0';
+	data->size = (unsigned int)kt_text_decode((char *)data->data, size, FILE_MAX + 1);
 	return 0;
 }
 
@@ -101,39 +105,110 @@ static int check_time(const char *path, time_t from, time_t until, char *why)
 		      "the certificate in %s expired on %s", path, text);
 }
 
-static int load_certificate(struct kt_creds *creds, const struct kt_files *files, const gnutls_datum_t *data,
-			    char *why)
-{
-	gnutls_x509_crt_t *chain = NULL;
-	unsigned int count = 0, i;
-	int err;
+/**
+ * struct pair - a certificate with those of its issuers, and its private key
+ * @chain: the certificates
+ * @count: their number
+ * @key: the key
+ */
+struct pair {
+	gnutls_x509_crt_t *chain;
+	unsigned int count;
+	gnutls_x509_privkey_t key;
+};
 
-	err = gnutls_x509_crt_list_import2(&chain, &count, data, GNUTLS_X509_FMT_PEM, 0);
-	if (err < 0 || !count)
-		return refuse(why, "there is no certificate in PEM form in %s%s", files->certificate, "");
-	creds->valid_until = gnutls_x509_crt_get_expiration_time(chain[0]);
-	err = check_time(files->certificate, gnutls_x509_crt_get_activation_time(chain[0]), creds->valid_until, why);
-	for (i = 0; i < count; i++)
-		gnutls_x509_crt_deinit(chain[i]);
-	gnutls_free(chain);
-	return err;
+static void free_pair(struct pair *pair)
+{
+	while (pair->count)
+		gnutls_x509_crt_deinit(pair->chain[--pair->count]);
+	gnutls_free(pair->chain);
+	gnutls_x509_privkey_deinit(pair->key);
 }
 
-static int load_key(const struct kt_files *files, const gnutls_datum_t *data, char *why)
+static int no_certificate(const char *path, const gnutls_datum_t *data, char *why)
 {
-	gnutls_x509_privkey_t key;
+	return refuse(why, "there is no certificate in PEM form in %s%s", path,
+		      kt_format_explain(data->data, data->size, false));
+}
+
+static int import_chain(struct pair *pair, const char *path, const gnutls_datum_t *data, char *why)
+{
+	gnutls_x509_crt_t *chain = NULL;
+	unsigned int count = 0;
+
+	if (gnutls_x509_crt_list_import2(&chain, &count, data, GNUTLS_X509_FMT_PEM, 0) < 0)
+		return no_certificate(path, data, why);
+	pair->chain = chain;
+	pair->count = count;
+	return count ? 0 : no_certificate(path, data, why);
+}
+
+static int import_key(struct pair *pair, const char *path, const gnutls_datum_t *data, char *why)
+{
 	int err;
 
-	if (gnutls_x509_privkey_init(&key) < 0)
-		return refuse(why, "cannot read %s: %s", files->key, "out of memory");
-	err = gnutls_x509_privkey_import2(key, data, GNUTLS_X509_FMT_PEM, NULL, 0);
-	gnutls_x509_privkey_deinit(key);
+	if (gnutls_x509_privkey_init(&pair->key) < 0)
+		return refuse(why, "cannot read %s: %s", path, "out of memory");
+	err = gnutls_x509_privkey_import2(pair->key, data, GNUTLS_X509_FMT_PEM, NULL, 0);
 	if (err >= 0)
 		return 0;
 	if (err == GNUTLS_E_DECRYPTION_FAILED || strstr((const char *)data->data, "ENCRYPTED"))
-		return refuse(why, "the private key in %s has a password: 'openssl pkey' writes one without%s",
-			      files->key, "");
-	return refuse(why, "there is no private key in PEM form in %s%s", files->key, "");
+		return refuse(why, "the private key in %s has a password: 'openssl pkey' writes one without%s", path,
+			      "");
+	return refuse(why, "there is no private key in PEM form in %s%s", path,
+		      kt_format_explain(data->data, data->size, true));
+}
+
+static bool is_for_key(gnutls_x509_crt_t certificate, gnutls_x509_privkey_t key)
+{
+	unsigned char ids[2][64];
+	size_t sizes[2] = { sizeof(ids[0]), sizeof(ids[1]) };
+
+	return !gnutls_x509_crt_get_key_id(certificate, GNUTLS_KEYID_USE_SHA256, ids[0], &sizes[0]) &&
+	       !gnutls_x509_privkey_get_key_id(key, GNUTLS_KEYID_USE_SHA256, ids[1], &sizes[1]) &&
+	       !memcmp(ids[0], ids[1], sizes[0]);
+}
+
+static bool is_valid_now(gnutls_x509_crt_t certificate)
+{
+	time_t now = time(NULL);
+
+	return now >= gnutls_x509_crt_get_activation_time(certificate) &&
+	       now <= gnutls_x509_crt_get_expiration_time(certificate);
+}
+
+/* Begin the chain with the key's certificate: of several, with the first that is valid. GnuTLS sorts the rest. */
+static void put_own_first(struct pair *pair)
+{
+	gnutls_x509_crt_t own;
+	unsigned int i;
+
+	for (i = 0; i < pair->count; i++) {
+		own = pair->chain[i];
+		if (!is_for_key(own, pair->key))
+			continue;
+		pair->chain[i] = pair->chain[0];
+		pair->chain[0] = own;
+		if (is_valid_now(own))
+			return;
+	}
+}
+
+static int use_pair(struct kt_creds *creds, const struct kt_files *files, struct pair *pair, char *why)
+{
+	int err;
+
+	put_own_first(pair);
+	creds->valid_until = gnutls_x509_crt_get_expiration_time(pair->chain[0]);
+	err = gnutls_certificate_set_x509_key(creds->gnutls, pair->chain,
+					      (int)(pair->count < CHAIN_MAX ? pair->count : CHAIN_MAX), pair->key);
+	if (err == GNUTLS_E_CERTIFICATE_KEY_MISMATCH)
+		return refuse(why, "the private key in %s does not belong to the certificate in %s", files->key,
+			      files->certificate);
+	if (err < 0)
+		return refuse(why, "cannot use the certificate in %s: %s", files->certificate, gnutls_strerror(err));
+	return check_time(files->certificate, gnutls_x509_crt_get_activation_time(pair->chain[0]), creds->valid_until,
+			  why);
 }
 
 /* The authorities, and lists of what they have revoked */
@@ -148,7 +223,7 @@ static int load_authorities(struct kt_creds *creds, const struct kt_files *files
 		return -1;
 	count = gnutls_certificate_set_x509_trust_mem(creds->gnutls, &data, GNUTLS_X509_FMT_PEM);
 	if (count <= 0)
-		err = refuse(why, "there is no certificate in PEM form in %s%s", files->client_ca, "");
+		err = no_certificate(files->client_ca, &data, why);
 	else if (strstr((const char *)data.data, crl_head) &&
 		 gnutls_certificate_set_x509_crl_mem(creds->gnutls, &data, GNUTLS_X509_FMT_PEM) <= 0)
 		err = refuse(why, "the revocation list in %s is malformed%s", files->client_ca, "");
@@ -159,22 +234,17 @@ static int load_authorities(struct kt_creds *creds, const struct kt_files *files
 static int load(struct kt_creds *creds, const struct kt_files *files, char *why)
 {
 	gnutls_datum_t certificate = { 0 }, key = { 0 };
+	struct pair pair = { 0 };
 	int err;
 
 	if (gnutls_certificate_allocate_credentials(&creds->gnutls) < 0)
 		return refuse(why, "cannot read %s: %s", files->certificate, "out of memory");
 	err = read_file(files->certificate, false, &certificate, why) ?:
-	      load_certificate(creds, files, &certificate, why) ?:
+	      import_chain(&pair, files->certificate, &certificate, why) ?:
 	      read_file(files->key, true, &key, why) ?:
-	      load_key(files, &key, why);
-	if (!err) {
-		err = gnutls_certificate_set_x509_key_mem(creds->gnutls, &certificate, &key, GNUTLS_X509_FMT_PEM);
-		if (err == GNUTLS_E_CERTIFICATE_KEY_MISMATCH)
-			refuse(why, "the private key in %s does not belong to the certificate in %s", files->key,
-			       files->certificate);
-		else if (err < 0)
-			refuse(why, "cannot use the certificate in %s: %s", files->certificate, gnutls_strerror(err));
-	}
+	      import_key(&pair, files->key, &key, why) ?:
+	      use_pair(creds, files, &pair, why);
+	free_pair(&pair);
 	forget(&certificate);
 	forget(&key);
 	return err < 0 ? -1 : load_authorities(creds, files, why);
@@ -200,6 +270,8 @@ struct kt_creds *kt_creds_make(const gnutls_datum_t *own, const gnutls_datum_t *
 			       const struct kt_files *files, char why[KT_WHY_SIZE])
 {
 	struct kt_creds *creds = calloc(1, sizeof(*creds));
+	struct pair pair = { 0 };
+	int err;
 
 	if (!creds) {
 		refuse(why, "cannot use %s: %s", "the certificate", "out of memory");
@@ -207,10 +279,13 @@ struct kt_creds *kt_creds_make(const gnutls_datum_t *own, const gnutls_datum_t *
 	}
 	creds->refs = 1;
 	if (gnutls_certificate_allocate_credentials(&creds->gnutls) < 0 ||
-	    gnutls_certificate_set_x509_key_mem(creds->gnutls, own, own, GNUTLS_X509_FMT_PEM) < 0 ||
 	    gnutls_certificate_set_x509_trust_mem(creds->gnutls, authority, GNUTLS_X509_FMT_PEM) <= 0)
-		refuse(why, "cannot use %s: %s", "the certificate", "out of memory");
-	else if (!load_certificate(creds, files, own, why) && !load_authorities(creds, files, why))
+		err = refuse(why, "cannot use %s: %s", "the certificate", "out of memory");
+	else
+		err = import_chain(&pair, files->certificate, own, why) ?: import_key(&pair, files->key, own, why) ?:
+		      use_pair(creds, files, &pair, why) ?: load_authorities(creds, files, why);
+	free_pair(&pair);
+	if (!err)
 		return creds;
 	kt_creds_put(creds);
 	return NULL;

@@ -57,7 +57,7 @@ struct kt_creds {
 struct kt_creds *kt_creds_load(const struct kt_files *files, char why[KT_WHY_SIZE]);
 /**
  * kt_creds_make() - the same from text in PEM form
- * @own: the certificate and its key
+ * @own: the certificate and its key; a NUL follows them
  * @authority: its issuer, which is trusted
  * @files: only its @client_ca counts, for more authorities
  */
