@@ -9,9 +9,12 @@ import os
 import pwd
 import re
 import shutil
+import socket
 import subprocess
 import sys
 import threading
+
+from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
 from device_lib import DEV, DIR, equal, kbroker, run, say, topic, wait_for
 
@@ -119,8 +122,30 @@ def check_metrics(web):
     _, text, headers = web.ask("/metrics", Accept="application/openmetrics-text;version=1.0.0;q=0.5,text/plain;q=0.3")
     say("openmetrics" in headers["Content-Type"] and text.endswith("# EOF\n") and "# TYPE kbroker_syncs counter" in text,
         "OpenMetrics if asked for", text)
+    # the parser raises an error for all that the specification forbids
+    equal("which Prometheus's strict parser takes, with the samples of the other format",
+          {each.name for family in text_string_to_metric_families(text) for each in family.samples},
+          set(re.findall(r"^\w+", web.ask("/metrics")[1], re.MULTILINE)))
     for accept in ("*/*", "text/html", "text/plain, application/openmetrics-text;q=0.1"):
         say("openmetrics" not in web.ask("/metrics", Accept=accept)[2]["Content-Type"], f"but not for {accept}")
+
+
+def check_crowd(web):
+    """One address does not take all connections."""
+    crowd = [socket.create_connection(("127.0.0.1", web.port), 60, ("127.0.0.2", 0)) for _ in range(300)]
+    try:
+        status = web.status("/metrics")
+    except (ConnectionError, http.client.HTTPException):
+        status = None
+    # Without a limit the server would answer only after it has dropped the first ones for their silence.
+    crowd[0].setblocking(False)
+    try:
+        dropped = crowd[0].recv(1) == b""
+    except BlockingIOError:
+        dropped = False
+    equal("the metrics can be read beside 300 silent connections from another address", (status, dropped), (200, False))
+    for each in crowd:
+        each.close()
 
 
 def check_state(web):
@@ -204,6 +229,11 @@ def check_token_file():
     second.token = first.token
     equal("and after a restart, whoever has edited it", second.status("/state"), 200)
     second.end()
+    with open(path, "w", encoding="utf-16") as file:
+        file.write(f"{first.token}\r\n")
+    wide = Web("--token-file", path)
+    equal("also in UTF-16", wide.status("/state", token=first.token), 200)
+    wide.end()
     say("every user of this machine can read the token" not in second.said(), "a private token file is nothing to warn of")
     os.chmod(path, 0o644)
     third = Web("--token-file", path)
@@ -251,6 +281,7 @@ def main():
             stop.set()
             writer.join()
             reader.kill()
+    check_crowd(web)
     check_damaged(web)
     check_stopped(web)
     equal("the server ends when it is told to", web.end(), 0)

@@ -8,12 +8,12 @@
 
 #include <microhttpd.h>
 
-/** struct kb_web_library - its functions, by name but for a very long one */
+/** struct kb_web_library - its functions, by name */
 struct kb_web_library {
 	__typeof__(MHD_start_daemon) *MHD_start_daemon;
 	__typeof__(MHD_stop_daemon) *MHD_stop_daemon;
 	__typeof__(MHD_create_response_from_buffer) *MHD_create_response_from_buffer;
-	__typeof__(MHD_create_response_from_buffer_with_free_callback_cls) *create_response_to_free;
+	__typeof__(MHD_create_response_from_callback) *MHD_create_response_from_callback;
 	__typeof__(MHD_add_response_header) *MHD_add_response_header;
 	__typeof__(MHD_queue_response) *MHD_queue_response;
 	__typeof__(MHD_destroy_response) *MHD_destroy_response;

@@ -21,7 +21,9 @@
 #include "web_files.h"
 #include "web_library.h"
 
-#define CONNECTIONS_MAX		64
+/* At once, and of one address; behind a proxy all have the same one */
+#define CONNECTIONS_MAX		256
+#define CONNECTIONS_HOST_MAX	64
 /* for a request's headers and for what is read at once */
 #define CONNECTION_BYTES	((size_t)32 * 1024)
 #define CONNECTION_SECONDS	20
@@ -137,6 +139,15 @@ static void free_body(void *arg)
 	free(body);
 }
 
+static ssize_t read_body(void *arg, uint64_t at, char *to, size_t room)
+{
+	const struct body *body = arg;
+	size_t len = body->len - at < room ? body->len - at : room;
+
+	memcpy(to, body->text + at, len);
+	return (ssize_t)len;
+}
+
 /* takes @text, which is malloc()ed */
 static enum MHD_Result send_made(const struct request *req, const char *type, char *text, size_t len)
 {
@@ -148,7 +159,8 @@ static enum MHD_Result send_made(const struct request *req, const char *type, ch
 		free_body(body);
 		return refuse(req, MHD_HTTP_SERVICE_UNAVAILABLE, "too many slow readers: try again later\n");
 	}
-	response = req->server->lib.create_response_to_free(len, text, free_body, body);
+	response = req->server->lib.MHD_create_response_from_callback(len, CONNECTION_BYTES, read_body, body,
+								      free_body);
 	if (!response)
 		free_body(body);
 	return send_response(req, MHD_HTTP_OK, type, response);
@@ -421,6 +433,7 @@ int kb_web_serve(int fd, const struct kb_web_access *access, const struct kb_web
 				       MHD_USE_POLL | MHD_USE_ITC, 0, NULL, NULL, on_request, server,
 				       MHD_OPTION_LISTEN_SOCKET, fd,
 				       MHD_OPTION_CONNECTION_LIMIT, (unsigned int)CONNECTIONS_MAX,
+				       MHD_OPTION_PER_IP_CONNECTION_LIMIT, (unsigned int)CONNECTIONS_HOST_MAX,
 				       MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_BYTES,
 				       MHD_OPTION_CONNECTION_TIMEOUT, (unsigned int)CONNECTION_SECONDS,
 				       MHD_OPTION_END);
