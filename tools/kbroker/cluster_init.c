@@ -123,6 +123,13 @@ static int64_t free_id(const char *lines)
 	return id;
 }
 
+static const char *join_hint(const struct kb_setup *setup)
+{
+	if (atoi(strrchr(setup->member, ':') + 1) != KB_DAEMON_PORT)
+		return "give the port of the node's daemon, usually 9094, not that of Kafka clients: 'kbroker cluster token' on that node prints the command";
+	return "run 'kbroker cluster token' on a node whose daemon is running, and repeat the command that it prints";
+}
+
 /* Ask the cluster whether this node could join, before a broker is started for it. */
 static int ask_cluster(struct kb_setup *setup)
 {
@@ -137,8 +144,7 @@ static int ask_cluster(struct kb_setup *setup)
 	if (status < 0)
 		ret = KB_REFUSED;
 	else if (status)
-		ret = kb_fail(ECONNREFUSED,
-			      "run 'kbroker cluster token' on a node whose daemon is running, and repeat the command that it prints",
+		ret = kb_fail(ECONNREFUSED, join_hint(setup),
 			      "cannot join the cluster: %.*s", (int)strcspn(out, "\n"), out);
 	else if (setup->id < 0)
 		setup->id = free_id(out);
