@@ -61,15 +61,15 @@ HOME ?= $(shell bash -c 'echo ~')
 KB_CACHE ?= $(or $(KBROKER_CACHE),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/kbroker)
 RAFT	?= $(KB_CACHE)/libraft/usr
 DAEMON_SRC := $(wildcard $(TOP)/tools/kbrokerd/*.c) $(TOP)/kmod/base/base64.c \
-	   $(addprefix $(TOP)/tools/tlsd/,creds.c formats.c ktls.c text.c)
+	   $(addprefix $(TOP)/tools/tlsd/,creds.c formats.c ktls.c sandbox.c text.c)
 DAEMON_OBJ := $(patsubst $(TOP)/%.c,$(BUILD)/daemon/%.o,$(DAEMON_SRC))
 DAEMON_LIBS := $(wildcard $(RAFT)/lib/*/libraft.a) $(shell $(PKG_CONFIG) --libs libnl-3.0 libnl-genl-3.0) \
-	   -luv -llz4 -lgnutls -lhogweed -lgmp -lpthread
+	   -luv -llz4 -lgnutls -lhogweed -lgmp -lseccomp -lpthread
 DAEMON	:= $(if $(wildcard $(RAFT)/include/raft.h),$(BUILD)/kbrokerd)
 
-# kbroker-tlsd needs GnuTLS and PCRE2
+# kbroker-tlsd needs GnuTLS, PCRE2 and libseccomp
 TLSD_OBJ := $(patsubst $(TOP)/tools/%.c,$(BUILD)/%.o,$(wildcard $(TOP)/tools/tlsd/*.c))
-TLSD	:= $(if $(shell $(PKG_CONFIG) --exists gnutls libpcre2-8 && echo yes),$(BUILD)/kbroker-tlsd)
+TLSD	:= $(if $(shell $(PKG_CONFIG) --exists gnutls libpcre2-8 libseccomp && echo yes),$(BUILD)/kbroker-tlsd)
 
 all: $(DAEMON) $(TLSD) $(BUILD)/kbroker $(BUILD)/libkbroker.a $(BUILD)/libkbroker.so.0 $(MAN) $(BUILD)/completion/kbroker
 
@@ -92,7 +92,7 @@ $(BUILD)/kbrokerd: $(DAEMON_OBJ) $(NETLINK_OBJ) $(BUILD)/libkbroker.a
 
 $(BUILD)/kbroker-tlsd: $(TLSD_OBJ) $(NETLINK_OBJ)
 	@echo "  LD      $(notdir $@)"
-	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(shell $(PKG_CONFIG) --libs libnl-3.0 libnl-genl-3.0 gnutls libpcre2-8) -lpthread
+	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(shell $(PKG_CONFIG) --libs libnl-3.0 libnl-genl-3.0 gnutls libpcre2-8 libseccomp) -lpthread
 
 $(BUILD)/tlsd/%.o: $(TOP)/tools/tlsd/%.c | packages
 	@mkdir -p $(dir $@)

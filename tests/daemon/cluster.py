@@ -7,6 +7,7 @@ broker and need no kernel module.
 	cluster.py KBROKERD DIRECTORY
 """
 import contextlib
+import glob
 import os
 import random
 import re
@@ -265,8 +266,8 @@ def levels():
        one.request(join_request(13, "127.0.0.1:1", 0)) == 22, "nor after all have restarted")
     for daemon in (one, two):
         daemon.end(signal.SIGTERM)
-        if "ERROR: " in daemon.log() or "runtime error" in daemon.log():
-            ok(False, f"sanitizers: {daemon.log()}")
+        if re.search("ERROR: |runtime error|refused system call", daemon.log()):
+            ok(False, f"sanitizers or the filter: {daemon.log()}")
 
 
 def observers():
@@ -284,8 +285,8 @@ def observers():
        wait_for(lambda: len(members(first)[0] - {voter}) == 5), "an observer follows a voter that leaves")
     for daemon in daemons:
         daemon.end(signal.SIGKILL)
-        if "ERROR: " in daemon.log() or "runtime error" in daemon.log():
-            ok(False, f"sanitizers: {daemon.log()}")
+        if re.search("ERROR: |runtime error|refused system call", daemon.log()):
+            ok(False, f"sanitizers or the filter: {daemon.log()}")
 
 
 def old_copies():
@@ -324,8 +325,29 @@ def old_copies():
         ok(wait_for(lambda: members(daemon)[0] == everybody) and daemon.log().count("old copy") == 1, "it restarts as a member")
     for daemon in daemons:
         daemon.end(signal.SIGTERM)
-        if "ERROR: " in daemon.log() or "runtime error" in daemon.log():
-            ok(False, f"sanitizers: {daemon.log()}")
+        if re.search("ERROR: |runtime error|refused system call", daemon.log()):
+            ok(False, f"sanitizers or the filter: {daemon.log()}")
+
+
+def snapshots():
+    """A daemon in its sandbox takes and installs snapshots, and notes its promises on a disk that comes late."""
+    logs = f"{TOP}/logs41"
+    one = Daemon(41).write(**{"bootstrap": 1, "broker.dir": logs}).start()
+    wait_for(lambda: members(one)[1])
+    os.makedirs(logs)
+    with open(f"{logs}/meta.properties", "w", encoding="ascii"):
+        pass
+    # Each of these requests is an entry, and a snapshot follows 1024 of them.
+    for _ in range(1100):
+        one.request(message(KIND_UPGRADE))
+    ok(os.path.exists(f"{logs}/.kbrokerd"), "promises are noted in a directory that was made after the start")
+    ok(wait_for(lambda: glob.glob(f"{one.dir}/raft/snapshot-*.meta")), "a snapshot is taken")
+    two = Daemon(42).write(join=one.address).start()
+    ok(wait_for(lambda: members(two)[0] == {41, 42} and glob.glob(f"{two.dir}/raft/snapshot-*.meta")), "and installed")
+    for daemon in (one, two):
+        daemon.end(signal.SIGTERM)
+        if re.search("ERROR: |runtime error|refused system call", daemon.log()):
+            ok(False, f"sanitizers or the filter: {daemon.log()}")
 
 
 def run():
@@ -394,8 +416,8 @@ def run():
     ok(other.request(message(KIND_STATUS)) == 107, "without a majority there is no controller, which is said")
     other.end(signal.SIGTERM)
     for daemon in [*daemons.values(), late]:
-        if "ERROR: " in daemon.log() or "runtime error" in daemon.log():
-            ok(False, f"sanitizers: {daemon.log()}")
+        if re.search("ERROR: |runtime error|refused system call", daemon.log()):
+            ok(False, f"sanitizers or the filter: {daemon.log()}")
 
 
 try:
@@ -403,6 +425,7 @@ try:
     levels()
     observers()
     old_copies()
+    snapshots()
 finally:
     print(f"1..{len(results)}", flush=True)
     # whoever reads the results waits for the daemons, which have the same output

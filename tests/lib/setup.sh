@@ -34,12 +34,12 @@ packages_for()
 {
 	case $1 in
 	build-*)    echo make gcc libc6-dev libelf1 kmod pahole perl xz-utils ;;	# and headers
-	tools)      echo make gcc libc6-dev pkg-config libnl-3-dev libnl-genl-3-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libmicrohttpd-dev libgnutls28-dev libpcre2-dev nettle-dev ;;
+	tools)      echo make gcc libc6-dev pkg-config libnl-3-dev libnl-genl-3-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libmicrohttpd-dev libgnutls28-dev libpcre2-dev libseccomp-dev nettle-dev ;;
 	vm-*)       echo qemu-system-x86 busybox-static e2fsprogs kmod cpio xz-utils iproute2 ;;
 	uml)        echo make gcc libc6-dev flex bison bc libelf-dev libssl-dev xz-utils linux-source-6.12 ccache e2fsprogs python3 kmod ;;
 	unit)       echo make gcc libc6-dev pkg-config libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libpcre2-dev ;;
 	instructions) echo gcc libc6-dev valgrind python3 ;;
-	daemon)     echo gcc libc6-dev libuv1-dev liblz4-dev libgnutls28-dev nettle-dev debian-archive-keyring ;;
+	daemon)     echo gcc libc6-dev libuv1-dev liblz4-dev libgnutls28-dev libseccomp-dev nettle-dev debian-archive-keyring ;;
 	install)    echo make gcc libc6-dev kmod python3-docutils
 		    # whoever runs a kernel of another origin has its headers from there
 		    [ -e "/lib/modules/$(uname -r)/build" ] || [ -z "$(apt-cache search --names-only "^linux-headers-$(uname -r)\$")" ] ||
@@ -49,7 +49,7 @@ packages_for()
 	fuzz)       echo clang libclang-rt-14-dev llvm make libc6-dev pkg-config libzstd-dev liblz4-dev zlib1g-dev libpcre2-dev
 		    echo libuv1-dev libgnutls28-dev ;;
 	checks)     echo sparse perl shellcheck flake8 mypy python3-typeshed python3 python3-yaml python3-jsonschema linux-source-6.12 xz-utils ;;
-	selftests)  echo dmsetup python3 python3-prometheus-client util-linux strace xfsprogs btrfs-progs ;;
+	selftests)  echo dmsetup python3 python3-prometheus-client logrotate util-linux strace xfsprogs btrfs-progs ;;
 	docs)       echo python3-sphinx python3-docutils man-db ;;
 	bench)      echo redis-server redis-tools nats-server gcc libc6-dev python3 python3-confluent-kafka ;;
 	coverage)   echo lcov ;;

@@ -4,6 +4,7 @@ namespaces of one kernel, on one bridge, and producers that keep what was
 acknowledged, to be read back. The test itself stands outside of them all.
 """
 import errno
+import glob
 import os
 import random
 import shutil
@@ -400,6 +401,11 @@ def run(main, begin=cluster, **options):
     try:
         nodes = begin(**options)
         main(nodes)
+        for log in glob.glob(f"{ROOT}/daemon*/out"):
+            with open(log, "rb") as file:
+                for line in file:
+                    if b"refused system call" in line:
+                        say(False, f"{log}: {line.decode().strip()}")
         done = True
     except Exception:  # the rest could not run: that is a failure, too
         import traceback

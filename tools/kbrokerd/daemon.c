@@ -19,6 +19,7 @@
 #include "daemon.h"
 #include "guests.h"
 #include "kernel.h"
+#include "opener.h"
 #include "state.h"
 
 #define BACKLOG		1024
@@ -778,21 +779,56 @@ static int init(struct kbd_daemon *daemon)
 	return listen_all(daemon);
 }
 
+static bool is_foreign(const char *path)
+{
+	struct stat st;
+
+	return !stat(path, &st) && st.st_uid != geteuid();
+}
+
+/*
+ * The daemon listens by now, but has read nothing and has no threads. It needs CAP_NET_ADMIN for the module
+ * and the kernel's TLS, and may have to read a key that belongs to another user.
+ */
+static int confine(const struct kbd_conf *conf, const char **lacks)
+{
+	char raft[256];
+	/* The log may be a link to another disk. */
+	const char *const dirs[] = { conf->dir, raft, NULL };
+	struct kt_sandbox sandbox = { .capabilities = KT_CAP(NET_ADMIN) | KT_CAP(DAC_READ_SEARCH), .writes = dirs };
+	int err;
+
+	snprintf(raft, sizeof(raft), "%s/raft", conf->dir);
+	if (is_foreign(conf->dir) || is_foreign(raft))
+		sandbox.capabilities |= KT_CAP(DAC_OVERRIDE);
+	err = kbd_confine(&sandbox);
+	*lacks = sandbox.lacks;
+	return err;
+}
+
 int kbd_daemon_run(const struct kbd_conf *conf, void (*ready)(void *arg), void *arg)
 {
 	struct kbd_daemon *daemon = calloc(1, sizeof(*daemon));
+	int err = *conf->broker_dir ? kbd_opener_start(conf->broker_dir) : 0;
+	const char *lacks = NULL;
 
 	if (!daemon)
 		abort();
+	if (err) {
+		kbd_log("cannot start a second process: %s", strerror(-err));
+		return 1;
+	}
 	daemon->conf = *conf;
 	uv_loop_init(&daemon->loop);
 	kbd_calls_init(daemon);
-	if (init(daemon) || (daemon->member && start_raft(daemon)) ||
+	if (init(daemon) || confine(conf, &lacks) || (daemon->member && start_raft(daemon)) ||
 	    (daemon->member && !daemon->noted && note_member(daemon)) || init_session(daemon))
 		return 1;
 	uv_timer_start(&daemon->tick, ticked, 0, KBD_TICK_MS);
 	uv_prepare_start(&daemon->before_wait, before_wait);
 	ready(arg);
+	if (lacks)
+		kbd_log("%s", lacks);
 	kbd_log("daemon %d is listening on %s", conf->self.id, conf->listen);
 	uv_run(&daemon->loop, UV_RUN_DEFAULT);
 	if (daemon->kernel)

@@ -16,6 +16,7 @@
 #include "rpc.h"
 #include "session.h"
 #include "tls.h"
+#include "tlsd/sandbox.h"
 #include "transport.h"
 
 struct kbd_broker_links;
@@ -146,6 +147,9 @@ struct kbd_daemon {
 void kbd_log(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 /** kbd_log_rarely() - the same for lines that others can cause: a few a minute, and each one once */
 void kbd_log_rarely(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
+
+/** kbd_confine() - enter a sandbox that reports to the log; 0 or a negative errno (logged) */
+int kbd_confine(struct kt_sandbox *sandbox);
 
 /**
  * kbd_daemon_run() - run the daemon until a signal stops it

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* Notes the daemon's promises outside its directory; see keeper.h. */
 #include <errno.h>
-#include <fcntl.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,6 +8,7 @@
 #include <unistd.h>
 
 #include "keeper.h"
+#include "opener.h"
 
 /*
  * The file has a line for the entries and one for the votes. Each fills a sector, so a power
@@ -53,40 +53,13 @@ static struct kbd_keeper *keeper_of(struct raft_io *io)
 
 /* ---- the file ---- */
 
-/* Create the file only where a broker has its logs: if its disk is not mounted, the directory is another one. */
-static int create_file(int dir)
-{
-	int file;
-
-	if (faccessat(dir, "meta.properties", F_OK, 0))
-		return -1;
-	file = openat(dir, KBD_KEEPER_FILE, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-	if (file >= 0 && fsync(dir)) {
-		close(file);
-		return -1;
-	}
-	return file;
-}
-
-/* The file is not kept open, so that its file system can be unmounted. */
-static int open_file(const struct kbd_keeper *keeper, bool create)
-{
-	int dir = open(keeper->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), file = -1, err = errno;
-
-	if (dir < 0)
-		return -err;
-	file = openat(dir, KBD_KEEPER_FILE, O_RDWR | O_CLOEXEC);
-	if (file < 0 && errno == ENOENT && create)
-		file = create_file(dir);
-	err = errno;
-	close(dir);
-	return file < 0 ? -err : file;
-}
-
-/* Write a line and wait for the disk. Return: 0 or a negative errno. */
+/*
+ * Write a line and wait for the disk. The file is not kept open, so that its file system can be unmounted.
+ * Return: 0 or a negative errno.
+ */
 static int write_line(const struct kbd_keeper *keeper, enum line line, u64 term, u64 what)
 {
-	int file = open_file(keeper, true), err = 0, len;
+	int file = kbd_opener_open(keeper->dir, true), err = 0, len;
 	char text[LINE_SIZE];
 
 	if (file < 0)
@@ -116,7 +89,7 @@ static bool read_line(const struct kbd_keeper *keeper, int file, enum line line,
 /* Read what this daemon has promised, in whatever life. Return: false if nothing is known. */
 static bool read_file(const struct kbd_keeper *keeper, u32 *life, struct kbd_promise *made)
 {
-	int file = open_file(keeper, false);
+	int file = kbd_opener_open(keeper->dir, false);
 	u64 term[LINES] = { 0 };
 	bool stored, voted;
 

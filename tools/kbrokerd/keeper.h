@@ -16,9 +16,6 @@
 
 #include "promise.h"
 
-/* Its file, in the directory of the broker's logs */
-#define KBD_KEEPER_FILE	".kbrokerd"
-
 struct kbd_stored;
 
 /**

@@ -11,11 +11,14 @@
 #include <getopt.h>
 #include <signal.h>
 #include <stdarg.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/un.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -95,6 +98,26 @@ void kbd_log_rarely(const char *fmt, ...)
 		kbd_log("%s", lines[count++]);
 }
 
+/* Called in a handler of a signal, in any thread */
+static void log_refusal(const char *line)
+{
+	struct iovec parts[] = { { "kbrokerd: ", 10 }, { (char *)line, strlen(line) }, { "\n", 1 } };
+
+	while (writev(STDERR_FILENO, parts, 3) < 0 && errno == EINTR)
+		;
+}
+
+int kbd_confine(struct kt_sandbox *sandbox)
+{
+	int err;
+
+	sandbox->report = log_refusal;
+	err = kt_sandbox_enter(sandbox);
+	if (err)
+		kbd_log("cannot drop privileges: %s", strerror(-err));
+	return err;
+}
+
 /* Locks the directory for this process. Returns 0 or the exit status. */
 static int take_pid_file(const char *dir)
 {
@@ -132,32 +155,64 @@ static int await_child(int fd, pid_t child)
 	return 1;
 }
 
-/* The child, once it listens, sends its messages to DIR/log. */
-static void detach(void *arg)
-{
-	int *ready = arg, fd;
+/**
+ * struct start - what the daemon needs once it listens, and could not open in its sandbox; or -1
+ * @waiter: leads to the process that waits for the start
+ * @log: DIR/log, in the background
+ * @null: /dev/null, in the background
+ */
+struct start {
+	int waiter;
+	int log;
+	int null;
+};
 
-	if (*ready < 0)
+/* The socket at which systemd waits, or -1; see sd_notify(3). */
+static int reach_systemd(void)
+{
+	struct sockaddr_un at = { .sun_family = AF_UNIX };
+	const char *name = getenv("NOTIFY_SOCKET") ?: "";
+	size_t len = strlen(name);
+	int fd;
+
+	if (!len || len > sizeof(at.sun_path))
+		return -1;
+	memcpy(at.sun_path, name, len);
+	if (*name == '@')
+		at.sun_path[0] = '\0';
+	fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	if (fd < 0 || !connect(fd, (struct sockaddr *)&at, offsetof(struct sockaddr_un, sun_path) + len))
+		return fd;
+	close(fd);
+	return -1;
+}
+
+/* The daemon listens. In the background its messages go to DIR/log from now on. */
+static void started(void *arg)
+{
+	static const char ready[] = "READY=1";
+	const struct start *start = arg;
+
+	if (start->log >= 0) {
+		dup2(start->log, STDERR_FILENO);
+		close(start->log);
+	}
+	if (start->null >= 0) {
+		dup2(start->null, STDIN_FILENO);
+		dup2(start->null, STDOUT_FILENO);
+		close(start->null);
+	}
+	if (start->waiter < 0)
 		return;
-	fd = open("log", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-	if (fd >= 0) {
-		dup2(fd, STDERR_FILENO);
-		close(fd);
-	}
-	fd = open("/dev/null", O_RDWR | O_CLOEXEC);
-	if (fd >= 0) {
-		dup2(fd, STDIN_FILENO);
-		dup2(fd, STDOUT_FILENO);
-		close(fd);
-	}
-	if (write(*ready, "", 1) != 1)
+	if (write(start->waiter, ready, strlen(ready)) < 0)
 		kbd_log("the process that started the daemon has exited");
-	close(*ready);
+	close(start->waiter);
 }
 
 static int serve(const char *dir, bool background)
 {
 	char why[KBD_WHY_CONF], *full = realpath(dir, NULL);
+	struct start start = { -1, -1, -1 };
 	int ready[2] = { -1, -1 };
 	struct kbd_conf conf;
 	pid_t child;
@@ -192,7 +247,12 @@ static int serve(const char *dir, bool background)
 	if (status)
 		return status;
 	setvbuf(stderr, NULL, _IOLBF, 0);
-	return kbd_daemon_run(&conf, detach, &ready[1]);
+	start.waiter = background ? ready[1] : reach_systemd();
+	if (background) {
+		start.log = open("log", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+		start.null = open("/dev/null", O_RDWR | O_CLOEXEC);
+	}
+	return kbd_daemon_run(&conf, started, &start);
 }
 
 /* Let @conf->self use TLS as the file @path says, or @wherever it can. Returns 0 or the exit status. */
@@ -213,6 +273,14 @@ static int use_tls(struct kbd_conf *conf, const char *path, bool wherever)
 	conf->self.tls = tls.conf.mode;
 	conf->self.creds = tls.creds;
 	return 0;
+}
+
+/* A question to another daemon needs no capability and no file. Returns 0 or the exit status. */
+static int confine_client(void)
+{
+	struct kt_sandbox sandbox = { 0 };
+
+	return !!kbd_confine(&sandbox);
 }
 
 static int ask(const char *address, const char *cluster, const char *file, const char *tls)
@@ -236,7 +304,7 @@ static int ask(const char *address, const char *cluster, const char *file, const
 		fprintf(stderr, "kbrokerd: cannot derive a key from the secret\n");
 		return 1;
 	}
-	return (tls ? use_tls(&conf, tls, false) : 0) ?: kbd_ask_status(&conf.self, address);
+	return (tls ? use_tls(&conf, tls, false) : 0) ?: confine_client() ?: kbd_ask_status(&conf.self, address);
 }
 
 static int probe(const char *dir, const char *tls, char *const addresses[], unsigned int count)
@@ -249,7 +317,7 @@ static int probe(const char *dir, const char *tls, char *const addresses[], unsi
 		return 1;
 	}
 	snprintf(path, sizeof(path), "%s/" KBD_TLS_CONF, conf.dir);
-	return use_tls(&conf, tls ?: path, !tls) ?: kbd_ask_tls(&conf.self, addresses, count);
+	return use_tls(&conf, tls ?: path, !tls) ?: confine_client() ?: kbd_ask_tls(&conf.self, addresses, count);
 }
 
 int main(int argc, char **argv)
@@ -306,6 +374,7 @@ int main(int argc, char **argv)
 	}
 	/* Keep the cluster's secret out of core dumps, and away from debuggers of other users. */
 	prctl(PR_SET_DUMPABLE, 0);
+	kt_sandbox_prepare();
 	if (tls && access(tls, R_OK)) {
 		fprintf(stderr, "kbrokerd: cannot read %s: %s\n", tls, strerror(errno));
 		return 1;

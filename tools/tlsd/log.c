@@ -1,10 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* The daemon's messages; see log.h. */
+#include <errno.h>
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <sys/socket.h>
+#include <sys/un.h>
 #include <syslog.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "log.h"
 
@@ -16,7 +20,7 @@ static bool in_background;
 
 void kt_log_to_syslog(void)
 {
-	openlog("kbroker-tlsd", LOG_PID, LOG_DAEMON);
+	openlog("kbroker-tlsd", LOG_PID | LOG_NDELAY, LOG_DAEMON);
 	in_background = true;
 }
 
@@ -38,6 +42,27 @@ void kt_log(const char *fmt, ...)
 	va_start(ap, fmt);
 	put(fmt, ap);
 	va_end(ap);
+}
+
+/* The thread may hold the lock of syslog() or of stderr. */
+void kt_log_in_handler(const char *line)
+{
+	static const struct sockaddr_un system_log = { AF_UNIX, _PATH_LOG };
+	char text[256];
+	int fd, len;
+
+	if (!in_background) {
+		len = snprintf(text, sizeof(text), "kbroker-tlsd: %.200s\n", line);
+		while (write(STDERR_FILENO, text, (size_t)len) < 0 && errno == EINTR)
+			;
+		return;
+	}
+	len = snprintf(text, sizeof(text), "<%d>kbroker-tlsd[%d]: %.200s", LOG_DAEMON | LOG_ERR, (int)getpid(), line);
+	fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	if (fd < 0)
+		return;
+	sendto(fd, text, (size_t)len, MSG_DONTWAIT, (const struct sockaddr *)&system_log, sizeof(system_log));
+	close(fd);
 }
 
 void kt_log_client(const char *fmt, ...)

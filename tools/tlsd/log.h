@@ -13,6 +13,8 @@
 /** kt_log_to_syslog() - from now on */
 void kt_log_to_syslog(void);
 void kt_log(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
+/** kt_log_in_handler() - a message from the handler of a signal */
+void kt_log_in_handler(const char *line);
 /** kt_log_client() - a message that a client can cause: there are at most a few in a second */
 void kt_log_client(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 

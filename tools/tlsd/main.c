@@ -24,6 +24,7 @@
 
 #include "handshake.h"
 #include "kernel.h"
+#include "sandbox.h"
 
 #define RUN_DIR		"/run/kbroker"
 /* Exit status if the daemon of this network namespace is running */
@@ -112,6 +113,22 @@ static void allow_files(void)
 		return;
 	limit.rlim_cur = limit.rlim_max;
 	setrlimit(RLIMIT_NOFILE, &limit);
+}
+
+/* It talks to the module, listens on any port, and reads keys that may belong to other users. */
+static int confine(void)
+{
+	struct kt_sandbox sandbox = {
+		.capabilities = KT_CAP(NET_ADMIN) | KT_CAP(NET_BIND_SERVICE) | KT_CAP(DAC_READ_SEARCH),
+		.report = kt_log_in_handler,
+	};
+	int err = kt_sandbox_enter(&sandbox);
+
+	if (err)
+		kt_log("cannot drop privileges: %s", strerror(-err));
+	else if (sandbox.lacks)
+		kt_log("%s", sandbox.lacks);
+	return err;
 }
 
 static int pause_ms(int64_t next_ms)
@@ -217,7 +234,7 @@ int main(int argc, char **argv)
 		kt_log("cannot start: %s", strerror(errno));
 		return 1;
 	}
-	if (kt_handshakes_init())
+	if (kt_handshakes_init() || confine())
 		return 1;
 	return serve();
 }
