@@ -1,0 +1,127 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+# kernels: 6.1
+"""The units of tools/systemd, and what Documentation/programs.rst says for services that are hardened,
+with systemd as process 1 of a namespace.
+"""
+import os
+import re
+import shutil
+import subprocess
+import sys
+import textwrap
+
+from device_lib import equal, results, say, wait_for
+
+TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+SYSTEMD, UNITS, HOME = "/lib/systemd/systemd", "/run/systemd/system", "/run/units"
+LOGS, NODE = "/var/lib/kbroker", "/var/lib/kbrokerd"
+init = 0
+
+
+def read(name):
+    with open(name, encoding="utf-8", errors="replace") as file:
+        return file.read()
+
+
+def write(name, text):
+    os.makedirs(os.path.dirname(name), exist_ok=True)
+    with open(name, "w", encoding="utf-8") as file:
+        file.write(text)
+
+
+def inside(command):
+    done = subprocess.run(("nsenter", "-t", str(init), "-m", "-p", "-C", "bash", "-c", command), stdin=subprocess.DEVNULL,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+    return done.returncode == 0, done.stdout
+
+
+def step(name, command):
+    good, said = inside(command)
+    say(good, name, said + ("" if good else read(f"{HOME}/log")))
+
+
+def block(word):
+    """The literal block of the page that has this word"""
+    blocks = re.findall(r"::\n\n((?:  .*\n)+)", read(f"{TOP}/Documentation/programs.rst"))
+    return textwrap.dedent(next((each for each in blocks if word in each), ""))
+
+
+def unit(name, text):
+    """Nothing of a boot is started with it."""
+    write(f"{UNITS}/{name}.service", text)
+    write(f"{UNITS}/{name}.service.d/test.conf", f"[Unit]\nDefaultDependencies=no\n[Service]\nStandardError=append:{HOME}/log\n")
+
+
+def install():
+    write(f"{HOME}/log", "")
+    write(f"{HOME}/kbroker.conf", f"log.dirs={LOGS}\nlisteners=SSL://127.0.0.1:9093\n")
+    for name in "kbroker", "kbrokerd", "kbroker-tlsd":
+        shutil.copy(shutil.which(name), HOME)
+        unit(name, re.sub("@SBINDIR@|@CONFDIR@", HOME, read(f"{TOP}/tools/systemd/{name}.service")))
+    for name in "network-online.target", "systemd-journald.socket", "systemd-tmpfiles-setup.service", "systemd-remount-fs.service":
+        os.symlink("/dev/null", f"{UNITS}/{name}")
+    write(f"{UNITS}/nothing.target", "[Unit]\nDefaultDependencies=no\n")
+
+
+def node():
+    step("a cluster begins", "kbroker cluster init --address 127.0.0.1 --tls --plaintext-clients && "
+         "kbroker broker stop && kbroker cluster stop")
+    os.chown(LOGS, 65534, 0)
+    os.chmod(LOGS, 0o750)
+    step("the daemon is ready when its unit has started", f"systemctl start kbrokerd && grep -q 'is listening' {HOME}/log && "
+         "[ $(systemctl show -P Type kbrokerd) = notify ]")
+    step("it is ordered after the disks", "systemctl show -P After kbrokerd | grep -w var-lib-kbroker.mount && "
+         f"systemctl show -P RequiresMountsFor kbrokerd | grep {NODE}")
+    step("the broker starts", "systemctl start kbroker && kbroker topic create logs")
+    equal("its directory keeps owner and mode", (os.stat(LOGS).st_uid, os.stat(LOGS).st_mode & 0o777), (65534, 0o750))
+    step("kbroker-tlsd.service makes handshakes", "systemctl is-active kbroker-tlsd && openssl s_client -connect 127.0.0.1:9093 "
+         f"-CAfile {NODE}/kbroker/tls-ca.pem -verify_return_error -brief")
+    step("the daemons' units have /etc read-only, and no devices", "for unit in kbrokerd kbroker-tlsd; do "
+         "root=/proc/$(systemctl show -P MainPID $unit)/root; [ -e $root/etc -a ! -w $root/etc -a ! -e $root/dev/kmsg ] || exit 1; done")
+    say(not re.search("system call|cannot write", read(f"{HOME}/log")), "nothing was refused to them", read(f"{HOME}/log"))
+
+
+def hardened():
+    unit("app", "[Service]\nType=oneshot\nPrivateDevices=yes\nExecStart=/bin/echo from a service\n" +
+         block("StandardError=inherit") + block("DeviceAllow"))
+    step("a service with PrivateDevices writes its output", "systemctl start app && kbroker consume logs --exit | grep 'from a service'")
+    if not os.path.exists("/lib/systemd/system/logrotate.service"):
+        return
+    write(f"{HOME}/app.log", "from logrotate\n")
+    write(f"{HOME}/rotate", block("postrotate").replace("/var/log", HOME).replace("kbroker produce", f"{HOME}/kbroker produce"))
+    unit("logrotate", read("/lib/systemd/system/logrotate.service").replace("/etc/logrotate.conf", f"-f -s {HOME}/state {HOME}/rotate"))
+    rotate = "systemctl daemon-reload; systemctl start logrotate; kbroker consume logs --exit | grep 'from logrotate'"
+    say(not inside(rotate)[0] and os.path.exists(f"{HOME}/app.log.1"), "logrotate.service as it comes produces nothing")
+    write(f"{HOME}/app.log", "from logrotate\n")
+    write(f"{UNITS}/logrotate.service.d/override.conf", block("BindPaths"))
+    step("with the page's lines it does", rotate)
+
+
+def main():
+    global init
+    install()
+    with subprocess.Popen(("unshare", "--fork", "--pid", "--mount", "--cgroup", "--kill-child", "--mount-proc", "sh", "-c",
+                           f"mount --make-rshared / && container=selftest exec {SYSTEMD} --system --unit=nothing.target --log-target=null"),
+                          stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as outer:
+        try:
+            wait_for(lambda: os.path.exists("/run/systemd/private"))
+            init = int(read(f"/proc/{outer.pid}/task/{outer.pid}/children"))
+            node()
+            hardened()
+            step("all stop", "systemctl stop kbroker kbrokerd kbroker-tlsd && ! systemctl is-failed kbroker kbrokerd kbroker-tlsd")
+        finally:
+            inside("kbroker broker stop --now")
+            outer.kill()
+            wait_for(lambda: not os.path.exists(f"/proc/{init}"))
+            # With /run/systemd/system the command would ask systemd for its daemons.
+            subprocess.run(f"rm -rf /run/systemd {HOME} {NODE} {LOGS}/* {LOGS}/.[!.]*", shell=True, check=False)
+            os.chown(LOGS, 0, 0)
+            os.chmod(LOGS, 0o755)
+    print(f"1..{len(results)}")
+    return not all(results)
+
+
+if os.path.exists(SYSTEMD) and shutil.which("kbrokerd"):
+    sys.exit(main())
+print("1..0 # SKIP it needs systemd and kbrokerd")
