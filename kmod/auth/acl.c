@@ -205,7 +205,7 @@ int kbr_acl_take(struct kbr_acl *acl, bool filter, char host[KBR_ACL_HOST_MAX + 
 	const char *wrong = kbr_acl_check(acl, filter);
 
 	if (!wrong && !(filter && acl->host.len < 0) && !kbr_acl_tidy_host(&acl->host, host))
-		wrong = "the host must be an IP address, or \"*\" for all";
+		wrong = "the host must be an IP address (no range, list or port), or \"*\" for all";
 	return wrong ? kbr_refuse(why, -EINVAL, 0, "%s", wrong) : 0;
 }
 

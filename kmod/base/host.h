@@ -11,6 +11,8 @@
 
 /** kbr_host_print() - an address without the port: "192.0.2.1", also for IPv4 mapped to IPv6 */
 void kbr_host_print(const struct sockaddr_storage *address, char *text, size_t size);
+/** kbr_host_parse() - set family and address; false: @text is not exactly one address ("/32" and "/128" may follow) */
+bool kbr_host_parse(const char *text, size_t len, struct sockaddr_storage *address);
 /** kbr_host_tidy() - write the address @text as kbr_host_print() does; false: it is none */
 bool kbr_host_tidy(const char *text, size_t len, char tidy[KBR_HOST_TEXT_MAX + 1]);
 

@@ -6,8 +6,8 @@
  */
 #include <linux/in.h>
 #include <linux/in6.h>
-#include <linux/inet.h>
 
+#include "base/host.h"
 #include "netlink/nl.h"
 
 static_assert(KBR_HOST_MAX == KBROKER_HOST_MAX);
@@ -111,16 +111,13 @@ int kbr_nl_get_address(const struct nlattr *text, const struct nlattr *port,
 
 	if (err)
 		return err;
-	if (in4_pton(nla_data(text), -1, (u8 *)&in->sin_addr, -1, NULL)) {
-		in->sin_family = AF_INET;
-		in->sin_port = number;
-	} else if (in6_pton(nla_data(text), -1, (u8 *)&in6->sin6_addr, -1, NULL)) {
-		in6->sin6_family = AF_INET6;
-		in6->sin6_port = number;
-	} else {
+	if (!kbr_host_parse(nla_data(text), strlen(nla_data(text)), address))
 		return kbr_nl_refuse(extack, text, -EINVAL, "%s is not an IPv4 or IPv6 address",
 				     (const char *)nla_data(text));
-	}
+	if (address->ss_family == AF_INET)
+		in->sin_port = number;
+	else
+		in6->sin6_port = number;
 	return 0;
 }
 

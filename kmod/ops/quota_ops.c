@@ -125,7 +125,8 @@ static int kbr_quota_prepare(struct kbr_broker *broker, struct kbr_quota_task *t
 				  "the path of a cgroup must begin with \"/\", and have at most %d levels and no \".\" or \"..\"",
 				  KBR_QUOTA_DEPTH_MAX);
 	if (ip[0] && !kbr_host_tidy(ip, strlen(ip), tidy))
-		return kbr_refuse(why, -EINVAL, 0, "\"%.60s\" is not an IP address", ip);
+		return kbr_refuse(why, -EINVAL, 0,
+				  "\"%.60s\" is not an IP address (no range, list or port)", ip);
 	if (ip[0])
 		strscpy(ip, tidy, KBR_QUOTA_NAME_MAX + 1);
 	strscpy(todo->name, KBR_QUOTA_ENTRY " ", sizeof(todo->name));

@@ -266,7 +266,8 @@ static int get_advertised(size_t n, char *host, size_t size, uint16_t *port)
 	if (!address)
 		return KB_USAGE;
 	*port = end.tls ? PORT_TLS : PORT_DEFAULT;
-	if (!split(address, host, size, port) || !host[0] || !*port || (is_number(host) && strcmp(host, "0")))
+	if (!split(address, host, size, port) || !host[0] || !*port || (is_number(host) && strcmp(host, "0")) ||
+	    strpbrk(host, "/,; "))
 		return kb_usage("--advertised-listener: '%s' is not HOST:PORT", text);
 	if (stands_for_all(host))
 		return kb_usage("--advertised-listener: clients cannot connect to '%s'; give an address they reach",
