@@ -38,7 +38,7 @@ def users():
         say(status == 1 and text in out, f"a password that {text}", out)
     status, out = add("a\nb", "secret")
     say(status == 2 and "control characters" in out, "a name with a control character", out)
-    equal("a user with a password for one mechanism", add("bob, the = builder", "pass\u00e9", "--mechanism", "scram-sha-512"), (0, ""))
+    equal("a user with a password for one mechanism", add("bob, the = builder", "pass\u00e9", "--mechanism", "scram-sha-512")[0], 0)
     listed = kbroker("user", "list")
     say("SCRAM-SHA-256, SCRAM-SHA-512" in listed and "bob, the = builder" in listed, "the list of users", listed)
     equal("nobody but root can read the file", os.stat(f"{DIR}/.users").st_mode & 0o777, 0o600)

@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #include "kbroker.h"
+#include "names.h"
 #include "objects.h"
 #include "server_file.h"
 
@@ -106,6 +107,8 @@ static int put_config(struct nl_msg *msg, int type, const char *text, bool with_
 	if (!msg)
 		return KB_OK;
 	snprintf(name, sizeof(name), "%.*s", (int)(eq - text), text);
+	if (with_value && !strcmp(name, "super.users"))
+		kb_warn_super_users(eq + 1);
 	nest = kb_put_nest(msg, type);
 	kb_put_text(msg, KBROKER_A_CONFIG_NAME, name);
 	if (with_value)

@@ -8,6 +8,7 @@
 #include "cluster_setup.h"
 #include "device.h"
 #include "kbroker.h"
+#include "names.h"
 #include "objects.h"
 
 #define USE_ACLS "kbroker broker alter%s --config authorizer.class.name=StandardAuthorizer"
@@ -35,6 +36,42 @@ static const struct kb_opt remove_opts[] = {
 	{ 0 }
 };
 
+/* ---- names that match nothing ---- */
+
+/* The rule for the names of topics that @name breaks; NULL if it breaks none, or is not for topics */
+static const char *topic_problem(uint8_t kind, uint8_t pattern, const char *name)
+{
+	if (kind != KBROKER_ACL_RESOURCE_TOPIC)
+		return NULL;
+	if (pattern == KBROKER_ACL_PATTERN_PREFIXED ? !strcmp(name, ".") || !strcmp(name, "..") : !strcmp(name, "*"))
+		return NULL;
+	return kb_topic_name_problem(name);
+}
+
+static void warn_resource(uint8_t kind, uint8_t pattern, const char *name)
+{
+	bool prefixed = pattern == KBROKER_ACL_PATTERN_PREFIXED;
+	const char *why = kb_name_doubt(name) ?: topic_problem(kind, pattern, name);
+	char *text;
+
+	if (prefixed && !strcmp(name, "."))
+		why = "it is no regular expression, and stands for the names that begin with a dot";
+	if (!why || (!prefixed && !strcmp(name, "*")) || kind >= ARRAY_SIZE(kb_acl_resources))
+		return;
+	text = kb_asprintf("%s:%s%s", kb_acl_resources[kind], name, prefixed ? "*" : "");
+	kb_warn_unmatched("resource", kb_disarm(text), why);
+	free(text);
+}
+
+static void warn_principal(const char *principal)
+{
+	char *text = kb_disarm(kb_strdup(principal));
+
+	if (!strncmp(text, "User:", 5) && strcmp(text, "User:*"))
+		kb_warn_user("principal", text + 5);
+	free(text);
+}
+
 /* ---- list ---- */
 
 /* as "kbroker acl remove" wants it */
@@ -53,6 +90,10 @@ static void acl_row(struct kb_table *tab, const struct kb_nl_msg *msg)
 	else
 		kb_table_cell(tab, "%s:%s%s", kb_attr_word(kb_acl_attrs, msg, KBROKER_A_ACL_RESOURCE), name,
 			      prefixed ? "*" : len > 1 && name[len - 1] == '*' ? " (literal)" : "");
+	/* Kafka's tools add any name without a word. */
+	warn_principal(kb_attr_text(msg->attrs[KBROKER_A_ACL_PRINCIPAL]));
+	warn_resource(kb_attr_u8(msg->attrs[KBROKER_A_ACL_RESOURCE]), kb_attr_u8(msg->attrs[KBROKER_A_ACL_PATTERN]),
+		      name);
 }
 
 static int cmd_list(int argc, char **argv)
@@ -172,6 +213,18 @@ static int check_operations(unsigned int set, const struct resource *of)
 			names(applicable[of->kind]));
 }
 
+/* An ACL for a name that no topic can have can only be removed. */
+static int check_new(const char *text, const struct resource *of)
+{
+	const char *problem = topic_problem(of->kind, of->pattern, of->name);
+
+	if (problem)
+		return kb_usage("RESOURCE: '%s' matches no topic: %s; give each topic by itself, or a prefix and '*'",
+				text, problem);
+	warn_resource(of->kind, of->pattern, of->name);
+	return KB_OK;
+}
+
 /* ---- add and remove ---- */
 
 /* One ACL, or if @operation is 0, a filter for all of the principal */
@@ -241,7 +294,11 @@ static int change_all(uint8_t cmd, int argc, char **argv)
 		ret = take_resource(argv[i], &resource);
 		if (ret == KB_OK)
 			ret = check_operations(set, &resource);
+		if (ret == KB_OK && cmd == KBROKER_CMD_ACL_SET)
+			ret = check_new(argv[i], &resource);
 	}
+	if (ret == KB_OK && cmd == KBROKER_CMD_ACL_SET)
+		warn_principal(principal);
 	if (ret == KB_OK && kb_nl_open(&nl))
 		ret = KB_REFUSED;
 	if (ret != KB_OK)

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "kbroker.h"
+#include "names.h"
 #include "objects.h"
 
 /* Largest limit, as in the kernel */
@@ -266,12 +267,36 @@ static int change(int (*put)(struct nl_msg *msg))
 	return ret;
 }
 
+static void warn_names(void)
+{
+	const char *name;
+	char *why;
+	size_t i;
+
+	for (i = 0; i < ARRAY_SIZE(parts); i++) {
+		name = kb_opt_get(parts[i].name);
+		if (!name || parts[i].attr == KBROKER_A_QUOTA_IP)
+			continue;
+		if (parts[i].all && (!strcmp(name, "*") || !strcmp(name, "<default>"))) {
+			why = kb_asprintf("it is taken as one name; --%s is for all", parts[i].all);
+			kb_warn_unmatched(parts[i].name, name, why);
+			free(why);
+		} else if (parts[i].attr == KBROKER_A_QUOTA_USER) {
+			kb_warn_user(parts[i].name, name);
+		} else if (parts[i].all || strpbrk(name, "*?,")) {
+			kb_warn_name(parts[i].name, name);
+		}
+	}
+}
+
 static int cmd_set(int argc, char **argv)
 {
 	int ret = change(put_limits);
 
 	(void)argc;
 	(void)argv;
+	if (ret == KB_OK)
+		warn_names();
 	if (ret == KB_OK && kb_opt_has("cgroup"))
 		note_missing_cgroup();
 	return ret;

@@ -9,6 +9,7 @@
 
 #include "kbroker.h"
 #include "listener.h"
+#include "names.h"
 #include "objects.h"
 #include "password.h"
 
@@ -171,8 +172,12 @@ static int change(uint8_t command, const char *what, const char *name, int (*put
 
 static int cmd_add(int argc, char **argv)
 {
+	int ret = change(KBROKER_CMD_USER_SET, "add", argv[0], put_password);
+
 	(void)argc;
-	return change(KBROKER_CMD_USER_SET, "add", argv[0], put_password);
+	if (ret == KB_OK)
+		kb_warn_user("user", argv[0]);
+	return ret;
 }
 
 static int cmd_remove(int argc, char **argv)
@@ -274,6 +279,8 @@ static int change_mapping(const char *text, const char *user)
 		ret = kb_nl_call(&nl, msg, kb_op_take_id, &op);
 		ret = kb_op_result(&nl, ret, op, ret == -ENOENT && !user ? "'kbroker user mappings' lists them" : NULL,
 				   "cannot %s %s", user ? "map" : "unmap", principal);
+		if (ret == KB_OK && user)
+			kb_warn_user("principal", principal + strlen("User:"));
 	} else {
 		nlmsg_free(msg);
 	}

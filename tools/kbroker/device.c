@@ -15,8 +15,8 @@
 #include "kbroker.h"
 #include "mounts.h"
 
-/* the rule that a topic's name breaks, or NULL */
-static const char *name_problem(const char *name)
+/** kb_topic_name_problem() - the rule that a topic's name breaks, or NULL */
+const char *kb_topic_name_problem(const char *name)
 {
 	static const char allowed[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-";
 	size_t len = strlen(name);
@@ -35,7 +35,7 @@ static const char *name_problem(const char *name)
 /** kb_check_topic() - check a topic's name; KB_OK or KB_USAGE (reported) */
 int kb_check_topic(const char *name)
 {
-	const char *problem = name_problem(name);
+	const char *problem = kb_topic_name_problem(name);
 
 	return problem ? kb_usage("'%s' is not a valid topic name: %s", name, problem) : KB_OK;
 }

@@ -19,6 +19,7 @@ struct kb_topic_dev {
 	char *dir;
 };
 
+const char *kb_topic_name_problem(const char *name);
 int kb_check_topic(const char *name);
 const char *kb_broker_name(void);
 char *kb_device_root(void);
