@@ -267,6 +267,19 @@ int kbr_broker_dir_join(struct kbr_broker *broker, const u8 id[16], struct kbr_r
 	return 0;
 }
 
+int kbr_broker_dir_check_hidden(struct kbr_broker *broker, struct kbr_refusal *why)
+{
+	static const char * const hidden[] = { ".acls", ".users", ".entries" };
+	unsigned int i;
+
+	for (i = 0; i < ARRAY_SIZE(hidden); i++)
+		if (kbr_checkpoint_private_lost(broker->dir, hidden[i]))
+			return kbr_refuse(why, -ENOENT, 0,
+					  "%s is missing: copy the hidden files, too, or remove %s%s to start without it",
+					  hidden[i], hidden[i] + 1, KBR_REQUIRED_SUFFIX);
+	return 0;
+}
+
 /* ---- lock, marker ---- */
 
 int kbr_broker_dir_lock(struct kbr_broker *broker, struct kbr_refusal *why)

@@ -18,6 +18,8 @@ int kbr_broker_dir_check(struct kbr_broker *broker, s32 wanted_id, bool *fresh,
 int kbr_broker_dir_lock(struct kbr_broker *broker, struct kbr_refusal *why);
 /** kbr_broker_dir_claim() - write meta.properties, with a new id if the directory has none; it is locked */
 int kbr_broker_dir_claim(struct kbr_broker *broker, struct kbr_refusal *why);
+/** kbr_broker_dir_check_hidden() - refuse a directory that has lost its ACLs, users or quotas; it is locked */
+int kbr_broker_dir_check_hidden(struct kbr_broker *broker, struct kbr_refusal *why);
 /** kbr_broker_dir_join() - the directory belongs to cluster @id from now on, durably */
 int kbr_broker_dir_join(struct kbr_broker *broker, const u8 id[16], struct kbr_refusal *why);
 /** kbr_broker_dir_take_marker() - was it stopped cleanly, at which epoch? The marker is durably gone afterwards. */

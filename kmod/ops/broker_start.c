@@ -332,6 +332,8 @@ static int kbr_start_steps(struct kbr_broker *broker, struct kbr_refusal *why)
 		err = kbr_broker_check_membership(broker, &broker->config, why);
 	if (!err)
 		err = kbr_broker_dir_lock(broker, why);
+	if (!err)
+		err = kbr_broker_dir_check_hidden(broker, why);
 	if (!err && fresh)
 		err = kbr_broker_dir_claim(broker, why);
 	if (!err)

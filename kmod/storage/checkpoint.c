@@ -80,10 +80,36 @@ int kbr_checkpoint_replace(struct kbr_dir *dir, const char *path, const void *bu
 }
 KBR_EXPORT_IF_KUNIT(kbr_checkpoint_replace);
 
+/* 0 if the file can be opened with @flags */
+static int kbr_checkpoint_touch(struct kbr_dir *dir, const char *path, unsigned int flags)
+{
+	struct kbr_file *file;
+	int err = kbr_file_open(dir, path, flags, &file);
+
+	if (!err)
+		kbr_file_close(file);
+	return err;
+}
+
+bool kbr_checkpoint_private_lost(struct kbr_dir *dir, const char *path)
+{
+	int err = kbr_checkpoint_touch(dir, path, KBR_FILE_RDONLY);
+	char mark[32];
+
+	snprintf(mark, sizeof(mark), "%s" KBR_REQUIRED_SUFFIX, path + 1);
+	if (err)
+		return err == -ENOENT && !kbr_checkpoint_touch(dir, mark, KBR_FILE_RDONLY);
+	/* If the disk is full or the power fails, the next start leaves the mark. */
+	kbr_checkpoint_touch(dir, mark, KBR_FILE_CREATE);
+	return false;
+}
+
 int kbr_checkpoint_replace_private(struct kbr_dir *dir, const char *path, const void *buf,
 				   size_t len)
 {
-	return kbr_checkpoint_replace_with(dir, path, buf, len, KBR_FILE_PRIVATE);
+	int err = kbr_checkpoint_replace_with(dir, path, buf, len, KBR_FILE_PRIVATE);
+
+	return !err && kbr_checkpoint_private_lost(dir, path) ? -ENOENT : err;
 }
 
 /* ---- many files ---- */

@@ -10,7 +10,13 @@
 
 /** kbr_checkpoint_replace() - atomically and durably replace @path by @len bytes at @buf */
 int kbr_checkpoint_replace(struct kbr_dir *dir, const char *path, const void *buf, size_t len);
-/** kbr_checkpoint_replace_private() - the same with a file that only its owner may read */
+
+/* An empty file "NAME.required" marks that the directory has the hidden file ".NAME". */
+#define KBR_REQUIRED_SUFFIX	".required"
+
+/** kbr_checkpoint_private_lost() - is hidden file @path missing, though marked? If it is there, it gets its mark. */
+bool kbr_checkpoint_private_lost(struct kbr_dir *dir, const char *path);
+/** kbr_checkpoint_replace_private() - replace and mark a hidden file that only its owner may read */
 int kbr_checkpoint_replace_private(struct kbr_dir *dir, const char *path, const void *buf,
 				   size_t len);
 

@@ -12,6 +12,7 @@
 
 #include "daemon.h"
 #include "device.h"
+#include "hidden.h"
 #include "kbroker.h"
 #include "listener.h"
 #include "modprobe.h"
@@ -361,6 +362,7 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 		free(dir);
 		return ret;
 	}
+	kb_hidden_warn(dir);
 	ret = request_start(&nl, dir, name, id, &listeners, &op);
 	if (ret == KB_OK) {
 		what = kb_asprintf("cannot start broker %s", name);

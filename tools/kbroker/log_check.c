@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "codec/crc32c.h"
+#include "hidden.h"
 #include "kbroker.h"
 #include "log_txns.h"
 #include "logdir.h"
@@ -782,7 +783,9 @@ static int check_broker(const char *path, struct kb_json *js)
 		free(list[i]);
 	}
 	free(list);
-	return ret;
+	if (kb_hidden_warn(path) && kb_opt_has("strict"))
+		ret = KB_REFUSED;
+	return ret | kb_hidden_check(path);
 }
 
 static int check_path(const char *path, void *js)
