@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "device.h"
+#include "held.h"
 #include "kbroker.h"
 #include "logdir.h"
 #include "printer.h"
@@ -53,6 +54,7 @@ struct source {
  * @start: where to start
  * @until: stop at records of this time (ms) or later; INT64_MAX none
  * @lost: how often retention removed records before they were read
+ * @held: records that the command ends without
  * @printer: prints the records
  * @walk: record walker
  * @buf: read buffer
@@ -69,6 +71,7 @@ struct consume {
 	struct kb_start start;
 	int64_t until;
 	uint64_t lost;
+	struct kb_held held;
 	struct kb_printer printer;
 	struct kb_batch_walk walk;
 	char *buf;
@@ -147,7 +150,7 @@ static int seek_failed(const struct consume *c, const struct source *src, int er
 }
 
 /* set the position of a newly opened device */
-static int seek_source(const struct consume *c, struct source *src)
+static int seek_source(struct consume *c, struct source *src)
 {
 	struct kbroker_position pos = { .partition = -1 };
 	struct kbroker_seek_time time = { .timestamp = c->start.value, .partition = -1 };
@@ -156,6 +159,8 @@ static int seek_source(const struct consume *c, struct source *src)
 	if (ioctl(src->fd, KBROKER_IOC_GET_POSITION, &pos))
 		return seek_failed(c, src, errno);
 	src->stop = kb_opt_has("exit") ? pos.high_watermark : INT64_MAX;
+	if (kb_opt_has("exit"))
+		kb_held_count(&c->held, c->dev.topic, src->partition, &pos);
 	switch (c->start.kind) {
 	case KB_START_BEGINNING:
 		reached = lseek(src->fd, 0, SEEK_SET);
@@ -460,6 +465,17 @@ static int consume(struct consume *c, int64_t timeout_ms)
 	return ret;
 }
 
+/* The command has ended by --exit or --timeout-ms: its output looks complete. */
+static void warn_held(struct consume *c)
+{
+	uint32_t i;
+
+	for (i = 0; i < c->count && !kb_opt_has("exit"); i++)
+		if (c->sources[i].fd >= 0)
+			kb_held_count(&c->held, c->dev.topic, c->sources[i].partition, NULL);
+	kb_held_warn(&c->held, c->dev.topic);
+}
+
 static int cmd_consume(int argc, char **argv)
 {
 	struct consume c = { .epfd = -1, .buf_size = READ_BYTES };
@@ -485,6 +501,8 @@ static int cmd_consume(int argc, char **argv)
 		ret = consume(&c, timeout_ms);
 	if (ret == KB_OK)
 		ret = kb_out_check();
+	if (ret == KB_OK && c.printer.left > 0 && !kb_interrupted())
+		warn_held(&c);
 	kb_printer_summary(&c.printer, kb_mono_ms() - began);
 out:
 	for (i = 0; i < c.count; i++)

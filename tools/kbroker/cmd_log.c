@@ -5,7 +5,8 @@
 
 static const struct kb_opt dump_opts[] = {
 	{ "records", 'r', NULL, "show the records of each batch" },
-	{ "format", 'f', "FORMAT", "show only the records, in a format as for 'kbroker consume'" },
+	{ "format", 'f', "FORMAT", "show only the committed records, in a format as for 'kbroker consume'" },
+	{ "uncommitted", 0, NULL, "with --format: also show the records of aborted and open transactions" },
 	{ "indexes", 'i', NULL, "show the entries of the indexes" },
 	{ "offset", 'o', "earliest|latest|N", "start with the batch that has this offset", true },
 	{ "count", 'c', "N", "stop after N batches" },

@@ -16,6 +16,7 @@
 
 #include "device.h"
 #include "groups.h"
+#include "held.h"
 #include "kbroker.h"
 #include "objects.h"
 #include "printer.h"
@@ -31,6 +32,7 @@
  * @printer: prints the records
  * @stop: with --exit the ends of the partitions when the command started, else NULL
  * @partitions: entries of @stop
+ * @held: records that the command ends without
  * @append_time: timestamps are the broker's
  * @headers: headers of the current record
  * @headers_room: allocated entries
@@ -45,6 +47,7 @@ struct group_consume {
 	struct kb_printer printer;
 	int64_t *stop;
 	uint32_t partitions;
+	struct kb_held held;
 	bool append_time;
 	struct kb_bytes *headers;
 	size_t headers_room;
@@ -126,6 +129,7 @@ static int note_ends(struct group_consume *g)
 			return kb_fail(errno, NULL, "cannot find the end of partition %" PRIu32 " of topic %s: %s", i,
 				       g->dev.topic, strerror(errno));
 		g->stop[i] = pos.high_watermark;
+		kb_held_count(&g->held, g->dev.topic, (int32_t)i, &pos);
 	}
 	return KB_OK;
 }
@@ -325,6 +329,18 @@ static int commit(struct group_consume *g)
 		       "cannot commit the offsets of group %s: %s", g->group, strerror(errno));
 }
 
+/* The command has ended by --exit or --timeout-ms: its output looks complete. */
+static void warn_held(struct group_consume *g)
+{
+	struct kbroker_info info = { .size = sizeof(info) };
+	uint32_t i;
+
+	if (!g->stop && !ioctl(g->fd, KBROKER_IOC_GET_INFO, &info))
+		for (i = 0; i < info.partitions; i++)
+			kb_held_count(&g->held, g->dev.topic, (int32_t)i, NULL);
+	kb_held_warn(&g->held, g->dev.topic);
+}
+
 static int read_options(struct group_consume *g)
 {
 	static const char *const others[] = { "partition", "until" };
@@ -371,6 +387,8 @@ int kb_consume_group(const char *topic, int64_t timeout_ms)
 		ret = consume(&g, timeout_ms);
 		if (ret == KB_OK)
 			ret = commit(&g);
+		if (ret == KB_OK && g.printer.left > 0 && !kb_interrupted())
+			warn_held(&g);
 		kb_printer_summary(&g.printer, kb_mono_ms() - began);
 	}
 	if (g.fd >= 0)

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 
 #include "kbroker.h"
+#include "log_committed.h"
 #include "logdir.h"
 
 /**
@@ -22,6 +23,7 @@
  * @offset: --offset
  * @left: batches still to be shown (--count)
  * @walk: walker, with its buffers
+ * @committed: with --format: the transactions of the log
  */
 struct dump {
 	struct kb_json js;
@@ -31,6 +33,7 @@ struct dump {
 	int64_t offset;
 	int64_t left;
 	struct kb_batch_walk walk;
+	struct kb_committed committed;
 };
 
 static void flags_text(const struct kbr_batch *b, bool crc_ok, char *buf, size_t size)
@@ -150,6 +153,22 @@ static void record_line(const struct kb_rec *rec)
 	putchar('\n');
 }
 
+/* The output of --format has no room for remarks. */
+static void warn_damage(const struct kb_seg *seg, const char *what)
+{
+	kb_warn("%s has %s at position %lld: records may be wrong or missing", seg->path, what, (long long)seg->pos);
+}
+
+/* Are the records of the current batch printed? --format exports them, so it has those that were committed. */
+static bool is_shown(struct dump *d, const struct kb_seg *seg)
+{
+	if (!d->format || kb.json)
+		return d->records;
+	if (seg->batch.attributes & KBR_BATCH_CONTROL)
+		return false;
+	return kb_opt_has("uncommitted") || kb_committed_has(&d->committed, seg);
+}
+
 static void dump_records(struct dump *d, const struct kb_seg *seg, const char *topic, int32_t partition)
 {
 	struct kb_rec rec = { .topic = topic, .partition = partition };
@@ -173,6 +192,8 @@ static void dump_records(struct dump *d, const struct kb_seg *seg, const char *t
 	if (ret < 0) {
 		if (kb.json)
 			kb_json_string(&d->js, "records_error", strerror(-ret));
+		else if (d->format)
+			warn_damage(seg, "records that cannot be read");
 		else
 			printf("    (cannot read the records: %s)\n", strerror(-ret));
 	}
@@ -211,7 +232,9 @@ static int dump_segment(struct dump *d, const char *path, const char *topic, int
 			batch_json(&d->js, &seg, crc_ok);
 		else if (!d->format)
 			batch_line(&seg, crc_ok);
-		if (d->records)
+		else if (!crc_ok)
+			warn_damage(&seg, "a wrong checksum");
+		if (is_shown(d, &seg))
 			dump_records(d, &seg, topic, partition);
 		if (kb.json)
 			kb_json_object_end(&d->js);
@@ -225,6 +248,8 @@ static int dump_segment(struct dump *d, const char *path, const char *topic, int
 	} else if (!ret && seg.end != KB_SEG_COMPLETE && !d->format) {
 		printf("  from position %lld on: %s (%lld bytes)\n", (long long)seg.pos,
 		       kb_seg_end_text(seg.end), (long long)(seg.size - seg.pos));
+	} else if (!ret && (seg.end == KB_SEG_CUT || seg.end == KB_SEG_BAD)) {
+		warn_damage(&seg, seg.end == KB_SEG_CUT ? "an incomplete batch" : "bytes that are no batch");
 	}
 	if (ret < 0)
 		ret = kb_fail(seg.error, NULL, "cannot read %s: %s", path, strerror(seg.error));
@@ -579,6 +604,10 @@ int kb_log_dump(int argc, char **argv)
 		kb_json_array_end(&d.js);
 		kb_json_finish(&d.js);
 	}
+	if (d.committed.open)
+		kb_warn("left out %llu record%s of transactions that have not ended in the log; --uncommitted prints them",
+			(unsigned long long)d.committed.open, d.committed.open == 1 ? "" : "s");
+	kb_committed_release(&d.committed);
 	free(d.walk.headers);
 	kb_format_free(d.format);
 	return ret;

@@ -90,15 +90,23 @@ void kb_txns_note(struct kb_txns *txns, const struct kbr_batch *batch, const voi
 	}
 }
 
-bool kb_txns_committed(struct kb_txns *txns, const struct kbr_batch *batch)
+bool kb_txns_is_open(struct kb_txns *txns, const struct kbr_batch *batch)
 {
 	const struct kb_txn_producer *producer;
+
+	if (batch->producer_id < 0 || !(batch->attributes & KBR_BATCH_TRANSACTIONAL))
+		return false;
+	producer = producer_of(txns, batch->producer_id);
+	return producer->first >= 0 && producer->first <= batch->base_offset;
+}
+
+bool kb_txns_committed(struct kb_txns *txns, const struct kbr_batch *batch)
+{
 	size_t low = 0, high = txns->count;
 
 	if (batch->producer_id < 0 || !(batch->attributes & KBR_BATCH_TRANSACTIONAL))
 		return true;
-	producer = producer_of(txns, batch->producer_id);
-	if (producer->first >= 0 && producer->first <= batch->base_offset)
+	if (kb_txns_is_open(txns, batch))
 		return false;
 	while (low < high) {
 		size_t middle = low + (high - low) / 2;
@@ -109,7 +117,7 @@ bool kb_txns_committed(struct kb_txns *txns, const struct kbr_batch *batch)
 			high = middle;
 	}
 	for (; low < txns->count; low++) {
-		if (txns->aborts[low].producer == producer->id)
+		if (txns->aborts[low].producer == batch->producer_id)
 			return txns->aborts[low].first > batch->base_offset;
 		/* Its transaction had ended by then. */
 		if (txns->aborts[low].stable > batch->base_offset)

@@ -49,6 +49,8 @@ struct kb_txns {
 void kb_txns_init(struct kb_txns *txns);
 /** kb_txns_note() - the next batch; @data is all of it */
 void kb_txns_note(struct kb_txns *txns, const struct kbr_batch *batch, const void *data);
+/** kb_txns_is_open() - once all batches are noted: is @batch in a transaction that has not ended? */
+bool kb_txns_is_open(struct kb_txns *txns, const struct kbr_batch *batch);
 /** kb_txns_committed() - once all batches are noted: is @batch in no transaction, or in a committed one? */
 bool kb_txns_committed(struct kb_txns *txns, const struct kbr_batch *batch);
 void kb_txns_release(struct kb_txns *txns);
