@@ -19,6 +19,9 @@
 
 /* Partitions: of one topic, and of one broker */
 #define KBR_TOPIC_PARTITIONS_MAX	10000
+/* The lag of a group leaves out so many batches that nobody can read, within so many bytes of the log end */
+#define KBR_LAG_BATCHES_MAX		256
+#define KBR_LAG_BYTES_MAX		(64u << 20)
 #define KBR_BROKER_PARTITIONS_MAX	200000
 #define KBR_BROKER_TOPICS_MAX		100000
 

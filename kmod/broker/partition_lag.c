@@ -47,3 +47,41 @@ out:
 	return err;
 }
 KBR_EXPORT_IF_KUNIT(kbr_partition_get_lag);
+
+/* Is it worth reading the log? Most readers have a record before them, and old segments are not cached. */
+static bool kbr_partition_may_skip(struct kbr_partition *part, const struct kbr_partition_lag *lag)
+{
+	struct kbr_topic *txns;
+
+	if (!lag->records || lag->bytes > KBR_LAG_BYTES_MAX)
+		return false;
+	if (READ_ONCE(part->log.aborted))
+		return true;
+	if (lag->records > KBR_LAG_BATCHES_MAX)
+		return false;
+	txns = kbr_topic_lookup(part->topic->broker, KBR_TXN_TOPIC);
+	kbr_topic_put(txns);
+	return txns;
+}
+
+int kbr_partition_get_readable_lag(struct kbr_partition *part, s64 position,
+				   struct kbr_partition_lag *lag)
+{
+	struct kbr_broker *broker = part->topic->broker;
+	int idx, err = kbr_partition_get_lag(part, position, true, lag);
+	s64 next, timestamp = -1;
+
+	if (err || !kbr_partition_may_skip(part, lag))
+		return err;
+	next = lag->position;
+	idx = srcu_read_lock(&broker->io);
+	if (!kbr_topic_gone(part->topic) && READ_ONCE(part->opened))
+		next = kbr_log_next_readable(&part->log, next, next + lag->records, &timestamp);
+	srcu_read_unlock(&broker->io, idx);
+	if (next == lag->position)
+		return 0;
+	err = kbr_partition_get_lag(part, next, true, lag);
+	if (!err && timestamp >= 0)
+		lag->ms = max(kbr_clock_now_ms() - timestamp, 0LL);
+	return err;
+}

@@ -15,5 +15,13 @@
  */
 int kbr_partition_get_lag(struct kbr_partition *part, s64 position, bool committed,
 			  struct kbr_partition_lag *lag);
+/**
+ * kbr_partition_get_readable_lag() - the same for committed records, from the next one that can be read
+ *
+ * Clients commit the offset after their last record, which may be that of a marker or of an aborted
+ * record. Context: process; may read the log.
+ */
+int kbr_partition_get_readable_lag(struct kbr_partition *part, s64 position,
+				   struct kbr_partition_lag *lag);
 
 #endif /* _KBR_BROKER_PARTITION_LAG_H */

@@ -252,7 +252,7 @@ void kbr_group_tell_place(struct kbr_broker *broker, const char *name,
 	if (!topic)
 		return;
 	part = kbr_topic_partition(topic, told->partition);
-	if (part && !kbr_partition_get_lag(part, position, true, &lag)) {
+	if (part && !kbr_partition_get_readable_lag(part, position, &lag)) {
 		told->placed = true;
 		told->start = lag.start;
 		told->end = lag.hw;

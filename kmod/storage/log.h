@@ -921,5 +921,6 @@ struct kbr_log_lag {
 };
 
 void kbr_log_get_lag(struct kbr_log *log, s64 offset, struct kbr_log_lag *lag);
+s64 kbr_log_next_readable(struct kbr_log *log, s64 offset, s64 stable, s64 *timestamp);
 
 #endif /* _KBR_STORAGE_LOG_H */

@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * Estimates how far an offset is from the end of its log, in bytes and in
- * time. It uses only what is in memory, without a lock, so the result is
+ * time. The estimate uses only what is in memory, without a lock, so it is
  * inexact within the segment of the offset. Only for showing the lag of
  * readers.
  */
 #include <linux/math64.h>
+#include <linux/mm.h>
 #include <linux/rcupdate.h>
 
 #include "base/kunit.h"
 #include "storage/log_internal.h"
+#include "storage/txn_skip.h"
 
 /* Part @n of @of, applied to @whole; @n <= @of, so that it can't overflow. */
 static u64 kbr_lag_share(u64 whole, u64 n, u64 of)
@@ -71,3 +73,55 @@ void kbr_log_get_lag(struct kbr_log *log, s64 offset, struct kbr_log_lag *lag)
 	rcu_read_unlock();
 }
 KBR_EXPORT_IF_KUNIT(kbr_log_get_lag);
+
+/* Has @batch, the first one of @slice, nothing for readers of committed records? In doubt it has. */
+static bool kbr_lag_unreadable(struct kbr_log *log, const struct kbr_log_slice *slice,
+			       const struct kbr_batch *batch)
+{
+	struct kbr_aborted_list list = {};
+	bool aborted = false;
+
+	if (batch->attributes & KBR_BATCH_CONTROL || !batch->records_count)
+		return true;
+	if (batch->attributes & KBR_BATCH_TRANSACTIONAL &&
+	    !kbr_log_list_aborted(log, batch->base_offset, slice, &list)) {
+		kbr_aborted_list_sort(&list);
+		aborted = kbr_aborted_list_find(&list, batch);
+	}
+	kvfree(list.txn);
+	return aborted;
+}
+
+/**
+ * kbr_log_next_readable() - move past markers and aborted records, KBR_LAG_BATCHES_MAX batches at most
+ * @log: an open log
+ * @offset: from where
+ * @stable: the last stable offset
+ * @timestamp: out: the largest one of the batch that can be read, -1 none was found
+ *
+ * Context: process; reads the headers of batches.
+ * Return: an offset from @offset to @stable; nothing between @offset and it can be read.
+ */
+s64 kbr_log_next_readable(struct kbr_log *log, s64 offset, s64 stable, s64 *timestamp)
+{
+	struct kbr_log_pos pos = { .offset = offset };
+	struct kbr_log_slice slice;
+	struct kbr_batch batch;
+	bool skip = true;
+	unsigned int i;
+
+	*timestamp = -1;
+	for (i = 0; skip && i < KBR_LAG_BATCHES_MAX && pos.offset < stable; i++) {
+		if (kbr_log_map(log, &pos, stable, 1, &slice) <= 0)
+			break;
+		skip = !kbr_segment_header(slice.file, slice.pos, slice.pos + slice.len, &batch);
+		if (skip && !kbr_lag_unreadable(log, &slice, &batch)) {
+			*timestamp = batch.max_timestamp;
+			skip = false;
+		}
+		if (skip)
+			pos = slice.next_pos;
+		kbr_log_unmap(&slice);
+	}
+	return min(pos.offset, stable);
+}

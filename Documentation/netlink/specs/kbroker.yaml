@@ -2020,7 +2020,8 @@ attribute-sets:
         doc: |
           Offset of the next record to be consumed. For a group of devices it
           includes what the members have consumed but not committed yet. It is
-          never before the log start.
+          never before the log start, and is moved past markers and aborted
+          records near the end of the log.
       -
         name: log-start
         type: s64
