@@ -365,6 +365,7 @@ struct kbr_partition_lag {
  * @log_end: offset of the next append
  * @synced: first offset not known to be durable
  * @stable: last stable offset
+ * @oldest_ms: about the timestamp of the record at @log_start, -1 none or not known
  * @txn: the oldest open transaction; its @first is -1 if there is none
  * @stats: what storage counts; zero once the broker has stopped
  */
@@ -378,6 +379,7 @@ struct kbr_partition_info {
 	s64 log_end;
 	s64 synced;
 	s64 stable;
+	s64 oldest_ms;
 	struct kbr_txn_range txn;
 	struct kbr_log_stats stats;
 };

@@ -125,6 +125,8 @@ int kbr_nl_partition_fill(struct sk_buff *skb, void *obj)
 		return -EMSGSIZE;
 	if (kbr_nl_partition_fill_txn(skb, &info))
 		return -EMSGSIZE;
+	if (info.oldest_ms >= 0 && kbr_nl_put_u64(skb, KBROKER_A_PARTITION_OLDEST_MS, info.oldest_ms))
+		return -EMSGSIZE;
 	if (info.stats.cleaned > 0 &&
 	    kbr_nl_put_u64(skb, KBROKER_A_PARTITION_COMPACTED_END, info.stats.cleaned))
 		return -EMSGSIZE;

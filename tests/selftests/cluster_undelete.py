@@ -41,7 +41,7 @@ def committed(node, name):
         group = json.loads(node.run("group", "describe", "readers", "--json"))[0]
     except RuntimeError:    # without an offset there is no such group
         return []
-    return [(one["partition"], one["committed_offset"]) for one in group["offsets"] if one["topic"] == name]
+    return [(one["partition"], one["committed_offset"]) for one in group["offsets"] if one["topic"] == name and one["commit_ms"]]
 
 
 def refused(text, node, *argv):

@@ -403,7 +403,7 @@ OPTIONAL = {"cluster-id", "config", "internal", "error", "damaged-offset", "mess
             "lag-ms", "lost", "topic", "partition", "pin", "default", "advertised-host", "advertised-port", "certificate", "key", "client-ca", "client-auth", "valid-until-ms", "tls", "subject", "sasl", "principal", "principal-rules", "data-only",
             "protocol-type", "protocol", "leader", "coordinator", "expire-ms", "broker-epoch", "fenced", "controller", "metadata-offset", "rack", "requests",
             "forwarded", "forward-retries", "forward-failed", "daemon", "level", "compacted-end", "compaction-percent", "disk-full", "controller-lost", "agreed-level", "entries",
-            "txn-producer", "txn-offset", "txn-began-ms", "held-records", "stored-epoch", "diverged", "lacks-topics"}
+            "txn-producer", "txn-offset", "txn-began-ms", "oldest-ms", "held-records", "stored-epoch", "diverged", "lacks-topics"}
 
 
 def replies(client):

@@ -189,6 +189,9 @@ static void print_group(const struct kb_group *group, bool hidden)
 			 lag.records, lag.unread, lag.unread == 1 ? "" : "s");
 	else
 		kb_field("lag", "%" PRId64 " records", lag.records);
+	if (lag.unknown > lag.unread)
+		kb_field("not counted", "%zu partition%s without a replica here: run this at a broker that has one",
+			 lag.unknown - lag.unread, lag.unknown - lag.unread == 1 ? "" : "s");
 	if (lag.held)
 		kb_field("held back", "%" PRId64 " records, by open transactions: see 'kbroker partition describe'",
 			 lag.held);
@@ -280,6 +283,7 @@ static void json_group(struct kb_json *js, const struct kb_group *group, bool hi
 	kb_json_s64(js, "lag_bytes", lag.bytes);
 	kb_json_s64(js, "lag_ms", lag.ms);
 	kb_json_u64(js, "unread_partitions", lag.unread);
+	kb_json_u64(js, "unknown_partitions", lag.unknown);
 	json_offsets(js, group);
 	if (!hidden)
 		json_members(js, group);
@@ -417,7 +421,7 @@ static int delete_named(struct deleting *d, const struct kb_group *group)
 	for (i = 0; i < group->count && ret == KB_OK; i++) {
 		const struct kb_group_offset *at = &group->offsets[i];
 
-		if (!is_named(at, &d->offsets))
+		if (at->untouched || !is_named(at, &d->offsets))
 			continue;
 		if (!msg)
 			msg = kb_group_request(&d->nl, KBROKER_CMD_GROUP_OFFSET_DEL, 0, group->name);

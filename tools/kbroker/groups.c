@@ -228,7 +228,7 @@ static int compare_places(const char *a_topic, int32_t a, const char *b_topic, i
 	return diff ? diff : (a > b) - (a < b);
 }
 
-static int compare_offsets(const void *a, const void *b)
+int kb_group_compare_offsets(const void *a, const void *b)
 {
 	const struct kb_group_offset *left = a, *right = b;
 
@@ -240,7 +240,7 @@ static void own_parts(struct kb_group *group)
 {
 	size_t known = group->count, m, p;
 
-	qsort(group->offsets, known, sizeof(*group->offsets), compare_offsets);
+	qsort(group->offsets, known, sizeof(*group->offsets), kb_group_compare_offsets);
 	for (m = 0; m < group->shown; m++) {
 		for (p = 0; p < group->members[m].count; p++) {
 			const struct kb_group_part *part = &group->members[m].parts[p];
@@ -248,7 +248,7 @@ static void own_parts(struct kb_group *group)
 			struct kb_group_offset *at = NULL;
 
 			if (known)
-				at = bsearch(&key, group->offsets, known, sizeof(key), compare_offsets);
+				at = bsearch(&key, group->offsets, known, sizeof(key), kb_group_compare_offsets);
 			if (at) {
 				at->owner = (long)m;
 				continue;
@@ -262,52 +262,7 @@ static void own_parts(struct kb_group *group)
 			};
 		}
 	}
-	qsort(group->offsets, group->count, sizeof(*group->offsets), compare_offsets);
-}
-
-/**
- * struct ends - the partitions of a topic being taken
- * @group: which reads them
- * @topic: the topic
- */
-struct ends {
-	struct kb_group *group;
-	char *topic;
-};
-
-static void take_end(const struct kb_nl_msg *msg, void *arg)
-{
-	const struct ends *ends = arg;
-	struct kb_group_offset key = { .topic = ends->topic }, *at;
-
-	if (!msg->attrs[KBROKER_A_PARTITION_INDEX])
-		return;
-	key.partition = kb_attr_s32(msg->attrs[KBROKER_A_PARTITION_INDEX]);
-	at = bsearch(&key, ends->group->offsets, ends->group->count, sizeof(key), compare_offsets);
-	if (!at || at->end >= 0)
-		return;
-	at->start = number_of(msg->attrs[KBROKER_A_PARTITION_LOG_START]);
-	at->end = number_of(msg->attrs[KBROKER_A_PARTITION_HIGH_WATERMARK]);
-}
-
-/* Where the partitions are that own_parts() has added; a topic that is gone has none. */
-static void find_ends(struct kb_nl *nl, struct kb_group *group)
-{
-	struct ends ends = { .group = group };
-	struct nl_msg *msg;
-	size_t i;
-
-	for (i = 0; i < group->count; i++) {
-		const struct kb_group_offset *at = &group->offsets[i];
-
-		if (at->owner < 0 || at->committed >= 0 || at->lag >= 0 || at->end >= 0 ||
-		    (ends.topic && !strcmp(ends.topic, at->topic)))
-			continue;
-		ends.topic = at->topic;
-		msg = kb_request(nl, KBROKER_CMD_PARTITION_GET, NLM_F_DUMP);
-		kb_put_text(msg, KBROKER_A_PARTITION_TOPIC, at->topic);
-		kb_nl_call(nl, msg, take_end, &ends);
-	}
+	qsort(group->offsets, group->count, sizeof(*group->offsets), kb_group_compare_offsets);
 }
 
 /* ---- all of it ---- */
@@ -354,8 +309,8 @@ int kb_groups_load(struct kb_nl *nl, const char *name, bool whole, struct kb_gro
 		for (m = 0; m < group->shown; m++)
 			parse_assignment(&group->members[m], &left);
 		own_parts(group);
-		find_ends(nl, group);
 	}
+	kb_groups_find_ends(nl, groups);
 	return ret;
 }
 
@@ -393,7 +348,7 @@ void kb_groups_free(struct kb_groups *groups)
 	*groups = (struct kb_groups){ 0 };
 }
 
-/* unknown values of a partition are left out of the sums */
+/* unknown values of a partition are left out of the sums, and counted */
 void kb_group_sum(const struct kb_group *group, struct kb_group_lag *lag)
 {
 	size_t i;
@@ -409,9 +364,10 @@ void kb_group_sum(const struct kb_group *group, struct kb_group_lag *lag)
 			lag->bytes += at->lag_bytes;
 		if (at->lag_ms > lag->ms)
 			lag->ms = at->lag_ms;
-		if (at->lag < 0 && at->end > at->start)
-			lag->unread++;
+		lag->unread += at->lag < 0 && at->end > at->start;
+		lag->unknown += at->away;
 	}
+	lag->unknown += lag->unread;
 }
 
 /**
@@ -433,7 +389,7 @@ double kb_group_rate(const struct kb_group *now, const struct kb_group *before, 
 	for (i = 0; before->count && i < now->count; i++) {
 		const struct kb_group_offset *offset = &now->offsets[i];
 		const struct kb_group_offset *old = bsearch(offset, before->offsets, before->count, sizeof(*old),
-							    compare_offsets);
+							    kb_group_compare_offsets);
 
 		if (!old || old->position < 0 || offset->position < old->position)
 			continue;

@@ -66,6 +66,8 @@ struct kb_group_member {
  * @lag_bytes: bytes behind, -1 unknown
  * @lag_ms: age of the next record, -1 unknown
  * @owner: index of the member that has it, -1 none
+ * @untouched: the group has only other partitions of the topic
+ * @away: its lag is not known, because neither this broker nor the coordinator has a replica
  */
 struct kb_group_offset {
 	char *topic;
@@ -80,6 +82,8 @@ struct kb_group_offset {
 	int64_t lag_bytes;
 	int64_t lag_ms;
 	long owner;
+	bool untouched;
+	bool away;
 };
 
 /**
@@ -134,7 +138,8 @@ struct kb_groups {
  * @held: further records that open transactions hold back
  * @bytes: bytes behind
  * @ms: age of the oldest record that was not consumed
- * @unread: partitions with records in which the group has no position yet: their lag is not known
+ * @unread: partitions with records in which its clients have not committed yet: their lag is not known
+ * @unknown: all partitions that the sums lack: @unread, and those that are away
  */
 struct kb_group_lag {
 	int64_t records;
@@ -142,6 +147,7 @@ struct kb_group_lag {
 	int64_t bytes;
 	int64_t ms;
 	size_t unread;
+	size_t unknown;
 };
 
 struct nl_msg *kb_group_request(struct kb_nl *nl, uint8_t cmd, int flags, const char *name);
@@ -153,6 +159,10 @@ double kb_group_rate(const struct kb_group *now, const struct kb_group *before, 
 const char *kb_group_hint(int err);
 void kb_group_put_offset(struct nl_msg *msg, const char *topic, int32_t partition, const int64_t *offset);
 int kb_group_change(struct kb_nl *nl, struct nl_msg *msg, const char *what);
+
+/* group_ends.c: add what the kernel does not list with the offsets of the groups */
+void kb_groups_find_ends(struct kb_nl *nl, struct kb_groups *groups);
+int kb_group_compare_offsets(const void *a, const void *b);
 
 /* group_reset.c, group_top.c */
 extern const struct kb_opt kb_group_reset_opts[];

@@ -123,7 +123,7 @@ static void group_row(struct kb_table *tab, const struct kb_snap *now, size_t i)
 	kb_table_cell(tab, "%s", group->state);
 	kb_table_cell(tab, "%" PRIu32, group->members_count);
 	rate_cell(tab, now->group_rates[i]);
-	kb_table_cell(tab, "%" PRId64, now->lags[i].records);
+	kb_table_cell(tab, "%" PRId64 "%s", now->lags[i].records, now->lags[i].unknown ? "+" : "");
 	span_cell(tab, now->lags[i].ms);
 }
 
@@ -263,10 +263,13 @@ static void print_figures(const struct kb_watch *watch)
 	struct kb_moment last = kb_watch_last(watch);
 	const struct kb_snap_times *produce = &now->times[KB_PRODUCE], *fetch = &now->times[KB_FETCH];
 	char in[16], left[16], written[16], unsynced[16], text[4][16];
+	size_t unknown = 0, i;
 
+	for (i = 0; i < now->groups.count; i++)
+		unknown += now->lags[i].unknown;
 	if (watch->seconds)
-		kb_field("records", "%.0f/s produced (%s/s), %.0f/s consumed by groups, lag %" PRId64, last.in,
-			 kb_human_bytes((uint64_t)last.in_bytes, in), last.out, last.lag);
+		kb_field("records", "%.0f/s produced (%s/s), %.0f/s consumed by groups, lag %" PRId64 "%s", last.in,
+			 kb_human_bytes((uint64_t)last.in_bytes, in), last.out, last.lag, unknown ? "+" : "");
 	kb_field("latency", "produce %s, 99 %% within %s; fetch %s, 99 %% within %s", time_text(produce->p50, text[0]),
 		 time_text(produce->p99, text[1]), time_text(fetch->p50, text[2]), time_text(fetch->p99, text[3]));
 	if (now->disk.sized)

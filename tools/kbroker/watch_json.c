@@ -296,6 +296,7 @@ static void group_members(struct kb_json *js, const struct kb_snap *now, size_t 
 	kb_json_s64(js, "lag_bytes", lag->bytes);
 	kb_json_s64(js, "lag_ms", lag->ms);
 	kb_json_u64(js, "unread_partitions", lag->unread);
+	kb_json_u64(js, "unknown_partitions", lag->unknown);
 	rate_json(js, "records_per_second", now->group_rates[i]);
 }
 

@@ -417,22 +417,30 @@ static void offset_metric(const struct metrics *m, const char *name, const char 
 	}
 }
 
-static void group_metrics(const struct metrics *m)
+/* of the groups that this broker coordinates: their members, or their partitions that are not read yet */
+static void count_metric(const struct metrics *m, const char *name, const char *help, bool members)
 {
 	size_t i;
 
-	if (!m->now->groups.count)
-		return;
-	family(m, "kafka_consumergroup_members", "gauge", "Members of the consumer group.");
+	family(m, name, "gauge", help);
 	for (i = 0; i < m->now->groups.count; i++) {
 		const struct kb_group *group = &m->now->groups.list[i];
 
 		if (group->coordinator >= 0 && group->coordinator != m->now->broker.id)
 			continue;
-		fputs("kafka_consumergroup_members{consumergroup=\"", m->out);
+		fprintf(m->out, "%s{consumergroup=\"", name);
 		label(m, group->name);
-		fprintf(m->out, "\"} %" PRIu32 "\n", group->members_count);
+		fprintf(m->out, "\"} %zu\n", members ? group->members_count : m->now->lags[i].unread);
 	}
+}
+
+static void group_metrics(const struct metrics *m)
+{
+	if (!m->now->groups.count)
+		return;
+	count_metric(m, "kafka_consumergroup_members", "Members of the consumer group.", true);
+	count_metric(m, "kbroker_consumergroup_unread_partitions",
+		     "Partitions with records whose lag is not known, because no client has committed there.", false);
 	offset_metric(m, "kafka_consumergroup_current_offset", "Offset of the next record that the group will consume.",
 		      GROUP_OFFSET);
 	offset_metric(m, "kafka_consumergroup_lag", "Records that the group is behind.", GROUP_LAG);

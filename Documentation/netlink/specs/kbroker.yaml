@@ -1305,6 +1305,13 @@ attribute-sets:
         type: u64
         byte-order: big-endian
         doc: Timestamp of its first batch, in milliseconds since the epoch.
+      -
+        name: oldest-ms
+        type: u64
+        byte-order: big-endian
+        doc: |
+          Estimated timestamp of the record at the log start, in milliseconds
+          since the epoch; absent if there is none, or it is not known.
   -
     name: op
     doc: An operation. The last 256 operations that have ended are kept.
@@ -3621,6 +3628,7 @@ operations:
             - txn-producer
             - txn-offset
             - txn-began-ms
+            - oldest-ms
       dump:
         pre: kbroker-nl-dump-start
         post: kbroker-nl-dump-done

@@ -184,7 +184,7 @@ const tables = {
     { name: "Group", value: g => g.group, draw: (cell, g) => drawName(cell, g.group, groupPage(g.group),
       [g.members ? [plural(g.members, "member"), "plain"] : ["no members", "warning"]]) },
     { name: "Consumed/s", value: g => g.records_per_second, text: g => rate(g.records_per_second), number: true },
-    { name: "Lag", value: g => g.lag_records, text: g => count(g.lag_records), number: true },
+    { name: "Lag", value: g => g.lag_records, text: g => count(g.lag_records) + (g.unknown_partitions ? "+" : ""), number: true },
     { name: "Lag in time", value: g => g.lag_ms, text: g => span(g.lag_ms), number: true },
     { name: "Partitions", value: g => g.partitions, text: g => count(g.partitions), number: true, minor: true },
     { name: "State", value: g => g.state, text: g => g.state, minor: true },
@@ -288,7 +288,8 @@ function drawFigures(state, complete) {
   setText(figures.out.note, complete ? `by ${plural(state.groups_found, "group")}` : "");
   drawLine(figures.out.svg, state.history, moment => moment.consumed_per_second);
   setText(figures.lag.number, count(state.totals ? state.totals.lag_records : complete ? lag : null));
-  setText(figures.lag.note, !complete ? "" : oldest ? `oldest waits for ${span(oldest)}` : "all caught up");
+  setText(figures.lag.note, !complete ? "" : oldest ? `oldest waits for ${span(oldest)}` :
+    state.groups.some(group => group.unknown_partitions) ? "not known for all partitions" : lag ? "" : "all caught up");
   drawLine(figures.lag.svg, state.history, moment => moment.lag_records);
   const known = disk && disk.size_bytes !== null;
   const used = known ? 1 - disk.free_bytes / disk.size_bytes : 0;
@@ -459,7 +460,8 @@ function drawRecords(topic, records) {
 
 function drawGroup(group) {
   setText($("group-name"), group.group);
-  setText($("group-line"), [group.state, plural(group.members, "member"), `${count(group.lag_records)} records behind`,
+  setText($("group-line"), [group.state, plural(group.members, "member"),
+    `${group.unknown_partitions ? "at least " : ""}${count(group.lag_records)} records behind`,
     `${rate(group.records_per_second)} consumed per second`].join(" · "));
   setText($("offsets-shown"), chosen(group.offsets.length, group.partitions, "those with the largest lag first"));
   tables.offsets.show(group.offsets);
