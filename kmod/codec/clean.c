@@ -125,9 +125,9 @@ static bool kbr_clean_keeps(const struct kbr_clean_rules *rules, const struct kb
 {
 	if (batch->attributes & KBR_BATCH_CONTROL || rec->offset >= rules->mapped_end)
 		return true;
-	/* Kafka drops them, too: nothing would ever supersede them */
+	/* Written before the topic was compacted. Kafka drops them, although nothing supersedes them. */
 	if (!rec->key)
-		return false;
+		return true;
 	if (!rec->value && kbr_clean_expired(rules, batch, rec->offset))
 		return false;
 	return rules->newest(rules->context, rec->key, rec->key_len, rec->offset);
@@ -160,7 +160,7 @@ static int kbr_clean_plan(const struct kbr_clean_rules *rules, const struct kbr_
 		if (!plan->count++)
 			plan->first_timestamp = rec.timestamp;
 		plan->max_timestamp = max_t(s64, plan->max_timestamp, rec.timestamp);
-		plan->tombstones |= !rec.value;
+		plan->tombstones |= rec.key && !rec.value;
 		plan->bytes += it.pos - start;
 	}
 	return ret;

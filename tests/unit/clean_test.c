@@ -193,6 +193,13 @@ static void test_emptied(void)
 	struct kbr_batch batch;
 	u8 *buf = some_batch("a-b", 100, &batch);
 
+	/* nothing supersedes a record without a key */
+	expect_eq(kbr_clean_batch(&rules, &batch, buf, 0, &buffer, &result), 0);
+	if (expect_eq(result, KBR_CLEAN_REWRITTEN))
+		expect_letters(&buffer, "-");
+	free(buf);
+
+	buf = some_batch("aab", 100, &batch);
 	expect_eq(kbr_clean_batch(&rules, &batch, buf, 0, &buffer, &result), 0);
 	expect_eq(result, KBR_CLEAN_GONE);
 	expect_eq(kbr_clean_batch(&rules, &batch, buf, KBR_CLEAN_MUST_STAY, &buffer, &result), 0);

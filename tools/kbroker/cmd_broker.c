@@ -14,6 +14,7 @@
 #include "device.h"
 #include "hidden.h"
 #include "kbroker.h"
+#include "keyless.h"
 #include "listener.h"
 #include "modprobe.h"
 #include "mounts.h"
@@ -761,6 +762,8 @@ static int cmd_alter(int argc, char **argv)
 	ret = kb_op_result(&nl, ret, op, NULL, "cannot alter the broker");
 	if (ret == KB_OK && !kb_opt_has("all-brokers"))
 		compare_file(&nl);
+	if (ret == KB_OK)
+		kb_keyless_warn(&nl, NULL);
 	kb_nl_close(&nl);
 	return ret;
 }

@@ -7,6 +7,7 @@
 
 #include "device.h"
 #include "kbroker.h"
+#include "keyless.h"
 #include "objects.h"
 #include "partitions.h"
 #include "undelete_replica.h"
@@ -478,6 +479,8 @@ static int cmd_alter(int argc, char **argv)
 	ret = kb_op_result(&nl, ret, op, topic_hint(&nl, ret), "cannot alter topic %s", topic);
 	if (ret == KB_OK && kb_opt_has("config") && !kb_opt_has("no-wait"))
 		check_min_insync(&nl, topic);
+	if (ret == KB_OK)
+		kb_keyless_warn(&nl, topic);
 	kb_nl_close(&nl);
 	return ret;
 }

@@ -51,10 +51,9 @@ static size_t fill(u8 *buf, size_t size, struct kbr_batch *b)
 		if (time > 0)
 			rec.timestamp += below(below(2) ? 50 : 5000000);
 		key[0] = 'a' + below(KEYS);
-		if (below(10)) {
-			rec.key = key;
-			rec.key_len = 1 + below(3);
-		}
+		/* Kafka drops records without a key, and kbroker keeps them. */
+		rec.key = key;
+		rec.key_len = 1 + below(3);
 		if (below(4)) {
 			rec.value = value;
 			rec.value_len = below(sizeof(value));
