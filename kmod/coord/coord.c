@@ -89,6 +89,13 @@ void kbr_coord_topic_told(struct kbr_coord *coord, const char *name, int err)
 	if (strcmp(name, coord->ops->topic) || err == -EEXIST)
 		return;
 	down_write(&coord->lock);
+	/* A standalone broker's load follows on the same queue, and reports it. */
+	if (!kbr_cluster_is_member(coord->broker)) {
+		if (coord->state == KBR_COORD_MAKING)
+			coord->err = err;
+		up_write(&coord->lock);
+		return;
+	}
 	load = !err && (coord->state == KBR_COORD_ABSENT || coord->state == KBR_COORD_MAKING);
 	if (load)
 		coord->state = KBR_COORD_LOADING;

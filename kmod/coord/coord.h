@@ -142,8 +142,8 @@ void kbr_coord_free(struct kbr_coord *coord);
  */
 int kbr_coord_ready(struct kbr_coord *coord, bool create);
 /**
- * kbr_coord_topic_told() - a member: what has become of topic @name
- * @err: 0 it exists; else why the controller has not created it
+ * kbr_coord_topic_told() - what has become of topic @name
+ * @err: why it was not created; for a member also 0: it exists
  *
  * If it is the coordinator's, it is loaded, or requested again when it is next needed.
  */

@@ -235,7 +235,7 @@ void kbr_coord_load_work(struct work_struct *work)
 		return;
 	topic = kbr_topic_lookup(coord->broker, coord->ops->topic);
 	if (!topic) {
-		kbr_coord_set_state(coord, KBR_COORD_ABSENT, made ? -EIO : 0);
+		kbr_coord_set_state(coord, KBR_COORD_ABSENT, made ? READ_ONCE(coord->err) ?: -EIO : 0);
 		return;
 	}
 	coord->partitions = kbr_topic_partitions(topic);

@@ -69,7 +69,7 @@ void kbr_groups_stop(struct kbr_broker *broker);
 /** kbr_groups_free() - nobody uses the broker any more */
 void kbr_groups_free(struct kbr_broker *broker);
 /**
- * kbr_groups_topic_told() - a member: what has become of topic @name
+ * kbr_groups_topic_told() - what has become of topic @name
  * @err: 0 it is there; else why the controller has not made it
  *
  * Of interest is the one that keeps the groups: they are loaded, or it is asked

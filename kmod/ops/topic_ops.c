@@ -531,7 +531,12 @@ static int kbr_topic_create_run(struct kbr_task *task)
 		generate_random_uuid(todo->found.id);
 	if (todo->undeleted)
 		return kbr_undelete_told(task->broker, &todo->found, todo->undeleted, task->op);
-	return kbr_topic_add(task->broker, &todo->found, NULL, task->op);
+	err = kbr_topic_add(task->broker, &todo->found, NULL, task->op);
+	if (err && !kbr_cluster_is_member(task->broker)) {
+		kbr_groups_topic_told(task->broker, todo->name, err);
+		kbr_txns_topic_told(task->broker, todo->name, err);
+	}
+	return err;
 }
 
 static int kbr_topic_check_partitions(s64 partitions, struct kbr_refusal *why)

@@ -351,7 +351,7 @@ static int bench_produce(int argc, char **argv)
 	free(root);
 	kb_topic_dev_release(&dev);
 	if (ret)
-		return kb_fail(-ret, NULL, "cannot produce to topic %s: %s", argv[0], strerror(-ret));
+		return kb_fail_errno(-ret, "cannot produce to topic %s", argv[0]);
 	kb_signals_catch();
 	begin(&b);
 	ret = send_records(&b, producer, keys, seed, (int32_t)partition);
@@ -362,10 +362,9 @@ static int bench_produce(int argc, char **argv)
 	b.wire_bytes = stats.bytes;
 	report(&b, "produce", argv[0]);
 	if (ret)
-		return kb_fail(-ret, NULL, "the run ended early: %s", strerror(-ret));
+		return kb_fail_errno(-ret, "the run ended early");
 	if (b.error)
-		return kb_fail(b.error, NULL, "%" PRIu64 " records were not produced: %s", (uint64_t)b.failed,
-			       strerror(b.error));
+		return kb_fail_errno(b.error, "%" PRIu64 " records were not produced", (uint64_t)b.failed);
 	if (kb_opt_has("plot") && plot(&b, argv[0]) != KB_OK)
 		return KB_REFUSED;
 	return kb_interrupted() ? KB_REFUSED : kb_out_check();
@@ -443,7 +442,7 @@ static int bench_consume(int argc, char **argv)
 	ret = kbroker_consumer_open(&consumer, argv[0], &conf);
 	free(root);
 	if (ret)
-		return kb_fail(-ret, NULL, "cannot consume from topic %s: %s", argv[0], strerror(-ret));
+		return kb_fail_errno(-ret, "cannot consume from topic %s", argv[0]);
 	ret = kbroker_consumer_assign(consumer, (int32_t)partition, KBROKER_OFFSET_BEGIN);
 	if (!ret)
 		ret = count_there(consumer, (int32_t)partition, &there);
@@ -458,7 +457,7 @@ static int bench_consume(int argc, char **argv)
 	}
 	kbroker_consumer_close(consumer);
 	if (ret)
-		return kb_fail(-ret, NULL, "cannot consume from topic %s: %s", argv[0], strerror(-ret));
+		return kb_fail_errno(-ret, "cannot consume from topic %s", argv[0]);
 	return kb_interrupted() ? KB_REFUSED : kb_out_check();
 }
 

@@ -145,8 +145,8 @@ static int read_options(struct consume *c)
 
 static int seek_failed(const struct consume *c, const struct source *src, int err)
 {
-	return kb_fail(err, NULL, "cannot find the first record to read in partition %" PRId32 " of topic %s: %s",
-		       src->partition, c->dev.topic, strerror(err));
+	return kb_fail_errno(err, "cannot find the first record to read in partition %" PRId32 " of topic %s",
+			     src->partition, c->dev.topic);
 }
 
 /* set the position of a newly opened device */
@@ -212,8 +212,8 @@ static int open_source(struct consume *c, int32_t partition)
 	c->open++;
 	src->ready = true;
 	if (ioctl(src->fd, KBROKER_IOC_SET_FORMAT, &format))
-		return kb_fail(errno, NULL, "cannot read batches of partition %" PRId32 " of topic %s: %s", partition,
-			       c->dev.topic, strerror(errno));
+		return kb_fail_errno(errno, "cannot read batches of partition %" PRId32 " of topic %s",
+				     partition, c->dev.topic);
 	ret = seek_source(c, src);
 	if (ret != KB_OK)
 		return ret;
@@ -312,8 +312,7 @@ static int print_batches(struct consume *c, struct source *src, size_t len)
 
 static int read_failed(const struct consume *c, const struct source *src, int err)
 {
-	return kb_fail(err, NULL, "cannot read partition %" PRId32 " of topic %s: %s", src->partition, c->dev.topic,
-		       strerror(err));
+	return kb_fail_errno(err, "cannot read partition %" PRId32 " of topic %s", src->partition, c->dev.topic);
 }
 
 static int grow_buffer(struct consume *c, struct source *src)

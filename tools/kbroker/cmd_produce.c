@@ -241,7 +241,7 @@ static int open_topic(struct produce *p, const char *topic)
 	pthread_sigmask(SIG_SETMASK, &old, NULL);
 	free(root);
 	if (ret)
-		return kb_fail(-ret, NULL, "cannot produce to topic %s: %s", topic, strerror(-ret));
+		return kb_fail_errno(-ret, "cannot produce to topic %s", topic);
 	return KB_OK;
 }
 
@@ -304,7 +304,7 @@ static const char *why_failed(const struct produce *p, int err, const char **con
 		*config = "message.timestamp.after.max.ms";
 		return "their timestamp is further in the future than the topic allows";
 	default:
-		return strerror(err);
+		return kb_errno_cause(err);
 	}
 }
 
@@ -317,6 +317,8 @@ static int report_failed(const struct produce *p, const char *done)
 
 	if (p->error == ENOSPC)
 		hint = kb_strdup("free space on the disk, or shorten the topic's retention");
+	else if (!config && kb_errno_hint(p->error))
+		hint = kb_strdup(kb_errno_hint(p->error));
 	if (config)
 		hint = kb_asprintf("'kbroker topic alter %s --config %s=VALUE' changes the limit", p->dev.topic,
 				   config);
@@ -378,8 +380,7 @@ static int send_record(struct produce *p, const char *text, size_t len)
 	if (ret == -EMSGSIZE)
 		return too_long(p, "");
 	if (ret)
-		return kb_fail(-ret, NULL, "cannot produce record %" PRIu64 ": %s", p->accepted + 1,
-			       strerror(-ret));
+		return kb_fail_errno(-ret, "cannot produce record %" PRIu64, p->accepted + 1);
 	p->accepted++;
 	p->bytes += m.key_len + m.value_len;
 	p->left--;
@@ -588,7 +589,7 @@ static int cmd_produce(int argc, char **argv)
 	closed = kbroker_producer_close(p.producer);
 	p.producer = NULL;
 	if (closed && !p.error && ret == KB_OK)
-		ret = kb_fail(-closed, NULL, "the last records may not have been stored: %s", strerror(-closed));
+		ret = kb_fail_errno(-closed, "the last records may not have been stored");
 	ret = report(&p, ret, kb_mono_ms() - began);
 	if (kb_out_check() != KB_OK)
 		ret = KB_REFUSED;

@@ -64,7 +64,7 @@ static int join(struct group_consume *g)
 
 	ret = kb_group_open(&g->dev, g->group, &g->fd);
 	if (ret == KB_OK && ioctl(g->fd, KBROKER_IOC_SET_FORMAT, &format))
-		ret = kb_fail(errno, NULL, "cannot read single records of topic %s: %s", g->dev.topic, strerror(errno));
+		ret = kb_fail_errno(errno, "cannot read single records of topic %s", g->dev.topic);
 	return ret;
 }
 
@@ -126,8 +126,8 @@ static int note_ends(struct group_consume *g)
 		struct kbroker_position pos = { .partition = (int32_t)i };
 
 		if (ioctl(g->fd, KBROKER_IOC_GET_POSITION, &pos))
-			return kb_fail(errno, NULL, "cannot find the end of partition %" PRIu32 " of topic %s: %s", i,
-				       g->dev.topic, strerror(errno));
+			return kb_fail_errno(errno, "cannot find the end of partition %" PRIu32 " of topic %s",
+					     i, g->dev.topic);
 		g->stop[i] = pos.high_watermark;
 		kb_held_count(&g->held, g->dev.topic, (int32_t)i, &pos);
 	}
@@ -232,7 +232,7 @@ static int grow_buffer(struct group_consume *g)
 	struct kbroker_next next;
 
 	if (ioctl(g->fd, KBROKER_IOC_NEXT, &next))
-		return kb_fail(errno, NULL, "cannot read topic %s: %s", g->dev.topic, strerror(errno));
+		return kb_fail_errno(errno, "cannot read topic %s", g->dev.topic);
 	if (next.size > INT32_MAX)
 		return bad_record(g);
 	if (next.size > g->buf_size) {
@@ -261,7 +261,7 @@ static enum step read_failed(struct group_consume *g, int err)
 			"topic %s is damaged, and the broker cannot read past the damage", g->dev.topic);
 		return STEP_FAILED;
 	default:
-		kb_fail(err, NULL, "cannot read topic %s: %s", g->dev.topic, strerror(err));
+		kb_fail_errno(err, "cannot read topic %s", g->dev.topic);
 		return STEP_FAILED;
 	}
 }
@@ -326,7 +326,7 @@ static int commit(struct group_consume *g)
 	if (!ioctl(g->fd, KBROKER_IOC_COMMIT) || errno == ENODEV)
 		return KB_OK;
 	return kb_fail(errno, "the group may get the last printed records again",
-		       "cannot commit the offsets of group %s: %s", g->group, strerror(errno));
+		       "cannot commit the offsets of group %s: %s", g->group, kb_errno_cause(errno));
 }
 
 /* The command has ended by --exit or --timeout-ms: its output looks complete. */

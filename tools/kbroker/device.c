@@ -162,9 +162,13 @@ static int open_node(const struct kb_topic_dev *dev, const char *path, int32_t p
 	else if (err == EBUSY)
 		kb_fail(err, "devices can share a group with clients that have group.protocol=consumer",
 			"cannot join with %s: the group's Kafka clients use the classic protocol", path);
+	else if (err == ENOSPC)
+		kb_fail(err, kb_errno_hint(err), "cannot open %s: the disk is full, or too many groups are open", path);
+	else if (err == ENODEV || err == ENXIO)
+		kb_fail(err, "the topic was deleted, or its broker has stopped", "cannot open %s: %s", path,
+			strerror(err));
 	else if (err)
-		kb_fail(err, err == ENODEV || err == ENXIO ? "the topic was deleted, or its broker has stopped" : NULL,
-			"cannot open %s: %s", path, strerror(err));
+		kb_fail_errno(err, "cannot open %s", path);
 	return err;
 }
 
@@ -211,8 +215,7 @@ int kb_group_open(const struct kb_topic_dev *dev, const char *group, int *fd)
 			return KB_REFUSED;
 		if (!ioctl(*fd, KBROKER_IOC_JOIN_GROUP, &name))
 			return KB_OK;
-		return kb_fail(errno, NULL, "cannot join group %s on topic %s: %s", group, dev->topic,
-			       strerror(errno));
+		return kb_fail_errno(errno, "cannot join group %s on topic %s", group, dev->topic);
 	}
 	path = kb_asprintf("%s/@%s", dev->dir, group);
 	err = open_node(dev, path, -1, flags, fd);
@@ -274,8 +277,8 @@ int kb_offset_of_time(const struct kb_topic_dev *dev, int32_t partition, int64_t
 	err = errno;
 	close(fd);
 	if (ret)
-		return kb_fail(err, NULL, "cannot search partition %" PRId32 " of topic %s by time: %s", partition,
-			       dev->topic, strerror(err));
+		return kb_fail_errno(err, "cannot search partition %" PRId32 " of topic %s by time",
+				     partition, dev->topic);
 	*offset = seek.offset;
 	return KB_OK;
 }

@@ -157,6 +157,66 @@ const char *kb_errno_name(int err)
 	return name ? name : "unknown";
 }
 
+#define SEE_CLUSTER "'kbroker cluster status' shows which nodes are missing; without a majority no leader is elected"
+
+/* What the broker means by errnos whose usual words say something else */
+static const struct meaning {
+	int err;
+	const char *cause;
+	const char *hint;
+} meanings[] = {
+	{ EREMOTE, "the partition has no leader that this node can reach, or its leader has changed", SEE_CLUSTER },
+	{ EHOSTDOWN, "no leader or coordinator is available", SEE_CLUSTER },
+	{ EHOSTUNREACH, "the leader or coordinator cannot be reached", SEE_CLUSTER },
+	{ ETIMEDOUT, "no leader or coordinator has answered in time", SEE_CLUSTER },
+	{ ENOLINK, "fewer replicas are in sync than the topic requires", SEE_CLUSTER },
+	{ EAGAIN, "the partition has had no leader, too few replicas in sync, or no room for too long", SEE_CLUSTER },
+	{ ENOSPC, "the disk is full", "free space on the broker's disk" },
+};
+
+static const struct meaning *meaning_of(int err)
+{
+	size_t i;
+
+	for (i = 0; i < ARRAY_SIZE(meanings); i++)
+		if (meanings[i].err == abs(err))
+			return &meanings[i];
+	return NULL;
+}
+
+/** kb_errno_cause() - strerror() for an error of a device or an operation, of either sign */
+const char *kb_errno_cause(int err)
+{
+	return meaning_of(err) ? meaning_of(err)->cause : strerror(abs(err));
+}
+
+/** kb_errno_hint() - what to do about it, or NULL */
+const char *kb_errno_hint(int err)
+{
+	return meaning_of(err) ? meaning_of(err)->hint : NULL;
+}
+
+/**
+ * kb_fail_errno() - report an error of a device with its cause and remedy
+ * @err: errno
+ * @fmt: what failed
+ *
+ * Return: KB_REFUSED, for the caller to return.
+ */
+int kb_fail_errno(int err, const char *fmt, ...)
+{
+	va_list ap;
+	char *what;
+
+	va_start(ap, fmt);
+	if (vasprintf(&what, fmt, ap) < 0)
+		abort();
+	va_end(ap);
+	kb_fail(err, kb_errno_hint(err), "%s: %s", what, kb_errno_cause(err));
+	free(what);
+	return KB_REFUSED;
+}
+
 static void *no_memory(void)
 {
 	fputs("kbroker: out of memory\n", stderr);

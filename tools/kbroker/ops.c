@@ -69,7 +69,7 @@ static int failed(const struct progress *p, const char *what)
 		hint = "see the kernel's log (dmesg) for the disk's error";
 	else if (p->error == ETIMEDOUT)
 		hint = "a change needs a majority of the cluster's daemons: see 'kbroker cluster status'";
-	return kb_fail(p->error, hint, "%s: %s", what, p->message[0] ? p->message : strerror(p->error));
+	return kb_fail(p->error, hint, "%s: %s", what, p->message[0] ? p->message : kb_errno_cause(p->error));
 }
 
 /**

@@ -54,7 +54,7 @@ int kb_transaction_refused(int err, uint32_t timeout_ms)
 		return kb_fail(err, "try again; a broker that joined later needs a partition of __transaction_state",
 			       "cannot begin a transaction: this broker coordinates none at the moment");
 	default:
-		return kb_fail(err, NULL, "cannot begin a transaction: %s", strerror(err));
+		return kb_fail_errno(err, "cannot begin a transaction");
 	}
 }
 
@@ -70,7 +70,7 @@ const char *kb_transaction_lost(int err)
 	case ETIMEDOUT:
 		return "the broker has stopped or does not answer, so it may have been committed";
 	default:
-		return strerror(err);
+		return kb_errno_cause(err);
 	}
 }
 

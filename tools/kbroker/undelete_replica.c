@@ -231,7 +231,7 @@ static int create_topic(struct kb_nl *nl, const struct rescue *r)
 
 static int fail_produce(const struct rescue *r, int err)
 {
-	return kb_fail(-err, NULL, "cannot produce to topic %s: %s", r->as, strerror(-err));
+	return kb_fail_errno(-err, "cannot produce to topic %s", r->as);
 }
 
 static int copy_batch(struct rescue *r, const struct kb_seg *seg)
@@ -251,8 +251,8 @@ static int copy_batch(struct rescue *r, const struct kb_seg *seg)
 			return fail_produce(r, ret);
 		r->records++;
 	}
-	return ret ? kb_fail(-ret, NULL, "cannot read the records at offset %" PRId64 " of %s: %s",
-			     (int64_t)seg->batch.base_offset, seg->path, strerror(-ret)) : KB_OK;
+	return ret ? kb_fail_errno(-ret, "cannot read the records at offset %" PRId64 " of %s",
+				   (int64_t)seg->batch.base_offset, seg->path) : KB_OK;
 }
 
 static int copy_records(struct rescue *r)
