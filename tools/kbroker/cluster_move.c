@@ -10,6 +10,7 @@
 
 const struct kb_opt kb_cluster_reassign_opts[] = {
 	{ "replicas", 'r', "LIST", "brokers for the replicas, the preferred leader first (required)" },
+	{ "all-partitions", 0, NULL, "the arguments are topics: move all partitions, with each broker first in turn" },
 	KB_OPT_DAEMON_DIR,
 	{ 0 }
 };
@@ -64,20 +65,66 @@ static int ask(struct kbd_buf *buf, const char *what)
 	return ret;
 }
 
-static int reassign(const char *arg, void *replicas)
+static int move(const struct kb_place *place, const struct kbd_set *replicas)
 {
+	char *what = kb_asprintf("cannot reassign %s/%d", place->topic, (int)place->partition);
 	struct kbd_buf buf = { 0 };
-	struct kb_place place;
-	char *what;
-	int ret = read_place(arg, &place);
+	int ret;
 
-	if (ret != KB_OK)
-		return ret;
 	kbd_begin(&buf, KBD_REASSIGN);
-	put_partition(&buf, &place, replicas);
-	what = kb_asprintf("cannot reassign %s", arg);
+	put_partition(&buf, place, replicas);
 	ret = ask(&buf, what);
 	free(what);
+	return ret;
+}
+
+static int reassign(const char *arg, void *replicas)
+{
+	struct kb_place place;
+	int ret = read_place(arg, &place);
+
+	return ret == KB_OK ? move(&place, replicas) : ret;
+}
+
+static void take_partitions(const struct kb_nl_msg *msg, void *partitions)
+{
+	*(uint32_t *)partitions = kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_PARTITIONS]);
+}
+
+static int count_partitions(const char *topic, uint32_t *partitions)
+{
+	struct nl_msg *msg;
+	struct kb_nl nl;
+	int ret;
+
+	if (kb_nl_open(&nl))
+		return KB_REFUSED;
+	msg = kb_request(&nl, KBROKER_CMD_TOPIC_GET, 0);
+	kb_put_text(msg, KBROKER_A_TOPIC_NAME, topic);
+	ret = kb_nl_call(&nl, msg, take_partitions, partitions);
+	ret = ret ? kb_nl_refused(&nl, ret, NULL, "cannot reassign topic %s", topic) : KB_OK;
+	kb_nl_close(&nl);
+	return ret;
+}
+
+/* The brokers take turns as the preferred leader. */
+static int reassign_topic(const char *arg, void *context)
+{
+	const struct kbd_set *replicas = context;
+	struct kbd_set turned = *replicas;
+	uint32_t partitions = 0, i;
+	struct kb_place place;
+	int ret = kb_place_parse(arg, &place);
+
+	if (ret == KB_OK && place.partition >= 0)
+		return kb_usage("--all-partitions takes topics, not '%s'", arg);
+	if (ret == KB_OK)
+		ret = count_partitions(place.topic, &partitions);
+	for (place.partition = 0; ret == KB_OK && place.partition < partitions; place.partition++) {
+		for (i = 0; i < replicas->count; i++)
+			turned.id[i] = replicas->id[(place.partition + i) % replicas->count];
+		ret = move(&place, &turned);
+	}
 	return ret;
 }
 
@@ -86,7 +133,9 @@ int kb_cluster_reassign(int argc, char **argv)
 	struct kbd_set replicas;
 	int ret = read_replicas(&replicas);
 
-	return ret == KB_OK ? kb_each_arg(argc, argv, reassign, &replicas) : ret;
+	if (ret != KB_OK)
+		return ret;
+	return kb_each_arg(argc, argv, kb_opt_has("all-partitions") ? reassign_topic : reassign, &replicas);
 }
 
 /* @arg: TOPIC/PARTITION, NULL for all partitions */

@@ -8,6 +8,7 @@
 #include "device.h"
 #include "json.h"
 #include "objects.h"
+#include "redundancy.h"
 #include "replica.h"
 
 /**
@@ -20,6 +21,7 @@
  * @leads: leaderships of each broker, likewise
  * @id: brokers
  * @brokers: how many
+ * @own: replicas of the broker's own topics
  */
 struct count {
 	bool known;
@@ -30,6 +32,7 @@ struct count {
 	unsigned int leads[KBD_BROKERS_MAX];
 	uint32_t id[KBD_BROKERS_MAX];
 	unsigned int brokers;
+	struct kb_redundancy own;
 };
 
 static void take_replica(const struct kb_nl_msg *msg, void *arg)
@@ -44,6 +47,7 @@ static void take_replica(const struct kb_nl_msg *msg, void *arg)
 		return;
 	kb_ids_read(msg->attrs[KBROKER_A_REPLICA_REPLICAS], &replicas);
 	kb_ids_read(msg->attrs[KBROKER_A_REPLICA_ISR], &isr);
+	kb_redundancy_note_partition(&count->own, kb_attr_text(msg->attrs[KBROKER_A_REPLICA_TOPIC]), replicas.count);
 	count->partitions++;
 	count->leaderless += leader < 0;
 	count->behind += msg->attrs[KBROKER_A_REPLICA_ISR] && isr.count < replicas.count;
@@ -267,6 +271,21 @@ static void print_lost(const struct kbd_message *msg)
 		       "LOST LOGS in kbroker-cluster(8).\n");
 }
 
+static void print_warnings(const struct count *count)
+{
+	char *text, *remedy;
+	size_t i;
+
+	for (i = 0; i < KB_OWN_TOPICS; i++) {
+		text = kb_redundancy_warning(&count->own, i, &remedy);
+		if (!text)
+			continue;
+		printf("\nwarning: %s\n  kbroker %s\n", text, remedy);
+		free(remedy);
+		free(text);
+	}
+}
+
 /* ---- JSON ---- */
 
 static void json_brokers(struct kb_json *js, const struct kbd_message *msg, const struct count *count)
@@ -367,6 +386,28 @@ static void json_lost(struct kb_json *js, const struct kbd_message *msg)
 	kb_json_array_end(js);
 }
 
+static void json_warnings(struct kb_json *js, const struct count *count)
+{
+	char *text, *remedy, *command;
+	size_t i;
+
+	kb_json_array(js, "warnings");
+	for (i = 0; i < KB_OWN_TOPICS; i++) {
+		text = kb_redundancy_warning(&count->own, i, &remedy);
+		if (!text)
+			continue;
+		command = kb_asprintf("kbroker %s", remedy);
+		kb_json_object(js, NULL);
+		kb_json_string(js, "text", text);
+		kb_json_string(js, "command", command);
+		kb_json_object_end(js);
+		free(command);
+		free(remedy);
+		free(text);
+	}
+	kb_json_array_end(js);
+}
+
 static void show_json(const struct kbd_message *msg, const struct count *count)
 {
 	struct kb_json js;
@@ -386,9 +427,26 @@ static void show_json(const struct kbd_message *msg, const struct count *count)
 		kb_json_u64(&js, "leaderless", count->leaderless);
 		kb_json_u64(&js, "under_replicated", count->behind);
 		kb_json_object_end(&js);
+		json_warnings(&js, count);
 	}
 	kb_json_object_end(&js);
 	kb_json_finish(&js);
+}
+
+/* @fenced: those without a session, else the others */
+static void note_brokers(const struct kbd_message *msg, struct kb_redundancy *own, bool fenced)
+{
+	struct member member;
+	struct kbd_attr attr;
+	size_t pos = 0;
+
+	while (kbd_each(msg->body, msg->len, &pos, &attr)) {
+		if (attr.type != KBD_A_BROKER)
+			continue;
+		open_member(&attr, &member);
+		if (!!kbd_u8(&member.peer[KBROKER_A_PEER_FENCED]) == fenced)
+			kb_redundancy_note_broker(own, (int32_t)kbd_u32(&member.peer[KBROKER_A_PEER_ID]));
+	}
 }
 
 int kb_cluster_status(int argc, char **argv)
@@ -416,6 +474,8 @@ int kb_cluster_status(int argc, char **argv)
 		open_member(&attr, &member);
 		count->id[count->brokers++] = kbd_u32(&member.peer[KBROKER_A_PEER_ID]);
 	}
+	note_brokers(&answer.msg, &count->own, false);
+	note_brokers(&answer.msg, &count->own, true);
 	count_replicas(count);
 	if (kb.json) {
 		show_json(&answer.msg, count);
@@ -432,6 +492,7 @@ int kb_cluster_status(int argc, char **argv)
 			printf("%s\n", kbd_text(&answer.msg.attr[KBD_A_MESSAGE]));
 		print_moves(&answer.msg);
 		print_lost(&answer.msg);
+		print_warnings(count);
 	}
 	kb_answer_free(&answer);
 	free(count);

@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "kbroker.h"
+#include "redundancy.h"
 #include "watch.h"
 
 /* Topics and groups that are named; the others are counted */
@@ -312,6 +313,30 @@ static void check_asides(struct kb_watch *watch)
 		    "This broker has set aside such records %zu more times.", now->asides_count - NAMED_MAX);
 }
 
+static void check_redundancy(struct kb_watch *watch)
+{
+	const struct kb_snap *now = &watch->now;
+	struct kb_redundancy found = { 0 };
+	char *text, *remedy;
+	size_t i;
+	int fenced;
+
+	for (fenced = 0; fenced < 2; fenced++)
+		for (i = 0; i < now->peers_count; i++)
+			if (now->peers[i].fenced == fenced)
+				kb_redundancy_note_broker(&found, now->peers[i].id);
+	for (i = 0; i < now->parts_count; i++)
+		kb_redundancy_note_partition(&found, now->topics[now->parts[i].topic].name, now->parts[i].replicas);
+	for (i = 0; i < KB_OWN_TOPICS; i++) {
+		text = kb_redundancy_warning(&found, i, &remedy);
+		if (!text)
+			continue;
+		add(watch, KB_NOTICE_WARNING, kbroker("%s", remedy), "%s", text);
+		free(remedy);
+		free(text);
+	}
+}
+
 /* ---- consumers ---- */
 
 static bool is_behind(const struct kb_snap *now, size_t i)
@@ -397,6 +422,7 @@ void kb_notices_find(struct kb_watch *watch, const struct kb_snap *before)
 		check_replicas(watch);
 		check_peers(watch);
 		check_asides(watch);
+		check_redundancy(watch);
 	}
 	check_broken(watch);
 	check_space(watch);

@@ -1,0 +1,60 @@
+#!/bin/bash
+# SPDX-License-Identifier: GPL-2.0-only
+# What the command says about internal topics that are older than most brokers, and about missing leaders.
+. "$(dirname "$0")/lib.sh"
+
+command -v kbrokerd >/dev/null || skip_all "kbrokerd is not built: libraft could not be fetched"
+top=/var/lib/kbroker/notices
+
+node() { kbroker --netns "kbo$1" --broker "kbo$1" "${@:2}"; }
+cluster() { node "$1" cluster "$2" --daemon-dir "$top/daemon$1" "${@:3}"; }
+says() { grep -qE -e "$1" <<<"$("${@:2}" 2>&1)"; }
+lacks() { ! says "$@"; }
+
+mkdir -p $top
+at_end "ip link del kbobr; rm -rf $top"
+ip link add kbobr type bridge
+ip link set kbobr up
+for i in 1 2 3; do
+	ip netns add kbo$i
+	at_end "node $i broker stop --now; cluster $i stop; ip link del kbov$i; ip netns del kbo$i"
+	ip link add kbov$i type veth peer name eth0 netns kbo$i
+	ip link set kbov$i master kbobr up
+	ip -n kbo$i addr add 10.97.0.$i/24 dev eth0
+	ip -n kbo$i link set eth0 up
+	ip -n kbo$i link set lo up
+done
+
+join=$(cluster 1 init --dir $top/1 --address 10.97.0.1 2>/dev/null) || bail "no cluster"
+node 1 broker alter --config offsets.topic.num.partitions=3 --config transaction.state.log.num.partitions=3
+node 1 topic create t --config delivery.timeout.ms=3000
+echo a | node 1 produce t --transaction
+node 1 consume t --group g --count 1 >/dev/null
+check "one broker needs no more replicas" lacks "only 1 replica" cluster 1 status
+for i in 2 3; do
+	cluster $i join 10.97.0.1 --token "${join##* }" --dir $top/$i 2>/dev/null || bail "node $i does not join"
+done
+for topic in __consumer_offsets __transaction_state; do
+	remedy="cluster reassign --replicas 1,2,3 --all-partitions $topic"
+	check "cluster status warns of $topic" wait_for 60 says "$topic has only 1 replica" cluster 2 status
+	check "with the remedy" says "$remedy" cluster 2 status
+	check "in JSON" says "$remedy" cluster 2 status --json
+	check "and so does top" says "$remedy" node 2 top --count 1 --interval 50
+	# shellcheck disable=SC2086 # words
+	check "which works" node 2 $remedy --daemon-dir $top/daemon2
+done
+check "then the warning ends" wait_for 60 lacks "only 1 replica" cluster 2 status
+check "in top, too" lacks "only 1 replica" node 2 top --count 1 --interval 50
+preferred() { [ "$(node 2 partition list __transaction_state | grep -oE '[123],[123],[123]' | cut -c 1 | sort -u | wc -l)" = 3 ]; }
+check "each broker is preferred for a partition" wait_for 60 preferred
+
+for i in 1 3; do
+	cluster $i stop
+done
+for i in 1 3; do
+	node $i broker stop --now 2>/dev/null
+done
+check_fails "produce without a leader" "no leader" node 2 produce t <<<b
+check_equal "names the next step" "$(grep -c "cluster status" "$T_TMP/out")" 1
+check_fails "bench produce" "no leader" node 2 bench produce t --count 1
+done_testing
