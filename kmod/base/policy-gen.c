@@ -63,13 +63,14 @@ const struct nla_policy kbroker_replica_item_nl_policy[KBROKER_A_REPLICA_ITEM_UN
 	[KBROKER_A_REPLICA_ITEM_UNCLEAN_EPOCH] = { .type = NLA_S32, },
 };
 
-const struct nla_policy kbroker_broker_record_nl_policy[KBROKER_A_BROKER_DEFAULT + 1] = {
+const struct nla_policy kbroker_broker_record_nl_policy[KBROKER_A_BROKER_DYNAMIC + 1] = {
 	[KBROKER_A_BROKER_UID] = { .type = NLA_BE32, },
 	[KBROKER_A_BROKER_GID] = { .type = NLA_BE32, },
 	[KBROKER_A_BROKER_MODE] = NLA_POLICY_MAX(NLA_BE16, KBROKER_MODE_MAX),
 	[KBROKER_A_BROKER_CONFIG] = NLA_POLICY_NESTED(kbroker_config_nl_policy),
 	[KBROKER_A_BROKER_PRODUCER_IDS] = { .type = NLA_U64, },
 	[KBROKER_A_BROKER_DEFAULT] = NLA_POLICY_NESTED(kbroker_config_nl_policy),
+	[KBROKER_A_BROKER_DYNAMIC] = NLA_POLICY_NESTED(kbroker_config_nl_policy),
 };
 
 const struct nla_policy kbroker_topic_record_nl_policy[KBROKER_A_TOPIC_CONFIG + 1] = {

@@ -103,7 +103,9 @@ enum kbr_broker_state {
  * @clean: it stopped cleanly last time (set by its start)
  * @io: read side held by every partition I/O section; never while waiting
  * @config: effective configs; altered field by field while in use
- * @config_set: those set explicitly (@topics_sem)
+ * @static_set: those that a start or netlink has set (@topics_sem)
+ * @dynamic_set: those that Kafka clients have set, which override @static_set (@topics_sem)
+ * @config_set: both together (@topics_sem)
  * @default_set: those set for all brokers of the cluster, which @config_set overrides
  *	(@topics_sem)
  * @env: what the logs share
@@ -216,6 +218,8 @@ struct kbr_broker {
 	bool clean;
 	struct srcu_struct io;
 	struct kbr_broker_config config;
+	struct kbr_config_set static_set;
+	struct kbr_config_set dynamic_set;
 	struct kbr_config_set config_set;
 	struct kbr_config_set default_set;
 	struct kbr_log_env env;

@@ -71,6 +71,7 @@ enum kbr_api_key {
 	KBR_API_LIST_TRANSACTIONS = 66,
 	KBR_API_CONSUMER_HEARTBEAT = 68,
 	KBR_API_CONSUMER_DESCRIBE = 69,
+	KBR_API_LIST_CONFIG_RESOURCES = 74,
 	KBR_API_DESCRIBE_TOPIC_PARTITIONS = 75,
 	/* Between brokers of ours, and not told to anybody else: from here on */
 	KBR_API_PRIVATE = 10000,

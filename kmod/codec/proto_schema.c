@@ -1799,6 +1799,26 @@ static const struct kbr_field describe_producers_response[] = {
 	END
 };
 
+/* ListConfigResources 0-1 */
+
+static const struct kbr_field list_resources_request[] = {
+	LIST_SINCE("resource_types", S8, 1, MOST(NAMES)),
+	END
+};
+
+static const struct kbr_field list_resources_response_resource[] = {
+	FIELD("resource_name", STRING),
+	FIELD_SINCE("resource_type", S8, 1),
+	END
+};
+
+static const struct kbr_field list_resources_response[] = {
+	FIELD("throttle_ms", S32),
+	FIELD("error", S16),
+	ARRAY("config_resources", list_resources_response_resource),
+	END
+};
+
 /* DescribeTopicPartitions 0 */
 
 static const struct kbr_field describe_topics_cursor[] = {
@@ -2097,6 +2117,8 @@ const struct kbr_api kbr_apis[] = {
 	    consumer_heartbeat_response),
 	API(CONSUMER_DESCRIBE, "ConsumerGroupDescribe", 0, 0, 1, 0, consumer_describe_request,
 	    consumer_describe_response),
+	API(LIST_CONFIG_RESOURCES, "ListConfigResources", 0, 0, 1, 0, list_resources_request,
+	    list_resources_response),
 	API(DESCRIBE_TOPIC_PARTITIONS, "DescribeTopicPartitions", 0, 0, 0, 0,
 	    describe_topics_request, describe_topics_response),
 	API(DEVGROUP, "DeviceGroup", 0, 0, 0, NEVER, devgroup_request, devgroup_response),

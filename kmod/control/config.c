@@ -4,6 +4,7 @@
  * values. config_set.c has sets of configs as text.
  */
 #include <linux/kernel.h>
+#include <linux/mm.h>
 #include <linux/stddef.h>
 #include <linux/string.h>
 
@@ -14,6 +15,10 @@
 #include "control/throttle.h"
 
 #define KBR_HOUR_MS	(60LL * 60 * 1000)
+/* A Kafka client can raise each limit of memory to this part of the machine's */
+#define KBR_CONFIG_RAM_PART	16
+/* The level of a cluster from which cleanup.policy can be empty */
+#define KBR_NO_POLICY_LEVEL	5
 #define TOPIC(field)	offsetof(struct kbr_topic_config, field)
 #define UNUSED(field)	TOPIC(unused.field)
 #define BROKER(field)	offsetof(struct kbr_broker_config, field)
@@ -27,7 +32,8 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	 * How old records are removed. ``delete``: whole segments are deleted, according to
 	 * ``retention.ms`` and ``retention.bytes``. ``compact``: the newest record of each key
 	 * stays, and every record needs a key. A cluster needs level 2 for that
-	 * (``kbroker cluster upgrade``), and takes ``compact`` only for single topics.
+	 * (``kbroker cluster upgrade``), and takes ``compact`` only for single topics. Empty: no
+	 * record is removed; a cluster needs level 5 for that.
 	 */
 	{ "cleanup.policy", "log.cleanup.policy", KBR_CONFIG_POLICY, TOPIC(log),
 	  0, KBR_POLICY_DELETE + KBR_POLICY_COMPACT, KBR_POLICY_DELETE },
@@ -38,7 +44,8 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	{ "compression.lz4.level", "compression.lz4.level", KBR_CONFIG_S64,
 	  UNUSED(compression_lz4_level), 1, 17, 9 },
 	/*
-	 * Batches are stored as their producer compressed them, whatever the value.
+	 * Batches are stored as their producer compressed them, whatever the value. The command or
+	 * the kernel's log warns of another one than ``producer``.
 	 * Kafka: compresses them again, or stores them uncompressed, unless this is ``producer``.
 	 */
 	{ "compression.type", "compression.type", KBR_CONFIG_CHOICE, UNUSED(compression_type),
@@ -169,10 +176,10 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	{ "min.compaction.lag.ms", "log.cleaner.min.compaction.lag.ms", KBR_CONFIG_S64,
 	  TOPIC(log.compaction_lag_ms_min), 0, S64_MAX, 0 },
 	/*
-	 * How many replicas must be in sync for a write with ``acks=all`` to be accepted. In a
-	 * cluster, set it on the topic: values for one broker or for all brokers do not count there.
-	 * A value above the number of replicas counts as that number.
-	 * Kafka: 1 for every topic that does not set it; here a topic of a cluster with 3 or more
+	 * How many replicas must be in sync for a write with ``acks=all`` to be accepted; at most as
+	 * many as there are. In a cluster only the topic's own value counts: a new topic gets that of
+	 * the broker that creates it, and keeps it if the broker's changes.
+	 * Kafka: 1 where it is not set; here a topic of a cluster with 3 or more
 	 * replicas gets a majority of them.
 	 */
 	{ "min.insync.replicas", "min.insync.replicas", KBR_CONFIG_U32, TOPIC(min_insync_replicas),
@@ -250,7 +257,7 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * With ``authorizer.class.name``: whether all clients may use topics, consumer groups and
 	 * transactional ids for which there is no ACL.
 	 */
-	{ "allow.everyone.if.no.acl.found", NULL, KBR_CONFIG_BOOL, BROKER(acl_allow_unnamed) },
+	{ "allow.everyone.if.no.acl.found", NULL, KBR_CONFIG_BOOL, BROKER(acl_allow_unnamed), .local = true },
 	/*
 	 * Whether ACLs decide what Kafka clients may do. If it is empty, the owner, group and mode
 	 * of each topic decide. ``StandardAuthorizer`` is accepted, too. In a cluster, set it for all
@@ -258,7 +265,7 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * Kafka: also accepts your own classes.
 	 */
 	{ "authorizer.class.name", NULL, KBR_CONFIG_WORD, BROKER(acl_enabled),
-	  .words = { "", "org.apache.kafka.metadata.authorizer.StandardAuthorizer" } },
+	  .words = { "", "org.apache.kafka.metadata.authorizer.StandardAuthorizer" }, .local = true },
 	/*
 	 * How often the position of a consumer group that reads through devices
 	 * (``/dev/kbroker/TOPIC/@GROUP``) is committed.
@@ -291,8 +298,8 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	{ "controlled.shutdown.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(controlled_shutdown_ms),
 	  0, INT_MAX, 10000 },
 	/*
-	 * Replicas of a new topic if its creator gives no number. A standalone broker takes 1
-	 * only.
+	 * Replicas of a topic that is created through this broker, if its creator gives no number.
+	 * A standalone broker takes 1 only.
 	 * Unit: replicas
 	 * Kafka: 1 where it is not set; here a new topic of a cluster then gets 3, or fewer if
 	 * fewer brokers are alive.
@@ -323,6 +330,29 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	{ "follower.replication.throttled.rate", NULL, KBR_CONFIG_S64,
 	  BROKER(follower_throttle_rate), 1, KBR_THROTTLE_NONE, KBR_THROTTLE_NONE },
 	/*
+	 * The assignors that members with ``group.protocol=consumer`` can choose. The first one is
+	 * for groups whose members choose none.
+	 * Kafka: also accepts your own classes.
+	 */
+	{ "group.consumer.assignors", NULL, KBR_CONFIG_CHOICE, BROKER(consumer_assignors),
+	  .words = { "uniform,range", "uniform", "range,uniform", "range" }, .level = 5 },
+	/*
+	 * How often members with ``group.protocol=consumer`` send a heartbeat, whose answer tells
+	 * them their partitions. It must be below ``group.consumer.session.timeout.ms``.
+	 */
+	{ "group.consumer.heartbeat.interval.ms", NULL, KBR_CONFIG_U32, BROKER(consumer_heartbeat_ms),
+	  1, INT_MAX, KBR_CONSUMER_HEARTBEAT_MS, .level = 5 },
+	/*
+	 * How many members a group with ``group.protocol=consumer`` can have, if ``group.max.size``
+	 * is not lower.
+	 * Unit: members
+	 */
+	{ "group.consumer.max.size", NULL, KBR_CONFIG_U32, BROKER(consumer_size_max),
+	  1, INT_MAX, INT_MAX, .level = 5 },
+	/* A member with ``group.protocol=consumer`` that sends no heartbeat for this long is removed. */
+	{ "group.consumer.session.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(consumer_session_ms),
+	  1, INT_MAX, KBR_CONSUMER_SESSION_MS, .level = 5 },
+	/*
 	 * How long an empty group that gets a member waits for more before it assigns partitions.
 	 * Each new member starts the time again.
 	 */
@@ -344,7 +374,7 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * Kafka: has no such limit.
 	 */
 	{ "group.memory.max.bytes", NULL, KBR_CONFIG_U64, BROKER(group_memory_max),
-	  1 << 16, 1LL << 40, 256 << 20 },
+	  1 << 16, 1LL << 40, 256 << 20, .memory = 1 },
 	/* The shortest ``session.timeout.ms`` that a member of a consumer group may ask for. */
 	{ "group.min.session.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(group_session_ms_min),
 	  1, INT_MAX, 6000 },
@@ -362,7 +392,8 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * packages sets it.
 	 * Kafka: has no such config.
 	 */
-	{ "listeners.require.authentication", NULL, KBR_CONFIG_BOOL, BROKER(require_authentication) },
+	{ "listeners.require.authentication", NULL, KBR_CONFIG_BOOL, BROKER(require_authentication),
+	  .local = true },
 	/*
 	 * How long the broker waits before it looks again for partitions to compact, when it has
 	 * found none.
@@ -376,7 +407,7 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * Kafka: 128 MiB.
 	 */
 	{ "log.cleaner.dedupe.buffer.size", NULL, KBR_CONFIG_U64, BROKER(cleaner_map_bytes),
-	  1 << 16, 1LL << 32, 32 << 20 },
+	  1 << 16, 1LL << 32, 32 << 20, .memory = 1 },
 	/* Whether compaction runs. If ``false``, compacted topics only grow. */
 	{ "log.cleaner.enable", NULL, KBR_CONFIG_BOOL, BROKER(cleaner_enable), .initial = 1 },
 	/*
@@ -410,7 +441,7 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * Kafka: keeps the files of all segments open.
 	 */
 	{ "log.segment.files.max", NULL, KBR_CONFIG_U32, BROKER(files_max),
-	  16, 1 << 20, KBR_BROKER_FILES_MAX },
+	  16, 1 << 20, KBR_BROKER_FILES_MAX, .memory = 4096 },
 	/*
 	 * How many bytes of all partitions may wait to be written to disk. At the limit, writers
 	 * wait.
@@ -418,14 +449,14 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * Kafka: has no such limit.
 	 */
 	{ "log.unsynced.bytes.max", NULL, KBR_CONFIG_U64, BROKER(unsynced_bytes_max),
-	  1 << 16, 1LL << 40, KBR_BROKER_UNSYNCED_BYTES_MAX },
+	  1 << 16, 1LL << 40, KBR_BROKER_UNSYNCED_BYTES_MAX, .memory = 1 },
 	/*
 	 * How many TCP connections the broker serves at a time; more are closed at once. In a
 	 * cluster, the addresses of the other brokers share a reserve of 16 more for each broker.
 	 * Kafka: has no limit by default.
 	 */
 	{ "max.connections", NULL, KBR_CONFIG_U32, BROKER(connections_max),
-	  0, KBR_CONNECTIONS_MAX, 20000 },
+	  0, KBR_CONNECTIONS_MAX, 20000, .memory = 8192 },
 	/*
 	 * How many TCP connections one address can have at a time; more are closed at once.
 	 * Unit: connections
@@ -438,7 +469,7 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * Unit: sessions
 	 */
 	{ "max.incremental.fetch.session.cache.slots", NULL, KBR_CONFIG_U32,
-	  BROKER(fetch_sessions_max), 0, INT_MAX, 1000 },
+	  BROKER(fetch_sessions_max), 0, INT_MAX, 1000, .memory = 256 },
 	/* Partitions of a new topic if its creator gives no number. */
 	{ "num.partitions", NULL, KBR_CONFIG_U32, BROKER(num_partitions),
 	  1, KBR_TOPIC_PARTITIONS_MAX, 1 },
@@ -481,7 +512,7 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * Kafka: has no limit by default.
 	 */
 	{ "queued.max.request.bytes", NULL, KBR_CONFIG_U64, BROKER(request_bytes_queued_max),
-	  1 << 20, 1LL << 40, 256 << 20 },
+	  1 << 20, 1LL << 40, 256 << 20, .memory = 4 },
 	/*
 	 * The longest pause before a follower asks again after an error. The first is 20 ms, each
 	 * further one twice as long.
@@ -500,7 +531,7 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	  0, INT_MAX, 1 },
 	/* How many bytes of all partitions together a follower requests at most in one Fetch. */
 	{ "replica.fetch.response.max.bytes", NULL, KBR_CONFIG_U32,
-	  BROKER(replica_fetch_response_max), 0, INT_MAX, 10 << 20 },
+	  BROKER(replica_fetch_response_max), 0, INT_MAX, 10 << 20, .memory = 1 },
 	/*
 	 * How long a leader may wait for new records before it answers a follower.
 	 * Kafka: has no upper limit for it.
@@ -533,12 +564,12 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * closed.
 	 */
 	{ "socket.request.max.bytes", NULL, KBR_CONFIG_U32, BROKER(request_bytes_max),
-	  1, INT_MAX, 100 << 20 },
+	  1, INT_MAX, 100 << 20, .memory = 1 },
 	/*
 	 * Principals that may do everything, whatever the ACLs say, separated by semicolons:
 	 * ``User:admin;User:backup``.
 	 */
-	{ "super.users", NULL, KBR_CONFIG_PRINCIPALS, 0 },
+	{ "super.users", NULL, KBR_CONFIG_PRINCIPALS, 0, .local = true },
 	/* The longest ``transaction.timeout.ms`` that a producer may ask for. */
 	{ "transaction.max.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(txn_timeout_ms_max),
 	  1, INT_MAX, 900000 },
@@ -549,7 +580,7 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * Kafka: has no such limit.
 	 */
 	{ "transaction.memory.max.bytes", NULL, KBR_CONFIG_U64, BROKER(txn_memory_max),
-	  1 << 16, 1LL << 40, 64 << 20 },
+	  1 << 16, 1LL << 40, 64 << 20, .memory = 1 },
 	/*
 	 * Partitions of ``__transaction_state``, the topic that stores transactional ids. It takes
 	 * effect when the first transactional producer creates that topic.
@@ -564,7 +595,7 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	  1, S64_MAX, 168 * KBR_HOUR_MS },
 };
 
-/* Kafka's coarser names; the finer one wins where both are set. */
+/* Kafka's coarser names, the coarsest first; the finer one wins where both are set. */
 static const struct kbr_config_unit {
 	const char *name;
 	const char *target;
@@ -585,6 +616,7 @@ static const struct kbr_config_refused {
 	{ "log.dir", "the directory is set when the broker is started" },
 	{ "node.id", "the id is set when the broker is started" },
 	{ "broker.id", "the id is set when the broker is started" },
+	{ "broker.rack", "the rack is set when the node joins its cluster" },
 	{ "listeners", "listeners are set when the broker is started, or added later" },
 	{ "advertised.listeners", "it is set for each listener" },
 };
@@ -721,6 +753,15 @@ int kbr_broker_config_apply(struct kbr_broker_config *config, const struct kbr_c
 }
 KBR_EXPORT_IF_KUNIT(kbr_broker_config_apply);
 
+int kbr_broker_config_check_together(const struct kbr_broker_config *config, struct kbr_refusal *why)
+{
+	if (config->consumer_heartbeat_ms < config->consumer_session_ms)
+		return 0;
+	return kbr_refuse(why, -EINVAL, 0,
+			  "config group.consumer.heartbeat.interval.ms (%u) must be below group.consumer.session.timeout.ms (%u)",
+			  config->consumer_heartbeat_ms, config->consumer_session_ms);
+}
+
 static const struct kbr_config_def *kbr_topic_config_find(const char *name)
 {
 	unsigned int i;
@@ -793,6 +834,51 @@ int kbr_broker_config_known(const char *name, struct kbr_refusal *why)
 	return kbr_config_unknown(name, "broker", why);
 }
 
+bool kbr_broker_config_is_local(const char *name)
+{
+	bool of_topics;
+	const struct kbr_config_def *def = kbr_broker_config_find(name, &of_topics);
+
+	return def && def->local;
+}
+
+int kbr_broker_config_check_memory(const char *name, const char *text, struct kbr_refusal *why)
+{
+	s64 value, most = ((u64)totalram_pages() << PAGE_SHIFT) / KBR_CONFIG_RAM_PART;
+	bool of_topics;
+	const struct kbr_config_def *def = kbr_broker_config_find(name, &of_topics);
+
+	/* kbr_broker_config_apply() refuses what is no number. */
+	if (!def || !def->memory || kstrtoll(text, 10, &value))
+		return 0;
+	most = max(div_s64(most, def->memory), def->initial);
+	if (value <= most)
+		return 0;
+	return kbr_refuse(why, -EINVAL, 0,
+			  "with this machine's memory, a client can set %s to at most %lld; 'kbroker broker alter' sets more",
+			  name, (long long)most);
+}
+
+int kbr_config_check_level(const struct kbr_config_set *set, u32 level, struct kbr_refusal *why)
+{
+	const struct kbr_config_def *def;
+	unsigned int i;
+	bool of_topics;
+
+	for (i = 0; i < set->count; i++) {
+		const struct kbr_config_entry *entry = &set->entries[i];
+
+		def = kbr_topic_config_find(entry->name) ?: kbr_broker_config_find(entry->name, &of_topics);
+		if (!def)
+			continue;
+		if (level < (def->type == KBR_CONFIG_POLICY && !*entry->value ? KBR_NO_POLICY_LEVEL : def->level))
+			return kbr_refuse(why, -EOPNOTSUPP, 0,
+					  "older brokers would refuse %s=%.20s: run 'kbroker cluster upgrade' once all nodes have this version",
+					  entry->name, entry->value);
+	}
+	return 0;
+}
+
 const char *kbr_topic_config_describe(const struct kbr_topic_config *config,
 				      const struct kbr_config_set *set, unsigned int index,
 				      char *value, bool *is_default)
@@ -823,11 +909,32 @@ static bool kbr_broker_config_is_set(const struct kbr_config_set *set, const cha
 	return false;
 }
 
-/* Remove from @below what @above sets, also under a coarser or finer name. */
-static void kbr_broker_config_yield(struct kbr_config_set *below, const struct kbr_config_set *above)
+int kbr_broker_config_displace(struct kbr_config_set *del, const struct kbr_config_set *set)
+{
+	const char *displaced = "";
+	unsigned int i;
+	int err = 0;
+
+	for (i = 0; !err && i < ARRAY_SIZE(kbr_config_units); i++) {
+		const struct kbr_config_unit *unit = &kbr_config_units[i];
+
+		if (kbr_config_set_get(set, unit->name)) {
+			displaced = unit->target;
+			if (!kbr_config_set_get(set, displaced))
+				err = kbr_config_set_put(del, displaced, "");
+		} else if (!strcmp(unit->target, displaced)) {
+			err = kbr_config_set_put(del, unit->name, "");
+		}
+	}
+	return err;
+}
+
+void kbr_broker_config_yield(struct kbr_config_set *below, const struct kbr_config_set *above)
 {
 	unsigned int i;
 
+	for (i = 0; i < above->count; i++)
+		kbr_config_set_del(below, above->entries[i].name);
 	for (i = 0; i < ARRAY_SIZE(kbr_config_units); i++) {
 		if (!kbr_broker_config_is_set(above, kbr_config_units[i].target))
 			continue;
@@ -886,3 +993,25 @@ const char *kbr_broker_config_describe(const struct kbr_broker_config *config,
 	return name;
 }
 KBR_EXPORT_IF_KUNIT(kbr_broker_config_describe);
+
+const char *kbr_broker_config_unit(const struct kbr_broker_config *config,
+				   const struct kbr_config_set *set, unsigned int index,
+				   char *value, bool *is_default)
+{
+	const struct kbr_config_unit *unit;
+	const char *text;
+	bool of_topics;
+
+	*is_default = true;
+	if (index >= ARRAY_SIZE(kbr_config_units))
+		return NULL;
+	unit = &kbr_config_units[index];
+	text = kbr_config_set_get(set, unit->name);
+	*is_default = !text;
+	strscpy(value, text ?: "", KBR_CONFIG_VALUE_MAX + 1);
+	/* Kafka has its defaults in hours. */
+	if (!text && unit->factor == KBR_HOUR_MS)
+		snprintf(value, KBR_CONFIG_VALUE_MAX + 1, "%lld",
+			 div_s64(kbr_broker_config_find(unit->target, &of_topics)->initial, KBR_HOUR_MS));
+	return unit->name;
+}

@@ -11,6 +11,10 @@
 #include "base/refusal.h"
 #include "storage/log.h"
 
+/* Defaults of group.consumer.heartbeat.interval.ms and group.consumer.session.timeout.ms */
+#define KBR_CONSUMER_HEARTBEAT_MS	5000
+#define KBR_CONSUMER_SESSION_MS		45000
+
 /* Pairs of one list of throttled replicas */
 #define KBR_THROTTLED_MAX	16
 /* The first entry of a list that has none: no replica is throttled */
@@ -128,6 +132,10 @@ struct kbr_topic_config {
  * @group_session_ms_min: group.min.session.timeout.ms
  * @group_session_ms_max: group.max.session.timeout.ms
  * @group_delay_ms: group.initial.rebalance.delay.ms
+ * @consumer_assignors: group.consumer.assignors, see kbr_assignor_default()
+ * @consumer_heartbeat_ms: group.consumer.heartbeat.interval.ms
+ * @consumer_session_ms: group.consumer.session.timeout.ms
+ * @consumer_size_max: group.consumer.max.size
  * @offset_metadata_max: offset.metadata.max.bytes
  * @offsets_check_ms: offsets.retention.check.interval.ms
  * @offsets_retention_minutes: offsets.retention.minutes
@@ -183,6 +191,10 @@ struct kbr_broker_config {
 	u32 group_session_ms_min;
 	u32 group_session_ms_max;
 	u32 group_delay_ms;
+	u32 consumer_assignors;
+	u32 consumer_heartbeat_ms;
+	u32 consumer_session_ms;
+	u32 consumer_size_max;
 	u32 offset_metadata_max;
 	s64 offsets_check_ms;
 	u32 offsets_retention_minutes;
@@ -216,6 +228,8 @@ void kbr_broker_config_default(struct kbr_broker_config *config);
 /** kbr_broker_config_apply() - defaults, then @set; -EINVAL for unknown names and bad values, which @why names */
 int kbr_broker_config_apply(struct kbr_broker_config *config, const struct kbr_config_set *set,
 			    struct kbr_refusal *why);
+/** kbr_broker_config_check_together() - do they fit each other? Not for what was stored or decided, which must apply */
+int kbr_broker_config_check_together(const struct kbr_broker_config *config, struct kbr_refusal *why);
 /**
  * kbr_topic_config_apply() - the broker's defaults, then @set
  *
@@ -235,6 +249,16 @@ void kbr_broker_config_publish(struct kbr_broker_config *to, const struct kbr_br
  */
 int kbr_broker_config_overlay(struct kbr_config_set *to, const struct kbr_config_set *below,
 			      const struct kbr_config_set *above);
+/** kbr_broker_config_yield() - remove from @below what @above sets, in whatever units */
+void kbr_broker_config_yield(struct kbr_config_set *below, const struct kbr_config_set *above);
+/** kbr_broker_config_displace() - add to @del the names in finer units, which would void those of @set */
+int kbr_broker_config_displace(struct kbr_config_set *del, const struct kbr_config_set *set);
+/** kbr_broker_config_is_local() - is @name a config that Kafka clients cannot change? */
+bool kbr_broker_config_is_local(const char *name);
+/** kbr_broker_config_check_memory() - may a Kafka client set @name to @text on this machine? 0 or -EINVAL */
+int kbr_broker_config_check_memory(const char *name, const char *text, struct kbr_refusal *why);
+/** kbr_config_check_level() - do all brokers of a cluster of @level know all of @set? 0 or -EOPNOTSUPP */
+int kbr_config_check_level(const struct kbr_config_set *set, u32 level, struct kbr_refusal *why);
 /** kbr_topic_config_known() - 0 if there is such a config, else -EINVAL and why */
 int kbr_topic_config_known(const char *name, struct kbr_refusal *why);
 int kbr_broker_config_known(const char *name, struct kbr_refusal *why);
@@ -259,5 +283,9 @@ const char *kbr_topic_config_default(const struct kbr_broker_config *config,
 const char *kbr_broker_config_describe(const struct kbr_broker_config *config,
 				       const struct kbr_config_set *set, unsigned int index,
 				       char *value, bool *is_default);
+/** kbr_broker_config_unit() - likewise the @index-th name in coarser units, as @set has it; "": no value */
+const char *kbr_broker_config_unit(const struct kbr_broker_config *config,
+				   const struct kbr_config_set *set, unsigned int index,
+				   char *value, bool *is_default);
 
 #endif /* _KBR_CONTROL_CONFIG_H */

@@ -23,6 +23,8 @@ static int kbr_config_parse_policy(const char *name, const char *text, s64 *valu
 	size_t len;
 
 	*value = 0;
+	if (!*text)
+		return 0;
 	do {
 		len = strcspn(at, ",");
 		if (len == 6 && !memcmp(at, "delete", len))
@@ -36,8 +38,8 @@ static int kbr_config_parse_policy(const char *name, const char *text, s64 *valu
 	if (len)
 		return 0;
 	return kbr_refuse(why, -EINVAL, 0,
-			  "config %s must be delete, compact, or compact,delete, not \"%.40s\"", name,
-			  text);
+			  "config %s must be delete, compact, or compact,delete, or empty, not \"%.40s\"",
+			  name, text);
 }
 
 /* A class may be given without its package, which nobody knows by heart. */
@@ -332,7 +334,7 @@ void kbr_config_print(const struct kbr_config_def *def, const void *config, char
 	else if (def->type == KBR_CONFIG_RATIO)
 		kbr_config_print_ratio(number, value, KBR_CONFIG_VALUE_MAX + 1);
 	else if (def->type == KBR_CONFIG_POLICY)
-		strscpy(value, number == KBR_POLICY_DELETE ? "delete" :
+		strscpy(value, !number ? "" : number == KBR_POLICY_DELETE ? "delete" :
 			       number == KBR_POLICY_COMPACT ? "compact" : "compact,delete",
 			KBR_CONFIG_VALUE_MAX + 1);
 	else if (def->type == KBR_CONFIG_BOOL)

@@ -19,7 +19,7 @@ enum kbr_config_type {
 	KBR_CONFIG_WORD,	/* one of two @words; stored as bool: is it the second? */
 	KBR_CONFIG_CHOICE,	/* one of @words; stored as u32: which one */
 	KBR_CONFIG_RATIO,	/* 0 to 1, stored as u32 in KBR_RATIO_UNIT */
-	KBR_CONFIG_POLICY,	/* delete, compact or both; a mask of the bits below */
+	KBR_CONFIG_POLICY,	/* a list of delete and compact; a mask of the bits below */
 	KBR_CONFIG_THROTTLED,	/* *, none or PARTITION:BROKER,... */
 	KBR_CONFIG_PRINCIPALS,	/* like User:a;User:b; it has no field, see kbr_config_set_get() */
 };
@@ -39,6 +39,9 @@ enum kbr_config_type {
  * @initial: default
  * @words: the accepted words of KBR_CONFIG_WORD and KBR_CONFIG_CHOICE
  * @else_why: why a KBR_CONFIG_BOOL cannot be true; NULL: it can
+ * @local: it decides who may do what, so Kafka clients cannot change it
+ * @memory: it limits the kernel's memory, of which each unit can take about this many bytes
+ * @level: from which all brokers of a cluster know it; 0: see kbd_config_level()
  */
 struct kbr_config_def {
 	const char *name;
@@ -50,6 +53,9 @@ struct kbr_config_def {
 	s64 initial;
 	const char *words[KBR_WORDS_MAX];
 	const char *else_why;
+	bool local;
+	u16 memory;
+	u8 level;
 };
 
 /**

@@ -65,7 +65,18 @@ struct kbr_assignor {
 	int (*run)(struct kbr_assign *assign);
 };
 
-/** kbr_assignors - all, the default first; ends with an empty one */
+/** kbr_assignors - all; ends with an empty one */
 extern const struct kbr_assignor kbr_assignors[];
+
+/* group.consumer.assignors has two words for each assignor: it is the default, or it is the only one. */
+static inline const struct kbr_assignor *kbr_assignor_default(u32 word)
+{
+	return &kbr_assignors[word / 2];
+}
+
+static inline bool kbr_assignor_is_offered(const struct kbr_assignor *assignor, u32 word)
+{
+	return !(word % 2) || assignor == kbr_assignor_default(word);
+}
 
 #endif /* _KBR_GROUPS_GROUP_ASSIGNOR_H */

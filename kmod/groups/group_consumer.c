@@ -254,6 +254,11 @@ void kbr_consumer_detach_locked(struct kbr_group *group, struct kbr_group_member
 	kbr_consumer_bury(group, ext);
 }
 
+static u32 kbr_consumer_size_max(const struct kbr_group *group)
+{
+	return min_t(u32, READ_ONCE(group->groups->broker->config.consumer_size_max), kbr_group_size_max(group));
+}
+
 struct kbr_group_member *kbr_consumer_member_add_locked(struct kbr_group *group,
 							const struct kbr_group_join *join,
 							s16 *code)
@@ -261,7 +266,7 @@ struct kbr_group_member *kbr_consumer_member_add_locked(struct kbr_group *group,
 	struct kbr_group_member *member;
 
 	*code = KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
-	if (group->members_count >= kbr_group_size_max(group) && !group->loading)
+	if (group->members_count >= kbr_consumer_size_max(group) && !group->loading)
 		return NULL;
 	*code = KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	member = kbr_group_member_new(group, join);
@@ -556,7 +561,7 @@ static s16 kbr_consumer_enter(struct kbr_group *group, const struct kbr_consumer
 	if (group->kind == KBR_GROUP_CLASSIC) {
 		/* A conversion for a member that is then refused would make all others rebalance. */
 		*why = "the group has group.max.size members";
-		if (group->members_count >= READ_ONCE(group->groups->broker->config.group_size_max) &&
+		if (group->members_count >= kbr_consumer_size_max(group) &&
 		    !kbr_group_member_find_instance(group, &beat->instance_id))
 			return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
 		return kbr_consumer_convert_locked(group, now, why);
@@ -742,9 +747,9 @@ static s16 kbr_consumer_update(struct kbr_group *group, struct kbr_group_member 
 	return 0;
 }
 
-static void kbr_consumer_alive(struct kbr_group_member *member, s64 now)
+static void kbr_consumer_alive(const struct kbr_group *group, struct kbr_group_member *member, s64 now)
 {
-	member->session_timeout_ms = KBR_CONSUMER_SESSION_MS;
+	member->session_timeout_ms = READ_ONCE(group->groups->broker->config.consumer_session_ms);
 	kbr_group_member_alive(member, now);
 }
 
@@ -769,7 +774,7 @@ static s16 kbr_consumer_leave(struct kbr_group *group, struct kbr_group_member *
 	ext->epoch = KBR_CONSUMER_AWAY;
 	kbr_consumer_mark_locked(group, &ext->current_slot);
 	kbr_seats_wake_locked(group);
-	kbr_consumer_alive(member, now);
+	kbr_consumer_alive(group, member, now);
 	return kbr_consumer_flush_locked(group) ? KBR_KAFKA_COORDINATOR_NOT_AVAILABLE : 0;
 }
 
@@ -809,7 +814,7 @@ static s16 kbr_consumer_do_beat(struct kbr_group *group, const struct kbr_consum
 	/* The answer that told it of this epoch may have told more. */
 	if (beat->epoch != ext->epoch)
 		ext->told = false;
-	kbr_consumer_alive(member, now);
+	kbr_consumer_alive(group, member, now);
 	/* The first epoch is 1: 0 means that a member joins. */
 	changed = !group->consumer->epoch;
 	code = kbr_consumer_update(group, member, beat, &changed);
@@ -877,7 +882,7 @@ bool kbr_consumer_beat(struct kbr_group *group, struct kbr_consumer_beat *beat, 
 	struct kbr_consumer_answer answer = {
 		.member_id = beat->member_id,
 		.epoch = beat->epoch,
-		.heartbeat_ms = KBR_CONSUMER_HEARTBEAT_MS,
+		.heartbeat_ms = READ_ONCE(group->groups->broker->config.consumer_heartbeat_ms),
 	};
 	LIST_HEAD(found);
 	bool waits;

@@ -33,9 +33,6 @@ struct kbr_group_member;
 struct kbr_seat;
 struct kbr_topic;
 
-/* How often clients send heartbeats, and after what silence a member is removed, ms; Kafka's defaults */
-#define KBR_CONSUMER_HEARTBEAT_MS	5000
-#define KBR_CONSUMER_SESSION_MS		45000
 /* Epochs that members send: join; leave; a static member leaves for a time */
 #define KBR_CONSUMER_JOIN	0
 #define KBR_CONSUMER_LEAVE	(-1)

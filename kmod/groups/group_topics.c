@@ -741,7 +741,8 @@ static int kbr_consumer_plan_install(struct kbr_group *group, const struct kbr_c
 
 const struct kbr_assignor *kbr_consumer_choose_assignor(const struct kbr_group *group)
 {
-	const struct kbr_assignor *assignor, *best = kbr_assignors;
+	u32 offered = READ_ONCE(group->groups->broker->config.consumer_assignors);
+	const struct kbr_assignor *assignor, *best = kbr_assignor_default(offered);
 	const struct kbr_group_member *member;
 	unsigned int votes, most = 0;
 

@@ -75,7 +75,7 @@ void kbr_consumer_each_topic_locked(struct kbr_group *group, kbr_group_topic_fn 
 
 /* Targets */
 
-/** kbr_consumer_choose_assignor() - most votes win, else the first one */
+/** kbr_consumer_choose_assignor() - most votes win, else the default */
 const struct kbr_assignor *kbr_consumer_choose_assignor(const struct kbr_group *group);
 /**
  * kbr_consumer_retarget_locked() - look at the topics, and run the assignor if it is due

@@ -106,8 +106,7 @@ static void kbr_metadata_replay_free(struct kbr_metadata_replay *replay)
 		kbr_config_set_free(&entry->topic.configs);
 		kfree(entry);
 	}
-	kbr_config_set_free(&replay->own.configs);
-	kbr_config_set_free(&replay->own.defaults);
+	kbr_metadata_broker_free(&replay->own);
 }
 
 /* A record holds the whole state of its object: the last one counts. */
@@ -122,8 +121,7 @@ static int kbr_metadata_replay_value(struct kbr_metadata_replay *replay, const v
 	if (err)
 		return err;
 	if (value.type == KBR_METADATA_BROKER_PUT) {
-		kbr_config_set_free(&replay->own.configs);
-		kbr_config_set_free(&replay->own.defaults);
+		kbr_metadata_broker_free(&replay->own);
 		replay->own = value.broker;
 		replay->has_own = true;
 		return 0;
@@ -508,7 +506,8 @@ void kbr_metadata_of_broker(struct kbr_broker *broker, struct kbr_metadata_broke
 		.gid = from_kgid(&init_user_ns, broker->gid),
 		.mode = broker->mode,
 		.producer_ids = broker->producer_ids->end,
-		.configs = broker->config_set,
+		.configs = broker->static_set,
+		.dynamic = broker->dynamic_set,
 		.defaults = broker->default_set,
 	};
 }

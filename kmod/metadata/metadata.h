@@ -18,7 +18,8 @@
  * @gid: group
  * @mode: default mode of topics
  * @producer_ids: ids below were reserved for idempotent producers
- * @configs: set explicitly
+ * @configs: set by a start or over netlink
+ * @dynamic: set by Kafka clients
  * @defaults: set for all brokers of the cluster
  */
 struct kbr_metadata_broker {
@@ -27,6 +28,7 @@ struct kbr_metadata_broker {
 	umode_t mode;
 	s64 producer_ids;
 	struct kbr_config_set configs;
+	struct kbr_config_set dynamic;
 	struct kbr_config_set defaults;
 };
 

@@ -144,7 +144,8 @@ void kbr_metadata_encode_broker(struct kbr_metadata_buf *out,
 	kbr_attr_put_u16(out, KBROKER_A_BROKER_MODE, broker->mode);
 	kbr_attr_put_configs(out, KBROKER_A_BROKER_CONFIG, &broker->configs);
 	kbr_attr_put_configs(out, KBROKER_A_BROKER_DEFAULT, &broker->defaults);
-	/* left out while it is not used: older modules then know all that is there */
+	/* left out while they are not used: older modules then know all that is there */
+	kbr_attr_put_configs(out, KBROKER_A_BROKER_DYNAMIC, &broker->dynamic);
 	if (broker->producer_ids)
 		kbr_attr_put_u64(out, KBROKER_A_BROKER_PRODUCER_IDS, broker->producer_ids);
 }
@@ -341,7 +342,15 @@ static int kbr_record_decode(struct kbr_metadata_value *value, const struct nlat
 	if (value->broker.producer_ids > S64_MAX)
 		return kbr_refuse(why, -EBADMSG, 0, "the metadata log has a negative producer id");
 	return kbr_record_get_configs(attrs, len, KBROKER_A_BROKER_CONFIG, &value->broker.configs) ?:
+	       kbr_record_get_configs(attrs, len, KBROKER_A_BROKER_DYNAMIC, &value->broker.dynamic) ?:
 	       kbr_record_get_configs(attrs, len, KBROKER_A_BROKER_DEFAULT, &value->broker.defaults);
+}
+
+void kbr_metadata_broker_free(struct kbr_metadata_broker *broker)
+{
+	kbr_config_set_free(&broker->configs);
+	kbr_config_set_free(&broker->dynamic);
+	kbr_config_set_free(&broker->defaults);
 }
 
 int kbr_metadata_decode(struct kbr_metadata_value *value, const void *buf, size_t len,
@@ -374,8 +383,7 @@ int kbr_metadata_decode(struct kbr_metadata_value *value, const void *buf, size_
 	kvfree(attrs);
 	if (err) {
 		kbr_config_set_free(&value->topic.configs);
-		kbr_config_set_free(&value->broker.configs);
-		kbr_config_set_free(&value->broker.defaults);
+		kbr_metadata_broker_free(&value->broker);
 	}
 	return err;
 }

@@ -53,6 +53,9 @@ struct kbr_metadata_value {
 	struct kbr_metadata_broker broker;
 };
 
+/** kbr_metadata_broker_free() - free its configs */
+void kbr_metadata_broker_free(struct kbr_metadata_broker *broker);
+
 /**
  * kbr_metadata_decode() - read one value, completely or not at all
  *

@@ -107,6 +107,7 @@ int kbr_nl_broker_fill(struct sk_buff *skb, void *obj)
 	err = kbr_nl_put_u32(skb, KBROKER_A_BROKER_TOPICS, broker->topics_count) ||
 	      kbr_nl_put_u32(skb, KBROKER_A_BROKER_PARTITIONS, broker->partitions_count) ||
 	      kbr_nl_config_set_fill(skb, KBROKER_A_BROKER_CONFIG, &broker->config_set) ||
+	      kbr_nl_config_set_fill(skb, KBROKER_A_BROKER_DYNAMIC, &broker->dynamic_set) ||
 	      kbr_nl_config_set_fill(skb, KBROKER_A_BROKER_DEFAULT, &broker->default_set);
 	up_read(&broker->topics_sem);
 	return err ? -EMSGSIZE : 0;

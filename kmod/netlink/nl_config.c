@@ -7,6 +7,7 @@
 #include <linux/string.h>
 
 #include "netlink/nl.h"
+#include "ops/topic_ops.h"
 
 /**
  * struct kbr_nl_config - one effective config, and room to find it out
@@ -66,14 +67,15 @@ static int kbr_nl_config_fill(struct sk_buff *skb, void *obj)
 	return 0;
 }
 
+static const struct kbr_config_set kbr_nl_no_configs;
+
 /* The @index-th config of @broker; false past the last. Under its topics_sem. */
 static bool kbr_nl_config_of_broker(struct kbr_nl_config *config, struct kbr_broker *broker,
 				    unsigned int index)
 {
-	static const struct kbr_config_set nothing;
 	bool is_default;
 
-	kbr_broker_config_describe(&config->defaults, &nothing, index, config->otherwise, &is_default);
+	kbr_broker_config_describe(&config->defaults, &kbr_nl_no_configs, index, config->otherwise, &is_default);
 	config->name = kbr_broker_config_describe(&broker->config, &broker->config_set, index,
 						  config->value, &is_default);
 	config->source = KBROKER_CONFIG_SOURCE_BROKER;
@@ -98,6 +100,13 @@ static bool kbr_nl_config_of_topic(struct kbr_nl_config *config, struct kbr_topi
 				 &not_broker);
 	config->name = kbr_topic_config_describe(&topic->config, &topic->config_set, index,
 						 config->value, &not_here);
+	if (config->name && !kbr_topic_inherits(broker, config->name)) {
+		kbr_broker_config_default(&config->defaults);
+		kbr_topic_config_default(&config->defaults, &kbr_nl_no_configs, index, config->otherwise, &not_broker);
+		not_cluster = true;
+		if (not_here)
+			strscpy(config->value, config->otherwise, sizeof(config->value));
+	}
 	if (!not_here)
 		config->source = KBROKER_CONFIG_SOURCE_TOPIC;
 	else if (!not_broker)

@@ -148,10 +148,12 @@ static int kbr_broker_start_locked(struct kbr_net *knet, struct kbr_broker_param
 	broker = kbr_broker_create(knet, params);
 	if (!broker)
 		goto free;
-	err = kbr_broker_config_apply(&broker->config, &params->configs, why);
+	err = kbr_broker_config_apply(&broker->config, &params->configs, why) ?:
+	      kbr_broker_config_check_together(&broker->config, why);
 	if (err)
 		goto put;
-	err = kbr_config_set_copy(&broker->config_set, &params->configs);
+	err = kbr_config_set_copy(&broker->static_set, &params->configs) ?:
+	      kbr_config_set_copy(&broker->config_set, &params->configs);
 	if (err)
 		goto put;
 	err = kbr_broker_keep_listeners(broker, params->listeners, params->listeners_count, why);
@@ -380,18 +382,54 @@ static void kbr_alter_task_free(struct kbr_task *task)
 
 /**
  * struct kbr_broker_sets - the configs that were set explicitly
- * @own: for the broker
+ * @statics: for the broker, by a start or over netlink
+ * @dynamic: for the broker, by Kafka clients
+ * @own: both together
  * @defaults: for all brokers of its cluster
  */
 struct kbr_broker_sets {
+	struct kbr_config_set statics;
+	struct kbr_config_set dynamic;
 	struct kbr_config_set own;
 	struct kbr_config_set defaults;
 };
 
 static void kbr_broker_sets_free(struct kbr_broker_sets *sets)
 {
+	kbr_config_set_free(&sets->statics);
+	kbr_config_set_free(&sets->dynamic);
 	kbr_config_set_free(&sets->own);
 	kbr_config_set_free(&sets->defaults);
+}
+
+/* @sets gets those that the broker had. */
+static void kbr_broker_sets_swap_locked(struct kbr_broker *broker, struct kbr_broker_sets *sets)
+{
+	lockdep_assert_held_write(&broker->topics_sem);
+	swap(broker->static_set, sets->statics);
+	swap(broker->dynamic_set, sets->dynamic);
+	swap(broker->config_set, sets->own);
+	swap(broker->default_set, sets->defaults);
+}
+
+/* A client changes only what clients have set. Netlink has the last word: it also takes that back. */
+static int kbr_broker_merge_own_locked(struct kbr_broker *broker, const struct kbr_broker_change *change,
+				       struct kbr_broker_sets *merged, struct kbr_refusal *why)
+{
+	static const struct kbr_broker_change none;
+	const struct kbr_broker_change *statics = change->dynamic ? &none : change;
+	const struct kbr_broker_change *dynamic = change->dynamic ? change : &none;
+	int err;
+
+	lockdep_assert_held(&broker->topics_sem);
+	err = kbr_config_set_merge(&merged->statics, &broker->static_set, &statics->set, &statics->del,
+				   kbr_broker_config_known, why) ?:
+	      kbr_config_set_merge(&merged->dynamic, &broker->dynamic_set, &dynamic->set, &change->del,
+				   kbr_broker_config_known, why);
+	if (err)
+		return err;
+	kbr_broker_config_yield(&merged->dynamic, &statics->set);
+	return kbr_broker_config_overlay(&merged->own, &merged->statics, &merged->dynamic);
 }
 
 /* Effective configs: the broker's own come before those of all. */
@@ -419,8 +457,7 @@ static int kbr_broker_merge_configs(struct kbr_broker *broker,
 
 	memset(merged, 0, sizeof(*merged));
 	down_read(&broker->topics_sem);
-	err = kbr_config_set_merge(&merged->own, &broker->config_set, &change->set, &change->del,
-				   kbr_broker_config_known, why) ?:
+	err = kbr_broker_merge_own_locked(broker, change, merged, why) ?:
 	      kbr_config_set_merge(&merged->defaults, &broker->default_set, &change->default_set,
 				   &change->default_del, kbr_broker_config_known, why);
 	up_read(&broker->topics_sem);
@@ -468,7 +505,8 @@ static int kbr_broker_alter_run(struct kbr_task *task)
 		found.gid = from_kgid(&init_user_ns, owner->gid);
 	if (owner->set_mode)
 		found.mode = owner->mode;
-	found.configs = merged.own;
+	found.configs = merged.statics;
+	found.dynamic = merged.dynamic;
 	found.defaults = merged.defaults;
 	err = kbr_metadata_put_broker(broker, &found);
 	/*
@@ -484,8 +522,7 @@ static int kbr_broker_alter_run(struct kbr_task *task)
 	WRITE_ONCE(broker->uid, make_kuid(&init_user_ns, found.uid));
 	WRITE_ONCE(broker->gid, make_kgid(&init_user_ns, found.gid));
 	WRITE_ONCE(broker->mode, found.mode);
-	swap(broker->config_set, merged.own);
-	swap(broker->default_set, merged.defaults);
+	kbr_broker_sets_swap_locked(broker, &merged);
 	kbr_broker_config_publish(&broker->config, &config);
 	up_write(&broker->topics_sem);
 	kbr_broker_configure_env(broker);
@@ -508,17 +545,17 @@ int kbr_broker_own_defaults(struct kbr_broker *broker)
 
 	if (!broker->default_set.count)
 		return 0;
-	err = kbr_broker_config_overlay(&sets.own, &broker->default_set, &broker->config_set);
-	if (err)
-		return err;
+	err = kbr_broker_config_overlay(&sets.statics, &broker->default_set, &broker->static_set) ?:
+	      kbr_config_set_copy(&sets.dynamic, &broker->dynamic_set) ?:
+	      kbr_broker_config_overlay(&sets.own, &sets.statics, &sets.dynamic);
 	kbr_metadata_of_broker(broker, &found);
-	found.configs = sets.own;
+	found.configs = sets.statics;
 	found.defaults = sets.defaults;
-	err = kbr_metadata_put_broker(broker, &found);
+	if (!err)
+		err = kbr_metadata_put_broker(broker, &found);
 	if (!err) {
 		down_write(&broker->topics_sem);
-		swap(broker->config_set, sets.own);
-		swap(broker->default_set, sets.defaults);
+		kbr_broker_sets_swap_locked(broker, &sets);
 		up_write(&broker->topics_sem);
 	}
 	kbr_broker_sets_free(&sets);
@@ -536,6 +573,12 @@ int kbr_broker_check_configs(struct kbr_broker *broker, const struct kbr_broker_
 	if (err)
 		return err;
 	kbr_broker_sets_free(&merged);
+	if (!change->decided)
+		err = kbr_broker_config_check_together(&config, why);
+	if (!err && !change->decided && kbr_cluster_is_member(broker))
+		err = kbr_config_check_level(&change->default_set, kbr_cluster_level(broker), why);
+	if (err)
+		return err;
 	/* Without ACLs to look at, it would refuse everything. */
 	return config.acl_enabled && !READ_ONCE(broker->config.acl_enabled) ?
 	       kbr_entries_check_level(broker, why) : 0;
@@ -555,7 +598,8 @@ static int kbr_broker_ask_defaults(struct kbr_broker *broker, const struct kbr_b
 	if (!request)
 		return -ENOMEM;
 	err = kbr_config_set_copy(&request->topic.set, &change->default_set) ?:
-	      kbr_config_set_copy(&request->topic.del, &change->default_del);
+	      kbr_config_set_copy(&request->topic.del, &change->default_del) ?:
+	      kbr_broker_config_displace(&request->topic.del, &change->default_set);
 	if (err) {
 		kbr_cluster_request_put(request);
 		return err;
@@ -565,11 +609,13 @@ static int kbr_broker_ask_defaults(struct kbr_broker *broker, const struct kbr_b
 
 static int kbr_broker_change_copy(struct kbr_broker_change *to, const struct kbr_broker_change *from)
 {
-	*to = (struct kbr_broker_change){ .owner = from->owner, .decided = from->decided };
+	*to = (struct kbr_broker_change){ .owner = from->owner, .dynamic = from->dynamic, .decided = from->decided };
 	return kbr_config_set_copy(&to->set, &from->set) ?:
 	       kbr_config_set_copy(&to->del, &from->del) ?:
 	       kbr_config_set_copy(&to->default_set, &from->default_set) ?:
-	       kbr_config_set_copy(&to->default_del, &from->default_del);
+	       kbr_config_set_copy(&to->default_del, &from->default_del) ?:
+	       kbr_broker_config_displace(&to->del, &to->set) ?:
+	       (from->decided ? 0 : kbr_broker_config_displace(&to->default_del, &to->default_set));
 }
 
 int kbr_broker_alter(struct kbr_net *knet, const struct kbr_broker_change *change, u32 *op_id,

@@ -40,6 +40,7 @@ struct kbr_broker_change {
 	struct kbr_config_set del;	/* names to reset */
 	struct kbr_config_set default_set;	/* the same for all brokers of the cluster */
 	struct kbr_config_set default_del;
+	bool dynamic;			/* @set and @del are a Kafka client's */
 	bool decided;			/* a member: by the controller, which is asked otherwise */
 };
 

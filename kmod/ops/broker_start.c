@@ -79,17 +79,41 @@ static int kbr_start_env(struct kbr_broker *broker)
 
 /* ---- what the metadata log tells ---- */
 
-/* Configs given at this start go before those that were kept. */
-static int kbr_start_found_broker(struct kbr_broker *broker, struct kbr_metadata_broker *found,
-				  struct kbr_refusal *why)
+/*
+ * The configs given at this start replace those that were kept. A line of a file is given at every
+ * start: only a new one replaces what was kept in finer units, which may be the later change.
+ */
+static int kbr_start_merge_configs(struct kbr_broker *broker, const struct kbr_config_set *kept,
+				   struct kbr_refusal *why)
 {
-	struct kbr_config_set given = broker->config_set, all;
+	struct kbr_config_set given = broker->static_set, fresh = {}, del = {};
 	unsigned int i;
 	int err = 0;
 
-	broker->start->kept = *found;
-	memset(&broker->start->kept.configs, 0, sizeof(found->configs));
-	memset(&broker->start->kept.defaults, 0, sizeof(found->defaults));
+	for (i = 0; i < given.count && !err; i++) {
+		const char *value = kbr_config_set_get(kept, given.entries[i].name);
+
+		if (!value || strcmp(value, given.entries[i].value))
+			err = kbr_config_set_put(&fresh, given.entries[i].name, given.entries[i].value);
+	}
+	broker->start->has_kept = !fresh.count;
+	memset(&broker->static_set, 0, sizeof(given));
+	if (!err)
+		err = kbr_broker_config_displace(&del, &fresh) ?:
+		      kbr_config_set_merge(&broker->static_set, kept, &given, &del, kbr_broker_config_known, why);
+	kbr_config_set_free(&given);
+	kbr_config_set_free(&fresh);
+	kbr_config_set_free(&del);
+	return err;
+}
+
+static int kbr_start_found_broker(struct kbr_broker *broker, struct kbr_metadata_broker *found,
+				  struct kbr_refusal *why)
+{
+	struct kbr_config_set all;
+	int err;
+
+	broker->start->kept = (struct kbr_metadata_broker){ .uid = found->uid, .gid = found->gid, .mode = found->mode };
 	if (broker->inherit_uid)
 		broker->uid = make_kuid(&init_user_ns, found->uid);
 	if (broker->inherit_gid)
@@ -98,23 +122,14 @@ static int kbr_start_found_broker(struct kbr_broker *broker, struct kbr_metadata
 		broker->mode = found->mode;
 	broker->producer_ids->next = found->producer_ids;
 	broker->producer_ids->end = found->producer_ids;
-	broker->start->has_kept = true;
-	for (i = 0; i < given.count && !err; i++) {
-		const char *kept = kbr_config_set_get(&found->configs, given.entries[i].name);
-
-		if (!kept || strcmp(kept, given.entries[i].value))
-			broker->start->has_kept = false;
-		err = kbr_config_set_put(&found->configs, given.entries[i].name,
-					 given.entries[i].value);
-	}
-	if (err)
-		return err;
-	broker->config_set = found->configs;
-	memset(&found->configs, 0, sizeof(found->configs));
-	kbr_config_set_free(&given);
-	broker->default_set = found->defaults;
-	memset(&found->defaults, 0, sizeof(found->defaults));
-	err = kbr_broker_config_overlay(&all, &broker->default_set, &broker->config_set);
+	down_write(&broker->topics_sem);
+	swap(broker->dynamic_set, found->dynamic);
+	swap(broker->default_set, found->defaults);
+	kbr_config_set_free(&broker->config_set);
+	err = kbr_start_merge_configs(broker, &found->configs, why) ?:
+	      kbr_broker_config_overlay(&broker->config_set, &broker->static_set, &broker->dynamic_set) ?:
+	      kbr_broker_config_overlay(&all, &broker->default_set, &broker->config_set);
+	up_write(&broker->topics_sem);
 	if (err)
 		return err;
 	err = kbr_broker_config_apply(&broker->config, &all, why) ?:

@@ -38,6 +38,8 @@
 #include "ops/undelete.h"
 #include "txn/txn.h"
 
+#define KBR_MIN_INSYNC	"min.insync.replicas"
+
 /* Partitions between two reports of progress */
 #define KBR_TOPIC_PROGRESS_STEP	64
 
@@ -200,6 +202,35 @@ static void kbr_topic_create_answered(struct kbr_cluster_request *request, int e
 	}
 }
 
+/* Is @name set for this broker, or for all? */
+static bool kbr_topic_broker_sets(struct kbr_broker *broker, const char *name)
+{
+	bool set;
+
+	down_read(&broker->topics_sem);
+	set = kbr_config_set_get(&broker->config_set, name) || kbr_config_set_get(&broker->default_set, name);
+	up_read(&broker->topics_sem);
+	return set;
+}
+
+bool kbr_topic_inherits(const struct kbr_broker *broker, const char *name)
+{
+	return !kbr_cluster_level(broker) || strcmp(name, KBR_MIN_INSYNC);
+}
+
+/* A new topic of a cluster gets the broker's value as its own; an internal one not less than a majority. */
+static int kbr_topic_wish_min_insync(struct kbr_broker *broker, struct kbr_topic_wish *wish, bool internal)
+{
+	u32 min = READ_ONCE(broker->config.topic.min_insync_replicas);
+	char text[12];
+
+	if (kbr_config_set_get(&wish->set, KBR_MIN_INSYNC) || !kbr_topic_broker_sets(broker, KBR_MIN_INSYNC) ||
+	    (internal && min == 1))
+		return 0;
+	snprintf(text, sizeof(text), "%u", min);
+	return kbr_config_set_put(&wish->set, KBR_MIN_INSYNC, text);
+}
+
 /* What @found says of a topic that does not exist yet. */
 static int kbr_topic_ask_create(struct kbr_broker *broker, const struct kbr_topic_params *params,
 				const struct kbr_topic_record *found, u32 *op_id,
@@ -226,7 +257,8 @@ static int kbr_topic_ask_create(struct kbr_broker *broker, const struct kbr_topi
 		.mode = found->mode,
 	};
 	err = kbr_topic_wish_assign(wish, params->assignment, params->assignment_len) ?:
-	      kbr_config_set_copy(&wish->set, &params->configs);
+	      kbr_config_set_copy(&wish->set, &params->configs) ?:
+	      kbr_topic_wish_min_insync(broker, wish, params->internal);
 	if (err) {
 		kbr_cluster_request_put(request);
 		return err;
@@ -555,14 +587,10 @@ static int kbr_topic_check_factor(struct kbr_broker *broker, const struct kbr_to
 				  u16 *factor, struct kbr_refusal *why)
 {
 	s32 wanted = params->replication_factor;
-	bool configured;
 
 	*factor = 0;
 	if (kbr_cluster_is_member(broker)) {
-		down_read(&broker->topics_sem);
-		configured = kbr_config_set_get(&broker->config_set, "default.replication.factor");
-		up_read(&broker->topics_sem);
-		if (wanted == -1 && configured)
+		if (wanted == -1 && kbr_topic_broker_sets(broker, "default.replication.factor"))
 			wanted = READ_ONCE(broker->config.default_replication_factor);
 		if (wanted == -1 && !params->id)
 			return 0;
@@ -607,6 +635,8 @@ static int kbr_topic_check_configs(struct kbr_broker *broker, const struct kbr_c
 	    kbr_cluster_level(broker) < KBR_CLUSTER_COMPACTS)
 		err = kbr_refuse(why, -EOPNOTSUPP, 0,
 				 "config cleanup.policy must be delete: to compact topics, run 'kbroker cluster upgrade' once all nodes have this version");
+	if (!err && kbr_cluster_is_member(broker))
+		err = kbr_config_check_level(set, kbr_cluster_level(broker), why);
 	return err;
 }
 

@@ -90,4 +90,11 @@ struct kbr_topic_return {
 int kbr_topic_add(struct kbr_broker *broker, struct kbr_topic_record *found,
 		  const struct kbr_topic_return *back, struct kbr_op *op);
 
+/**
+ * kbr_topic_inherits() - does the broker's value count for a topic that has not set its config @name?
+ *
+ * The controller of a cluster decides with min.insync.replicas, and knows only the topic's own.
+ */
+bool kbr_topic_inherits(const struct kbr_broker *broker, const char *name);
+
 #endif /* _KBR_OPS_TOPIC_OPS_H */

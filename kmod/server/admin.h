@@ -30,6 +30,7 @@ struct kbr_admin;
 #define KBR_SOURCE_TOPIC	1
 #define KBR_SOURCE_BROKER	2
 #define KBR_SOURCE_CLUSTER	3
+#define KBR_SOURCE_STATIC	4
 #define KBR_SOURCE_DEFAULT	5
 
 /**
@@ -180,6 +181,15 @@ void kbr_admin_cluster_id(const struct kbr_request *req, const struct kbr_cluste
  */
 struct kbr_topic *kbr_admin_find(struct kbr_request *req, struct kbr_admin *admin, s16 *code,
 				 struct kbr_refusal *why);
+/** kbr_admin_warn_configs() - log what a client sets in vain for @topic, or with NULL for the broker */
+void kbr_admin_warn_configs(const struct kbr_request *req, const char *topic, const struct kbr_config_set *set);
+/**
+ * kbr_admin_describe_self() - the @index-th config that says who and where the broker is
+ * @value: KBR_CONFIG_VALUE_MAX + 1 bytes; "": it has none
+ *
+ * Return: its name, or NULL past the end.
+ */
+const char *kbr_admin_describe_self(struct kbr_request *req, unsigned int index, char *value);
 /** kbr_admin_put_config() - one config of a request into @set; 0, or 40 or -1 and @why */
 s16 kbr_admin_put_config(struct kbr_admin *admin, struct kbr_config_set *set,
 			 const struct kbr_str *name, const struct kbr_str *value,

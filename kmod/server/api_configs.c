@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * DescribeConfigs 1-4, AlterConfigs 0-2 and IncrementalAlterConfigs 0-1, for
- * topics and for this broker.
+ * DescribeConfigs 1-4, AlterConfigs 0-2, IncrementalAlterConfigs 0-1 and
+ * ListConfigResources 0-1, for topics and for this broker.
  */
+#define pr_fmt(fmt) "kbroker: " fmt
+
+#include <linux/printk.h>
 #include <linux/sched.h>
 #include <linux/slab.h>
 #include <linux/string.h>
 
+#include "broker/cluster.h"
 #include "control/config_set.h"
 #include "control/config_text.h"
 #include "ops/broker_ops.h"
@@ -16,6 +20,8 @@
 /* Kinds of resources */
 #define KBR_RESOURCE_TOPIC	2
 #define KBR_RESOURCE_BROKER	4
+/* All that Kafka has: also loggers (8), client metrics (16) and groups (32). Each is one bit. */
+#define KBR_RESOURCES_KNOWN	62
 
 /* What IncrementalAlterConfigs does to a config */
 enum { KBR_ALTER_SET, KBR_ALTER_DELETE, KBR_ALTER_APPEND, KBR_ALTER_SUBTRACT };
@@ -63,7 +69,10 @@ static s16 kbr_configs_bad_type(s8 type, struct kbr_refusal *why)
  * struct kbr_configs_view - one config with all that was set for it
  * @builtin: what is in effect where nothing was set
  * @defaults: likewise with what is set for all brokers
+ * @statics: likewise with what a start or netlink has set
  * @nothing: an empty set
+ * @nullable: an empty value is none
+ * @read_only: no client can change the configs at hand
  * @synonyms: where else the config may be set is to be told
  * @documentation: what it does is to be told
  * @count: values, of which the first is in effect
@@ -72,7 +81,10 @@ static s16 kbr_configs_bad_type(s8 type, struct kbr_refusal *why)
 struct kbr_configs_view {
 	struct kbr_broker_config builtin;
 	struct kbr_broker_config defaults;
+	struct kbr_broker_config statics;
 	struct kbr_config_set nothing;
+	bool nullable;
+	bool read_only;
 	bool synonyms;
 	bool documentation;
 	unsigned int count;
@@ -80,7 +92,7 @@ struct kbr_configs_view {
 		const char *name;
 		s8 source;
 		char value[KBR_CONFIG_VALUE_MAX + 1];
-	} level[4];
+	} level[5];
 };
 
 typedef const char *(*kbr_configs_describe)(const struct kbr_broker_config *config,
@@ -103,26 +115,27 @@ static const char *kbr_configs_take(struct kbr_configs_view *view, kbr_configs_d
 	return name;
 }
 
-/* What the broker has for it: its own value, that of all brokers, the built-in one */
+/* What the broker has for it: a client's value, its static one, that of all brokers, the built-in one */
 static const char *kbr_configs_take_broker(struct kbr_configs_view *view,
 					   const struct kbr_broker *broker,
 					   kbr_configs_describe describe, unsigned int index)
 {
-	if (!kbr_configs_take(view, describe, &broker->config, &broker->config_set, index,
+	if (!kbr_configs_take(view, describe, &broker->config, &broker->dynamic_set, index,
 			      KBR_SOURCE_BROKER))
 		return NULL;
+	kbr_configs_take(view, describe, &view->statics, &broker->static_set, index, KBR_SOURCE_STATIC);
 	kbr_configs_take(view, describe, &view->defaults, &broker->default_set, index,
 			 KBR_SOURCE_CLUSTER);
 	return kbr_configs_take(view, describe, &view->builtin, &view->nothing, index,
 				KBR_SOURCE_DEFAULT);
 }
 
-/* Was this config asked for? @keys stands at @count names; no count: all were. */
+/* Was this config asked for? @keys stands at @count names; none: all were. */
 static bool kbr_configs_wanted(struct kbr_wire_reader keys, s32 count, const char *name)
 {
 	struct kbr_str key;
 
-	if (count < 0)
+	if (count <= 0)
 		return true;
 	for (; count > 0; count--) {
 		key = kbr_get_string(&keys);
@@ -142,6 +155,11 @@ static void kbr_configs_put_text(struct kbr_wire_writer *w, const struct kbr_con
 	kbr_put_string(w, text && view->documentation ? text->text : NULL);
 }
 
+static const char *kbr_configs_value(const struct kbr_configs_view *view, unsigned int level)
+{
+	return view->nullable && !view->level[level].value[0] ? NULL : view->level[level].value;
+}
+
 /* One config, called @name where it was asked for. */
 static void kbr_configs_put(struct kbr_request *req, const struct kbr_configs_view *view,
 			    const char *name)
@@ -150,14 +168,14 @@ static void kbr_configs_put(struct kbr_request *req, const struct kbr_configs_vi
 	unsigned int i;
 
 	kbr_put_string(w, name);
-	kbr_put_string(w, view->level[0].value);
-	kbr_put_bool(w, false);		/* read only */
+	kbr_put_string(w, kbr_configs_value(view, 0));
+	kbr_put_bool(w, view->read_only || kbr_broker_config_is_local(name));
 	kbr_put_s8(w, view->level[0].source);
 	kbr_put_bool(w, false);		/* sensitive */
 	kbr_put_count(w, view->synonyms ? view->count : 0);
 	for (i = 0; view->synonyms && i < view->count; i++) {
 		kbr_put_string(w, view->level[i].name);
-		kbr_put_string(w, view->level[i].value);
+		kbr_put_string(w, kbr_configs_value(view, i));
 		kbr_put_s8(w, view->level[i].source);
 		kbr_put_tags(w);
 	}
@@ -188,7 +206,11 @@ static s32 kbr_configs_put_topic(struct kbr_request *req, struct kbr_configs_vie
 			view->level[0].name = name;
 			view->level[view->count++].source = KBR_SOURCE_TOPIC;
 		}
-		kbr_configs_take_broker(view, broker, kbr_topic_config_default, i);
+		if (kbr_topic_inherits(broker, name))
+			kbr_configs_take_broker(view, broker, kbr_topic_config_default, i);
+		else
+			kbr_configs_take(view, kbr_topic_config_default, &view->builtin, &view->nothing, i,
+					 KBR_SOURCE_DEFAULT);
 		kbr_configs_put(req, view, name);
 		found++;
 	}
@@ -197,8 +219,8 @@ static s32 kbr_configs_put_topic(struct kbr_request *req, struct kbr_configs_vie
 }
 
 /* @all: what is set for all brokers, and nothing else */
-static s32 kbr_configs_put_broker(struct kbr_request *req, struct kbr_configs_view *view, bool all,
-				  struct kbr_wire_reader keys, s32 count)
+static s32 kbr_configs_put_table(struct kbr_request *req, struct kbr_configs_view *view, bool all,
+				 kbr_configs_describe describe, struct kbr_wire_reader keys, s32 count)
 {
 	struct kbr_broker *broker = kbr_request_broker(req);
 	const char *name;
@@ -208,9 +230,9 @@ static s32 kbr_configs_put_broker(struct kbr_request *req, struct kbr_configs_vi
 	down_read(&broker->topics_sem);
 	for (i = 0; ; i++) {
 		view->count = 0;
-		name = all ? kbr_configs_take(view, kbr_broker_config_describe, &view->defaults,
+		name = all ? kbr_configs_take(view, describe, &view->defaults,
 					      &broker->default_set, i, KBR_SOURCE_CLUSTER) :
-			     kbr_configs_take_broker(view, broker, kbr_broker_config_describe, i);
+			     kbr_configs_take_broker(view, broker, describe, i);
 		if (!name)
 			break;
 		if (!view->count || !kbr_configs_wanted(keys, count, name))
@@ -219,6 +241,30 @@ static s32 kbr_configs_put_broker(struct kbr_request *req, struct kbr_configs_vi
 		found++;
 	}
 	up_read(&broker->topics_sem);
+	return found;
+}
+
+static s32 kbr_configs_put_broker(struct kbr_request *req, struct kbr_configs_view *view, bool all,
+				  struct kbr_wire_reader keys, s32 count)
+{
+	s32 found = kbr_configs_put_table(req, view, all, kbr_broker_config_describe, keys, count);
+	const char *name;
+	unsigned int i;
+
+	view->nullable = true;
+	found += kbr_configs_put_table(req, view, all, kbr_broker_config_unit, keys, count);
+	view->read_only = true;
+	view->count = 1;
+	for (i = 0; !all && (name = kbr_admin_describe_self(req, i, view->level[0].value)); i++) {
+		if (!kbr_configs_wanted(keys, count, name))
+			continue;
+		view->level[0].name = name;
+		view->level[0].source = view->level[0].value[0] ? KBR_SOURCE_STATIC : KBR_SOURCE_DEFAULT;
+		kbr_configs_put(req, view, name);
+		found++;
+	}
+	view->nullable = false;
+	view->read_only = false;
 	return found;
 }
 
@@ -297,6 +343,7 @@ static enum kbr_request_state kbr_describe_configs_start(struct kbr_request *req
 	down_read(&broker->topics_sem);
 	/* They were valid when they were set. */
 	kbr_broker_config_apply(&view->defaults, &broker->default_set, NULL);
+	kbr_broker_config_apply(&view->statics, &broker->static_set, NULL);
 	up_read(&broker->topics_sem);
 	kbr_field_skip(&r, &req->header.api->request[0], req->header.version);
 	view->synonyms = kbr_get_bool(&r);
@@ -313,6 +360,76 @@ static enum kbr_request_state kbr_describe_configs_start(struct kbr_request *req
 
 const struct kbr_handler kbr_handle_describe_configs = { .start = kbr_describe_configs_start };
 
+/* ---- ListConfigResources ---- */
+
+static void kbr_configs_put_resource(struct kbr_wire_writer *w, const char *name, s8 type)
+{
+	kbr_put_string(w, name);
+	kbr_put_s8(w, type);
+	kbr_put_tags(w);
+}
+
+static s32 kbr_configs_list_brokers(struct kbr_request *req)
+{
+	struct kbr_broker *broker = kbr_request_broker(req);
+	struct kbr_peer peer = { .id = -1 };
+	s32 count = 1;
+	char id[12];
+
+	snprintf(id, sizeof(id), "%d", broker->id);
+	kbr_configs_put_resource(&req->reply, id, KBR_RESOURCE_BROKER);
+	while (!kbr_cluster_next_peer(broker, peer.id, &peer)) {
+		if (peer.id == broker->id || peer.fenced)
+			continue;
+		snprintf(id, sizeof(id), "%d", peer.id);
+		kbr_configs_put_resource(&req->reply, id, KBR_RESOURCE_BROKER);
+		count++;
+	}
+	return count;
+}
+
+static s32 kbr_configs_list_topics(struct kbr_request *req)
+{
+	struct kbr_broker *broker = kbr_request_broker(req);
+	struct kbr_topic *topic;
+	s32 count = 0;
+
+	for (topic = kbr_topic_next(broker, NULL); topic; topic = kbr_topic_walk_next(broker, topic), count++)
+		kbr_configs_put_resource(&req->reply, topic->name, KBR_RESOURCE_TOPIC);
+	return count;
+}
+
+/* Version 0 asks for client metrics alone. Like loggers and groups, they have no configs here. */
+static enum kbr_request_state kbr_list_config_resources_start(struct kbr_request *req)
+{
+	const struct kbr_client client = kbr_request_client(req);
+	s32 count = req->header.version ? kbr_get_count(&req->body) : 0;
+	u8 type, types = req->header.version && !count ? KBR_RESOURCES_KNOWN : 0;
+	s16 code = 0;
+	size_t at;
+
+	for (; count > 0; count--) {
+		type = kbr_get_s8(&req->body);
+		if (hweight8(type) != 1 || !(type & KBR_RESOURCES_KNOWN))
+			code = KBR_KAFKA_UNSUPPORTED_VERSION;
+		types |= type;
+	}
+	if (!kbr_client_may_admin(&client, KBR_ACL_DESCRIBE_CONFIGS))
+		code = KBR_KAFKA_CLUSTER_AUTHORIZATION;
+	kbr_put_s32(&req->reply, 0);	/* throttle */
+	kbr_put_s16(&req->reply, code);
+	at = kbr_put_open_count(&req->reply);
+	if (!code && (types & KBR_RESOURCE_BROKER))
+		count += kbr_configs_list_brokers(req);
+	if (!code && (types & KBR_RESOURCE_TOPIC))
+		count += kbr_configs_list_topics(req);
+	kbr_wire_writer_patch_count(&req->reply, at, count);
+	kbr_put_tags(&req->reply);
+	return KBR_REQUEST_DONE;
+}
+
+const struct kbr_handler kbr_handle_list_config_resources = { .start = kbr_list_config_resources_start };
+
 /* ---- AlterConfigs, IncrementalAlterConfigs ---- */
 
 /* What @name is now on the resource at hand, into @admin->value; false: there is no such config */
@@ -321,6 +438,7 @@ static bool kbr_configs_now(struct kbr_request *req, struct kbr_admin *admin,
 {
 	struct kbr_broker *broker = kbr_request_broker(req);
 	const struct kbr_broker_config *config = &broker->config;
+	const struct kbr_config_set *set = &broker->config_set;
 	struct kbr_broker_config defaults;
 	bool is_default;
 	const char *found;
@@ -331,15 +449,18 @@ static bool kbr_configs_now(struct kbr_request *req, struct kbr_admin *admin,
 		/* The defaults of all brokers, without what this one has set for itself */
 		kbr_broker_config_apply(&defaults, &broker->default_set, NULL);
 		config = &defaults;
+		set = &broker->default_set;
 	}
 	do {
 		found = topic ? kbr_topic_config_describe(&topic->config, &topic->config_set, i,
 							  admin->value, &is_default) :
-				kbr_broker_config_describe(config, &broker->config_set, i,
-							   admin->value, &is_default);
+				kbr_broker_config_describe(config, set, i, admin->value, &is_default);
 		i++;
 	} while (found && strcmp(found, name));
 	up_read(&broker->topics_sem);
+	/* Kafka's list of throttled replicas is empty in both cases. */
+	if (!strcmp(admin->value, "none") || (is_default && !strcmp(admin->value, "*")))
+		admin->value[0] = '\0';
 	return found;
 }
 
@@ -358,52 +479,57 @@ static char *kbr_configs_list_find(char *list, const char *word, size_t len)
 	return NULL;
 }
 
-/* Append or subtract @value: @admin->value is the list then. */
-static s16 kbr_configs_change_list(struct kbr_request *req, struct kbr_admin *admin,
-				   struct kbr_topic *topic, const struct kbr_str *value,
-				   bool append, struct kbr_refusal *why)
+/* Append @word to @list, or subtract it; false: there is no room. */
+static bool kbr_configs_list_change(char *list, const char *word, size_t n, bool append)
 {
-	const char *key = admin->key;
-	size_t len, n;
-	char *at;
+	char *at = kbr_configs_list_find(list, word, n);
+	size_t len = strlen(list);
 
-	/* the only list that there is */
-	if (strcmp(key, topic ? "cleanup.policy" : "log.cleanup.policy")) {
-		kbr_refuse(why, -EINVAL, 0, "config %s is not a list; set or delete it instead", key);
-		return KBR_KAFKA_INVALID_CONFIG;
-	}
-	if (value->len < 1 || !kbr_configs_now(req, admin, topic, key)) {
-		kbr_refuse(why, -EINVAL, 0, "config %s needs a value to append or subtract", key);
-		return KBR_KAFKA_INVALID_CONFIG;
-	}
-	at = kbr_configs_list_find(admin->value, value->at, value->len);
-	len = strlen(admin->value);
 	if (append && !at) {
-		if (len + 1 + value->len > KBR_CONFIG_VALUE_MAX)
-			return KBR_KAFKA_INVALID_CONFIG;
-		admin->value[len] = ',';
-		memcpy(admin->value + len + 1, value->at, value->len);
-		admin->value[len + 1 + value->len] = '\0';
+		if (len + 1 + n > KBR_CONFIG_VALUE_MAX)
+			return false;
+		sprintf(list + len, "%s%.*s", len ? "," : "", (int)n, word);
 	} else if (!append && at) {
 		/* with the comma behind it, or before it if it is the last */
-		n = value->len;
 		if (at[n] == ',') {
 			n++;
-		} else if (at > admin->value) {
+		} else if (at > list) {
 			at--;
 			n++;
 		}
 		memmove(at, at + n, strlen(at + n) + 1);
 	}
-	return 0;
+	return true;
 }
 
-/* Who may change configs may not for that reason decide who may do what. */
-static bool kbr_configs_is_of_access(const char *name)
+/* Append or subtract the words of @value: @admin->value is the list then. */
+static s16 kbr_configs_change_list(struct kbr_request *req, struct kbr_admin *admin,
+				   struct kbr_topic *topic, const struct kbr_str *value,
+				   bool append, struct kbr_refusal *why)
 {
-	return !strcmp(name, "authorizer.class.name") || !strcmp(name, "super.users") ||
-	       !strcmp(name, "allow.everyone.if.no.acl.found") ||
-	       !strcmp(name, "listeners.require.authentication");
+	const struct kbr_config_text *text = kbr_config_text_find(admin->key);
+	char *words, *rest, *word;
+	bool fits = true;
+
+	if (!text || text->type != KBR_CONFIG_TYPE_LIST || !kbr_configs_now(req, admin, topic, admin->key)) {
+		kbr_refuse(why, -EINVAL, 0, "config %s is not a list; set or delete it instead", admin->key);
+		return KBR_KAFKA_INVALID_CONFIG;
+	}
+	if (value->len >= 0 && value->len <= KBR_CONFIG_VALUE_MAX) {
+		words = kmemdup_nul(value->at, value->len, GFP_KERNEL);
+		if (!words)
+			return KBR_KAFKA_UNKNOWN;
+		for (rest = words; fits && rest;) {
+			word = strim(strsep(&rest, ","));
+			fits = !*word || kbr_configs_list_change(admin->value, word, strlen(word), append);
+		}
+		kfree(words);
+		if (fits)
+			return 0;
+	}
+	kbr_refuse(why, -EINVAL, 0, "config %s needs a value of at most %d characters", admin->key,
+		   KBR_CONFIG_VALUE_MAX);
+	return KBR_KAFKA_INVALID_CONFIG;
 }
 
 /* Has the broker @value for the config @admin->key? Who replaces all of them sends that, too. */
@@ -440,12 +566,11 @@ static s16 kbr_configs_get_change(struct kbr_request *req, struct kbr_admin *adm
 	s8 action = incremental ? kbr_get_s8(&req->body) : KBR_ALTER_SET;
 	struct kbr_str value = kbr_get_nullable_string(&req->body);
 	static const struct kbr_str unset = { .at = "unset", .len = 5 };
-	struct kbr_str list;
 	s16 code;
 
 	kbr_get_tags(&req->body);
 	if (!topic && !kbr_str_copy(&name, admin->key, sizeof(admin->key)) &&
-	    kbr_configs_is_of_access(admin->key)) {
+	    kbr_broker_config_is_local(admin->key)) {
 		if (action == KBR_ALTER_SET && kbr_configs_has(req, admin, &value))
 			return 0;
 		kbr_refuse(why, -EINVAL, 0, "%s cannot be changed over the network; use 'kbroker broker alter'",
@@ -459,24 +584,30 @@ static s16 kbr_configs_get_change(struct kbr_request *req, struct kbr_admin *adm
 	if (action == KBR_ALTER_DELETE)
 		return kbr_configs_is_known(admin, topic, &name) ?
 			kbr_admin_put_config(admin, del, &name, &unset, why) : 0;
-	if (action == KBR_ALTER_SET)
-		return kbr_admin_put_config(admin, set, &name, &value, why);
+	if (action == KBR_ALTER_SET) {
+		code = kbr_admin_put_config(admin, set, &name, &value, why);
+		if (!code && !topic && !kbr_configs_has(req, admin, &value) &&
+		    kbr_broker_config_check_memory(admin->key, kbr_config_set_get(set, admin->key), why))
+			code = KBR_KAFKA_INVALID_CONFIG;
+		return code;
+	}
 	if (kbr_str_copy(&name, admin->key, sizeof(admin->key)))
 		return KBR_KAFKA_INVALID_CONFIG;
 	code = kbr_configs_change_list(req, admin, topic, &value, action == KBR_ALTER_APPEND, why);
-	if (code)
-		return code;
-	/* kbr_admin_put_config() copies a value to where it is */
-	list.len = strlen(admin->value);
-	list.at = admin->value;
-	if (!list.len || kbr_config_set_put(set, admin->key, list.at)) {
-		kbr_refuse(why, -EINVAL, 0, "config %s needs a value", admin->key);
-		return KBR_KAFKA_INVALID_CONFIG;
-	}
-	return 0;
+	return code ?: kbr_admin_code(kbr_config_set_put(set, admin->key, admin->value));
 }
 
-/* AlterConfigs replaces the whole set: what was set and is not named is reset. */
+void kbr_admin_warn_configs(const struct kbr_request *req, const char *topic, const struct kbr_config_set *set)
+{
+	const char *type = kbr_config_set_get(set, "compression.type");
+
+	if (type && strcmp(type, "producer"))
+		pr_warn_ratelimited("%s: %s%s: compression.type=%.*s has no effect: batches are stored as their producer compressed them\n",
+				    kbr_request_broker(req)->name, topic ? "topic " : "all topics", topic ?: "",
+				    (int)strspn(type, "abcdefghijklmnopqrstuvwxyz4"), type);
+}
+
+/* AlterConfigs replaces the whole of @now: what was set there and is not named is reset. */
 static int kbr_configs_reset_others(struct kbr_broker *broker, const struct kbr_config_set *now,
 				    const struct kbr_config_set *set, struct kbr_config_set *del)
 {
@@ -486,7 +617,7 @@ static int kbr_configs_reset_others(struct kbr_broker *broker, const struct kbr_
 	down_read(&broker->topics_sem);
 	for (i = 0; !err && i < now->count; i++)
 		if (!kbr_config_set_get(set, now->entries[i].name) &&
-		    !kbr_configs_is_of_access(now->entries[i].name))
+		    !kbr_broker_config_is_local(now->entries[i].name))
 			err = kbr_config_set_put(del, now->entries[i].name, "unset");
 	up_read(&broker->topics_sem);
 	return err;
@@ -509,7 +640,7 @@ static int kbr_configs_alter_broker(struct kbr_request *req, struct kbr_admin *a
 				    u32 *op_id, struct kbr_refusal *why)
 {
 	struct kbr_broker *broker = kbr_request_broker(req);
-	struct kbr_broker_change change = {};
+	struct kbr_broker_change change = { .dynamic = true };
 
 	if (admin->name.len) {
 		change.set = *set;
@@ -559,7 +690,7 @@ static s16 kbr_alter_configs_begin(struct kbr_request *req, struct kbr_admin *ad
 	kbr_get_tags(&req->body);
 	if (!code && req->header.key == KBR_API_ALTER_CONFIGS)
 		err = kbr_configs_reset_others(broker, topic ? &topic->config_set :
-						       admin->name.len ? &broker->config_set :
+						       admin->name.len ? &broker->dynamic_set :
 									 &broker->default_set,
 					       &set, &del);
 	if (!code && !err && !admin->validate_only)
@@ -569,6 +700,8 @@ static s16 kbr_alter_configs_begin(struct kbr_request *req, struct kbr_admin *ad
 			      kbr_configs_alter_broker(req, admin, &set, &del, op_id, why);
 	if (!code)
 		code = kbr_admin_code(err);
+	if (!code && !admin->validate_only)
+		kbr_admin_warn_configs(req, topic ? topic->name : NULL, &set);
 	kbr_config_set_free(&set);
 	kbr_config_set_free(&del);
 	kbr_topic_put(topic);

@@ -102,13 +102,13 @@ static s16 kbr_beat_get_lists(struct kbr_request *req, struct kbr_consumer_beat 
 	return 0;
 }
 
-static bool kbr_beat_knows_assignor(const struct kbr_str *name)
+static bool kbr_beat_knows_assignor(const struct kbr_broker *broker, const struct kbr_str *name)
 {
 	const struct kbr_assignor *assignor;
 
 	for (assignor = kbr_assignors; assignor->name; assignor++)
 		if (kbr_str_equal(name, assignor->name))
-			return true;
+			return kbr_assignor_is_offered(assignor, READ_ONCE(broker->config.consumer_assignors));
 	return false;
 }
 
@@ -122,8 +122,8 @@ static s16 kbr_beat_check(const struct kbr_request *req, const struct kbr_consum
 		*why = "the cluster's level is too low: run \"kbroker cluster upgrade\"";
 		return KBR_KAFKA_UNSUPPORTED_VERSION;
 	}
-	if (beat->assignor.len >= 0 && !kbr_beat_knows_assignor(&beat->assignor)) {
-		*why = "the broker has the assignors uniform and range";
+	if (beat->assignor.len >= 0 && !kbr_beat_knows_assignor(kbr_request_broker(req), &beat->assignor)) {
+		*why = "the broker has the assignors uniform and range, unless group.consumer.assignors leaves one out";
 		return KBR_KAFKA_UNSUPPORTED_ASSIGNOR;
 	}
 	if (!group->len)

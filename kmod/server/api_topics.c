@@ -338,6 +338,8 @@ static s16 kbr_create_topics_begin(struct kbr_request *req, struct kbr_admin *ad
 				    READ_ONCE(broker->config.default_replication_factor);
 	if (!code && !admin->validate_only)
 		code = kbr_admin_check_mutation(req, why);
+	if (!code && !admin->validate_only)
+		kbr_admin_warn_configs(req, admin->topic, &params.configs);
 	if (!code) {
 		err = admin->validate_only ? kbr_topic_check_create(broker, &params, why) :
 					     kbr_topic_create(broker, &params, op_id, why);
@@ -355,9 +357,12 @@ static s8 kbr_topic_config_source(const struct kbr_broker *broker, unsigned int 
 {
 	bool is_default;
 
-	kbr_topic_config_default(&broker->config, &broker->config_set, index, value, &is_default);
+	kbr_topic_config_default(&broker->config, &broker->dynamic_set, index, value, &is_default);
 	if (!is_default)
 		return KBR_SOURCE_BROKER;
+	kbr_topic_config_default(&broker->config, &broker->static_set, index, value, &is_default);
+	if (!is_default)
+		return KBR_SOURCE_STATIC;
 	kbr_topic_config_default(&broker->config, &broker->default_set, index, value, &is_default);
 	return is_default ? KBR_SOURCE_DEFAULT : KBR_SOURCE_CLUSTER;
 }

@@ -90,6 +90,7 @@ static const struct {
 	{ KBR_API_DESCRIBE_PRODUCERS, &kbr_handle_describe_producers },
 	{ KBR_API_CONSUMER_HEARTBEAT, &kbr_handle_consumer_heartbeat },
 	{ KBR_API_CONSUMER_DESCRIBE, &kbr_handle_consumer_describe },
+	{ KBR_API_LIST_CONFIG_RESOURCES, &kbr_handle_list_config_resources },
 	{ KBR_API_DESCRIBE_TOPIC_PARTITIONS, &kbr_handle_describe_topic_partitions },
 	{ KBR_API_DEVGROUP, &kbr_handle_devgroup },
 	{ KBR_API_GROUP_VIEW, &kbr_handle_group_view },
@@ -356,7 +357,9 @@ static int kbr_server_listener_add(struct kbr_broker *broker,
 		err = PTR_ERR(listener);
 		goto unlock;
 	}
+	xa_lock(&server->conns);
 	list_add_tail(&listener->node, &server->listeners);
+	xa_unlock(&server->conns);
 	server->listeners_count++;
 	if (params->tls && !server->tls) {
 		server->tls_at = jiffies;
@@ -418,7 +421,9 @@ static int kbr_server_listener_del(struct kbr_broker *broker, u32 id, struct kbr
 		mutex_lock(&server->lock);
 		listener = kbr_server_find_listener(server, id);
 		if (listener) {
+			xa_lock(&server->conns);
 			list_del(&listener->node);
+			xa_unlock(&server->conns);
 			server->listeners_count--;
 			kbr_listener_close(listener);
 			kbr_listener_get_info(listener, &info);

@@ -63,7 +63,7 @@ struct kbr_strangers {
  * @wq: works of listeners and connections
  * @lock: listeners, and what says that the server ends; over making and
  *	closing sockets; outer to the sockets' locks and to @conns' lock
- * @listeners: by rising id (@lock)
+ * @listeners: by rising id (@lock; handlers read it under @conns' lock, which a change takes, too)
  * @listeners_count: how many (@lock)
  * @listener_last: last id given (@lock)
  * @draining: nothing new is accepted or received (READ_ONCE; written under @lock)

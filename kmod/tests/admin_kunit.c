@@ -438,7 +438,8 @@ static s16 kbr_admin_test_describe(struct kbr_test_server *ts, s8 type, const ch
 		KUNIT_EXPECT_TRUE(test, kbr_str_equal(&text, key));
 		text = kbr_get_nullable_string(&tr->reply);
 		KUNIT_EXPECT_EQ(test, kbr_str_copy(&text, value, size), 0);
-		KUNIT_EXPECT_FALSE(test, kbr_get_bool(&tr->reply));
+		KUNIT_EXPECT_EQ(test, kbr_get_bool(&tr->reply),
+				!strcmp(key, "super.users") || !strcmp(key, "listeners.require.authentication"));
 		*source = kbr_get_s8(&tr->reply);
 		KUNIT_EXPECT_FALSE(test, kbr_get_bool(&tr->reply));
 		KUNIT_EXPECT_EQ(test, kbr_get_count(&tr->reply), 0);
@@ -534,7 +535,7 @@ static void kbr_admin_test_configs(struct kunit *test)
 	kbr_admin_test_expect(ts, topic, "t", "retention.ms", "3000", 2);
 	KUNIT_EXPECT_EQ(test, kbr_admin_test_alter(ts, broker, id, -1, NULL, NULL, false), 0);
 	kbr_admin_test_expect(ts, topic, "t", "retention.ms", "604800000", 5);
-	/* the only list there is: a word more, a word less */
+	/* a list: a word more, a word less */
 	KUNIT_EXPECT_EQ(test, kbr_admin_test_alter(ts, topic, "t", 2, "cleanup.policy", "compact",
 						   false), 0);
 	kbr_admin_test_expect(ts, topic, "t", "cleanup.policy", "compact,delete", 1);
@@ -574,9 +575,9 @@ static void kbr_admin_test_config_access(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_admin_test_alter(ts, broker, id, 0, required, "false", false),
 			KBR_KAFKA_INVALID_REQUEST);
 	KUNIT_EXPECT_EQ(test, kbr_admin_test_alter(ts, broker, id, -1, "num.partitions", "2", false), 0);
-	kbr_admin_test_expect(ts, broker, id, required, "true", 2);
+	kbr_admin_test_expect(ts, broker, id, required, "true", 4);
 	KUNIT_EXPECT_EQ(test, kbr_admin_test_alter(ts, broker, id, -1, key, value, false), 0);
-	kbr_admin_test_expect(ts, broker, id, key, value, 2);
+	kbr_admin_test_expect(ts, broker, id, key, value, 4);
 	kbr_test_server_end(ts);
 }
 
@@ -679,7 +680,7 @@ static void kbr_admin_test_config_errors(struct kunit *test)
 		{ KBR_ADMIN_TEST_TOPIC, "t", 0, "retention.ms", NULL, 40 },
 		{ KBR_ADMIN_TEST_TOPIC, "t", 0, "cleanup.policy", "shrink", 40 },
 		{ KBR_ADMIN_TEST_TOPIC, "t", 2, "cleanup.policy", "shrink", 40 },
-		{ KBR_ADMIN_TEST_TOPIC, "t", 3, "cleanup.policy", "delete", 40 },
+		{ KBR_ADMIN_TEST_TOPIC, "t", 3, "cleanup.policy", NULL, 40 },
 		{ KBR_ADMIN_TEST_TOPIC, "t", 2, "retention.ms", "1", 40 },
 		{ KBR_ADMIN_TEST_TOPIC, "t", 4, "retention.ms", "1", 42 },
 		{ KBR_ADMIN_TEST_TOPIC, "t", -1, "retention.ms", "soon", 40 },

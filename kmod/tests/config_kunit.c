@@ -79,7 +79,7 @@ static const struct kbr_config_case {
 	{ "cleanup.policy", "compact", 0, NULL },
 	{ "cleanup.policy", "compact,delete", 0, NULL },
 	{ "cleanup.policy", "delete, compact", 0, NULL },
-	{ "cleanup.policy", "", -EINVAL, "delete, compact, or compact,delete" },
+	{ "cleanup.policy", "", 0, NULL },
 	{ "cleanup.policy", "Compact", -EINVAL, "delete, compact, or compact,delete" },
 	{ "cleanup.policy", "compact,", -EINVAL, "delete, compact, or compact,delete" },
 	{ "cleanup.policy", "compact delete", -EINVAL, "delete, compact, or compact,delete" },

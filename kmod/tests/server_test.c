@@ -28,6 +28,8 @@ void kbr_test_server_init(struct kbr_test_server *ts, struct kbr_test_broker *tb
 	ts->conn.cred = current_cred();
 	ts->conn.peer_id = -1;
 	ts->server.wq = system_unbound_wq;
+	INIT_LIST_HEAD(&ts->server.listeners);
+	xa_init(&ts->server.conns);
 }
 
 struct kbr_test_server *kbr_test_server_begin(struct kunit *test)

@@ -51,6 +51,7 @@ static const struct {
 	{ "num_partitions", 1 },
 	{ "replication_factor", 1 },
 	{ "endpoint_type", 1 },
+	{ "resource_types", 2 },
 };
 
 /* APIs that refuse whatever is asked, or find nothing of it */
@@ -386,6 +387,7 @@ static const struct kbr_versions_rule kbr_versions_rules[] = {
 	OPEN(LIST_TRANSACTIONS),
 	NEEDS(CONSUMER_HEARTBEAT, GROUP(READ), TOPIC(DESCRIBE)),
 	NEEDS(CONSUMER_DESCRIBE, GROUP(DESCRIBE)),
+	NEEDS(LIST_CONFIG_RESOURCES, CLUSTER(DESCRIBE_CONFIGS)),
 	NEEDS(DESCRIBE_TOPIC_PARTITIONS, TOPIC(DESCRIBE)),
 	PEERS(DEVGROUP),
 	PEERS(GROUP_VIEW),

@@ -405,6 +405,8 @@ u8 kbd_config_level(const char *name, const char *value)
 	const char *only;
 	unsigned int i;
 
+	if (!strncmp(name, "group.consumer.", 15) || (value && !*value && strstr(name, "cleanup.policy")))
+		return 5;
 	for (i = 0; i < sizeof(first_configs) / sizeof(first_configs[0]); i++) {
 		if (strcmp(first_configs[i].name, name))
 			continue;

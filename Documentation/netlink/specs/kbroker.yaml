@@ -972,6 +972,15 @@ attribute-sets:
         doc: |
           The cluster's controller has decided on the defaults. Without it a member
           asks the controller.
+      -
+        name: dynamic
+        type: nest
+        nested-attributes: config
+        multi-attr: true
+        doc: |
+          A config that a Kafka client has set for this broker. It overrides what
+          broker-new or broker-set has given, until broker-set sets or resets the
+          config. In a reply, config includes these; in the metadata log it does not.
   -
     name: broker-record
     subset-of: broker
@@ -989,6 +998,8 @@ attribute-sets:
         name: producer-ids
       -
         name: default
+      -
+        name: dynamic
   -
     name: topic
     doc: A topic.
