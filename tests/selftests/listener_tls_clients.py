@@ -162,6 +162,19 @@ def file_start():
     equal("and works", try_client(9096, "bob"), None)
 
 
+def own_settings():
+    kbroker("broker", "stop")
+    with open(path("server.properties"), "w", encoding="ascii") as out:
+        out.write(f"log.dirs={DIR}\nlisteners=A://{HOST}:9096,B://{HOST}:9097\nlistener.security.protocol.map=A:SSL,B:SSL\n"
+                  f"ssl.keystore.key={path('server.key')}\nssl.client.auth=required\nssl.truststore.location={path('ca.pem')}\n"
+                  "listener.name.b.ssl.client.auth=none\n")
+        for name in "ab":
+            out.write(f"listener.name.{name}.ssl.keystore.certificate.chain={path('server.pem')}\n")
+    kbroker("broker", "start", "--config", path("server.properties"))
+    equal("listeners have settings of their own", [not try_client(port, name) for port in (9096, 9097) for name in ("bob", None)],
+          [True, False, True, True])
+
+
 def work():
     topic("t")
     make_certificates()
@@ -174,6 +187,7 @@ def work():
     revocation(daemon)
     kcat()
     file_start()
+    own_settings()
 
 
 def main():

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "configs.h"
 #include "daemon.h"
 #include "device.h"
 #include "hidden.h"
@@ -37,6 +38,7 @@ static const struct kb_opt start_opts[] = {
 	KB_OPT_LISTENER_USER,
 	KB_OPTS_TLS,
 	KB_OPT_SASL_MECHANISM,
+	KB_OPT_LISTENER_OPTION,
 	KB_OPT_OWNER,
 	KB_OPT_GROUP,
 	KB_OPT_MODE,
@@ -153,7 +155,7 @@ static int find_listeners(struct kb_listeners *listeners)
 		;
 	if (ret == KB_OK && i == listeners->count && kb_opt_has("certificate"))
 		ret = kb_usage("--certificate needs a TLS listener, such as --listener SSL://:9093");
-	return ret;
+	return ret == KB_OK ? kb_listeners_check_ports(listeners) : ret;
 }
 
 #define DISK_HINT \
@@ -301,30 +303,6 @@ static int mount_devices(const char *name)
 	return ret;
 }
 
-static void remark_kept(const char *path, const char *name, const char *value)
-{
-	kb_remark("%s=%s was set before, and %s does not have it; 'kbroker broker alter --delete-config %s' resets it",
-		  name, value, path, name);
-}
-
-/* configs that an earlier start or "alter" has set: a line that was removed from the file has no effect */
-static void take_kept(const struct kb_nl_msg *msg, void *arg)
-{
-	struct nlattr *conf[KBROKER_A_CONFIG_MAX + 1], *attr;
-	const struct kb_server_file *file = arg;
-	const char *name;
-	int rem;
-
-	nla_for_each_attr(attr, msg->head, msg->len, rem) {
-		if (nla_type(attr) != KBROKER_A_BROKER_CONFIG)
-			continue;
-		kb_attrs_parse(conf, KBROKER_A_CONFIG_MAX, attr);
-		name = kb_attr_text(conf[KBROKER_A_CONFIG_NAME]);
-		if (!kb_config_given(name))
-			remark_kept(file->path, name, kb_attr_text(conf[KBROKER_A_CONFIG_VALUE]));
-	}
-}
-
 static int start_checked(const char *name, const char *daemon, struct kb_server_file *file)
 {
 	bool as_member = daemon && !kb_opt_has("listener"), advertised = kb_opt_has("advertised-listener");
@@ -349,7 +327,7 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 	if (!kb_opt_has("certificate") && kb_listeners_have_tls() && kb_node_has_certificate(daemon))
 		kb_node_lend_certificate(daemon);
 	if (kb_opt_has("dry-run"))
-		return print_start();
+		return kb_advertised_check() ?: print_start();
 	ret = find_listeners(&listeners);
 	if (ret == KB_OK)
 		ret = start_dir(&dir);
@@ -378,8 +356,8 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 	}
 	if (ret == KB_OK)
 		kb_server_file_note(file, name);
-	if (ret == KB_OK && file->path && !kb_opt_has("no-wait"))
-		kb_nl_call(&nl, kb_nl_request(&nl, KBROKER_CMD_BROKER_GET, NLM_F_DUMP), take_kept, file);
+	if (ret == KB_OK)
+		kb_configs_warn_broker(&nl, file->path);
 	kb_nl_close(&nl);
 	free(dir);
 	return ret;
@@ -764,6 +742,8 @@ static int cmd_alter(int argc, char **argv)
 		compare_file(&nl);
 	if (ret == KB_OK)
 		kb_keyless_warn(&nl, NULL);
+	if (ret == KB_OK)
+		kb_configs_warn_broker(&nl, NULL);
 	kb_nl_close(&nl);
 	return ret;
 }

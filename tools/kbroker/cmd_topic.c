@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "configs.h"
 #include "device.h"
 #include "kbroker.h"
 #include "keyless.h"
@@ -203,6 +204,8 @@ static int cmd_create(int argc, char **argv)
 		ret = kb_op_result(&nl, ret, op, topic_hint(&nl, ret), "cannot create topic %s", topic);
 		if (ret == KB_OK && !kb_opt_has("no-wait"))
 			explain_durability(&nl, topic);
+		if (ret == KB_OK)
+			kb_configs_warn_compression();
 	}
 	kb_nl_close(&nl);
 	return ret;
@@ -481,6 +484,8 @@ static int cmd_alter(int argc, char **argv)
 		check_min_insync(&nl, topic);
 	if (ret == KB_OK)
 		kb_keyless_warn(&nl, topic);
+	if (ret == KB_OK)
+		kb_configs_warn_compression();
 	kb_nl_close(&nl);
 	return ret;
 }

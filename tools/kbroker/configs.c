@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* The effective configs of a broker or a topic, and where each value comes from. */
+/* The effective configs of a broker or a topic, where each value comes from, and which have no effect. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "configs.h"
 #include "kbroker.h"
 #include "objects.h"
 
@@ -110,4 +111,134 @@ char *kb_config_value(struct kb_nl *nl, const char *topic, const char *name)
 
 	kb_nl_call(nl, get_request(nl, topic), take_wanted, &want);
 	return want.value;
+}
+
+/* ---- configs that do less than they say ---- */
+
+/* the unit at the end of @name, which has @len characters: 1 hours to 3 ms, 0 none. @stem: length of the rest */
+static int unit_of(const char *name, size_t len, size_t *stem)
+{
+	static const char *const units[] = { ".hours", ".minutes", ".ms" };
+	size_t i;
+
+	for (i = 0; i < ARRAY_SIZE(units); i++) {
+		*stem = len - strlen(units[i]);
+		if (len > strlen(units[i]) && !strncmp(name + *stem, units[i], strlen(units[i])))
+			return (int)i + 1;
+	}
+	*stem = len;
+	return 0;
+}
+
+/* whether two names, which "=" may end, are one config; @finer: how much finer the unit of @a is */
+static bool is_same(const char *a, const char *b, int *finer)
+{
+	size_t stem_a, stem_b;
+	int unit_a = unit_of(a, strcspn(a, "="), &stem_a), unit_b = unit_of(b, strcspn(b, "="), &stem_b);
+
+	*finer = unit_a - unit_b;
+	return !unit_a == !unit_b && stem_a == stem_b && !strncmp(a, b, stem_a);
+}
+
+/** kb_config_is_finer() - whether @name is the config @than in a finer unit, and so overrides it */
+bool kb_config_is_finer(const char *name, const char *than)
+{
+	int finer;
+
+	return is_same(name, than, &finer) && finer > 0;
+}
+
+/** kb_config_given() - the --config NAME=VALUE that sets @name, in the finest of any units; NULL: none does */
+const char *kb_config_given(const char *name)
+{
+	const char *text, *found = NULL;
+	int finer;
+	size_t i;
+
+	for (i = 0; (text = kb_opt_nth("config", i)); i++)
+		if (strchr(text, '=') && is_same(text, found ?: name, &finer) && (!found || finer > 0))
+			found = text;
+	return found;
+}
+
+/** kb_configs_warn_compression() - warn if --config has set a compression */
+void kb_configs_warn_compression(void)
+{
+	const char *given = kb_config_given("compression.type");
+
+	if (given && !strstr(given, "producer"))
+		kb_warn("%s has no effect: batches are stored as their producer compressed them", given);
+}
+
+/* whether @msg has the config @name among its attributes of @type */
+static bool has_config(const struct kb_nl_msg *msg, int type, const char *name)
+{
+	struct nlattr *conf[KBROKER_A_CONFIG_MAX + 1], *attr;
+	int rem;
+
+	nla_for_each_attr(attr, msg->head, msg->len, rem) {
+		if (nla_type(attr) != type)
+			continue;
+		kb_attrs_parse(conf, KBROKER_A_CONFIG_MAX, attr);
+		if (!strcmp(kb_attr_text(conf[KBROKER_A_CONFIG_NAME]), name))
+			return true;
+	}
+	return false;
+}
+
+static void remark_kept(const char *path, const char *name, const char *value)
+{
+	kb_remark("%s=%s was set before, and %s does not have it; 'kbroker broker alter --delete-config %s' resets it",
+		  name, value, path, name);
+}
+
+/* a config that the broker has, which may have been set before this command */
+static void warn_kept(const char *path, const char *name, const char *value, bool dynamic)
+{
+	const char *given = kb_config_given(name);
+	int finer = 0;
+
+	if (!given && path)
+		remark_kept(path, name, value);
+	if (!given || !is_same(name, given, &finer) || (!finer && !strcmp(strchr(given, '=') + 1, value)))
+		return;
+	if (dynamic || finer > 0)
+		kb_warn("%s has no effect: %s has set %s=%s; 'kbroker broker alter --config %s' replaces that", given,
+			dynamic ? "a Kafka client" : "an earlier command", name, value, given);
+}
+
+static void warn_broker(const struct kb_nl_msg *msg, void *arg)
+{
+	const char *min = kb_config_given("min.insync.replicas"), *name, *const *path = arg;
+	struct nlattr *conf[KBROKER_A_CONFIG_MAX + 1], *attr;
+	int rem;
+
+	if (min && msg->attrs[KBROKER_A_BROKER_CLUSTER_ID])
+		kb_remark("min.insync.replicas counts only for topics that are created from now on; %s",
+			  "'kbroker topic alter' sets it for the cluster's others");
+	else if (min && atoi(strchr(min, '=') + 1) > 1)
+		kb_warn("%s counts as 1: this broker is not in a cluster", min);
+	/* Unlike a start, "broker alter" replaces all that was kept. */
+	if (!kb_opt_known("dry-run"))
+		return;
+	nla_for_each_attr(attr, msg->head, msg->len, rem) {
+		if (nla_type(attr) != KBROKER_A_BROKER_CONFIG)
+			continue;
+		kb_attrs_parse(conf, KBROKER_A_CONFIG_MAX, attr);
+		name = kb_attr_text(conf[KBROKER_A_CONFIG_NAME]);
+		warn_kept(*path, name, kb_attr_text(conf[KBROKER_A_CONFIG_VALUE]),
+			  has_config(msg, KBROKER_A_BROKER_DYNAMIC, name));
+	}
+}
+
+/**
+ * kb_configs_warn_broker() - warn of what "broker start" or "broker alter" has just set in vain
+ * @nl: connection
+ * @path: file of the start, or NULL. Configs that it does not have are named: removing a line has no effect
+ */
+void kb_configs_warn_broker(struct kb_nl *nl, const char *path)
+{
+	kb_configs_warn_compression();
+	if (!kb_opt_has("no-wait"))
+		kb_nl_call(nl, kb_nl_request(nl, KBROKER_CMD_BROKER_GET, NLM_F_DUMP), warn_broker, &path);
 }

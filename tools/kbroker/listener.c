@@ -16,10 +16,6 @@
 #include "listener.h"
 #include "objects.h"
 
-/* Kafka's own, and what most use for TLS */
-#define PORT_DEFAULT 9092
-#define PORT_TLS 9093
-
 /*
  * split "HOST:PORT", "[IPV6]:PORT", ":PORT" or "HOST" into @host and @port, which keeps its value
  * where the text has none; false if it is malformed
@@ -170,21 +166,79 @@ uint8_t kb_mechanisms_given(void)
 	return set;
 }
 
+/* the nth --listener-option, or NULL; the command need not have that option */
+static const char *nth_own(size_t n)
+{
+	return kb_opt_known("listener-option") ? kb_opt_nth("listener-option", n) : NULL;
+}
+
+/* the VALUE of @text if that is PORT:OPTION=VALUE for @port and @option, else NULL */
+static const char *own_value(const char *text, unsigned long port, const char *option)
+{
+	size_t len = strlen(option);
+	char *at;
+
+	if (strtoul(text, &at, 10) != port || at == text || *at++ != ':')
+		return NULL;
+	return !strncmp(at, option, len) && at[len] == '=' && at[len + 1] ? at + len + 1 : NULL;
+}
+
+static const char *own_option(const struct kb_endpoint *end, const char *option)
+{
+	const char *text, *value = NULL;
+	size_t i;
+
+	for (i = 0; (text = nth_own(i)); i++)
+		value = own_value(text, end->port, option) ?: value;
+	return value;
+}
+
+/* a TLS option of one listener: its own, or that of all unless its own certificate or client-auth rules that out */
+static const char *tls_option(const struct kb_endpoint *end, const char *option)
+{
+	const char *auth = own_option(end, "client-auth");
+
+	if (own_option(end, option) || !kb_opt_known(option))
+		return own_option(end, option);
+	if (!strcmp(option, "key") && own_option(end, "certificate"))
+		return NULL;
+	if (auth && !strcmp(auth, "none") && (!strcmp(option, "client-ca") || !strcmp(option, "principal-rules")))
+		return NULL;
+	return kb_opt_get(option);
+}
+
 /* those that a listener with SASL offers */
 static uint8_t mechanisms_of(const struct kb_endpoint *end)
 {
-	uint8_t set = kb_mechanisms_given() ?: KB_MECHANISMS_ALL;
+	const char *text;
+	uint8_t set = 0;
+	size_t i;
 
+	for (i = 0; (text = nth_own(i)); i++)
+		set |= kb_mechanism_parse(own_value(text, end->port, "sasl-mechanism") ?: "");
+	set = set ?: kb_mechanisms_given() ?: KB_MECHANISMS_ALL;
 	return end->tls ? set : set & ~KBROKER_SASL_MECHANISM_PLAIN;
 }
 
-/** kb_listener_is_valid() - whether @text is [HOST][:PORT] */
-bool kb_listener_is_valid(const char *text)
+/** kb_listener_split() - whether @text is [HOST][:PORT]; @port keeps its value if it has none */
+bool kb_listener_split(const char *text, char host[KBROKER_HOST_MAX + 1], uint16_t *port)
 {
-	char host[KBROKER_HOST_MAX + 1];
-	uint16_t port = 0;
+	return split(text, host, KBROKER_HOST_MAX + 1, port);
+}
 
-	return split(text, host, sizeof(host), &port);
+static int check_tls(const struct kb_endpoint *end)
+{
+	const char *auth = tls_option(end, "client-auth"), *rules = tls_option(end, "principal-rules");
+
+	if (!tls_option(end, "certificate"))
+		return kb_usage("a TLS listener needs --certificate FILE");
+	if (auth && strcmp(auth, "none") && !tls_option(end, "client-ca"))
+		return kb_usage("--client-auth %s needs --client-ca FILE", auth);
+	if (rules && !tls_option(end, "client-ca"))
+		return kb_usage("--principal-rules needs --client-ca FILE");
+	if (rules && strlen(rules) > KBROKER_PRINCIPAL_RULES_MAX)
+		return kb_usage("--principal-rules: the rules have more than %d bytes", KBROKER_PRINCIPAL_RULES_MAX);
+	return KB_OK;
 }
 
 /**
@@ -208,13 +262,13 @@ int kb_listeners_add(struct kb_listeners *listeners, const char *text, size_t ad
 
 	if (!address)
 		return KB_USAGE;
-	if (end.tls && !(kb_opt_known("certificate") && kb_opt_has("certificate")))
-		return kb_usage("a TLS listener needs --certificate FILE");
-	if (end.sasl && !mechanisms_of(&end))
-		return kb_usage("'%s': PLAIN sends the password, so it needs TLS", text);
-	end.port = end.tls ? PORT_TLS : PORT_DEFAULT;
+	end.port = end.tls ? KB_PORT_TLS : KB_PORT_DEFAULT;
 	if (!split(address, host, sizeof(host), &end.port))
 		return kb_usage("'%s' is not HOST:PORT, [IPV6]:PORT or :PORT", text);
+	if (end.tls && check_tls(&end))
+		return KB_USAGE;
+	if (end.sasl && !mechanisms_of(&end))
+		return kb_usage("'%s': PLAIN sends the password, so it needs TLS", text);
 	if (is_number(host))
 		return kb_usage("'%s' is not HOST:PORT; write 127.0.0.1:%s, or :%s for all addresses", text, host,
 				host);
@@ -265,13 +319,15 @@ static int get_advertised(size_t n, char *host, size_t size, uint16_t *port)
 	address = skip_protocol(text, &end);
 	if (!address)
 		return KB_USAGE;
-	*port = end.tls ? PORT_TLS : PORT_DEFAULT;
+	*port = end.tls ? KB_PORT_TLS : KB_PORT_DEFAULT;
 	if (!split(address, host, size, port) || !host[0] || !*port || (is_number(host) && strcmp(host, "0")) ||
 	    strpbrk(host, "/,; "))
 		return kb_usage("--advertised-listener: '%s' is not HOST:PORT", text);
 	if (stands_for_all(host))
 		return kb_usage("--advertised-listener: clients cannot connect to '%s'; give an address they reach",
 				text);
+	if (strpbrk(host, "$<>{}()[]\"'`#,;=/\\*@ \t"))
+		return kb_usage("--advertised-listener: '%s' is no host name", host);
 	return KB_OK;
 }
 
@@ -336,8 +392,8 @@ int kb_listener_check_user(void)
 	return get_user(&uid, &gid);
 }
 
-/** kb_listeners_check() - check the options for listeners; KB_OK or KB_USAGE (reported) */
-int kb_listeners_check(void)
+/** kb_advertised_check() - check each --advertised-listener; KB_OK or KB_USAGE (reported) */
+int kb_advertised_check(void)
 {
 	char host[KBROKER_HOST_MAX + 1];
 	uint16_t port;
@@ -346,20 +402,67 @@ int kb_listeners_check(void)
 	for (n = 0; kb_opt_nth("advertised-listener", n); n++)
 		if (get_advertised(n, host, sizeof(host), &port))
 			return KB_USAGE;
-	if (!kb_opt_has("certificate") && (kb_opt_has("key") || kb_opt_has("client-ca") || kb_opt_has("client-auth")))
+	return KB_OK;
+}
+
+static bool is_own_option(const char *text)
+{
+	static const char *const paths[] = { "certificate", "key", "client-ca", "principal-rules" };
+	unsigned long port = strtoul(text, NULL, 10);
+	const char *auth = own_value(text, port, "client-auth");
+	size_t i;
+
+	for (i = 0; i < ARRAY_SIZE(paths); i++)
+		if (own_value(text, port, paths[i]))
+			return true;
+	if (auth)
+		return !strcmp(auth, "none") || !strcmp(auth, "requested") || !strcmp(auth, "required");
+	return kb_mechanism_parse(own_value(text, port, "sasl-mechanism") ?: "");
+}
+
+/** kb_listeners_check() - check the options for listeners; KB_OK or KB_USAGE (reported) */
+int kb_listeners_check(void)
+{
+	const char *text;
+	size_t n;
+
+	if (kb_advertised_check())
+		return KB_USAGE;
+	for (n = 0; (text = nth_own(n)); n++)
+		if (!is_own_option(text))
+			return kb_usage("--listener-option: '%s' is not PORT:OPTION=VALUE, or its value is wrong",
+					text);
+	if (!n && !kb_opt_has("certificate") &&
+	    (kb_opt_has("key") || kb_opt_has("client-ca") || kb_opt_has("client-auth")))
 		return kb_usage("--key, --client-ca and --client-auth need --certificate");
-	if (kb_opt_has("client-auth") && strcmp(kb_opt_get("client-auth"), "none") && !kb_opt_has("client-ca"))
-		return kb_usage("--client-auth %s needs --client-ca FILE", kb_opt_get("client-auth"));
-	if (kb_opt_has("principal-rules") && !kb_opt_has("client-ca"))
+	if (kb_opt_has("principal-rules") && !kb_opt_has("client-ca") && !n)
 		return kb_usage("--principal-rules needs --client-ca FILE");
-	if (kb_opt_has("principal-rules") && strlen(kb_opt_get("principal-rules")) > KBROKER_PRINCIPAL_RULES_MAX)
-		return kb_usage("--principal-rules: the rules have more than %d bytes", KBROKER_PRINCIPAL_RULES_MAX);
 	return kb_listener_check_user();
 }
 
-static void put_path(struct nl_msg *msg, int type, const char *option)
+/** kb_listeners_check_ports() - check that each --listener-option is for one of @listeners that can have it */
+int kb_listeners_check_ports(const struct kb_listeners *listeners)
 {
-	const char *path = kb_opt_get(option);
+	const struct kb_endpoint *end, *last = listeners->list + listeners->count;
+	const char *text;
+	unsigned long port;
+	bool sasl;
+	size_t n;
+
+	for (n = 0; (text = nth_own(n)); n++) {
+		port = strtoul(text, NULL, 10);
+		sasl = own_value(text, port, "sasl-mechanism");
+		for (end = listeners->list; end < last && (end->port != port || !(sasl ? end->sasl : end->tls)); end++)
+			;
+		if (end == last)
+			return kb_usage("--listener-option: no listener has the port %lu and %s", port,
+					sasl ? "SASL" : "TLS");
+	}
+	return KB_OK;
+}
+
+static void put_path(struct nl_msg *msg, int type, const char *path)
+{
 	char *full;
 
 	if (!path)
@@ -369,16 +472,16 @@ static void put_path(struct nl_msg *msg, int type, const char *option)
 	free(full);
 }
 
-static void put_tls(struct nl_msg *msg)
+static void put_tls(struct nl_msg *msg, const struct kb_endpoint *end)
 {
-	const char *auth = kb_opt_get("client-auth");
+	const char *auth = tls_option(end, "client-auth"), *rules = tls_option(end, "principal-rules");
 	uint8_t val = KBROKER_CLIENT_AUTH_NONE;
 
-	put_path(msg, KBROKER_A_LISTENER_CERTIFICATE, "certificate");
-	put_path(msg, KBROKER_A_LISTENER_KEY, "key");
-	put_path(msg, KBROKER_A_LISTENER_CLIENT_CA, "client-ca");
-	if (kb_opt_has("principal-rules"))
-		kb_put_text(msg, KBROKER_A_LISTENER_PRINCIPAL_RULES, kb_opt_get("principal-rules"));
+	put_path(msg, KBROKER_A_LISTENER_CERTIFICATE, tls_option(end, "certificate"));
+	put_path(msg, KBROKER_A_LISTENER_KEY, tls_option(end, "key"));
+	put_path(msg, KBROKER_A_LISTENER_CLIENT_CA, tls_option(end, "client-ca"));
+	if (rules)
+		kb_put_text(msg, KBROKER_A_LISTENER_PRINCIPAL_RULES, rules);
 	if (auth && !strcmp(auth, "required"))
 		val = KBROKER_CLIENT_AUTH_REQUIRED;
 	else if (auth && !strcmp(auth, "requested"))
@@ -407,7 +510,7 @@ void kb_listener_put(struct nl_msg *msg, const struct kb_listeners *listeners, s
 		kb_put_u32(msg, KBROKER_A_LISTENER_GID, gid);
 	}
 	if (listeners->list[n].tls)
-		put_tls(msg);
+		put_tls(msg, &listeners->list[n]);
 	if (listeners->list[n].sasl)
 		kb_put_u8(msg, KBROKER_A_LISTENER_SASL, mechanisms_of(&listeners->list[n]));
 	if (listeners->list[n].data_only)
@@ -448,8 +551,6 @@ static bool is_loopback(const char *address)
 /* Say which listeners of a cluster's broker are closed to clients. true: all are */
 static bool warn_for_brokers(struct kb_nl *nl, const struct kb_listeners *listeners)
 {
-	const char *auth = kb_opt_get("client-auth");
-	bool certificates = auth ? !strcmp(auth, "required") : kb_opt_has("client-ca");
 	char *value = kb_config_value(nl, NULL, "listeners.require.authentication");
 	bool required = value && !strcmp(value, "true");
 	char at[KBROKER_ADDRESS_MAX + 16];
@@ -458,6 +559,8 @@ static bool warn_for_brokers(struct kb_nl *nl, const struct kb_listeners *listen
 	free(value);
 	for (i = 0; required && i < listeners->count; i++) {
 		const struct kb_endpoint *end = &listeners->list[i];
+		const char *auth = tls_option(end, "client-auth");
+		bool certificates = auth ? !strcmp(auth, "required") : !!tls_option(end, "client-ca");
 
 		if (end->sasl || (end->tls && certificates) || is_loopback(end->address))
 			continue;

@@ -24,6 +24,14 @@
 #define KB_OPT_SASL_MECHANISM { "sasl-mechanism", 0, "scram-sha-256|scram-sha-512|plain", \
 	"how clients of a listener with SASL authenticate; repeatable (default: all, plain only with TLS)" }
 
+/* what the options above set for all listeners, for one of them */
+#define KB_OPT_LISTENER_OPTION { "listener-option", 0, "PORT:OPTION=VALUE", \
+	"one of the options for TLS and SASL, such as client-auth, for the listener on PORT alone; repeatable" }
+
+/* Kafka's own, and what most use for TLS */
+#define KB_PORT_DEFAULT 9092
+#define KB_PORT_TLS 9093
+
 #define KB_MECHANISMS_ALL \
 	(KBROKER_SASL_MECHANISM_SCRAM_SHA_256 | KBROKER_SASL_MECHANISM_SCRAM_SHA_512 | KBROKER_SASL_MECHANISM_PLAIN)
 
@@ -57,14 +65,16 @@ struct kb_listeners {
 	size_t count;
 };
 
-bool kb_listener_is_valid(const char *text);
+bool kb_listener_split(const char *text, char host[KBROKER_HOST_MAX + 1], uint16_t *port);
 int kb_listeners_add(struct kb_listeners *listeners, const char *text, size_t advertised);
 int kb_listeners_limit(struct kb_listeners *listeners, const char *text);
 uint8_t kb_mechanism_parse(const char *name);
 uint8_t kb_mechanisms_given(void);
 bool kb_unix_user_find(const char *text, uint32_t *uid, uint32_t *gid);
 int kb_listener_check_user(void);
+int kb_advertised_check(void);
 int kb_listeners_check(void);
+int kb_listeners_check_ports(const struct kb_listeners *listeners);
 bool kb_listeners_have_tls(void);
 void kb_listener_put(struct nl_msg *msg, const struct kb_listeners *listeners, size_t n);
 int kb_advertised_put(struct nl_msg *msg, size_t n, int host_type, int port_type);

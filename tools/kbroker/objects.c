@@ -90,6 +90,7 @@ const struct kb_attr_def kb_broker_attrs[] = {
 	{ KBROKER_A_BROKER_SYNC_ERRORS, KB_ATTR_U64, "sync_errors" },
 	{ KBROKER_A_BROKER_STARTED_MS, KB_ATTR_U64, "started_ms" },
 	{ KBROKER_A_BROKER_CONFIG, KB_ATTR_CONFIGS, "configs" },
+	{ KBROKER_A_BROKER_DYNAMIC, KB_ATTR_CONFIGS, "dynamic_configs" },
 	{ KBROKER_A_BROKER_DEFAULT, KB_ATTR_CONFIGS, "cluster_configs" },
 	{ 0 }
 };

@@ -19,6 +19,9 @@
  * @dir_line: line that the directory is from, 0: none
  * @listeners_line: the same for the listeners
  * @sasl: the file asks for SASL where the cluster expects that broker
+ * @advertises: the command line has an address to advertise
+ * @shared_auth: a TLS listener of the file has no settings of its own for the certificates of clients
+ * @own_authority: one asks for them with its own settings
  */
 struct kb_server_file {
 	char *path;
@@ -28,10 +31,12 @@ struct kb_server_file {
 	unsigned int dir_line;
 	unsigned int listeners_line;
 	bool sasl;
+	bool advertises;
+	bool shared_auth;
+	bool own_authority;
 };
 
 bool kb_config_is_file(const char *text);
-bool kb_config_given(const char *name);
 int kb_server_file_load(struct kb_server_file *file, const char *daemon);
 void kb_server_file_compare(const struct kb_server_file *file, const char *name, const char *value);
 bool kb_server_file_is_true(const char *path, const char *name);

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* The configs that a command sets, and warnings about those that do less than they say. */
+#ifndef KBROKER_TOOL_CONFIGS_H
+#define KBROKER_TOOL_CONFIGS_H
+
+#include <stdbool.h>
+
+#include "nl.h"
+
+const char *kb_config_given(const char *name);
+bool kb_config_is_finer(const char *name, const char *than);
+void kb_configs_warn_broker(struct kb_nl *nl, const char *path);
+void kb_configs_warn_compression(void);
+
+#endif /* KBROKER_TOOL_CONFIGS_H */
