@@ -6,6 +6,7 @@
 #include <kunit/test.h>
 #include <linux/mm.h>
 
+#include "base/clock.h"
 #include "broker/broker_offsets.h"
 #include "broker/cluster.h"
 #include "broker/replica_follow.h"
@@ -108,7 +109,7 @@ static void kbr_loss_tell(struct kbr_loss_test *lt)
 /* The leader sends six batches of one record, of which @hw are committed; then the next epoch begins. */
 static void kbr_loss_fill(struct kbr_loss_test *lt, s64 hw)
 {
-	struct kbr_record rec = { .timestamp = ktime_get_real_seconds() * 1000, .value = "value", .value_len = 5 };
+	struct kbr_record rec = { .timestamp = kbr_clock_now_ms(), .value = "value", .value_len = 5 };
 	struct kbr_batch_builder bld;
 	u8 buf[128];
 	s64 offset;

@@ -783,6 +783,29 @@ static void test_compare_not(void)
 	end();
 }
 
+/* Followers learn of it, and keep what they cut off although their high watermarks are old ones. */
+static void test_unclean_epoch(void)
+{
+	const struct kbd_partition *part;
+	struct kbd_buf buf = { 0 };
+	size_t nest;
+	u32 level;
+
+	for (level = KBD_COMPARE_LEVEL - 1; level <= KBD_COMPARE_LEVEL; level++) {
+		part = outage(level);
+		crash(3);
+		kbd_begin(&buf, KBD_ELECT);
+		kbd_put_u8(&buf, KBD_A_UNCLEAN, 1);
+		nest = kbd_nest(&buf, KBD_A_REPLICA);
+		kbd_put_text(&buf, KBROKER_A_REPLICA_TOPIC, "logs");
+		kbd_nest_end(&buf, nest);
+		ask_done(&buf);
+		expect_eq(part->leader, 3);
+		expect_eq(part->unclean_epoch, (level == KBD_COMPARE_LEVEL) * part->leader_epoch);
+		end();
+	}
+}
+
 const struct tap_case controller_cases[] = {
 	{ "controller: a session begins, ends, and goes on", test_session },
 	{ "controller: who falls silent leads no longer", test_failover },
@@ -795,6 +818,7 @@ const struct tap_case controller_cases[] = {
 	{ "controller: after an outage the log that goes furthest is elected", test_compare },
 	{ "controller: it waits for the other logs only for a time", test_compare_late },
 	{ "controller: it does not wait without a crash, or below level 5", test_compare_not },
+	{ "controller: from level 5 on a partition remembers its last unclean election", test_unclean_epoch },
 	{ "controller: new attributes need a new level", test_level },
 	{ "controller: level 0 has the entries of the first release", test_released },
 	{ NULL, NULL }

@@ -207,7 +207,7 @@ static void apply_init(struct apply *apply)
 	if (memcmp(apply->state->cluster_id, none, KBD_UUID_SIZE))
 		return refuse(apply, EEXIST, "the cluster already has an id");
 	memcpy(apply->state->cluster_id, attr[KBROKER_A_CLUSTER_CLUSTER_ID].data, KBD_UUID_SIZE);
-	apply->state->level = kbd_u32(&apply->msg->attr[KBD_A_LEVEL]);
+	kbd_state_set_level(apply->state, kbd_u32(&apply->msg->attr[KBD_A_LEVEL]));
 	begin_entries(apply->state);
 	apply->state->touched.brokers = true;
 }
@@ -238,7 +238,7 @@ static void apply_upgrade(struct apply *apply)
 		state->epoch_floor = state->index < EPOCH_FLOOR_MAX / 2 ? 2 * state->index :
 									  EPOCH_FLOOR_MAX;
 	if (level > state->level)
-		state->level = level;
+		kbd_state_set_level(state, level);
 	begin_entries(state);
 	if (offsets && compact_offsets(state, offsets))
 		touched_topic(apply, offsets);

@@ -225,6 +225,23 @@ static void kbd_partition_lead_alone(struct kbd_partition *part, s32 id)
 		kbd_set_del(&part->elr, id);
 }
 
+/* A doubted replica, or else any. The caller begins a new leader epoch with it. */
+static s32 kbd_partition_pick_unclean(struct kbd_partition *part, const struct kbd_brokers *brokers)
+{
+	s32 id = kbd_partition_pick(part, brokers, &part->elr, KBD_NO_BROKER);
+
+	if (id == KBD_NO_BROKER) {
+		id = kbd_partition_pick(part, brokers, &part->replicas, KBD_NO_BROKER);
+		if (id == KBD_NO_BROKER)
+			return id;
+		/* The logs of the others may be longer or contain other records. */
+		part->elr.count = 0;
+	}
+	if (brokers->note_unclean)
+		part->unclean_epoch = part->leader_epoch + 1;
+	return id;
+}
+
 static void kbd_partition_elect(struct kbd_partition *part, const struct kbd_brokers *brokers)
 {
 	struct kbd_set trusted = part->elr;
@@ -244,18 +261,8 @@ static void kbd_partition_elect(struct kbd_partition *part, const struct kbd_bro
 	for (i = 0; i < part->doubted.count; i++)
 		kbd_set_del(&trusted, part->doubted.id[i]);
 	id = kbd_partition_pick(part, brokers, &trusted, KBD_NO_BROKER);
-	if (id == KBD_NO_BROKER && part->unclean) {
-		id = kbd_partition_pick(part, brokers, &part->elr, KBD_NO_BROKER);
-		/* the epoch that the caller begins */
-		if (id != KBD_NO_BROKER)
-			part->unclean_epoch = part->leader_epoch + 1;
-	}
-	if (id == KBD_NO_BROKER && part->unclean) {
-		id = kbd_partition_pick(part, brokers, &part->replicas, KBD_NO_BROKER);
-		/* The logs of the others may be longer or contain other records. */
-		if (id != KBD_NO_BROKER)
-			part->elr.count = 0;
-	}
+	if (id == KBD_NO_BROKER && part->unclean)
+		id = kbd_partition_pick_unclean(part, brokers);
 	if (id != KBD_NO_BROKER)
 		kbd_partition_lead_alone(part, id);
 	else

@@ -57,10 +57,12 @@ struct kbd_broker {
  * struct kbd_brokers - all registered brokers, sorted by id
  * @count: number of brokers
  * @broker: the brokers
+ * @note_unclean: they are told of unclean elections, through kbd_partition.unclean_epoch (level 5)
  */
 struct kbd_brokers {
 	unsigned int count;
 	struct kbd_broker broker[KBD_BROKERS_MAX];
+	bool note_unclean;
 };
 
 /**
@@ -87,7 +89,8 @@ struct kbd_set {
  * @leader: node.id of the leader, or KBD_NO_BROKER
  * @leader_epoch: increases with each change of @leader, and when a replica is added
  * @partition_epoch: increases with each change
- * @unclean_epoch: the last leader epoch that began without the logs that were awaited, or 0
+ * @unclean_epoch: the last leader epoch that began with an unclean election, or without the logs that were
+ *	awaited; or 0
  * @min_isr: min.insync.replicas of its topic, at most the number of replicas
  * @async: flush.policy=async: after an unclean stop, a broker may lack records that it
  *	had acknowledged

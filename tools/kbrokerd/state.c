@@ -52,6 +52,12 @@ static void member_free(struct kbd_member *member)
 	free(member);
 }
 
+void kbd_state_set_level(struct kbd_state *state, u32 level)
+{
+	state->level = level;
+	state->brokers.note_unclean = level >= KBD_COMPARE_LEVEL;
+}
+
 void kbd_state_free(struct kbd_state *state)
 {
 	unsigned int i;
@@ -906,7 +912,7 @@ static bool load_all(struct kbd_state *state, const struct kbd_message *msg)
 	memcpy(state->cluster_id, cluster[KBROKER_A_CLUSTER_CLUSTER_ID].data, KBD_UUID_SIZE);
 	state->index = kbd_u64(&msg->attr[KBD_A_INDEX]);
 	state->next_epoch = kbd_u64(&msg->attr[KBD_A_EPOCH]);
-	state->level = kbd_u32(&msg->attr[KBD_A_LEVEL]);
+	kbd_state_set_level(state, kbd_u32(&msg->attr[KBD_A_LEVEL]));
 	state->epoch_floor = kbd_u32(&msg->attr[KBD_A_EPOCH_FLOOR]);
 	state->recovering = kbd_u8(&msg->attr[KBD_A_RECOVERING]);
 	state->entries.index = kbd_u64(&msg->attr[KBD_A_ENTRIES_INDEX]);

@@ -218,6 +218,7 @@ struct kbd_result {
 
 struct kbd_state *kbd_state_new(void);
 void kbd_state_free(struct kbd_state *state);
+void kbd_state_set_level(struct kbd_state *state, u32 level);
 
 /** kbd_topic_find() - find a topic by name; NULL if there is none */
 struct kbd_topic *kbd_topic_find(const struct kbd_state *state, const char *name);
