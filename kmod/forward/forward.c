@@ -410,23 +410,15 @@ static void kbr_forward_renumber_locked(struct kbr_forward_stream *stream)
 }
 
 /* Give it its sequences. -EAGAIN: there is no producer id yet. */
-static int kbr_forward_number_locked(struct kbr_forwards *fw, struct kbr_forward_batch *batch)
+static int kbr_forward_number_locked(struct kbr_forward_batch *batch)
 {
 	struct kbr_forward_stream *stream = batch->stream;
-	bool fresh = stream->producer_id < 0;
-	s64 id = fw->producer_id;
 	int err;
 
-	if (fresh && (id < 0 || stream->epoch == S16_MAX)) {
-		err = kbr_producer_id_take(kbr_forward_broker(stream), &id);
+	if (stream->producer_id < 0) {
+		err = kbr_producer_id_take(kbr_forward_broker(stream), &stream->producer_id);
 		if (err)
 			return err;
-		/* The broker's own, or one for a stream that has used up all epochs of that. */
-		if (fw->producer_id < 0)
-			fw->producer_id = id;
-	}
-	if (fresh) {
-		stream->producer_id = id;
 		stream->epoch = 0;
 	}
 	batch->sequence = stream->next;
@@ -436,8 +428,7 @@ static int kbr_forward_number_locked(struct kbr_forwards *fw, struct kbr_forward
 }
 
 /* The next of @stream that may go now, or NULL. */
-static struct kbr_forward_batch *kbr_forward_pick_locked(struct kbr_forwards *fw,
-							 struct kbr_forward_stream *stream)
+static struct kbr_forward_batch *kbr_forward_pick_locked(struct kbr_forward_stream *stream)
 {
 	unsigned int most = stream->proven ? KBR_FORWARD_FLIGHT_MAX : 1;
 	struct kbr_forward_batch *batch;
@@ -455,7 +446,7 @@ static struct kbr_forward_batch *kbr_forward_pick_locked(struct kbr_forwards *fw
 			continue;
 		if (batch->txn_id && stream->in_flight)
 			break;
-		if (batch->own || batch->sequenced || !kbr_forward_number_locked(fw, batch))
+		if (batch->own || batch->sequenced || !kbr_forward_number_locked(batch))
 			return batch;
 		kbr_backoff_wait(&stream->backoff, KBR_FORWARD_RETRY_MS);
 		break;
@@ -521,7 +512,7 @@ static struct kbr_forward_sent *kbr_forward_take_any(struct kbr_broker *broker,
 	list_for_each_entry(at, &fw->streams, node) {
 		if (at->leader != route->leader || (stream && at != stream))
 			continue;
-		batch = kbr_forward_pick_locked(fw, at);
+		batch = kbr_forward_pick_locked(at);
 		if (batch)
 			break;
 	}
@@ -943,7 +934,6 @@ void kbr_forward_init(struct kbr_broker *broker)
 	fw->broker = broker;
 	spin_lock_init(&fw->lock);
 	INIT_LIST_HEAD(&fw->streams);
-	fw->producer_id = -1;
 	fw->expiry = KTIME_MAX;
 	INIT_DELAYED_WORK(&fw->work, kbr_forward_work);
 }

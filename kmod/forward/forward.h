@@ -9,13 +9,16 @@
  * broker becomes the leader, it appends them itself.
  *
  * No batch is appended twice while this broker runs. Batches carry the
- * broker's producer id and the sequence numbers of their stream, and keep them
+ * producer id and the sequence numbers of their stream, and keep them
  * when they are sent again, so a leader recognises a batch that it already
  * has. A batch gets its sequence numbers when it is first sent. If the leader
  * does not expect those of the first batch in the stream, its log has neither
  * that batch nor a later one; numbering then starts again in a higher producer
  * epoch. If that batch may have been appended by another leader, its writer
  * gets an error instead.
+ *
+ * Each stream has a producer id of its own. A log outlives the stream if its topic
+ * is deleted and brought back, and would take new batches under the old id for repeats.
  *
  * A leader that does not know the producer accepts any sequence number. So
  * batches are sent one at a time until the first is acknowledged, and again
@@ -64,7 +67,6 @@ struct kbr_forward_counters {
  * @streams: those that have batches
  * @bytes: memory of all batches but those in @closed_bytes
  * @closed_bytes: likewise, of the unfinished lines of closed devices
- * @producer_id: ours, -1: not taken yet
  * @stopped: the broker ends: nothing is taken any more
  * @expiry: when @work looks next (ktime_get()), KTIME_MAX never
  * @work: gives up what is over its time
@@ -76,7 +78,6 @@ struct kbr_forwards {
 	struct list_head streams;
 	size_t bytes;
 	size_t closed_bytes;
-	s64 producer_id;
 	bool stopped;
 	ktime_t expiry;
 	struct delayed_work work;
