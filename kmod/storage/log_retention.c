@@ -15,6 +15,7 @@
 #include <linux/slab.h>
 #include <linux/wait_bit.h>
 
+#include "base/clock.h"
 #include "base/kunit.h"
 #include "base/limits.h"
 #include "storage/log_internal.h"
@@ -237,7 +238,7 @@ static int kbr_log_plan_locked(struct kbr_log *log, s64 hw, s64 now_ms, s64 *fir
 	int err;
 
 	if (log->producers) {
-		kbr_producer_expire(log->producers, now_ms, log->env->producer_expiration_ms);
+		kbr_producer_expire(log->producers, kbr_clock_mono_ms(), log->env->producer_expiration_ms);
 		if (!kbr_producer_table_count(log->producers)) {
 			kbr_producer_table_destroy(log->producers);
 			log->producers = NULL;

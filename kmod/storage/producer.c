@@ -13,6 +13,7 @@
 #include <linux/random.h>
 #include <linux/slab.h>
 
+#include "base/clock.h"
 #include "base/kunit.h"
 #include "base/limits.h"
 #include "codec/crc32c.h"
@@ -71,6 +72,7 @@ struct kbr_producer_batch {
  * @changed: kbr_txn_open.changes when something of it was last appended that voids guards
  * @noted: kbr_txn_open.changes before the last of its batches and markers
  * @timestamp: of what was last appended, -1 not known
+ * @heard_ms: when that was appended or loaded here (monotonic): clients choose their timestamps
  * @epoch: its epoch
  * @checked_epoch: epoch after the batches checked in this append
  * @opening: append that has memory for a transaction of it
@@ -90,6 +92,7 @@ struct kbr_producer {
 	u64 changed;
 	u64 noted;
 	s64 timestamp;
+	s64 heard_ms;
 	s16 epoch;
 	s16 checked_epoch;
 	u32 opening;
@@ -312,6 +315,7 @@ static struct kbr_producer *kbr_producer_add(struct kbr_producer_table *table, s
 		return NULL;
 	prod->id = id;
 	prod->timestamp = -1;
+	prod->heard_ms = kbr_clock_mono_ms();
 	prod->coordinator_epoch = -1;
 	prod->epoch = -1;
 	table->count++;
@@ -541,6 +545,7 @@ static struct kbr_producer *kbr_producer_note(struct kbr_producer_table *table,
 	}
 	prod->noted = table->open->changes;
 	prod->timestamp = batch->max_timestamp;
+	prod->heard_ms = kbr_clock_mono_ms();
 	list_move_tail(&prod->idle, &table->idle);
 	return prod;
 }
@@ -605,18 +610,14 @@ int kbr_producer_end(struct kbr_producer_table *table, const struct kbr_batch *b
 }
 KBR_EXPORT_IF_KUNIT(kbr_producer_end);
 
-void kbr_producer_expire(struct kbr_producer_table *table, s64 now_ms, s64 expiration_ms)
+void kbr_producer_expire(struct kbr_producer_table *table, s64 mono_ms, s64 expiration_ms)
 {
 	struct kbr_producer *prod, *next;
 
-	list_for_each_entry_safe(prod, next, &table->idle, idle) {
-		s64 last = prod->count ? prod->batch[prod->count - 1].timestamp :
-			   prod->timestamp >= 0 ? prod->timestamp : now_ms;
-
-		if (!prod->txn && (now_ms - expiration_ms >= max(last, prod->timestamp) ||
+	list_for_each_entry_safe(prod, next, &table->idle, idle)
+		if (!prod->txn && (mono_ms - expiration_ms >= prod->heard_ms ||
 				   kbr_producer_is_full(table, 1) || kbr_producer_must_give_way(table)))
 			kbr_producer_evict(table, prod);
-	}
 }
 KBR_EXPORT_IF_KUNIT(kbr_producer_expire);
 

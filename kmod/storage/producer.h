@@ -107,8 +107,8 @@ int kbr_producer_update(struct kbr_producer_table *table, const struct kbr_batch
  */
 int kbr_producer_end(struct kbr_producer_table *table, const struct kbr_batch *batch,
 		     const struct kbr_txn_marker *marker, s64 *first);
-/** kbr_producer_expire() - forget producers whose last batch is older than @expiration_ms */
-void kbr_producer_expire(struct kbr_producer_table *table, s64 now_ms, s64 expiration_ms);
+/** kbr_producer_expire() - forget producers of which nothing was appended or loaded for @expiration_ms */
+void kbr_producer_expire(struct kbr_producer_table *table, s64 mono_ms, s64 expiration_ms);
 
 /**
  * kbr_producer_ends() - is @batch what the log tells last of its producer?

@@ -7,9 +7,11 @@
 #include <linux/mm.h>
 
 #include "base/limits.h"
+#include "base/clock.h"
 #include "codec/txn_marker.h"
 #include "storage/producer.h"
 #include "storage/txn_open.h"
+#include "tests/log_fixture.h"
 
 static s64 producer_offset;
 static struct kbr_txn_open producer_txns;
@@ -50,6 +52,7 @@ static int producer_init(struct kunit *test)
 
 static void producer_exit(struct kunit *test)
 {
+	kbr_clock_set_fake(NULL);
 	kbr_producer_table_destroy(test->priv);
 	kbr_txn_open_clear(&producer_txns);
 }
@@ -148,16 +151,51 @@ static void producer_many(struct kunit *test)
 	struct kbr_producer_hit hit;
 	s64 id;
 
+	/* Each batch takes a millisecond. */
+	kbr_clock_set_fake(&producer_offset);
 	for (id = 0; id < 3000; id++)
 		KUNIT_ASSERT_EQ(test, producer_try(t, id * 0x100000001LL, 0, 0, 1, &hit), 0);
 	KUNIT_EXPECT_EQ(test, kbr_producer_table_count(t), 3000U);
 	for (id = 0; id < 3000; id++)
 		KUNIT_ASSERT_EQ(test, producer_try(t, id * 0x100000001LL, 0, 1, 1, &hit), 0);
-	/* the last batch of the first has timestamp 5000 + 3000 */
-	kbr_producer_expire(t, 8000 + 100, 100);
+	kbr_producer_expire(t, 3000 + 100, 100);
 	KUNIT_EXPECT_EQ(test, kbr_producer_table_count(t), 2999U);
 	kbr_producer_expire(t, S64_MAX, 100);
 	KUNIT_EXPECT_EQ(test, kbr_producer_table_count(t), 0U);
+}
+
+/* Append @batch after an upkeep; its offset */
+static s64 producer_append_after_upkeep(struct kunit *test, struct fix *fix, const struct fix_batch *batch)
+{
+	struct kbr_append append = {};
+
+	KUNIT_EXPECT_GE(test, kbr_log_retain(&fix->log, kbr_log_end(&fix->log), kbr_clock_now_ms()), 0);
+	fix_reset(fix);
+	KUNIT_EXPECT_TRUE(test, fix_add(fix, batch));
+	KUNIT_EXPECT_GE(test, fix_append(fix, &append), 0);
+	return append.base_offset;
+}
+
+/* A producer expires by the time of its last append, or of the load, whatever its timestamps are. */
+static void producer_old_timestamps(struct kunit *test)
+{
+	const struct fix_batch old = { .records = 1, .timestamp = 1000, .producer_id = 7 };
+	struct fix *fix = fix_alloc(1);
+	static s64 later;
+
+	KUNIT_ASSERT_NOT_NULL(test, fix);
+	fix->config.retention_ms = -1;
+	fix->env.producer_expiration_ms = 86400000;
+	KUNIT_ASSERT_EQ(test, fix_create(fix), 0);
+	KUNIT_EXPECT_EQ(test, producer_append_after_upkeep(test, fix, &old), 0LL);
+	KUNIT_EXPECT_EQ(test, producer_append_after_upkeep(test, fix, &old), 0LL);
+	KUNIT_ASSERT_EQ(test, fix_close(fix), 0);
+	KUNIT_ASSERT_EQ(test, fix_open(fix, true, 1, 0), 0);
+	KUNIT_EXPECT_EQ(test, producer_append_after_upkeep(test, fix, &old), 0LL);
+	later = kbr_clock_mono_ms() + fix->env.producer_expiration_ms;
+	kbr_clock_set_fake(&later);
+	KUNIT_EXPECT_EQ(test, producer_append_after_upkeep(test, fix, &old), 1LL);
+	fix_free(fix);
 }
 
 /* With too many on the machine, a large table forgets those that were idle longest, and a small one none. */
@@ -328,6 +366,7 @@ static struct kunit_case producer_cases[] = {
 	KUNIT_CASE(producer_window),
 	KUNIT_CASE(producer_several_in_one),
 	KUNIT_CASE(producer_many),
+	KUNIT_CASE(producer_old_timestamps),
 	KUNIT_CASE(producer_all),
 	KUNIT_CASE(producer_idle_transactions),
 	KUNIT_CASE(producer_replaced),
