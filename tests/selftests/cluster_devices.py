@@ -113,16 +113,27 @@ def all_read(readers, writers):
     return good
 
 
-def twice(readers):
-    values = seen(readers)
-    found = [value for at, value in enumerate(values[1:]) if value == values[at]]
+def twice(values):
+    values = sorted(values)
+    return [value for at, value in enumerate(values[1:]) if value == values[at]]
+
+
+def stored_once(node):
+    equal("the log has each record once",
+          twice(map(int, node.run("consume", "t", "--from-beginning", "--exit").split())), [])
+
+
+def fences(nodes):
+    """How often the controller has ended the session of a broker that it did not hear"""
+    return sum(node.daemon_log().count(": no heartbeat for") for node in nodes)
+
+
+def given_once(name, nodes, readers):
+    """C11: the members of a broker that was fenced read on, and others get their records, too."""
+    found = twice(seen(readers))
     if found:
         print("# twice", found[:20], [(reader.node.id, len(set(found) & set(reader.values))) for reader in readers])
-    return found
-
-
-def once(readers):
-    return not twice(readers)
+    say(not found or fences(nodes) > 0, f"{name}, unless a broker was fenced")
 
 
 def lag(node):
@@ -182,7 +193,8 @@ def main(nodes):
     say(shared(nodes, readers), "one more on a node: all have less")
     say(all(writer.writes() for writer in writers), "all write on")
 
-    say(once(readers), "until now each record came once")
+    stored_once(one)
+    given_once("until now each record came once", nodes, readers)
 
     first = same_coordinator(nodes, "g")
     other = next(node for node in nodes if node is not first)
@@ -206,7 +218,8 @@ def main(nodes):
     readers = [reader for reader in readers if reader.node is not first]
     say(shared(rest, readers), "the others share all of it under another coordinator")
     say(writers[-1].writes() and all_read(readers + killed, writers), "and go on")
-    say(not twice(readers), "none of them was given what another had")
+    stored_once(other)
+    given_once("none of them was given what another had", nodes, readers)
 
     first.start_broker()
     say(whole(nodes, OFFSETS, partition_of("g")) and all(whole(nodes, "t", number) for number in range(PARTITIONS)),
@@ -232,6 +245,7 @@ def main(nodes):
     say(shared(nodes, readers), "it is back, with its members")
     say(writers[-1].writes() and writers[-1].stop() and all_read(readers + killed, writers), "all go on to the end")
     say(wait_for(lambda: lag(same_coordinator(nodes, "g")) == 0), "all is committed")
+    stored_once(one)
 
 
 if __name__ == "__main__":
