@@ -34,6 +34,7 @@ int kbr_partition_marked(const struct kbr_partition *part, s64 offset, u32 failu
 /**
  * kbr_partition_abort_left() - abort the transactions that were open when the topic was deleted
  *
+ * Only of a topic that was not &kbr_kept.marked.
  * For a leader, and again until kbr_partition.returned is 0. Their coordinator has dropped the
  * partition, and readers of committed records would wait for ever. It comes before any other batch
  * or marker of a transaction: a producer's next transaction would take over the records of the old one.

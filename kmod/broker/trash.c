@@ -184,20 +184,41 @@ bool kbr_trash_next(struct kbr_broker *broker, struct kbr_kept *kept)
 }
 KBR_EXPORT_IF_KUNIT(kbr_trash_next);
 
+/* See kbr_trash_pull() */
+static struct kbr_kept *kbr_trash_find_locked(struct kbr_trash *trash, const char *name, const u8 *id,
+					      bool replicas)
+{
+	struct kbr_kept *kept;
+	struct rb_node *node;
+
+	lockdep_assert_held(&trash->lock);
+	for (node = rb_last(&trash->kept); node; node = rb_prev(node)) {
+		kept = rb_entry(node, struct kbr_kept, node);
+		if ((replicas || kept->partition < 0) && (!name || !strcmp(kept->name, name)) &&
+		    (!id || !memcmp(kept->id, id, sizeof(kept->id))))
+			return kept;
+	}
+	return NULL;
+}
+
+bool kbr_trash_has(struct kbr_broker *broker, const char *name, const u8 *id, bool replicas)
+{
+	bool has;
+
+	mutex_lock(&broker->trash.lock);
+	has = kbr_trash_find_locked(&broker->trash, name, id, replicas);
+	mutex_unlock(&broker->trash.lock);
+	return has;
+}
+
 struct kbr_kept *kbr_trash_pull(struct kbr_broker *broker, const char *name, const u8 *id,
 				bool replicas)
 {
 	struct kbr_trash *trash = &broker->trash;
-	struct kbr_kept *kept, *found = NULL;
-	struct rb_node *node;
+	struct kbr_kept *found;
 
 	mutex_lock(&trash->lock);
-	for (node = rb_last(&trash->kept); node && !found; node = rb_prev(node)) {
-		kept = rb_entry(node, struct kbr_kept, node);
-		if ((replicas || kept->partition < 0) && (!name || !strcmp(kept->name, name)) &&
-		    (!id || !memcmp(kept->id, id, sizeof(kept->id))))
-			found = kept;
-	}
+	found = kbr_trash_find_locked(trash, name, id, replicas);
 	if (found)
 		kbr_trash_take_out_locked(trash, found);
 	mutex_unlock(&trash->lock);
@@ -481,7 +502,7 @@ static bool kbr_trash_wants(const struct kbr_partition *part, bool open, bool to
 	return kbr_log_end(&part->log) > 0 || (topic && part->replicas);
 }
 
-struct kbr_kept *kbr_trash_begin(struct kbr_topic *topic)
+struct kbr_kept *kbr_trash_begin(struct kbr_topic *topic, bool marked)
 {
 	struct kbr_broker *broker = topic->broker;
 	struct kbr_partition *part;
@@ -498,6 +519,7 @@ struct kbr_kept *kbr_trash_begin(struct kbr_topic *topic)
 	kept = kbr_trash_create(topic, -1);
 	if (!kept)
 		return NULL;
+	kept->marked = marked;
 	do {
 		room = READ_ONCE(broker->env.room);
 		err = kbr_kept_write(kept, topic, false);
@@ -657,6 +679,7 @@ void kbr_trash_found_record(struct kbr_broker *broker, const char *name)
 		kept->partition = -1;
 		kept->partitions = record->topic.partitions;
 		kept->max_ms = record->max_ms;
+		kept->marked = record->marked;
 		memcpy(kept->id, record->topic.id, sizeof(kept->id));
 		strscpy(kept->name, record->name, sizeof(kept->name));
 		kbr_trash_put(&broker->trash, kept);

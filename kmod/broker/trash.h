@@ -55,6 +55,8 @@ struct kbr_trash {
  * @bytes: of their segments
  * @measured: @bytes is known
  * @diverged: it is not a whole replica, but records that its leader lacked
+ * @marked: coordinators keep the markers of its transactions; otherwise those that are open are aborted
+ *	when it comes back
  * @max_ms: kept no longer than this, whatever the broker's config is
  * @id: of the topic; zero: not known
  * @name: of the topic
@@ -68,6 +70,7 @@ struct kbr_kept {
 	u64 bytes;
 	bool measured;
 	bool diverged;
+	bool marked;
 	s64 max_ms;
 	u8 id[16];
 	char name[KBR_TOPIC_NAME_MAX + 1];
@@ -93,11 +96,12 @@ void kbr_trash_tidy(struct kbr_broker *broker, s64 now_ms);
 
 /**
  * kbr_trash_begin() - before @topic is deleted: store what is needed to bring it back
+ * @marked: see &struct kbr_kept
  *
  * Return: for kbr_trash_take(), and then kbr_trash_end() or kbr_trash_cancel(); NULL: it is not
  * to be kept, or cannot be.
  */
-struct kbr_kept *kbr_trash_begin(struct kbr_topic *topic);
+struct kbr_kept *kbr_trash_begin(struct kbr_topic *topic, bool marked);
 /** kbr_trash_cancel() - the topic stays; @kept may be NULL */
 void kbr_trash_cancel(struct kbr_broker *broker, struct kbr_kept *kept);
 /**
@@ -140,6 +144,8 @@ bool kbr_trash_make_room(struct kbr_broker *broker, unsigned int room);
  * @kept: all zero before the first call; only @kept->key and @kept->partition are read
  */
 bool kbr_trash_next(struct kbr_broker *broker, struct kbr_kept *kept);
+/** kbr_trash_has() - is there anything that kbr_trash_pull() would find? */
+bool kbr_trash_has(struct kbr_broker *broker, const char *name, const u8 *id, bool replicas);
 /**
  * kbr_trash_pull() - take the topic out that was deleted last
  * @name: its name; NULL: any

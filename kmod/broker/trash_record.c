@@ -18,7 +18,8 @@
 #include "control/config_set.h"
 #include "storage/checkpoint.h"
 
-#define KBR_KEPT_VERSION	0
+/* Version 1 says that the topic is &kbr_kept.marked; nothing else differs from version 0 */
+#define KBR_KEPT_MARKED		1
 #define KBR_KEPT_PATH_SIZE	32
 /* All lines but those of configs and partitions; a partition's lines; both with room to spare */
 #define KBR_KEPT_HEAD		1024
@@ -47,7 +48,7 @@ static const struct {
 	s64 min;
 	s64 max;
 } kbr_kept_fields[KBR_KEPT_FIELDS] = {
-	[KBR_KEPT_F_VERSION] = { "version", KBR_KEPT_VERSION, KBR_KEPT_VERSION },
+	[KBR_KEPT_F_VERSION] = { "version", 0, KBR_KEPT_MARKED },
 	[KBR_KEPT_F_PARTITIONS] = { "partitions", 1, KBR_TOPIC_PARTITIONS_MAX },
 	[KBR_KEPT_F_REPLICAS] = { "replication.factor", 1, S16_MAX },
 	[KBR_KEPT_F_UID] = { "uid", 0, U32_MAX },
@@ -123,7 +124,7 @@ int kbr_kept_write(const struct kbr_kept *kept, struct kbr_topic *topic, bool st
 	kbr_uuid_print(topic->id, id);
 	len = scnprintf(text, size,
 			"version=%d\nname=%s\nid=%s\npartitions=%u\nreplication.factor=%u\nuid=%u\ngid=%u\nmode=%u\nkeep.ms=%lld\n",
-			KBR_KEPT_VERSION, topic->name, id, kept->partitions,
+			kept->marked ? KBR_KEPT_MARKED : 0, topic->name, id, kept->partitions,
 			topic->replication_factor, from_kuid(&init_user_ns, topic->uid),
 			from_kgid(&init_user_ns, topic->gid), topic->mode, kept->max_ms);
 	for (i = 0; i < set->count; i++)
@@ -244,6 +245,7 @@ static int kbr_kept_parse(struct kbr_kept_record *record, char *text)
 	record->topic.gid = reading.number[KBR_KEPT_F_GID];
 	record->topic.mode = reading.number[KBR_KEPT_F_MODE];
 	record->max_ms = reading.number[KBR_KEPT_F_MAX_MS];
+	record->marked = reading.number[KBR_KEPT_F_VERSION] == KBR_KEPT_MARKED;
 	return 0;
 }
 

@@ -28,12 +28,14 @@ struct kbr_kept_log {
  * @topic: the topic; its name is @name
  * @name: see there
  * @max_ms: see struct kbr_kept
+ * @marked: likewise
  * @logs: its partitions
  */
 struct kbr_kept_record {
 	struct kbr_topic_record topic;
 	char name[KBR_TOPIC_NAME_MAX + 1];
 	s64 max_ms;
+	bool marked;
 	struct kbr_kept_log *logs;
 };
 

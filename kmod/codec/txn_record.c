@@ -6,7 +6,7 @@
 #include "base/kunit.h"
 #include "codec/txn_record.h"
 
-/* Version of keys, and of the values of the old protocol */
+/* Version of keys, and of values without tagged fields */
 #define KBR_TXN_KEY		0
 #define KBR_TXN_VALUE		0
 /* Newest version of values, the first flexible one */
@@ -100,6 +100,7 @@ int kbr_txn_value_decode(struct kbr_txn_value *value, struct kbr_wire_reader *r,
 	value->producer_epoch = kbr_get_s16(&all);
 	value->timeout_ms = kbr_get_s32(&all);
 	state = kbr_get_s8(&all);
+	value->tagged = false;
 	value->topics = kbr_get_nullable_count(&all);
 	if (value->topics < 0)
 		value->topics = 0;
@@ -124,7 +125,7 @@ KBR_EXPORT_IF_KUNIT(kbr_txn_value_decode);
 
 void kbr_txn_value_encode_head(struct kbr_wire_writer *w, const struct kbr_txn_value *value)
 {
-	w->flexible = value->version;
+	w->flexible = value->version || value->tagged;
 	kbr_put_s16(w, w->flexible ? KBR_TXN_VALUE_FLEXIBLE : KBR_TXN_VALUE);
 	kbr_put_s64(w, value->producer_id);
 	kbr_put_s16(w, value->producer_epoch);
@@ -138,8 +139,10 @@ void kbr_txn_value_encode_tail(struct kbr_wire_writer *w, const struct kbr_txn_v
 {
 	kbr_put_s64(w, value->update_ms);
 	kbr_put_s64(w, value->start_ms);
-	if (!w->flexible)
+	if (!value->version) {
+		kbr_put_tags(w);
 		return;
+	}
 	/* Fields with their default value are left out. */
 	kbr_put_uvarint(w, 1 + (value->previous_id >= 0) + (value->next_id >= 0));
 	if (value->previous_id >= 0) {

@@ -19,10 +19,11 @@
  * @timeout_ms: how long a transaction may stay open
  * @state: its state
  * @topics: topics with partitions in the transaction
+ * @tagged: they have tagged fields; false after kbr_txn_value_decode()
  * @update_ms: when it came to this state (wall clock)
  * @start_ms: when the transaction began, -1 there was none
  * @version: transaction.version of the request that has led to it; 0 the old protocol, for which
- *	the value is written in version 0, without this field and the next two
+ *	the value is written without this field and the next two
  * @previous_id: @producer_id of the state before this one, -1 not known
  * @next_id: the producer id after the transaction that is ending, whose epochs are used up; or -1
  */
@@ -32,6 +33,7 @@ struct kbr_txn_value {
 	s32 timeout_ms;
 	enum kbr_txn_state state;
 	s32 topics;
+	bool tagged;
 	s64 update_ms;
 	s64 start_ms;
 	s16 version;
@@ -53,7 +55,7 @@ int kbr_txn_value_decode(struct kbr_txn_value *value, struct kbr_wire_reader *r,
 			 size_t len);
 /**
  * kbr_txn_value_get_topic() - the next topic of a checked value
- * @partitions: out: the numbers of its partitions, for kbr_get_s32()
+ * @partitions: out: the numbers of its partitions, for kbr_get_s32(), and then its tagged fields
  *
  * Return: how many there are.
  */

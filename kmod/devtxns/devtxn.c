@@ -112,6 +112,8 @@ int kbr_devtxn_errno(const struct kbr_broker *broker, const struct kbr_txn_ask *
 		return -ECANCELED;
 	case KBR_KAFKA_INVALID_TRANSACTION_TIMEOUT:
 		return -EINVAL;
+	case KBR_KAFKA_UNKNOWN_TOPIC:
+		return -ENODEV;
 	case KBR_KAFKA_POLICY_VIOLATION:
 		return -E2BIG;
 	default:

@@ -439,7 +439,7 @@ static int kbr_topic_restore_log(struct kbr_partition *part, const struct kbr_ke
 	if (err && err != -ENOENT)
 		return err;
 	err = kbr_partition_open(part, false, log->recovery, log->start, log->hw, &report);
-	if (!err) {
+	if (!err && !kept->marked) {
 		WRITE_ONCE(part->returned, kbr_log_end(&part->log));
 		/* A member does it when it leads the partition. */
 		if (!part->replicas)
@@ -541,6 +541,7 @@ int kbr_topic_add(struct kbr_broker *broker, struct kbr_topic_record *found,
 		kbr_txns_topic_told(broker, topic->name, 0);
 	}
 	kbr_groups_topic_added(broker, topic);
+	kbr_txns_topic_added(broker, topic->id);
 	kbr_metadata_compact(broker);
 	return 0;
 
@@ -750,7 +751,7 @@ static int kbr_topic_delete_run(struct kbr_task *task)
 	topic = kbr_topic_find(broker, todo->name, todo->decided ? todo->id : NULL, &task->op->why);
 	if (!topic)
 		return -ENOENT;
-	kept = todo->now ? NULL : kbr_trash_begin(topic);
+	kept = todo->now ? NULL : kbr_trash_begin(topic, kbr_txns_keep_markers(broker));
 	keeps = kept;
 	err = kbr_metadata_del_topic(broker, topic->name, topic->id);
 	if (err) {

@@ -92,7 +92,7 @@ static int kbr_undelete_topic(struct kbr_broker *broker, struct kbr_kept *kept, 
 	return err;
 }
 
-/* Transactions know a topic by its name, which is the old one if it comes back under another. */
+/* Some transactions know a topic only by its name, which is the old one if it comes back under another. */
 static void kbr_undelete_abort_txns(struct kbr_broker *broker, const struct kbr_kept *kept,
 				    const char *as)
 {
@@ -108,10 +108,11 @@ void kbr_undelete_condemned(struct kbr_topic *topic)
 
 	kbr_txns_topic_returns(topic->broker, topic->name);
 	for (i = 0; (part = kbr_topic_partition(topic, i)); i++)
-		if (READ_ONCE(part->opened))
+		if (READ_ONCE(part->opened) && !kbr_txns_keep_markers(topic->broker))
 			WRITE_ONCE(part->returned, kbr_log_end(&part->log));
 	WRITE_ONCE(topic->condemned, false);
 	kbr_groups_topic_added(topic->broker, topic);
+	kbr_txns_topic_added(topic->broker, topic->id);
 }
 
 static int kbr_undelete_run(struct kbr_task *task)
@@ -170,20 +171,6 @@ static int kbr_purge_run(struct kbr_task *task)
 		some = true;
 	}
 	return some ? 0 : kbr_undelete_refuse_none(todo->name, &task->op->why);
-}
-
-/* Is there anything that kbr_trash_pull() would find? */
-static bool kbr_undelete_finds(struct kbr_broker *broker, const char *name, const u8 *id,
-			       bool replicas)
-{
-	struct kbr_kept *kept = kzalloc(sizeof(*kept), GFP_KERNEL);
-	bool found = false;
-
-	while (kept && !found && kbr_trash_next(broker, kept))
-		found = (replicas || kept->partition < 0) && !strcmp(kept->name, name) &&
-			(!id || !memcmp(kept->id, id, sizeof(kept->id)));
-	kfree(kept);
-	return found;
 }
 
 /* On a member: ask the controller to bring it back, or to have all brokers remove its files (@as NULL). */
@@ -260,7 +247,7 @@ int kbr_topic_undelete(struct kbr_broker *broker, const char *name, const u8 *id
 		err = kbr_topic_check_name_free(as, why);
 	if (err)
 		return err;
-	if (!member && !kbr_undelete_finds(broker, name, id, false))
+	if (!member && !kbr_trash_has(broker, name, id, false))
 		return kbr_undelete_refuse_none(name, why);
 	topic = kbr_topic_lookup(broker, as ?: name);
 	if (topic) {
@@ -283,7 +270,7 @@ int kbr_topic_purge(struct kbr_broker *broker, const char *name, const u8 *id, u
 	bool ask = !id && kbr_cluster_is_member(broker);
 
 	/* Each broker of a cluster can name all deleted topics. */
-	if (!kbr_undelete_finds(broker, name, id, !ask))
+	if (!kbr_trash_has(broker, name, id, !ask))
 		return kbr_undelete_refuse_none(name, why);
 	if (ask)
 		return kbr_undelete_ask(broker, name, NULL, NULL, op_id, why);

@@ -51,7 +51,7 @@ struct kbr_txn_peer {
 /* Read the topics of one transaction into @items, unless that is NULL; how many partitions they have */
 static u32 kbr_txn_peer_get_topics(struct kbr_wire_reader *r, struct kbr_txn_item *items)
 {
-	struct kbr_txn_item item;
+	struct kbr_txn_item item = {};
 	s32 topics, count;
 	u32 sum = 0;
 
@@ -147,7 +147,7 @@ static void kbr_txn_peer_put(struct kbr_request *req, const struct kbr_txn_addit
 	struct kbr_broker *broker = kbr_request_broker(req);
 	struct kbr_wire_reader *r = &req->body;
 	struct kbr_wire_writer *w = &req->reply;
-	struct kbr_txn_item item;
+	struct kbr_txn_item item = {};
 	struct kbr_topic *topic;
 	struct kbr_txn_who who;
 	bool verify_only;

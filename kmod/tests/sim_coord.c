@@ -2,7 +2,7 @@
 /* Runs the coordinators of a simulated cluster, and carries their letters as fetcher/txn.c does; see sim_txn.h. */
 #include "base/clock.h"
 #include "sim_txn.h"
-#include "txn/txn_internal.h"
+#include "txn/txn_owed.h"
 #include "txn/txn_post.h"
 
 /* The id behind @txn, whose reference is dropped; NULL: the first one */
@@ -161,8 +161,10 @@ static unsigned long sim_coord_states(struct sim *s)
 	for (i = 0; i < SIM_NODES; i++) {
 		if (!s->node[i].up)
 			continue;
+		/* The topic that a stand-in waits for may never come back. */
 		while ((txn = sim_coord_next(s->node[i].broker, txn)))
-			states |= BIT(txn->now.state) | (txn->change ? BIT(txn->change->status.state) : 0);
+			if (!kbr_txn_is_stand_in(txn))
+				states |= BIT(txn->now.state) | (txn->change ? BIT(txn->change->status.state) : 0);
 	}
 	return states;
 }

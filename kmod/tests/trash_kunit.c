@@ -155,7 +155,7 @@ static void kbr_trash_test_undelete_both(struct kunit *test)
 	kbr_test_exit(tb);
 }
 
-/* A transaction that was open when its topic was deleted is aborted when the topic comes back. */
+/* A transaction that was open when its topic was deleted comes back open, and waits for its marker. */
 static void kbr_trash_test_txn(struct kunit *test)
 {
 	struct kbr_test_broker *tb = kbr_test_init(test);
@@ -173,8 +173,9 @@ static void kbr_trash_test_txn(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_trash_test_undelete(tb, "t", NULL, NULL), 0);
 	topic = kbr_test_topic(tb, "t");
 	part = kbr_topic_partition(topic, 0);
+	KUNIT_EXPECT_EQ(test, kbr_partition_stable(part), 0);
+	KUNIT_EXPECT_EQ(test, kbr_test_end_txn(part, 7, true), 1LL);
 	KUNIT_EXPECT_TRUE(test, kbr_test_until(kbr_partition_stable(part) == 2));
-	KUNIT_EXPECT_EQ(test, kbr_log_end(&part->log), 2);
 	kbr_topic_put(topic);
 	kbr_test_exit(tb);
 }

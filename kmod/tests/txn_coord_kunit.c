@@ -6,12 +6,15 @@
  */
 #include <kunit/test.h>
 
+#include "base/clock.h"
 #include "broker/partition_txn.h"
+#include "broker/trash.h"
 #include "control/config_set.h"
 #include "coord/coord_load.h"
 #include "ops/undelete.h"
 #include "server_test.h"
-#include "txn/txn_internal.h"
+#include "storage/checkpoint.h"
+#include "txn/txn_owed.h"
 #include "txn/txn_post.h"
 
 /**
@@ -499,7 +502,7 @@ static void kbr_tc_test_unreadable(struct kunit *test)
 	kbr_test_server_end(ts);
 }
 
-/* The partitions of a topic that is deleted meanwhile need no marker. */
+/* A topic that is deleted meanwhile does not hold up the end of a transaction. */
 static void kbr_tc_test_deleted(struct kunit *test)
 {
 	struct kbr_test_server *ts = kbr_tc_begin(test);
@@ -519,73 +522,186 @@ static void kbr_tc_test_deleted(struct kunit *test)
 	kbr_test_server_end(ts);
 }
 
-/* A topic that comes back has aborted what was open in it: the rest must not be committed. */
+/* Bring the deleted topic "t" back, under the name @as unless that is NULL. */
+static void kbr_tc_undelete(struct kbr_test_server *ts, const char *as)
+{
+	u32 op = 0;
+	int err = kbr_topic_undelete(ts->server.broker, "t", NULL, as, &op, &ts->tb->why);
+
+	KUNIT_ASSERT_EQ(ts->test, kbr_test_wait_op(ts->tb, err, op), 0);
+}
+
+/* Partition 0 of @name comes to be stable up to @end, where it ends, and has an aborted transaction or none. */
+static void kbr_tc_expect_ended(struct kbr_test_server *ts, const char *name, s64 end, bool aborted)
+{
+	struct kbr_topic *topic = kbr_test_topic(ts->tb, name);
+	struct kbr_partition *part = kbr_topic_partition(topic, 0);
+
+	KUNIT_EXPECT_TRUE(ts->test, kbr_test_until(kbr_partition_stable(part) >= end));
+	KUNIT_EXPECT_EQ(ts->test, kbr_log_end(&part->log), end);
+	KUNIT_EXPECT_EQ(ts->test, part->log.aborted, aborted);
+	kbr_topic_put(topic);
+}
+
+/* A transaction with one record in partition 0 of "t" */
+static void kbr_tc_open(struct kbr_tc *tc)
+{
+	KUNIT_ASSERT_EQ(tc->ts->test, tc->v2 ? 0 : kbr_tc_add(tc, 3, 0), 0);
+	KUNIT_ASSERT_EQ(tc->ts->test, kbr_tc_produce(tc, 0), 0);
+}
+
+/* End the transaction of @tc, and wait until it is complete. */
+static void kbr_tc_complete(struct kbr_tc *tc, bool commit)
+{
+	KUNIT_EXPECT_EQ(tc->ts->test, kbr_tc_end(tc, tc->v2 ? 5 : 3, commit), 0);
+	KUNIT_EXPECT_TRUE(tc->ts->test, kbr_test_until(!kbr_txn_state_ending(kbr_tc_state(tc))));
+}
+
+/* A transaction stays open while its topic is away, and while the broker restarts. */
 static void kbr_tc_test_undeleted(struct kunit *test)
 {
 	struct kbr_test_server *ts = kbr_tc_begin(test);
 	struct kbr_tc tc = { .ts = ts, .id = "id" };
-	s16 version;
-	u32 op = 0;
-	int err;
+	int round;
 
-	for (version = 4; version <= 5; version++) {
-		tc.v2 = version == 5;
+	for (round = 0; round < 2; round++) {
+		tc.v2 = round;
 		KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 4, 60000, false), 0);
-		KUNIT_ASSERT_EQ(test, tc.v2 ? 0 : kbr_tc_add(&tc, 3, 0), 0);
-		KUNIT_ASSERT_EQ(test, kbr_tc_produce(&tc, 0), 0);
+		kbr_tc_open(&tc);
 		KUNIT_ASSERT_EQ(test, kbr_test_delete(ts->tb, "t"), 0);
-		err = kbr_topic_undelete(ts->server.broker, "t", NULL, NULL, &op, &ts->tb->why);
-		KUNIT_ASSERT_EQ(test, kbr_test_wait_op(ts->tb, err, op), 0);
-		KUNIT_EXPECT_EQ(test, kbr_tc_end(&tc, version, true), 90);
-		KUNIT_EXPECT_EQ(test, kbr_tc_state(&tc), KBR_TXN_COMPLETE_ABORT);
+		kbr_test_server_restart(ts);
+		kbr_tc_undelete(ts, NULL);
+		kbr_tc_complete(&tc, true);
+		kbr_tc_expect_ended(ts, "t", 2 * round + 2, false);
 	}
-	/* The next one is not affected. */
-	KUNIT_ASSERT_EQ(test, kbr_tc_end(&tc, 5, false), 0);
-	KUNIT_ASSERT_EQ(test, kbr_tc_produce(&tc, 0), 0);
-	KUNIT_EXPECT_EQ(test, kbr_tc_end(&tc, 5, true), 0);
 	kbr_test_server_end(ts);
 }
 
-/* A deleted topic gets no marker. What was committed meanwhile comes back aborted, and holds up no reader. */
-static void kbr_tc_test_committed_meanwhile(struct kunit *test)
+/* A topic that comes back gets the markers of the transactions that have ended meanwhile, before the next one. */
+static void kbr_tc_test_ended_meanwhile(struct kunit *test)
 {
 	struct kbr_test_server *ts = kbr_tc_begin(test);
 	struct kbr_tc tc = { .ts = ts, .id = "id" };
-	struct kbr_topic *topic;
-	u32 op = 0;
-	int err;
+	int round;
 
-	KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 4, 60000, false), 0);
-	KUNIT_ASSERT_EQ(test, kbr_tc_add(&tc, 3, 0), 0);
-	KUNIT_ASSERT_EQ(test, kbr_tc_produce(&tc, 0), 0);
-	KUNIT_ASSERT_EQ(test, kbr_test_delete(ts->tb, "t"), 0);
-	/* The second one waits until the transaction is complete. */
-	KUNIT_EXPECT_EQ(test, kbr_tc_end(&tc, 3, true), 0);
-	KUNIT_EXPECT_EQ(test, kbr_tc_end(&tc, 3, true), 0);
-	err = kbr_topic_undelete(ts->server.broker, "t", NULL, NULL, &op, &ts->tb->why);
-	KUNIT_ASSERT_EQ(test, kbr_test_wait_op(ts->tb, err, op), 0);
-	kbr_tc_expect_stable(ts, 2);
-	topic = kbr_test_topic(ts->tb, "t");
-	KUNIT_EXPECT_TRUE(test, READ_ONCE(kbr_topic_partition(topic, 0)->log.aborted));
-	kbr_topic_put(topic);
+	for (round = 0; round < 4; round++) {
+		tc.v2 = round % 2;
+		KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 4, 60000, false), 0);
+		kbr_tc_open(&tc);
+		KUNIT_ASSERT_EQ(test, kbr_test_delete(ts->tb, "t"), 0);
+		kbr_tc_complete(&tc, round < 2);
+		kbr_test_server_restart(ts);
+		kbr_tc_undelete(ts, NULL);
+		kbr_tc_open(&tc);
+		kbr_tc_complete(&tc, true);
+		kbr_tc_expect_ended(ts, "t", 4 * round + 4, round >= 2);
+	}
 	kbr_test_server_end(ts);
 }
 
-/* The transaction has the topic under its old name. */
+/* A transaction writes to two topics of one name. The first one comes back under another. */
 static void kbr_tc_test_renamed(struct kunit *test)
 {
 	struct kbr_test_server *ts = kbr_tc_begin(test);
 	struct kbr_tc tc = { .ts = ts, .id = "id" };
+
+	KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 4, 60000, false), 0);
+	kbr_tc_open(&tc);
+	KUNIT_ASSERT_EQ(test, kbr_test_delete(ts->tb, "t"), 0);
+	KUNIT_ASSERT_EQ(test, kbr_test_create(ts->tb, "t", 1, NULL, NULL), 0);
+	tc.sequence = 0;
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(kbr_tc_produce(&tc, 0) != 19));
+	kbr_tc_complete(&tc, true);
+	kbr_tc_expect_ended(ts, "t", 2, false);
+	kbr_tc_undelete(ts, "other");
+	kbr_tc_expect_ended(ts, "other", 2, false);
+	kbr_test_server_end(ts);
+}
+
+/* How many stand-ins owe markers, after an upkeep */
+static unsigned int kbr_tc_owing(struct kbr_broker *broker)
+{
+	unsigned int i, count = 0;
+	struct kbr_txn *txn;
+
+	kbr_txns_upkeep(broker, 0);
+	flush_workqueue(broker->txns->coord.wq);
+	spin_lock(&broker->txns->post_lock);
+	hash_for_each(broker->txns->owed, i, txn, owed)
+		count++;
+	spin_unlock(&broker->txns->post_lock);
+	return count;
+}
+
+/* Markers are owed as long as the broker keeps their topic, and for a time after that. */
+static void kbr_tc_test_owed_time(struct kunit *test)
+{
+	struct kbr_test_server *ts = kbr_tc_begin(test);
+	struct kbr_tc tc = { .ts = ts, .id = "id" };
+	struct kbr_broker *broker = ts->server.broker;
+	static s64 now;
 	u32 op = 0;
 	int err;
 
+	now = kbr_clock_now_ms();
+	kbr_clock_set_fake(&now);
+	WRITE_ONCE(broker->config.deleted_retention_ms, -1);
+	KUNIT_EXPECT_EQ(test, kbr_tc_init(&tc, 4, 60000, false), 0);
+	KUNIT_EXPECT_EQ(test, kbr_tc_add(&tc, 3, 1), 0);
+	kbr_tc_open(&tc);
+	KUNIT_EXPECT_EQ(test, kbr_test_delete(ts->tb, "t"), 0);
+	kbr_tc_complete(&tc, true);
+	KUNIT_EXPECT_EQ(test, kbr_tc_owing(broker), 1U);
+	WRITE_ONCE(broker->config.txn_id_expiration_ms, 1);
+	WRITE_ONCE(now, now + 1);
+	KUNIT_EXPECT_EQ(test, kbr_tc_owing(broker), 1U);
+	err = kbr_topic_purge(broker, "t", NULL, &op, &ts->tb->why);
+	KUNIT_EXPECT_EQ(test, kbr_test_wait_op(ts->tb, err, op), 0);
+	KUNIT_EXPECT_EQ(test, kbr_tc_owing(broker), 1U);
+	WRITE_ONCE(now, now + 3600000);
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(!kbr_tc_owing(broker)));
+	kbr_test_server_end(ts);
+	kbr_clock_set_fake(NULL);
+}
+
+/* Write the file of the only deleted topic as version 0.2.0 does. */
+static void kbr_tc_age_deleted(struct kbr_test_server *ts)
+{
+	struct kbr_kept kept = {};
+	char path[32], *text;
+	size_t len;
+
+	KUNIT_ASSERT_TRUE(ts->test, kbr_trash_next(ts->server.broker, &kept));
+	snprintf(path, sizeof(path), "deleted-%016llx", kept.key);
+	KUNIT_ASSERT_EQ(ts->test, kbr_checkpoint_read(ts->tb->dir, path, PAGE_SIZE, &text, &len), 0);
+	KUNIT_EXPECT_TRUE(ts->test, str_has_prefix(text, "version=1\n"));
+	text[strlen("version=")] = '0';
+	KUNIT_EXPECT_EQ(ts->test, kbr_checkpoint_replace(ts->tb->dir, path, text, len), 0);
+	kvfree(text);
+}
+
+/* That version keeps no markers: the topic aborts what was open in it, and the rest must not be committed. */
+static void kbr_tc_test_deleted_earlier(struct kunit *test)
+{
+	const struct kbr_str id = { .at = "id", .len = 2 };
+	struct kbr_test_server *ts = kbr_tc_begin(test);
+	struct kbr_tc tc = { .ts = ts, .id = "id" };
+	struct kbr_txn *txn;
+	s16 code;
+
 	KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 4, 60000, false), 0);
-	KUNIT_ASSERT_EQ(test, kbr_tc_add(&tc, 3, 0), 0);
-	KUNIT_ASSERT_EQ(test, kbr_tc_produce(&tc, 0), 0);
+	kbr_tc_open(&tc);
 	KUNIT_ASSERT_EQ(test, kbr_test_delete(ts->tb, "t"), 0);
-	err = kbr_topic_undelete(ts->server.broker, "t", NULL, "other", &op, &ts->tb->why);
-	KUNIT_ASSERT_EQ(test, kbr_test_wait_op(ts->tb, err, op), 0);
+	kbr_tc_age_deleted(ts);
+	kbr_test_server_restart(ts);
+	KUNIT_ASSERT_TRUE(test, kbr_test_until(kbr_tc_state(&tc) == KBR_TXN_ONGOING));
+	/* Its records have no topic ids. */
+	txn = kbr_txn_find(ts->server.broker, &id, &code);
+	memset(txn->now.set->items[0].id, 0, sizeof(txn->now.set->items[0].id));
+	kbr_txn_put(txn);
+	kbr_tc_undelete(ts, "other");
 	KUNIT_EXPECT_EQ(test, kbr_tc_end(&tc, 4, true), 90);
+	kbr_tc_expect_ended(ts, "other", 2, true);
 	kbr_test_server_end(ts);
 }
 
@@ -1535,8 +1651,10 @@ static struct kunit_case kbr_tc_cases[] = {
 	KUNIT_CASE(kbr_tc_test_unreadable),
 	KUNIT_CASE(kbr_tc_test_deleted),
 	KUNIT_CASE(kbr_tc_test_undeleted),
-	KUNIT_CASE(kbr_tc_test_committed_meanwhile),
+	KUNIT_CASE(kbr_tc_test_ended_meanwhile),
 	KUNIT_CASE(kbr_tc_test_renamed),
+	KUNIT_CASE(kbr_tc_test_owed_time),
+	KUNIT_CASE(kbr_tc_test_deleted_earlier),
 	KUNIT_CASE(kbr_tc_test_inherited),
 	KUNIT_CASE(kbr_tc_test_left),
 	KUNIT_CASE(kbr_tc_test_memory),

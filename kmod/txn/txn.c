@@ -14,6 +14,7 @@
 #include "coord/coord_load.h"
 #include "txn/txn_log.h"
 #include "txn/txn_marker.h"
+#include "txn/txn_owed.h"
 #include "txn/txn_post.h"
 
 /* How long an id is kept at least, however little room there is */
@@ -241,7 +242,7 @@ bool kbr_txn_describe(struct kbr_txn *txn, struct kbr_txn_info *info)
 	mutex_lock(&txn->lock);
 	kbr_txn_settle_locked(txn);
 	/* Of one that is being loaded a newer record may come. */
-	used = txn->now.producer.epoch >= 0 &&
+	used = txn->now.producer.epoch >= 0 && !kbr_txn_is_stand_in(txn) &&
 	       kbr_coord_is_here(&txn->txns->coord, txn->partition);
 	*info = (struct kbr_txn_info) {
 		.id = txn->id,
@@ -269,6 +270,7 @@ static void kbr_txn_bury(struct kbr_txn *txn)
 {
 	mutex_lock(&txn->lock);
 	txn->dead = true;
+	kbr_txn_owed_unlist_locked(txn);
 	/* If its partition is loaded again, its record is counted again. */
 	atomic64_sub(txn->record_bytes, &txn->txns->coord.parts[txn->partition].live);
 	kbr_waiter_drop(&txn->waiter);
@@ -364,6 +366,9 @@ static void kbr_txn_expire_locked(struct kbr_txn *txn, s64 now_ms)
 	struct kbr_txns *txns = txn->txns;
 	s64 keep_ms = READ_ONCE(txns->broker->config.txn_id_expiration_ms);
 
+	/* Its work decides whether the topic is gone for good. */
+	if (hash_hashed(&txn->owed))
+		kbr_txn_kick_locked(txn);
 	if (txn->dead || txn->change || txn->now.producer.epoch < 0 ||
 	    kbr_txn_state_ending(txn->now.state))
 		return;
@@ -396,7 +401,7 @@ void kbr_txns_topic_returns(struct kbr_broker *broker, const char *name)
 	for (txn = kbr_txn_next(broker, &none); txn; txn = next) {
 		mutex_lock(&txn->lock);
 		kbr_txn_settle_locked(txn);
-		if (txn->now.state == KBR_TXN_ONGOING && kbr_txn_set_has_topic(txn->now.set, name)) {
+		if (txn->now.state == KBR_TXN_ONGOING && kbr_txn_set_has_name(txn->now.set, name)) {
 			txn->doomed = true;
 			/* At once if possible: another coordinator would not know. */
 			if (kbr_coord_is_here(&txn->txns->coord, txn->partition))
@@ -454,6 +459,11 @@ KBR_EXPORT_IF_KUNIT(kbr_txns_supported);
 bool kbr_txns_offer_v2(const struct kbr_broker *broker)
 {
 	return !kbr_cluster_is_member(broker) || kbr_cluster_level(broker) >= KBR_CLUSTER_TXNS_V2;
+}
+
+bool kbr_txns_keep_markers(const struct kbr_broker *broker)
+{
+	return !kbr_cluster_is_member(broker) || kbr_cluster_level(broker) >= KBR_CLUSTER_OWED;
 }
 
 wait_queue_head_t *kbr_txns_wait_head(struct kbr_broker *broker)
@@ -514,6 +524,7 @@ int kbr_txns_start(struct kbr_broker *broker)
 	spin_lock_init(&txns->post_lock);
 	INIT_LIST_HEAD(&txns->letters);
 	INIT_LIST_HEAD(&txns->own);
+	hash_init(txns->owed);
 	init_waitqueue_head(&txns->answers);
 	kbr_coord_init(&txns->coord, broker, &kbr_txns_coord_ops);
 	broker->txns = txns;

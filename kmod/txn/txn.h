@@ -50,10 +50,13 @@ void kbr_txns_free(struct kbr_broker *broker);
 void kbr_txns_topic_told(struct kbr_broker *broker, const char *name, int err);
 /** kbr_txns_moved() - as kbr_coord_moved() */
 void kbr_txns_moved(struct kbr_partition *part);
+/** kbr_txns_topic_added() - the broker has topic @id now: write the markers that are owed to it */
+void kbr_txns_topic_added(struct kbr_broker *broker, const u8 id[16]);
 /**
- * kbr_txns_topic_returns() - deleted topic @name is about to come back: abort the open transactions that have it
+ * kbr_txns_topic_returns() - deleted topic @name is about to come back
  *
- * Its partitions abort what was open in them, so a commit would leave out these records.
+ * Aborts the open transactions that know it only by name: they began without kbr_txns_keep_markers().
+ * Its partitions may abort what was open in them, and a commit would leave out these records.
  */
 void kbr_txns_topic_returns(struct kbr_broker *broker, const char *name);
 /** kbr_txns_upkeep() - abort transactions that are open for too long; forget ids that nobody uses */
@@ -67,6 +70,8 @@ bool kbr_txns_supported(const struct kbr_broker *broker);
  * Its requests are served in any case: a client may have heard of it from a broker that knew it earlier.
  */
 bool kbr_txns_offer_v2(const struct kbr_broker *broker);
+/** kbr_txns_keep_markers() - do all coordinators know topics by id, and keep the markers of deleted ones? */
+bool kbr_txns_keep_markers(const struct kbr_broker *broker);
 /** kbr_txns_ready() - as kbr_coord_ready(), with kbr_txns_wait_head() */
 int kbr_txns_ready(struct kbr_broker *broker, bool create);
 /** kbr_txns_loading() - would a list of the ids that this broker coordinates lack some that are being loaded? */
@@ -111,7 +116,7 @@ struct kbr_txn *kbr_txn_find(struct kbr_broker *broker, const struct kbr_str *id
 /** kbr_txn_next() - first id after @after (null: of all) that this broker coordinates; a reference or NULL */
 struct kbr_txn *kbr_txn_next(struct kbr_broker *broker, const struct kbr_str *after);
 void kbr_txn_put(struct kbr_txn *txn);
-/** kbr_txn_describe() - fill @info; false: nobody has used the id yet, or it has expired */
+/** kbr_txn_describe() - fill @info; false: nobody has used the id yet, it has expired, or it is a stand-in */
 bool kbr_txn_describe(struct kbr_txn *txn, struct kbr_txn_info *info);
 /** kbr_txn_wait_head() - woken when the state of the id changes, or another broker coordinates it */
 wait_queue_head_t *kbr_txn_wait_head(struct kbr_txn *txn);

@@ -8,12 +8,14 @@
  * txn_marker.c		writes markers and ends transactions, in the id's own work
  * txn_post.c		letters to other brokers
  * txn_own.c		ids of the broker's own, for devices
+ * txn_owed.c		markers for deleted topics
  * txn_wait.c		requests of callers that can sleep
  * txn_set.c		the partitions of a transaction
  */
 #ifndef _KBR_TXN_TXN_INTERNAL_H
 #define _KBR_TXN_TXN_INTERNAL_H
 
+#include <linux/hashtable.h>
 #include <linux/kref.h>
 #include <linux/mutex.h>
 #include <linux/rbtree.h>
@@ -34,6 +36,8 @@
 
 /* The longest transactional id, bytes */
 #define KBR_TXN_ID_MAX	1024
+/* log2 of the buckets of kbr_txns.owed */
+#define KBR_TXN_OWED_BITS	7
 
 /**
  * struct kbr_txns - the transactional ids of a broker
@@ -43,10 +47,11 @@
  * @tree: ids
  * @bytes: memory that they hold
  * @holdings: the same by client
- * @post_lock: guards @letters and @own
+ * @post_lock: guards @letters, @own and @owed
  * @letters: to other brokers, that were not sent, oldest first
- * @answers: woken when a letter is answered
+ * @answers: woken when a letter is answered, or an id leaves @owed
  * @own: ids of the broker's own that no transaction uses now, see txn_own.c (@post_lock)
+ * @owed: stand-ins that owe markers, by producer id. Their state does not change while they are here
  * @elect_ms: the controller is not asked for a partition for such ids before (monotonic)
  */
 struct kbr_txns {
@@ -60,6 +65,7 @@ struct kbr_txns {
 	struct list_head letters;
 	wait_queue_head_t answers;
 	struct list_head own;
+	DECLARE_HASHTABLE(owed, KBR_TXN_OWED_BITS);
 	atomic64_t elect_ms;
 };
 
@@ -117,7 +123,8 @@ struct kbr_txn_change {
 /**
  * struct kbr_txn_mark - the marker of one partition
  * @step: enum kbr_txn_mark_step
- * @part: partition that the marker was appended to, with a reference on its topic, or NULL
+ * @part: partition that the marker was appended to, or the record of its stand-in; with a reference on
+ *	its topic, or NULL
  * @last: its offset
  * @failures: kbr_produce.failures of the append
  * @to: REMOTE: node.id of the leader
@@ -153,7 +160,7 @@ enum kbr_txn_mark_step {
  * @bytes: memory accounted to it in kbr_txns.bytes
  * @holder: the client for whom that counts: the one that last asked for a producer
  * @record_bytes: size of its newest record
- * @deadline: when its transaction is aborted (monotonic)
+ * @deadline: when its transaction is aborted; a stand-in does not give up before (monotonic)
  * @doomed: its open transaction has lost records, and cannot be committed
  * @work: completes @change, writes markers
  * @later: runs @work again, after a failure
@@ -165,6 +172,7 @@ enum kbr_txn_mark_step {
  * @marked: those before it are done (@work alone)
  * @due: markers that are to be written or sent (@work alone)
  * @letters: markers that were sent to other brokers (@work alone)
+ * @owed: in kbr_txns.owed
  * @gone: on its way out of the table
  */
 struct kbr_txn {
@@ -193,6 +201,7 @@ struct kbr_txn {
 	u32 marked;
 	u32 due;
 	struct list_head letters;
+	struct hlist_node owed;
 	struct list_head gone;
 };
 
@@ -217,6 +226,8 @@ static inline struct kbr_txn_producer kbr_txn_successor(const struct kbr_txn_sta
 }
 
 /* txn_own.c */
+/** kbr_txn_own_finish_name() - append a number to @name, so that it is in partition @index; false: none fits */
+bool kbr_txn_own_finish_name(const struct kbr_coord *coord, char *name, size_t size, u32 index);
 /** kbr_txn_own_free() - free what is kept for the next transactions */
 void kbr_txn_own_free(struct kbr_txns *txns);
 

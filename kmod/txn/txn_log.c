@@ -13,10 +13,12 @@
 #include "base/kunit.h"
 #include "broker/cluster.h"
 #include "codec/group_record.h"
+#include "codec/proto.h"
 #include "codec/record.h"
 #include "codec/txn_record.h"
 #include "txn/txn_log.h"
 #include "txn/txn_marker.h"
+#include "txn/txn_owed.h"
 
 /* Largest record: names and numbers of all partitions of a transaction, bytes */
 #define KBR_TXN_RECORD_MAX	(16u << 20)
@@ -53,6 +55,7 @@ static void kbr_txn_encode(struct kbr_wire_writer *w, const struct kbr_txn_statu
 		.timeout_ms = status->timeout_ms,
 		.state = status->state,
 		.topics = kbr_txn_set_topics(status->set),
+		.tagged = kbr_txn_set_has_ids(status->set),
 		.update_ms = status->update_ms,
 		.start_ms = status->start_ms,
 		.version = status->v2 ? KBR_TXN_VERSION_2 : 0,
@@ -163,11 +166,13 @@ static void kbr_txn_apply_locked(struct kbr_txn *txn, struct kbr_txn_status *sta
 	if (status->state == KBR_TXN_ONGOING && txn->now.state != KBR_TXN_ONGOING)
 		txn->deadline = kbr_clock_mono_ms() + status->timeout_ms;
 	txn->doomed &= status->state == KBR_TXN_ONGOING;
+	kbr_txn_owed_unlist_locked(txn);
 	kbr_txn_set_put(txn->now.set);
 	txn->now = *status;
 	status->set = NULL;
 	if (txn->now.state == KBR_TXN_DEAD)
 		txn->now = KBR_TXN_NOTHING;
+	kbr_txn_owed_list_locked(txn);
 	kbr_txn_account_locked(txn);
 }
 
@@ -233,6 +238,22 @@ int kbr_txn_confirm_locked(struct kbr_txn *txn, struct kbr_txn_change **begun)
 	return kbr_txn_begin_change(txn, &same, begun);
 }
 
+int kbr_txn_take_over_locked(struct kbr_txn *txn, struct kbr_txn_status *next, struct kbr_txn_mark *mark)
+{
+	struct kbr_txn_change *change = kbr_txn_store_locked(txn, next, KBR_ACKS_ALL);
+
+	if (IS_ERR(change))
+		return PTR_ERR(change);
+	mark->last = change->last;
+	mark->failures = change->failures;
+	/* The decision is committed already. One that is ending has it, and only its work may change it. */
+	if (!kbr_txn_state_ending(txn->now.state))
+		kbr_txn_apply_locked(txn, &change->status, change->bytes);
+	kbr_txn_change_put(change);
+	kbr_txn_kick_locked(txn);
+	return 0;
+}
+
 int kbr_txn_complete_locked(struct kbr_txn *txn)
 {
 	struct kbr_txn_status next = txn->now;
@@ -243,6 +264,9 @@ int kbr_txn_complete_locked(struct kbr_txn *txn)
 	next.set = NULL;
 	next.producer = kbr_txn_successor(&next);
 	next.next_id = -1;
+	/* No later record of a stand-in would make up for a lost one. */
+	if (kbr_txn_is_stand_in(txn))
+		return kbr_txn_begin_change(txn, &next, NULL);
 	/* Whatever is synced next takes it along. */
 	change = kbr_txn_store_locked(txn, &next, KBR_ACKS_LEADER);
 	if (IS_ERR(change))
@@ -260,7 +284,7 @@ static int kbr_txn_load_set(struct kbr_txn_status *status, s32 topics, struct kb
 	struct kbr_wire_reader again = *r, partitions;
 	struct kbr_txn_item *items;
 	struct kbr_str topic;
-	u32 count = 0, at = 0;
+	u32 count = 0, at = 0, first;
 	s32 i, n;
 
 	for (i = 0; i < topics; i++)
@@ -270,12 +294,19 @@ static int kbr_txn_load_set(struct kbr_txn_status *status, s32 topics, struct kb
 	items = kvmalloc_array(count, sizeof(*items), GFP_KERNEL);
 	if (!items)
 		return -ENOMEM;
-	for (i = 0; i < topics; i++)
+	for (i = 0; i < topics; i++) {
+		u8 id[sizeof(items->id)];
+
+		first = at;
 		for (n = kbr_txn_value_get_topic(r, &topic, &partitions); n > 0; n--)
 			items[at++] = (struct kbr_txn_item) {
 				.topic = topic,
 				.partition = kbr_get_s32(&partitions),
 			};
+		if (kbr_get_identity(&partitions, id))
+			while (first < at)
+				memcpy(items[first++].id, id, sizeof(id));
+	}
 	status->set = kbr_txn_set_add(NULL, items, count);
 	kvfree(items);
 	return status->set ? 0 : -ENOMEM;

@@ -28,6 +28,11 @@ int kbr_txn_confirm_locked(struct kbr_txn *txn, struct kbr_txn_change **begun);
  * is behind it in the same partition, and so never survives it.
  */
 int kbr_txn_complete_locked(struct kbr_txn *txn);
+/**
+ * kbr_txn_take_over_locked() - stand-in @txn gets the decision @next, whose set it takes over
+ * @mark: out: @last and @failures of its record
+ */
+int kbr_txn_take_over_locked(struct kbr_txn *txn, struct kbr_txn_status *next, struct kbr_txn_mark *mark);
 /** kbr_txn_settle_locked() - end the change under way if its record is committed or lost */
 void kbr_txn_settle_locked(struct kbr_txn *txn);
 void kbr_txn_change_put(struct kbr_txn_change *change);

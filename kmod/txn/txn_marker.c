@@ -13,6 +13,7 @@
 #include "broker/replica.h"
 #include "txn/txn_log.h"
 #include "txn/txn_marker.h"
+#include "txn/txn_owed.h"
 #include "txn/txn_post.h"
 
 /* What failed is tried again: at first, at last */
@@ -103,6 +104,44 @@ static int kbr_txn_mark_remote(struct kbr_txn_mark *mark, struct kbr_partition *
 	return 0;
 }
 
+/* The record that @mark says was appended to @part is waited for; takes over a reference on its topic. */
+static void kbr_txn_mark_written(struct kbr_txn_mark *mark, struct kbr_partition *part)
+{
+	if (mark->part)
+		kbr_topic_put(mark->part->topic);
+	mark->part = part;
+	mark->step = KBR_TXN_MARK_WRITTEN;
+}
+
+/* The topic of mark @i is deleted, and may come back. -ENXIO: @txn is the stand-in that waits for that. */
+static int kbr_txn_mark_owe(struct kbr_txn *txn, u32 i)
+{
+	const struct kbr_txn_item *item = &txn->now.set->items[i];
+	struct kbr_partition *log = kbr_txn_log_part(txn);
+	struct kbr_txn_mark *mark = &txn->marks[i];
+	int err;
+
+	if (kbr_txn_is_stand_in(txn)) {
+		if (!kbr_txn_owed_is_over(txn))
+			return -ENXIO;
+		mark->step = KBR_TXN_MARK_DONE;
+		return 0;
+	}
+	/* One record has all partitions of the topic. */
+	if (i && item[-1].topic.at == item->topic.at && mark[-1].part == log &&
+	    mark[-1].step == KBR_TXN_MARK_WRITTEN) {
+		mark->last = mark[-1].last;
+		mark->failures = mark[-1].failures;
+	} else {
+		err = kbr_txn_owe(txn, i);
+		if (err)
+			return err;
+	}
+	kbr_topic_get(log->topic);
+	kbr_txn_mark_written(mark, log);
+	return 0;
+}
+
 static int kbr_txn_mark_write(struct kbr_txn *txn, u32 i, const struct kbr_txn_marker *marker)
 {
 	const struct kbr_txn_item *item = &txn->now.set->items[i];
@@ -110,17 +149,21 @@ static int kbr_txn_mark_write(struct kbr_txn *txn, u32 i, const struct kbr_txn_m
 	bool lacks_topics = kbr_cluster_lacks_topics(broker);
 	struct kbr_txn_mark *mark = &txn->marks[i];
 	struct kbr_produce p = { .defer_sync = true };
+	bool by_id = kbr_txn_item_has_id(item);
 	struct kbr_partition *part;
 	struct kbr_topic *topic;
 	int err;
 
-	topic = kbr_topic_unless_condemned(kbr_topic_lookup(broker, item->topic.at));
+	topic = kbr_topic_unless_condemned(by_id ? kbr_topic_lookup_id(broker, item->id) :
+						   kbr_topic_lookup(broker, item->topic.at));
 	part = topic ? kbr_topic_partition(topic, item->partition) : NULL;
-	/* Only a deleted topic needs no marker. A stop takes the topics away, too. */
+	/* Only a deleted topic gets no marker now. A stop takes the topics away, too. */
 	if (!part && READ_ONCE(broker->dead))
 		err = -ENODEV;
 	else if (!part && lacks_topics)
 		err = -EAGAIN;
+	else if (!topic && by_id)
+		return kbr_txn_mark_owe(txn, i);
 	else
 		err = part ? kbr_partition_end_txn(part, marker, &p) : 0;
 	/* A newer epoch of the producer is there only if this transaction had been ended. */
@@ -137,12 +180,9 @@ static int kbr_txn_mark_write(struct kbr_txn *txn, u32 i, const struct kbr_txn_m
 		kbr_topic_put(topic);
 		return err;
 	}
-	if (mark->part)
-		kbr_topic_put(mark->part->topic);
-	mark->part = part;
 	mark->last = p.last_offset;
 	mark->failures = p.failures;
-	mark->step = KBR_TXN_MARK_WRITTEN;
+	kbr_txn_mark_written(mark, part);
 	return 0;
 }
 
@@ -196,7 +236,7 @@ static int kbr_txn_write_markers(struct kbr_txn *txn)
 	u32 i;
 
 	kbr_txn_marker(txn, &marker);
-	for (i = txn->marked; i < txn->marks_count; i++) {
+	for (i = txn->marked; i < txn->marks_count && err != -ENXIO; i++) {
 		if (txn->marks[i].step != KBR_TXN_MARK_DUE)
 			continue;
 		ret = kbr_txn_mark_write(txn, i, &marker);
@@ -347,7 +387,8 @@ static int kbr_txn_step_locked(struct kbr_txn *txn)
 	mutex_unlock(&txn->lock);
 	err = kbr_txn_end_partitions(txn);
 	mutex_lock(&txn->lock);
-	if (txn->dead)
+	/* kbr_txns_topic_added() and the upkeep wake a stand-in. */
+	if (txn->dead || (err == -ENXIO && kbr_txn_is_stand_in(txn)))
 		return 1;
 	if (err == -EINPROGRESS) {
 		mark = &txn->marks[txn->marked];

@@ -46,6 +46,20 @@ static u32 kbr_txn_own_partition(const struct kbr_coord *coord, const char *id)
 	return kbr_group_partition(&name, coord->partitions);
 }
 
+bool kbr_txn_own_finish_name(const struct kbr_coord *coord, char *name, size_t size, u32 index)
+{
+	size_t len = strlen(name);
+	u32 left;
+
+	for (left = KBR_TXN_OWN_TRIES * coord->partitions; left; left--) {
+		snprintf(name + len, size - len, "-%u", left);
+		if (kbr_txn_own_partition(coord, name) == index)
+			return true;
+		cond_resched();
+	}
+	return false;
+}
+
 /* One that was used before; false: there is none */
 static bool kbr_txn_own_take_kept(struct kbr_txns *txns, char id[KBR_TXN_OWN_ID_SIZE])
 {
@@ -144,7 +158,6 @@ int kbr_txn_own_take(struct kbr_broker *broker, char id[KBR_TXN_OWN_ID_SIZE])
 	char uuid[KBR_UUID_TEXT_LEN + 1];
 	u8 random[16];
 	int index;
-	u32 left;
 
 	if (err)
 		return err;
@@ -155,13 +168,8 @@ int kbr_txn_own_take(struct kbr_broker *broker, char id[KBR_TXN_OWN_ID_SIZE])
 		return index;
 	get_random_bytes(random, sizeof(random));
 	kbr_uuid_print(random, uuid);
-	for (left = KBR_TXN_OWN_TRIES * broker->txns->coord.partitions; left; left--) {
-		snprintf(id, KBR_TXN_OWN_ID_SIZE, KBR_TXN_OWN_PREFIX "%s-%u", uuid, left);
-		if (kbr_txn_own_partition(&broker->txns->coord, id) == index)
-			return 0;
-		cond_resched();
-	}
-	return -EHOSTDOWN;
+	snprintf(id, KBR_TXN_OWN_ID_SIZE, KBR_TXN_OWN_PREFIX "%s", uuid);
+	return kbr_txn_own_finish_name(&broker->txns->coord, id, KBR_TXN_OWN_ID_SIZE, index) ? 0 : -EHOSTDOWN;
 }
 KBR_EXPORT_IF_KUNIT(kbr_txn_own_take);
 

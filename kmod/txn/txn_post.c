@@ -143,25 +143,37 @@ static void kbr_txn_letter_end(struct kbr_txn_letter *letter)
 
 /* ---- for the broker that gets a letter ---- */
 
-struct kbr_topic *kbr_txn_post_lookup_topic(struct kbr_broker *broker, struct kbr_wire_reader r)
+/* @renamed: the topic with the id may have another name by now */
+static struct kbr_topic *kbr_txn_post_lookup(struct kbr_broker *broker, struct kbr_wire_reader *r, bool renamed)
 {
-	const struct kbr_str name = kbr_get_string(&r);
+	const struct kbr_str name = kbr_get_string(r);
 	u8 id[sizeof_field(struct kbr_topic, id)];
 	char text[KBR_TOPIC_NAME_MAX + 1];
 	struct kbr_topic *topic;
 	s32 count;
 
-	if (r.bad || kbr_str_copy(&name, text, sizeof(text)))
+	if (r->bad || kbr_str_copy(&name, text, sizeof(text)))
 		return NULL;
-	for (count = kbr_get_count(&r); count > 0; count--)
-		kbr_get_s32(&r);
-	topic = kbr_topic_lookup(broker, text);
+	for (count = kbr_get_count(r); count > 0; count--)
+		kbr_get_s32(r);
 	/* Brokers of older versions and administrators send no id. */
-	if (topic && kbr_get_identity(&r, id) && memcmp(id, topic->id, sizeof(id))) {
-		kbr_topic_put(topic);
-		return NULL;
-	}
-	return topic;
+	if (!kbr_get_identity(r, id))
+		return kbr_topic_lookup(broker, text);
+	topic = kbr_topic_lookup_id(broker, id);
+	if (!topic || renamed || !strcmp(topic->name, text))
+		return topic;
+	kbr_topic_put(topic);
+	return NULL;
+}
+
+struct kbr_topic *kbr_txn_post_lookup_topic(struct kbr_broker *broker, struct kbr_wire_reader r)
+{
+	return kbr_txn_post_lookup(broker, &r, false);
+}
+
+struct kbr_topic *kbr_txn_post_lookup_marked(struct kbr_broker *broker, struct kbr_wire_reader r)
+{
+	return kbr_txn_post_lookup(broker, &r, true);
 }
 
 /* ---- for the fetcher ---- */
@@ -191,21 +203,22 @@ bool kbr_txn_post_waits(struct kbr_broker *broker, s32 to, s16 key)
 }
 KBR_EXPORT_IF_KUNIT(kbr_txn_post_waits);
 
-/* Each topic has the id that its name has on this broker; that of no topic if it was deleted meanwhile. */
+/* A topic without an id gets the one that its name has on this broker; none if it was deleted meanwhile. */
 static void kbr_txn_letter_write_topics(struct kbr_wire_writer *w,
 					const struct kbr_txn_letter *letter)
 {
-	static const u8 none[sizeof_field(struct kbr_topic, id)];
 	const struct kbr_txn_set *set = letter->set;
+	const struct kbr_txn_item *item;
 	struct kbr_topic *topic;
 	u32 i = 0;
 
 	kbr_put_count(w, kbr_txn_set_topics(set));
 	while (i < set->count) {
-		topic = kbr_topic_lookup(letter->broker, set->items[i].topic.at);
+		item = &set->items[i];
+		topic = kbr_txn_item_has_id(item) ? NULL : kbr_topic_lookup(letter->broker, item->topic.at);
 		i = kbr_txn_set_encode_topic(w, set, i);
 		kbr_put_uvarint(w, 1);
-		kbr_put_identity(w, topic ? topic->id : none, -1);
+		kbr_put_identity(w, topic ? topic->id : item->id, -1);
 		kbr_topic_put(topic);
 	}
 }

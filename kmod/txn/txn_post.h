@@ -100,6 +100,8 @@ void kbr_txn_post_stop(struct kbr_broker *broker);
  * Return: a reference; NULL if this broker has no topic of that name, or another one.
  */
 struct kbr_topic *kbr_txn_post_lookup_topic(struct kbr_broker *broker, struct kbr_wire_reader r);
+/** kbr_txn_post_lookup_marked() - the same for markers: their topic may have come back under another name */
+struct kbr_topic *kbr_txn_post_lookup_marked(struct kbr_broker *broker, struct kbr_wire_reader r);
 
 /* For the fetcher: one caller at a time for each broker and @key */
 

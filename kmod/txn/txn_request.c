@@ -4,12 +4,15 @@
  * change of its id is under way, or while a transaction is ending, waits for that.
  * Kafka refuses it instead, and the client tries again after a pause.
  */
+#include <linux/mm.h>
+
 #include "base/clock.h"
 #include "base/kunit.h"
 #include "codec/group_record.h"
 #include "coord/coord_lead.h"
 #include "metadata/producer_id.h"
 #include "txn/txn_log.h"
+#include "txn/txn_owed.h"
 #include "txn/txn_own.h"
 #include "txn/txn_post.h"
 
@@ -235,18 +238,37 @@ static s16 kbr_txn_check_locked(const struct kbr_txn *txn, const struct kbr_txn_
 	       KBR_KAFKA_PRODUCER_FENCED;
 }
 
-static s16 kbr_txn_add_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who *who,
-			      const struct kbr_txn_item *items, u32 count, bool v2)
+/* Give @item the id that its topic has now; false: that is deleted. The broker's own topics need none. */
+static bool kbr_txn_identify(struct kbr_broker *broker, struct kbr_txn_item *item)
+{
+	char name[KBR_TOPIC_NAME_MAX + 1];
+	struct kbr_topic *topic;
+
+	if (kbr_str_copy(&item->topic, name, sizeof(name)))
+		return false;
+	if (!kbr_txns_keep_markers(broker) || kbr_topic_name_internal(name))
+		return true;
+	topic = kbr_topic_lookup(broker, name);
+	if (!topic)
+		return false;
+	memcpy(item->id, topic->id, sizeof(item->id));
+	kbr_topic_put(topic);
+	return true;
+}
+
+/* @items: sorted, with their ids */
+static s16 kbr_txn_grow_locked(struct kbr_txn_ask *ask, const struct kbr_txn_item *items, u32 count,
+			       bool v2)
 {
 	struct kbr_txn *txn = ask->txn;
 	struct kbr_txn_status next = txn->now;
 	bool open = next.state == KBR_TXN_ONGOING;
-	s16 code = kbr_txn_check_locked(txn, who);
+	s16 code = 0;
 
-	if (code)
-		return code;
 	if (!kbr_txn_has_room(ask))
 		return KBR_TXN_WAIT;
+	if (kbr_txns_owe(txn->txns, next.producer.id, items, count))
+		return kbr_txn_wait_for(ask, &txn->txns->answers);
 	next.set = kbr_txn_set_merge(open ? next.set : NULL, items, count);
 	if (!next.set)
 		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
@@ -267,6 +289,32 @@ static s16 kbr_txn_add_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who 
 	if (!open)
 		next.start_ms = kbr_clock_now_ms();
 	return kbr_txn_code(ask, kbr_txn_change_locked(txn, &next, &ask->change));
+}
+
+/* @items: sorted, without ids */
+static s16 kbr_txn_add_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who *who,
+			      const struct kbr_txn_item *items, u32 count, bool v2)
+{
+	s16 code = kbr_txn_check_locked(ask->txn, who);
+	struct kbr_txn_item *known;
+	u32 i;
+
+	if (code)
+		return code;
+	known = kvmalloc_array(count, sizeof(*known), GFP_KERNEL);
+	if (!known)
+		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+	for (i = 0; i < count && !code; i++) {
+		known[i] = items[i];
+		if (i && !kbr_str_cmp(&items[i].topic, &items[i - 1].topic))
+			memcpy(known[i].id, known[i - 1].id, sizeof(known[i].id));
+		else if (!kbr_txn_identify(ask->txn->txns->broker, &known[i]))
+			code = KBR_KAFKA_UNKNOWN_TOPIC;
+	}
+	if (!code)
+		code = kbr_txn_grow_locked(ask, known, count, v2);
+	kvfree(known);
+	return code;
 }
 
 s16 kbr_txn_add(struct kbr_broker *broker, struct kbr_txn_ask *ask, const struct kbr_txn_who *who,
@@ -383,6 +431,25 @@ s16 kbr_txn_raise_end(struct kbr_broker *broker, struct kbr_txn_ask *ask,
 
 /* ---- what the leaders of partitions ask ---- */
 
+/* Does @item belong to the open transaction? */
+static s16 kbr_txn_has_locked(struct kbr_txn *txn, const struct kbr_txn_item *item)
+{
+	struct kbr_txn_ask ask = { .txn = txn };
+	struct kbr_txn_item known = *item;
+
+	if (!kbr_txn_identify(txn->txns->broker, &known))
+		return KBR_KAFKA_UNKNOWN_TOPIC;
+	if (kbr_txn_set_find(txn->now.set, &known) >= 0 || kbr_txn_set_find(txn->now.set, item) >= 0)
+		return KBR_KAFKA_NONE;
+	if (!kbr_txn_set_has_namesake(txn->now.set, item))
+		return KBR_KAFKA_TRANSACTION_ABORTABLE;
+	/* The name has gone to another topic since the producer added it: add that one, too. */
+	if (!txn->change)
+		kbr_txn_grow_locked(&ask, &known, 1, txn->now.v2);
+	kbr_txn_change_put(ask.change);
+	return KBR_KAFKA_CONCURRENT_TRANSACTIONS;
+}
+
 s16 kbr_txn_verify_here(struct kbr_broker *broker, const struct kbr_txn_who *who,
 			const struct kbr_txn_item *item)
 {
@@ -403,8 +470,8 @@ s16 kbr_txn_verify_here(struct kbr_broker *broker, const struct kbr_txn_who *who
 		code = KBR_KAFKA_NOT_COORDINATOR;
 	if (!code && kbr_txn_state_ending(txn->now.state))
 		code = KBR_KAFKA_CONCURRENT_TRANSACTIONS;
-	if (!code && kbr_txn_set_find(txn->now.set, item) < 0)
-		code = KBR_KAFKA_TRANSACTION_ABORTABLE;
+	if (!code)
+		code = kbr_txn_has_locked(txn, item);
 	mutex_unlock(&txn->lock);
 	kbr_txn_put(txn);
 	return code;

@@ -10,13 +10,19 @@
 #include <linux/string.h>
 
 #include "base/kunit.h"
+#include "codec/proto.h"
 #include "txn/txn_set.h"
+
+static int kbr_txn_topic_cmp(const struct kbr_txn_item *a, const struct kbr_txn_item *b)
+{
+	return kbr_str_cmp(&a->topic, &b->topic) ?: memcmp(a->id, b->id, sizeof(a->id));
+}
 
 static int kbr_txn_item_cmp(const void *left, const void *right)
 {
 	const struct kbr_txn_item *a = left, *b = right;
 
-	return kbr_str_cmp(&a->topic, &b->topic) ?: a->partition - b->partition;
+	return kbr_txn_topic_cmp(a, b) ?: a->partition - b->partition;
 }
 
 /* Two sorted lists */
@@ -66,7 +72,7 @@ struct kbr_txn_set *kbr_txn_set_merge(const struct kbr_txn_set *set,
 	char *at;
 
 	for (last = NULL; (item = kbr_txn_merge_next(&merge, last)); last = item, items++)
-		if (!last || kbr_str_cmp(&item->topic, &last->topic))
+		if (!last || kbr_txn_topic_cmp(item, last))
 			text += item->topic.len + 1;
 	size = size_add(struct_size(sum, items, items), text);
 	sum = kvmalloc(size, GFP_KERNEL_ACCOUNT);
@@ -80,8 +86,8 @@ struct kbr_txn_set *kbr_txn_set_merge(const struct kbr_txn_set *set,
 	for (last = NULL; (item = kbr_txn_merge_next(&merge, last)); last = item) {
 		struct kbr_txn_item *to = &sum->items[sum->count++];
 
-		to->partition = item->partition;
-		if (last && !kbr_str_cmp(&item->topic, &last->topic)) {
+		*to = *item;
+		if (last && !kbr_txn_topic_cmp(item, last)) {
 			to->topic = to[-1].topic;
 			continue;
 		}
@@ -125,18 +131,39 @@ static u32 kbr_txn_set_alike(const struct kbr_txn_set *set, u32 first)
 {
 	u32 end = first + 1;
 
-	/* one copy of each name */
+	/* one copy of the name for each topic */
 	while (end < set->count && set->items[end].topic.at == set->items[first].topic.at)
 		end++;
 	return end - first;
 }
 
-bool kbr_txn_set_has_topic(const struct kbr_txn_set *set, const char *name)
+bool kbr_txn_set_has_namesake(const struct kbr_txn_set *set, const struct kbr_txn_item *item)
+{
+	u32 i;
+
+	for (i = 0; set && i < set->count; i++)
+		if (set->items[i].partition == item->partition &&
+		    !kbr_str_cmp(&set->items[i].topic, &item->topic))
+			return true;
+	return false;
+}
+
+bool kbr_txn_set_has_name(const struct kbr_txn_set *set, const char *name)
 {
 	u32 i;
 
 	for (i = 0; set && i < set->count; i += kbr_txn_set_alike(set, i))
-		if (kbr_str_equal(&set->items[i].topic, name))
+		if (kbr_str_equal(&set->items[i].topic, name) && !kbr_txn_item_has_id(&set->items[i]))
+			return true;
+	return false;
+}
+
+bool kbr_txn_set_has_ids(const struct kbr_txn_set *set)
+{
+	u32 i;
+
+	for (i = 0; set && i < set->count; i += kbr_txn_set_alike(set, i))
+		if (kbr_txn_item_has_id(&set->items[i]))
 			return true;
 	return false;
 }
@@ -165,11 +192,18 @@ u32 kbr_txn_set_encode_topic(struct kbr_wire_writer *w, const struct kbr_txn_set
 
 void kbr_txn_set_encode(struct kbr_wire_writer *w, const struct kbr_txn_set *set)
 {
+	const struct kbr_txn_item *item;
 	u32 i = 0;
 
 	while (set && i < set->count) {
+		item = &set->items[i];
 		i = kbr_txn_set_encode_topic(w, set, i);
-		kbr_put_tags(w);
+		if (kbr_txn_item_has_id(item)) {
+			kbr_put_uvarint(w, 1);
+			kbr_put_identity(w, item->id, -1);
+		} else {
+			kbr_put_tags(w);
+		}
 	}
 }
 

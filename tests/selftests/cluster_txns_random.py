@@ -29,7 +29,7 @@ from cluster_nodes import PORT, Node, leader_of, run, whole
 from device_lib import (BATCH, LINES, RECORD, batch, equal, open_, parse_record, position, record, say, set_format,
                         txn_abort, txn_begin, txn_commit, txn_join, wait_for)
 from txn_client import Consumer, Producer, Unanswered, transaction_version
-from txn_history import ABORTED, COMMITTED, COMPACTED, DELETED, DOUBT, KEPT, OPEN, TRIMMED, History
+from txn_history import ABORTED, COMMITTED, COMPACTED, DELETED, DOUBT, KEPT, TRIMMED, History
 
 SEED = int(os.environ.get("KBROKER_TXN_SEED", random.SystemRandom().randrange(1 << 32)))
 ROUNDS = int(os.environ.get("KBROKER_TXN_ROUNDS", "3"))
@@ -470,8 +470,6 @@ class Faults:
     def delete(self):
         """Its transactions end while it is away, or after it is back."""
         with self.held("deleted") as release:
-            # What was read there has its marker.
-            sure = {txn for txn in list(self.history.txns.values()) if ("deleted", 0) in txn.read_in}
             self.command("topic", "delete", "deleted")
             if self.rng.random() < 0.5:
                 release.set()
@@ -479,9 +477,6 @@ class Faults:
             self.command("topic", "undelete", "deleted")
             if not whole(self.nodes, "deleted"):
                 raise RuntimeError("the topic does not come back")
-            # One that is still open must fail as a whole.
-            for txn in list(self.history.txns.values()):
-                txn.exposed |= txn not in sure and txn.fate != OPEN
 
 
 def planted():

@@ -98,12 +98,12 @@ def undeleted(nodes, producer):
         three.run("topic", "delete", partition[0])
         say(wait_for(lambda: Connection((one.address, PORT)).fetch(*partition, 0)[0] == UNKNOWN_TOPIC),
             "the coordinator, which has the only replica of a topic, cannot delete it")
+        equal("the producer aborts its transaction", producer.end(False), 0)
+        say(wait_for(lambda: state_of(one, producer.name) == "complete-abort"), "which is complete without a marker")
         three.run("topic", "undelete", partition[0])
-        say(wait_for(lambda: state_of(one, producer.name) == "complete-abort"),
-            "when the topic comes back, its open transaction is aborted")
-    equal("the producer starts again", producer.init(LONG_MS), 0)
+        say(wait_for(lambda: Connection((one.address, PORT)).fetch(*partition, 0)[0] == 0), "the topic comes back")
     write(producer, partition, b"value")
-    equal("and commits", producer.end(True), 0)
+    equal("the producer commits its next transaction", producer.end(True), 0)
     equal("only its new record is read", read(one, partition, b"value"), [b"value"])
 
 

@@ -8,8 +8,8 @@ from collections import defaultdict
 
 # DOUBT: its writer has asked for the commit, and has no answer (yet)
 OPEN, DOUBT, COMMITTED, ABORTED = "open", "doubt", "committed", "aborted"
-# What may take committed records out of a topic: nothing, DeleteRecords and retention, compaction, and
-# the deletion of the topic while their transaction has not ended there
+# What may take committed records out of a topic: nothing, DeleteRecords and retention, and compaction.
+# A topic that is deleted and brought back loses none.
 KEPT, TRIMMED, COMPACTED, DELETED = "kept", "trimmed", "compacted", "deleted"
 
 
@@ -20,8 +20,6 @@ class Transaction:
         self.writer, self.number, self.fate = writer, number, OPEN
         self.records = []       # [(partition, key)]
         self.offsets = {}       # {index: offset}, where the writer was told
-        self.read_in = set()    # partitions in which a reader has got a record of it
-        self.exposed = False    # a topic of the kind DELETED was deleted before all markers were certain
 
     def add(self, partition, key):
         self.records.append((partition, key))
@@ -52,9 +50,7 @@ class History:
 
     def was_read(self, reader, record):
         """For a reader, at once"""
-        txn, index = self.find(record)
-        if txn:
-            txn.read_in.add(txn.records[index][0])
+        txn, _ = self.find(record)
         if txn and txn.fate == OPEN:
             self.early.append(f"{reader} read {record} before its commit")
 
@@ -92,7 +88,7 @@ class History:
                 excused = {KEPT: False,
                            TRIMMED: at < first and txn.offsets.get(index, 0) < start,
                            COMPACTED: newest[txn.records[index][1]] != (txn, index),
-                           DELETED: txn.exposed}[kind]
+                           DELETED: False}[kind]
                 if (txn, index) not in there and not excused:
                     yield f"record {index} of {txn} is missing"
 

@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * A deleted topic takes no markers, but it may come back with the records of transactions that have
+ * ended meanwhile. So before such a transaction is complete, its coordinator stores the decision once
+ * more, under an id of its own: the stand-in. That has the partitions of this one topic, and is ending
+ * until the topic is back and has the markers. It is in the same partition of __transaction_state, and
+ * is loaded and moves like any id.
+ *
+ * Until then no transaction of the producer may add the topic: it would take the old records over.
+ * So a producer owes to a topic the markers of one transaction at most.
+ */
+#include <linux/mm.h>
+
+#include "base/clock.h"
+#include "broker/trash.h"
+#include "coord/coord_lead.h"
+#include "txn/txn_log.h"
+#include "txn/txn_owed.h"
+
+/* With a topic id, a producer id and a number */
+#define KBR_TXN_OWED_ID_SIZE	(sizeof(KBR_TXN_OWED_PREFIX) + KBR_UUID_TEXT_LEN + 22 + 12)
+/* How long a topic that comes back may be neither among the deleted ones nor among the others, ms */
+#define KBR_TXN_OWED_GRACE_MS	3600000
+
+static bool kbr_txn_owes_to(const struct kbr_txn *txn, const u8 id[16])
+{
+	return !memcmp(txn->now.set->items[0].id, id, 16);
+}
+
+/* ---- the table ---- */
+
+void kbr_txn_owed_list_locked(struct kbr_txn *txn)
+{
+	if (likely(!kbr_txn_is_stand_in(txn)) || txn->dead || !txn->now.set ||
+	    !kbr_txn_state_ending(txn->now.state))
+		return;
+	spin_lock(&txn->txns->post_lock);
+	hash_add(txn->txns->owed, &txn->owed, txn->now.producer.id);
+	spin_unlock(&txn->txns->post_lock);
+}
+
+void kbr_txn_owed_unlist_locked(struct kbr_txn *txn)
+{
+	if (likely(!hash_hashed(&txn->owed)))
+		return;
+	spin_lock(&txn->txns->post_lock);
+	hash_del(&txn->owed);
+	spin_unlock(&txn->txns->post_lock);
+	wake_up_all(&txn->txns->answers);
+}
+
+bool kbr_txns_owe(struct kbr_txns *txns, s64 producer_id, const struct kbr_txn_item *items, u32 count)
+{
+	struct kbr_txn *txn;
+	bool owes = false;
+	u32 i;
+
+	spin_lock(&txns->post_lock);
+	hash_for_each_possible(txns->owed, txn, owed, producer_id)
+		for (i = 0; i < count && !owes && txn->now.producer.id == producer_id; i++)
+			owes = kbr_txn_owes_to(txn, items[i].id);
+	spin_unlock(&txns->post_lock);
+	return owes;
+}
+
+void kbr_txns_topic_added(struct kbr_broker *broker, const u8 id[16])
+{
+	struct kbr_txns *txns = broker->txns;
+	struct kbr_txn *txn;
+	unsigned int i;
+
+	/* Ids that are being loaded begin their work afterwards. */
+	if (!txns || READ_ONCE(txns->coord.state) != KBR_COORD_READY)
+		return;
+	spin_lock(&txns->post_lock);
+	hash_for_each(txns->owed, i, txn, owed)
+		if (kbr_txn_owes_to(txn, id) && kbr_coord_is_here(&txns->coord, txn->partition))
+			queue_work(txns->coord.wq, &txn->work);
+	spin_unlock(&txns->post_lock);
+}
+
+/* ---- stand-ins ---- */
+
+/* The stand-in for @txn and topic @id, a reference; NULL without memory. Each coordinator finds the same name. */
+static struct kbr_txn *kbr_txn_get_stand_in(const struct kbr_txn *txn, const u8 id[16])
+{
+	char name[KBR_TXN_OWED_ID_SIZE], uuid[KBR_UUID_TEXT_LEN + 1];
+	struct kbr_str str = { .at = name };
+
+	kbr_uuid_print(id, uuid);
+	snprintf(name, sizeof(name), KBR_TXN_OWED_PREFIX "%s-%lld", uuid, txn->now.producer.id);
+	if (!kbr_txn_own_finish_name(&txn->txns->coord, name, sizeof(name), txn->partition))
+		return NULL;
+	str.len = strlen(name);
+	return kbr_txn_get_in(txn->txns, &str, true);
+}
+
+/* The partitions of @set that belong to topic @id, under whichever name; NULL on -ENOMEM */
+static struct kbr_txn_set *kbr_txn_owed_set(const struct kbr_txn_set *set, const u8 id[16])
+{
+	struct kbr_txn_item *items = kvmalloc_array(set->count, sizeof(*items), GFP_KERNEL);
+	struct kbr_txn_set *owed;
+	u32 i, count = 0;
+
+	if (!items)
+		return NULL;
+	for (i = 0; i < set->count; i++)
+		if (!memcmp(set->items[i].id, id, 16))
+			items[count++] = set->items[i];
+	owed = kbr_txn_set_merge(NULL, items, count);
+	kvfree(items);
+	return owed;
+}
+
+int kbr_txn_owe(struct kbr_txn *txn, u32 i)
+{
+	const u8 *id = txn->now.set->items[i].id;
+	struct kbr_txn_status status = txn->now;
+	struct kbr_txn *stand_in;
+	int err = -EAGAIN;
+
+	stand_in = kbr_txn_get_stand_in(txn, id);
+	if (!stand_in)
+		return -ENOMEM;
+	mutex_lock(&stand_in->lock);
+	kbr_txn_settle_locked(stand_in);
+	if (!stand_in->change && kbr_coord_is_here(&txn->txns->coord, txn->partition)) {
+		kbr_txn_set_holder_locked(stand_in, READ_ONCE(txn->holder));
+		status.next_id = -1;
+		status.set = kbr_txn_owed_set(txn->now.set, id);
+		err = status.set ? kbr_txn_take_over_locked(stand_in, &status, &txn->marks[i]) : -ENOMEM;
+	}
+	mutex_unlock(&stand_in->lock);
+	kbr_txn_put(stand_in);
+	return err;
+}
+
+bool kbr_txn_owed_is_over(struct kbr_txn *txn)
+{
+	struct kbr_broker *broker = txn->txns->broker;
+	s64 keep_ms = max_t(s64, READ_ONCE(broker->config.txn_id_expiration_ms),
+			    READ_ONCE(broker->config.deleted_retention_ms));
+
+	/* Other brokers may keep a topic that this one has removed. */
+	if (kbr_clock_now_ms() - txn->now.update_ms < keep_ms)
+		return false;
+	if (kbr_trash_has(broker, NULL, txn->now.set->items[0].id, false))
+		txn->deadline = kbr_clock_mono_ms() + KBR_TXN_OWED_GRACE_MS;
+	return kbr_clock_mono_ms() >= txn->deadline;
+}
