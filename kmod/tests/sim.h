@@ -26,6 +26,7 @@
  *	sim_net.c		messages on their way
  *	sim_node.c		brokers and their disks
  *	sim_outage.c		outages that damage synced records, and the elections after them
+ *	sim_undelete.c		topics that come back, and writes that brokers forward
  *	sim_txn.h		lists the files about transactions
  */
 #ifndef _KBR_TESTS_SIM_H
@@ -39,6 +40,7 @@
 #include "broker/controller_request.h"
 #include "broker/replica.h"
 #include "codec/record.h"
+#include "forward/forward.h"
 #include "broker_test.h"
 
 /* Brokers; partitions, each of a topic of its own; replicas that each has at first */
@@ -66,6 +68,10 @@
 #define SIM_TAKEN	4
 /* Daemons that vote, those of the first nodes */
 #define SIM_VOTERS	3
+/* Writes to the devices of one node that wait for leaders */
+#define SIM_FORWARDED_MAX	8
+/* sim_replica.returns of a broker that was not told yet */
+#define SIM_RETURNS_UNKNOWN	0
 
 /* Bugs that are planted, to see that they are found */
 enum sim_bug {
@@ -91,6 +97,8 @@ enum sim_bug {
 	SIM_BUG_UNVERIFIED,	/* a batch begins a transaction whatever its coordinator says */
 	SIM_BUG_UNLOADED,	/* a new coordinator loads its log before it knows what is committed */
 	SIM_BUG_ABORTS,		/* a restart forgets which transactions were aborted */
+	SIM_BUG_PRODUCER,	/* a broker forwards to a topic that came back under the producer id that it had */
+	SIM_BUG_UNOWED,		/* a topic that comes back never gets the markers that it has missed */
 };
 
 /* Rare things that may happen */
@@ -152,12 +160,14 @@ struct sim_fetched {
  * struct sim_state - what the controller has decided, at one place of its log
  * @part: the partitions
  * @nth: which of the topics of its name each belongs to, 1 the first
+ * @returns: as &sim_part.returns
  * @epoch: broker epochs
  * @fenced: who has no session
  */
 struct sim_state {
 	struct kbd_partition part[SIM_LOGS];
 	u32 nth[SIM_LOGS];
+	u32 returns[SIM_LOGS];
 	s64 epoch[SIM_NODES];
 	bool fenced[SIM_NODES];
 };
@@ -224,6 +234,7 @@ struct sim_msg {
  * struct sim_replica - a broker's side of a partition
  * @topic: reference while the broker runs
  * @nth: which of the topics of that name it is
+ * @returns: the &sim_part.returns that it was told last, or SIM_RETURNS_UNKNOWN
  * @part: its partition
  * @lost: its log is damaged, and the controller does not know yet
  * @hw: high watermark that was seen, of this log in this life
@@ -238,6 +249,7 @@ struct sim_msg {
 struct sim_replica {
 	struct kbr_topic *topic;
 	u32 nth;
+	u32 returns;
 	struct kbr_partition *part;
 	bool lost;
 	bool left;
@@ -355,6 +367,44 @@ struct sim_persistent {
 };
 
 /**
+ * struct sim_forwarded - a write to a device whose broker forwards it
+ * @forwarded: what becomes of it, a reference
+ * @part: partition
+ * @nth: which of the topics of its name
+ * @first: value of its first record
+ */
+struct sim_forwarded {
+	struct kbr_forwarded *forwarded;
+	unsigned int part;
+	u32 nth;
+	u32 first;
+};
+
+/**
+ * struct sim_way - how one node forwards to another
+ * @route: has one batch at most
+ * @sent: where the other node has appended that
+ */
+struct sim_way {
+	struct kbr_forward_route route;
+	struct sim_pending sent;
+};
+
+/**
+ * struct sim_forwarder - the devices of a node that runs
+ * @write: that have not ended
+ * @writes: entries of @write
+ * @way: to each node
+ * @producer_id: of the last batch that was sent; 0: none
+ */
+struct sim_forwarder {
+	struct sim_forwarded write[SIM_FORWARDED_MAX];
+	unsigned int writes;
+	struct sim_way way[SIM_NODES];
+	s64 producer_id;
+};
+
+/**
  * struct sim_record - what is known of an offset
  * @hash: of the batch that a reader saw there, or a producer was promised; 0: of none
  * @acked: it was acknowledged
@@ -375,6 +425,7 @@ struct sim_record {
 /**
  * struct sim_part - a partition of the present topic of a name
  * @nth: how many topics had the name
+ * @returns: how often a topic of the name came back, and one more
  * @decided: what the controller decided
  * @before: its replicas before the last reassignment
  * @record: by offset
@@ -388,6 +439,7 @@ struct sim_record {
  */
 struct sim_part {
 	u32 nth;
+	u32 returns;
 	struct kbd_partition decided;
 	struct kbd_set before;
 	struct sim_record record[SIM_RECORDS_MAX];
@@ -422,6 +474,7 @@ struct sim_part {
  * @compact: the last partition is compacted
  * @outages: several brokers lose power at once, and one of them synced records; needs level 5
  * @txns: there are transactions
+ * @undeletes: topics are deleted and brought back, and brokers forward the writes of devices
  * @mixed: brokers run two versions, at level 0. What only the newer one survives does not happen
  *	then: that a topic is deleted and created again, or a replica removed and added again
  */
@@ -444,6 +497,7 @@ struct sim_habits {
 	bool compact;
 	bool outages;
 	bool txns;
+	bool undeletes;
 	bool mixed;
 };
 
@@ -459,6 +513,7 @@ struct sim_habits {
  * @node: the brokers
  * @part: the partitions
  * @logs: how many of them there are: SIM_PARTS, with transactions SIM_LOGS
+ * @forwarder: the devices of each node
  * @txns: all about transactions, or NULL
  * @calm: nothing goes wrong any more
  * @stalled: the controller decides nothing
@@ -506,6 +561,7 @@ struct sim {
 	struct sim_node node[SIM_NODES];
 	struct sim_part part[SIM_LOGS];
 	unsigned int logs;
+	struct sim_forwarder forwarder[SIM_NODES];
 	struct sim_txns *txns;
 	bool calm;
 	bool stalled;
@@ -582,6 +638,11 @@ size_t sim_make_batch(struct sim *s, u32 home, void *buf, size_t size, unsigned 
 void sim_produce(struct sim *s, unsigned int i, unsigned int p, int acks);
 /** sim_persist() - what the persistent producer has to say, to node @i: again, if nobody is known to have it */
 void sim_persist(struct sim *s, unsigned int i, unsigned int p);
+/** sim_wait_for() - partition @p at node @i took @produced; its producer waits */
+struct sim_pending sim_wait_for(const struct sim *s, unsigned int i, unsigned int p,
+				const struct kbr_produce *produced);
+/** sim_fate() - as kbr_partition_acked(); -ENOTCONN: its producer gets no answer */
+int sim_fate(struct sim *s, const struct sim_pending *p);
 /** sim_poll() - producers look whether they were acknowledged */
 void sim_poll(struct sim *s);
 
@@ -635,6 +696,16 @@ void sim_outage_event(struct sim *s);
 /** sim_outage_report() - the daemon of @i says how far its logs go; true: that has led to an election */
 bool sim_outage_report(struct sim *s, unsigned int i);
 
+/* ---- sim_undelete.c ---- */
+
+/** sim_undelete_event() - in a cluster with undeletes: a topic may come back, and brokers forward writes */
+void sim_undelete_event(struct sim *s);
+/** sim_undelete_tell() - node @i, which has the topic of @p in @state, hears whether that came back */
+void sim_undelete_tell(struct sim *s, unsigned int i, unsigned int p, const struct sim_state *state);
+/** sim_forward_start() - the broker of node @i has started; sim_forward_leave() - it is about to stop */
+void sim_forward_start(struct sim *s, unsigned int i);
+void sim_forward_leave(struct sim *s, unsigned int i);
+
 /* ---- sim_node.c: brokers and disks ---- */
 
 /** sim_node_init() - a broker with an empty disk that does not run */
@@ -660,7 +731,7 @@ void sim_node_refuse(struct sim *s, unsigned int i);
 void sim_node_heal(struct sim_node *node);
 /** sim_node_upkeep() - the broker's periodic work, once */
 void sim_node_upkeep(struct sim *s, unsigned int i);
-/** sim_node_renew() - it is told that its topic of @p is deleted, and that the @nth of that name exists */
+/** sim_node_renew() - it is told that its topic of @p is deleted, and that the @nth of that name exists, or is back */
 void sim_node_renew(struct sim *s, unsigned int i, unsigned int p, u32 nth, u8 min_isr);
 /** sim_node_alter() - it is told another min.insync.replicas of @p; its disk may have no room to note it */
 void sim_node_alter(struct sim *s, unsigned int i, unsigned int p, u8 min_isr);
@@ -677,6 +748,13 @@ static inline bool sim_is_current(const struct sim *s, unsigned int i, unsigned 
 	return s->node[i].replica[p].nth == s->part[p].nth;
 }
 
+/** sim_deletes() - must the broker with @rep delete its topic of @p to follow @state? */
+static inline bool sim_deletes(const struct sim_replica *rep, const struct sim_state *state, unsigned int p)
+{
+	return state->nth[p] != rep->nth ||
+	       (rep->returns != SIM_RETURNS_UNKNOWN && rep->returns != state->returns[p]);
+}
+
 /** sim_leads() - does @node think that it leads @p? */
 static inline bool sim_leads(const struct sim_node *node, unsigned int p)
 {
@@ -686,6 +764,8 @@ static inline bool sim_leads(const struct sim_node *node, unsigned int p)
 
 /* ---- sim_controller.c: the daemons ---- */
 
+/** sim_decide() - decide what follows from a change, for all partitions; each daemon tells its kernel */
+void sim_decide(struct sim *s);
 /** sim_begin_parts() - the topics are created */
 void sim_begin_parts(struct sim *s);
 /** sim_register() - the daemon of @i registers its start */

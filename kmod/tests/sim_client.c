@@ -36,9 +36,8 @@ size_t sim_make_batch(struct sim *s, u32 home, void *buf, size_t size, unsigned 
 	return kbr_batch_builder_finish(&bld);
 }
 
-/* @part took @produced of @i's; its producer waits. */
-static struct sim_pending sim_wait_for(const struct sim *s, unsigned int i, unsigned int p,
-				       const struct kbr_produce *produced)
+struct sim_pending sim_wait_for(const struct sim *s, unsigned int i, unsigned int p,
+				const struct kbr_produce *produced)
 {
 	return (struct sim_pending) {
 		.at = i,
@@ -114,7 +113,7 @@ void sim_persist(struct sim *s, unsigned int i, unsigned int p)
 	pers->sent = sim_wait_for(s, i, p, &produce);
 }
 
-static int sim_fate(struct sim *s, const struct sim_pending *p)
+int sim_fate(struct sim *s, const struct sim_pending *p)
 {
 	struct sim_node *node = &s->node[p->at];
 

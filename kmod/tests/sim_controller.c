@@ -29,8 +29,7 @@ static bool sim_is_news(const struct sim_state *state, const struct sim_state *l
 	return false;
 }
 
-/* What follows from a change, for all partitions; each daemon tells its kernel. */
-static void sim_decide(struct sim *s)
+void sim_decide(struct sim *s)
 {
 	const struct sim_state *last = &s->history[s->index % SIM_HISTORY];
 	struct sim_state *state;
@@ -55,6 +54,7 @@ static void sim_decide(struct sim *s)
 		sim_trace(s, "decide", part->leader, part->leader_epoch, part->partition_epoch);
 		state->part[p] = *part;
 		state->nth[p] = s->part[p].nth;
+		state->returns[p] = s->part[p].returns;
 	}
 	for (i = 0; i < SIM_NODES; i++) {
 		state->epoch[i] = s->brokers.broker[i].epoch;
@@ -392,6 +392,7 @@ static void sim_tell_topics(struct sim *s, unsigned int i, const struct sim_stat
 		else if (READ_ONCE(rep->topic->config.min_insync_replicas) != min_isr &&
 			 s->help != SIM_BUG_CONFIG)
 			sim_node_alter(s, i, p, min_isr);
+		sim_undelete_tell(s, i, p, state);
 	}
 }
 
@@ -405,8 +406,8 @@ static bool sim_may_follow(const struct sim_node *node, const struct sim_state *
 	unsigned int p;
 
 	for (p = 0; p < SIM_PARTS; p++)
-		if (state->nth[p] < node->replica[p].nth ||
-		    (state->nth[p] > node->replica[p].nth && node->aborted))
+		if (state->nth[p] < node->replica[p].nth || state->returns[p] < node->replica[p].returns ||
+		    (sim_deletes(&node->replica[p], state, p) && node->aborted))
 			return false;
 	return true;
 }

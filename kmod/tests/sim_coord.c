@@ -126,6 +126,8 @@ static void sim_coord_run(struct sim *s, unsigned int i, struct kbr_txn *txn)
 		return;
 	if (s->bug == SIM_BUG_UNDECIDED && txn->change && kbr_txn_state_ending(txn->change->status.state))
 		txn->change->last = -1;
+	if (s->bug == SIM_BUG_UNOWED && kbr_txn_is_stand_in(txn))
+		return;
 	txn->work.func(&txn->work);
 	sim_trace(s, "coordinate", sim_at(i, txn->id.at[txn->id.len - 1] - '0'), txn->now.state,
 		  txn->now.producer.epoch);

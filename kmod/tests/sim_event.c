@@ -339,6 +339,7 @@ void sim_event(struct sim *s, unsigned int busy)
 	sim_clean_event(s, busy);
 	if (busy == SIM_NODES)
 		sim_outage_event(s);
+	sim_undelete_event(s);
 	if (s->txns)
 		sim_txn_event(s, busy);
 	if (dice >= 100 - s->habits.trouble) {

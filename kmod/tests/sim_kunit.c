@@ -336,6 +336,15 @@ static void sim_help_bug(struct sim_habits *habits, enum sim_bug bug)
 		habits->compact = true;
 		habits->level = 2;
 		break;
+	case SIM_BUG_PRODUCER:
+		habits->undeletes = true;
+		habits->level = 1;
+		break;
+	case SIM_BUG_UNOWED:
+		habits->undeletes = true;
+		habits->txns = true;
+		habits->level = 2;
+		break;
 	case SIM_BUG_UNDECIDED:
 	case SIM_BUG_UNMARKED:
 	case SIM_BUG_UNVERIFIED:
@@ -385,6 +394,7 @@ static void sim_draw_habits(struct sim *s)
 	if (habits->level && s->seed % 5 < 2)
 		habits->level = 5;
 	habits->outages = habits->level >= 5 && !habits->async;
+	habits->undeletes = habits->level && habits->orderly && !habits->compact && s->seed % 5 == 2;
 	habits->slow = false;
 	habits->often = SIM_TROUBLES;
 	sim_help_bug(habits, s->help);
@@ -408,6 +418,7 @@ static const char *sim_play(struct sim *s)
 	for (p = 0; p < s->logs; p++) {
 		memset(s->part[p].leader, -1, sizeof(s->part[p].leader));
 		s->part[p].nth = 1;
+		s->part[p].returns = 1;
 		s->part[p].decided.min_isr = s->habits.min_isr;
 	}
 	sim_begin(s);
@@ -671,12 +682,12 @@ static void sim_test_unheard(struct kunit *test)
 
 static void sim_test_undecided(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNDECIDED, 21);
+	sim_find(test, SIM_BUG_UNDECIDED, 50);
 }
 
 static void sim_test_unmarked(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNMARKED, 2);
+	sim_find(test, SIM_BUG_UNMARKED, 4);
 }
 
 static void sim_test_unverified(struct kunit *test)
@@ -686,12 +697,22 @@ static void sim_test_unverified(struct kunit *test)
 
 static void sim_test_unloaded(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNLOADED, 4);
+	sim_find(test, SIM_BUG_UNLOADED, 27);
 }
 
 static void sim_test_aborts(struct kunit *test)
 {
 	sim_find(test, SIM_BUG_ABORTS, 1);
+}
+
+static void sim_test_producer(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_PRODUCER, 3);
+}
+
+static void sim_test_unowed(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_UNOWED, 3);
 }
 
 static struct kunit_case sim_cases[] = {
@@ -719,6 +740,8 @@ static struct kunit_case sim_cases[] = {
 	KUNIT_CASE_SLOW(sim_test_unverified),
 	KUNIT_CASE_SLOW(sim_test_unloaded),
 	KUNIT_CASE_SLOW(sim_test_aborts),
+	KUNIT_CASE_SLOW(sim_test_producer),
+	KUNIT_CASE_SLOW(sim_test_unowed),
 	{}
 };
 

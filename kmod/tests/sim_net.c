@@ -340,7 +340,7 @@ static bool sim_would_remove(const struct sim *s, const struct sim_msg *msg, uns
 {
 	const struct sim_replica *rep = &s->node[msg->to].replica[p];
 
-	return msg->state.nth[p] != rep->nth ||
+	return sim_deletes(rep, &msg->state, p) ||
 	       (READ_ONCE(rep->part->opened) &&
 		(!kbd_set_has(&msg->state.part[p].replicas, msg->to + 1) ||
 		 kbr_partition_is_lost(rep->part)));

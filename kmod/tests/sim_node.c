@@ -138,7 +138,7 @@ static int sim_node_put_configs(const struct sim_habits *habits, unsigned int p,
 }
 
 static int sim_node_create_topic(struct sim *s, struct sim_node *node, unsigned int p, u32 nth,
-				 u8 min_isr)
+				 u8 min_isr, bool back)
 {
 	u8 id[16] = { 't', p, [SIM_ID_NTH] = nth };
 	struct kbr_topic_params params = {
@@ -147,6 +147,7 @@ static int sim_node_create_topic(struct sim *s, struct sim_node *node, unsigned 
 		.replication_factor = SIM_REPLICAS,
 		.id = id,
 		.internal = p == SIM_TXN_LOG,
+		.undeleted = back,
 	};
 	u32 op = 0;
 	int err;
@@ -189,6 +190,7 @@ static void sim_node_begin(struct sim *s, unsigned int i, unsigned int p)
 	struct kbr_partition *part = rep->part;
 	bool opened = READ_ONCE(part->opened);
 
+	rep->returns = SIM_RETURNS_UNKNOWN;
 	rep->hw = 0;
 	rep->told = -1;
 	rep->open = (struct kbr_log_pos) { .offset = 0 };
@@ -233,7 +235,7 @@ void sim_node_start(struct sim *s, unsigned int i)
 		/* Its daemon would tell it of those that it lacks. */
 		if (!sim_node_find_topic(node, p))
 			err = sim_node_create_topic(s, node, p, s->part[p].nth,
-						    s->part[p].decided.min_isr);
+						    s->part[p].decided.min_isr, false);
 		if (!err && !node->replica[p].topic && !sim_node_find_topic(node, p))
 			err = -ENOENT;
 	}
@@ -255,6 +257,7 @@ void sim_node_start(struct sim *s, unsigned int i)
 	sim_net_hang_up(s, i);
 	for (p = 0; p < s->logs; p++)
 		sim_node_begin(s, i, p);
+	sim_forward_start(s, i);
 	if (s->txns)
 		sim_txn_node_start(s, i);
 }
@@ -264,6 +267,7 @@ static void sim_node_leave(struct sim *s, struct sim_node *node)
 {
 	if (s->txns)
 		sim_txn_node_leave(s, node - s->node);
+	sim_forward_leave(s, node - s->node);
 	node->broker->env.syncer = node->syncer;
 	sim_node_drop(node);
 	node->up = false;
@@ -504,6 +508,7 @@ void sim_node_renew(struct sim *s, unsigned int i, unsigned int p, u32 nth, u8 m
 	struct sim_node *node = &s->node[i];
 	struct sim_replica *rep = &node->replica[p];
 	bool any = sim_opened(node, p) && kbr_log_end(&rep->part->log) > kbr_log_start(&rep->part->log);
+	bool back = nth == rep->nth;
 	u8 id[16];
 	u32 op = 0;
 	int err;
@@ -523,8 +528,14 @@ void sim_node_renew(struct sim *s, unsigned int i, unsigned int p, u32 nth, u8 m
 	any &= !(s->habits.compact || s->txns) || !node->clock_error;
 	sim_expect(s, err || !any || sim_node_keeps(node, id), "the records of a deleted topic are gone",
 		   sim_at(i, p), nth, 0);
+	/* Its coordinator goes on while the topic is away. */
+	if (back && s->txns) {
+		sim_node_still(node);
+		sim_coord_work(s, i);
+		node->broker->env.syncer = node->syncer;
+	}
 	if (!err)
-		err = sim_node_create_topic(s, node, p, nth, min_isr);
+		err = sim_node_create_topic(s, node, p, nth, min_isr, back);
 	sim_trace(s, "renew", sim_at(i, p), nth, err);
 	KUNIT_ASSERT_EQ(s->test, err, 0);
 	KUNIT_ASSERT_TRUE(s->test, sim_node_find_topic(node, p));
