@@ -367,6 +367,57 @@ static void kbr_prod_test_timeout(struct kunit *test)
 	kbr_test_server_end(ts);
 }
 
+/* A ListOffsets for the end of t-0, which is sent */
+static struct kbr_test_request *kbr_prod_test_ask_end(struct kbr_test_server *ts)
+{
+	struct kbr_test_request *tr = kbr_test_request(ts, KBR_API_LIST_OFFSETS, 1);
+
+	kbr_put_s32(&tr->body, -1);
+	kbr_put_count(&tr->body, 1);
+	kbr_put_string(&tr->body, "t");
+	kbr_put_count(&tr->body, 1);
+	kbr_put_s32(&tr->body, 0);
+	kbr_put_s64(&tr->body, -1);
+	KUNIT_EXPECT_EQ(ts->test, kbr_test_send(tr), KBR_REQUEST_PARKED);
+	return tr;
+}
+
+static void kbr_prod_test_expect_end(struct kbr_test_request *tr, s64 end)
+{
+	struct kunit *test = tr->ts->test;
+
+	KUNIT_ASSERT_EQ(test, kbr_test_finish(tr), KBR_REQUEST_DONE);
+	KUNIT_EXPECT_EQ(test, kbr_get_count(&tr->reply), 1);
+	KUNIT_EXPECT_EQ(test, kbr_test_read_topic(tr, "t"), 1);
+	kbr_get_s32(&tr->reply);
+	KUNIT_EXPECT_EQ(test, kbr_get_s16(&tr->reply), 0);
+	kbr_get_s64(&tr->reply);
+	KUNIT_EXPECT_EQ(test, kbr_get_s64(&tr->reply), end);
+	kbr_test_release(tr);
+}
+
+/* ListOffsets waits for the sync of what acks=1 has acknowledged, and never shows what is not synced. */
+static void kbr_prod_test_listed(struct kunit *test)
+{
+	struct kbr_test_server *ts = kbr_prod_test_begin(test, NULL, NULL);
+	struct kbr_test_request *late, *patient;
+	struct kbr_test_produced got;
+	struct kbr_test_batch batch;
+
+	kbr_ram_hold_syncs(ts->tb->dir, true);
+	kbr_test_batch(&batch, "v", 1);
+	kbr_test_produce_one(ts, 8, KBR_ACKS_LEADER, &batch, &got);
+	/* its client leaves */
+	kbr_test_release(kbr_prod_test_ask_end(ts));
+	late = kbr_prod_test_ask_end(ts);
+	late->req.deadline = 0;
+	kbr_prod_test_expect_end(late, 0);
+	patient = kbr_prod_test_ask_end(ts);
+	kbr_ram_hold_syncs(ts->tb->dir, false);
+	kbr_prod_test_expect_end(patient, 1);
+	kbr_test_server_end(ts);
+}
+
 /* What fails after the append is corrected in the answer. */
 static void kbr_prod_test_late_errors(struct kunit *test)
 {
@@ -541,6 +592,7 @@ static struct kunit_case kbr_prod_test_cases[] = {
 	KUNIT_CASE(kbr_prod_test_no_acks),
 	KUNIT_CASE(kbr_prod_test_idempotent),
 	KUNIT_CASE(kbr_prod_test_timeout),
+	KUNIT_CASE(kbr_prod_test_listed),
 	KUNIT_CASE(kbr_prod_test_late_errors),
 	KUNIT_CASE(kbr_prod_test_late_many),
 	KUNIT_CASE(kbr_prod_test_drop),

@@ -228,6 +228,9 @@ def too_few(one, two):
     for broker in (one, two):
         broker.topic("few", FEW, ("min.insync.replicas", "2"))
         broker.replica("few", FEW, 1, 0, 0, (1,), (1, 2))
+    fd = os.open(device(one, "few"), os.O_WRONLY)
+    fails("W6: fewer replicas in sync than min.insync.replicas: ENOLINK", errno.ENOLINK, os.write, fd, b"x\n")
+    os.close(fd)
     fd = os.open(device(one, "few"), os.O_WRONLY | os.O_NONBLOCK)
     fails("C3: with too few replicas O_NONBLOCK is refused", errno.EAGAIN, os.write, fd, b"x\n")
     poll = select.poll()
