@@ -42,6 +42,8 @@
 #define KBR_PRODUCE_ADD_MAX	256
 /* First version that names topics by their ids */
 #define KBR_PRODUCE_BY_ID	13
+/* How long a request waits whose client has left the timeout at 0, ms */
+#define KBR_PRODUCE_DEFAULT_MS	5000
 /* Partitions whose acks are waited for that there is room for at first */
 #define KBR_PRODUCE_PENDING	2
 /* Late failures that get a sentence and a hint: each moves the rest of the answer, which may be long */
@@ -812,7 +814,7 @@ static enum kbr_request_state kbr_produce_start(struct kbr_request *req)
 	state->transactional_id = kbr_get_nullable_string(&req->body);
 	state->acks = kbr_get_s16(&req->body);
 	timeout_ms = kbr_get_s32(&req->body);
-	state->deadline = ktime_add_ms(req->received, max(timeout_ms, 0));
+	state->deadline = ktime_add_ms(req->received, timeout_ms > 0 ? timeout_ms : KBR_PRODUCE_DEFAULT_MS);
 	if (state->acks != KBR_ACKS_NONE && state->acks != KBR_ACKS_LEADER &&
 	    state->acks != KBR_ACKS_ALL)
 		state->refusal = -EDOM;

@@ -70,6 +70,7 @@ def unsynced(c):
     equal("also with the offset -1", after_produce(lambda last: send_delete(-1), receive_delete, 1), [])
     send_delete(clock[0] + 2)
     equal("but nothing beyond it", receive_delete(), (1, -1))
+    equal("a Produce that leaves its timeout at 0 waits for the sync", {c.produce("fresh", 0, batch(), timeout_ms=0)[0] for _ in range(8)}, {0})
 
 
 def begin(c, name):
