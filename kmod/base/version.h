@@ -3,6 +3,6 @@
 #ifndef _KBR_BASE_VERSION_H
 #define _KBR_BASE_VERSION_H
 
-#define KBR_VERSION	"0.1.0"
+#define KBR_VERSION	"0.3.0"
 
 #endif /* _KBR_BASE_VERSION_H */
