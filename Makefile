@@ -37,7 +37,8 @@ help:
 	@echo "make soak            mixed Kafka clients for half an hour"
 	@echo "make check-static    layers, style, sparse, documents"
 	@echo "make check-install   the packages in fresh Debians: install, boot, new kernels, purge"
-	@echo "make check-long      check, and what does not fit its minutes"
+	@echo "make check-release   check, and what a release must pass; resumes at the same commit"
+	@echo "make check-long      check-release, and all that takes longer; resumes, too (KERNEL)"
 	@echo "make check-debug     KUnit and all selftests under KASAN, lockdep, UBSAN and kmemleak"
 	@echo "make check-chaos     ten thousand simulated clusters, and one of machines that die"
 	@echo "make check-one SUITE=NAME    one suite of tests/suites"
@@ -95,8 +96,11 @@ shell: setup-demo modules tools
 check: setup-check
 	@tests/run
 
+check-release: setup-release
+	@tests/run --release
+
 check-long: setup-all
-	@tests/run --long
+	@tests/run --long $(if $(filter-out file,$(origin KERNEL)),--kernel $(KERNEL))
 
 check-install:
 	@tests/deb/run
@@ -105,7 +109,7 @@ check-debug: setup-check
 	@tests/run kunit selftest-uml
 
 check-chaos: setup-check
-	@tests/run --verbose chaos machines
+	@tests/run --verbose clusters chaos machines
 
 check-static: setup-check
 	@tests/run static style style-all sparse
@@ -140,5 +144,5 @@ bench: setup-bench tools
 	@tests/bench/access
 	@tests/bench/transactions
 
-.PHONY: all help modules tools install uninstall deb docs clean demo shell check check-long check-install check-chaos check-debug check-static check-one \
+.PHONY: all help modules tools install uninstall deb docs clean demo shell check check-release check-long check-install check-chaos check-debug check-static check-one \
 	kunit selftest interop interop-apps soak fuzz coverage bench

@@ -21,7 +21,7 @@
 #	web		click through the page of "kbroker web" in a browser
 #	docs, coverage, model, selftests, interop, kafkajs, librdkafka
 #	demo, selftest, bench	what these targets of make need, for one kernel
-#	check		what "make check" needs
+#	check, release	what "make check" and "make check-release" need
 #	all		everything
 #
 # Kernel images, and headers that depend on one, are unpacked into the cache rather
@@ -84,7 +84,8 @@ expand()
 	selftest) echo "build-$kernel tools vm-$kernel selftests" ;;
 	bench) echo "build-$kernel tools vm-$kernel uml bench" ;;
 	check) echo build-6.1 build-6.12 tools vm-6.1 vm-6.12 uml unit instructions daemon checks selftests docs interop ;;
-	all)   echo build-6.1 build-6.12 build-7.3 tools vm-6.1 vm-6.12 vm-7.3 uml unit instructions daemon fuzz checks selftests docs interop kafkajs kafka apps librdkafka bench coverage model web ;;
+	release) echo "$(expand check) build-7.3 vm-7.3 debootstrap fuzz kafkajs kafka model" ;;
+	all)   echo "$(expand release) apps librdkafka bench web" ;;
 	*)     echo "$1" ;;
 	esac
 }
@@ -404,7 +405,7 @@ main()
 		esac
 	done
 	case " $* " in
-	*" check "*|*" all "*)
+	*" check "*|*" release "*|*" all "*)
 		# Start the longest build while other packages are installed. A suite that needs
 		# this kernel waits for it, and builds it again if this build fails.
 		# shellcheck disable=SC2046 # package names have no blanks

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # long
+# clock: simulated
 # timeout: 600
 """How long a partition with three replicas accepts no records when its leader dies together with
 its daemon, and when it is stopped. The times are printed. They are compared with limits where they

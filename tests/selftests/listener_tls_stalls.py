@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # long
+# clock: simulated
 # timeout: 2400
 """Clients with certificates that stall at every byte of a handshake with kbroker-tlsd, in TLS 1.2 and 1.3. They go on,
 leave, or wait for the daemon to end them. Meanwhile others are served, and the broker has no connection for them."""
