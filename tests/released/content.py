@@ -7,6 +7,7 @@ import json
 import os
 import sys
 import time
+import types
 import zlib
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "selftests"))
@@ -17,6 +18,12 @@ from listener_client import Connection  # noqa: E402
 LATE = "not waited for"
 # Producers are forgotten a day after their last record, by its timestamp.
 FAR_FUTURE_MS = 4102444800000
+# Topics whose names begin so have open transactions. Their records are read when these have ended.
+OPEN = "open-"
+PASSWORD = "of alice"
+# kind of line: the command that lists them, and the fields that count, if not all do
+LISTS = {"user": (("user", "list"), ()), "mapping": (("user", "mappings"), ()), "acl": (("acl", "list"), ()),
+         "quota": (("quota", "list"), ()), "deleted": (("topic", "list", "--deleted"), ("topic", "id", "partitions"))}
 
 
 def shorten(text):
@@ -45,8 +52,15 @@ def committed(ask):
     return sorted(found)
 
 
-def content(ask):
-    """All lines. @ask: runs the command with these arguments and returns what it prints"""
+def listed(ask, kind):
+    """The line of each user, mapping, ACL, quota or deleted topic"""
+    argv, keys = LISTS[kind]
+    return sorted(f"{kind} {json.dumps({key: item[key] for key in keys or set(item) - {'broker'}}, sort_keys=True)}"
+                  for item in json.loads(ask(*argv, "--json")))
+
+
+def content(ask, kinds=LISTS):
+    """All lines. @ask: runs the command with these arguments and returns what it prints; @kinds: which of LISTS"""
     broker = json.loads(ask("broker", "describe", "--json"))
     keys = "id", "directory_id", "uid", "gid", "mode", "configs"
     found = [f"broker {json.dumps({key: broker[key] for key in keys}, sort_keys=True)}"]
@@ -60,9 +74,9 @@ def content(ask):
     found += [f"start {part['topic']}/{part['partition']} {part['log_start']}"
               for part in json.loads(ask("partition", "list", "--json")) if part["log_start"]]
     for name in names:
-        if not name.startswith("__"):
+        if not name.startswith(("__", OPEN)):
             found += records(ask, name)
-    return found + committed(ask)
+    return found + committed(ask) + [line for kind in LISTS if kind in kinds for line in listed(ask, kind)]
 
 
 def differences(wanted, found):
@@ -74,6 +88,11 @@ def differences(wanted, found):
 
 def connect(address, kind=Connection):
     return kind(address)
+
+
+def alone(ask):
+    """A standalone broker on loopback, as the list of nodes that the clients of the selftests take"""
+    return [types.SimpleNamespace(id=json.loads(ask("broker", "describe", "--json"))["id"], address="127.0.0.1")]
 
 
 def coordinator(address, group):

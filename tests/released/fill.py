@@ -12,17 +12,21 @@ import signal
 import struct
 import subprocess
 import sys
+import time
 
-from content import FAR_FUTURE_MS, LATE, connect, content, coordinator
+from content import FAR_FUTURE_MS, LATE, OPEN, PASSWORD, alone, connect, content, coordinator
 import cluster_nodes
 from device_lib import DIR, batch, kbroker, set_acks, wait_for
+import txn_client
 
 DISK = "/var/lib/kbroker"
 FS_IOC_SHUTDOWN, NO_LOG_FLUSH = 0x8004587D, struct.pack("I", 2)
 CODECS = "none", "gzip", "snappy", "lz4", "zstd"
 # What expires is to be there however much later the directory is opened.
 CONFIGS = ("log.retention.ms=-1", "offsets.retention.minutes=2147483647", "offsets.topic.num.partitions=3",
-           "group.initial.rebalance.delay.ms=0")
+           "group.initial.rebalance.delay.ms=0", "deleted.topic.retention.ms=-1", "transaction.state.log.num.partitions=3",
+           "transaction.max.timeout.ms=2147483647", "log.cleaner.backoff.ms=100", "log.flush.offset.checkpoint.interval.ms=500")
+DAY_MS = 86400000
 HEADER = f"""# SPDX-License-Identifier: GPL-2.0-only
 # What is in the archive of this name, as tests/released/content.py shows it. Records with
 # "{LATE}" may be there, too.
@@ -46,8 +50,8 @@ def must(condition, what):
 class Filler:
     """@ask: runs the command; @devices: where the topics are; @leader: address of a partition's"""
 
-    def __init__(self, ask, devices, leader):
-        self.ask, self.devices, self.leader = ask, devices, leader
+    def __init__(self, ask, devices, leader, nodes):
+        self.ask, self.devices, self.leader, self.nodes = ask, devices, leader, nodes
         self.extra = []
 
     def topic(self, name, partitions, *configs):
@@ -140,10 +144,61 @@ class Filler:
             self.extra.append(f"producer idempotent/0 {number} {epoch} {count - 1} {answer[1]}")
         conn.close()
 
-    def fill(self):
+    def compacted(self):
+        """Segments that compaction has rewritten, with a tombstone, and nothing left to do for it"""
+        self.topic("compacted", 1, "cleanup.policy=compact", "segment.bytes=16384", "min.cleanable.dirty.ratio=0")
+        for lines in ([f"key {i % 5}\t{i} {'x' * 1500}" for i in range(40)], ["key 3\t"],
+                      [f"once {i}\t{'y' * 1500}" for i in range(25)]):
+            self.produce("compacted", lines, "-K", "\\t", "-Z", "--batch-size", "4k")
+        must(lambda: len(self.ask("consume", "compacted", "--from-beginning", "--exit", "--format", "%o\\n").split()) == 5 + 25,
+             "the topic is compacted")
+
+    def transaction(self, name, version, topic, timeout_ms, offset):
+        """A producer that has written to both partitions of the topic, and an offset for its group"""
+        producer = txn_client.Producer(self.nodes, name, version)
+        errors = [producer.init(timeout_ms)]
+        for partition in (topic, 0), (topic, 1):
+            errors += producer.add(partition, 60), producer.produce(partition, None, [name.encode()], 60)[0]
+        errors.append(producer.commit_offset(("lines", 0), offset, 60))
+        if any(errors):
+            raise RuntimeError(f"transaction {name}: errors {errors}")
+        return producer
+
+    def transactions(self):
+        """Of both protocols: committed, aborted, still open, and open beyond their timeout"""
+        self.topic("transactions", 2)
+        for version in 1, 2:
+            for name, commit in (f"committed-{version}", True), (f"aborted-{version}", False):
+                if self.transaction(name, version, "transactions", DAY_MS, 2).end(commit):
+                    raise RuntimeError(f"transaction {name} does not end")
+            for name, timeout_ms in (f"{OPEN}going-{version}", DAY_MS), (f"{OPEN}expired-{version}", 1800000):
+                self.topic(name, 2)
+                number, epoch = self.transaction(name, version, name, timeout_ms, 3).who
+                self.extra.append(f"transaction {name} {version} {number} {epoch}")
+        must(lambda: self.ask("consume", "transactions", "--from-beginning", "--exit").count("committed") == 4, "markers are written")
+
+    def security(self, everywhere):
+        """A user, a mapping, quotas, and ACLs that protect one topic. @everywhere: options for a config of all brokers"""
+        with open("/run/password", "w", encoding="utf-8") as file:
+            file.write(PASSWORD)
+        self.topic("secret", 1)
+        self.ask("user", "add", "alice", "--password-file", "/run/password")
+        self.ask("user", "map", "User:carol", "nobody")
+        self.ask("acl", "add", "alice", "write", "topic:secret")
+        self.ask("acl", "add", "bob", "read", "topic:hidden*", "--deny", "--host", "127.0.0.9")
+        self.ask("quota", "set", "--user", "alice", "--producer-byte-rate", "10M")
+        self.ask("quota", "set", "--cgroup", "/importer", "--consumer-byte-rate", "5M")
+        self.ask("broker", "alter", *everywhere, "--config", "authorizer.class.name=StandardAuthorizer",
+                 "--config", "allow.everyone.if.no.acl.found=true")
+
+    def fill(self, *everywhere):
         self.topics()
         self.groups()
         self.producers()
+        self.compacted()
+        self.transactions()
+        self.security(everywhere)
+        self.extra.append(f"clock {int(time.time())}")
 
     def late(self):
         """Writes that do not wait for the disk, after all others have reached it"""
@@ -182,7 +237,7 @@ def fill_alone(out, end):
     os.makedirs(DIR)
     kbroker("broker", "start", "--dir", DIR, "--listener", "127.0.0.1:9092", "--mode", "0640",
             *(word for config in CONFIGS for word in ("--config", config)))
-    filler = Filler(kbroker, "/dev/kbroker", lambda topic, partition: ("127.0.0.1", 9092))
+    filler = Filler(kbroker, "/dev/kbroker", lambda topic, partition: ("127.0.0.1", 9092), alone(kbroker))
     filler.fill()
     filler.again()
     wanted = content(kbroker) + filler.extra
@@ -220,8 +275,8 @@ def fill_cluster(out, end):
             wait_for(lambda: cluster_nodes.leader_of(nodes, topic, partition) is not None)
             return addresses[cluster_nodes.leader_of(nodes, topic, partition)]
 
-        filler = Filler(nodes[0].run, f"/dev/{nodes[0].name}", leader)
-        filler.fill()
+        filler = Filler(nodes[0].run, f"/dev/{nodes[0].name}", leader, nodes)
+        filler.fill("--all-brokers")
         for path in glob.glob(f"{cluster_nodes.ROOT}/daemon*/*"):
             sync(path)  # "kbroker cluster init" does it, unlike the selftests
         wanted = agreed(nodes) + filler.extra

@@ -2,17 +2,25 @@
 """For the tests that open what a released version has written: all of it is there,
 producers and groups go on where they were, and so does the next start.
 """
+import contextlib
+import json
 import os
 import shutil
 import subprocess
+import time
 
-from content import FAR_FUTURE_MS, connect, content, coordinator, differences
+from content import FAR_FUTURE_MS, OPEN, PASSWORD, alone, connect, content, coordinator, differences
 import cluster_nodes
 import device_lib
 from device_lib import DIR, batch, equal, kbroker, say, wait_for
+from sasl_lib import authenticate, produced, try_login
+import txn_client
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-DUPLICATE, OUT_OF_ORDER = 0, 45
+DUPLICATE, DENIED, OUT_OF_ORDER = 0, 29, 45
+SASL_PORT = 9093
+# Kinds of lines that content() does not find: the test uses what they describe.
+USED = ("producer", "transaction", "clock")
 
 
 def unpack(version, name, directory):
@@ -24,14 +32,30 @@ def unpack(version, name, directory):
         return [line for line in file.read().splitlines() if not line.startswith("#")]
 
 
+def of_kind(wanted, kind):
+    """The words of each of these lines"""
+    return [line.split()[1:] for line in wanted if line.startswith(kind + " ")]
+
+
+@contextlib.contextmanager
+def hour_later(wanted):
+    """Transactions time out, so the machine's clock shows an hour after the directory was written."""
+    shift = sum(int(made) + 3600 - time.time() for made, in of_kind(wanted, "clock"))
+    time.clock_settime(time.CLOCK_REALTIME, time.time() + shift)
+    try:
+        yield
+    finally:
+        time.clock_settime(time.CLOCK_REALTIME, time.time() - shift)
+
+
 def compare(name, wanted, ask, seconds=0):
     """Does the broker have these lines, and no others, within that time? @ask: as in content()"""
     kinds = {line.split(" ", 1)[0] for line in wanted}
-    wanted = [line for line in wanted if not line.startswith("producer ")]
+    wanted = [line for line in wanted if line.split(" ", 1)[0] not in USED]
     lost, new = [], []
 
     def look():
-        found = [line for line in content(ask) if line.split(" ", 1)[0] in kinds]
+        found = [line for line in content(ask, kinds) if line.split(" ", 1)[0] in kinds]
         lost[:], new[:] = differences(wanted, found)
         return not lost and not new
     if not say(wait_for(look, seconds), name):
@@ -41,10 +65,7 @@ def compare(name, wanted, ask, seconds=0):
 def go_on(name, wanted, leader):
     """Producers, by what their snapshots kept, and members of groups. @leader: address of a partition's"""
     used = []
-    for line in wanted:
-        if not line.startswith("producer "):
-            continue
-        where, *numbers = line.split()[1:]
+    for where, *numbers in of_kind(wanted, "producer"):
         topic, partition = where.rsplit("/", 1)
         number, epoch, sequence, offset = map(int, numbers)
         used.append(number)
@@ -65,6 +86,52 @@ def go_on(name, wanted, leader):
     groups.close()
 
 
+def end_transactions(name, wanted, ask, nodes, leader):
+    """A producer goes on with the transaction that it had open. One that has timed out is aborted."""
+    for topic, *numbers in of_kind(wanted, "transaction"):
+        version, *who = map(int, numbers)
+        going = topic.startswith(f"{OPEN}going")
+        if going:
+            equal(f"{name}: {topic} is not visible yet", committed_values(ask, topic), [])
+            producer = txn_client.Producer(nodes, topic, version)
+            producer.who, producer.sequences = tuple(who), {(topic, 0): 1}
+            equal(f"{name}: its producer writes more and commits",
+                  (producer.produce((topic, 0), None, [b"more"], 60)[0], producer.end(True, 60)), (0, 0))
+            producer.close()
+        for partition in 0, 1:
+            conn = connect(leader(topic, partition))
+            conn.produce(topic, partition, batch((b"behind it",)))
+            conn.close()
+        records = sorted(["behind it"] * 2 + ([topic, topic, "more"] if going else []))
+        say(wait_for(lambda: committed_values(ask, topic) == records), f"{name}: {topic} is {'committed' if going else 'aborted'}")
+        groups = coordinator(leader(topic, 0), topic)
+        say(wait_for(lambda: groups.offset_of(topic, "lines") == (3 if going else -1)), f"{name}: and so is its group's offset")
+        groups.close()
+
+
+def committed_values(ask, topic):
+    return sorted(line[1:] for line in ask("consume", topic, "--from-beginning", "--exit", "--format", "=%s\\n").splitlines()
+                  if line.startswith("="))
+
+
+def log_in(name, wanted, ask, host):
+    """Passwords and ACLs still decide. @ask, @host: of the broker that leads the topic "secret" """
+    ask("listener", "add", "--sasl", f"{host}:{SASL_PORT}")
+    say(try_login((host, SASL_PORT), "alice", "wrong"), f"{name}: a wrong password is refused")
+    alice, anybody = connect((host, SASL_PORT)), connect((host, cluster_nodes.PORT))
+    authenticate(alice, "alice", PASSWORD)
+    equal(f"{name}: only the user of the ACL may write", (produced(alice, "secret"), produced(anybody, "secret")), (0, DENIED))
+    alice.close()
+    anybody.close()
+
+
+def undelete(name, wanted, ask):
+    if not of_kind(wanted, "deleted"):
+        return
+    ask("topic", "undelete", "gone")
+    say(wait_for(lambda: committed_values(ask, "gone") == ["old"]), f"{name}: a deleted topic comes back")
+
+
 def write_and_read(name, ask, devices):
     """A topic of the released version and a new one take records."""
     ask("topic", "create", "new", "--partitions", "1")
@@ -76,13 +143,20 @@ def write_and_read(name, ask, devices):
 
 
 def run_alone(version, name):
-    """The test of a standalone broker's directory"""
+    """The test of a standalone broker's directory. @version: its format version"""
     def start():
         kbroker("broker", "start", "--dir", DIR, "--listener", "127.0.0.1:9092")
 
     def main():
         kbroker("broker", "stop")
         wanted = unpack(version, name, DIR)
+        with hour_later(wanted):
+            test(wanted)
+
+    def leader(topic, partition):
+        return "127.0.0.1", 9092
+
+    def test(wanted):
         start()
         compare(f"{name}: all is there", wanted, kbroker)
         compare(f"{name}: the released command finds it, too", wanted, lambda *argv: subprocess.run(
@@ -92,17 +166,22 @@ def run_alone(version, name):
         say(not check.returncode, f"{name}: after a stop the logs are well") or print("#", check.stdout.replace("\n", "\n# "))
         start()
         compare(f"{name}: all is there after another start", wanted, kbroker)
-        go_on(name, wanted, lambda topic, partition: ("127.0.0.1", 9092))
+        go_on(name, wanted, leader)
+        end_transactions(name, wanted, kbroker, alone(kbroker), leader)
+        if of_kind(wanted, "user"):
+            log_in(name, wanted, kbroker, "127.0.0.1")
+        undelete(name, wanted, kbroker)
         write_and_read(name, kbroker, "/dev/kbroker")
     device_lib.run(main)
 
 
 def run_cluster(version, name):
     """The test of the directories of three nodes with their daemons"""
-    wanted = []
+    wanted, clock = [], contextlib.ExitStack()
 
     def begin():
         wanted.extend(unpack(version, name, cluster_nodes.ROOT))
+        clock.enter_context(hour_later(wanted))
         nodes = [cluster_nodes.Node(number) for number in (1, 2, 3)]
         for node in nodes:
             node.start_broker()
@@ -110,14 +189,34 @@ def run_cluster(version, name):
         return nodes
 
     def main(nodes):
+        with clock:
+            test(nodes)
+
+    def test(nodes):
         topics = [line.split()[1] for line in wanted if line.startswith("topic ")]
-        parts = [(topic, 0) for topic in topics] + [("orders", 1), ("orders", 2)]
+        # ACLs hide "secret" from the client that asks
+        parts = [(topic, 0) for topic in topics if topic != "secret"] + [("orders", 1), ("orders", 2)]
         if not say(wait_for(lambda: nodes[0].alive() == {1, 2, 3}), f"{name}: the nodes find each other") or \
                 not say(all(cluster_nodes.whole(nodes, *part) for part in parts), f"{name}: all replicas are in sync"):
             return
         for node in nodes:
             compare(f"{name}: all is there at node {node.id}", wanted, node.run, 60)
-        addresses = {node.id: (node.address, cluster_nodes.PORT) for node in nodes}
-        go_on(name, wanted, lambda *part: addresses[cluster_nodes.leader_of(nodes, *part)])
+
+        def leading(topic, partition):
+            def number():
+                return json.loads(nodes[0].run("replica", "list", f"{topic}/{partition}", "--json"))[0]["leader"]
+            wait_for(lambda: number() in (1, 2, 3))
+            return nodes[number() - 1]
+
+        def leader(*part):
+            return leading(*part).address, cluster_nodes.PORT
+        go_on(name, wanted, leader)
+        end_transactions(name, wanted, nodes[0].run, nodes, leader)
+        if of_kind(wanted, "user"):
+            log_in(name, wanted, leading("secret", 0).run, leading("secret", 0).address)
+        undelete(name, wanted, nodes[0].run)
+        say(wait_for(lambda: not subprocess.run(
+            ("kbroker", "--netns", nodes[0].net, "--broker", nodes[0].name, "cluster", "upgrade", "--daemon-dir", nodes[0].daemon_dir),
+            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, check=False).returncode), f"{name}: the cluster's level is raised")
         write_and_read(name, nodes[1].run, f"/dev/{nodes[1].name}")
     cluster_nodes.run(main, begin)

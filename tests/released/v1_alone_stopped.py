@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-"""The directory of a broker whose machine lost its power"""
+"""The directory of a broker that was stopped, of 0.1.0"""
 from opened import run_alone
 
-run_alone("1", "alone-cut")
+run_alone("1", "alone-stopped")
