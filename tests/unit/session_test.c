@@ -1374,6 +1374,14 @@ static void test_controller(void)
 	kbd_set_add(&node.voters, 3);
 	pass(100);
 	expect_eq(node.told_voters, 2);
+	/* a broker that starts during an election gets them with its result */
+	node.controller = -1;
+	kbd_set_add(&node.voters, 5);
+	node.kernel.incarnation[0] = 4;
+	pass(1000);
+	expect_eq(node.told_controller, 7);
+	node.controller = 7;
+	pass(100);
 	/* the first release of the module */
 	node.kernel.level = 0;
 	node.kernel.incarnation[0] = 2;

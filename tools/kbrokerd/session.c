@@ -266,7 +266,7 @@ static void tell_controller(struct kbd_session *session)
 	if (session->kernel.level >= VOTERS_LEVEL)
 		session->ops->voters(session->arg, &voters);
 	if ((id == session->told_controller && kbd_set_equal(&voters, &session->told_voters)) ||
-	    !session->kernel.level || session->ops->busy(session->arg))
+	    id == NOT_TOLD || !session->kernel.level || session->ops->busy(session->arg))
 		return;
 	kbd_begin(&buf, KBD_ANSWER);
 	kbd_put_u32(&buf, KBROKER_A_CLUSTER_CONTROLLER, id);
