@@ -1,6 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
-# What the command says about internal topics that are older than most brokers, and about missing leaders.
+# What the command says about internal topics that are older than most brokers, about partitions of
+# other brokers, and about missing leaders.
 . "$(dirname "$0")/lib.sh"
 
 command -v kbrokerd >/dev/null || skip_all "kbrokerd is not built: libraft could not be fetched"
@@ -30,6 +31,9 @@ node 1 broker alter --config offsets.topic.num.partitions=3 --config transaction
 node 1 topic create t --config delivery.timeout.ms=3000
 echo a | node 1 produce t --transaction
 node 1 consume t --group g --count 1 >/dev/null
+node 1 topic create two --partitions 2
+echo a | node 1 produce two --partition 1
+node 1 group reset-offsets far --topic two:0 --to-earliest >/dev/null
 check "one broker needs no more replicas" lacks "only 1 replica" cluster 1 status
 for i in 2 3; do
 	cluster $i join 10.97.0.1 --token "${join##* }" --dir $top/$i 2>/dev/null || bail "node $i does not join"
@@ -47,6 +51,15 @@ check "then the warning ends" wait_for 60 lacks "only 1 replica" cluster 2 statu
 check "in top, too" lacks "only 1 replica" node 2 top --count 1 --interval 50
 preferred() { [ "$(node 2 partition list __transaction_state | grep -oE '[123],[123],[123]' | cut -c 1 | sort -u | wc -l)" = 3 ]; }
 check "each broker is preferred for a partition" wait_for 60 preferred
+
+# Node 2 has no replica of these topics.
+check "a lag that is not known here" says "not counted.1 partition without" node 2 group describe far
+check "is marked in top" says "far.*0\+" node 2 top --count 1 --interval 50
+mkfifo "$T_TMP/go"
+node 1 transaction run sh -c "echo open | kbroker --broker kbo1 produce t; read -r _ <$T_TMP/go" &
+check "an open transaction at the leader" wait_for 60 says "held back 1 record" node 2 consume t --exit
+echo >"$T_TMP/go"
+wait $!
 
 for i in 1 3; do
 	cluster $i stop
