@@ -1427,6 +1427,9 @@ static void test_offsets(void)
 	expect_eq(kbd_config_level("cleanup.policy", "compact,delete"), 2);
 	expect_eq(kbd_config_level("compression.type", "gzip"), 1);
 	expect_eq(kbd_config_level("delete.retention.ms", "1"), 1);
+	expect_eq(kbd_config_level("cleanup.policy", ""), 5);
+	expect_eq(kbd_config_level("log.cleanup.policy", ""), 5);
+	expect_eq(kbd_config_level("group.consumer.max.size", "5"), 5);
 }
 
 static void set_default(struct world *world, const char *name, const char *value)
