@@ -64,7 +64,7 @@ DAEMON_SRC := $(wildcard $(TOP)/tools/kbrokerd/*.c) $(TOP)/kmod/base/base64.c \
 	   $(addprefix $(TOP)/tools/tlsd/,creds.c formats.c ktls.c sandbox.c text.c)
 DAEMON_OBJ := $(patsubst $(TOP)/%.c,$(BUILD)/daemon/%.o,$(DAEMON_SRC))
 DAEMON_LIBS := $(wildcard $(RAFT)/lib/*/libraft.a) $(shell $(PKG_CONFIG) --libs libnl-3.0 libnl-genl-3.0) \
-	   -luv -llz4 -lgnutls -lhogweed -lgmp -lseccomp -lpthread
+	   -luv -llz4 -lgnutls -lhogweed -lgmp -lseccomp -lpthread -Wl,--wrap=UvWriterSubmit,--wrap=uvSegmentTruncate
 DAEMON	:= $(if $(wildcard $(RAFT)/include/raft.h),$(BUILD)/kbrokerd)
 
 # kbroker-tlsd needs GnuTLS, PCRE2 and libseccomp

@@ -5,9 +5,11 @@
  *
  *	faults_test DIRECTORY
  */
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -124,6 +126,14 @@ static void await_lead(void)
 		uv_run(&loop, UV_RUN_ONCE);
 }
 
+static void store_entry(void)
+{
+	applied = false;
+	kbd_raft_propose(raft, "entry", 5, 1);
+	while (!applied)
+		uv_run(&loop, UV_RUN_ONCE);
+}
+
 /* ---- cases ---- */
 
 static void entry_fails(void)
@@ -143,9 +153,35 @@ static void entry_fails_later(void)
 {
 	await_lead();
 	disk = FAILS_LATER;
-	kbd_raft_propose(raft, "entry", 5, 1);
-	while (!applied)
-		uv_run(&loop, UV_RUN_ONCE);
+	store_entry();
+}
+
+/* From now on the kernel refuses all writes to files. */
+static void break_disk(void)
+{
+	static const struct rlimit nothing;
+
+	signal(SIGXFSZ, SIG_IGN);
+	setrlimit(RLIMIT_FSIZE, &nothing);
+	raft_uv_set_disk_retry(io, 10);
+}
+
+static void write_fails(void)
+{
+	await_lead();
+	store_entry();
+	break_disk();
+	store_entry();
+}
+
+/* The entry that is to stay is written to a new segment. */
+static void cut_fails(void)
+{
+	await_lead();
+	store_entry();
+	break_disk();
+	io->truncate(io, 3);
+	uv_run(&loop, UV_RUN_DEFAULT);
 }
 
 /* What the library does not initialize is not zero by chance. */
@@ -185,6 +221,8 @@ static const struct {
 	{ "the daemon gives up if the disk refuses an entry", entry_fails, GAVE_UP },
 	{ "or the empty entry of a new leader", barrier_fails, GAVE_UP },
 	{ "or fails later", entry_fails_later, GAVE_UP },
+	{ "or a write to a segment fails", write_fails, GAVE_UP },
+	{ "or a segment cannot be cut", cut_fails, GAVE_UP },
 	{ "the rejection of an old term claims no entries", rejects_old_term, 0 },
 };
 

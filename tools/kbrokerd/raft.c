@@ -180,21 +180,69 @@ static int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buf)
 
 /* ---- errors of disk and network ---- */
 
-/*
- * libraft retries a write to a full disk, but cannot go on after other errors: it frees entries twice, or
- * only asserts that there are none, and Debian builds it without assertions. What is on the disk is
- * consistent, as after a crash.
- */
-static int must(struct kbd_raft *log, int rv)
+/* What is on the disk is consistent, as after a crash. */
+static __attribute__((__noreturn__)) void give_up(struct kbd_raft *log, int rv, const char *details)
 {
 	char text[512];
 
-	if (!rv || log->stopped)
-		return rv;
 	snprintf(text, sizeof(text), "the cluster's log has failed, and the daemon stops: %s (%s)",
-		 raft_strerror(rv), log->keeper.io.errmsg);
+		 raft_strerror(rv), details);
 	log->ops->log(log->arg, text);
 	_exit(1);
+}
+
+/*
+ * libraft waits for space for a new segment or a snapshot, but cannot go on after other errors: it frees entries
+ * twice, or only asserts that there are none, and Debian builds it without assertions.
+ */
+static int must(struct kbd_raft *log, int rv)
+{
+	if (rv && !log->stopped)
+		give_up(log, rv, log->keeper.io.errmsg);
+	return rv;
+}
+
+/*
+ * The library does not pass on the errors of two functions of its own, so the linker puts these in front of them
+ * (--wrap). They get no pointer to the log, of which a daemon has one.
+ */
+static struct kbd_raft *the_log;
+
+typedef void (*written_cb)(void *request, int status);
+static written_cb their_written;
+
+int __real_UvWriterSubmit(void *writer, void *request, const void *bufs, unsigned int n, size_t at, written_cb done);
+int __real_uvSegmentTruncate(void *uv, void *segment, raft_index index);
+__typeof__(__real_UvWriterSubmit) __wrap_UvWriterSubmit;
+__typeof__(__real_uvSegmentTruncate) __wrap_uvSegmentTruncate;
+
+/* The library would try again with the wrong timer, and take that timer's data for the segment. */
+static void written(void *request, int status)
+{
+	if (status && status != RAFT_CANCELED)
+		give_up(the_log, status, the_log->keeper.io.errmsg);
+	their_written(request, status);
+}
+
+int __wrap_UvWriterSubmit(void *writer, void *request, const void *bufs, unsigned int n, size_t at, written_cb done)
+{
+	int rv;
+
+	their_written = done;
+	rv = __real_UvWriterSubmit(writer, request, bufs, n, at, written);
+	if (rv)
+		give_up(the_log, rv, the_log->keeper.io.errmsg);
+	return 0;
+}
+
+/* The library would store new entries behind those that they replace. Called in a thread of its own. */
+int __wrap_uvSegmentTruncate(void *uv, void *segment, raft_index index)
+{
+	int rv = __real_uvSegmentTruncate(uv, segment, index);
+
+	if (rv)
+		give_up(the_log, rv, "cannot cut a segment");
+	return 0;
 }
 
 static void appended(struct raft_io_append *request, int status)
@@ -377,6 +425,7 @@ static void wrap_io(struct kbd_raft *log)
 {
 	struct raft_io *io = &log->keeper.io;
 
+	the_log = log;
 	log->inner = *io;
 	io->start = listen_first;
 	io->append = append;
