@@ -29,6 +29,7 @@ static struct raft_message sent;
 static struct kbd_raft *raft;
 static bool leads, applied;
 static uv_loop_t loop;
+static char directory[256];
 
 /* ---- the library's functions for disk and network ---- */
 
@@ -184,6 +185,13 @@ static void cut_fails(void)
 	uv_run(&loop, UV_RUN_DEFAULT);
 }
 
+/* Terms and votes go to two files in turn. Only one that exists can be written on a full disk. */
+static void founder_has_files(void)
+{
+	if (chdir(directory) || access("metadata1", F_OK) || access("metadata2", F_OK))
+		_exit(1);
+}
+
 /* What the library does not initialize is not zero by chance. */
 static __attribute__((__noinline__, __no_sanitize_address__)) void soil_stack(void)
 {
@@ -223,6 +231,7 @@ static const struct {
 	{ "or fails later", entry_fails_later, GAVE_UP },
 	{ "or a write to a segment fails", write_fails, GAVE_UP },
 	{ "or a segment cannot be cut", cut_fails, GAVE_UP },
+	{ "the first daemon needs no new file for its next term", founder_has_files, 0 },
 	{ "the rejection of an old term claims no entries", rejects_old_term, 0 },
 };
 
@@ -230,7 +239,6 @@ int main(int argc, char **argv)
 {
 	unsigned int i, n = sizeof(cases) / sizeof(cases[0]);
 	int status, failed = 0;
-	char dir[256];
 	bool good;
 
 	if (argc != 2)
@@ -238,9 +246,9 @@ int main(int argc, char **argv)
 	setvbuf(stdout, NULL, _IOLBF, 0);
 	printf("TAP version 13\n1..%u\n", n);
 	for (i = 0; i < n; i++) {
-		snprintf(dir, sizeof(dir), "%s/%u", argv[1], i);
+		snprintf(directory, sizeof(directory), "%s/%u", argv[1], i);
 		if (!fork()) {
-			begin(dir);
+			begin(directory);
 			cases[i].run();
 			_exit(0);
 		}

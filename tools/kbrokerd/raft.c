@@ -668,6 +668,12 @@ int kbd_raft_start(struct uv_loop_s *loop, struct raft_uv_transport *transport,
 		kbd_raft_stop(log, nothing);
 		return rv;
 	}
+	/*
+	 * Terms and votes go to two files in turn, and the first daemon has only one until it sees an election. The
+	 * disk may be full by then.
+	 */
+	if (options->bootstrap)
+		log->inner.set_vote(&log->keeper.io, raft_voted_for(&log->raft));
 	uv_prepare_start(&log->watch, watch_leadership);
 	*result = log;
 	return 0;
