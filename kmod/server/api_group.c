@@ -127,7 +127,8 @@ static void kbr_join_read(struct kbr_request *req, struct kbr_str *name,
 
 	*name = kbr_get_string(r);
 	join->session_timeout_ms = kbr_get_s32(r);
-	join->rebalance_timeout_ms = version >= 1 ? kbr_get_s32(r) : join->session_timeout_ms;
+	/* A client that leaves it at 0 would be removed before it could get an answer. */
+	join->rebalance_timeout_ms = (version >= 1 ? kbr_get_s32(r) : 0) ?: join->session_timeout_ms;
 	join->id = kbr_group_read_id(r, version >= 5);
 	join->protocol_type = kbr_get_string(r);
 	join->id_first = version >= KBR_JOIN_ID_FIRST;
