@@ -155,7 +155,13 @@ int kbr_undelete_told(struct kbr_broker *broker, struct kbr_topic_record *found,
 	 * If the record is damaged, go on as if this broker had no logs: other brokers have the
 	 * records.
 	 */
-	return err == -EBADMSG ? kbr_topic_add(broker, found, &none, op) : err;
+	if (err != -EBADMSG)
+		return err;
+	err = kbr_topic_add(broker, found, &none, op);
+	/* The next start must miss its logs, too. After an error the next checkpoint lists them. */
+	if (!err)
+		kbr_broker_save_logs(broker);
+	return err;
 }
 
 static int kbr_purge_run(struct kbr_task *task)

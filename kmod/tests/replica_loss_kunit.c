@@ -48,12 +48,12 @@ static void kbr_loss_put(struct kbr_loss_test *lt)
 	kbr_broker_put(lt->broker);
 }
 
-/* A member with a topic, of whose replicas it has not been told */
-static void kbr_loss_begin(struct kunit *test, struct kbr_loss_test *lt)
+/* A member with a topic, of whose replicas it has not been told; @undeleted: it was brought back */
+static void kbr_loss_begin_as(struct kunit *test, struct kbr_loss_test *lt, bool undeleted)
 {
 	struct kbr_cluster_change join = { .has_id = true, .id = { 1 }, .epoch = -1 };
 	struct kbr_topic_params params = {
-		.name = "t", .partitions = 1, .replication_factor = 2, .id = kbr_loss_topic_id,
+		.name = "t", .partitions = 1, .replication_factor = 2, .id = kbr_loss_topic_id, .undeleted = undeleted,
 	};
 	u32 op = 0;
 	int err;
@@ -70,6 +70,11 @@ static void kbr_loss_begin(struct kunit *test, struct kbr_loss_test *lt)
 	err = kbr_topic_create(lt->broker, &params, &op, &lt->tb->why);
 	KUNIT_ASSERT_EQ(test, kbr_test_wait_op(lt->tb, err, op), 0);
 	kbr_loss_find(lt);
+}
+
+static void kbr_loss_begin(struct kunit *test, struct kbr_loss_test *lt)
+{
+	kbr_loss_begin_as(test, lt, false);
 }
 
 static void kbr_loss_end(struct kbr_loss_test *lt)
@@ -191,6 +196,18 @@ static void kbr_loss_test_gone(struct kunit *test)
 	kbr_loss_end(&lt);
 }
 
+/* So is the log of a topic that was brought back, of which the broker had kept nothing. */
+static void kbr_loss_test_undeleted(struct kunit *test)
+{
+	struct kbr_loss_test lt;
+
+	kbr_loss_begin_as(test, &lt, true);
+	kbr_loss_crash(&lt, false);
+	kbr_loss_tell(&lt);
+	KUNIT_EXPECT_TRUE(test, kbr_partition_is_lost(lt.part));
+	kbr_loss_end(&lt);
+}
+
 static void kbr_loss_test_committed(struct kunit *test)
 {
 	struct kbr_loss_test lt;
@@ -270,6 +287,7 @@ static void kbr_loss_test_disk_fails(struct kunit *test)
 static struct kunit_case kbr_loss_cases[] = {
 	KUNIT_CASE(kbr_loss_test_never_made),
 	KUNIT_CASE(kbr_loss_test_gone),
+	KUNIT_CASE(kbr_loss_test_undeleted),
 	KUNIT_CASE(kbr_loss_test_committed),
 	KUNIT_CASE(kbr_loss_test_uncommitted),
 	KUNIT_CASE(kbr_loss_test_unclean),
