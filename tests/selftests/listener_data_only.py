@@ -15,6 +15,7 @@ HOST = "127.0.0.1"
 FULL, LIMITED, ENCRYPTED = 9092, 9094, 9093
 API_VERSIONS, CREATE_TOPICS = 18, 19
 DATA = {0, 1, 2, 3, 8, 9, 10, 11, 12, 13, 14, 17, 18, 22, 23, 24, 25, 26, 28, 36, 68}
+FILE = f"{tls_lib.FOLDER}/broker.conf"
 
 
 def offered(client):
@@ -80,10 +81,22 @@ def start(*options):
     return done.returncode, done.stdout + done.stderr
 
 
+def start_with_file(names):
+    with open(FILE, "w", encoding="ascii", newline="\r\n") as file:
+        file.write(f"listeners=ADMIN://{HOST}:{FULL},APPS://:{LIMITED}\nlistener.security.protocol.map=ADMIN:PLAINTEXT,APPS:PLAINTEXT\n"
+                   f"data.only.listener.names = {names}\n")
+    return start("--config", FILE)
+
+
 def starts():
     kbroker("broker", "stop")
     status, said = start("--listener", f"{HOST}:{FULL}", "--data-only-listener", f"{HOST}:{LIMITED}")
     say(status and "is not one of the broker's listeners" in said, "a start that would limit no listener is refused", said)
+    status, said = start_with_file("APP")
+    say(status and "line 3" in said and "no listener APP" in said, "so is a file that names none", said)
+    status, said = start_with_file("apps ,")
+    say(not status and "no effect" not in said, "a file names the limited listeners", said)
+    equal("and only these are limited", limited(), {FULL: False, LIMITED: True})
 
 
 def main():

@@ -40,7 +40,7 @@ static const struct known {
 /* settings that are more than a config of the module */
 static const char *const own[] = {
 	"log.dirs", "log.dir", "node.id", "broker.id", "listeners", "advertised.listeners",
-	"listener.security.protocol.map", "controller.listener.names",
+	"listener.security.protocol.map", "controller.listener.names", "data.only.listener.names",
 	"ssl.keystore.location", "ssl.keystore.type", "ssl.keystore.certificate.chain", "ssl.keystore.key",
 	"ssl.truststore.location", "ssl.truststore.type", "ssl.truststore.certificates", "ssl.client.auth",
 	"ssl.principal.mapping.rules", "sasl.enabled.mechanisms",

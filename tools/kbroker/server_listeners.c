@@ -589,8 +589,32 @@ static int check_own(struct kb_server_file *file, const struct kb_property *prop
 	return ret;
 }
 
+/* A name that limits nothing is an error: a listener would serve more than was meant. */
+static int take_data_only(struct kb_server_file *file, const struct kb_property *prop)
+{
+	const char *next = prop->value;
+	char *name, *address, *as;
+	int ret = KB_OK;
+
+	kb_file_where(file, prop->line);
+	while (ret == KB_OK && (name = kb_file_item(next, &next))) {
+		address = mapped(file, "listeners", name, "://");
+		as = protocol_of(file, name);
+		if (address)
+			kb_opt_set("data-only-listener", kb_asprintf("%s%s", prefix_of(as), address));
+		else
+			ret = kb_fail(EINVAL, NULL, "%s: listeners has no listener %s", prop->name, name);
+		free(as);
+		free(address);
+		free(name);
+	}
+	return ret;
+}
+
 static int check_dependent(struct kb_server_file *file, const struct kb_property *prop)
 {
+	if (!strcmp(prop->name, "data.only.listener.names"))
+		return take_data_only(file, prop);
 	if (kb_file_matches(OWN "*", prop->name))
 		return check_own(file, prop);
 	/* take_principal_rules() has seen to that one */
