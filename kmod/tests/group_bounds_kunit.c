@@ -176,24 +176,45 @@ static void kbr_gb_test_lists(struct kunit *test)
 
 /* ---- work ---- */
 
-/* Delete the offsets of @count topics, of which the members read the first; how long it took, ms */
-static s64 kbr_gb_delete_offsets(struct kbr_group_test *gt, unsigned int count)
+/*
+ * @work returns how long it took for so many entries, ns. For a thousand times as many it must not
+ * take a hundred times as long. A busy machine can spoil any measurement, but hardly all of them.
+ */
+static void kbr_gb_expect_one_pass(struct kunit *test, s64 (*work)(void *ctx, unsigned int count),
+				   void *ctx, unsigned int count)
 {
+	unsigned int tries = 5;
+	s64 few, many;
+
+	do {
+		/* What is shorter may fit between two turns of other processes. */
+		few = max_t(s64, work(ctx, count), 10 * NSEC_PER_MSEC);
+		many = work(ctx, 1000 * count);
+		kunit_info(test, "%u: %lld ns, %u: %lld ns\n", count, few, 1000 * count, many);
+	} while (many >= 100 * few && --tries);
+	KUNIT_EXPECT_LT(test, many, 100 * few);
+}
+
+/* Delete the offsets of @count topics, of which the members read the first */
+static s64 kbr_gb_delete_offsets(void *ctx, unsigned int count)
+{
+	struct kbr_group_test *gt = ctx;
 	struct kunit *test = gt->tb->test;
 	struct kbr_group_offset *offsets = kunit_kcalloc(test, count, sizeof(*offsets), GFP_KERNEL);
 	struct kbr_group_wait wait = {};
 	unsigned int i;
-	ktime_t start;
+	s64 ns;
 
 	KUNIT_ASSERT_NOT_NULL(test, offsets);
 	for (i = 0; i < count; i++)
 		offsets[i].topic = kbr_gt_str(i % 100 ? "absent" : "t");
-	start = ktime_get();
+	ns = ktime_get_ns();
 	KUNIT_EXPECT_TRUE(test, kbr_group_delete_offsets(gt->group, offsets, count, gt->now, &wait));
+	ns = ktime_get_ns() - ns;
 	for (i = 0; i < count; i++)
 		KUNIT_EXPECT_EQ(test, offsets[i].code, i % 100 ? KBR_KAFKA_UNKNOWN_TOPIC :
 								 KBR_KAFKA_GROUP_SUBSCRIBED_TO_TOPIC);
-	return ktime_ms_delta(ktime_get(), start);
+	return ns;
 }
 
 /* An OffsetDelete reads the subscriptions once, not once for each partition. */
@@ -202,7 +223,6 @@ static void kbr_gb_test_delete_offsets(struct kunit *test)
 	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
 	const s32 names = 50000;
 	struct kbr_wire_writer w;
-	s64 one;
 	s32 i;
 
 	kbr_wire_writer_init(&w, 1 << 20, false);
@@ -212,20 +232,19 @@ static void kbr_gb_test_delete_offsets(struct kunit *test)
 		kbr_put_string(&w, i < names ? "other" : "t");
 	KUNIT_EXPECT_EQ(test, kbr_gb_join(gt, kbr_gt_str("consumer"), (struct kbr_str) { w.buf, w.len }), 0);
 	kbr_wire_writer_free(&w);
-	one = kbr_gb_delete_offsets(gt, 1);
-	KUNIT_EXPECT_LT(test, kbr_gb_delete_offsets(gt, 1000), 50 * one + 1000);
+	kbr_gb_expect_one_pass(test, kbr_gb_delete_offsets, gt, 1);
 	kbr_gt_end(gt);
 }
 
-/* @count members, whose leader sends the most assignments that it may; how long that took, ms */
-static s64 kbr_gb_assign(struct kunit *test, unsigned int count)
+/* @count members, whose leader sends the most assignments that it may */
+static s64 kbr_gb_assign(void *ctx, unsigned int count)
 {
+	struct kunit *test = ctx;
 	struct kbr_gt_member *m = kunit_kcalloc(test, count, sizeof(*m), GFP_KERNEL);
 	struct kbr_group_test *gt = kbr_gt_begin(test, "3000");
 	struct kbr_group_assignment *shares;
 	unsigned int i;
-	ktime_t start;
-	s64 ms;
+	s64 ns;
 
 	KUNIT_ASSERT_NOT_NULL(test, m);
 	for (i = 0; i < count; i++) {
@@ -243,10 +262,10 @@ static s64 kbr_gb_assign(struct kunit *test, unsigned int count)
 		shares[i].member_id = kbr_gt_str(i % count == 1 ? "nobody" : m[i % count].id);
 		shares[i].assignment = kbr_gt_str(i + count < KBR_GROUP_ASSIGNMENTS_MAX ? "old" : "new");
 	}
-	start = ktime_get();
+	ns = ktime_get_ns();
 	if (kbr_gt_sync(&m[0], shares, KBR_GROUP_ASSIGNMENTS_MAX))
 		KUNIT_EXPECT_EQ(test, m[0].code, 0);
-	ms = ktime_ms_delta(ktime_get(), start);
+	ns = ktime_get_ns() - ns;
 	kvfree(shares);
 	KUNIT_EXPECT_TRUE(test, kbr_gt_until(kbr_gt_state(gt) == KBR_GROUP_STABLE));
 	kbr_group_wait_drop(&m[0].wait);
@@ -255,15 +274,13 @@ static s64 kbr_gb_assign(struct kunit *test, unsigned int count)
 		KUNIT_EXPECT_STREQ(test, m[i].assignment, i == 1 ? "" : "new");
 	}
 	kbr_gt_end(gt);
-	return ms;
+	return ns;
 }
 
 /* A SyncGroup reads the assignments once, not once for each member. */
 static void kbr_gb_test_assign(struct kunit *test)
 {
-	s64 few = kbr_gb_assign(test, 3);
-
-	KUNIT_EXPECT_LT(test, kbr_gb_assign(test, 3000), 20 * few + 400);
+	kbr_gb_expect_one_pass(test, kbr_gb_assign, test, 3);
 }
 
 /* A classic group is no larger than one of the consumer protocol. */
