@@ -344,7 +344,7 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	  1, INT_MAX, KBR_CONSUMER_HEARTBEAT_MS, .level = 5 },
 	/*
 	 * How many members a group with ``group.protocol=consumer`` can have, if ``group.max.size``
-	 * is not lower.
+	 * is not lower. A value above 5000 counts as 5000.
 	 * Unit: members
 	 */
 	{ "group.consumer.max.size", NULL, KBR_CONFIG_U32, BROKER(consumer_size_max),
@@ -362,7 +362,7 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	{ "group.max.session.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(group_session_ms_max),
 	  1, INT_MAX, 1800000 },
 	/*
-	 * How many members a consumer group can have.
+	 * How many members a consumer group can have. A value above 5000 counts as 5000.
 	 * Unit: members
 	 */
 	{ "group.max.size", NULL, KBR_CONFIG_U32, BROKER(group_size_max), 1, INT_MAX, INT_MAX },
