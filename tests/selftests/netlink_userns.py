@@ -68,6 +68,8 @@ def main():
     trail, daemon = members()
     equal("the machine's root does", listener_state(), K["KBROKER_LISTENER_STATE_OPEN"])
     daemon.close()
+    monitor = subprocess.Popen(("kbroker", "monitor", "--no-state"), stdout=subprocess.PIPE, text=True)
+    monitor.stdout.readline()
     subprocess.run(("kbroker", "user", "add", "alice", "--password-file", "-"), input=b"secret\n", stdout=subprocess.DEVNULL, check=True)
     if OLD_KERNEL:
         fails("the machine's root learns that there is no trail", errno.EPERM, next, trail.events(60))
@@ -75,6 +77,10 @@ def main():
     else:
         equal("the machine's root gets the audit trail", next(trail.events(60))[0], K["KBROKER_CMD_AUDIT_NTF"])
     say(not list(their_trail.events(0.1)), "the container's root gets nothing of it")
+    kbroker("topic", "create", "t")
+    say(any(line.startswith("event topic") for line in monitor.stdout), "with or without a trail, the monitor shows changes")
+    monitor.terminate()
+    monitor.wait()
 
 
 run(main)

@@ -107,6 +107,21 @@ static int full_state(struct kb_nl *nl)
 	return kb_out_check();
 }
 
+/* The kernel has kept a record of the audit trail from us. Changes still come. */
+static int miss_trail(void)
+{
+	static const char why[] =
+		"on Linux 6.1 a container's network namespace gets no audit trail; see the kernel's audit records";
+	static bool warned;
+
+	if (kb_opt_has("audit"))
+		return kb_fail(EPERM, NULL, "%s", why);
+	if (!warned)
+		kb_warn("%s", why);
+	warned = true;
+	return kb_out_check();
+}
+
 static int follow(struct kb_nl *nl, struct kb_nl *events, int64_t left, int timeout_ms)
 {
 	int ret = KB_OK, n;
@@ -119,6 +134,8 @@ static int follow(struct kb_nl *nl, struct kb_nl *events, int64_t left, int time
 		if (n == -ENOBUFS) {
 			kb_warn("some changes were lost because they were read too slowly; printing the whole state again");
 			ret = full_state(nl);
+		} else if (n == -EPERM) {
+			ret = miss_trail();
 		} else if (n) {
 			ret = kb_fail(-n, NULL, "cannot read events: %s", strerror(-n));
 		} else {

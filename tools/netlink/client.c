@@ -382,5 +382,7 @@ int kb_nl_receive(struct kb_nl *nl, kb_nl_handler handler, void *arg)
 	nl_cb_put(cb);
 	if (err >= 0 || err == -NLE_AGAIN)
 		return 0;
+	if (err == -NLE_PERM)
+		return -EPERM;
 	return err == -NLE_NOMEM ? -ENOBUFS : -EIO;
 }

@@ -116,7 +116,7 @@ int kb_nl_be_present(struct kb_nl *nl, const char *group);
  * kb_nl_receive() - handle the events that have arrived; does not wait
  * @handler: for each event
  *
- * Return: 0; -ENOBUFS: the kernel dropped events; or another negative errno.
+ * Return: 0; -ENOBUFS: the kernel dropped events; -EPERM: it withheld one; or another negative errno.
  */
 int kb_nl_receive(struct kb_nl *nl, kb_nl_handler handler, void *arg);
 
