@@ -122,8 +122,13 @@ static char *find_file(const char *dir)
 	return nftw(dir, take_file, 16, FTW_PHYS | FTW_MOUNT) > 0 ? first_file : NULL;
 }
 
-static const char *mount_hint(int err)
+static const char *mount_hint(int err, const char *target)
 {
+	struct stat st;
+
+	/* such as /dev/log, for a broker of that name */
+	if (err == ENOTDIR && !stat(target, &st) && !S_ISREG(st.st_mode))
+		return "choose another mount point, or another name for the broker";
 	if (err == ENOTDIR)
 		return "a program may have written there while no broker ran: stop the broker and move the file away";
 	return err == ENODEV ? "the loaded kbroker module has no file system: it may be old" : NULL;
@@ -140,8 +145,8 @@ static int mount_on(const char *broker, const char *target)
 			hidden, target);
 	free(hidden);
 	if (err)
-		return kb_fail(err, mount_hint(err), "cannot mount the devices of broker %s on %s: %s", broker, target,
-			       strerror(err));
+		return kb_fail(err, mount_hint(err, target), "cannot mount the devices of broker %s on %s: %s", broker,
+			       target, strerror(err));
 	return KB_OK;
 }
 
