@@ -16,7 +16,7 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct kbr_request_header header;
-	const struct kbr_field *fields;
+	const struct kbr_field *fields, *over;
 	struct kbr_wire_reader body, r;
 	struct kbr_wire_writer w, again;
 	bool readable;
@@ -33,6 +33,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	fields = data[0] & 1 ? header.api->response : header.api->request;
 
 	ret = kbr_message_check(&body, fields, header.version);
+	/* The listener's own check differs only by the limits of arrays. */
+	if (!(data[0] & 1))
+		FUZZ_HOLDS(kbr_request_check(&body, &header, &over) == ret || over);
 	r = body;
 	kbr_wire_writer_init(&w, SIZE_MAX, body.flexible);
 	readable = message_copy(&w, &r, fields, header.version);
