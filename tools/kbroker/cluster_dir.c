@@ -165,10 +165,11 @@ static char *broker_conf(const struct kb_setup *setup)
 		return kb_asprintf("witness=1\n%s%s", setup->sasl ? "broker.sasl=1\n" : "",
 				   setup->listener_tls ? "broker.tls=1\n" : "");
 	kb_running_get(kb_broker_name(), &running);
-	return kb_asprintf("broker=%s\nbroker.dir=%s\nbroker.address=%s\nbroker.port=%" PRId64 "\n%s%s%s%s%s",
+	return kb_asprintf("broker=%s\nbroker.dir=%s\nbroker.address=%s\nbroker.port=%" PRId64 "\n%s%s%s%s%s%s",
 			   kb_broker_name(), running.dir, setup->address, setup->port,
 			   setup->user[0] ? "broker.user=" : "", setup->user, setup->user[0] ? "\n" : "",
-			   setup->sasl ? "broker.sasl=1\n" : "", setup->listener_tls ? "broker.tls=1\n" : "");
+			   setup->sasl ? "broker.sasl=1\n" : "", setup->listener_tls ? "broker.tls=1\n" : "",
+			   setup->data_only ? "broker.data.only=1\n" : "");
 }
 
 /**

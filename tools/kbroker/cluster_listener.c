@@ -22,6 +22,7 @@
  * @uid: user that its clients act as
  * @id: its id
  * @sasl: it serves only clients that authenticate
+ * @data_only: it serves only producers and consumers
  * @host: its advertised host
  * @host_port: its advertised port
  */
@@ -34,6 +35,7 @@ struct listening {
 	uint32_t uid;
 	uint32_t id;
 	bool sasl;
+	bool data_only;
 	char host[KBROKER_HOST_MAX + 1];
 	uint16_t host_port;
 };
@@ -69,6 +71,7 @@ static void take_listener(const struct kb_nl_msg *msg, void *arg)
 	at->uid = kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_UID]);
 	at->id = kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_ID]);
 	at->sasl = kb_attr_u8(msg->attrs[KBROKER_A_LISTENER_SASL]);
+	at->data_only = msg->attrs[KBROKER_A_LISTENER_DATA_ONLY];
 	at->host_port = kb_attr_u16(msg->attrs[KBROKER_A_LISTENER_ADVERTISED_PORT]);
 	snprintf(at->host, sizeof(at->host), "%s", kb_attr_text(msg->attrs[KBROKER_A_LISTENER_ADVERTISED_HOST]));
 }
@@ -173,6 +176,7 @@ int kb_setup_find_listener(struct kb_setup *setup, bool *missing)
 			       "listener %" PRIu32 " of the broker on port %u serves clients that do not authenticate",
 			       at.id, at.port);
 	setup->sasl = at.sasl;
+	setup->data_only = at.data_only;
 	setup->port = at.port;
 	setup->host_port = at.host_port;
 	snprintf(setup->user, sizeof(setup->user), "%" PRIu32, at.uid);

@@ -35,6 +35,7 @@
  * @host_port: port advertised to clients
  * @user: user that the listener's clients act as, "" for the broker's owner
  * @sasl: the listener serves only clients that authenticate
+ * @data_only: it serves only producers and consumers
  * @listener_tls: the listener has TLS
  * @tls: TLS between the nodes
  * @member: "ADDRESS:PORT" of the daemon through which it joins, "" for a new cluster
@@ -55,6 +56,7 @@ struct kb_setup {
 	uint16_t host_port;
 	char user[KB_USER_SIZE];
 	bool sasl;
+	bool data_only;
 	bool listener_tls;
 	struct kb_node_tls tls;
 	char member[KB_HOST_PORT_SIZE];

@@ -191,7 +191,7 @@ static int check_cluster(const char *name, const char *daemon, const char *dir)
 static void listen_as_member(const char *daemon, bool advertised, bool users)
 {
 	static char listener[KBROKER_HOST_MAX + 40], public[KBROKER_HOST_MAX + 16], user[64];
-	char host[KBROKER_HOST_MAX + 1], port[8], sasl[4];
+	char host[KBROKER_HOST_MAX + 1], port[8], sasl[4], data_only[4];
 	size_t used;
 
 	kb_read_key(daemon, "daemon.conf", "broker.address", host, sizeof(host));
@@ -215,6 +215,9 @@ static void listen_as_member(const char *daemon, bool advertised, bool users)
 		kb_opt_set_first("listener", listener);
 	else
 		kb_opt_set("listener", listener);
+	kb_read_key(daemon, "daemon.conf", "broker.data.only", data_only, sizeof(data_only));
+	if (atoi(data_only))
+		kb_opt_set("data-only-listener", listener);
 	kb_read_key(daemon, "daemon.conf", "broker.user", user, sizeof(user));
 	if (user[0] && !kb_opt_has("listener-user"))
 		kb_opt_set("listener-user", user);

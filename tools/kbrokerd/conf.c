@@ -106,7 +106,7 @@ static bool take_node(void *arg, const char *key, const char *value, bool *known
 	if (!strcmp(key, "broker.dir"))
 		return text(value, conf->broker_dir, sizeof(conf->broker_dir));
 	/* for "kbroker broker start" */
-	if (!strcmp(key, "broker.user") || !strcmp(key, "broker.sasl"))
+	if (!strcmp(key, "broker.user") || !strcmp(key, "broker.sasl") || !strcmp(key, "broker.data.only"))
 		return true;
 	if (!strcmp(key, "node.id")) {
 		fits = number(value, KBROKER_ID_MAX, &n);
