@@ -31,7 +31,8 @@ def add(name, password, *options):
 
 def users():
     for given, means in (("secret", "secret"), ("secret\r\n", "secret"), ("\ufeffsecret\n", "secret"), (" a secret ", " a secret ")):
-        equal(f"the password {given!r}", add("alice", given), (0, ""))
+        status, out = add("alice", given)
+        equal(f"the password {given!r}", (status, "begins or ends with a space" in out, bool(out)), (0, " " in means, " " in means))
         equal("is taken without its line end", login("alice", means), None)
     for given, text in (("", "is empty"), ("\n", "is empty"), ("a\nb", "more than one line"), ("x" * 1024, "more than 1023 bytes")):
         status, out = add("alice", given)

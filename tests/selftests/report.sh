@@ -15,15 +15,15 @@ listeners=SASL_SSL://127.0.0.1:9093
 ssl.keystore.certificate.chain=$T_TMP/cert.pem
 ssl.keystore.key=$T_TMP/key.pem
 num.partitions=2
-# the old one was hidden1
+# the old one was unreported1
 ssl.key.password=\\
-  hidden2
+  unreported2
 listener.name.sasl_ssl.plain.sasl.jaas.config=PlainLoginModule required \\
-  user_alice="hidden3";
+  user_alice="unreported3";
 listener.name.other.ssl.keystore.key=-----BEGIN PRIVATE KEY----- \\
 $key \\
 -----END PRIVATE KEY-----
-basic.auth.user.info=alice:hidden4
+basic.auth.user.info=alice:unreported4
 END
 
 mkdir -p "$T_DIR"
@@ -33,15 +33,15 @@ token=$(sed -n 's/.*--token //p' "$T_TMP/out")
 check "its broker stops" kbroker broker stop
 check "and starts with the file" kbroker broker start --config "$file"
 check "a topic is created" wait_for 60 kbroker topic create orders --partitions 1
-check "a record is written" bash -c 'echo hidden5 >/dev/kbroker/orders/0'
-check "a user is added" bash -c 'echo hidden6 | kbroker user add alice --password-file -'
+check "a record is written" bash -c 'echo unreported5 >/dev/kbroker/orders/0'
+check "a user is added" bash -c 'echo unreported6 | kbroker user add alice --password-file -'
 
 check "the report is written" kbroker report "$report"
 for wanted in '^orders' '^alice' '127.0.0.1.*9093' '--config num.partitions=2' 'line 14: basic.auth.user.info has no effect' \
 	"^$T_DIR\$" ' orders-0$' '^cluster.id='; do
 	check "it has $wanted" grep -e "$wanted" "$report"
 done
-check_equal "but no record or password" "$(grep hidden "$report")" ""
+check_equal "but no record or password" "$(grep unreported "$report")" ""
 check_equal "no key" "$(grep -F -e "$key" -e 'PRIVATE KEY' "$report")" ""
 check_equal "and not the cluster's secret" "$(grep -F -e "${token:?}" -f "$daemon/secret" "$report")" ""
 done_testing
