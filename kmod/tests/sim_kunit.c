@@ -632,7 +632,7 @@ static void sim_test_readded(struct kunit *test)
 
 static void sim_test_config(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_CONFIG, 1);
+	sim_find(test, SIM_BUG_CONFIG, 9);
 }
 
 static void sim_test_clock(struct kunit *test)
@@ -662,12 +662,12 @@ static void sim_test_full(struct kunit *test)
 
 static void sim_test_copy(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_COPY, 1);
+	sim_find(test, SIM_BUG_COPY, 8);
 }
 
 static void sim_test_uncompared(struct kunit *test)
 {
-	sim_find(test, SIM_BUG_UNCOMPARED, 1);
+	sim_find(test, SIM_BUG_UNCOMPARED, 5);
 }
 
 static void sim_test_tombstones(struct kunit *test)
