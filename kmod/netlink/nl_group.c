@@ -5,7 +5,8 @@
  *
  * In a cluster, a broker shows the groups that it coordinates and asks the
  * other brokers for theirs. Such a request waits for the reply of the other
- * broker, up to KBR_GROUP_VIEW_MS for a page, and a worker handles it.
+ * broker, up to KBR_GROUP_VIEW_MS for a page, and a worker handles it. So it
+ * does every dump of offsets, whose lag may have to be read from a disk.
  */
 #include <linux/slab.h>
 #include <linux/string.h>
@@ -461,7 +462,8 @@ static int kbr_nl_group_offset_start(struct netlink_callback *cb)
 /** kbroker_nl_group_offset_dump_start() - begin a dump of offsets */
 int kbroker_nl_group_offset_dump_start(struct netlink_callback *cb)
 {
-	return kbr_nl_view_begin(cb, kbr_nl_group_offset_start, kbroker_nl_group_offset_get_dumpit);
+	return kbr_nl_later_dump(cb, kbr_nl_group_offset_start, kbroker_nl_group_offset_get_dumpit,
+				 kbroker_nl_dump_done);
 }
 
 static void kbr_nl_view_get_offset(struct kbr_wire_reader *r, struct kbr_nl_told *show)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Netlink: requests that wait for another broker. The core calls handlers with
+ * Netlink: requests that wait for another broker or a disk. The core calls handlers with
  * generic netlink's lock held. If one of them waited, so would the registration of any
  * family, and all requests behind that. So a worker handles these requests and replies
  * in place of the core. Requests of one socket are handled in order.
@@ -283,7 +283,7 @@ static int kbr_nl_later_submit(struct kbr_nl_later *job, struct netlink_ext_ack 
 	if (!err)
 		return -EINTR;
 	kbr_nl_later_free(job);
-	NL_SET_ERR_MSG(extack, "too many requests are waiting for other brokers; try again");
+	NL_SET_ERR_MSG(extack, "too many requests are waiting for other brokers or a disk; try again");
 	return err;
 }
 

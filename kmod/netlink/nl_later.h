@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* Requests that a worker handles, since they wait for another broker; see nl_later.c. */
+/* Requests that a worker handles, since they wait for another broker or a disk; see nl_later.c. */
 #ifndef _KBR_NETLINK_NL_LATER_H
 #define _KBR_NETLINK_NL_LATER_H
 
