@@ -411,7 +411,8 @@ static int kbr_entries_skip_head(char **text, size_t len, struct kbr_refusal *wh
 
 damaged:
 	return kbr_refuse(why, -EBADMSG, 0,
-			  KBR_ENTRIES_FILE " is damaged: restore it, or remove it and set quotas and mappings again");
+			  KBR_ENTRIES_FILE
+			  " is damaged: restore it, or remove it and entries.required, and set quotas and mappings again");
 }
 
 static int kbr_entries_parse(struct kbr_broker *broker, char *text, size_t len, struct kbr_refusal *why)
