@@ -61,6 +61,7 @@ struct kbl_queue {
  * @open: the batch that records are added to
  * @fd: thread: its device; -1 until it is needed
  * @joined: thread: @fd has joined the producer's transaction
+ * @refused: thread: a batch of this round has waited for it in vain
  * @unconfirmed: thread: written in this round, not known to be committed
  * @end: thread: offset after the last of these
  * @touched: thread: next one with something unconfirmed
@@ -69,6 +70,7 @@ struct kbl_ppartition {
 	struct kbl_pbatch *open;
 	int fd;
 	bool joined;
+	bool refused;
 	bool unconfirmed;
 	s64 end;
 	struct kbl_ppartition *touched;

@@ -17,7 +17,7 @@
 #include "lib.h"
 #include "producer.h"
 
-/* how long a device may refuse a write for want of room, ms */
+/* how long devices may refuse writes for want of room, a leader or replicas in sync, ms */
 #define KBL_SENDER_PATIENCE_MS	120000
 
 /* What is written next belongs to the producer's transaction, if it has one */
@@ -52,11 +52,9 @@ static int kbl_sender_open(struct kbroker_producer *p, struct kbl_ppartition *pa
 	return kbl_sender_join(p, part);
 }
 
-/* One whole batch, all or nothing */
-static int kbl_sender_write(int fd, const void *data, size_t len)
+/* One whole batch, all or nothing; a refused one is tried again until @end */
+static int kbl_sender_write(int fd, const void *data, size_t len, s64 end)
 {
-	s64 end = kbl_monotonic_ms() + KBL_SENDER_PATIENCE_MS;
-
 	for (;;) {
 		struct pollfd pfd = { .fd = fd, .events = POLLOUT };
 		ssize_t ret = write(fd, data, len);
@@ -72,8 +70,9 @@ static int kbl_sender_write(int fd, const void *data, size_t len)
 	}
 }
 
+/* @since: when the round began, or last wrote a batch */
 static void kbl_sender_send(struct kbroker_producer *p, struct kbl_pbatch *b,
-			    struct kbl_ppartition **touched)
+			    struct kbl_ppartition **touched, s64 *since)
 {
 	struct kbl_ppartition *part = &p->partitions[b->partition];
 	struct kbroker_result result;
@@ -83,10 +82,13 @@ static void kbl_sender_send(struct kbroker_producer *p, struct kbl_pbatch *b,
 	b->error = kbl_sender_open(p, part, b->partition);
 	if (!b->error)
 		b->error = kbroker_batch_finish(b->batch, &data, &len);
+	/* The batches of a round share the wait: else each of hundreds would have its own. */
 	if (!b->error)
-		b->error = kbl_sender_write(part->fd, data, len);
+		b->error = kbl_sender_write(part->fd, data, len, part->refused ? 0 : *since + KBL_SENDER_PATIENCE_MS);
+	part->refused = b->error == -EAGAIN;
 	if (b->error)
 		return;
+	*since = kbl_monotonic_ms();
 	b->sent = len;
 	if (!ioctl(part->fd, KBROKER_IOC_LAST_WRITE, &result)) {
 		b->offset = result.base_offset;
@@ -130,12 +132,15 @@ static void kbl_sender_fail(struct kbroker_producer *p, struct kbl_pbatch *round
 static void kbl_sender_round(struct kbroker_producer *p, struct kbl_pbatch *round)
 {
 	struct kbl_ppartition *touched = NULL, *part;
+	s64 since = kbl_monotonic_ms();
 	struct kbl_pbatch *b;
 	int err;
 
+	for (b = round; b; b = b->next)
+		p->partitions[b->partition].refused = false;
 	for (b = round; b; b = b->next) {
 		part = &p->partitions[b->partition];
-		kbl_sender_send(p, b, &touched);
+		kbl_sender_send(p, b, &touched, &since);
 		/*
 		 * The device tells once that earlier writes were lost, and may
 		 * have done so here. Where the log ends by now proves nothing:
