@@ -1091,6 +1091,13 @@ static int kbr_topic_alter_check(struct kbr_topic *topic, const struct kbr_topic
 	return err;
 }
 
+/* The broker's own topics may get more replicas, and an administrator may then ask for more in sync. */
+static bool kbr_topic_change_suits_own(const struct kbr_topic_change *change)
+{
+	return change->partitions == -1 && !change->del.count && !kbr_owner_given(&change->owner) &&
+	       change->set.count == 1 && kbr_config_set_get(&change->set, KBR_MIN_INSYNC);
+}
+
 int kbr_topic_check_alter(struct kbr_broker *broker, const char *name,
 			  const struct kbr_topic_change *change, struct kbr_refusal *why)
 {
@@ -1099,7 +1106,7 @@ int kbr_topic_check_alter(struct kbr_broker *broker, const char *name,
 
 	if (!topic)
 		return -ENOENT;
-	if (!change->id || !kbr_cluster_is_member(broker))
+	if (!kbr_cluster_is_member(broker) || !(change->id || kbr_topic_change_suits_own(change)))
 		err = kbr_topic_check_own(name, why);
 	if (!err)
 		err = kbr_topic_alter_check(topic, change, why);

@@ -629,7 +629,10 @@ static int kbr_configs_alter_topic(struct kbr_request *req, struct kbr_admin *ad
 {
 	struct kbr_topic_change change = { .partitions = -1, .set = *set, .del = *del };
 	struct kbr_broker *broker = kbr_request_broker(req);
+	int err = kbr_topic_check_own(topic->name, why);
 
+	if (err)
+		return err;
 	if (admin->validate_only)
 		return kbr_topic_check_alter(broker, topic->name, &change, why);
 	return kbr_topic_alter(broker, topic->name, &change, op_id, why);

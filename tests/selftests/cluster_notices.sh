@@ -49,6 +49,17 @@ for topic in __consumer_offsets __transaction_state; do
 done
 check "then the warning ends" wait_for 60 lacks "only 1 replica" cluster 2 status
 check "in top, too" lacks "only 1 replica" node 2 top --count 1 --interval 50
+for topic in __consumer_offsets __transaction_state; do
+	remedy="topic alter $topic --config min.insync.replicas=2"
+	check "one replica in sync is still enough for $topic" wait_for 60 says "$remedy" cluster 2 status
+	check "says top, too" wait_for 60 says "$remedy" node 2 top --count 1 --interval 50
+	# shellcheck disable=SC2086 # words
+	check_fails "nothing else of it can be changed" reserved node 2 $remedy --config retention.ms=1
+	# shellcheck disable=SC2086 # words
+	check_equal "the remedy works without a warning" "$(node 2 $remedy 2>&1; echo $?)" 0
+done
+check "then that warning ends" wait_for 60 lacks "min.insync.replicas" cluster 2 status
+check "and groups commit" node 2 group reset-offsets g --topic t --to-earliest
 preferred() { [ "$(node 2 partition list __transaction_state | grep -oE '[123],[123],[123]' | cut -c 1 | sort -u | wc -l)" = 3 ]; }
 check "each broker is preferred for a partition" wait_for 60 preferred
 

@@ -47,7 +47,8 @@ static void take_replica(const struct kb_nl_msg *msg, void *arg)
 		return;
 	kb_ids_read(msg->attrs[KBROKER_A_REPLICA_REPLICAS], &replicas);
 	kb_ids_read(msg->attrs[KBROKER_A_REPLICA_ISR], &isr);
-	kb_redundancy_note_partition(&count->own, kb_attr_text(msg->attrs[KBROKER_A_REPLICA_TOPIC]), replicas.count);
+	kb_redundancy_note_partition(&count->own, kb_attr_text(msg->attrs[KBROKER_A_REPLICA_TOPIC]), replicas.count,
+				     kb_attr_u32(msg->attrs[KBROKER_A_REPLICA_MIN_INSYNC_REPLICAS]));
 	count->partitions++;
 	count->leaderless += leader < 0;
 	count->behind += msg->attrs[KBROKER_A_REPLICA_ISR] && isr.count < replicas.count;

@@ -11,6 +11,7 @@
 #include "keyless.h"
 #include "objects.h"
 #include "partitions.h"
+#include "replica.h"
 #include "undelete_replica.h"
 
 #define KB_OPT_PARTITIONS { "partitions", 'p', "N", "number of partitions" }
@@ -112,13 +113,31 @@ static void take_replicas(const struct kb_nl_msg *msg, void *replicas)
 	*(long *)replicas = kb_attr_u16(msg->attrs[KBROKER_A_TOPIC_REPLICATION_FACTOR]);
 }
 
+/* A reassignment changes the replicas of a partition, but not the replication factor of its topic. */
+static void take_most_replicas(const struct kb_nl_msg *msg, void *replicas)
+{
+	struct kb_ids ids;
+
+	if (!msg->attrs[KBROKER_A_REPLICA_REPLICAS])
+		return;
+	kb_ids_read(msg->attrs[KBROKER_A_REPLICA_REPLICAS], &ids);
+	if ((long)ids.count > *(long *)replicas)
+		*(long *)replicas = (long)ids.count;
+}
+
 /* Brokers never wait for more replicas than there are. */
 static void check_min_insync(struct kb_nl *nl, const char *topic)
 {
 	char *isr = kb_config_value(nl, topic, "min.insync.replicas");
 	long wanted = isr ? strtol(isr, NULL, 10) : 0, replicas = 0;
+	struct nl_msg *msg;
 
-	if (wanted > 1)
+	if (wanted > 1) {
+		msg = kb_request(nl, KBROKER_CMD_REPLICA_GET, NLM_F_DUMP);
+		kb_put_text(msg, KBROKER_A_REPLICA_TOPIC, topic);
+		kb_nl_call(nl, msg, take_most_replicas, &replicas);
+	}
+	if (wanted > 1 && !replicas)
 		kb_nl_call(nl, topic_request(nl, KBROKER_CMD_TOPIC_GET, topic), take_replicas, &replicas);
 	if (replicas && replicas < wanted)
 		kb_warn("min.insync.replicas=%ld counts as %ld: topic %s has only %ld replica%s",

@@ -326,7 +326,8 @@ static void check_redundancy(struct kb_watch *watch)
 			if (now->peers[i].fenced == fenced)
 				kb_redundancy_note_broker(&found, now->peers[i].id);
 	for (i = 0; i < now->parts_count; i++)
-		kb_redundancy_note_partition(&found, now->topics[now->parts[i].topic].name, now->parts[i].replicas);
+		kb_redundancy_note_partition(&found, now->topics[now->parts[i].topic].name, now->parts[i].replicas,
+					     now->parts[i].min_isr);
 	for (i = 0; i < KB_OWN_TOPICS; i++) {
 		text = kb_redundancy_warning(&found, i, &remedy);
 		if (!text)

@@ -21,13 +21,16 @@ void kb_redundancy_note_broker(struct kb_redundancy *found, int32_t id)
 		found->brokers.id[found->brokers.count++] = id;
 }
 
-void kb_redundancy_note_partition(struct kb_redundancy *found, const char *topic, size_t replicas)
+void kb_redundancy_note_partition(struct kb_redundancy *found, const char *topic, size_t replicas, size_t min_isr)
 {
 	size_t n;
 
-	for (n = 0; n < KB_OWN_TOPICS; n++)
-		if (replicas && !strcmp(topic, own[n].name) && (!found->fewest[n] || replicas < found->fewest[n]))
-			found->fewest[n] = replicas;
+	for (n = 0; n < KB_OWN_TOPICS; n++) {
+		if (!replicas || strcmp(topic, own[n].name) || (found->fewest[n] && replicas >= found->fewest[n]))
+			continue;
+		found->fewest[n] = replicas;
+		found->min_isr[n] = min_isr;
+	}
 }
 
 char *kb_redundancy_warning(const struct kb_redundancy *found, size_t n, char **remedy)
@@ -35,11 +38,16 @@ char *kb_redundancy_warning(const struct kb_redundancy *found, size_t n, char **
 	size_t fewest = found->fewest[n];
 	char ids[KB_IDS_TEXT];
 
+	if (fewest >= REPLICAS_WANTED && found->min_isr[n] == 1) {
+		*remedy = kb_asprintf("topic alter %s --config min.insync.replicas=%zu", own[n].name, fewest / 2 + 1);
+		return kb_asprintf("Topic %s has min.insync.replicas=1: commits of %s may be on one disk alone.",
+				   own[n].name, own[n].needed_by);
+	}
 	if (!fewest || fewest >= found->brokers.count)
 		return NULL;
 	*remedy = kb_asprintf("cluster reassign --replicas %s --all-partitions %s", kb_ids_text(&found->brokers, ids),
 			      own[n].name);
 	return kb_asprintf("Topic %s has only %zu replica%s of some partitions: %s stop when %s.", own[n].name, fewest,
 			   fewest == 1 ? "" : "s", own[n].needed_by,
-			   fewest == 1 ? "one broker does" : "two brokers do");
+			   fewest == 1 || found->min_isr[n] >= fewest ? "one broker does" : "two brokers do");
 }

@@ -16,19 +16,21 @@
  * struct kb_redundancy - what was noted; zero it to start
  * @brokers: the first three brokers
  * @fewest: for each of the broker's own topics, the fewest replicas of a partition; 0 it has none
+ * @min_isr: likewise, how many must be in sync; 0 it is not known
  */
 struct kb_redundancy {
 	struct kb_ids brokers;
 	size_t fewest[KB_OWN_TOPICS];
+	size_t min_isr[KB_OWN_TOPICS];
 };
 
 /** kb_redundancy_note_broker() - a broker of the cluster; note those that run first */
 void kb_redundancy_note_broker(struct kb_redundancy *found, int32_t id);
 /** kb_redundancy_note_partition() - a partition of any topic */
-void kb_redundancy_note_partition(struct kb_redundancy *found, const char *topic, size_t replicas);
+void kb_redundancy_note_partition(struct kb_redundancy *found, const char *topic, size_t replicas, size_t min_isr);
 /**
- * kb_redundancy_warning() - has own topic number @n too few replicas?
- * @remedy: out if so: arguments of the command that adds them, to be freed
+ * kb_redundancy_warning() - has own topic number @n too few replicas, or need too few in sync?
+ * @remedy: out if so: arguments of the command that mends it, to be freed
  *
  * Return: a sentence, to be freed; or NULL.
  */
