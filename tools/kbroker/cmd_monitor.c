@@ -110,14 +110,13 @@ static int full_state(struct kb_nl *nl)
 /* The kernel has kept a record of the audit trail from us. Changes still come. */
 static int miss_trail(void)
 {
-	static const char why[] =
-		"on Linux 6.1 a container's network namespace gets no audit trail; see the kernel's audit records";
 	static bool warned;
 
 	if (kb_opt_has("audit"))
-		return kb_fail(EPERM, NULL, "%s", why);
+		return kb_fail(EPERM, "see the kernel's audit records",
+			       "on Linux 6.1 a container's network namespace gets no audit trail");
 	if (!warned)
-		kb_warn("%s", why);
+		kb_warn("on Linux 6.1 a container's network namespace gets no audit trail");
 	warned = true;
 	return kb_out_check();
 }
