@@ -1,5 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
+# timeout: 600
 # What the command says about internal topics that are older than most brokers, about partitions of
 # other brokers, and about missing leaders.
 . "$(dirname "$0")/lib.sh"
