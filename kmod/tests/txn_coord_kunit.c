@@ -940,6 +940,28 @@ static void kbr_tc_test_own(struct kunit *test)
 	kbr_test_server_end(ts);
 }
 
+/* Any name can be finished for any partition. A stand-in has no second name to try. */
+static void kbr_tc_test_own_names(struct kunit *test)
+{
+	struct kbr_coord *coord = kunit_kzalloc(test, sizeof(*coord), GFP_KERNEL);
+	static const u32 counts[] = { 1, 31, 32, 50, 62 };
+	char name[KBR_TXN_OWN_ID_SIZE];
+	u32 i, round, index, missed;
+
+	KUNIT_ASSERT_NOT_NULL(test, coord);
+	for (i = 0; i < ARRAY_SIZE(counts); i++) {
+		coord->partitions = counts[i];
+		missed = 0;
+		for (round = 0; round < 8; round++) {
+			for (index = 0; index < counts[i]; index++) {
+				snprintf(name, sizeof(name), KBR_TXN_OWN_PREFIX "%0*u", KBR_UUID_TEXT_LEN, round);
+				missed += !kbr_txn_own_finish_name(coord, name, sizeof(name), index);
+			}
+		}
+		KUNIT_EXPECT_EQ_MSG(test, missed, 0U, "%u partitions", counts[i]);
+	}
+}
+
 /* ---- transaction.version 2 ---- */
 
 /* TxnOffsetCommit for partition 0 of "t" */
@@ -1660,6 +1682,7 @@ static struct kunit_case kbr_tc_cases[] = {
 	KUNIT_CASE(kbr_tc_test_memory),
 	KUNIT_CASE(kbr_tc_test_tools),
 	KUNIT_CASE(kbr_tc_test_own),
+	KUNIT_CASE(kbr_tc_test_own_names),
 	KUNIT_CASE(kbr_tc_test_v2),
 	KUNIT_CASE(kbr_tc_test_v2_time),
 	KUNIT_CASE(kbr_tc_test_v2_recovers),

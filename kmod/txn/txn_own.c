@@ -10,6 +10,7 @@
  * A broker that has restarted leads no partition of __transaction_state until the controller
  * elects preferred leaders, minutes later. If a device needs one, the broker asks for it at once.
  */
+#include <linux/hash.h>
 #include <linux/random.h>
 #include <linux/sched.h>
 #include <linux/slab.h>
@@ -52,13 +53,15 @@ bool kbr_txn_own_finish_name(const struct kbr_coord *coord, char *name, size_t s
 	u32 left;
 
 	for (left = KBR_TXN_OWN_TRIES * coord->partitions; left; left--) {
-		snprintf(name + len, size - len, "-%u", left);
+		/* Kafka's hash has the factor 31: short numbers in a row miss some partitions altogether. */
+		snprintf(name + len, size - len, "-%u", hash_32(left, 32));
 		if (kbr_txn_own_partition(coord, name) == index)
 			return true;
 		cond_resched();
 	}
 	return false;
 }
+KBR_EXPORT_IF_KUNIT(kbr_txn_own_finish_name);
 
 /* One that was used before; false: there is none */
 static bool kbr_txn_own_take_kept(struct kbr_txns *txns, char id[KBR_TXN_OWN_ID_SIZE])
