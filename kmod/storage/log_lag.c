@@ -10,6 +10,7 @@
 #include <linux/rcupdate.h>
 
 #include "base/kunit.h"
+#include "base/limits.h"
 #include "storage/log_internal.h"
 #include "storage/txn_skip.h"
 
