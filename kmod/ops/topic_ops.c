@@ -218,7 +218,7 @@ bool kbr_topic_inherits(const struct kbr_broker *broker, const char *name)
 	return !kbr_cluster_level(broker) || strcmp(name, KBR_MIN_INSYNC);
 }
 
-/* A new topic of a cluster gets the broker's value as its own; an internal one not less than a majority. */
+/* A new topic of a cluster gets the broker's value as its own; an internal one only if it is above 1. */
 static int kbr_topic_wish_min_insync(struct kbr_broker *broker, struct kbr_topic_wish *wish, bool internal)
 {
 	u32 min = READ_ONCE(broker->config.topic.min_insync_replicas);

@@ -208,6 +208,8 @@ def member():
     subprocess.run(("find", DIR, "-mindepth", "1", "-delete"), check=True)
     kbroker("broker", "start", "--dir", DIR, "--config", "min.insync.replicas=3")
     kbroker("cluster", "set", "--cluster-id", CLUSTER)
+    _, said = restart("min.insync.replicas=1")
+    say("warning: min.insync.replicas=1 lets new topics" in said, "a member warns of less than the default majority", said)
     _, said = restart("min.insync.replicas=3")
     say("min.insync.replicas counts only for topics that are created from now on" in said, "a member names the topics that it counts for", said)
     kbroker("cluster", "set", "--broker-epoch", "5", "--controller", "1", "--rack", "r1")

@@ -213,7 +213,10 @@ static void warn_broker(const struct kb_nl_msg *msg, void *arg)
 	struct nlattr *conf[KBROKER_A_CONFIG_MAX + 1], *attr;
 	int rem;
 
-	if (min && msg->attrs[KBROKER_A_BROKER_CLUSTER_ID])
+	if (min && msg->attrs[KBROKER_A_BROKER_CLUSTER_ID] && atoi(strchr(min, '=') + 1) == 1)
+		kb_warn("min.insync.replicas=1 lets new topics acknowledge records that are on one disk only; %s",
+			"without this config they need a majority of their replicas");
+	else if (min && msg->attrs[KBROKER_A_BROKER_CLUSTER_ID])
 		kb_remark("min.insync.replicas counts only for topics that are created from now on; %s",
 			  "'kbroker topic alter' sets it for the cluster's others");
 	else if (min && atoi(strchr(min, '=') + 1) > 1)
