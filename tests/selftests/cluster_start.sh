@@ -49,4 +49,12 @@ check_equal "a node with --daemon-dir is not that of the service" "$(restart --d
 kbroker broker stop --now
 echo ssl.client.auth=always >>/etc/kbroker/kbroker.conf
 check_fails "a mistake in the file keeps the broker from starting" "kbroker.conf line 5: ssl.client.auth must be" kbroker cluster start
+
+kbroker cluster stop
+rm -rf "$T_DIR" "$daemon" /etc/kbroker/kbroker.conf
+mkdir "$T_DIR"
+kbroker broker start --dir "$T_DIR" --listener 127.0.0.1:9092 --data-only-listener 127.0.0.1:9092
+check "a cluster begins at a listener without admin requests" kbroker cluster init --address 127.0.0.1
+restart >/dev/null
+check_equal "which has none after the next start" "$(json 'd[0]["data_only"]' kbroker listener list --json)" True
 done_testing
