@@ -34,7 +34,8 @@ struct kbroker_producer;
  * @opaque: the argument of kbroker_producer_send()
  * @error: 0, or a negative errno if the record was not committed; after -ETIMEDOUT it
  *	may still be committed later. -EAGAIN: for two minutes, whatever delivery.timeout.ms says,
- *	the partition had no leader, too few replicas in sync or no room
+ *	the partition, or one that was written just before it, had no leader, too few
+ *	replicas in sync or no room
  * @partition: its partition
  * @offset: its offset, -1 if unknown
  */
