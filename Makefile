@@ -109,7 +109,7 @@ check-debug: setup-check
 	@tests/run kunit selftest-uml
 
 check-chaos: setup-check
-	@tests/run --verbose clusters chaos machines
+	@tests/run --verbose simulation clusters chaos machines
 
 check-static: setup-check
 	@tests/run static style style-all sparse
