@@ -56,5 +56,5 @@ mkdir "$T_DIR"
 kbroker broker start --dir "$T_DIR" --listener 127.0.0.1:9092 --data-only-listener 127.0.0.1:9092
 check "a cluster begins at a listener without admin requests" kbroker cluster init --address 127.0.0.1
 restart >/dev/null
-check_equal "which has none after the next start" "$(json 'd[0]["data_only"]' kbroker listener list --json)" True
+check_equal "which has none after the next start" "$(kbroker listener list | grep -cw data)" 1
 done_testing
