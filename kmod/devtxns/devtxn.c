@@ -117,60 +117,66 @@ int kbr_devtxn_errno(const struct kbr_broker *broker, const struct kbr_txn_ask *
 	case KBR_KAFKA_POLICY_VIOLATION:
 		return -E2BIG;
 	default:
-		/* The coordinator stops before the broker counts as dead. */
-		return ask->err ?: READ_ONCE(broker->state) == KBR_BROKER_RUNNING ? -ENOBUFS : -ENODEV;
+		if (ask->err)
+			return ask->err;
+		/* The coordinator is moving, or has stopped; it does so before the broker counts as dead. */
+		return READ_ONCE(broker->state) == KBR_BROKER_RUNNING ? -ECANCELED : -ENODEV;
 	}
 }
 
-/* Nothing wakes the caller when this broker has caught up with a partition, and can ask to lead it. */
-static int kbr_devtxn_wait_init(struct kbr_devtxn_init *init, s16 *code)
-{
-	unsigned long deadline = jiffies + msecs_to_jiffies(KBR_DEVTXN_BEGIN_MS);
-	int err;
-
-	do {
-		err = kbr_txn_call_wait(init->txn->broker, &init->call, TASK_INTERRUPTIBLE,
-					KBR_DEVTXN_AGAIN_MS, code);
-	} while (err == -ETIMEDOUT && time_before(jiffies, deadline));
-	return err;
-}
-
-/* Get a producer for @txn. */
-static int kbr_devtxn_take_producer(struct kbr_devtxn *txn, u32 timeout_ms)
+/* Get an id and its producer; -ECANCELED: this broker has ceased to coordinate the id meanwhile. */
+static int kbr_devtxn_try_producer(struct kbr_devtxn *txn, s32 timeout_ms, unsigned long deadline)
 {
 	struct kbr_devtxn_init init = {
 		.call.try = kbr_devtxn_try_init,
 		.txn = txn,
-		.timeout_ms = timeout_ms ?: min_t(u32, KBR_DEVTXN_TIMEOUT_MS,
-						  READ_ONCE(txn->broker->config.txn_timeout_ms_max)),
+		.timeout_ms = timeout_ms,
 	};
-	unsigned int tries = 0;
 	s16 code;
 	int err;
 
+	txn->who = (struct kbr_txn_who) {
+		.id.at = txn->id,
+		.producer_id = -1,
+		.producer_epoch = -1,
+	};
+	/* Nothing wakes the caller when this broker has caught up with a partition, and can ask to lead it. */
 	do {
-		/* Another broker may have come to coordinate an id that was used before. */
-		txn->who = (struct kbr_txn_who) {
-			.id.at = txn->id,
-			.producer_id = -1,
-			.producer_epoch = -1,
-		};
-		err = kbr_devtxn_wait_init(&init, &code);
-		if (!err)
-			err = kbr_devtxn_errno(txn->broker, &init.call.ask, code);
-		else if (err == -ETIMEDOUT && !txn->who.id.len)
-			err = -EHOSTDOWN;
-		kbr_txn_ask_drop(&init.call.ask);
-	} while (err == -ECANCELED && ++tries < 3);
-	/* One that still waits for the end of its last transaction would hold up the next caller, too. */
-	if (err && err != -ETIMEDOUT && txn->who.id.len)
+		err = kbr_txn_call_wait(txn->broker, &init.call, TASK_INTERRUPTIBLE,
+					KBR_DEVTXN_AGAIN_MS, &code);
+	} while (err == -ETIMEDOUT && time_before(jiffies, deadline));
+	if (!err)
+		err = kbr_devtxn_errno(txn->broker, &init.call.ask, code);
+	kbr_txn_ask_drop(&init.call.ask);
+	if (!txn->who.id.len)
+		return err == -ETIMEDOUT ? -EHOSTDOWN : err;
+	/* One that is refused, or still waits for the end of its last transaction, would hold up the next try. */
+	if (err && err != -ETIMEDOUT && err != -ECANCELED)
 		kbr_txn_own_return(txn->broker, txn->id);
 	if (err)
-		return err == -ECANCELED ? -EHOSTDOWN : err;
+		return err;
 	txn->who.producer_id = init.producer.id;
 	txn->who.producer_epoch = init.producer.epoch;
 	txn->coord = kbr_txn_find(txn->broker, &txn->who.id, &code);
-	return txn->coord ? 0 : -EHOSTDOWN;
+	return txn->coord ? 0 : -ECANCELED;
+}
+
+/* Get a producer for @txn, however often the partitions of __transaction_state move meanwhile. */
+static int kbr_devtxn_take_producer(struct kbr_devtxn *txn, u32 timeout_ms)
+{
+	unsigned long deadline = jiffies + msecs_to_jiffies(KBR_DEVTXN_BEGIN_MS);
+	int err;
+
+	if (!timeout_ms)
+		timeout_ms = min_t(u32, KBR_DEVTXN_TIMEOUT_MS,
+				   READ_ONCE(txn->broker->config.txn_timeout_ms_max));
+	while ((err = kbr_devtxn_try_producer(txn, timeout_ms, deadline)) == -ECANCELED) {
+		if (time_after(jiffies, deadline))
+			return -EHOSTDOWN;
+		if (msleep_interruptible(KBR_DEVTXN_AGAIN_MS))
+			return -EINTR;
+	}
+	return err;
 }
 
 int kbr_devtxn_begin(struct kbr_broker *broker, u32 timeout_ms, struct kbr_devtxn **begun)

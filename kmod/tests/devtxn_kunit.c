@@ -10,10 +10,13 @@
 #include "base/limits.h"
 #include "broker_test.h"
 #include "chardev/open.h"
+#include "codec/group_record.h"
 #include "codec/kafka_error.h"
 #include "control/config_set.h"
 #include "devtxns/devtxn_write.h"
 #include "txn/txn.h"
+#include "txn/txn_internal.h"
+#include "txn/txn_own.h"
 #include "txn/txn_set.h"
 
 /* Power cuts, each at another moment */
@@ -341,6 +344,88 @@ static void kbr_dtx_test_limit(struct kunit *test)
 	kbr_dtx_stop(dt);
 }
 
+/* ENOBUFS means that transaction.memory.max.bytes is used up. */
+static void kbr_dtx_test_memory(struct kunit *test)
+{
+	struct kbr_dtx_test *dt = kbr_dtx_start(test);
+	struct kbr_broker *broker = dt->topic->broker;
+	struct kbr_devtxn *txn;
+
+	kbr_dtx_begin(dt);
+	WRITE_ONCE(broker->config.txn_memory_max, 1);
+	KUNIT_EXPECT_EQ(test, kbr_devtxn_begin(broker, 0, &txn), -ENOBUFS);
+	KUNIT_EXPECT_EQ(test, kbr_dtx_write(dt->open[0], "a\n"), -ENOBUFS);
+	kbr_devtxn_close(dt->txn);
+	kbr_dtx_stop(dt);
+}
+
+/* ---- a coordinator that moves ---- */
+
+/**
+ * struct kbr_dtx_beginner - begins a transaction in the background
+ * @work: does that
+ * @dt: gets the transaction
+ * @err: the result
+ */
+struct kbr_dtx_beginner {
+	struct work_struct work;
+	struct kbr_dtx_test *dt;
+	int err;
+};
+
+static void kbr_dtx_begin_work(struct work_struct *work)
+{
+	struct kbr_dtx_beginner *beginner = container_of(work, struct kbr_dtx_beginner, work);
+
+	beginner->err = kbr_devtxn_begin(beginner->dt->topic->broker, 0, &beginner->dt->txn);
+}
+
+static void kbr_dtx_move(struct kbr_coord *coord, const char *id, int where)
+{
+	const struct kbr_str name = { .at = id, .len = strlen(id) };
+
+	WRITE_ONCE(coord->parts[kbr_group_partition(&name, coord->partitions)].where, where);
+}
+
+/* T14: the partition of the id goes away just after the id was chosen. */
+static void kbr_dtx_test_moved_begin(struct kunit *test)
+{
+	struct kbr_dtx_beginner beginner = { .dt = kbr_dtx_start(test) };
+	struct kbr_dtx_test *dt = beginner.dt;
+	struct kbr_broker *broker = dt->topic->broker;
+	struct kbr_coord *coord = &broker->txns->coord;
+	char id[KBR_TXN_OWN_ID_SIZE];
+
+	KUNIT_ASSERT_TRUE(test, kbr_test_until(!kbr_txn_own_take(broker, id)));
+	kbr_txn_own_return(broker, id);
+	INIT_WORK_ONSTACK(&beginner.work, kbr_dtx_begin_work);
+	down_write(&coord->lock);
+	queue_work(system_long_wq, &beginner.work);
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(rwsem_is_contended(&coord->lock)));
+	kbr_dtx_move(coord, id, KBR_COORD_AWAY);
+	up_write(&coord->lock);
+	flush_work(&beginner.work);
+	destroy_work_on_stack(&beginner.work);
+	KUNIT_EXPECT_EQ(test, beginner.err, 0);
+	if (!beginner.err) {
+		KUNIT_EXPECT_STRNEQ(test, dt->txn->id, id);
+		kbr_devtxn_close(dt->txn);
+	}
+	kbr_dtx_stop(dt);
+}
+
+/* T8: the partition of the id is loaded again, in a new leader epoch, before the first write. */
+static void kbr_dtx_test_moved_write(struct kunit *test)
+{
+	struct kbr_dtx_test *dt = kbr_dtx_start(test);
+
+	kbr_dtx_begin(dt);
+	kbr_dtx_move(&dt->topic->broker->txns->coord, dt->txn->id, KBR_COORD_COMING);
+	KUNIT_EXPECT_EQ(test, kbr_dtx_write(dt->open[0], "a\n"), -ECANCELED);
+	kbr_devtxn_close(dt->txn);
+	kbr_dtx_stop(dt);
+}
+
 /* ---- power cuts ---- */
 
 /**
@@ -438,6 +523,9 @@ static struct kunit_case kbr_dtx_cases[] = {
 	KUNIT_CASE(kbr_dtx_test_guessed),
 	KUNIT_CASE(kbr_dtx_test_full),
 	KUNIT_CASE(kbr_dtx_test_limit),
+	KUNIT_CASE(kbr_dtx_test_memory),
+	KUNIT_CASE(kbr_dtx_test_moved_begin),
+	KUNIT_CASE(kbr_dtx_test_moved_write),
 	KUNIT_CASE(kbr_dtx_test_power),
 	{}
 };

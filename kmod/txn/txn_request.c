@@ -62,8 +62,11 @@ static s16 kbr_txn_ask_find(struct kbr_broker *broker, struct kbr_txn_ask *ask,
 	if (code)
 		return code;
 	ask->txn = kbr_txn_get_in(txns, id, false);
-	if (!ask->txn && create && kbr_txns_have_memory_for_id(txns, ask->holder, id->len))
+	if (!ask->txn && create) {
+		if (!kbr_txns_have_memory_for_id(txns, ask->holder, id->len))
+			return kbr_txn_code(ask, -ENOBUFS);
 		ask->txn = kbr_txn_get_in(txns, id, true);
+	}
 	if (!ask->txn)
 		return create ? KBR_KAFKA_COORDINATOR_NOT_AVAILABLE :
 				KBR_KAFKA_INVALID_PRODUCER_ID_MAPPING;
@@ -271,7 +274,7 @@ static s16 kbr_txn_grow_locked(struct kbr_txn_ask *ask, const struct kbr_txn_ite
 		return kbr_txn_wait_for(ask, &txn->txns->answers);
 	next.set = kbr_txn_set_merge(open ? next.set : NULL, items, count);
 	if (!next.set)
-		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+		return kbr_txn_code(ask, -ENOMEM);
 	if (open && next.set->count == txn->now.set->count) {
 		kbr_txn_set_put(next.set);
 		return KBR_KAFKA_NONE;
@@ -279,7 +282,7 @@ static s16 kbr_txn_grow_locked(struct kbr_txn_ask *ask, const struct kbr_txn_ite
 	if (next.set->count > KBR_TXN_PARTITIONS_MAX)
 		code = KBR_KAFKA_POLICY_VIOLATION;
 	else if (!kbr_txn_has_memory_locked(txn, next.set->bytes))
-		code = KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+		code = kbr_txn_code(ask, -ENOBUFS);
 	if (code) {
 		kbr_txn_set_put(next.set);
 		return code;
@@ -303,7 +306,7 @@ static s16 kbr_txn_add_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who 
 		return code;
 	known = kvmalloc_array(count, sizeof(*known), GFP_KERNEL);
 	if (!known)
-		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+		return kbr_txn_code(ask, -ENOMEM);
 	for (i = 0; i < count && !code; i++) {
 		known[i] = items[i];
 		if (i && !kbr_str_cmp(&items[i].topic, &items[i - 1].topic))
