@@ -85,7 +85,12 @@ char *kbr_log_path(const struct kbr_log *log, const char *file)
 int kbr_log_init(struct kbr_log *log, struct kbr_log_env *env, const char *name,
 		 const struct kbr_log_config *config)
 {
-	memset(log, 0, sizeof(*log));
+	/*
+	 * A replica that joins has readers already. Until it is open they take none of its locks, and
+	 * look only at offsets, size and flags. They get what an earlier log had, or less, and read no
+	 * record on the strength of that.
+	 */
+	data_race(memset(log, 0, sizeof(*log)));
 	mutex_init(&log->lock);
 	seqlock_init(&log->tail);
 	kbr_txn_open_init(&log->txns);
@@ -310,9 +315,9 @@ static int kbr_log_try_make(struct kbr_log *log, struct kbr_log_env *env, const 
 	err = kbr_log_init(log, env, name, config);
 	if (err)
 		return err;
-	log->start = start;
-	log->end = start;
-	log->synced = start;
+	WRITE_ONCE(log->start, start);
+	WRITE_ONCE(log->end, start);
+	WRITE_ONCE(log->synced, start);
 	log->checkpoint = start;
 	err = kbr_dir_mkdir(env->dir, name);
 	if (err)

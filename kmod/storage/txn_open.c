@@ -10,7 +10,7 @@ void kbr_txn_open_init(struct kbr_txn_open *open)
 {
 	spin_lock_init(&open->lock);
 	INIT_LIST_HEAD(&open->ranges);
-	open->any = false;
+	WRITE_ONCE(open->any, false);
 	open->changes = 0;
 }
 KBR_EXPORT_IF_KUNIT(kbr_txn_open_init);
