@@ -45,7 +45,7 @@ enum call {
 struct thread {
 	pthread_t id;
 	unsigned int seed;
-	enum call call;
+	atomic_uint call;
 	int pipe[2], ring;
 	aio_context_t aio;
 	struct io_uring_params params;
@@ -307,6 +307,16 @@ static void interrupted(int number)
 {
 }
 
+/*
+ * On a slow machine, a call that waits for the disk or for other brokers would never come to its end
+ * between two signals. So it gets few of them until it has succeeded. Reads may wait for ever.
+ */
+static bool spared(enum call call)
+{
+	return !(succeeded & 1u << call) && call != READ && call != SPLICE && call != AIO &&
+	       call != URING && call != NEXT && rand() % 1024;
+}
+
 int main(int argc, char **argv)
 {
 	if (argc != 4)
@@ -329,6 +339,7 @@ int main(int argc, char **argv)
 		if (pthread_create(&threads[i].id, NULL, race, &threads[i]))
 			errx(1, "no thread");
 	for (unsigned int n = 0; !poll(&(struct pollfd) { .events = POLLIN }, 1, 8); n++)
-		pthread_kill(threads[n % THREADS].id, SIGUSR1);
+		if (!spared(threads[n % THREADS].call))
+			pthread_kill(threads[n % THREADS].id, SIGUSR1);
 	return 0;
 }
