@@ -148,7 +148,7 @@ def outages(stage):
     """Stops a broker, or cuts a node off. The next outage waits until most of the others have made progress."""
     while stage.going():
         steps, pause = list(stage.steps), time.monotonic() + stage.rng.uniform(2, 6)
-        while stage.going() and (time.monotonic() < pause or len(stage.behind(steps)) > len(steps) // 3):
+        while not stage.over[0] and (time.monotonic() < pause or len(stage.behind(steps)) > len(steps) // 3):
             time.sleep(0.2)
         if not stage.going():
             break
@@ -169,6 +169,16 @@ def leaders(stage):
         partition = stage.rng.choice(("log/0", "log/1", "txn/0", "txn/1", "keyed/0", "short/0", "__consumer_offsets/0", "__transaction_state/0"))
         if all(command(node, f"cluster {line} {partition} --daemon-dir {node.daemon_dir}") is not None
                for line in (f"reassign --replicas {order}", "elect")):
+            stage.step()
+        time.sleep(stage.rng.random())
+
+
+def replicas(stage):
+    """Replicas leave and come back, while their devices are in use."""
+    while stage.going():
+        node, partition = stage.node(), stage.rng.choice(("opens/0", "opens/1"))
+        some = ",".join(str(each.id) for each in stage.rng.sample(stage.nodes, stage.rng.randint(1, len(stage.nodes))))
+        if command(node, f"cluster reassign --replicas {some} {partition} --daemon-dir {node.daemon_dir}") is not None:
             stage.step()
         time.sleep(stage.rng.random())
 

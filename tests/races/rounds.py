@@ -61,7 +61,8 @@ class Stage:
         self.running, self.index, self.name, self.rng = {}, None, "last", random.Random(seed)
 
     def going(self):
-        return not self.over[0]
+        """When the time is over, those go on that have achieved nothing yet, and have the machine to themselves."""
+        return not (self.over[0] and self.steps[self.index])
 
     def step(self):
         """This actor has achieved something."""
@@ -101,12 +102,13 @@ class Stage:
                 raise Stuck(what)
 
     def perform(self, seconds):
-        """For that long, and until each has made progress; {name: what it returned}"""
+        """For that long, or up to twice as long until each has made progress; {name: what it returned}"""
         self.running = {name: fork(self.act, index, name) for index, name in enumerate(self.cast)}
         end = time.monotonic() + seconds
         self.wait(lambda: time.monotonic() < end, "the clock")
-        self.wait(lambda: self.behind([0] * len(self.cast)), "no progress")
+        self.wait(lambda: time.monotonic() < end + seconds and self.behind([0] * len(self.cast)), "the clock")
         self.over[0] = 1
+        self.wait(lambda: self.behind([0] * len(self.cast)), "no progress")
         self.wait(lambda: list(self.running), "no end")
         found = {}
         for name in self.cast:
@@ -182,7 +184,7 @@ def play(kind, seed, seconds, patience, module, jitter):
     cast = actors.CAST | churn.CAST
     if kind == "cluster":
         nodes = cluster()
-        cast["leaders"] = (churn.leaders,)
+        cast |= {"leaders": (churn.leaders,), "replicas": (churn.replicas,)}
     else:
         nodes = [Node(1)]
         nodes[0].start_broker()
