@@ -13,6 +13,7 @@
 
 #include "base/kunit.h"
 #include "base/user_limit.h"
+#include "broker/broker.h"
 #include "broker/node.h"
 #include "broker/partition.h"
 #include "broker/topic.h"
@@ -127,13 +128,16 @@ int kbr_node_lookup(u32 minor, struct kbr_node *node)
 		break;
 	default:
 		node->group = xa_untag_pointer(entry);
-		if (!refcount_inc_not_zero(&node->group->ref))
-			goto out;
 		node->topic = node->group->topic;
 	}
+	/* A broker that starts has its minors before its ACLs and its coordinators. */
+	if (kbr_broker_state(node->topic->broker) != KBR_BROKER_RUNNING ||
+	    (node->group && !refcount_inc_not_zero(&node->group->ref)))
+		goto out;
 	if (kbr_topic_get_unless_zero(node->topic))
 		err = 0;
 out:
 	xa_unlock(&kbr_nodes);
 	return err;
 }
+KBR_EXPORT_IF_KUNIT(kbr_node_lookup);

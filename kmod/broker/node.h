@@ -63,7 +63,7 @@ struct kbr_node {
 	struct kbr_node_group *group;
 };
 
-/** kbr_node_lookup() - what minor @minor is; 0, or -ENXIO no such device */
+/** kbr_node_lookup() - what minor @minor is; 0, or -ENXIO: no such device, or its broker does not run */
 int kbr_node_lookup(u32 minor, struct kbr_node *node);
 
 /** The char device range: registered by chardev/chardev.c, shown by the file system */

@@ -473,7 +473,31 @@ static void kbr_topic_test_stale_names(struct kunit *test)
 	kbr_test_exit(tb);
 }
 
+/* A node that was made with mknod reaches a minor without the file system, which shows only brokers that run. */
+static void kbr_topic_test_node_at_start(struct kunit *test)
+{
+	struct kbr_test_broker *tb = kbr_test_init(test);
+	struct kbr_topic *topic;
+	struct kbr_node node;
+
+	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "t", 1, NULL, NULL), 0);
+	topic = kbr_test_topic(tb, "t");
+	KUNIT_ASSERT_NOT_NULL(test, topic);
+	KUNIT_ASSERT_EQ(test, kbr_node_lookup(topic->all_minor, &node), 0);
+	kbr_topic_put(node.topic);
+	WRITE_ONCE(tb->broker->state, KBR_BROKER_STARTING);
+	if (!kbr_node_lookup(topic->all_minor, &node)) {
+		KUNIT_FAIL(test, "a topic can be opened while its broker starts");
+		kbr_topic_put(node.topic);
+	}
+	WRITE_ONCE(tb->broker->state, KBR_BROKER_RUNNING);
+	kbr_topic_put(topic);
+	kbr_test_exit(tb);
+}
+
 static struct kunit_case kbr_topic_test_cases[] = {
+	KUNIT_CASE(kbr_topic_test_node_at_start),
 	KUNIT_CASE(kbr_topic_test_stale_names),
 	KUNIT_CASE(kbr_topic_test_names),
 	KUNIT_CASE(kbr_topic_test_refusals),
