@@ -416,7 +416,9 @@ static int make_member(struct kbd_kernel_io *io, struct look *look)
 		return -ENODEV;
 	}
 	memcpy(io->keyed, look->kernel.incarnation, sizeof(io->keyed));
-	return member ? 0 : ask_look(io, look);
+	/* The first look may be from during the broker's start, when it did not know yet how it had stopped. */
+	err = ask_look(io, look);
+	return err ?: memcmp(io->keyed, look->kernel.incarnation, sizeof(io->keyed)) ? -EAGAIN : 0;
 }
 
 /* The caller holds the lock. */
