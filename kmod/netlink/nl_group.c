@@ -3,10 +3,8 @@
  * Netlink commands that show consumer groups, their members and their
  * committed offsets. Members are shown with CAP_NET_ADMIN only.
  *
- * In a cluster, a broker shows the groups that it coordinates and asks the
- * other brokers for theirs. Such a request waits for the reply of the other
- * broker, up to KBR_GROUP_VIEW_MS for a page, and a worker handles it. So it
- * does every dump of offsets, whose lag may have to be read from a disk.
+ * A worker handles these requests, because they may wait: for a disk, or in a
+ * cluster up to KBR_GROUP_VIEW_MS for each page of another broker's groups.
  */
 #include <linux/slab.h>
 #include <linux/string.h>
