@@ -16,7 +16,7 @@ KB_JOBS=${KBROKER_JOBS:-$(nproc)}
 export CCACHE_DEPEND=1
 
 # What a kernel's log says when something is wrong with it.
-KB_COMPLAINTS='BUG:|WARNING:|Oops|general protection|[Kk]ernel panic|blocked for more than|stall(ed)? on CPU|refcount_t:|list_(add|del) corruption|INFO: possible|INFO: task|possible (circular|recursive|irq lock)|UBSAN|KASAN|unreferenced object|still has objects|EXT4-fs error|scheduling while atomic|sleeping function called|kbroker-vm: lost'
+KB_COMPLAINTS='BUG:|WARNING:|Oops|general protection|[Kk]ernel panic|blocked for more than|stall(ed)? on CPU|detected (expedited )?stalls|turning off the locking|refcount_t:|list_(add|del) corruption|INFO: possible|INFO: task|possible (circular|recursive|irq lock)|UBSAN|KASAN|unreferenced object|still has objects|EXT4-fs error|scheduling while atomic|sleeping function called|kbroker-vm: lost'
 export KB_COMPLAINTS
 
 kb_say() { printf '%s\n' "$*" >&2; }

@@ -2,6 +2,7 @@
 """The actors whose records are checked. Each is a process that works while stage.going(), calls
 stage.step() for what it achieves, and returns what it wrote or read (see ledger.py).
 """
+import concurrent.futures
 import contextlib
 import errno
 import itertools
@@ -9,7 +10,7 @@ import os
 import select
 import time
 
-from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
 from device_lib import RECORD, commit, open_, parse_record, record, set_format, txn_abort, txn_begin, txn_commit, txn_join
 from ledger import ACKED, DOUBT, REFUSED
@@ -18,6 +19,9 @@ from txn_lib import Device
 PARTITIONS = 3
 # What a device may answer while brokers stop and leaders move
 AWAY = {errno.ENOENT, errno.ENXIO, errno.ENODEV, errno.ETIMEDOUT, errno.EREMOTE, errno.ENOLINK, errno.EHOSTDOWN}
+# What no consumer may be told
+WRONG = {KafkaError._BAD_MSG, KafkaError._BAD_COMPRESSION, KafkaError._AUTO_OFFSET_RESET, KafkaError.OFFSET_OUT_OF_RANGE,
+         KafkaError.INVALID_MSG}
 
 
 @contextlib.contextmanager
@@ -182,15 +186,48 @@ def device_reader(stage, topic):
     return seen
 
 
-def client_reader(stage, topic):
+def sleeper(stage):
+    """Waits without a limit for a record that is the only one to come, so that a lost wake-up is a hang."""
+    def wait(fd, polls):
+        if polls:
+            select.select([fd], [], [])
+        return os.read(fd, 4096)
+
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        while stage.going():
+            with attempt() as keep:
+                fd = keep(open_(stage.path("bell", 0), os.O_RDONLY, RECORD))
+                os.lseek(fd, 0, os.SEEK_END)
+                waiting, rung = pool.submit(wait, fd, stage.rng.randrange(2)), False
+                while not rung:
+                    with attempt() as keep_writer:
+                        rung = os.write(keep_writer(open_(stage.path("bell", 0), os.O_WRONLY, RECORD)), record(b"ring"))
+                if waiting.result():
+                    stage.step()
+            time.sleep(0.02)
+
+
+def poll(consumer):
+    """The next message, or None if none comes soon"""
+    message = consumer.poll(0.2)
+    if message is not None and message.error():
+        if message.error().code() in WRONG:
+            raise KafkaException(message.error())
+        return None
+    return message
+
+
+def client_reader(stage, topic, needed=None):
+    """With @needed it reads for as long as needed(what it has seen)."""
     seen = {partition: [] for partition in range(PARTITIONS)}
     consumer = Consumer(settings(stage, group_id=stage.name, enable_auto_commit=False, check_crcs=True,
                                  isolation_level="read_committed", auto_offset_reset="error"))
     consumer.assign([TopicPartition(topic, partition, 0) for partition in seen])
-    while stage.going():
-        if (message := consumer.poll(0.2)) is not None and not message.error():
+    while needed(seen) if needed else stage.going():
+        if (message := poll(consumer)) is not None:
             seen[message.partition()].append(message.value())
-            stage.step()
+            if not needed:
+                stage.step()
     consumer.close()
     return seen
 
@@ -224,7 +261,7 @@ def client_member(stage, group, got=None, needed=None):
         leave = []
         consumer.subscribe(["log"], on_assign=lambda *_: leave.append(time.monotonic() + 4 * stage.rng.random()))
         while needed() if needed else stage.going() and not (leave and time.monotonic() > leave[0]):
-            if (message := consumer.poll(0.2)) is not None and not message.error():
+            if (message := poll(consumer)) is not None:
                 got.add(message.value())
         if leave and not needed:
             stage.step()
@@ -237,4 +274,4 @@ CAST = {"writer1": (device_writer, "log", PARTITIONS, 200), "writer2": (device_w
         "txn1": (device_transactions,), "txn2": (device_transactions,), "txn-producer": (client_transactions,),
         "reader": (device_reader, "log"), "txn-reader": (device_reader, "txn"), "txn-consumer": (client_reader, "txn"),
         "member1": (device_member, "devices"), "member2": (device_member, "devices"), "mixed": (device_member, "mixed"),
-        "classic1": (client_member, "classic"), "classic2": (client_member, "classic")}
+        "classic1": (client_member, "classic"), "classic2": (client_member, "classic"), "sleeper": (sleeper,)}

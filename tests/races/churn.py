@@ -22,6 +22,7 @@ from sasl_lib import try_login
 
 SASL_PORT = 9095
 CREATE_TOPICS, DELETE_TOPICS, DESCRIBE_CONFIGS = 19, 20, 32
+DUMPS = [number for name, number in nlclient.K.items() if name.startswith("KBROKER_CMD_") and name.endswith("_GET")]
 
 
 def command(node, line):
@@ -71,12 +72,23 @@ def listeners(stage):
 
 def dumps(stage):
     clients = [in_namespace(node.net, nlclient.Client) for node in stage.nodes]
-    kinds = [number for name, number in nlclient.K.items() if name.startswith("KBROKER_CMD_") and name.endswith("_GET")]
     while stage.going():
         with contextlib.suppress(nlclient.Refused):
-            stage.rng.choice(clients).ask(stage.rng.choice(kinds), flags=nlclient.NLM_F_DUMP)
+            stage.rng.choice(clients).ask(stage.rng.choice(DUMPS), flags=nlclient.NLM_F_DUMP)
             stage.step()
         time.sleep(0.02)
+
+
+def last_requests(stage):
+    """Begins dumps and leaves them unread, while the brokers, their namespaces and the module go."""
+    while os.path.exists("/sys/module/kbroker"):
+        net = stage.node().net
+        with contextlib.suppress(OSError, nlclient.Refused):
+            client = in_namespace(net, nlclient.Client) if os.path.exists(f"/run/netns/{net}") else nlclient.Client()
+            with contextlib.closing(client):
+                for kind in stage.rng.sample(DUMPS, 3):
+                    client.send(kind, b"", nlclient.NLM_F_DUMP)
+        time.sleep(stage.rng.random() / 100)
 
 
 def reachable(function):

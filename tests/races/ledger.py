@@ -7,6 +7,8 @@ of one entry are there together or not at all. A log is {partition: [value]}.
 from collections import Counter
 
 ACKED, REFUSED, DOUBT = "acknowledged", "refused", "in doubt"
+# The most that a batch and a record add to a value
+FRAMING = 80
 
 
 def acked(accounts):
@@ -35,22 +37,25 @@ def exact(accounts, log):
     return wrong + [f"invented: {record}" for record in place]
 
 
-def trimmed(account, log):
-    """The same for the one writer of a partition whose beginning retention has removed"""
+def trimmed(account, log, kept):
+    """The same for the one writer of a partition whose beginning retention has removed, but for @kept bytes"""
     left = set(log[0])
     first = next((at for at, (_, records) in enumerate(account) if records[0][1] in left), None)
-    return ["lost: all records"] if first is None else exact([account[first:]], log)
+    if first is None or acked([account[:first]]) and sum(len(value) + FRAMING for value in left) < kept:
+        return [f"lost: all records but {len(left)}"]
+    return exact([account[first:]], log)
 
 
-def newest(writes, log):
-    """Compaction keeps each key's newest value. @writes: [(fate, key, value)]; @log: [(key, value)]; None deletes."""
+def newest(writes, log, late):
+    """Compaction keeps each key's newest value. @writes: [(fate, key, value)]; @log: [(key, value)]; None deletes.
+    With @late a write that is in doubt may arrive after later ones, as it can when brokers forward it.
+    """
     may, have = {}, dict(log)
     for fate, key, value in writes:
-        if fate == ACKED:
-            may[key] = {value}
+        may[key] = {value} if fate == ACKED else may.get(key, {None}) | {value}
     for fate, key, value in writes:
-        if fate == DOUBT:
-            may.setdefault(key, {None}).add(value)
+        if fate == DOUBT and late:
+            may[key].add(value)
     return [f"stale: {key} is {have.get(key)}, not {may.get(key)}" for key in {*may, *have} if have.get(key) not in may.get(key, ())]
 
 
@@ -71,8 +76,10 @@ def unnoticed():
     planted = [(word, exact([account], {0: list(log)})) for word, log in (
         (None, "abc"), (None, "abxyc"), ("lost", "ac"), ("doubled", "abbc"), ("reordered", "acb"), ("aborted", "abrc"),
         ("torn", "abxc"), ("invented", "abcz"))]
-    planted += [(None, trimmed(account, {0: ["c"]})), ("lost", trimmed(account, {0: ["a", "b"]})),
-                ("stale", newest([(ACKED, "k", "a"), (ACKED, "k", None)], [("k", "a")])),
+    planted += [(None, trimmed(account, {0: ["c"]}, 1)), ("lost", trimmed(account, {0: ["a", "b"]}, 1)),
+                ("lost", trimmed(account, {0: ["c"]}, 1000)),
+                ("stale", newest([(ACKED, "k", "a"), (ACKED, "k", None)], [("k", "a")], True)),
+                ("stale", newest([(DOUBT, "k", "a"), (ACKED, "k", "b")], [("k", "a")], False)),
                 ("diverged", followed({0: ["b"]}, {0: ["a", "b"]})), ("undelivered", delivered({"a"}, {0: ["a", "b"]}))]
     return [f"wanted {word}, got {wrong}" for word, wrong in planted
             if (len(wrong) != 1 or not wrong[0].startswith(word) if word else wrong)]

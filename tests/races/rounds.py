@@ -24,7 +24,9 @@ PR_SET_NAME = 15
 SMALL = "segment.bytes=16384"
 TOPICS = {"log": (actors.PARTITIONS, SMALL), "txn": (actors.PARTITIONS, SMALL),
           "keyed": (1, SMALL, "cleanup.policy=compact", "min.cleanable.dirty.ratio=0", "delete.retention.ms=500", "segment.ms=1000"),
-          "short": (1, SMALL, "retention.bytes=40000"), "opens": (8, SMALL, "retention.bytes=40000")}
+          "short": (1, SMALL, "retention.bytes=40000"), "opens": (8, SMALL, "retention.bytes=40000"), "bell": (1, SMALL)}
+# What is left of those 40000 bytes if a follower has to truncate
+KEPT = 30000
 Node.configs = ("log.cleaner.backoff.ms=200", "log.retention.check.interval.ms=500", "group.initial.rebalance.delay.ms=0",
                 "offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3", "auto.create.topics.enable=false",
                 "group.consumer.heartbeat.interval.ms=500", "group.consumer.session.timeout.ms=6000",
@@ -157,7 +159,8 @@ def check(stage, found):
     for node in stage.nodes:
         logs = {topic: {partition: [value for _, value in stored(node, topic, partition)] for partition in range(TOPICS[topic][0])}
                 for topic in ("log", "txn", "short")}
-        here = ledger.trimmed(found["short"], logs["short"]) + ledger.newest(found["keyed"], stored(node, "keyed", 0))
+        keyed = stored(node, "keyed", 0)
+        here = ledger.trimmed(found["short"], logs["short"], KEPT) + ledger.newest(found["keyed"], keyed, len(stage.nodes) > 1)
         for topic in accounts:
             here += ledger.exact(accounts[topic], logs[topic])
             for seen in of(actors.device_reader, topic) + of(actors.client_reader, topic):
@@ -168,6 +171,10 @@ def check(stage, found):
         wanted = {value for values in logs["log"].values() for value in values}
         member(stage, group, got, lambda: not wanted <= got and time.monotonic() < end)
         wrong += [f"group {group}: {line}" for line in ledger.delivered(got, logs["log"])]
+    end = time.monotonic() + stage.patience
+    if actors.client_reader(stage, "txn", lambda seen: seen != logs["txn"] and time.monotonic() < end) != logs["txn"]:
+        wrong.append("a consumer does not read what the devices do")
+    print(f"# retention left {len(logs['short'][0])} of {len(found['short'])} writes, compaction {len(keyed)} of {len(found['keyed'])}")
     print(f"# {sum(len(ledger.acked(each)) for each in accounts.values())} acknowledged records; steps:",
           ", ".join(f"{name} {steps}" for name, steps in zip(stage.cast, stage.steps)))
     if wrong:
@@ -199,10 +206,13 @@ def play(kind, seed, seconds, patience, module, jitter):
         times.append(time.monotonic())
         check(stage, found)
         times.append(time.monotonic())
+        asker = fork(churn.last_requests, stage)
         for node in nodes:
             node.end()
         ip("link", "del", "kbbr")
         stage.wait(lambda: subprocess.run(("rmmod", "kbroker"), capture_output=True).stderr, "the module stays")
+        if os.waitpid(asker, 0)[1]:
+            raise RuntimeError("the last requests failed")
     except Stuck as error:
         print(f"# {error}; the last commands that were refused:", flush=True)
         subprocess.run("tail -n 30 /run/races.refusals | sed 's/^/#   /'", shell=True)
