@@ -914,6 +914,7 @@ static void kbr_conn_release(struct kref *ref)
 {
 	struct kbr_conn *conn = container_of(ref, struct kbr_conn, ref);
 
+	WARN_ON_ONCE(conn->bytes);
 	mutex_destroy(&conn->sock_lock);
 	kfree(conn->tls);
 	kfree(conn);

@@ -113,6 +113,7 @@ static void kbr_server_release(struct kref *ref)
 {
 	struct kbr_server *server = container_of(ref, struct kbr_server, ref);
 
+	WARN_ON_ONCE(atomic64_read(&server->bytes));
 	kbr_hasher_put(server->hasher);
 	kbr_broker_put(server->broker);
 	mutex_destroy(&server->lock);

@@ -23,8 +23,9 @@ replay fuzzer: %: $(BUILD)/%
 $(BUILD)/replay: $(BUILD)/tests/fuzz/kernel/replay.o $(OBJECTS)
 	@$(CC) -o $@ $^ $(LIBS)
 
+# -fsanitize=fuzzer would watch each strcmp() of the fuzzer itself, too. libFuzzer wants the runtime of some sanitizer.
 $(BUILD)/fuzzer: $(BUILD)/tests/fuzz/kernel/mutate.o $(OBJECTS)
-	@$(CLANG) -fsanitize=fuzzer -o $@ $^ $(LIBS)
+	@$(CLANG) -fsanitize=undefined -o $@ $^ $(LIBS) "$$($(CLANG) -print-runtime-dir)/libclang_rt.fuzzer-x86_64.a" -lstdc++ -lm
 
 $(BUILD)/tables.h: $(HERE)/tables $(TOP)/Documentation/netlink/specs/kbroker.yaml $(TOP)/uapi/linux/kbroker.h \
 		$(TOP)/kmod/control/config.c

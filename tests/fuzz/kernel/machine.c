@@ -14,9 +14,9 @@
 
 /* An input may sleep for so long in all, ms */
 #define SLEEP_MAX	700000
-#define TURNS_MAX	2000
+#define TURNS_MAX	(brief ? 10 : 2000)
 /* It ends when it has waited for the module so often, which is what takes the time. */
-#define NAPS_MAX	1500
+#define NAPS_MAX	(brief ? 250 : 1500)
 /* 4096 ticks */
 #define WHEEL_US	40960000
 #define FIRST_SECOND	1800000000
@@ -80,7 +80,10 @@ static void run_clock(const void *unused)
 	step->op->served |= !clock_settime(CLOCK_REALTIME, &now);
 }
 
-/* Each input begins on the same day and at the same turn of the kernel's timer wheel, so that it repeats. */
+/*
+ * Each input begins on the same day and at the same turn of the kernel's timer wheel, so that it repeats. The one
+ * before it sleeps until then, so that a timer that it has left behind counts for it.
+ */
 static void reset_clocks(void)
 {
 	struct itimerval often = { { 3, 0 }, { 3, 0 } };
@@ -122,6 +125,7 @@ void machine_init(void)
 	controller_init();
 	brokers_init();
 	rules_init();
+	reset_clocks();
 }
 
 static bool run_step(void)
@@ -147,7 +151,6 @@ void machine_run(const void *input, size_t size)
 	unsigned int steps = 0;
 	struct step current;
 
-	reset_clocks();
 	steps_reset();
 	slept = 0;
 	naps = 0;
@@ -156,6 +159,7 @@ void machine_run(const void *input, size_t size)
 	brokers_begin(!strncmp(text, "cluster\n", 8));
 	for (line = strtok_r(text, "\n", &rest); line && steps < STEPS_MAX; line = strtok_r(NULL, "\n", &rest)) {
 		trace("%s\n", line);
+		brief |= !strcmp(line, "brief");
 		if (!step_parse(&current, line))
 			continue;
 		steps++;
@@ -168,4 +172,5 @@ void machine_run(const void *input, size_t size)
 	faults_end();
 	brokers_end();
 	rules_check_end();
+	reset_clocks();
 }

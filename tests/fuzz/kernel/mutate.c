@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include <x86intrin.h>
 
 #include "machine.h"
 #include "probe/probe.h"
@@ -20,6 +21,8 @@
 #define LINE_MAX_BYTES	1000
 #define STEPS_USUAL	40
 #define LONG_LIST	3000
+/* Inputs that are not brief get one part in so many of the time. */
+#define LARGE_SHARE	3
 #define MANY_PARTITIONS	"CreatePartitions 3 topics.count=400"
 
 int LLVMFuzzerInitialize(int *argc, char ***argv);
@@ -32,9 +35,12 @@ size_t LLVMFuzzerCustomCrossOver(const u8 *one, size_t one_size, const u8 *other
 static u8 counters[PROBE_COUNTERS + sizeof(rule_grades)]
 	__attribute__((used, aligned(64), section("__libfuzzer_extra_counters")));
 static int state, current;
+/* Cycles of the processor that mutated inputs have taken, for the machine's clock stands still */
+static u64 cycles_all, cycles_large;
+static bool mutating;
 
 struct program {
-	bool cluster;
+	bool cluster, brief;
 	unsigned int count;
 	char lines[STEPS_MAX][LINE_MAX_BYTES];
 };
@@ -52,14 +58,15 @@ static void load(struct program *program, const u8 *data, size_t size)
 	program->count = 0;
 	for (data += program->cluster ? 8 : 0; data < end && program->count < STEPS_MAX; data = next + 1) {
 		next = memchr(data, '\n', end - data) ?: end;
-		if (next > data && *data != '#')
+		if (next > data && *data != '#' && (next - data != 5 || memcmp(data, "brief", 5)))
 			snprintf(program->lines[program->count++], LINE_MAX_BYTES, "%.*s", (int)(next - data), data);
 	}
 }
 
 static size_t store(const struct program *program, u8 *data, size_t room)
 {
-	size_t size = program->cluster ? (u8 *)mempcpy(data, "cluster\n", 8) - data : 0, len;
+	size_t size = sprintf((char *)data, "%s%s", program->cluster ? "cluster\n" : "",
+			      program->brief ? "brief\n" : ""), len;
 
 	for (unsigned int i = 0; i < program->count && size + (len = strlen(program->lines[i])) < room; i++) {
 		memcpy(data + size, program->lines[i], len);
@@ -346,9 +353,9 @@ static void mutate(struct program *program)
 	} else if (choice < 34) {
 		invent_fault(line);
 		insert(program, at, line);
-	} else if (choice < 39 && op_of(program->lines[at])) {
+	} else if (choice < 41 && !program->brief && op_of(program->lines[at])) {
 		swell_any(program, op_of(program->lines[at]));
-	} else if (choice < 40) {
+	} else if (choice < 42 && !program->brief) {
 		insert(program, 0, MANY_PARTITIONS);
 	} else if (choice < 70) {
 		change(program->lines[at], false);
@@ -375,7 +382,8 @@ static void lighten(struct program *program)
 {
 	char *times, *list, *rest, pattern[16];
 
-	if (!below(4))
+	program->brief = cycles_large * LARGE_SHARE > cycles_all;
+	if (!program->brief && !below(4))
 		return;
 	for (unsigned int i = program->count; i--;)
 		if (!strcmp(program->lines[i], MANY_PARTITIONS))
@@ -400,10 +408,13 @@ size_t LLVMFuzzerCustomMutator(u8 *data, size_t size, size_t room, unsigned int 
 	static struct program program;
 
 	srandom(seed);
+	mutating = true;
 	load(&program, data, size);
 	lighten(&program);
-	if (swell_untried(&program))
+	if (swell_untried(&program)) {
+		program.brief = false;
 		return store(&program, data, room);
+	}
 	/* An input costs far more than its mutations. */
 	for (unsigned int n = 1 + below(8); n; n--)
 		mutate(&program);
@@ -442,6 +453,7 @@ int LLVMFuzzerInitialize(int *argc, char ***argv)
 int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 {
 	static unsigned int runs;
+	u64 cycles = __rdtsc();
 
 	/* libFuzzer prints its figures and exits. */
 	if (++runs % 8 == 0 && !faccessat(state, "stop", F_OK, 0))
@@ -452,5 +464,8 @@ int LLVMFuzzerTestOneInput(const u8 *data, size_t size)
 	if (read(probe, counters, PROBE_COUNTERS) != PROBE_COUNTERS)
 		finding("the probe: %m");
 	memcpy(counters + PROBE_COUNTERS, rule_grades, sizeof(rule_grades));
+	cycles = mutating ? __rdtsc() - cycles : 0;
+	cycles_all += cycles;
+	cycles_large += brief ? 0 : cycles;
 	return 0;
 }

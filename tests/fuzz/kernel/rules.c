@@ -21,8 +21,9 @@
 #define WORK_BYTE	100
 #define WORK_PARTITION	30000
 #define WORK_SECOND	20000
-/* An input ends when it has run so many blocks. */
-#define WORK_INPUT	40000000
+/* An input ends when it has run so many blocks, or has sent and received so many bytes. */
+#define WORK_INPUT	(brief ? 3000000 : 40000000)
+#define BYTES_INPUT	(brief ? 4 << 20 : 32 << 20)
 
 /* A step may take so much memory for a moment: for itself, for each byte, and for each partition. */
 #define PEAK_STEP	(24 << 20)
@@ -108,6 +109,8 @@ void rules_init(void)
 
 void rules_begin(void)
 {
+	if (probe >= 0)
+		ioctl(probe, PROBE_IOC_RESEED);
 	began = status();
 	last = began;
 	last_second = second();
@@ -204,7 +207,7 @@ bool rules_check_step(void)
 		check_charge(&now, i);
 	last = now;
 	last_second += seconds;
-	return now.blocks - began.blocks < WORK_INPUT && bytes < (32 << 20);
+	return now.blocks - began.blocks < WORK_INPUT && bytes < BYTES_INPUT;
 }
 
 static bool is_idle(const struct probe_status *now)

@@ -10,11 +10,13 @@
 
 #define SCRATCH_MAX	(48 << 20)
 #define MEMORY_MAX	160
+#define BRIEF_VALUE	200000
+#define BRIEF_COUNT	40
 
 struct op ops[OPS_MAX];
 unsigned int ops_count;
 struct step *step;
-bool verbose;
+bool verbose, brief;
 
 /* Only a step that began within the limit takes more, so this is room enough. */
 static char arena[4 * SCRATCH_MAX] __attribute__((aligned(8)));
@@ -67,6 +69,7 @@ bool steps_exhausted(void)
 void steps_reset(void)
 {
 	arena_used = 0;
+	brief = false;
 	memset(memory_count, 0, sizeof(memory_count));
 }
 
@@ -270,7 +273,7 @@ static struct kbr_str expand(const char *value)
 {
 	const char *star = strrchr(value, '*'), *end = value + strlen(value);
 	char text[2048], *to;
-	size_t len = 0, whole;
+	size_t len = 0, whole, most = brief ? BRIEF_VALUE : VALUE_MAX;
 	unsigned int byte;
 
 	if (!strcmp(value, "null"))
@@ -282,7 +285,7 @@ static struct kbr_str expand(const char *value)
 			len += sprintf(text + len, "%u", *at == '#' ? step->slot : step->element + step->turn);
 		} else if (*at == '&') {
 			len += sprintf(text + len, "%u", step->element);
-		} else if (end - at >= 4 && sscanf(at, "\\x%2x", &byte) == 1) {
+		} else if (end - at >= 4 && *at == '\\' && sscanf(at, "\\x%2x", &byte) == 1) {
 			text[len++] = byte;
 			at += 3;
 		} else {
@@ -297,7 +300,7 @@ static struct kbr_str expand(const char *value)
 	if (!strncmp(value, "id:", 3) && len >= 3)
 		return (struct kbr_str) { memcpy(scratch(16), topic_id(text + 3), 16), 16 };
 	whole = end == star && len && !steps_exhausted() ? strtoul(star + 1, NULL, 10) : len;
-	whole = whole < VALUE_MAX ? whole : VALUE_MAX;
+	whole = whole < most ? whole : most;
 	to = memcpy(scratch(whole), text, len < whole ? len : whole);
 	for (size_t done = len; done < whole; done *= 2)
 		memcpy(to + done, to, done < whole - done ? done : whole - done);
@@ -331,7 +334,7 @@ s64 ask_range(const char *key, const char *preset, s64 least, s64 most)
 
 s64 ask_count(const char *key, const char *preset, s64 least, s64 most)
 {
-	s64 count = ask_range(key, preset, least, most);
+	s64 count = ask_range(key, preset, least, brief ? BRIEF_COUNT : most);
 	struct key *asked = step->op->keys;
 
 	while (strcmp(asked->name, key))

@@ -17,6 +17,9 @@
  *	id:TOPIC	the topic's id
  *	ints:1,2	big-endian numbers of 32 bits
  *	null		a null string or array, or an attribute that is left out
+ *
+ * The first line can be "cluster", for two brokers. After the line "brief", lists, values and turns are cut
+ * short, and the input ends early.
  */
 #ifndef _KBR_FUZZ_STEP_H
 #define _KBR_FUZZ_STEP_H
@@ -82,6 +85,8 @@ extern unsigned int ops_count;
 extern struct step *step;
 /* Each step and reply is printed. */
 extern bool verbose;
+/* The input has said "brief". */
+extern bool brief;
 
 void op_add(const char *name, void (*run)(const void *data), const void *data, unsigned int weight);
 struct op *op_find(const char *name);

@@ -8,13 +8,18 @@
 #include <linux/debugfs.h>
 #include <linux/delay.h>
 #include <linux/hash.h>
+#include <linux/kasan-checks.h>
 #include <linux/module.h>
+#include <linux/prandom.h>
 #include <linux/sched/stat.h>
 #include <linux/slab.h>
 #include <linux/uaccess.h>
+#include <linux/unaligned.h>
+#include <linux/uuid.h>
 #include <linux/vmalloc.h>
 #include <net/net_namespace.h>
 
+#include "codec/wire.h"
 #include "control/net.h"
 #include "groups/group_internal.h"
 #include "server/server.h"
@@ -57,9 +62,12 @@ static struct probe_fault probe_faults[PROBE_FAULTS];
 static struct probe_allocation *probe_table;
 static struct probe_range {
 	unsigned long start, end;
-} probe_code[PROBE_ACCOUNTS], probe_codec;
+} probe_code[PROBE_ACCOUNTS];
+/* The place that allocates the buffers of replies */
+static unsigned long probe_writer;
 /* Coordinators, also those of brokers that have stopped but are still in use; some are freed */
 static void *probe_coordinators[PROBE_ACCOUNTS][32];
+static struct rnd_state probe_random;
 static struct dentry *probe_file;
 
 /* ---- blocks ---- */
@@ -67,7 +75,8 @@ static struct dentry *probe_file;
 void __wrap___sanitizer_cov_trace_pc(void);
 void notrace __wrap___sanitizer_cov_trace_pc(void)
 {
-	u16 *counter = &probe_counters[hash_32(_RET_IP_ - (unsigned long)probe_counters, ilog2(PROBE_COUNTERS))];
+	/* A call takes five bytes. */
+	u16 *counter = &probe_counters[(_RET_IP_ - (unsigned long)probe_counters) / 4 % PROBE_COUNTERS];
 
 	*counter += *counter != U16_MAX;
 	if (likely(++probe_status.blocks < probe_next_sample))
@@ -88,14 +97,45 @@ static u8 probe_grade(u16 count)
 
 static ssize_t probe_read(struct file *file, char __user *to, size_t len, loff_t *pos)
 {
-	unsigned int i;
+	unsigned int i, k;
 
 	if (len != sizeof(probe_reached))
 		return -EINVAL;
-	for (i = 0; i < PROBE_COUNTERS; i++)
-		probe_reached[i] = probe_grade(probe_counters[i]);
-	memset(probe_counters, 0, sizeof(probe_counters));
+	memset(probe_reached, 0, sizeof(probe_reached));
+	for (i = 0; i < PROBE_COUNTERS; i += 4) {
+		if (!get_unaligned((u64 *)&probe_counters[i]))
+			continue;
+		for (k = i; k < i + 4; k++) {
+			probe_reached[k] = probe_grade(probe_counters[k]);
+			probe_counters[k] = 0;
+		}
+	}
 	return copy_to_user(to, probe_reached, len) ? -EFAULT : len;
+}
+
+/* ---- random numbers ---- */
+
+PROBE_WRAP(void, get_random_bytes, void *to, size_t len)
+{
+	prandom_bytes_state(&probe_random, to, len);
+}
+
+PROBE_WRAP(u32, get_random_u32, void)
+{
+	return prandom_u32_state(&probe_random);
+}
+
+PROBE_WRAP(u64, get_random_u64, void)
+{
+	u64 number;
+
+	prandom_bytes_state(&probe_random, &number, sizeof(number));
+	return number;
+}
+
+PROBE_WRAP(void, generate_random_uuid, unsigned char uuid[UUID_SIZE])
+{
+	prandom_bytes_state(&probe_random, uuid, UUID_SIZE);
 }
 
 /* ---- faults ---- */
@@ -197,6 +237,8 @@ static void *probe_note(void *address, size_t size, unsigned long caller)
 		return address;
 	while (account && (caller < probe_code[account].start || caller >= probe_code[account].end))
 		account--;
+	if (caller == probe_writer)
+		account = PROBE_SERVER;
 	probe_forget(address);
 	local_irq_save(flags);
 	if (++probe_status.allocations > PROBE_TABLE_SIZE / 4 * 3)
@@ -206,7 +248,7 @@ static void *probe_note(void *address, size_t size, unsigned long caller)
 	probe_status.held[account] += size;
 	probe_total += size;
 	probe_status.peak = max(probe_status.peak, probe_total);
-	if (caller >= probe_codec.start && caller < probe_codec.end) {
+	if (caller == probe_writer) {
 		probe_status.written = max_t(s64, probe_status.written, size);
 		/* A reply of the largest size takes longer than PROBE_BLOCKS_MAX. */
 		if (size > SZ_1M && probe_blocks_end != U64_MAX)
@@ -283,6 +325,24 @@ PROBE_WRAP(void *, krealloc_node_align_noprof, const void *old, size_t size, uns
 	if (new)
 		probe_forget(old);
 	return probe_note(new, size, _RET_IP_);
+}
+
+/* Others may free pages and socket buffers, so these only fail. */
+PROBE_WRAP(struct page *, alloc_pages_node_noprof, int node, gfp_t flags, unsigned int order)
+{
+	return probe_refuses(flags) ? NULL : __real_alloc_pages_node_noprof(node, flags, order);
+}
+
+PROBE_WRAP(struct sk_buff *, __alloc_skb, unsigned int size, gfp_t flags, int kind, int node)
+{
+	return probe_refuses(flags) ? NULL : __real___alloc_skb(size, flags, kind, node);
+}
+
+/* KASAN does not see what assembly code reads. */
+PROBE_WRAP(u32, crc32c, u32 crc, const void *bytes, size_t len)
+{
+	__kasan_check_read(bytes, len);
+	return __real_crc32c(crc, bytes, len);
 }
 
 #define PROBE_FREE(name) \
@@ -446,6 +506,9 @@ static long probe_ioctl(struct file *file, unsigned int command, unsigned long a
 	case PROBE_IOC_SHOW:
 		probe_show();
 		return 0;
+	case PROBE_IOC_RESEED:
+		prandom_seed_state(&probe_random, 1);
+		return 0;
 	default:
 		return -ENOTTY;
 	}
@@ -476,8 +539,17 @@ static int probe_find_code(void)
 {
 	return probe_find_folder(&probe_code[PROBE_GROUPS], "groups") &&
 	       probe_find_folder(&probe_code[PROBE_TXN], "txn") &&
-	       probe_find_folder(&probe_code[PROBE_SERVER], "server") &&
-	       probe_find_folder(&probe_codec, "codec") ? 0 : -EINVAL;
+	       probe_find_folder(&probe_code[PROBE_SERVER], "server") ? 0 : -EINVAL;
+}
+
+static void probe_find_writer(void)
+{
+	struct kbr_wire_writer writer;
+
+	kbr_wire_writer_init(&writer, SZ_4K, false);
+	kbr_put_s8(&writer, 0);
+	probe_writer = probe_find(writer.buf)->caller;
+	kbr_wire_writer_free(&writer);
 }
 
 /* The first and the last thing that the module does. */
@@ -487,9 +559,11 @@ PROBE_WRAP(int, kbr_deputy_init, void)
 
 	if (err)
 		return err;
+	prandom_seed_state(&probe_random, 0);
 	probe_table = vcalloc(PROBE_TABLE_SIZE, sizeof(*probe_table));
 	if (!probe_table)
 		return -ENOMEM;
+	probe_find_writer();
 	probe_file = debugfs_create_file(kbasename(PROBE_PATH), 0600, NULL, NULL, &probe_operations);
 	return __real_kbr_deputy_init();
 }

@@ -15,7 +15,7 @@
 /* The brokers whose charges are reported */
 #define PROBE_BROKERS	{ "a", "b" }
 
-/* Memory counts for the folder whose code has allocated it. */
+/* Memory counts for the folder whose code has allocated it, and what the codec writes into for the server. */
 enum probe_account { PROBE_OTHER, PROBE_GROUPS, PROBE_TXN, PROBE_SERVER, PROBE_ACCOUNTS };
 
 /**
@@ -26,7 +26,7 @@ enum probe_account { PROBE_OTHER, PROBE_GROUPS, PROBE_TXN, PROBE_SERVER, PROBE_A
  * @pieces: their number in each account
  * @charged: what the brokers have counted against their limits, and the coordinators' own size
  * @peak: most bytes held in all accounts since the last call
- * @written: the codec's largest allocation since the last call
+ * @written: the largest buffer for a reply or a request since the last call
  * @running: brokers that run
  * @partitions: of the brokers
  * @connections: of the brokers
@@ -67,5 +67,7 @@ struct probe_fault {
 #define PROBE_IOC_FAULT		_IOW('p', 2, struct probe_fault)
 /* Writes to the kernel's log where the module has run lately, and where it has allocated what it holds. */
 #define PROBE_IOC_SHOW		_IO('p', 3)
+/* The module's random numbers begin again, so that an input repeats. */
+#define PROBE_IOC_RESEED	_IO('p', 4)
 
 #endif
