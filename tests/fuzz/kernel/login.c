@@ -168,13 +168,15 @@ static void run_hasher(const void *unused)
 		return;
 	}
 	perform("hasher-new %u", OWN_SLOT);
-	if (netlink_error)
+	step->op->served |= !netlink_error;
+}
+
+void login_take_hasher(int fd)
+{
+	if (fcntl(fd, F_SETFL, O_NONBLOCK))
 		return;
-	if (hasher)
-		close(hasher);
-	hasher = recall_number(OWN_SLOT, "nl.fd");
-	fcntl(hasher, F_SETFL, O_NONBLOCK);
-	step->op->served = true;
+	login_end();
+	hasher = fd;
 }
 
 bool login_pump(void)

@@ -72,6 +72,7 @@ struct kbr_str build_record(void);
 /* login.c */
 void login_init(void);
 void login_end(void);
+void login_take_hasher(int fd);
 bool login_pump(void);
 
 /* device.c */
