@@ -486,12 +486,12 @@ static void kbr_topic_test_node_at_start(struct kunit *test)
 	KUNIT_ASSERT_NOT_NULL(test, topic);
 	KUNIT_ASSERT_EQ(test, kbr_node_lookup(topic->all_minor, &node), 0);
 	kbr_topic_put(node.topic);
-	WRITE_ONCE(tb->broker->state, KBR_BROKER_STARTING);
+	WRITE_ONCE(topic->broker->state, KBR_BROKER_STARTING);
 	if (!kbr_node_lookup(topic->all_minor, &node)) {
 		KUNIT_FAIL(test, "a topic can be opened while its broker starts");
 		kbr_topic_put(node.topic);
 	}
-	WRITE_ONCE(tb->broker->state, KBR_BROKER_RUNNING);
+	WRITE_ONCE(topic->broker->state, KBR_BROKER_RUNNING);
 	kbr_topic_put(topic);
 	kbr_test_exit(tb);
 }
