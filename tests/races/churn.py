@@ -210,8 +210,9 @@ def neighbour(stage, seconds):
     stage.step()
 
 
-CAST = {"topics": (commands, "topic create churn --partitions 2", "topic alter churn --partitions 3", "topic delete churn",
-                   "topic undelete churn", "partition delete-records churn 0 --offset latest", "topic delete churn --now"),
+CAST = {"topics": (commands, "topic create churn --partitions 2", "topic alter churn --partitions 3", "produce churn",
+                   "topic delete churn", "topic undelete churn", "partition delete-records churn 0 --offset latest",
+                   "topic delete churn --now"),
         "rules": (commands, "topic alter log --config segment.bytes={n}", "acl add bob read topic:other",
                   "quota set --default-user --producer-byte-rate {n}K", "broker alter --config log.retention.ms={n}000",
                   "acl remove bob read topic:other", "quota remove --default-user", "group describe devices"),
