@@ -20,8 +20,8 @@
 #define BIT(n)			(1UL << (n))
 #define READ_ONCE(x)		(x)
 #define WRITE_ONCE(x, value)	((x) = (value))
-#define smp_load_acquire(p)	(*(p))
-#define smp_store_release(p, value)	(*(p) = (value))
+#define smp_load_acquire(p)	(*(p))	/* there is one thread */
+#define smp_store_release(p, value)	(*(p) = (value))	/* likewise */
 #define __printf(text, first)	__attribute__((format(printf, text, first)))
 #define __stringify_1(x)	#x
 #define __stringify(x)		__stringify_1(x)
