@@ -569,8 +569,9 @@ static int kbr_partition_last_fate(const struct kbr_partition *part, s64 offset,
 static int kbr_partition_fate(const struct kbr_partition *part, s64 offset, u32 failures,
 			      s64 committed)
 {
+	/* A waiter that wakes late may find its records cut already, after the end of the leadership. */
 	if (unlikely(kbr_partition_lost(part, offset, failures)))
-		return -EIO;
+		return kbr_partition_stopped(part);
 	if (committed > offset)
 		return 1;
 	if (unlikely(kbr_topic_gone(part->topic)))

@@ -519,6 +519,8 @@ static int kbr_writer_sync_one(struct kbr_open *open, unsigned int index)
 	if (!err && unlikely(part->replicas))
 		err = kbr_partition_wait_acks(part, end - 1, failures,
 					      READ_ONCE(part->topic->config.delivery_timeout_ms));
+	if (err == -EREMOTE && kbr_partition_lost(part, end - 1, failures))
+		err = -EIO;
 	if (err == -EIO && !mutex_lock_killable(&writer->lock)) {
 		/* Told once: there is nothing left to wait for. */
 		written = &writer->written[index];

@@ -296,7 +296,7 @@ static void kbr_replica_test_deposed(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, 3, 2, 0), 0);
 	KUNIT_EXPECT_EQ(test, kbr_partition_hw(rt.part), 2);
 	KUNIT_EXPECT_EQ(test, kbr_partition_acked(rt.part, 0, failures[0]), 1);
-	KUNIT_EXPECT_EQ(test, kbr_partition_acked(rt.part, 1, failures[1]), -EIO);
+	KUNIT_EXPECT_EQ(test, kbr_partition_acked(rt.part, 1, failures[1]), -EREMOTE);
 	/* what is older than what is known is refused */
 	rt.state.partition_epoch -= 2;
 	KUNIT_EXPECT_EQ(test, kbr_rep_apply(&rt), -ESTALE);
@@ -1177,7 +1177,7 @@ static void kbr_replica_test_lost_leader(struct kunit *test)
 	len = kbr_rep_batch(&rt, 0, 0, 3, rt.state.leader_epoch);
 	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, rt.state.leader_epoch, 3, 0), 0);
 	KUNIT_EXPECT_EQ(test, kbr_partition_hw(rt.part), 3);
-	KUNIT_EXPECT_EQ(test, kbr_partition_acked(rt.part, 0, failures), -EIO);
+	KUNIT_EXPECT_EQ(test, kbr_partition_acked(rt.part, 0, failures), -EREMOTE);
 	kbr_rep_end(&rt);
 }
 
