@@ -146,14 +146,15 @@ def opens(stage):
     """See opens.c."""
     with open("/run/races.batch", "wb") as file:
         file.write(batch((b"one", b"two")))
-    with subprocess.Popen(("opens", f"/dev/{stage.node().name}", str(stage.seed), file.name),
-                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as program:
+    with open("/run/races.refusals", "ab") as refusals, subprocess.Popen(
+            ("opens", f"/dev/{stage.node().name}", str(stage.seed), file.name),
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=refusals, bufsize=0) as program:
         while stage.going() and program.poll() is None:
             if select.select([program.stdout], [], [], 0.2)[0] and program.stdout.read(1):
                 stage.step()
         program.communicate()
     if program.returncode:
-        raise RuntimeError(f"opens: status {program.returncode}")
+        raise RuntimeError(f"opens: status {program.returncode}: {subprocess.getoutput('grep ^opens: ' + refusals.name)}")
 
 
 def outages(stage):

@@ -19,6 +19,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/epoll.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
@@ -57,6 +58,7 @@ struct thread {
 static struct thread threads[THREADS];
 static pthread_barrier_t barrier;
 static atomic_uint succeeded, format;
+static atomic_int refusals[CALLS];
 static atomic_bool changed;
 static const char *devices;
 static char path[256], batch[256];
@@ -275,6 +277,8 @@ static void *race(void *arg)
 				succeeded |= 1u << t->call;
 			else if (errno == EFAULT)
 				err(1, "call %d on %s", t->call, path);
+			else
+				refusals[t->call] = errno;
 			if (changed && dice(t, 2))
 				break;
 		}
@@ -317,6 +321,14 @@ static bool spared(enum call call)
 	       call != URING && call != NEXT && rand() % 1024;
 }
 
+/* For the report of a round without progress */
+static void tell_missing(void)
+{
+	for (enum call call = 0; call < CALLS; call++)
+		if (!(succeeded & 1u << call))
+			fprintf(stderr, "%s: call %d has yet to succeed: %s\n", devices, call, strerror(refusals[call]));
+}
+
 int main(int argc, char **argv)
 {
 	if (argc != 4)
@@ -338,8 +350,11 @@ int main(int argc, char **argv)
 	for (int i = 0; i < THREADS; i++)
 		if (pthread_create(&threads[i].id, NULL, race, &threads[i]))
 			errx(1, "no thread");
-	for (unsigned int n = 0; !poll(&(struct pollfd) { .events = POLLIN }, 1, 8); n++)
+	for (unsigned int n = 0; !poll(&(struct pollfd) { .events = POLLIN }, 1, 8); n++) {
 		if (!spared(threads[n % THREADS].call))
 			pthread_kill(threads[n % THREADS].id, SIGUSR1);
+		if (n % 512 == 511)
+			tell_missing();
+	}
 	return 0;
 }
