@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * "kbroker bench": run a fixed workload through libkbroker and measure it.
+ * "kbroker bench produce" and "consume": run a fixed workload through libkbroker and measure it.
  *
  * Runs with the same options produce the same records: a counter, then bytes from
  * a pool that depends on the seed. The latency is the time from passing a record to
@@ -21,8 +21,10 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include "bench_compare.h"
 #include "bench_plot.h"
 #include "device.h"
+#include "histogram.h"
 #include "json.h"
 #include "kbroker.h"
 #include "producer_opts.h"
@@ -30,10 +32,6 @@
 #define POOL_BYTES	(64u << 10)
 #define SAMPLE_EVERY	64
 #define VALUE_BYTES_MAX	(16u << 20)
-
-/* latencies in buckets of a sixteenth of a power of two, ns */
-#define BUCKET_BITS	4
-#define BUCKETS		(64 << BUCKET_BITS)
 
 static const struct kb_opt produce_opts[] = {
 	{ "count", 'c', "N", "number of records (default: 1000000)" },
@@ -67,8 +65,7 @@ static const struct kb_opt consume_opts[] = {
  * @usage: processor time at the beginning
  * @user_ms: processor time used
  * @system_ms: likewise, in the kernel
- * @buckets: latencies
- * @slowest: largest latency, ns
+ * @latency: of the records that are timed
  */
 struct bench {
 	int64_t records;
@@ -84,46 +81,8 @@ struct bench {
 	struct rusage usage;
 	int64_t user_ms;
 	int64_t system_ms;
-	uint64_t buckets[BUCKETS];
-	uint64_t slowest;
+	struct kb_histogram latency;
 };
-
-static unsigned int bucket_of(uint64_t ns)
-{
-	unsigned int top;
-
-	if (ns < (2u << BUCKET_BITS))
-		return (unsigned int)ns;
-	top = 63 - (unsigned int)__builtin_clzll(ns);
-	return ((top - BUCKET_BITS) << BUCKET_BITS) + (unsigned int)(ns >> (top - BUCKET_BITS));
-}
-
-/* the smallest value of a bucket */
-static uint64_t bucket_start(unsigned int b)
-{
-	unsigned int shift;
-
-	if (b < (2u << BUCKET_BITS))
-		return b;
-	shift = (b >> BUCKET_BITS) - 1;
-	return (uint64_t)((b & ((1u << BUCKET_BITS) - 1)) | (1u << BUCKET_BITS)) << shift;
-}
-
-static uint64_t percentile(const struct bench *b, double part)
-{
-	uint64_t all = 0, want;
-	unsigned int i;
-
-	for (i = 0; i < BUCKETS; i++)
-		all += b->buckets[i];
-	want = (uint64_t)((double)all * part);
-	for (i = 0; i < BUCKETS; i++) {
-		if (b->buckets[i] > want)
-			return bucket_start(i);
-		want -= b->buckets[i];
-	}
-	return b->slowest;
-}
 
 static void begin(struct bench *b)
 {
@@ -151,7 +110,6 @@ static void delivered(void *arg, const struct kbroker_delivery *d)
 {
 	struct bench *b = arg;
 	int none = 0;
-	uint64_t ns;
 
 	if (d->error) {
 		atomic_fetch_add_explicit(&b->failed, 1, memory_order_relaxed);
@@ -159,29 +117,8 @@ static void delivered(void *arg, const struct kbroker_delivery *d)
 		return;
 	}
 	atomic_fetch_add_explicit(&b->done, 1, memory_order_relaxed);
-	if (!d->opaque)
-		return;
-	ns = (uint64_t)kb_mono_ns() - (uint64_t)(uintptr_t)d->opaque;
-	b->buckets[bucket_of(ns)]++;
-	if (ns > b->slowest)
-		b->slowest = ns;
-}
-
-/* xorshift64*: the same bytes everywhere for one seed; printable */
-static char *make_pool(uint64_t seed, size_t size)
-{
-	static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-	uint64_t x = seed * 0x9e3779b97f4a7c15u + 1;
-	char *pool = kb_alloc(size);
-	size_t i;
-
-	for (i = 0; i < size; i++) {
-		x ^= x >> 12;
-		x ^= x << 25;
-		x ^= x >> 27;
-		pool[i] = digits[(x * 0x2545f4914f6cdd1du) >> 58];
-	}
-	return pool;
+	if (d->opaque)
+		kb_histogram_count(&b->latency, (uint64_t)kb_mono_ns() - (uint64_t)(uintptr_t)d->opaque, 1);
 }
 
 static int send_records(struct bench *b, struct kbroker_producer *producer, int64_t keys, int64_t seed,
@@ -195,7 +132,7 @@ static int send_records(struct bench *b, struct kbroker_producer *producer, int6
 	int64_t i;
 	char *pool;
 
-	pool = make_pool((uint64_t)seed, POOL_BYTES + size);
+	pool = kb_bench_text((uint64_t)seed, POOL_BYTES + size);
 	kb_progress_start(&pr, "producing");
 	m.partition = partition;
 	m.value_len = size;
@@ -244,10 +181,12 @@ static void report(const struct bench *b, const char *what, const char *topic)
 		if (b->batches)
 			kb_field("batches", "%" PRIu64 ", %.1f records each", b->batches,
 				 (double)b->done / (double)b->batches);
-		if (b->slowest)
+		if (b->latency.largest)
 			kb_field("latency", "median %.3f ms, 99%% %.3f ms, 99.9%% %.3f ms, worst %.3f ms",
-				 (double)percentile(b, 0.5) / 1e6, (double)percentile(b, 0.99) / 1e6,
-				 (double)percentile(b, 0.999) / 1e6, (double)b->slowest / 1e6);
+				 (double)kb_histogram_ns(&b->latency, 0.5) / 1e6,
+				 (double)kb_histogram_ns(&b->latency, 0.99) / 1e6,
+				 (double)kb_histogram_ns(&b->latency, 0.999) / 1e6,
+				 (double)b->latency.largest / 1e6);
 		return;
 	}
 	uname(&un);
@@ -267,12 +206,12 @@ static void report(const struct bench *b, const char *what, const char *topic)
 		kb_json_u64(&js, "batches", b->batches);
 		kb_json_u64(&js, "batch_bytes", b->wire_bytes);
 	}
-	if (b->slowest) {
+	if (b->latency.largest) {
 		kb_json_object(&js, "latency_us");
-		kb_json_double(&js, "p50", (double)percentile(b, 0.5) / 1e3);
-		kb_json_double(&js, "p99", (double)percentile(b, 0.99) / 1e3);
-		kb_json_double(&js, "p999", (double)percentile(b, 0.999) / 1e3);
-		kb_json_double(&js, "max", (double)b->slowest / 1e3);
+		kb_json_double(&js, "p50", (double)kb_histogram_ns(&b->latency, 0.5) / 1e3);
+		kb_json_double(&js, "p99", (double)kb_histogram_ns(&b->latency, 0.99) / 1e3);
+		kb_json_double(&js, "p999", (double)kb_histogram_ns(&b->latency, 0.999) / 1e3);
+		kb_json_double(&js, "max", (double)b->latency.largest / 1e3);
 		kb_json_object_end(&js);
 	}
 	kb_json_string(&js, "kernel", un.release);
@@ -287,17 +226,14 @@ static int plot(const struct bench *b, const char *topic)
 {
 	struct kb_plot curve = { 0 };
 	char title[300], note[200];
-	uint64_t samples = 0;
+	uint64_t samples = b->latency.count;
 	struct utsname un;
-	unsigned int i;
 
-	for (i = 0; i < BUCKETS; i++)
-		samples += b->buckets[i];
 	if (!samples)
 		return kb_fail(0, NULL, "no record was acknowledged: there is nothing to plot");
 	/* as many nines as there are records to tell them */
 	do {
-		curve.ns[curve.count] = percentile(b, 1 - pow(10, -(double)curve.count / KB_PLOT_STEPS));
+		curve.ns[curve.count] = kb_histogram_ns(&b->latency, 1 - pow(10, -(double)curve.count / KB_PLOT_STEPS));
 		/* the axis has no zero */
 		curve.ns[curve.count] += !curve.ns[curve.count];
 	} while (++curve.count < KB_PLOT_MAX &&
@@ -464,5 +400,7 @@ static int bench_consume(int argc, char **argv)
 const struct kb_cmd kb_cmds_bench[] = {
 	{ "produce", "TOPIC", "measure how fast a topic takes records", produce_opts, bench_produce },
 	{ "consume", "TOPIC", "measure how fast the records of a topic can be read", consume_opts, bench_consume },
+	{ "compare", "TARGET...", "run the same loads on the devices and on Kafka addresses", kb_bench_compare_opts,
+	  kb_bench_compare },
 	{ 0 }
 };

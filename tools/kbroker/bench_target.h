@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* What "bench compare" asks of a target: the devices, or a cluster that speaks Kafka's protocol. */
+#ifndef KBROKER_TOOL_BENCH_TARGET_H
+#define KBROKER_TOOL_BENCH_TARGET_H
+
+#include <sys/types.h>
+
+#include "kbroker.h"
+
+/* The most bytes that a consumer asks for at once */
+#define KB_BENCH_READ_BYTES (1 << 20)
+
+/**
+ * struct kb_load - what the clients do, and in which topic
+ * @consume: they read the topic again and again; else they produce
+ * @durable: a record is acknowledged only once it is on disk
+ * @clients: how many
+ * @threads: how many threads serve them, where a target does not need one for each
+ * @in_flight: requests of a client that wait for their replies
+ * @rate: records a second of all clients together; 0: as many as possible
+ * @duration_ms: a run ends after this time,
+ * @max_bytes: or when it has produced so much
+ * @value_bytes: size of a record's value
+ * @batch: what each request produces: one of Kafka's record batches
+ * @batch_len: its bytes
+ * @batch_records: its records
+ * @topic: name of the topic
+ * @partitions: its partitions
+ * @replicas: its replication factor
+ */
+struct kb_load {
+	bool consume;
+	bool durable;
+	int64_t clients;
+	int64_t threads;
+	int64_t in_flight;
+	int64_t rate;
+	int64_t duration_ms;
+	int64_t max_bytes;
+	int64_t value_bytes;
+	const void *batch;
+	size_t batch_len;
+	uint32_t batch_records;
+	char topic[48];
+	int64_t partitions;
+	int64_t replicas;
+};
+
+/**
+ * struct kb_client - a connection, or an open device
+ * @load: what it does
+ * @partition: where
+ * @fd: its descriptor, or -1
+ * @request: what it sends each time; or room for a read. Allocated by the target, freed for it
+ * @request_len: bytes of that
+ * @offset: where a consumer reads next
+ * @answered: requests that are complete
+ * @records: records that were acknowledged or read
+ * @failure: why it has stopped, or ""
+ */
+struct kb_client {
+	const struct kb_load *load;
+	int32_t partition;
+	int fd;
+	uint8_t *request;
+	size_t request_len;
+	int64_t offset;
+	uint64_t answered;
+	uint64_t records;
+	char failure[200];
+};
+
+struct kb_target;
+
+/**
+ * struct kb_target_ops - a kind of target; it has either @take or @call
+ * @create: create the load's topic, and wait until it takes records. KB_OK or KB_REFUSED (reported)
+ * @remove: delete it. Likewise
+ * @open: give a client its @fd and @request. Likewise
+ * @take: count the first of the replies that have arrived at a socket, and return its length; 0 if
+ *	it is incomplete, or what kb_client_fail() returns
+ * @call: make a request, wait for its end and count it; 0, or what kb_client_fail() returns
+ */
+struct kb_target_ops {
+	int (*create)(struct kb_target *target, const struct kb_load *load);
+	int (*remove)(struct kb_target *target, const struct kb_load *load);
+	int (*open)(struct kb_target *target, struct kb_client *client);
+	ssize_t (*take)(struct kb_client *client, const uint8_t *bytes, size_t len);
+	int (*call)(struct kb_client *client);
+};
+
+/**
+ * struct kb_target - one of those that are compared
+ * @name: as the user wrote it
+ * @ops: its kind
+ * @data: one allocation of that kind, freed for it; or NULL
+ */
+struct kb_target {
+	const char *name;
+	const struct kb_target_ops *ops;
+	void *data;
+};
+
+extern const struct kb_target_ops kb_target_devices;
+/* Make @target the cluster at the address that is its name; KB_OK, KB_USAGE or KB_REFUSED (reported) */
+int kb_target_kafka(struct kb_target *target);
+
+/* Set @client->failure; -1 */
+int kb_client_fail(struct kb_client *client, const char *fmt, ...) kb_printf(2, 3);
+/* Count the records of a consumer's whole batches, and move its offset behind them. */
+void kb_client_count(struct kb_client *client, const uint8_t *batches, size_t len);
+
+#endif /* KBROKER_TOOL_BENCH_TARGET_H */

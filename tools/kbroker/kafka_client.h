@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* Requests in Kafka's protocol to a PLAINTEXT listener, in versions without tagged fields. */
+#ifndef KBROKER_TOOL_KAFKA_CLIENT_H
+#define KBROKER_TOOL_KAFKA_CLIENT_H
+
+#include <linux/kbroker_netlink.h>
+
+#include "codec/proto.h"
+#include "kbroker.h"
+
+/* How long a broker may take, ms */
+#define KB_KAFKA_TIMEOUT_MS 30000
+
+/**
+ * struct kb_address - where a broker listens
+ * @host: name or address
+ * @port: port
+ */
+struct kb_address {
+	char host[KBROKER_HOST_MAX + 1];
+	uint16_t port;
+};
+
+/* Connect; KB_OK or KB_REFUSED (reported) */
+int kb_kafka_connect(const struct kb_address *address, int *fd);
+
+/* Initialize @w with the header of a request. */
+void kb_kafka_begin(struct kbr_wire_writer *w, enum kbr_api_key key, int16_t version);
+/* Finish the request. */
+void kb_kafka_end(struct kbr_wire_writer *w);
+
+/**
+ * kb_kafka_frame() - look at the beginning of what a broker has sent
+ * @body: result: reads the body of the first reply
+ *
+ * Return: the reply's length; 0 if it is incomplete.
+ */
+size_t kb_kafka_frame(const uint8_t *bytes, size_t len, struct kbr_wire_reader *body);
+
+/**
+ * kb_kafka_ask() - finish a request, and send it on a connection of its own
+ * @request: is freed
+ * @reply: result, to be freed; NULL if the call fails
+ * @body: result: reads its body
+ *
+ * Return: KB_OK or KB_REFUSED (reported).
+ */
+int kb_kafka_ask(const struct kb_address *address, struct kbr_wire_writer *request, uint8_t **reply,
+		 struct kbr_wire_reader *body);
+
+/* Kafka's name of an error code, or its number */
+const char *kb_kafka_error(int16_t code, char buf[32]);
+
+#endif /* KBROKER_TOOL_KAFKA_CLIENT_H */
