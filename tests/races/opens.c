@@ -326,7 +326,8 @@ static void tell_missing(void)
 {
 	for (enum call call = 0; call < CALLS; call++)
 		if (!(succeeded & 1u << call))
-			fprintf(stderr, "%s: call %d has yet to succeed: %s\n", devices, call, strerror(refusals[call]));
+			fprintf(stderr, "%s: call %d has yet to succeed: %s\n", devices, call,
+				strerror(refusals[call]));
 }
 
 int main(int argc, char **argv)
