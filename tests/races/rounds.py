@@ -148,6 +148,14 @@ def unsettled(nodes):
         return [error]
 
 
+def describe(stage, group):
+    """For the report, while the member that waits in vain is still there"""
+    for node in stage.nodes:
+        for line in f"group describe {group}", "partition list __consumer_offsets":
+            text = (churn.command(node, line) or b"refused").decode()
+            print(f"# broker {node.id}: {line}", *text.splitlines(), sep="\n#   ")
+
+
 def check(stage, found):
     def of(*role):
         return [found[name] for name, part in stage.cast.items() if part[:len(role)] == role]
@@ -169,7 +177,7 @@ def check(stage, found):
     for member, group in (actors.device_member, "devices"), (actors.device_member, "mixed"), (actors.client_member, "classic"):
         got, end = set().union(*of(member, group)), time.monotonic() + stage.patience
         wanted = {value for values in logs["log"].values() for value in values}
-        member(stage, group, got, lambda: not wanted <= got and time.monotonic() < end)
+        member(stage, group, got, lambda: not wanted <= got and (time.monotonic() < end or describe(stage, group)))
         wrong += [f"group {group}: {line}" for line in ledger.delivered(got, logs["log"])]
     end = time.monotonic() + stage.patience
     if actors.client_reader(stage, "txn", lambda seen: seen != logs["txn"] and time.monotonic() < end) != logs["txn"]:
