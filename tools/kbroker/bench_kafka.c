@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* A Kafka address as a target of "bench compare". Apache Kafka has these versions of the requests since 2.4. */
+/* A Kafka address as a target of "bench compare". */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -266,7 +266,8 @@ static int kafka_remove(struct kb_target *target, const struct kb_load *load)
 	kbr_put_string(&w, load->topic);
 	kbr_put_s32(&w, KB_KAFKA_TIMEOUT_MS);
 	if (kb_kafka_ask(&cluster->controller, &w, &reply, &r))
-		return kb_fail(0, NULL, "%s: topic %s is not deleted", target->name, load->topic);
+		return kb_fail(0, "delete it when the broker answers again", "%s: topic %s may be left", target->name,
+			       load->topic);
 	kbr_get_s32(&r);
 	r.bad |= kbr_get_count(&r) != 1;
 	kbr_get_string(&r);

@@ -116,7 +116,7 @@ void kb_client_count(struct kb_client *client, const uint8_t *batches, size_t le
 	}
 }
 
-/* When the worker's request number @n is due at a fixed rate, at which the clients take turns */
+/* Returns the time at which the worker's request number @n is due. At a fixed rate the clients take turns. */
 static double due_of(const struct worker *w, uint64_t n)
 {
 	const struct kb_load *load = w->pass->load;
@@ -125,7 +125,7 @@ static double due_of(const struct worker *w, uint64_t n)
 	return (double)w->pass->begin + (double)turn * load->batch_records * NS / (double)load->rate;
 }
 
-/* When the worker's next request is due, or -1 if it has no more */
+/* Returns the time at which the worker's next request is due, or -1 if the worker has no more. */
 static int64_t next_due(const struct worker *w, int64_t now)
 {
 	const struct pass *pass = w->pass;
