@@ -142,6 +142,7 @@ struct kbr_devgroup_lead {
  * @sync: STATE that somebody waits for to be on disk, 0 none
  * @stored: STATE that is on disk
  * @gone: the last STATE said that there are no members, and nothing is held
+ * @forgotten: it has left the list, and neither speaks nor hears: a new mirror may stand for the node
  * @weight: members that were told
  * @welcome: the coordinator knows it
  * @refused: the last STATE was not taken (READ_ONCE)
@@ -166,6 +167,7 @@ struct kbr_devgroup_mirror {
 	u64 sync;
 	u64 stored;
 	bool gone;
+	bool forgotten;
 	unsigned int weight;
 	bool welcome;
 	bool refused;

@@ -157,6 +157,10 @@ static bool kbr_mirror_write(struct kbr_devgroup_letter *letter, struct kbr_wire
 
 	memcpy(message.topic_id, dg->topic->id, sizeof(message.topic_id));
 	mutex_lock(&dg->lock);
+	if (mirror->forgotten) {
+		mutex_unlock(&dg->lock);
+		return false;
+	}
 	mirror->said = message.sequence;
 	mirror->weight = kbr_mirror_weight(dg);
 	mirror->gone = !mirror->weight;
@@ -172,7 +176,7 @@ static bool kbr_mirror_write(struct kbr_devgroup_letter *letter, struct kbr_wire
 	return true;
 }
 
-/* The coordinator knows that there are no members any more: forget it, unless some came. */
+/* The coordinator knows that there are no members any more: forget it, unless members or grants came since. */
 static void kbr_mirror_forget(struct kbr_devgroup_mirror *mirror)
 {
 	struct kbr_devgroup_posts *posts = kbr_mirror_broker(mirror)->devgroup_posts;
@@ -182,13 +186,18 @@ static void kbr_mirror_forget(struct kbr_devgroup_mirror *mirror)
 
 	mutex_lock(&posts->mirrors_lock);
 	mutex_lock(&dg->lock);
-	/* No GRANT follows that. These positions must not be told again, after somebody has reset them. */
-	for (i = 0; mirror->gone && i < dg->count; i++)
-		if (dg->parts[i]->let_go && dg->parts[i]->seen == mirror->said)
-			WRITE_ONCE(dg->parts[i]->returned, true);
 	gone = mirror->gone && !dg->members_count && !list_empty(&mirror->node);
+	/* No GRANT follows that. These positions must not be told again, after somebody has reset them. */
+	for (i = 0; mirror->gone && i < dg->count; i++) {
+		struct kbr_devgroup_part *sp = dg->parts[i];
+
+		if (sp->let_go && sp->seen == mirror->said)
+			WRITE_ONCE(sp->returned, true);
+		gone &= !sp->grant || sp->returned;
+	}
 	if (gone) {
 		list_del_init(&mirror->node);
+		mirror->forgotten = true;
 		/* Nobody finds it to end it when the broker stops: no coordinator is looked for any more. */
 		WRITE_ONCE(dg->ended, true);
 	}
@@ -317,6 +326,7 @@ static void kbr_mirror_grant(struct kbr_devgroup_part *sp, const struct kbr_devg
 	sp->wanted = item->flags & KBR_DEVGROUP_WANTED;
 	sp->let_go = false;
 	sp->returned = false;
+	sp->seen = 0;
 	WRITE_ONCE(sp->counted, item->offset);
 }
 
@@ -348,14 +358,17 @@ static bool kbr_mirror_is_news(const struct kbr_devgroup_mirror *mirror,
 	return message->sequence > mirror->heard;
 }
 
-static void kbr_mirror_hear(struct kbr_devgroup_mirror *mirror, s32 from,
-			    const struct kbr_devgroup_message *message, struct kbr_wire_reader *r)
+/* Kafka's error */
+static s16 kbr_mirror_hear(struct kbr_devgroup_mirror *mirror, s32 from,
+			   const struct kbr_devgroup_message *message, struct kbr_wire_reader *r)
 {
 	struct kbr_devgroup *dg = mirror->dg;
 	bool tell = message->kind == KBR_DEVGROUP_ASK;
+	s16 code;
 
 	mutex_lock(&dg->lock);
-	if (!kbr_mirror_is_news(mirror, message))
+	code = mirror->forgotten ? KBR_KAFKA_UNKNOWN_MEMBER_ID : 0;
+	if (code || !kbr_mirror_is_news(mirror, message))
 		goto out;
 	mirror->heard_epoch = message->epoch;
 	mirror->heard = message->sequence;
@@ -377,6 +390,7 @@ out:
 	mutex_unlock(&dg->lock);
 	if (tell)
 		kbr_mirror_tell(mirror);
+	return code;
 }
 
 /* The mirror of @name and a topic, with a reference, or NULL. mirrors_lock held. */
@@ -402,15 +416,16 @@ s16 kbr_devgroup_mirror_receive(struct kbr_broker *broker, s32 from,
 {
 	struct kbr_devgroup_posts *posts = broker->devgroup_posts;
 	struct kbr_devgroup_mirror *mirror;
+	s16 code;
 
 	mutex_lock(&posts->mirrors_lock);
 	mirror = kbr_mirror_find_locked(broker, &message->group, message->topic_id);
 	mutex_unlock(&posts->mirrors_lock);
 	if (!mirror)
 		return KBR_KAFKA_UNKNOWN_MEMBER_ID;
-	kbr_mirror_hear(mirror, from, message, r);
+	code = kbr_mirror_hear(mirror, from, message, r);
 	kbr_devgroup_put(mirror->dg);
-	return 0;
+	return code;
 }
 
 /* ---- members ---- */

@@ -989,6 +989,60 @@ static void kbr_sf_test_forgotten(struct kunit *test)
 	kbr_sf_finish(&mt->st);
 }
 
+/* The node may have a new mirror by now, whose members a late "no members" would take out of the group. */
+static void kbr_sf_test_forgotten_is_silent(struct kunit *test)
+{
+	struct kbr_sf_mirror *mt = kunit_kzalloc(test, sizeof(*mt), GFP_KERNEL);
+	struct kbr_devgroup *dg;
+	struct kbr_sf_node said;
+
+	KUNIT_ASSERT_NOT_NULL(test, mt);
+	kbr_sf_join(test, mt);
+	KUNIT_ASSERT_TRUE(test, kbr_gt_until(kbr_sf_mirror_has(mt, KBR_SF_PARTS)));
+	dg = mt->member.dg;
+	kref_get(&dg->ref);
+	kbr_sf_elect(mt, 2);
+	KUNIT_ASSERT_TRUE(test, kbr_gt_until(kbr_sf_overhear(mt, &said, 0)));
+	/* It reads a record, so that a commit is due in auto.commit.interval.ms. */
+	kbr_devgroup_enter(&mt->member, KBR_DEVGROUP_READ);
+	kbr_devgroup_give(&mt->member, dg->parts[2], 4);
+	kbr_devgroup_exit(&mt->member, NULL);
+	kbr_devgroup_enter(&mt->member, KBR_DEVGROUP_READ);
+	kbr_devgroup_exit(&mt->member, NULL);
+	kbr_devgroup_mirror_leave(&mt->member);
+	KUNIT_ASSERT_TRUE(test, kbr_gt_until(kbr_sf_overhear(mt, &said, 0)));
+	KUNIT_EXPECT_EQ(test, said.members, 0U);
+	KUNIT_EXPECT_EQ(test, said.counted[2], 4);
+	KUNIT_EXPECT_TRUE(test, flush_delayed_work(&dg->commit));
+	KUNIT_EXPECT_FALSE(test, kbr_sf_overhear(mt, &said, 0));
+	kbr_devgroup_put(dg);
+	kbr_sf_finish(&mt->st);
+}
+
+/* A grant that crosses the node's last word is given back before the mirror falls silent. */
+static void kbr_sf_test_crossed_grant(struct kunit *test)
+{
+	struct kbr_sf_mirror *mt = kunit_kzalloc(test, sizeof(*mt), GFP_KERNEL);
+	struct kbr_sf_node said, granted = {};
+	struct kbr_devgroup_letter *letter;
+
+	KUNIT_ASSERT_NOT_NULL(test, mt);
+	kbr_sf_join(test, mt);
+	kbr_sf_elect(mt, 2);
+	KUNIT_ASSERT_TRUE(test, kbr_gt_until(kbr_sf_overhear(mt, &said, 0)));
+	kbr_devgroup_mirror_leave(&mt->member);
+	letter = kbr_devgroup_next(mt->st.gt->broker, 2, &mt->st.w);
+	KUNIT_ASSERT_NOT_NULL(test, letter);
+	granted.grant[1] = (u64)mt->state.leader_epoch << 32 | 1;
+	KUNIT_EXPECT_EQ(test, kbr_sf_grant(mt, KBR_DEVGROUP_GRANT, 1, &granted), 0);
+	kbr_devgroup_answered(mt->st.gt->broker, letter, 0);
+	KUNIT_EXPECT_TRUE(test, kbr_sf_overhear(mt, &said, 0));
+	KUNIT_EXPECT_EQ(test, said.grant[1], granted.grant[1]);
+	KUNIT_EXPECT_TRUE(test, said.let_go[1]);
+	KUNIT_EXPECT_EQ(test, kbr_sf_grant(mt, KBR_DEVGROUP_GRANT, 2, NULL), KBR_KAFKA_UNKNOWN_MEMBER_ID);
+	kbr_sf_finish(&mt->st);
+}
+
 /* A commit is on disk when it returns; a member that is back claims what it has. */
 static void kbr_sf_test_commit(struct kunit *test)
 {
@@ -1105,6 +1159,8 @@ static struct kunit_case kbr_sf_cases[] = {
 	KUNIT_CASE(kbr_sf_test_model),
 	KUNIT_CASE(kbr_sf_test_mirror),
 	KUNIT_CASE(kbr_sf_test_forgotten),
+	KUNIT_CASE(kbr_sf_test_forgotten_is_silent),
+	KUNIT_CASE(kbr_sf_test_crossed_grant),
 	KUNIT_CASE(kbr_sf_test_commit),
 	KUNIT_CASE(kbr_sf_test_hostile),
 	{}
