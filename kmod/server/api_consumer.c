@@ -410,6 +410,8 @@ static s16 kbr_consumer_put_group(struct kbr_request *req, struct kbr_group *gro
 	code = kbr_consumer_put_group_locked(req, group, &topics);
 	kbr_group_unlock(group);
 	if (!code && !kbr_consumer_may_see(req, &topics)) {
+		/* It was work all the same, which only the limit of the reply bounds. */
+		req->reply.max -= req->reply.len - at;
 		req->reply.len = at;
 		code = KBR_KAFKA_TOPIC_AUTHORIZATION;
 	}

@@ -7,7 +7,8 @@ follow, and what a restart keeps.
 import json
 import subprocess
 
-from device_lib import DIR, batch, equal, kbroker, run, say, topic
+from device_lib import DIR, batch, equal, kbroker, run, say, topic, wait_for
+from group_client import CONSUMER_DESCRIBE, Groups, compact
 from listener_client import Connection
 
 HOST, PLAIN, SASL = "127.0.0.1", 9093, 9094
@@ -123,6 +124,21 @@ def audit():
     monitor.wait()
 
 
+def withheld():
+    """Describing a group is work even if the client is not told the result."""
+    kbroker("broker", "alter", "--delete-config", "authorizer.class.name")
+    topic("hidden")
+    client, topics = Groups((HOST, PLAIN)), ["hidden"] + [f"{number:0120}" for number in range(120)]
+    say(wait_for(lambda: not client.find("wide")[0] and client.consumer_heartbeat("wide", "m", 0, topics, {})[2]),
+        "a member with many topics gets a partition")
+    kbroker("acl", "add", "ANONYMOUS", "describe", "group:wide")
+    kbroker("acl", "add", "ANONYMOUS", "describe", "topic:hidden", "--deny")
+    kbroker("broker", "alter", "--config", AUTHORIZER)
+    equal("a client that may not describe its topic is not shown the group", client.consumer_describe("wide")["error"], TOPIC_DENIED)
+    client.send(CONSUMER_DESCRIBE, 1, b"\0\x81\x40" + 8192 * compact("wide") + b"\0\0")
+    say(client.closed(), "what is withheld counts towards the size of a response")
+
+
 def restart():
     """A broker keeps its ACLs, and does not start if it cannot read them."""
     before = kbroker("acl", "list")
@@ -158,6 +174,7 @@ def main():
     users()
     connected()
     audit()
+    withheld()
     restart()
 
 
