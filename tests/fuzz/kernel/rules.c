@@ -51,7 +51,7 @@ int probe = -1;
 unsigned char rule_grades[128];
 
 static struct probe_status began, last;
-static s64 bytes, last_second;
+static s64 bytes, last_second, step_peak, step_written;
 static u32 most_partitions;
 static bool fetched;
 
@@ -61,6 +61,9 @@ static struct probe_status status(void)
 
 	if (probe >= 0 && ioctl(probe, PROBE_IOC_STATUS, &now))
 		finding("the probe: %m");
+	/* The probe begins these anew at each look, and a step may look several times. */
+	step_peak = now.peak = now.peak > step_peak ? now.peak : step_peak;
+	step_written = now.written = now.written > step_written ? now.written : step_written;
 	return now;
 }
 
@@ -113,6 +116,7 @@ void rules_begin(void)
 		ioctl(probe, PROBE_IOC_RESEED);
 	began = status();
 	last = began;
+	step_peak = step_written = 0;
 	last_second = second();
 	bytes = 0;
 	most_partitions = 0;
@@ -197,6 +201,9 @@ bool rules_check_step(void)
 
 	limit = WORK_STEP + WORK_BYTE * bytes + (s64)WORK_PARTITION * most_partitions +
 		(s64)WORK_SECOND * seconds * (most_partitions + 1);
+	/* The counters of lines are blocks, too. */
+	if (getenv("KBROKER_FUZZ_COUNTS"))
+		limit *= 2;
 	if (exceeds(0, now.blocks - last.blocks, limit))
 		finding("work: %s ran %llu blocks for %lld bytes and %u partitions", step->op->name,
 			now.blocks - last.blocks, bytes, most_partitions);
@@ -206,6 +213,7 @@ bool rules_check_step(void)
 	for (unsigned int i = PROBE_OTHER + 1; i < PROBE_ACCOUNTS; i++)
 		check_charge(&now, i);
 	last = now;
+	step_peak = step_written = 0;
 	last_second += seconds;
 	return now.blocks - began.blocks < WORK_INPUT && bytes < BYTES_INPUT;
 }
