@@ -222,10 +222,21 @@ def client_reader(stage, topic, needed=None):
     seen = {partition: [] for partition in range(PARTITIONS)}
     consumer = Consumer(settings(stage, group_id=stage.name, enable_auto_commit=False, check_crcs=True,
                                  isolation_level="read_committed", auto_offset_reset="error"))
-    consumer.assign([TopicPartition(topic, partition, 0) for partition in seen])
+    places = [TopicPartition(topic, partition, 0) for partition in seen]
+    consumer.assign(places)
     while needed(seen) if needed else stage.going():
-        if (message := poll(consumer)) is not None:
+        try:
+            message = poll(consumer)
+        except KafkaException as error:
+            # Before 2.1 librdkafka sends no leader epoch, so a node that was cut off may find its offset out of range.
+            if error.args[0].code() != KafkaError._AUTO_OFFSET_RESET or len(stage.nodes) == 1 or needed:
+                raise
+            consumer.unassign()
+            consumer.assign(places)
+            continue
+        if message is not None:
             seen[message.partition()].append(message.value())
+            places[message.partition()].offset = message.offset() + 1
             if not needed:
                 stage.step()
     consumer.close()
