@@ -184,6 +184,10 @@ def leaders(stage):
                for line in (f"reassign --replicas {order}", "elect")):
             stage.step()
         time.sleep(stage.rng.random())
+    # A node that is the preferred leader of none of these cannot begin transactions (T14), which others still have to do.
+    line = f"cluster reassign --replicas {','.join(str(each.id) for each in stage.nodes)} --all-partitions __transaction_state"
+    while command(node := stage.node(), f"{line} --daemon-dir {node.daemon_dir}") is None:
+        time.sleep(0.2)
 
 
 def replicas(stage):
