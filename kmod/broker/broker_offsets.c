@@ -485,7 +485,7 @@ int kbr_broker_refresh_checkpoints(struct kbr_broker *broker, const char *topic)
 /* ---- the highest leader epoch ---- */
 
 /* Kafka's format of offset checkpoints, with one entry, the metadata log's. */
-static int kbr_epoch_entry_read(void *arg, const struct kbr_offset_entry *ent)
+static int kbr_highest_epoch_read(void *arg, const struct kbr_offset_entry *ent)
 {
 	s32 *epoch = arg;
 
@@ -498,7 +498,7 @@ int kbr_broker_load_epoch(struct kbr_broker *broker)
 	s32 epoch = 0;
 	int err;
 
-	err = kbr_checkpoint_read_offsets(broker->dir, KBR_HIGHEST_EPOCH, kbr_epoch_entry_read,
+	err = kbr_checkpoint_read_offsets(broker->dir, KBR_HIGHEST_EPOCH, kbr_highest_epoch_read,
 					  &epoch);
 	if (err == -ENOMEM || err == -EPROTONOSUPPORT)
 		return err;
@@ -515,14 +515,14 @@ void kbr_broker_note_epoch(struct kbr_broker *broker, s32 epoch)
 		;
 }
 
-struct kbr_epoch_entry {
+struct kbr_highest_epoch {
 	s32 epoch;
 	bool done;
 };
 
-static int kbr_epoch_entry_next(void *arg, struct kbr_offset_entry *ent)
+static int kbr_highest_epoch_next(void *arg, struct kbr_offset_entry *ent)
 {
-	struct kbr_epoch_entry *entry = arg;
+	struct kbr_highest_epoch *entry = arg;
 
 	if (entry->done)
 		return 0;
@@ -533,14 +533,14 @@ static int kbr_epoch_entry_next(void *arg, struct kbr_offset_entry *ent)
 
 int kbr_broker_save_epoch(struct kbr_broker *broker)
 {
-	struct kbr_epoch_entry entry = {};
+	struct kbr_highest_epoch entry = {};
 	int err = 0;
 
 	mutex_lock(&broker->checkpoint_lock);
 	entry.epoch = atomic_read(&broker->epoch_highest);
 	if (entry.epoch > broker->epoch_saved) {
 		err = kbr_checkpoint_write_offsets(broker->dir, KBR_HIGHEST_EPOCH,
-						   kbr_epoch_entry_next, &entry);
+						   kbr_highest_epoch_next, &entry);
 		if (!err)
 			broker->epoch_saved = entry.epoch;
 	}

@@ -157,8 +157,8 @@ static bool kbr_quota_get_name(const char *text, size_t len, char name[KBR_QUOTA
 }
 
 /* The one of @count @names that is at @text, up to @end; @count: none */
-static unsigned int kbr_quota_find(const char *const *names, unsigned int count, const char *text,
-				   const char *end)
+static unsigned int kbr_quota_name_index(const char *const *names, unsigned int count, const char *text,
+					 const char *end)
 {
 	unsigned int i;
 
@@ -199,7 +199,7 @@ int kbr_quota_parse_entity(const char *text, struct kbr_quota_entity *entity)
 	for (; *text; text = *end ? end + 1 : end) {
 		end = kbr_quota_word(text, &equals);
 		/* a second space is an empty word */
-		part = kbr_quota_find(kbr_quota_part_names, KBR_QUOTA_PARTS, text, equals);
+		part = kbr_quota_name_index(kbr_quota_part_names, KBR_QUOTA_PARTS, text, equals);
 		if (part == KBR_QUOTA_PARTS || entity->parts >> part ||
 		    (equals < end &&
 		     !kbr_quota_get_name(equals + 1, end - equals - 1, entity->name[part])))
@@ -291,7 +291,7 @@ int kbr_quota_parse_limits(const char *text, struct kbr_quota_limits *limits)
 	memset(limits, 0, sizeof(*limits));
 	for (; *text; text = *end ? end + 1 : end) {
 		end = kbr_quota_word(text, &equals);
-		kind = kbr_quota_find(kbr_quota_kind_names, KBR_QUOTA_KINDS, text, equals);
+		kind = kbr_quota_name_index(kbr_quota_kind_names, KBR_QUOTA_KINDS, text, equals);
 		if (kind == KBR_QUOTA_KINDS || limits->limit[kind] || equals == end ||
 		    !kbr_quota_get_limit(equals + 1, end, kind, &limits->limit[kind]))
 			return -EBADMSG;

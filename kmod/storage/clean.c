@@ -77,7 +77,7 @@
 struct kbr_cleaning {
 	struct kbr_clean_rules rules;
 	struct kbr_keymap *map;
-	struct kbr_txns txns;
+	struct kbr_clean_txns txns;
 	struct kbr_clean_buffer buffer;
 	bool keep_epochs;
 	struct kbr_clean_pace *pace;
@@ -409,7 +409,7 @@ static void kbr_clean_free(struct kbr_log *log, bool unlink)
 	WRITE_ONCE(log->cleaner->total, 0);
 	kbr_clean_drop_out(log, c, unlink);
 	kbr_clean_buffer_release(&c->buffer);
-	kbr_txns_release(&c->txns);
+	kbr_clean_txns_release(&c->txns);
 	kbr_keymap_destroy(c->map);
 	kvfree(c);
 }
@@ -428,7 +428,7 @@ static int kbr_clean_load_txns(struct kbr_log *log, struct kbr_cleaning *c)
 			err = kbr_found_unlink(log, &all.file[i]);
 	}
 	kvfree(all.file);
-	return err ?: kbr_txns_load(&c->txns, log);
+	return err ?: kbr_clean_txns_load(&c->txns, log);
 }
 
 /* How long after @limits->now_ms the tombstones that a pass finds may go */
@@ -452,7 +452,7 @@ static int kbr_clean_begin(struct kbr_log *log, const struct kbr_log_clean_limit
 	c = kvzalloc(sizeof(*c), GFP_KERNEL_ACCOUNT);
 	if (!c)
 		return -ENOMEM;
-	kbr_txns_init(&c->txns);
+	kbr_clean_txns_init(&c->txns);
 	log->cleaner->pass = c;
 	/* the new records are read once more, to look for keys */
 	WRITE_ONCE(log->cleaner->done, 0);
@@ -634,7 +634,7 @@ static int kbr_clean_filter(struct kbr_log *log, struct kbr_cleaning *c,
 	if (c->reading == c->sources - 1 && c->scan.pos + batch->size == c->scan.end &&
 	    !kbr_clean_gather(log, c, (u64)c->out->seg->size + batch->size))
 		flags = KBR_CLEAN_MUST_STAY;
-	err = kbr_txns_judge(&c->txns, batch, body, &txn);
+	err = kbr_clean_txns_judge(&c->txns, batch, body, &txn);
 	if (err < 0)
 		return err;
 	if (err)

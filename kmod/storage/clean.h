@@ -18,21 +18,21 @@
 /* ---- clean_txn.c: which transactions were aborted ---- */
 
 /**
- * struct kbr_txns - the transactions of a log, while it is compacted
+ * struct kbr_clean_txns - the transactions of a log, while it is compacted
  * @aborted: aborted ones, sorted
  * @open: producers of whose transaction data was met but no marker yet, other than aborted ones
  */
-struct kbr_txns {
+struct kbr_clean_txns {
 	struct kbr_aborted_list aborted;
 	struct xarray open;
 };
 
-void kbr_txns_init(struct kbr_txns *txns);
-void kbr_txns_release(struct kbr_txns *txns);
-/** kbr_txns_load() - find out which were aborted; 0, -ENOMEM, -E2BIG, ... */
-int kbr_txns_load(struct kbr_txns *txns, struct kbr_log *log);
+void kbr_clean_txns_init(struct kbr_clean_txns *txns);
+void kbr_clean_txns_release(struct kbr_clean_txns *txns);
+/** kbr_clean_txns_load() - find out which were aborted; 0, -ENOMEM, -E2BIG, ... */
+int kbr_clean_txns_load(struct kbr_clean_txns *txns, struct kbr_log *log);
 /**
- * kbr_txns_judge() - is @batch of no use, so that compaction may remove it?
+ * kbr_clean_txns_judge() - is @batch of no use, so that compaction may remove it?
  * @buf: the whole batch
  * @kept: out: the transaction of an ABORT marker that is of use, else NULL
  *
@@ -40,8 +40,8 @@ int kbr_txns_load(struct kbr_txns *txns, struct kbr_log *log);
  * transaction was aborted, a marker if no data of its transaction was left.
  * Return: 1 it is of no use; 0 it is; -ENOMEM; -EBADMSG.
  */
-int kbr_txns_judge(struct kbr_txns *txns, const struct kbr_batch *batch, const void *buf,
-		   struct kbr_txn_aborted **kept);
+int kbr_clean_txns_judge(struct kbr_clean_txns *txns, const struct kbr_batch *batch, const void *buf,
+			 struct kbr_txn_aborted **kept);
 
 /* ---- clean_file.c: the segment that takes the place of others ---- */
 

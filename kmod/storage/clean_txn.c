@@ -13,33 +13,33 @@
 #include "storage/txn_skip.h"
 
 /* Aborted transactions of a log that can be compacted */
-#define KBR_TXNS_MAX	(1u << 22)
+#define KBR_CLEAN_TXNS_MAX	(1u << 22)
 
-void kbr_txns_init(struct kbr_txns *txns)
+void kbr_clean_txns_init(struct kbr_clean_txns *txns)
 {
 	memset(txns, 0, sizeof(*txns));
 	xa_init(&txns->open);
 }
 
-void kbr_txns_release(struct kbr_txns *txns)
+void kbr_clean_txns_release(struct kbr_clean_txns *txns)
 {
 	kvfree(txns->aborted.txn);
 	xa_destroy(&txns->open);
 }
 
-int kbr_txns_load(struct kbr_txns *txns, struct kbr_log *log)
+int kbr_clean_txns_load(struct kbr_clean_txns *txns, struct kbr_log *log)
 {
 	int err;
 
-	txns->aborted.max = KBR_TXNS_MAX;
+	txns->aborted.max = KBR_CLEAN_TXNS_MAX;
 	err = kbr_aborts_list(log, 0, S64_MAX, &txns->aborted);
 	if (!err)
 		kbr_aborted_list_sort(&txns->aborted);
 	return err;
 }
 
-int kbr_txns_judge(struct kbr_txns *txns, const struct kbr_batch *batch, const void *buf,
-		   struct kbr_txn_aborted **kept)
+int kbr_clean_txns_judge(struct kbr_clean_txns *txns, const struct kbr_batch *batch, const void *buf,
+			 struct kbr_txn_aborted **kept)
 {
 	struct kbr_txn_marker marker;
 	struct kbr_txn_aborted *txn;
