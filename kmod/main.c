@@ -9,8 +9,8 @@
 #include <linux/module.h>
 #include <net/genetlink.h>
 
-#include "base/deputy.h"
 #include "base/holder.h"
+#include "base/offload.h"
 #include "base/version.h"
 #include "broker/broker.h"
 #include "chardev/chardev.h"
@@ -26,12 +26,12 @@ static int __init kbr_init(void)
 	int err;
 
 	kbr_holder_init();
-	err = kbr_deputy_init();
+	err = kbr_offload_init();
 	if (err)
 		return err;
 	err = kbr_broker_init();
 	if (err)
-		goto exit_deputy;
+		goto exit_offload;
 	err = kbr_broker_ops_init();
 	if (err)
 		goto exit_broker;
@@ -62,8 +62,8 @@ exit_ops:
 	kbr_broker_ops_exit();
 exit_broker:
 	kbr_broker_exit();
-exit_deputy:
-	kbr_deputy_exit();
+exit_offload:
+	kbr_offload_exit();
 	return err;
 }
 
@@ -80,7 +80,7 @@ static void __exit kbr_exit(void)
 	kbr_net_unregister();
 	kbr_broker_ops_exit();
 	kbr_broker_exit();
-	kbr_deputy_exit();
+	kbr_offload_exit();
 }
 
 module_init(kbr_init);

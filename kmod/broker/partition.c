@@ -12,8 +12,8 @@
 #include <linux/srcu.h>
 
 #include "base/clock.h"
-#include "base/deputy.h"
 #include "base/kunit.h"
+#include "base/offload.h"
 #include "broker/partition.h"
 #include "broker/partition_txn.h"
 #include "broker/replica.h"
@@ -390,7 +390,7 @@ static int kbr_partition_append_any(struct kbr_partition *part, struct kbr_produ
 {
 	if (current->flags & PF_KTHREAD)
 		return kbr_partition_append(part, p, append);
-	return kbr_deputy_call(kbr_partition_append_fn, &(struct kbr_partition_call) { part, p, append });
+	return kbr_offload_throttled(kbr_partition_append_fn, &(struct kbr_partition_call) { part, p, append });
 }
 
 static bool kbr_partition_has_followers(const struct kbr_partition *part)
@@ -519,7 +519,7 @@ int kbr_partition_check_room(struct kbr_partition *part, const void *buf, size_t
 	/* Usually there is plenty. */
 	if (!err && (kbr_dir_stat_space(broker->dir, &total, &avail) ||
 		     avail < len + KBR_PARTITION_PLENTY))
-		err = kbr_deputy_call(kbr_partition_check_room_fn, &(struct kbr_partition_call) { part, &p });
+		err = kbr_offload_throttled(kbr_partition_check_room_fn, &(struct kbr_partition_call) { part, &p });
 	if (unlikely(err == -ENOSPC || err == -EIO) && part->replicas)
 		WRITE_ONCE(part->replicas->no_room_for, len);
 	srcu_read_unlock(&broker->io, idx);

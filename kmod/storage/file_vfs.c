@@ -15,7 +15,7 @@
  *    finishes it;
  *  - its memory cgroup: the page cache of a log is the broker's. A writer that had to
  *    reclaim memory for it would let all others of its partition wait.
- * These detours are rare. A usual write costs one call of the file system.
+ * These offloads are rare. A usual write costs one call of the file system.
  *
  * If the file system becomes read-only while the broker runs (as ext4 does
  * after an error), the result is a storage error, since -EROFS has another
@@ -41,8 +41,8 @@
 #include <linux/uio.h>
 #include <linux/workqueue.h>
 
-#include "base/detour.h"
 #include "base/kunit.h"
+#include "base/offload.h"
 #include "kbr_compat.h"
 #include "kbr_workqueue.h"
 #include "storage/file_vfs.h"
@@ -67,16 +67,16 @@ long kbr_vfs_err(long err)
 KBR_EXPORT_IF_KUNIT(kbr_vfs_err);
 
 /**
- * kbr_vfs_detour() - call a function in a worker and wait for it
+ * kbr_vfs_offload() - call a function in a worker and wait for it
  * @fn: what to call; takes the broker's credentials itself
  * @arg: for @fn
  *
  * A worker has no limits, no umask of its own making and no signals.
  * Context: process; sleeps, can't be interrupted.
  */
-int kbr_vfs_detour(int (*fn)(void *arg), void *arg)
+int kbr_vfs_offload(int (*fn)(void *arg), void *arg)
 {
-	return kbr_detour(system_dfl_wq, fn, arg);
+	return kbr_offload(system_dfl_wq, fn, arg);
 }
 
 /**
@@ -94,7 +94,7 @@ int kbr_vfs_call_creating(int (*fn)(void *arg), void *arg)
 		return fn(arg);
 	/* An exiting process may have let go of its umask already. */
 	if (!current->fs || (current_umask() & (KBR_VFS_FILE_MODE | KBR_VFS_DIR_MODE)))
-		return kbr_vfs_detour(fn, arg);
+		return kbr_vfs_offload(fn, arg);
 	return fn(arg);
 }
 
@@ -420,7 +420,7 @@ static noinline ssize_t kbr_vfs_read_more(struct kbr_vfs_file *file, void *buf, 
 
 	/* A fatal signal interrupts waiting for the disk; others may depend on this read. */
 	if (err == -EINTR && fatal_signal_pending(current))
-		err = kbr_vfs_detour(kbr_vfs_read_fn, &io);
+		err = kbr_vfs_offload(kbr_vfs_read_fn, &io);
 	return err ? kbr_vfs_err(err) : len - io.len;
 }
 
@@ -537,10 +537,10 @@ static int kbr_vfs_write(struct kbr_file *f, const void *buf, size_t len, loff_t
 	    kbr_vfs_write_page(file, buf, len, pos))
 		return 0;
 	if (unlikely(rlimit(RLIMIT_FSIZE) < pos + len))
-		return kbr_vfs_err(kbr_vfs_detour(kbr_vfs_write_fn, &io));
+		return kbr_vfs_err(kbr_vfs_offload(kbr_vfs_write_fn, &io));
 	err = kbr_vfs_write_fn(&io);
 	if (unlikely(err == -EINTR && fatal_signal_pending(current)))
-		err = kbr_vfs_detour(kbr_vfs_write_fn, &io);
+		err = kbr_vfs_offload(kbr_vfs_write_fn, &io);
 	return kbr_vfs_err(err);
 }
 
@@ -574,7 +574,7 @@ static int kbr_vfs_truncate(struct kbr_file *f, loff_t size)
 	if (!(file->filp->f_mode & FMODE_WRITE))
 		return -EBADF;
 	if (rlimit(RLIMIT_FSIZE) < size)
-		return kbr_vfs_err(kbr_vfs_detour(kbr_vfs_truncate_fn, &io));
+		return kbr_vfs_err(kbr_vfs_offload(kbr_vfs_truncate_fn, &io));
 	return kbr_vfs_err(kbr_vfs_truncate_fn(&io));
 }
 
@@ -642,7 +642,7 @@ int kbr_dir_open_vfs(const char *path, struct kbr_dir **out)
 	dir->dir.ops = &kbr_vfs_ops;
 	dir->cred = get_current_cred();
 	kbr_vfs_sync_init(dir);
-	kbr_vfs_detour(kbr_vfs_take_memcg, dir);
+	kbr_vfs_offload(kbr_vfs_take_memcg, dir);
 	*out = &dir->dir;
 	return 0;
 

@@ -79,7 +79,7 @@ static inline struct kbr_vfs_file *kbr_vfs_file(struct kbr_file *file)
 
 /* file_vfs.c */
 long kbr_vfs_err(long err);
-int kbr_vfs_detour(int (*fn)(void *arg), void *arg);
+int kbr_vfs_offload(int (*fn)(void *arg), void *arg);
 int kbr_vfs_call_creating(int (*fn)(void *arg), void *arg);
 int kbr_vfs_path_check(const char *path);
 void kbr_vfs_set_tail(struct kbr_vfs_file *file, struct folio *folio);

@@ -553,7 +553,7 @@ static void probe_find_writer(void)
 }
 
 /* The first and the last thing that the module does. */
-PROBE_WRAP(int, kbr_deputy_init, void)
+PROBE_WRAP(int, kbr_offload_init, void)
 {
 	int err = probe_find_code();
 
@@ -565,12 +565,12 @@ PROBE_WRAP(int, kbr_deputy_init, void)
 		return -ENOMEM;
 	probe_find_writer();
 	probe_file = debugfs_create_file(kbasename(PROBE_PATH), 0600, NULL, NULL, &probe_operations);
-	return __real_kbr_deputy_init();
+	return __real_kbr_offload_init();
 }
 
-PROBE_WRAP(void, kbr_deputy_exit, void)
+PROBE_WRAP(void, kbr_offload_exit, void)
 {
-	__real_kbr_deputy_exit();
+	__real_kbr_offload_exit();
 	debugfs_remove(probe_file);
 	vfree(probe_table);
 }
