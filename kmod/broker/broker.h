@@ -25,12 +25,12 @@
 #include <linux/uidgid.h>
 #include <linux/workqueue.h>
 
+#include "base/buffer_cache.h"
 #include "base/clock.h"
 #include "base/expiry_clock.h"
 #include "base/latency.h"
 #include "base/limits.h"
 #include "base/refusal.h"
-#include "base/spare.h"
 #include "broker/trash.h"
 #include "control/config.h"
 #include "control/net.h"
@@ -182,7 +182,7 @@ enum kbr_broker_state {
  * @listeners: given to its start, until they are added
  * @listeners_count: how many
  * @server: its listeners and connections; NULL: it never had one (server/server.c)
- * @spares: memory for the frames of connections and links; upkeep frees what is kept
+ * @buffer_cache: memory for the frames of connections and links; upkeep frees what is kept
  * @latency: how long requests of clients took that concern no single topic, by Kafka's API keys
  * @fetcher: its links to other brokers; NULL: it has needed none yet (fetcher/fetcher.c)
  * @groups: its consumer groups; NULL until its start is that far
@@ -289,7 +289,7 @@ struct kbr_broker {
 	struct kbr_listener_params *listeners;
 	unsigned int listeners_count;
 	struct kbr_server *server;
-	struct kbr_spares spares;
+	struct kbr_buffer_cache buffer_cache;
 	struct kbr_latency *latency[KBR_API_KEYS];
 	struct kbr_fetcher __rcu *fetcher;
 	struct kbr_groups *groups;

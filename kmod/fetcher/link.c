@@ -144,7 +144,7 @@ void kbr_link_abort(struct kbr_link *link)
 
 static void kbr_link_drop_frame(struct kbr_link *link)
 {
-	kbr_spare_free(&link->fetcher->broker->spares, link->frame, link->frame_room);
+	kbr_buffer_cache_free(&link->fetcher->broker->buffer_cache, link->frame, link->frame_room);
 	link->frame = NULL;
 	link->frame_room = 0;
 	link->frame_got = 0;
@@ -373,16 +373,16 @@ static int kbr_link_grow_frame(struct kbr_link *link)
 {
 	size_t room = link->frame_room ? link->frame_room * KBR_LINK_FRAME_GROWTH :
 					 KBR_LINK_FRAME_FIRST;
-	struct kbr_spares *spares = &link->fetcher->broker->spares;
+	struct kbr_buffer_cache *buffer_cache = &link->fetcher->broker->buffer_cache;
 	u8 *frame;
 
 	if (room >= link->frame_len / 2)
 		room = link->frame_len;
-	frame = kbr_spare_alloc(spares, room);
+	frame = kbr_buffer_cache_alloc(buffer_cache, room);
 	if (!frame)
 		return -ENOMEM;
 	memcpy(frame, link->frame, link->frame_got);
-	kbr_spare_free(spares, link->frame, link->frame_room);
+	kbr_buffer_cache_free(buffer_cache, link->frame, link->frame_room);
 	link->frame = frame;
 	link->frame_room = room;
 	return 0;

@@ -73,7 +73,7 @@ struct kbr_handler {
  *	may change (batches are stamped in place); freed with the request, or
  *	earlier by kbr_request_drop_frame()
  * @frame_len: its length
- * @frame_room: its size for kbr_spare_free()
+ * @frame_room: its size for kbr_buffer_cache_free()
  * @body: where the handler reads
  * @reply: what is sent: kbr_response_begin() was called on it
  * @settled: while parked: what the request changes has happened, in order, and

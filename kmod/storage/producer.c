@@ -113,7 +113,7 @@ struct kbr_producer {
  * @opening: transactions that it may open
  * @skipped: producers that it has moved to the end of @idle, because they cannot be forgotten
  * @retired: its producers no longer count among those of all logs
- * @spares: entries of @spare
+ * @buffer_cache: entries of @spare
  * @spare: memory for them
  * @open: where transactions go when they are opened
  * @idle: by last append, longest idle first
@@ -128,7 +128,7 @@ struct kbr_producer_table {
 	unsigned int opening;
 	unsigned int skipped;
 	bool retired;
-	unsigned int spares;
+	unsigned int buffer_cache;
 	struct list_head spare;
 	struct kbr_txn_open *open;
 	struct list_head idle;
@@ -425,12 +425,12 @@ static int kbr_producer_reserve(struct kbr_producer_table *table, struct kbr_pro
 
 	if (prod->opening == table->append)
 		return 0;
-	if (table->spares <= table->opening) {
+	if (table->buffer_cache <= table->opening) {
 		range = kzalloc(sizeof(*range), GFP_KERNEL_ACCOUNT);
 		if (!range)
 			return -ENOMEM;
 		list_add(&range->node, &table->spare);
-		table->spares++;
+		table->buffer_cache++;
 	}
 	table->opening++;
 	prod->opening = table->append;
@@ -558,7 +558,7 @@ static int kbr_producer_open_txn(struct kbr_producer_table *table, struct kbr_pr
 	range = list_first_entry_or_null(&table->spare, struct kbr_txn_range, node);
 	if (range) {
 		list_del(&range->node);
-		table->spares--;
+		table->buffer_cache--;
 	} else {
 		range = kzalloc(sizeof(*range), GFP_KERNEL_ACCOUNT);
 		if (!range)

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* Spare buffers for large frames; see buffer_cache.h. */
+#include <linux/atomic.h>
+#include <linux/log2.h>
+#include <linux/mm.h>
+#include <linux/slab.h>
+
+#include "base/buffer_cache.h"
+#include "base/kunit.h"
+
+/* The slots for buffers of @size bytes; NULL: these are not kept. */
+static void **kbr_buffer_cache_slots(struct kbr_buffer_cache *cache, size_t size)
+{
+	if (size <= BIT(KBR_BUFFER_CACHE_SHIFT_MIN - 1) || size > BIT(KBR_BUFFER_CACHE_SHIFT_MAX))
+		return NULL;
+	return cache->buf[order_base_2(size) - KBR_BUFFER_CACHE_SHIFT_MIN];
+}
+
+void *kbr_buffer_cache_alloc(struct kbr_buffer_cache *cache, size_t size)
+{
+	void **slots = kbr_buffer_cache_slots(cache, size), *buf;
+	unsigned int i;
+
+	if (!slots)
+		return kvmalloc(size, GFP_KERNEL);
+	for (i = 0; i < KBR_BUFFER_CACHE_SLOTS; i++) {
+		buf = xchg(&slots[i], NULL);
+		if (buf)
+			return buf;
+	}
+	/* kmalloc() would round it up, too. */
+	return kvmalloc(roundup_pow_of_two(size), GFP_KERNEL);
+}
+KBR_EXPORT_IF_KUNIT(kbr_buffer_cache_alloc);
+
+void kbr_buffer_cache_free(struct kbr_buffer_cache *cache, void *buf, size_t size)
+{
+	void **slots = kbr_buffer_cache_slots(cache, size);
+	unsigned int i;
+
+	for (i = 0; slots && i < KBR_BUFFER_CACHE_SLOTS; i++)
+		if (!cmpxchg(&slots[i], NULL, buf))
+			return;
+	kvfree(buf);
+}
+KBR_EXPORT_IF_KUNIT(kbr_buffer_cache_free);
+
+void kbr_buffer_cache_drain(struct kbr_buffer_cache *cache)
+{
+	unsigned int size, i;
+
+	for (size = 0; size < ARRAY_SIZE(cache->buf); size++)
+		for (i = 0; i < KBR_BUFFER_CACHE_SLOTS; i++)
+			kvfree(xchg(&cache->buf[size][i], NULL));
+}
+KBR_EXPORT_IF_KUNIT(kbr_buffer_cache_drain);
