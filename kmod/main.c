@@ -9,7 +9,7 @@
 #include <linux/module.h>
 #include <net/genetlink.h>
 
-#include "base/holder.h"
+#include "base/client_memory.h"
 #include "base/offload.h"
 #include "base/version.h"
 #include "broker/broker.h"

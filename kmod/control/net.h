@@ -12,7 +12,7 @@
 #include <linux/xarray.h>
 #include <net/net_namespace.h>
 
-#include "base/holder.h"
+#include "base/client_memory.h"
 
 struct kbr_broker;
 struct kbr_op;

@@ -6,7 +6,7 @@
 #include <linux/spinlock.h>
 #include <linux/string.h>
 
-#include "base/holder.h"
+#include "base/client_memory.h"
 #include "base/kunit.h"
 #include "base/limits.h"
 #include "base/user_limit.h"

@@ -29,7 +29,7 @@
 
 #include <linux/types.h>
 
-#include "base/holder.h"
+#include "base/client_memory.h"
 #include "broker/broker.h"
 #include "broker/waiter.h"
 #include "codec/consumer_record.h"

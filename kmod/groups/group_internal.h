@@ -72,8 +72,8 @@ struct kbr_groups {
 	struct list_head txns;
 	atomic64_t bytes;
 	atomic64_t member_bytes;
-	struct kbr_holdings member_holdings;
-	struct kbr_holdings offset_holdings;
+	struct kbr_client_memory member_holdings;
+	struct kbr_client_memory offset_holdings;
 	atomic_t matching[KBR_HOLDERS];
 	atomic_t promises;
 	atomic_t kept;

@@ -25,7 +25,7 @@ void kbr_group_account(struct kbr_group *group, ssize_t bytes)
 {
 	atomic64_add(bytes, &group->groups->bytes);
 	spin_lock(&group->memory_lock);
-	kbr_holdings_add(&group->groups->offset_holdings, group->holder, bytes);
+	kbr_client_memory_add(&group->groups->offset_holdings, group->holder, bytes);
 	WRITE_ONCE(group->bytes, group->bytes + bytes);
 	spin_unlock(&group->memory_lock);
 }
@@ -57,9 +57,9 @@ bool kbr_group_holder_may_grow(const struct kbr_group *group)
 {
 	const struct kbr_groups *groups = group->groups;
 
-	return kbr_holdings_allow(&groups->offset_holdings, group->holder, 0,
-				  min(kbr_groups_offsets_room(groups), kbr_groups_free_bytes(groups)),
-				  kbr_groups_offsets_max(groups));
+	return kbr_client_memory_allows(&groups->offset_holdings, group->holder, 0,
+					min(kbr_groups_offsets_room(groups), kbr_groups_free_bytes(groups)),
+					kbr_groups_offsets_max(groups));
 }
 
 bool kbr_group_offset_fits(const struct kbr_group *group)
@@ -81,7 +81,7 @@ void kbr_group_member_account(struct kbr_group *group, ssize_t bytes)
 	atomic64_add(bytes, &group->groups->member_bytes);
 	atomic64_add(bytes, &group->groups->bytes);
 	spin_lock(&group->memory_lock);
-	kbr_holdings_add(&group->groups->member_holdings, group->holder, bytes);
+	kbr_client_memory_add(&group->groups->member_holdings, group->holder, bytes);
 	group->member_bytes += bytes;
 	WRITE_ONCE(group->bytes, group->bytes + bytes);
 	spin_unlock(&group->memory_lock);
@@ -97,7 +97,7 @@ bool kbr_group_members_fit(const struct kbr_group *group)
 		return free >= 0;
 	free = min(free, max - atomic64_read(&groups->member_bytes));
 	return free >= 0 &&
-	       kbr_holdings_allow(&groups->member_holdings, READ_ONCE(group->holder), 0, free, max);
+	       kbr_client_memory_allows(&groups->member_holdings, READ_ONCE(group->holder), 0, free, max);
 }
 
 bool kbr_group_member_charge(struct kbr_group *group, ssize_t bytes)
@@ -197,9 +197,9 @@ static void kbr_group_add_to_holder(struct kbr_group *group, int sign)
 {
 	struct kbr_groups *groups = group->groups;
 
-	kbr_holdings_add(&groups->member_holdings, group->holder, sign * (s64)group->member_bytes);
-	kbr_holdings_add(&groups->offset_holdings, group->holder,
-			 sign * (s64)(group->bytes - group->member_bytes));
+	kbr_client_memory_add(&groups->member_holdings, group->holder, sign * (s64)group->member_bytes);
+	kbr_client_memory_add(&groups->offset_holdings, group->holder,
+			      sign * (s64)(group->bytes - group->member_bytes));
 }
 
 void kbr_group_set_holder(struct kbr_group *group, u16 holder)

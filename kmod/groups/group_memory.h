@@ -2,7 +2,7 @@
 /*
  * group.memory.max.bytes. Members get half of it at most, and offsets seven
  * eighths; a group itself counts with its offsets. Within each part, all that a
- * group holds counts for one client, its holder (base/holder.h).
+ * group holds counts for one client, its holder (base/client_memory.h).
  *
  * All that a group keeps for its members comes from kbr_group_mem_alloc(), which
  * charges what it allocates. Offsets are too many and too small for its header, and

@@ -13,7 +13,7 @@
 
 #include "auth/mapping.h"
 #include "base/base64.h"
-#include "base/holder.h"
+#include "base/client_memory.h"
 #include "base/host.h"
 #include "base/kunit.h"
 #include "broker/cluster.h"

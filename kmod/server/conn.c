@@ -178,7 +178,7 @@ void kbr_conn_charge(struct kbr_conn *conn, s64 bytes)
 	if (!bytes)
 		return;
 	WRITE_ONCE(conn->bytes, conn->bytes + bytes);
-	kbr_holdings_add(&server->holdings, conn->holder, bytes);
+	kbr_client_memory_add(&server->holdings, conn->holder, bytes);
 	/* A full barrier, which pairs with that in kbr_conn_starves(). */
 	sum = atomic64_add_return(bytes, &server->bytes);
 	if (bytes < 0 && atomic_read(&server->starved) && sum < kbr_server_bytes_max(server))
@@ -200,7 +200,7 @@ static bool kbr_conn_is_modest(const struct kbr_conn *conn, s64 more)
 	const struct kbr_server *server = conn->server;
 	u64 max = kbr_server_bytes_max(server);
 
-	return kbr_holdings_of(&server->holdings, conn->holder) + more < max / KBR_MODEST_PART &&
+	return kbr_client_memory_of(&server->holdings, conn->holder) + more < max / KBR_MODEST_PART &&
 	       atomic64_read(&server->bytes) < KBR_MODEST_SHARE * max;
 }
 

@@ -138,7 +138,7 @@ struct kbr_request {
 struct kbr_broker *kbr_request_broker(const struct kbr_request *req);
 /** kbr_request_cred() - whom the client acts as, for kbr_access_check() */
 const struct cred *kbr_request_cred(const struct kbr_request *req);
-/** kbr_request_holder() - for whom memory counts that outlives the request (base/holder.h) */
+/** kbr_request_holder() - for whom memory counts that outlives the request (base/client_memory.h) */
 u16 kbr_request_holder(const struct kbr_request *req);
 /** kbr_request_client() - who asks, for the functions of auth/access.h */
 struct kbr_client kbr_request_client(const struct kbr_request *req);

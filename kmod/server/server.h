@@ -23,7 +23,7 @@
 #include "auth/plain.h"
 #include "auth/quota.h"
 #include "auth/scram.h"
-#include "base/holder.h"
+#include "base/client_memory.h"
 #include "base/ktls.h"
 #include "broker/broker.h"
 #include "broker/server_ops.h"
@@ -106,7 +106,7 @@ struct kbr_server {
 	bool tls;
 	bool sasl;
 	struct kbr_hasher *hasher;
-	struct kbr_holdings holdings;
+	struct kbr_client_memory holdings;
 	struct kbr_strangers strangers;
 };
 

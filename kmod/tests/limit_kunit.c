@@ -6,7 +6,7 @@
 #include <linux/user_namespace.h>
 #include <net/ipv6.h>
 
-#include "base/holder.h"
+#include "base/client_memory.h"
 #include "broker/handle.h"
 #include "broker_test.h"
 

@@ -39,7 +39,7 @@ static void kbr_txn_release(struct kref *ref)
 	kbr_txn_set_put(txn->now.set);
 	kbr_txn_change_put(txn->change);
 	atomic64_sub(txn->bytes, &txns->bytes);
-	kbr_holdings_add(&txns->holdings, txn->holder, -(s64)txn->bytes);
+	kbr_client_memory_add(&txns->holdings, txn->holder, -(s64)txn->bytes);
 	kfree(txn->id.at);
 	mutex_destroy(&txn->lock);
 	kfree(txn);
@@ -73,22 +73,22 @@ void kbr_txn_account_locked(struct kbr_txn *txn)
 	if (txn->change && txn->change->status.set != txn->now.set)
 		bytes += kbr_txn_set_cost(txn->change->status.set);
 	atomic64_add((s64)bytes - (s64)txn->bytes, &txn->txns->bytes);
-	kbr_holdings_add(&txn->txns->holdings, txn->holder, (s64)bytes - (s64)txn->bytes);
+	kbr_client_memory_add(&txn->txns->holdings, txn->holder, (s64)bytes - (s64)txn->bytes);
 	txn->bytes = bytes;
 }
 
 void kbr_txn_set_holder_locked(struct kbr_txn *txn, u16 holder)
 {
-	kbr_holdings_add(&txn->txns->holdings, txn->holder, -(s64)txn->bytes);
+	kbr_client_memory_add(&txn->txns->holdings, txn->holder, -(s64)txn->bytes);
 	WRITE_ONCE(txn->holder, holder);
-	kbr_holdings_add(&txn->txns->holdings, holder, txn->bytes);
+	kbr_client_memory_add(&txn->txns->holdings, holder, txn->bytes);
 }
 
 static bool kbr_txns_have_memory(const struct kbr_txns *txns, u16 holder, s64 bytes, s64 max)
 {
 	s64 free = max - atomic64_read(&txns->bytes);
 
-	return bytes <= free && kbr_holdings_allow(&txns->holdings, holder, bytes, free, max);
+	return bytes <= free && kbr_client_memory_allows(&txns->holdings, holder, bytes, free, max);
 }
 
 bool kbr_txn_has_memory_locked(const struct kbr_txn *txn, size_t bytes)
@@ -101,7 +101,7 @@ bool kbr_txns_have_memory_for_id(const struct kbr_txns *txns, u16 holder, size_t
 {
 	s64 max = READ_ONCE(txns->broker->config.txn_memory_max);
 	s64 bytes = sizeof(struct kbr_txn) + len + 1;
-	bool small = kbr_holdings_are_small(&txns->holdings, holder, bytes, max);
+	bool small = kbr_client_memory_is_small(&txns->holdings, holder, bytes, max);
 
 	/* A quarter is kept for open transactions. Those of one client must not shut others out. */
 	return kbr_txns_have_memory(txns, holder, bytes, max - max / (small ? 16 : 4));

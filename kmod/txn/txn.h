@@ -134,7 +134,7 @@ wait_queue_head_t *kbr_txn_wait_head(struct kbr_txn *txn);
  * @head: what it waits for
  * @err: out: why its change failed, as errno
  * @open_only: in: kbr_txn_init() is refused unless it aborts a transaction
- * @holder: in: kbr_txn_init() counts the id's memory for this client (base/holder.h)
+ * @holder: in: kbr_txn_init() counts the id's memory for this client (base/client_memory.h)
  * @was_open: it has found one
  * @refusal: the answer if @change, which only confirms the coordinator, is committed
  */

@@ -23,7 +23,7 @@
 #include <linux/wait.h>
 #include <linux/workqueue.h>
 
-#include "base/holder.h"
+#include "base/client_memory.h"
 #include "broker/broker.h"
 #include "broker/partition.h"
 #include "broker/waiter.h"
@@ -60,7 +60,7 @@ struct kbr_txns {
 	struct kbr_coord coord;
 	struct rb_root tree;
 	atomic64_t bytes;
-	struct kbr_holdings holdings;
+	struct kbr_client_memory holdings;
 	spinlock_t post_lock;
 	struct list_head letters;
 	wait_queue_head_t answers;

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Who holds how much of a limited memory; see holder.h. */
+/* Who holds how much of a limited memory; see client_memory.h. */
 #include <linux/cred.h>
 #include <linux/random.h>
 #include <linux/siphash.h>
 #include <linux/string.h>
 #include <net/ipv6.h>
 
-#include "base/holder.h"
+#include "base/client_memory.h"
 #include "base/kunit.h"
 #include "base/user_limit.h"
 
@@ -69,14 +69,14 @@ u16 kbr_holder_of_current(void)
 	return kbr_holder_of_number(KBR_HOLDER_UID, cpu_to_be32(__kuid_val(uid)));
 }
 
-bool kbr_holdings_are_small(const struct kbr_holdings *holdings, u16 holder, s64 bytes, s64 max)
+bool kbr_client_memory_is_small(const struct kbr_client_memory *holdings, u16 holder, s64 bytes, s64 max)
 {
 	return holder != KBR_HOLDER_NONE &&
 	       atomic64_read(&holdings->bytes[holder]) + bytes < max / KBR_HOLDER_SMALL_PART;
 }
 
-bool kbr_holdings_allow(const struct kbr_holdings *holdings, u16 holder, s64 bytes, s64 free, s64 max)
+bool kbr_client_memory_allows(const struct kbr_client_memory *holdings, u16 holder, s64 bytes, s64 free, s64 max)
 {
-	return holder == KBR_HOLDER_NONE || kbr_holdings_are_small(holdings, holder, bytes, max) ||
+	return holder == KBR_HOLDER_NONE || kbr_client_memory_is_small(holdings, holder, bytes, max) ||
 	       atomic64_read(&holdings->bytes[holder]) + bytes <= (free - bytes) * KBR_HOLDER_TIMES_FREE;
 }

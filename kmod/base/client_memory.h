@@ -7,8 +7,8 @@
  * A holder is a keyed hash of the client's name. Clients with the same hash count as
  * one, which keeps the table small and lets nothing fail.
  */
-#ifndef _KBR_BASE_HOLDER_H
-#define _KBR_BASE_HOLDER_H
+#ifndef _KBR_BASE_CLIENT_MEMORY_H
+#define _KBR_BASE_CLIENT_MEMORY_H
 
 #include <linux/atomic.h>
 #include <linux/socket.h>
@@ -19,8 +19,8 @@
 /* The broker itself, or nobody yet, as for what was read from the disk; has no limit */
 #define KBR_HOLDER_NONE	0
 
-/** struct kbr_holdings - bytes by holder */
-struct kbr_holdings {
+/** struct kbr_client_memory - bytes by holder */
+struct kbr_client_memory {
 	atomic64_t bytes[KBR_HOLDERS];
 };
 
@@ -35,28 +35,28 @@ u16 kbr_holder_of_broker(s32 id);
 /** kbr_holder_of_current() - the Unix user of the calling process; see kbr_user_charged() */
 u16 kbr_holder_of_current(void);
 
-/** kbr_holdings_add() - @holder holds @bytes more, or less */
-static inline void kbr_holdings_add(struct kbr_holdings *holdings, u16 holder, s64 bytes)
+/** kbr_client_memory_add() - @holder holds @bytes more, or less */
+static inline void kbr_client_memory_add(struct kbr_client_memory *holdings, u16 holder, s64 bytes)
 {
 	atomic64_add(bytes, &holdings->bytes[holder]);
 }
 
-/** kbr_holdings_of() - what @holder holds */
-static inline s64 kbr_holdings_of(const struct kbr_holdings *holdings, u16 holder)
+/** kbr_client_memory_of() - what @holder holds */
+static inline s64 kbr_client_memory_of(const struct kbr_client_memory *holdings, u16 holder)
 {
 	return atomic64_read(&holdings->bytes[holder]);
 }
 
-/** kbr_holdings_are_small() - would @holder, with @bytes more, hold less than a 64th of @max? */
-bool kbr_holdings_are_small(const struct kbr_holdings *holdings, u16 holder, s64 bytes, s64 max);
+/** kbr_client_memory_is_small() - would @holder, with @bytes more, hold less than a 64th of @max? */
+bool kbr_client_memory_is_small(const struct kbr_client_memory *holdings, u16 holder, s64 bytes, s64 max);
 
 /**
- * kbr_holdings_allow() - would @holder leave enough for others if it took @bytes more?
+ * kbr_client_memory_allows() - would @holder leave enough for others if it took @bytes more?
  * @free: what is free now
  * @max: the limit. A holder with small holdings may take the last byte
  *
  * Whether @bytes are free at all is for the caller to check.
  */
-bool kbr_holdings_allow(const struct kbr_holdings *holdings, u16 holder, s64 bytes, s64 free, s64 max);
+bool kbr_client_memory_allows(const struct kbr_client_memory *holdings, u16 holder, s64 bytes, s64 free, s64 max);
 
-#endif /* _KBR_BASE_HOLDER_H */
+#endif /* _KBR_BASE_CLIENT_MEMORY_H */
