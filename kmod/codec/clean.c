@@ -58,20 +58,20 @@ struct kbr_clean_times {
 
 void kbr_clean_buffer_release(struct kbr_clean_buffer *buffer)
 {
-	kbr_area_release(&buffer->out);
-	kbr_area_release(&buffer->plain);
-	kbr_area_release(&buffer->work);
-	kbr_area_release(&buffer->kept);
+	kbr_scratch_release(&buffer->out);
+	kbr_scratch_release(&buffer->plain);
+	kbr_scratch_release(&buffer->work);
+	kbr_scratch_release(&buffer->kept);
 	buffer->data = NULL;
 }
 KBR_EXPORT_IF_KUNIT(kbr_clean_buffer_release);
 
 static void kbr_clean_buffer_trim(struct kbr_clean_buffer *buffer)
 {
-	kbr_area_trim(&buffer->out);
-	kbr_area_trim(&buffer->plain);
-	kbr_area_trim(&buffer->work);
-	kbr_area_trim(&buffer->kept);
+	kbr_scratch_trim(&buffer->out);
+	kbr_scratch_trim(&buffer->plain);
+	kbr_scratch_trim(&buffer->work);
+	kbr_scratch_trim(&buffer->kept);
 }
 
 static int kbr_clean_unpack(const struct kbr_batch *batch, const void *buf,
@@ -134,7 +134,7 @@ static bool kbr_clean_keeps(const struct kbr_clean_rules *rules, const struct kb
 }
 
 static int kbr_clean_plan(const struct kbr_clean_rules *rules, const struct kbr_batch *batch,
-			  const struct kbr_unpacked *unpacked, struct kbr_area *kept,
+			  const struct kbr_unpacked *unpacked, struct kbr_scratch *kept,
 			  struct kbr_clean_plan *plan)
 {
 	struct kbr_record_iter it;
@@ -146,7 +146,7 @@ static int kbr_clean_plan(const struct kbr_clean_rules *rules, const struct kbr_
 	/* the header's count may be anything */
 	if (batch->records_count > unpacked->len / KBR_CLEAN_RECORD_MIN)
 		return -EBADMSG;
-	ret = kbr_area_reserve(kept, batch->records_count / 8 + 1);
+	ret = kbr_scratch_reserve(kept, batch->records_count / 8 + 1);
 	if (ret)
 		return ret;
 	plan->kept = kept->data;
@@ -251,7 +251,7 @@ static int kbr_clean_pack(struct kbr_batch *batch, struct kbr_clean_buffer *buff
 	u8 *dst;
 	int err;
 
-	err = kbr_area_reserve(&buffer->out, KBR_BATCH_HEADER_LEN + kbr_pack_bound(codec, len));
+	err = kbr_scratch_reserve(&buffer->out, KBR_BATCH_HEADER_LEN + kbr_pack_bound(codec, len));
 	if (err)
 		return err;
 	dst = buffer->out.data + KBR_BATCH_HEADER_LEN;
@@ -275,7 +275,7 @@ static int kbr_clean_empty(const struct kbr_batch *batch, const void *buf,
 	struct kbr_batch emptied = *batch;
 	int err;
 
-	err = kbr_area_reserve(&buffer->out, KBR_BATCH_HEADER_LEN);
+	err = kbr_scratch_reserve(&buffer->out, KBR_BATCH_HEADER_LEN);
 	if (err)
 		return err;
 	emptied.size = KBR_BATCH_HEADER_LEN;
@@ -300,7 +300,7 @@ static int kbr_clean_write(const struct kbr_batch *batch, const struct kbr_unpac
 			   struct kbr_clean_buffer *buffer, struct kbr_batch *cleaned)
 {
 	const bool packed = kbr_batch_codec(batch) != KBR_CODEC_NONE;
-	struct kbr_area *area = packed ? &buffer->plain : &buffer->out;
+	struct kbr_scratch *area = packed ? &buffer->plain : &buffer->out;
 	const size_t start = packed ? 0 : KBR_BATCH_HEADER_LEN;
 	size_t size = plan->bytes;
 	ssize_t len;
@@ -310,7 +310,7 @@ static int kbr_clean_write(const struct kbr_batch *batch, const struct kbr_unpac
 	if (!times->same)
 		size = min_t(u64, size + (u64)KBR_CLEAN_GROWTH * plan->count,
 			     packed ? KBR_UNPACKED_BYTES_MAX : KBR_BATCH_BYTES_MAX - start);
-	err = kbr_area_reserve(area, start + size);
+	err = kbr_scratch_reserve(area, start + size);
 	if (err)
 		return err;
 	if (times->same)

@@ -15,8 +15,8 @@
 #define _KBR_CODEC_CLEAN_H
 
 #include <linux/types.h>
-#include "codec/area.h"
 #include "codec/batch.h"
+#include "codec/scratch.h"
 
 /**
  * struct kbr_clean_rules - what a pass knows of the log
@@ -76,16 +76,16 @@ enum kbr_clean_result {
  *
  * Begins as zeros. A compressed batch takes about twice KBR_UNPACKED_BYTES_MAX at
  * most, another one its own size or KBR_BATCH_BYTES_MAX at most. No more than
- * KBR_AREA_KEPT of each area is left for the next batch.
+ * KBR_SCRATCH_KEPT of each area is left for the next batch.
  */
 struct kbr_clean_buffer {
 	struct kbr_batch batch;
 	const u8 *data;
 	u64 expanded;
-	struct kbr_area out;
-	struct kbr_area plain;
-	struct kbr_area work;
-	struct kbr_area kept;
+	struct kbr_scratch out;
+	struct kbr_scratch plain;
+	struct kbr_scratch work;
+	struct kbr_scratch kept;
 };
 
 void kbr_clean_buffer_release(struct kbr_clean_buffer *buffer);

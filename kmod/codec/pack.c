@@ -68,7 +68,7 @@ size_t kbr_pack_bound(enum kbr_codec codec, size_t len)
 }
 KBR_EXPORT_IF_KUNIT(kbr_pack_bound);
 
-static ssize_t kbr_pack_gzip(const u8 *src, size_t len, u8 *dst, struct kbr_area *work)
+static ssize_t kbr_pack_gzip(const u8 *src, size_t len, u8 *dst, struct kbr_scratch *work)
 {
 	size_t room = kbr_pack_bound(KBR_CODEC_GZIP, len) - sizeof(kbr_gzip_header) -
 		      KBR_GZIP_TRAILER_LEN;
@@ -83,12 +83,12 @@ static ssize_t kbr_pack_gzip(const u8 *src, size_t len, u8 *dst, struct kbr_area
 	return kbr_put_le32(p, (u32)len) - dst;
 }
 
-static ssize_t kbr_pack_snappy(const u8 *src, size_t len, u8 *dst, struct kbr_area *work)
+static ssize_t kbr_pack_snappy(const u8 *src, size_t len, u8 *dst, struct kbr_scratch *work)
 {
 	u8 *p = dst + sizeof(kbr_xerial_header);
 	int err;
 
-	err = kbr_area_reserve(work, KBR_SNAPPY_TABLE_SIZE);
+	err = kbr_scratch_reserve(work, KBR_SNAPPY_TABLE_SIZE);
 	if (err)
 		return err;
 	memcpy(dst, kbr_xerial_header, sizeof(kbr_xerial_header));
@@ -103,7 +103,7 @@ static ssize_t kbr_pack_snappy(const u8 *src, size_t len, u8 *dst, struct kbr_ar
 	return p - dst;
 }
 
-static ssize_t kbr_pack_lz4(const u8 *src, size_t len, u8 *dst, struct kbr_area *work)
+static ssize_t kbr_pack_lz4(const u8 *src, size_t len, u8 *dst, struct kbr_scratch *work)
 {
 	u8 *p = dst + sizeof(kbr_lz4_header);
 
@@ -127,7 +127,7 @@ static ssize_t kbr_pack_lz4(const u8 *src, size_t len, u8 *dst, struct kbr_area 
 	return kbr_put_le32(p, 0) - dst;
 }
 
-ssize_t kbr_pack(enum kbr_codec codec, const u8 *src, size_t len, u8 *dst, struct kbr_area *work)
+ssize_t kbr_pack(enum kbr_codec codec, const u8 *src, size_t len, u8 *dst, struct kbr_scratch *work)
 {
 	switch (codec) {
 	case KBR_CODEC_GZIP:

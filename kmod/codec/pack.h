@@ -11,8 +11,8 @@
 #define _KBR_CODEC_PACK_H
 
 #include <linux/types.h>
-#include "codec/area.h"
 #include "codec/batch.h"
+#include "codec/scratch.h"
 
 /** kbr_pack_bound() - room that @len bytes may need at most when compressed */
 size_t kbr_pack_bound(enum kbr_codec codec, size_t len);
@@ -29,7 +29,7 @@ size_t kbr_pack_bound(enum kbr_codec codec, size_t len);
  * Return: bytes written; -EOPNOTSUPP if the kernel lacks the compressor, or for an
  * unknown codec; -ENOMEM.
  */
-ssize_t kbr_pack(enum kbr_codec codec, const u8 *src, size_t len, u8 *dst, struct kbr_area *work);
+ssize_t kbr_pack(enum kbr_codec codec, const u8 *src, size_t len, u8 *dst, struct kbr_scratch *work);
 
 /* log2 of the entries in the table of kbr_snappy_encode() */
 #define KBR_SNAPPY_TABLE_BITS	14
@@ -55,14 +55,14 @@ size_t kbr_snappy_encode(u16 *table, const u8 *src, size_t len, u8 *dst);
  * Return: bytes written; -EOPNOTSUPP; -ENOMEM.
  */
 ssize_t kbr_lib_pack_deflate(const u8 *src, size_t len, u8 *dst, size_t dst_size,
-			     struct kbr_area *work);
+			     struct kbr_scratch *work);
 
 /** kbr_lib_pack_zstd() - one Zstandard frame that tells its size; returns the same */
 ssize_t kbr_lib_pack_zstd(const u8 *src, size_t len, u8 *dst, size_t dst_size,
-			  struct kbr_area *work);
+			  struct kbr_scratch *work);
 
 /** kbr_lib_pack_lz4() - one LZ4 block; the same, or 0 if @dst_size bytes are not enough */
 ssize_t kbr_lib_pack_lz4(const u8 *src, size_t len, u8 *dst, size_t dst_size,
-			 struct kbr_area *work);
+			 struct kbr_scratch *work);
 
 #endif /* _KBR_CODEC_PACK_H */

@@ -24,7 +24,7 @@
 	-EOPNOTSUPP; })
 
 ssize_t kbr_lib_pack_deflate(const u8 *src, size_t len, u8 *dst, size_t dst_size,
-			     struct kbr_area *work)
+			     struct kbr_scratch *work)
 {
 #if IS_ENABLED(CONFIG_ZLIB_DEFLATE)
 	struct z_stream_s stream = {
@@ -35,7 +35,7 @@ ssize_t kbr_lib_pack_deflate(const u8 *src, size_t len, u8 *dst, size_t dst_size
 	};
 	int ret;
 
-	ret = kbr_area_reserve(work, zlib_deflate_workspacesize(MAX_WBITS, KBR_DEFLATE_MEM_LEVEL));
+	ret = kbr_scratch_reserve(work, zlib_deflate_workspacesize(MAX_WBITS, KBR_DEFLATE_MEM_LEVEL));
 	if (ret)
 		return ret;
 	stream.workspace = work->data;
@@ -51,7 +51,7 @@ ssize_t kbr_lib_pack_deflate(const u8 *src, size_t len, u8 *dst, size_t dst_size
 }
 
 ssize_t kbr_lib_pack_zstd(const u8 *src, size_t len, u8 *dst, size_t dst_size,
-			  struct kbr_area *work)
+			  struct kbr_scratch *work)
 {
 #if IS_ENABLED(CONFIG_ZSTD_COMPRESS)
 	const zstd_parameters params = zstd_get_params(KBR_ZSTD_LEVEL, len);
@@ -59,7 +59,7 @@ ssize_t kbr_lib_pack_zstd(const u8 *src, size_t len, u8 *dst, size_t dst_size,
 	size_t ret;
 	int err;
 
-	err = kbr_area_reserve(work, zstd_cctx_workspace_bound(&params.cParams));
+	err = kbr_scratch_reserve(work, zstd_cctx_workspace_bound(&params.cParams));
 	if (err)
 		return err;
 	cctx = zstd_init_cctx(work->data, work->size);
@@ -73,12 +73,12 @@ ssize_t kbr_lib_pack_zstd(const u8 *src, size_t len, u8 *dst, size_t dst_size,
 }
 
 ssize_t kbr_lib_pack_lz4(const u8 *src, size_t len, u8 *dst, size_t dst_size,
-			 struct kbr_area *work)
+			 struct kbr_scratch *work)
 {
 #if IS_ENABLED(CONFIG_LZ4_COMPRESS)
 	int err;
 
-	err = kbr_area_reserve(work, LZ4_MEM_COMPRESS);
+	err = kbr_scratch_reserve(work, LZ4_MEM_COMPRESS);
 	if (err)
 		return err;
 	return LZ4_compress_default(src, dst, len, dst_size, work->data);

@@ -150,11 +150,11 @@ struct clean_batch {
 static ssize_t clean_pack(struct clean *c, struct kbr_batch *batch)
 {
 	u8 *records = c->fix->buf + KBR_BATCH_HEADER_LEN;
-	struct kbr_area work = { };
+	struct kbr_scratch work = { };
 	ssize_t len;
 
 	len = kbr_pack(kbr_batch_codec(batch), records, batch->size - KBR_BATCH_HEADER_LEN, c->fix->out, &work);
-	kbr_area_release(&work);
+	kbr_scratch_release(&work);
 	if (len < 0)
 		return len;
 	memcpy(records, c->fix->out, len);

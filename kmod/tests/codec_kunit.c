@@ -419,12 +419,12 @@ static void codec_expect_round_trip(struct kunit *test, enum kbr_codec codec, co
 				    u8 *buf)
 {
 	struct kbr_batch batch = { .attributes = codec };
-	struct kbr_area work = {};
+	struct kbr_scratch work = {};
 	struct kbr_unpacked out;
 	ssize_t size;
 
 	size = kbr_pack(codec, src, len, buf + KBR_BATCH_HEADER_LEN, &work);
-	kbr_area_release(&work);
+	kbr_scratch_release(&work);
 	KUNIT_ASSERT_GT_MSG(test, size, 0, "codec %d, %zu bytes", codec, len);
 	KUNIT_EXPECT_LE(test, (size_t)size, kbr_pack_bound(codec, len));
 	batch.size = KBR_BATCH_HEADER_LEN + size;

@@ -86,7 +86,7 @@ static void test_codecs(void)
 {
 	const size_t max = 300000;
 	u8 *plain = malloc(max), *out = malloc(max), *dst;
-	struct kbr_area work = { 0 };
+	struct kbr_scratch work = { 0 };
 	struct kbr_unpacked u;
 	struct kbr_batch b;
 	enum kbr_codec codec;
@@ -124,7 +124,7 @@ static void test_codecs(void)
 		}
 	}
 	expect_eq(kbr_pack(5, plain, 10, out, &work), -EOPNOTSUPP);
-	kbr_area_release(&work);
+	kbr_scratch_release(&work);
 	free(out);
 	free(plain);
 }

@@ -62,7 +62,7 @@ static void put_batch(struct kbr_wire_writer *w, bool transactional)
 	s64 epoch = ask_number("batch.producer_epoch", "$producer_epoch");
 	s64 flip = ask_number("batch.flip_byte", "-1"), sequence;
 	struct kbr_wire_writer records;
-	struct kbr_area work = {};
+	struct kbr_scratch work = {};
 	size_t start = w->len;
 	char name[64];
 	ssize_t len;
@@ -101,7 +101,7 @@ static void put_batch(struct kbr_wire_writer *w, bool transactional)
 			kbr_wire_writer_patch_s32(w, start + CRC_AT,
 						  kbr_crc32c(0, w->buf + start + CRC_FROM, w->len - start - CRC_FROM));
 	}
-	kbr_area_release(&work);
+	kbr_scratch_release(&work);
 	kbr_wire_writer_free(&records);
 }
 

@@ -13,7 +13,7 @@
 #include "codec/pack.h"
 
 ssize_t kbr_lib_pack_deflate(const u8 *src, size_t len, u8 *dst, size_t dst_size,
-			     struct kbr_area *work)
+			     struct kbr_scratch *work)
 {
 	z_stream stream = {
 		.next_in = (Bytef *)src,
@@ -33,7 +33,7 @@ ssize_t kbr_lib_pack_deflate(const u8 *src, size_t len, u8 *dst, size_t dst_size
 }
 
 ssize_t kbr_lib_pack_zstd(const u8 *src, size_t len, u8 *dst, size_t dst_size,
-			  struct kbr_area *work)
+			  struct kbr_scratch *work)
 {
 	size_t ret = ZSTD_compress(dst, dst_size, src, len, ZSTD_CLEVEL_DEFAULT);
 
@@ -44,7 +44,7 @@ ssize_t kbr_lib_pack_zstd(const u8 *src, size_t len, u8 *dst, size_t dst_size,
 }
 
 ssize_t kbr_lib_pack_lz4(const u8 *src, size_t len, u8 *dst, size_t dst_size,
-			 struct kbr_area *work)
+			 struct kbr_scratch *work)
 {
 	(void)work;
 	return LZ4_compress_default((const char *)src, (char *)dst, len, dst_size);
