@@ -4,7 +4,7 @@
  * compression and replication, on disk and on the wire.
  *
  * Pure functions over one contiguous buffer. See record.h for the records of a
- * batch and compress.h for compressed batches.
+ * batch and unpack.h for compressed batches.
  */
 #ifndef _KBR_CODEC_BATCH_H
 #define _KBR_CODEC_BATCH_H

@@ -7,7 +7,7 @@
 #include <linux/string.h>
 #include <linux/types.h>
 
-#include "codec/unpack.h"
+#include "codec/unpack_internal.h"
 
 #define KBR_GZIP_HEADER_LEN	10
 #define KBR_GZIP_TRAILER_LEN	8

@@ -15,7 +15,7 @@
 #include <linux/string.h>
 #include <linux/types.h>
 
-#include "codec/unpack.h"
+#include "codec/unpack_internal.h"
 
 #define KBR_LZ4_MAGIC		0x184d2204
 #define KBR_LZ4_VERSION		0x40

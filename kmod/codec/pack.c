@@ -11,7 +11,7 @@
 
 #include "base/kunit.h"
 #include "codec/pack.h"
-#include "codec/unpack.h"
+#include "codec/unpack_internal.h"
 
 #define KBR_GZIP_TRAILER_LEN	8
 

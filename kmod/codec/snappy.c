@@ -9,8 +9,8 @@
 #include <linux/types.h>
 
 #include "base/kunit.h"
-#include "codec/compress.h"
 #include "codec/unpack.h"
+#include "codec/unpack_internal.h"
 
 #define KBR_XERIAL_HEADER_LEN	16
 #define KBR_XERIAL_VERSION	1

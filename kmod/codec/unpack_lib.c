@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only OR LGPL-2.1-or-later
 /*
- * The kbr_lib_*() functions of unpack.h for the kernel, with its own
+ * The kbr_lib_*() functions of unpack_internal.h for the kernel, with its own
  * decompressors and checksums. User space uses another file instead.
  *
  * Work memory is allocated for each call and charged to the caller, so that
@@ -16,7 +16,7 @@
 #include <linux/zstd.h>
 
 #include "base/unpack_turn.h"
-#include "codec/unpack.h"
+#include "codec/unpack_internal.h"
 
 bool kbr_lib_begin_large(void)
 {

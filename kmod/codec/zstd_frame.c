@@ -10,7 +10,7 @@
 #include <linux/sizes.h>
 #include <linux/types.h>
 
-#include "codec/unpack.h"
+#include "codec/unpack_internal.h"
 
 #define KBR_ZSTD_MAGIC		0xfd2fb528u
 #define KBR_ZSTD_SKIP_MAGIC	0x184d2a50u

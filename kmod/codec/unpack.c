@@ -10,8 +10,8 @@
 
 #include "base/kunit.h"
 #include "base/limits.h"
-#include "codec/compress.h"
 #include "codec/unpack.h"
+#include "codec/unpack_internal.h"
 
 static const struct kbr_unpacker *kbr_unpacker_find(enum kbr_codec codec)
 {
