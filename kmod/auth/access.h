@@ -12,8 +12,8 @@
 #include <linux/socket.h>
 
 #include "auth/acl.h"
-#include "broker/access.h"
 #include "broker/broker.h"
+#include "broker/mode.h"
 #include "broker/topic.h"
 
 /**

@@ -136,7 +136,7 @@ enum kbr_broker_state {
  * @checkpoints_stale: topics of which they may list a log that was deleted: a bit for the hash of
  *	each name; see kbr_broker_refresh_checkpoints()
  * @checkpointed_ms: when @checkpoint was last queued (upkeep)
- * @epoch_highest: highest leader epoch of a partition, standalone; see broker_offsets.c
+ * @epoch_highest: highest leader epoch of a partition, standalone; see broker_checkpoint.c
  * @epoch_saved: the same as the disk has it (@checkpoint_lock)
  * @retained_ms: when retention last ran (upkeep)
  * @expiry: the time by which records expire (upkeep)

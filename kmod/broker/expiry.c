@@ -11,7 +11,7 @@
 #include "base/expiry_clock.h"
 #include "base/kunit.h"
 #include "broker/broker.h"
-#include "broker/broker_offsets.h"
+#include "broker/broker_checkpoint.h"
 #include "broker/expiry.h"
 #include "storage/checkpoint.h"
 #include "storage/file.h"

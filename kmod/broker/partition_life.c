@@ -12,7 +12,7 @@
 #include <linux/srcu.h>
 
 #include "base/kunit.h"
-#include "broker/broker_offsets.h"
+#include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
 #include "broker/partition.h"
 #include "broker/partition_life.h"

@@ -14,7 +14,7 @@
 
 #include "base/clock.h"
 #include "base/kunit.h"
-#include "broker/broker_offsets.h"
+#include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
 #include "broker/controller_request.h"
 #include "broker/partition_life.h"

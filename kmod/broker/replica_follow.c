@@ -16,7 +16,7 @@
 
 #include "base/clock.h"
 #include "base/kunit.h"
-#include "broker/broker_offsets.h"
+#include "broker/broker_checkpoint.h"
 #include "broker/disk_reserve.h"
 #include "broker/replica.h"
 #include "broker/replica_clean.h"

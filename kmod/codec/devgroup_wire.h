@@ -2,7 +2,7 @@
 /*
  * Messages about the device members of a group between the brokers of a cluster:
  * a private request, API key 10001, which is only accepted from an authenticated
- * broker (proof.h). In Kafka's types, big-endian:
+ * broker (peer_auth.h). In Kafka's types, big-endian:
  *
  *	i8 kind, string group, string topic, uuid topic id, i32 epoch,
  *	i64 sequence, i64 synced, i32 members,

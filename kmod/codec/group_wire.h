@@ -2,7 +2,7 @@
 /*
  * Messages about consumer groups between the brokers of a cluster. A broker asks
  * the coordinator of groups for a page of them with a private request, API key
- * 10002, which is only accepted from an authenticated broker (proof.h). The
+ * 10002, which is only accepted from an authenticated broker (peer_auth.h). The
  * request is a place in the view of all groups, in Kafka's types, big-endian:
  *
  *	i8 kind, bool one, bool inside, nullable string group, string topic,

@@ -20,8 +20,8 @@
 #include <linux/statfs.h>
 
 #include "auth/audit.h"
-#include "broker/access.h"
 #include "broker/broker.h"
+#include "broker/mode.h"
 #include "broker/node.h"
 #include "broker/partition.h"
 #include "broker/topic.h"

@@ -2,7 +2,7 @@
 /*
  * What is in a broker's directory beside the logs: meta.properties, the lock,
  * the clean-shutdown marker, the broker epoch. The offset checkpoints are in
- * broker/broker_offsets.c.
+ * broker/broker_checkpoint.c.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 

@@ -16,7 +16,7 @@
 #include <linux/uio.h>
 
 #include "base/clock.h"
-#include "broker/broker_offsets.h"
+#include "broker/broker_checkpoint.h"
 #include "broker/disk_reserve.h"
 #include "broker/topic.h"
 #include "codec/record.h"

@@ -16,9 +16,9 @@
 
 #include "auth/acl.h"
 #include "base/kunit.h"
-#include "broker/access.h"
 #include "broker/cluster.h"
 #include "broker/controller_request.h"
+#include "broker/mode.h"
 #include "broker/server_ops.h"
 #include "broker/topic.h"
 #include "control/config_set.h"

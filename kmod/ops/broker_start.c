@@ -13,7 +13,7 @@
 #include "auth/acl.h"
 #include "auth/user.h"
 #include "broker/broker.h"
-#include "broker/broker_offsets.h"
+#include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
 #include "broker/disk_reserve.h"
 #include "broker/expiry.h"

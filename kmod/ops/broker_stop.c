@@ -11,7 +11,7 @@
 #include <linux/srcu.h>
 
 #include "broker/broker.h"
-#include "broker/broker_offsets.h"
+#include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
 #include "broker/disk_reserve.h"
 #include "broker/expiry.h"

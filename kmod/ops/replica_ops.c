@@ -4,7 +4,7 @@
 #include <linux/slab.h>
 
 #include "base/kunit.h"
-#include "broker/broker_offsets.h"
+#include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
 #include "broker/partition_life.h"
 #include "control/op.h"

@@ -6,7 +6,7 @@
 
 #include "auth/acl.h"
 #include "base/kunit.h"
-#include "broker/broker_offsets.h"
+#include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
 #include "broker/controller_request.h"
 #include "broker/disk_reserve.h"

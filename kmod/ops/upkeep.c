@@ -12,7 +12,7 @@
 #include "base/clock.h"
 #include "base/kunit.h"
 #include "broker/broker.h"
-#include "broker/broker_offsets.h"
+#include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
 #include "broker/disk_reserve.h"
 #include "broker/expiry.h"

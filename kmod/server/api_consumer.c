@@ -8,7 +8,7 @@
 
 #include "auth/mapping.h"
 #include "base/clock.h"
-#include "broker/access.h"
+#include "broker/mode.h"
 #include "groups/group_consumer.h"
 #include "groups/group_internal.h"
 #include "groups/group_topics.h"

@@ -5,7 +5,7 @@
  * truncated.
  */
 #include "base/error.h"
-#include "broker/access.h"
+#include "broker/mode.h"
 #include "broker/partition.h"
 #include "server/request.h"
 

@@ -15,7 +15,7 @@
 
 #include "base/error.h"
 #include "base/unpack_turn.h"
-#include "broker/access.h"
+#include "broker/mode.h"
 #include "broker/partition.h"
 #include "broker/replica.h"
 #include "server/request.h"

@@ -7,7 +7,7 @@
 #include <linux/mm.h>
 
 #include "base/error.h"
-#include "broker/access.h"
+#include "broker/mode.h"
 #include "broker/partition.h"
 #include "server/admin.h"
 #include "storage/producer.h"

@@ -16,8 +16,8 @@
 #include <linux/sort.h>
 
 #include "base/base64.h"
-#include "broker/access.h"
 #include "broker/cluster.h"
+#include "broker/mode.h"
 #include "broker/partition.h"
 #include "broker/replica.h"
 #include "ops/topic_ops.h"

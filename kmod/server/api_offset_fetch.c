@@ -8,7 +8,7 @@
 #include <linux/slab.h>
 
 #include "base/error.h"
-#include "broker/access.h"
+#include "broker/mode.h"
 #include "groups/group_mixed.h"
 #include "groups/group_offsets.h"
 #include "groups/group_txn.h"

@@ -8,7 +8,7 @@
 
 #include "base/clock.h"
 #include "base/error.h"
-#include "broker/access.h"
+#include "broker/mode.h"
 #include "groups/group_offsets.h"
 #include "server/group_ask.h"
 #include "server/txn_ask.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * SaslHandshake and SaslAuthenticate. A broker of the cluster uses them to prove that it knows
- * the cluster's secret (codec/proof.h), and the client of a listener with SASL to prove that it
+ * the cluster's secret (codec/peer_auth.h), and the client of a listener with SASL to prove that it
  * knows a user's password (auth.c).
  */
 #define pr_fmt(fmt) "kbroker: " fmt
@@ -15,7 +15,7 @@
 #include "base/clock.h"
 #include "broker/cluster.h"
 #include "codec/kafka_error.h"
-#include "codec/proof.h"
+#include "codec/peer_auth.h"
 #include "kbr_unaligned.h"
 #include "ops/entry_ops.h"
 #include "server/server.h"

@@ -14,7 +14,7 @@
  * takes the place of the old segments in memory, with its files still open, and on the disk:
  *
  *  1. The files are renamed to ".swap", the log last. From then on a start finishes what
- *     follows (found.c); before, it removes them, and the old segments are all there.
+ *     follows (dir_scan.c); before, it removes them, and the old segments are all there.
  *  2. The old files are removed, and the new ones get their names, the log first.
  *
  * If that fails, it is tried again before anything else is removed from the log. Otherwise a
@@ -39,7 +39,7 @@
 #include "base/limits.h"
 #include "codec/clean.h"
 #include "storage/clean.h"
-#include "storage/found.h"
+#include "storage/dir_scan.h"
 #include "storage/keymap.h"
 #include "storage/syncer.h"
 #include "storage/txn_skip.h"

@@ -15,7 +15,7 @@
 
 #include "base/kunit.h"
 #include "storage/checkpoint.h"
-#include "storage/found.h"
+#include "storage/dir_scan.h"
 #include "storage/log_internal.h"
 
 /* Bytes appended after which a checkpoint takes a producer snapshot */

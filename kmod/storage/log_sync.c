@@ -17,7 +17,7 @@
 
 #include "base/kunit.h"
 #include "storage/checkpoint.h"
-#include "storage/found.h"
+#include "storage/dir_scan.h"
 #include "storage/log_internal.h"
 
 /* Files synced with one call when no syncer does it */

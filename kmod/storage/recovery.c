@@ -26,7 +26,7 @@
 #include "base/limits.h"
 #include "codec/txn_marker.h"
 #include "storage/checkpoint.h"
-#include "storage/found.h"
+#include "storage/dir_scan.h"
 #include "storage/log_internal.h"
 
 /* Bytes read at once: whole batches, and headers only */

@@ -10,7 +10,7 @@
 
 #include "base/clock.h"
 #include "base/expiry_clock.h"
-#include "broker/broker_offsets.h"
+#include "broker/broker_checkpoint.h"
 #include "broker/expiry.h"
 #include "broker_test.h"
 #include "codec/record.h"

@@ -5,7 +5,7 @@
 #include <linux/uio.h>
 
 #include "broker/partition_txn.h"
-#include "broker/broker_offsets.h"
+#include "broker/broker_checkpoint.h"
 #include "broker_test.h"
 #include "codec/record.h"
 #include "control/config_set.h"

@@ -10,7 +10,7 @@
 #include <linux/slab.h>
 
 #include "base/clock.h"
-#include "broker/broker_offsets.h"
+#include "broker/broker_checkpoint.h"
 #include "broker/partition_life.h"
 #include "broker/replica.h"
 #include "broker/replica_follow.h"

@@ -8,7 +8,7 @@
 #include <linux/sched.h>
 #include <linux/slab.h>
 
-#include "broker/broker_offsets.h"
+#include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
 #include "broker/cluster_internal.h"
 #include "control/config_set.h"

@@ -9,7 +9,7 @@
 #include <linux/delay.h>
 #include <linux/slab.h>
 
-#include "broker/broker_offsets.h"
+#include "broker/broker_checkpoint.h"
 #include "broker/partition_life.h"
 #include "broker/replica.h"
 #include "broker/replica_clean.h"

@@ -7,7 +7,7 @@
 #include <linux/mm.h>
 
 #include "base/clock.h"
-#include "broker/broker_offsets.h"
+#include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
 #include "broker/replica_follow.h"
 #include "broker/trash.h"

@@ -9,7 +9,7 @@
 #include "base/clock.h"
 #include "broker/cluster.h"
 #include "codec/kafka_error.h"
-#include "codec/proof.h"
+#include "codec/peer_auth.h"
 #include "kbr_unaligned.h"
 #include "ops/cluster_join.h"
 #include "server_test.h"

@@ -7,9 +7,9 @@
 #include <linux/cred.h>
 #include <linux/mm.h>
 
-#include "broker/access.h"
-#include "broker/broker_offsets.h"
+#include "broker/broker_checkpoint.h"
 #include "broker/handle.h"
+#include "broker/mode.h"
 #include "broker/node.h"
 #include "broker_test.h"
 #include "control/config_set.h"

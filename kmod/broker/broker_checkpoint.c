@@ -21,7 +21,7 @@
 
 #include "base/kunit.h"
 #include "broker/broker.h"
-#include "broker/broker_offsets.h"
+#include "broker/broker_checkpoint.h"
 #include "broker/partition.h"
 #include "broker/replica.h"
 #include "broker/topic.h"

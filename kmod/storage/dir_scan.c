@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Lists a log's directory; see found.h. This file parses names and removes
+ * Lists a log's directory; see dir_scan.h. This file parses names and removes
  * leftovers; recovery.c reads the files.
  */
 #include <linux/kernel.h>
@@ -11,7 +11,7 @@
 #include <linux/string.h>
 
 #include "base/limits.h"
-#include "storage/found.h"
+#include "storage/dir_scan.h"
 #include "storage/log_internal.h"
 
 /* Bytes read at once to walk headers */

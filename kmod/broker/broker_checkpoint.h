@@ -5,8 +5,8 @@
  * was compacted. Names and format are Kafka's. Another file has the highest leader epoch
  * of a standalone broker.
  */
-#ifndef _KBR_BROKER_BROKER_OFFSETS_H
-#define _KBR_BROKER_BROKER_OFFSETS_H
+#ifndef _KBR_BROKER_BROKER_CHECKPOINT_H
+#define _KBR_BROKER_BROKER_CHECKPOINT_H
 
 #include <linux/types.h>
 
@@ -67,4 +67,4 @@ void kbr_broker_note_epoch(struct kbr_broker *broker, s32 epoch);
 /** kbr_broker_save_epoch() - make the highest of these durable, before a client learns of it */
 int kbr_broker_save_epoch(struct kbr_broker *broker);
 
-#endif /* _KBR_BROKER_BROKER_OFFSETS_H */
+#endif /* _KBR_BROKER_BROKER_CHECKPOINT_H */

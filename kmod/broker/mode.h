@@ -3,8 +3,8 @@
  * The access rule: a topic's owner, group and mode decide who may produce
  * (write) and consume (read), through every front end.
  */
-#ifndef _KBR_BROKER_ACCESS_H
-#define _KBR_BROKER_ACCESS_H
+#ifndef _KBR_BROKER_MODE_H
+#define _KBR_BROKER_MODE_H
 
 #include <linux/cred.h>
 #include "broker/topic.h"
@@ -27,4 +27,4 @@ int kbr_access_check(const struct kbr_topic *topic, const struct cred *cred, uns
 /** kbr_owner_check() - 0; -EINVAL an id is none, or the mode has strange bits */
 int kbr_owner_check(const struct kbr_owner *owner, struct kbr_refusal *why);
 
-#endif /* _KBR_BROKER_ACCESS_H */
+#endif /* _KBR_BROKER_MODE_H */

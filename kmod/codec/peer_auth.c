@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-only OR LGPL-2.1-or-later
 /*
  * Encodes and decodes the messages with which brokers authenticate each other;
- * see proof.h.
+ * see peer_auth.h.
  */
 #include <linux/errno.h>
 #include <linux/string.h>
 #include <linux/types.h>
 
 #include "base/kunit.h"
-#include "codec/proof.h"
+#include "codec/peer_auth.h"
 
 static u8 *kbr_proof_put_be(u8 *at, u64 value, unsigned int bytes)
 {

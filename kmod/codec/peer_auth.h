@@ -18,8 +18,8 @@
  * Pure functions: callers compute the macs and choose the nonces. Compare macs
  * with kbr_proof_mac_equal().
  */
-#ifndef _KBR_CODEC_PROOF_H
-#define _KBR_CODEC_PROOF_H
+#ifndef _KBR_CODEC_PEER_AUTH_H
+#define _KBR_CODEC_PEER_AUTH_H
 
 #include <linux/types.h>
 
@@ -78,4 +78,4 @@ void kbr_proof_transcript(const struct kbr_proof *proof, bool server,
 /** kbr_proof_mac_equal() - in a time that tells nothing of where they differ */
 bool kbr_proof_mac_equal(const u8 a[KBR_PROOF_MAC_SIZE], const u8 b[KBR_PROOF_MAC_SIZE]);
 
-#endif /* _KBR_CODEC_PROOF_H */
+#endif /* _KBR_CODEC_PEER_AUTH_H */

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The access rule; see access.h. Each front end checks it when something is
+ * The access rule; see mode.h. Each front end checks it when something is
  * opened; produce and fetch do not check again.
  */
 #include <linux/capability.h>
@@ -8,7 +8,7 @@
 #include <linux/user_namespace.h>
 
 #include "base/kunit.h"
-#include "broker/access.h"
+#include "broker/mode.h"
 
 bool kbr_access_is_root(const struct cred *cred)
 {

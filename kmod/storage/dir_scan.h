@@ -3,8 +3,8 @@
  * The files in a log's directory whose names are those of a segment's files,
  * and leftovers of deletion and cleaning. Private to kmod/storage.
  */
-#ifndef _KBR_STORAGE_FOUND_H
-#define _KBR_STORAGE_FOUND_H
+#ifndef _KBR_STORAGE_DIR_SCAN_H
+#define _KBR_STORAGE_DIR_SCAN_H
 
 #include <linux/types.h>
 
@@ -83,4 +83,4 @@ int kbr_found_replace(struct kbr_log *log, const struct kbr_found_all *all, s64 
  */
 int kbr_found_tidy(struct kbr_log *log, struct kbr_found_all *all);
 
-#endif /* _KBR_STORAGE_FOUND_H */
+#endif /* _KBR_STORAGE_DIR_SCAN_H */
