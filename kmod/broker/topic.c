@@ -7,8 +7,8 @@
 #include <linux/string.h>
 
 #include "base/kunit.h"
+#include "broker/devnode.h"
 #include "broker/handle.h"
-#include "broker/node.h"
 #include "broker/partition.h"
 #include "broker/partition_life.h"
 #include "broker/topic.h"
@@ -382,13 +382,13 @@ int kbr_topic_alloc_minors(struct kbr_topic *topic, struct kbr_partition_array *
 	int err;
 
 	if (!topic->has_all_minor) {
-		err = kbr_node_alloc_all(topic);
+		err = kbr_devnode_alloc_all(topic);
 		if (err)
 			return err;
 		topic->has_all_minor = true;
 	}
 	for (i = from; i < array->count; i++) {
-		err = kbr_node_alloc_partition(array->part[i]);
+		err = kbr_devnode_alloc_partition(array->part[i]);
 		if (err)
 			return err;
 		array->part[i]->has_minor = true;
@@ -402,11 +402,11 @@ void kbr_topic_free_minors(struct kbr_topic *topic)
 	unsigned int i;
 
 	if (topic->has_all_minor)
-		kbr_node_free(topic->all_minor);
+		kbr_devnode_free(topic->all_minor);
 	topic->has_all_minor = false;
 	for (i = 0; i < array->count; i++) {
 		if (array->part[i]->has_minor)
-			kbr_node_free(array->part[i]->minor);
+			kbr_devnode_free(array->part[i]->minor);
 		array->part[i]->has_minor = false;
 	}
 }

@@ -20,7 +20,7 @@
 #include "auth/access.h"
 #include "base/kunit.h"
 #include "broker/broker.h"
-#include "broker/node.h"
+#include "broker/devnode.h"
 #include "broker/replica.h"
 #include "chardev/chardev.h"
 #include "chardev/open.h"
@@ -55,7 +55,7 @@ static int kbr_open_check_access(const struct kbr_topic *topic, const struct fil
 	return kbr_process_use_topic(file->f_cred, topic, what);
 }
 
-static int kbr_open_join(struct kbr_open *open, struct kbr_node *node, const struct cred *cred)
+static int kbr_open_join(struct kbr_open *open, struct kbr_devnode *node, const struct cred *cred)
 {
 	const struct kbr_str name = { .at = node->group->name, .len = node->group->len };
 	int err;
@@ -71,10 +71,10 @@ static int kbr_open_join(struct kbr_open *open, struct kbr_node *node, const str
 static int kbr_chardev_open(struct inode *inode, struct file *file)
 {
 	struct kbr_open *open;
-	struct kbr_node node;
+	struct kbr_devnode node;
 	int err;
 
-	err = kbr_node_lookup(iminor(inode), &node);
+	err = kbr_devnode_lookup(iminor(inode), &node);
 	if (err)
 		return err;
 	err = -ENXIO;
@@ -120,7 +120,7 @@ static int kbr_chardev_open(struct inode *inode, struct file *file)
 	err = 0;
 out_put:
 	if (node.group)
-		kbr_node_put_group(node.group);
+		kbr_devnode_put_group(node.group);
 	kbr_topic_put(node.topic);	/* the handle has its own */
 	return err;
 }
@@ -626,7 +626,7 @@ int kbr_chardev_init(void)
 	err = alloc_chrdev_region(&devt, 0, KBR_CHARDEV_MINORS, "kbroker");
 	if (err)
 		goto out_txns;
-	kbr_node_devt = devt;
+	kbr_devnode_devt = devt;
 	cdev_init(&kbr_chardev, &kbr_chardev_fops);
 	kbr_chardev.owner = THIS_MODULE;
 	err = cdev_add(&kbr_chardev, devt, KBR_CHARDEV_MINORS);
@@ -646,7 +646,7 @@ out_async:
 void kbr_chardev_exit(void)
 {
 	cdev_del(&kbr_chardev);
-	unregister_chrdev_region(kbr_node_devt, KBR_CHARDEV_MINORS);
+	unregister_chrdev_region(kbr_devnode_devt, KBR_CHARDEV_MINORS);
 	kbr_devtxns_exit();
 	kbr_async_exit();
 }

@@ -6,7 +6,7 @@
 #define _KBR_CHARDEV_CHARDEV_H
 
 /**
- * kbr_chardev_init() - take a major number for all nodes; sets kbr_node_devt
+ * kbr_chardev_init() - take a major number for all nodes; sets kbr_devnode_devt
  *
  * Context: module init, before a broker can start. Return: 0 or -errno.
  */

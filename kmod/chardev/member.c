@@ -20,7 +20,7 @@
  * Waits until the groups' offsets are loaded. Return: 0; -EBUSY Kafka's clients
  * are in the group, or the open was read or moved; -ERESTARTSYS; -ENODEV; -ENOMEM; -ENOSPC; -EIO.
  */
-int kbr_member_join(struct kbr_open *open, struct kbr_node_group *node, const struct kbr_str *name)
+int kbr_member_join(struct kbr_open *open, struct kbr_devnode_group *node, const struct kbr_str *name)
 {
 	struct kbr_open_group *group = kzalloc(sizeof(*group), GFP_KERNEL_ACCOUNT);
 	int err;
@@ -60,7 +60,7 @@ void kbr_member_leave(struct kbr_open *open)
 
 	kbr_devgroup_leave(&group->member);
 	if (group->node)
-		kbr_node_put_group(group->node);
+		kbr_devnode_put_group(group->node);
 	kfree(group);
 }
 KBR_EXPORT_IF_KUNIT(kbr_member_leave);

@@ -24,8 +24,8 @@
 #include <linux/poll.h>
 
 #include "auth/quota.h"
+#include "broker/devnode.h"
 #include "broker/handle.h"
-#include "broker/node.h"
 #include "broker/partition.h"
 #include "codec/proto.h"
 #include "codec/record.h"
@@ -181,7 +181,7 @@ struct kbr_writer {
  */
 struct kbr_open_group {
 	struct kbr_devgroup_member member;
-	struct kbr_node_group *node;
+	struct kbr_devnode_group *node;
 };
 
 /**
@@ -464,7 +464,7 @@ ssize_t kbr_batch_write(struct kbr_open *open, struct iov_iter *from, struct kbr
 int kbr_batch_next(struct kbr_open *open, struct kbroker_next *next);
 
 /* member.c: member of a group */
-int kbr_member_join(struct kbr_open *open, struct kbr_node_group *node, const struct kbr_str *name);
+int kbr_member_join(struct kbr_open *open, struct kbr_devnode_group *node, const struct kbr_str *name);
 void kbr_member_leave(struct kbr_open *open);
 int kbr_member_enter(struct kbr_open *open, enum kbr_devgroup_entry how);
 void kbr_member_exit(struct kbr_open *open);

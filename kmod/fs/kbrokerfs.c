@@ -21,8 +21,8 @@
 
 #include "auth/audit.h"
 #include "broker/broker.h"
+#include "broker/devnode.h"
 #include "broker/mode.h"
-#include "broker/node.h"
 #include "broker/partition.h"
 #include "broker/topic.h"
 #include "fs/kbrokerfs.h"
@@ -184,7 +184,7 @@ static struct dentry *kbr_fs_group_lookup(struct inode *dir, struct dentry *dent
 {
 	struct kbr_topic *topic = kbr_fs_topic(dir);
 	size_t len = dentry->d_name.len - 1;
-	struct kbr_node_group *group;
+	struct kbr_devnode_group *group;
 	struct inode *inode;
 	int err;
 
@@ -197,16 +197,16 @@ static struct dentry *kbr_fs_group_lookup(struct inode *dir, struct dentry *dent
 		kbr_audit_note_open(topic, KBR_MAY_CONSUME);
 		return ERR_PTR(err);
 	}
-	group = kbr_node_create_group(topic, dentry->d_name.name + 1, len);
+	group = kbr_devnode_create_group(topic, dentry->d_name.name + 1, len);
 	if (IS_ERR(group))
 		return ERR_CAST(group);
 	kbr_topic_get(topic);
 	inode = kbr_fs_topic_inode(dir->i_sb, topic, S_IFCHR, kbr_fs_node_ino(group->minor));
 	if (IS_ERR(inode)) {
-		kbr_node_put_group(group);
+		kbr_devnode_put_group(group);
 		return ERR_CAST(inode);
 	}
-	init_special_inode(inode, inode->i_mode, MKDEV(MAJOR(kbr_node_devt), group->minor));
+	init_special_inode(inode, inode->i_mode, MKDEV(MAJOR(kbr_devnode_devt), group->minor));
 	inode->i_op = &kbr_fs_group_iops;
 	kbr_fs_refresh(inode);
 	return d_splice_alias(inode, dentry);
@@ -251,7 +251,7 @@ static struct dentry *kbr_fs_topic_dir_lookup(struct inode *dir, struct dentry *
 	inode = kbr_fs_topic_inode(dir->i_sb, topic, S_IFCHR, kbr_fs_node_ino(minor));
 	if (IS_ERR(inode))
 		return ERR_CAST(inode);
-	init_special_inode(inode, inode->i_mode, MKDEV(MAJOR(kbr_node_devt), minor));
+	init_special_inode(inode, inode->i_mode, MKDEV(MAJOR(kbr_devnode_devt), minor));
 	inode->i_op = &kbr_fs_node_iops;
 	return d_splice_alias(inode, dentry);
 }
@@ -428,7 +428,7 @@ static void kbr_fs_evict_inode(struct inode *inode)
 
 	clear_inode(inode);
 	if (kbr_fs_is_group(inode))
-		kbr_node_put_minor(iminor(inode));
+		kbr_devnode_put_minor(iminor(inode));
 	if (topic)
 		kbr_topic_put(topic);
 }

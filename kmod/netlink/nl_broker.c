@@ -11,7 +11,7 @@
 
 #include "base/base64.h"
 #include "base/version.h"
-#include "broker/node.h"
+#include "broker/devnode.h"
 #include "control/config_set.h"
 #include "netlink/nl.h"
 #include "ops/broker_ops.h"
@@ -144,7 +144,7 @@ static int kbr_nl_module_fill(struct sk_buff *skb, void *obj)
 
 	if (nla_put_string(skb, KBROKER_A_MODULE_VERSION, KBR_VERSION) ||
 	    kbr_nl_put_u64(skb, KBROKER_A_MODULE_FEATURES, KBR_NL_FEATURES) ||
-	    kbr_nl_put_u32(skb, KBROKER_A_MODULE_MAJOR, MAJOR(kbr_node_devt)))
+	    kbr_nl_put_u32(skb, KBROKER_A_MODULE_MAJOR, MAJOR(kbr_devnode_devt)))
 		return -EMSGSIZE;
 	for (;;) {
 		broker = kbr_broker_next(name);

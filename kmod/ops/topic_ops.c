@@ -18,8 +18,8 @@
 #include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
 #include "broker/controller_request.h"
+#include "broker/devnode.h"
 #include "broker/mode.h"
-#include "broker/node.h"
 #include "broker/partition.h"
 #include "broker/partition_life.h"
 #include "broker/partition_txn.h"
@@ -918,7 +918,7 @@ static void kbr_topic_drop_grown(struct kbr_partition_array *array, unsigned int
 
 	for (i = from; i < array->count; i++) {
 		if (array->part[i]->has_minor)
-			kbr_node_free(array->part[i]->minor);
+			kbr_devnode_free(array->part[i]->minor);
 		kbr_partition_free(array->part[i]);
 	}
 	kvfree(array);

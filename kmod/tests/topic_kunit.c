@@ -8,9 +8,9 @@
 #include <linux/mm.h>
 
 #include "broker/broker_checkpoint.h"
+#include "broker/devnode.h"
 #include "broker/handle.h"
 #include "broker/mode.h"
-#include "broker/node.h"
 #include "broker_test.h"
 #include "control/config_set.h"
 #include "control/op.h"
@@ -315,7 +315,7 @@ static void kbr_topic_test_group_nodes(struct kunit *test)
 {
 	unsigned int most = KBR_GROUP_NODES_MAX / KBR_USER_LIMIT_PARTS, count;
 	struct kbr_test_broker *tb = kbr_test_init(test);
-	struct kbr_node_group **groups, *other;
+	struct kbr_devnode_group **groups, *other;
 	const struct cred *root;
 	struct kbr_topic *topic;
 
@@ -327,7 +327,7 @@ static void kbr_topic_test_group_nodes(struct kunit *test)
 	KUNIT_ASSERT_NOT_NULL(test, groups);
 	root = kbr_topic_test_be_user(test);
 	for (count = 0; count <= most; count++) {
-		groups[count] = kbr_node_create_group(topic, "g", 1);
+		groups[count] = kbr_devnode_create_group(topic, "g", 1);
 		if (IS_ERR(groups[count]))
 			break;
 	}
@@ -335,12 +335,12 @@ static void kbr_topic_test_group_nodes(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, count, most);
 	if (count == most)
 		KUNIT_EXPECT_EQ(test, PTR_ERR(groups[count]), -ENOSPC);
-	other = kbr_node_create_group(topic, "x", 1);
+	other = kbr_devnode_create_group(topic, "x", 1);
 	KUNIT_EXPECT_FALSE(test, IS_ERR(other));
 	if (!IS_ERR(other))
-		kbr_node_put_group(other);
+		kbr_devnode_put_group(other);
 	while (count)
-		kbr_node_put_group(groups[--count]);
+		kbr_devnode_put_group(groups[--count]);
 	kvfree(groups);
 	kbr_topic_put(topic);
 	kbr_test_exit(tb);
@@ -478,16 +478,16 @@ static void kbr_topic_test_node_at_start(struct kunit *test)
 {
 	struct kbr_test_broker *tb = kbr_test_init(test);
 	struct kbr_topic *topic;
-	struct kbr_node node;
+	struct kbr_devnode node;
 
 	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
 	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "t", 1, NULL, NULL), 0);
 	topic = kbr_test_topic(tb, "t");
 	KUNIT_ASSERT_NOT_NULL(test, topic);
-	KUNIT_ASSERT_EQ(test, kbr_node_lookup(topic->all_minor, &node), 0);
+	KUNIT_ASSERT_EQ(test, kbr_devnode_lookup(topic->all_minor, &node), 0);
 	kbr_topic_put(node.topic);
 	WRITE_ONCE(topic->broker->state, KBR_BROKER_STARTING);
-	if (!kbr_node_lookup(topic->all_minor, &node)) {
+	if (!kbr_devnode_lookup(topic->all_minor, &node)) {
 		KUNIT_FAIL(test, "a topic can be opened while its broker starts");
 		kbr_topic_put(node.topic);
 	}

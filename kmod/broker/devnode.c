@@ -14,58 +14,58 @@
 #include "base/kunit.h"
 #include "base/user_limit.h"
 #include "broker/broker.h"
-#include "broker/node.h"
+#include "broker/devnode.h"
 #include "broker/partition.h"
 #include "broker/topic.h"
 
 /* What a minor points at: a group's node, a topic ("all") or a partition */
-#define KBR_NODE_GROUP		0
-#define KBR_NODE_ALL		1
-#define KBR_NODE_PARTITION	3
+#define KBR_DEVNODE_GROUP		0
+#define KBR_DEVNODE_ALL		1
+#define KBR_DEVNODE_PARTITION	3
 
-dev_t kbr_node_devt;
+dev_t kbr_devnode_devt;
 
 /*
  * Entries are removed before the topic's table reference is dropped, so under
  * the xarray's lock the struct that an entry points at still exists.
  */
-static DEFINE_XARRAY_ALLOC(kbr_nodes);
-static u32 kbr_node_last;
-static struct kbr_user_limit kbr_nodes_groups = KBR_USER_LIMIT_INIT(kbr_nodes_groups);
+static DEFINE_XARRAY_ALLOC(kbr_devnodes);
+static u32 kbr_devnode_last;
+static struct kbr_user_limit kbr_devnodes_groups = KBR_USER_LIMIT_INIT(kbr_devnodes_groups);
 
-static int kbr_node_alloc(void *object, unsigned int tag, u32 *minor)
+static int kbr_devnode_alloc(void *object, unsigned int tag, u32 *minor)
 {
 	/* In turn, so that a stale device file does not soon mean another topic. */
-	int err = xa_alloc_cyclic(&kbr_nodes, minor, xa_tag_pointer(object, tag),
-				  XA_LIMIT(0, MINORMASK), &kbr_node_last, GFP_KERNEL);
+	int err = xa_alloc_cyclic(&kbr_devnodes, minor, xa_tag_pointer(object, tag),
+				  XA_LIMIT(0, MINORMASK), &kbr_devnode_last, GFP_KERNEL);
 
 	if (err == -EBUSY)
 		return -ENOSPC;
 	return min(err, 0);
 }
 
-int kbr_node_alloc_all(struct kbr_topic *topic)
+int kbr_devnode_alloc_all(struct kbr_topic *topic)
 {
-	return kbr_node_alloc(topic, KBR_NODE_ALL, &topic->all_minor);
+	return kbr_devnode_alloc(topic, KBR_DEVNODE_ALL, &topic->all_minor);
 }
 
-int kbr_node_alloc_partition(struct kbr_partition *part)
+int kbr_devnode_alloc_partition(struct kbr_partition *part)
 {
-	return kbr_node_alloc(part, KBR_NODE_PARTITION, &part->minor);
+	return kbr_devnode_alloc(part, KBR_DEVNODE_PARTITION, &part->minor);
 }
 
-void kbr_node_free(u32 minor)
+void kbr_devnode_free(u32 minor)
 {
-	xa_erase(&kbr_nodes, minor);
+	xa_erase(&kbr_devnodes, minor);
 }
 
-struct kbr_node_group *kbr_node_create_group(struct kbr_topic *topic, const char *name, size_t len)
+struct kbr_devnode_group *kbr_devnode_create_group(struct kbr_topic *topic, const char *name, size_t len)
 {
-	struct kbr_node_group *group;
+	struct kbr_devnode_group *group;
 	kuid_t uid = kbr_user_charged(current_fsuid());
 	int err;
 
-	err = kbr_user_limit_take(&kbr_nodes_groups, uid, KBR_GROUP_NODES_MAX);
+	err = kbr_user_limit_take(&kbr_devnodes_groups, uid, KBR_GROUP_NODES_MAX);
 	if (err)
 		return ERR_PTR(err == -EUSERS ? -ENOSPC : err);
 	err = -ENOMEM;
@@ -78,50 +78,50 @@ struct kbr_node_group *kbr_node_create_group(struct kbr_topic *topic, const char
 	group->uid = uid;
 	group->len = len;
 	memcpy(group->name, name, len);
-	err = kbr_node_alloc(group, KBR_NODE_GROUP, &group->minor);
+	err = kbr_devnode_alloc(group, KBR_DEVNODE_GROUP, &group->minor);
 	if (!err)
 		return group;
 	kbr_topic_put(topic);
 	kfree(group);
 out_count:
-	kbr_user_limit_put(&kbr_nodes_groups, uid);
+	kbr_user_limit_put(&kbr_devnodes_groups, uid);
 	return ERR_PTR(err);
 }
-KBR_EXPORT_IF_KUNIT(kbr_node_create_group);
+KBR_EXPORT_IF_KUNIT(kbr_devnode_create_group);
 
-void kbr_node_put_group(struct kbr_node_group *group)
+void kbr_devnode_put_group(struct kbr_devnode_group *group)
 {
 	if (!refcount_dec_and_test(&group->ref))
 		return;
 	/* Whoever finds it until here sees that it has no reference left. */
-	kbr_node_free(group->minor);
+	kbr_devnode_free(group->minor);
 	kbr_topic_put(group->topic);
-	kbr_user_limit_put(&kbr_nodes_groups, group->uid);
+	kbr_user_limit_put(&kbr_devnodes_groups, group->uid);
 	kfree(group);
 }
-KBR_EXPORT_IF_KUNIT(kbr_node_put_group);
+KBR_EXPORT_IF_KUNIT(kbr_devnode_put_group);
 
-void kbr_node_put_minor(u32 minor)
+void kbr_devnode_put_minor(u32 minor)
 {
-	kbr_node_put_group(xa_untag_pointer(xa_load(&kbr_nodes, minor)));
+	kbr_devnode_put_group(xa_untag_pointer(xa_load(&kbr_devnodes, minor)));
 }
 
-int kbr_node_lookup(u32 minor, struct kbr_node *node)
+int kbr_devnode_lookup(u32 minor, struct kbr_devnode *node)
 {
 	struct kbr_partition *part;
 	int err = -ENXIO;
 	void *entry;
 
-	*node = (struct kbr_node) { .partition = -1 };
-	xa_lock(&kbr_nodes);
-	entry = xa_load(&kbr_nodes, minor);
+	*node = (struct kbr_devnode) { .partition = -1 };
+	xa_lock(&kbr_devnodes);
+	entry = xa_load(&kbr_devnodes, minor);
 	if (!entry)
 		goto out;
 	switch (xa_pointer_tag(entry)) {
-	case KBR_NODE_ALL:
+	case KBR_DEVNODE_ALL:
 		node->topic = xa_untag_pointer(entry);
 		break;
-	case KBR_NODE_PARTITION:
+	case KBR_DEVNODE_PARTITION:
 		part = xa_untag_pointer(entry);
 		node->topic = part->topic;
 		node->partition = part->index;
@@ -137,7 +137,7 @@ int kbr_node_lookup(u32 minor, struct kbr_node *node)
 	if (kbr_topic_get_unless_zero(node->topic))
 		err = 0;
 out:
-	xa_unlock(&kbr_nodes);
+	xa_unlock(&kbr_devnodes);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_node_lookup);
+KBR_EXPORT_IF_KUNIT(kbr_devnode_lookup);
