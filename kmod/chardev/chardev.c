@@ -371,7 +371,7 @@ static ssize_t kbr_chardev_write_iter(struct kiocb *iocb, struct iov_iter *from)
 again:
 	open = kbr_open_current(iocb->ki_filp);
 	if (unlikely(kbr_topic_gone(kbr_open_topic(open)))) {
-		if (READ_ONCE(open->writer.seat.txn)) {
+		if (READ_ONCE(open->writer.txn_member.txn)) {
 			kbr_open_fail_txn(open, -ECANCELED);
 			return -ECANCELED;	/* T8a */
 		}

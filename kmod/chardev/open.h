@@ -150,7 +150,7 @@ struct kbr_written {
  * @lost: what did not wait for its acks may have been lost with a broker that died
  * @last: answer of KBROKER_IOC_LAST_WRITE
  * @last_forwarded: the last write was forwarded: it knows the offset; else NULL
- * @seat: the transaction that it has joined; see txn.c
+ * @txn_member: the transaction that it has joined; see txn.c
  */
 struct kbr_writer {
 	struct mutex lock;	/* never held while waiting for acks */
@@ -171,7 +171,7 @@ struct kbr_writer {
 	bool lost;
 	struct kbroker_result last;
 	struct kbr_forwarded *last_forwarded;
-	struct kbr_devtxn_seat seat;
+	struct kbr_devtxn_member txn_member;
 };
 
 /**
@@ -446,7 +446,7 @@ int kbr_writer_append_txn(struct kbr_open *open, struct kbr_partition *part,
 static inline int kbr_writer_append(struct kbr_open *open, struct kbr_partition *part,
 				    struct kbr_produce *produce, struct kbr_write *write)
 {
-	if (unlikely(open->writer.seat.txn))
+	if (unlikely(open->writer.txn_member.txn))
 		return kbr_writer_append_txn(open, part, produce, write);
 	return kbr_writer_append_now(open, part, produce, write);
 }

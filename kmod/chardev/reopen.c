@@ -121,7 +121,7 @@ static void kbr_reopen_take_over(struct kbr_open *open, struct kbr_open *old)
 	writer->killed_tgid = from->killed_tgid;
 	from->pending = 0;
 	/* It has ended, and must be left before more is written. */
-	kbr_devtxn_move(&from->seat, &writer->seat);
+	kbr_devtxn_move(&from->txn_member, &writer->txn_member);
 	/* W5: only a clean stop has synced what flush.policy=async had committed. */
 	writer->lost = from->lost || (from->unsettled && (!kbr_open_topic(open)->broker->clean ||
 							  !kbr_reopen_all_committed(old)));

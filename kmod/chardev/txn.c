@@ -70,12 +70,12 @@ static const struct file_operations kbr_txn_file_fops = {
 /* ---- opens ---- */
 
 /* May the open join another transaction, or leave its own? Writer lock held. */
-static int kbr_txn_check_seat(struct kbr_writer *writer, bool join)
+static int kbr_txn_check_member(struct kbr_writer *writer, bool join)
 {
-	bool open = writer->seat.txn && !kbr_devtxn_look(writer->seat.txn);
+	bool open = writer->txn_member.txn && !kbr_devtxn_look(writer->txn_member.txn);
 
 	kbr_lines_forget_killed(writer);
-	if (writer->pending && writer->seat.txn && !open) {
+	if (writer->pending && writer->txn_member.txn && !open) {
 		/* The transaction has ended, so the unfinished line cannot become a record. */
 		WRITE_ONCE(writer->pending, 0);
 		writer->pending_seq++;
@@ -84,22 +84,22 @@ static int kbr_txn_check_seat(struct kbr_writer *writer, bool join)
 }
 
 /* Join @txn, or with NULL leave. If that fails the open stays where it was. */
-static int kbr_txn_take_seat(struct kbr_open *open, struct kbr_devtxn *txn)
+static int kbr_txn_set_member(struct kbr_open *open, struct kbr_devtxn *txn)
 {
 	struct kbr_writer *writer = &open->writer;
-	struct kbr_devtxn_seat next = { .pending = &writer->pending };
+	struct kbr_devtxn_member next = { .pending = &writer->pending };
 	int err;
 
 	if (mutex_lock_interruptible(&writer->lock))
 		return -ERESTARTSYS;
 	err = 0;
-	if (!txn || writer->seat.txn != txn) {
-		err = kbr_txn_check_seat(writer, txn);
+	if (!txn || writer->txn_member.txn != txn) {
+		err = kbr_txn_check_member(writer, txn);
 		if (!err && txn)
 			err = kbr_devtxn_join(txn, &next);
 		if (!err) {
-			kbr_devtxn_leave(&writer->seat);
-			kbr_devtxn_move(&next, &writer->seat);
+			kbr_devtxn_leave(&writer->txn_member);
+			kbr_devtxn_move(&next, &writer->txn_member);
 		}
 	}
 	mutex_unlock(&writer->lock);
@@ -114,7 +114,7 @@ static int kbr_txn_publish(struct kbr_open *open, struct file *file)
 
 	if (fd < 0)
 		return fd;
-	err = kbr_txn_take_seat(open, file->private_data);
+	err = kbr_txn_set_member(open, file->private_data);
 	if (err) {
 		put_unused_fd(fd);
 		return err;
@@ -137,7 +137,7 @@ long kbr_open_begin_txn(struct kbr_open *open, void __user *arg)
 	/* Most of what may be wrong is known before the coordinator is asked. */
 	if (mutex_lock_interruptible(&open->writer.lock))
 		return -ERESTARTSYS;
-	ret = kbr_txn_check_seat(&open->writer, true);
+	ret = kbr_txn_check_member(&open->writer, true);
 	mutex_unlock(&open->writer.lock);
 	if (ret)
 		return ret;
@@ -164,7 +164,7 @@ static struct kbr_devtxn *kbr_txn_of(struct file *file)
 	if (!open && file->f_op != &kbr_txn_file_fops)
 		return NULL;
 	rcu_read_lock();
-	txn = open ? READ_ONCE(open->writer.seat.txn) : file->private_data;
+	txn = open ? READ_ONCE(open->writer.txn_member.txn) : file->private_data;
 	if (txn && !kref_get_unless_zero(&txn->ref))
 		txn = NULL;
 	rcu_read_unlock();
@@ -178,7 +178,7 @@ long kbr_open_join_txn(struct kbr_open *open, s32 fd)
 	long err;
 
 	if (fd == -1)
-		return kbr_txn_take_seat(open, NULL);
+		return kbr_txn_set_member(open, NULL);
 	file = fget(fd);
 	if (!file)
 		return -EBADF;
@@ -188,7 +188,7 @@ long kbr_open_join_txn(struct kbr_open *open, s32 fd)
 	else if (txn->broker != kbr_open_topic(open)->broker)
 		err = kbr_devtxn_look(txn) ? -ECANCELED : -EXDEV;
 	else
-		err = kbr_txn_take_seat(open, txn);
+		err = kbr_txn_set_member(open, txn);
 	kbr_devtxn_put(txn);
 	fput(file);
 	return err;
@@ -201,7 +201,7 @@ void kbr_open_fail_txn(struct kbr_open *open, int err)
 	if (err == -EAGAIN || err == -ERESTARTSYS)
 		return;
 	rcu_read_lock();
-	txn = READ_ONCE(open->writer.seat.txn);
+	txn = READ_ONCE(open->writer.txn_member.txn);
 	if (txn)
 		kbr_devtxn_fail(txn, err);
 	rcu_read_unlock();
@@ -212,7 +212,7 @@ KBR_EXPORT_IF_KUNIT(kbr_open_fail_txn);
 
 int kbr_writer_check_txn(const struct kbr_writer *writer)
 {
-	struct kbr_devtxn *txn = writer->seat.txn;
+	struct kbr_devtxn *txn = writer->txn_member.txn;
 
 	return txn && (READ_ONCE(txn->step) != KBR_DEVTXN_OPEN || kbr_devtxn_look(txn)) ? -ECANCELED : 0;
 }
@@ -225,7 +225,7 @@ int kbr_writer_append_txn(struct kbr_open *open, struct kbr_partition *part,
 	int err;
 
 	produce->final = write->final;
-	err = kbr_devtxn_write_begin(open->writer.seat.txn, part, produce, write->at_once, &at);
+	err = kbr_devtxn_write_begin(open->writer.txn_member.txn, part, produce, write->at_once, &at);
 	if (err)
 		return err == -EINTR ? -ERESTARTSYS : err;
 	do {

@@ -27,7 +27,7 @@ void kbr_open_init_writer(struct kbr_open *open)
 	writer->last.partition = -1;
 	writer->last.base_offset = -1;
 	writer->last.log_append_time = -1;
-	writer->seat.pending = &writer->pending;
+	writer->txn_member.pending = &writer->pending;
 }
 KBR_EXPORT_IF_KUNIT(kbr_open_init_writer);
 
@@ -37,7 +37,7 @@ void kbr_open_destroy_writer(struct kbr_open *open)
 	struct kbr_writer *writer = &open->writer;
 	unsigned int i;
 
-	kbr_devtxn_leave(&writer->seat);
+	kbr_devtxn_leave(&writer->txn_member);
 	for (i = 0; i < writer->written_count; i++)
 		kbr_forwarded_put(writer->written[i].forwarded);
 	kbr_forwarded_put(writer->last_forwarded);

@@ -84,7 +84,7 @@ static bool kbr_devgroup_has_clients(struct kbr_devgroup *dg)
 {
 	if (dg->group) {
 		kbr_group_lock(dg->group);
-		dg->sharing |= !!dg->seat.member;
+		dg->sharing |= !!dg->devset.member;
 		kbr_group_unlock(dg->group);
 	}
 	return dg->sharing;
@@ -133,7 +133,7 @@ int kbr_devgroup_grow(struct kbr_devgroup *dg)
 		parts[i] = kbr_devgroup_part_alloc(dg, i);
 		if (!parts[i])
 			break;
-		parts[i]->share = clients ? KBR_SEAT_THEIRS : KBR_SEAT_OURS;
+		parts[i]->share = clients ? KBR_DEVSET_THEIRS : KBR_DEVSET_OURS;
 	}
 	if (i == dg->count) {
 		kvfree(parts);
@@ -185,7 +185,7 @@ KBR_EXPORT_IF_KUNIT(kbr_devgroup_free);
 static bool kbr_devgroup_offers(const struct kbr_devgroup *dg, const struct kbr_devgroup_part *sp)
 {
 	if (likely(!dg->mirror))
-		return sp->share == KBR_SEAT_OURS;
+		return sp->share == KBR_DEVSET_OURS;
 	return sp->grant && !sp->wanted && !sp->let_go;
 }
 
@@ -317,7 +317,7 @@ static void kbr_devgroup_plan(struct kbr_devgroup *dg)
 	unsigned int present, count, cost, i;
 
 	present = kbr_devgroup_count_members(dg, &count);
-	WRITE_ONCE(dg->seat.devices, present);
+	WRITE_ONCE(dg->devset.devices, present);
 	if (!present || (dg->lead && kbr_devgroup_lead_waits(dg)))
 		return;
 	kbr_devgroup_set_quotas(dg, present, count);
@@ -704,7 +704,7 @@ s64 kbr_devgroup_counted(struct kbr_devgroup *dg, unsigned int index)
 	if (index < dg->count)
 		sp = dg->parts[index];
 	counted = sp ? READ_ONCE(sp->counted) : -1;
-	if (sp && sp->share == KBR_SEAT_THEIRS) {
+	if (sp && sp->share == KBR_DEVSET_THEIRS) {
 		kbr_group_lock(dg->group);
 		counted = kbr_devgroup_part_committed(sp);
 		kbr_group_unlock(dg->group);

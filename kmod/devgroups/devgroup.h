@@ -43,7 +43,7 @@
 
 #include "broker/topic.h"
 #include "codec/wire.h"
-#include "groups/group_seat.h"
+#include "groups/group_devices.h"
 
 struct kbr_group;
 struct kbr_devgroup;
@@ -66,7 +66,7 @@ struct kbr_devgroup_mirror;
  * @counted: offset up to which it was consumed, -1 not begun (owner's lock;
  *	READ_ONCE)
  * @stored: the last position that is known to be on disk (commit_lock)
- * @share: enum kbr_seat_share (changed under commit_lock and kbr_devgroup.lock)
+ * @share: enum kbr_devset_share (changed under commit_lock and kbr_devgroup.lock)
  * @dirty: in kbr_devgroup.dirty
  * @flags: KBR_DEVGROUP_PART_*
  * @grant: cluster: the coordinator's word by which the node has it, 0 it has not
@@ -169,7 +169,7 @@ struct kbr_devgroup_member {
  * @count: entries of @parts (READ_ONCE)
  * @dirty: parts whose counted position was not handed to the group's log
  * @group: its group, a reference; NULL: positions are not kept
- * @seat: in that group (group's lock)
+ * @devset: in that group (group's lock)
  * @sharing: the group has clients, or some partitions are still theirs (@lock)
  * @share_ms: how long it last waited for a partition to come or go (@commit_lock)
  * @commit_lock: commits go to the group in the order of what they say
@@ -193,7 +193,7 @@ struct kbr_devgroup {
 	unsigned int count;
 	struct llist_head dirty;
 	struct kbr_group *group;
-	struct kbr_seat seat;
+	struct kbr_devset devset;
 	bool sharing;
 	unsigned int share_ms;
 	struct mutex commit_lock;

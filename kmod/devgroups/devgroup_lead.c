@@ -88,7 +88,7 @@ static void kbr_devgroup_lead_count(struct kbr_devgroup *dg, int more)
 	struct kbr_group *group = dg->group;
 
 	kbr_group_lock(group);
-	kbr_seats_count_locked(group, more);
+	kbr_devsets_count_locked(group, more);
 	kbr_group_unlock(group);
 }
 
@@ -402,7 +402,7 @@ static bool kbr_devgroup_node_claim(struct kbr_devgroup_node *node, struct kbr_d
 				    const struct kbr_devgroup_item *item)
 {
 	if (item->grant >> 32 >= node->dg->lead->epoch || sp->moves || item->grant <= sp->grant ||
-	    sp->share == KBR_SEAT_THEIRS)
+	    sp->share == KBR_DEVSET_THEIRS)
 		return false;
 	kbr_devgroup_part_claim(sp, &node->member, item->grant);
 	return true;
@@ -640,7 +640,7 @@ static struct kbr_devgroup *kbr_devgroup_lead_find_locked(struct kbr_group *grou
 {
 	struct kbr_devgroup *dg;
 
-	list_for_each_entry(dg, &group->seats, seat.node)
+	list_for_each_entry(dg, &group->devsets, devset.node)
 		if (!memcmp(dg->topic->id, id, sizeof(dg->topic->id)) &&
 		    !dg->ended && kref_get_unless_zero(&dg->ref))
 			return dg;
@@ -694,7 +694,7 @@ static struct kbr_devgroup *kbr_devgroup_lead_get(struct kbr_group *group,
 		kbr_group_lock(group);
 		dg = kbr_devgroup_lead_find_locked(group, message->topic_id);
 		if (!dg) {
-			list_add_tail(&fresh->seat.node, &group->seats);
+			list_add_tail(&fresh->devset.node, &group->devsets);
 			swap(dg, fresh);
 		}
 		kbr_group_unlock(group);

@@ -91,9 +91,9 @@ static void kbr_devgroup_end_now(struct kbr_devgroup *dg)
 
 	WARN_ON_ONCE(!list_empty(&dg->commits));
 	kbr_group_lock(group);
-	list_del(&dg->seat.node);
+	list_del(&dg->devset.node);
 	/* If only this coordinator has ended, the devices of other brokers go on. */
-	kbr_seat_leave_locked(group, &dg->seat, dg->ended, kbr_clock_mono_ms());
+	kbr_devset_leave_locked(group, &dg->devset, dg->ended, kbr_clock_mono_ms());
 	if (!group->devices && group->kind == KBR_GROUP_DEVICE)
 		kbr_group_set_kind_locked(group, KBR_GROUP_NONE);
 	kbr_group_unlock(group);
@@ -214,7 +214,7 @@ static struct kbr_devgroup_commit *kbr_devgroup_collect(struct kbr_devgroup *dg)
 
 		/* What is counted from now on puts it there again. */
 		kbr_devgroup_part_clean(sp);
-		if (unlikely(sp->share == KBR_SEAT_THEIRS))
+		if (unlikely(sp->share == KBR_DEVSET_THEIRS))
 			continue;
 		commit->parts[commit->count] = sp;
 		commit->offsets[commit->count] = (struct kbr_group_offset) {
@@ -430,7 +430,7 @@ static struct kbr_devgroup *kbr_devgroup_find_locked(struct kbr_group *group,
 {
 	struct kbr_devgroup *dg;
 
-	list_for_each_entry(dg, &group->seats, seat.node)
+	list_for_each_entry(dg, &group->devsets, devset.node)
 		if (dg->topic == topic && kref_get_unless_zero(&dg->ref))
 			return dg;
 	return NULL;
@@ -463,7 +463,7 @@ static struct kbr_devgroup *kbr_devgroup_get(struct kbr_group *group, struct kbr
 	kbr_group_lock(group);
 	dg = kbr_devgroup_find_locked(group, topic);
 	if (!dg)
-		list_add_tail(&fresh->seat.node, &group->seats);
+		list_add_tail(&fresh->devset.node, &group->devsets);
 	kbr_group_unlock(group);
 	if (dg)
 		kbr_devgroup_put(fresh);
@@ -538,7 +538,7 @@ void kbr_devgroup_leave(struct kbr_devgroup_member *member)
 	mutex_unlock(&dg->commit_lock);
 
 	kbr_group_lock(dg->group);
-	kbr_seats_count_locked(dg->group, -1);
+	kbr_devsets_count_locked(dg->group, -1);
 	kbr_group_unlock(dg->group);
 	kbr_devgroup_put(dg);
 }
@@ -552,7 +552,7 @@ static struct kbr_devgroup *kbr_devgroup_nth(struct kbr_group *group, unsigned i
 	struct kbr_devgroup *dg, *found = NULL;
 
 	kbr_group_lock(group);
-	list_for_each_entry(dg, &group->seats, seat.node) {
+	list_for_each_entry(dg, &group->devsets, devset.node) {
 		/* those that are about to be freed do not count */
 		if (nth) {
 			nth -= !!kref_read(&dg->ref);
@@ -625,7 +625,7 @@ static bool kbr_devgroup_place_behind(struct kbr_devgroup *dg, const char *topic
 		return false;
 	strscpy(place->topic, dg->topic->name, sizeof(place->topic));
 	place->partition = next;
-	place->counted = dg->parts[next]->share == KBR_SEAT_THEIRS ? -1 : READ_ONCE(dg->parts[next]->counted);
+	place->counted = dg->parts[next]->share == KBR_DEVSET_THEIRS ? -1 : READ_ONCE(dg->parts[next]->counted);
 	return true;
 }
 
@@ -656,7 +656,7 @@ static struct kbr_devgroup *kbr_devgroup_find_live(struct kbr_group *group)
 	struct kbr_devgroup *dg, *found = NULL;
 
 	kbr_group_lock(group);
-	list_for_each_entry(dg, &group->seats, seat.node) {
+	list_for_each_entry(dg, &group->devsets, devset.node) {
 		if (dg->ended || !kref_get_unless_zero(&dg->ref))
 			continue;
 		found = dg;

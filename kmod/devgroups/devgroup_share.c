@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * A device group in a group that has clients of the consumer group protocol, too. It divides among
- * its members only the partitions that its seat has (groups/group_seat.h):
+ * its members only the partitions that its device set has (groups/group_devices.h):
  *
  *	OURS -> LEAVING		the assignor wants it for a client
  *	LEAVING -> THEIRS	its owner has released it, and its position is on disk
@@ -25,9 +25,9 @@
  * With the group's lock, which the end of a device group takes. So the reference that is put here must
  * not be the last one: the queued work has another, and needs that lock before it ends.
  */
-static void kbr_devgroup_share_wake(struct kbr_seat *seat)
+static void kbr_devgroup_share_wake(struct kbr_devset *devset)
 {
-	struct kbr_devgroup *dg = container_of(seat, struct kbr_devgroup, seat);
+	struct kbr_devgroup *dg = container_of(devset, struct kbr_devgroup, devset);
 
 	if (kref_get_unless_zero(&dg->ref) && mod_delayed_work(dg->topic->broker->work_wq, &dg->commit, 0))
 		kbr_devgroup_put(dg);
@@ -41,14 +41,14 @@ void kbr_devgroup_share_settled(struct kbr_devgroup *dg)
 
 void kbr_devgroup_share_init(struct kbr_devgroup *dg)
 {
-	INIT_LIST_HEAD(&dg->seat.node);
-	dg->seat.topic = dg->topic;
-	dg->seat.wake = kbr_devgroup_share_wake;
+	INIT_LIST_HEAD(&dg->devset.node);
+	dg->devset.topic = dg->topic;
+	dg->devset.wake = kbr_devgroup_share_wake;
 	dg->settled = kbr_devgroup_share_settled;
 }
 
-/* The first member comes, or the seat is a new member (@seated): what may be read at once? */
-static void kbr_share_begin(struct kbr_devgroup *dg, bool seated)
+/* The first member comes, or the device set is a new member (@linked): what may be read at once? */
+static void kbr_share_begin(struct kbr_devgroup *dg, bool linked)
 {
 	const struct kbr_str topic = { .at = dg->topic->name, .len = strlen(dg->topic->name) };
 	unsigned int i;
@@ -58,11 +58,11 @@ static void kbr_share_begin(struct kbr_devgroup *dg, bool seated)
 		struct kbr_devgroup_part *sp = dg->parts[i];
 
 		/* What an earlier coordinator gave the devices they may still read. */
-		if (seated)
-			sp->share = kbr_seat_share_locked(&dg->seat, i);
+		if (linked)
+			sp->share = kbr_devset_share_locked(&dg->devset, i);
 		if (kbr_group_txn_unstable_locked(dg->group, &topic, i))
-			sp->share = KBR_SEAT_THEIRS;
-		dg->sharing |= sp->share != KBR_SEAT_OURS;
+			sp->share = KBR_DEVSET_THEIRS;
+		dg->sharing |= sp->share != KBR_DEVSET_OURS;
 	}
 }
 
@@ -72,12 +72,12 @@ int kbr_devgroup_share_join(struct kbr_devgroup *dg, unsigned int devices)
 
 	mutex_lock(&dg->lock);
 	kbr_group_lock(dg->group);
-	ret = dg->ended ? -ENODEV : kbr_seat_take_locked(dg->group, &dg->seat, kbr_clock_mono_ms());
+	ret = dg->ended ? -ENODEV : kbr_devset_take_locked(dg->group, &dg->devset, kbr_clock_mono_ms());
 	if (ret > 0 || (!ret && !dg->members_count))
 		kbr_share_begin(dg, ret);
-	dg->sharing |= !!dg->seat.member;
+	dg->sharing |= !!dg->devset.member;
 	if (ret >= 0 && devices)
-		kbr_seats_count_locked(dg->group, devices);
+		kbr_devsets_count_locked(dg->group, devices);
 	kbr_group_unlock(dg->group);
 	mutex_unlock(&dg->lock);
 	return min(ret, 0);
@@ -106,9 +106,9 @@ static void kbr_share_give(struct kbr_devgroup *dg, struct kbr_share_round *roun
 	unsigned int i;
 
 	if (kbr_topic_gone(dg->topic) || (!dg->members_count && round->written && !round->gathering)) {
-		kbr_seat_leave_locked(dg->group, &dg->seat, false, now);
+		kbr_devset_leave_locked(dg->group, &dg->devset, false, now);
 		for (i = 0; i < dg->count; i++)
-			dg->parts[i]->share = KBR_SEAT_THEIRS;
+			dg->parts[i]->share = KBR_DEVSET_THEIRS;
 		return;
 	}
 	if (!kbr_group_parts_alloc(NULL, &held, dg->count)) {
@@ -118,40 +118,40 @@ static void kbr_share_give(struct kbr_devgroup *dg, struct kbr_share_round *roun
 	for (i = 0; i < dg->count; i++) {
 		struct kbr_devgroup_part *sp = dg->parts[i];
 
-		if (sp->share == KBR_SEAT_LEAVING && !sp->owner && !round->gathering) {
+		if (sp->share == KBR_DEVSET_LEAVING && !sp->owner && !round->gathering) {
 			if (sp->stored == sp->counted || round->written)
-				sp->share = KBR_SEAT_THEIRS;
+				sp->share = KBR_DEVSET_THEIRS;
 			else
 				round->again = true;
 		}
-		if (sp->share == KBR_SEAT_THEIRS)
+		if (sp->share == KBR_DEVSET_THEIRS)
 			continue;
 		part = &held.at[held.count++];
 		*part = (struct kbr_group_part) { .partition = i };
 		memcpy(part->topic, dg->topic->id, sizeof(part->topic));
 	}
-	if (!kbr_seat_advance_locked(dg->group, &dg->seat, round->gathering ? -1 : dg->seat.devices,
-				     &held, now))
+	if (!kbr_devset_advance_locked(dg->group, &dg->devset, round->gathering ? -1 : dg->devset.devices,
+				       &held, now))
 		round->again = true;
 	kbr_group_parts_free(&held);
 }
 
-/* Do what the seat says about partition @index. */
+/* Do what the device set says about partition @index. */
 static void kbr_share_follow(struct kbr_devgroup *dg, unsigned int index, struct kbr_share_round *round)
 {
-	bool ours = kbr_seat_share_locked(&dg->seat, index) == KBR_SEAT_OURS;
+	bool ours = kbr_devset_share_locked(&dg->devset, index) == KBR_DEVSET_OURS;
 	struct kbr_devgroup_part *sp = dg->parts[index];
 
-	if (ours ? sp->share == KBR_SEAT_OURS : sp->share != KBR_SEAT_OURS)
+	if (ours ? sp->share == KBR_DEVSET_OURS : sp->share != KBR_DEVSET_OURS)
 		return;
-	if (ours && sp->share == KBR_SEAT_THEIRS) {
-		if (sp->owner || !kbr_seat_settled_locked(dg->group, &dg->seat, index)) {
+	if (ours && sp->share == KBR_DEVSET_THEIRS) {
+		if (sp->owner || !kbr_devset_settled_locked(dg->group, &dg->devset, index)) {
 			round->again = true;
 			return;
 		}
 		kbr_devgroup_part_load_locked(sp);
 	}
-	sp->share = ours ? KBR_SEAT_OURS : KBR_SEAT_LEAVING;
+	sp->share = ours ? KBR_DEVSET_OURS : KBR_DEVSET_LEAVING;
 	round->changed = true;
 }
 
@@ -169,16 +169,16 @@ unsigned int kbr_devgroup_share(struct kbr_devgroup *dg)
 	round.again = !dg->ended && kbr_devgroup_grow(dg);
 	round.changed = dg->count != known;
 	kbr_group_lock(group);
-	if (unlikely(dg->sharing || dg->seat.member) && !dg->ended && group->state != KBR_GROUP_DEAD) {
+	if (unlikely(dg->sharing || dg->devset.member) && !dg->ended && group->state != KBR_GROUP_DEAD) {
 		kbr_group_settle_locked(group);
-		if (dg->seat.member)
+		if (dg->devset.member)
 			kbr_share_give(dg, &round);
-		follow = dg->seat.member || (group->kind == KBR_GROUP_DEVICE && !kbr_topic_gone(dg->topic));
-		dg->sharing = dg->seat.member;
+		follow = dg->devset.member || (group->kind == KBR_GROUP_DEVICE && !kbr_topic_gone(dg->topic));
+		dg->sharing = dg->devset.member;
 		for (i = 0; i < dg->count; i++) {
 			if (follow)
 				kbr_share_follow(dg, i, &round);
-			dg->sharing |= dg->parts[i]->share != KBR_SEAT_OURS;
+			dg->sharing |= dg->parts[i]->share != KBR_DEVSET_OURS;
 		}
 	}
 	kbr_group_unlock(group);

@@ -11,7 +11,7 @@ void kbr_devgroup_share_init(struct kbr_devgroup *dg);
  * kbr_devgroup_share_join() - members are about to be added; commit_lock is held until they are
  * @devices: by how many the group grows now
  *
- * Return: 0, or an error of kbr_seat_take_locked().
+ * Return: 0, or an error of kbr_devset_take_locked().
  */
 int kbr_devgroup_share_join(struct kbr_devgroup *dg, unsigned int devices);
 /** kbr_devgroup_share_settled() - partitions may have moved among its members; kbr_devgroup.lock held */

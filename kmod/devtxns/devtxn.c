@@ -204,7 +204,7 @@ int kbr_devtxn_begin(struct kbr_broker *broker, u32 timeout_ms, struct kbr_devtx
 	get_task_comm(txn->comm, current);
 	mutex_init(&txn->lock);
 	hash_init(txn->parts);
-	INIT_LIST_HEAD(&txn->seats);
+	INIT_LIST_HEAD(&txn->members);
 	init_waitqueue_head(&txn->wait);
 	INIT_WORK(&txn->work, kbr_devtxn_work);
 	spin_lock(&kbr_devtxns_lock);
@@ -222,21 +222,21 @@ KBR_EXPORT_IF_KUNIT(kbr_devtxn_begin);
 
 /* ---- opens ---- */
 
-static void kbr_devtxn_sit_locked(struct kbr_devtxn *txn, struct kbr_devtxn_seat *seat)
+static void kbr_devtxn_add_locked(struct kbr_devtxn *txn, struct kbr_devtxn_member *member)
 {
 	lockdep_assert_held(&txn->lock);
 	kref_get(&txn->ref);
-	list_add(&seat->node, &txn->seats);
-	WRITE_ONCE(seat->txn, txn);
+	list_add(&member->node, &txn->members);
+	WRITE_ONCE(member->txn, txn);
 }
 
-int kbr_devtxn_join(struct kbr_devtxn *txn, struct kbr_devtxn_seat *seat)
+int kbr_devtxn_join(struct kbr_devtxn *txn, struct kbr_devtxn_member *member)
 {
 	int err = -ECANCELED;
 
 	mutex_lock(&txn->lock);
 	if (txn->step == KBR_DEVTXN_OPEN && !READ_ONCE(txn->err)) {
-		kbr_devtxn_sit_locked(txn, seat);
+		kbr_devtxn_add_locked(txn, member);
 		err = 0;
 	}
 	mutex_unlock(&txn->lock);
@@ -244,28 +244,28 @@ int kbr_devtxn_join(struct kbr_devtxn *txn, struct kbr_devtxn_seat *seat)
 }
 KBR_EXPORT_IF_KUNIT(kbr_devtxn_join);
 
-void kbr_devtxn_leave(struct kbr_devtxn_seat *seat)
+void kbr_devtxn_leave(struct kbr_devtxn_member *member)
 {
-	struct kbr_devtxn *txn = seat->txn;
+	struct kbr_devtxn *txn = member->txn;
 
 	if (!txn)
 		return;
 	mutex_lock(&txn->lock);
-	list_del(&seat->node);
-	WRITE_ONCE(seat->txn, NULL);
+	list_del(&member->node);
+	WRITE_ONCE(member->txn, NULL);
 	mutex_unlock(&txn->lock);
 	kbr_devtxn_put(txn);
 }
 KBR_EXPORT_IF_KUNIT(kbr_devtxn_leave);
 
-void kbr_devtxn_move(struct kbr_devtxn_seat *from, struct kbr_devtxn_seat *to)
+void kbr_devtxn_move(struct kbr_devtxn_member *from, struct kbr_devtxn_member *to)
 {
 	struct kbr_devtxn *txn = from->txn;
 
 	if (!txn)
 		return;
 	mutex_lock(&txn->lock);
-	kbr_devtxn_sit_locked(txn, to);
+	kbr_devtxn_add_locked(txn, to);
 	mutex_unlock(&txn->lock);
 	kbr_devtxn_leave(from);
 }
@@ -410,10 +410,10 @@ KBR_EXPORT_IF_KUNIT(kbr_devtxn_close);
 
 static bool kbr_devtxn_has_pending_locked(const struct kbr_devtxn *txn)
 {
-	const struct kbr_devtxn_seat *seat;
+	const struct kbr_devtxn_member *member;
 
-	list_for_each_entry(seat, &txn->seats, node)
-		if (READ_ONCE(*seat->pending))
+	list_for_each_entry(member, &txn->members, node)
+		if (READ_ONCE(*member->pending))
 			return true;
 	return false;
 }

@@ -60,13 +60,13 @@ enum kbr_devtxn_step {
  * @pid: likewise: thread group id in the initial pid namespace
  * @comm: its name
  * @node: in the list of all (devtxn.c)
- * @lock: guards @step, @commit, @begun, @parts and @seats
+ * @lock: guards @step, @commit, @begun, @parts and @members
  * @step: enum kbr_devtxn_step (READ_ONCE)
  * @commit: how it is to end
  * @begun: the coordinator has partitions of it, or will have
  * @err: why it cannot be committed, 0 it can (READ_ONCE)
  * @parts: &struct kbr_devtxn_part, by the address of the partition
- * @seats: opens that have joined
+ * @members: opens that have joined
  * @wait: woken when @step or @err changes
  * @work: ends it
  * @turn: in the list of those whose @work cannot run yet (devtxn.c)
@@ -89,7 +89,7 @@ struct kbr_devtxn {
 	bool begun;
 	int err;
 	DECLARE_HASHTABLE(parts, 5);
-	struct list_head seats;
+	struct list_head members;
 	wait_queue_head_t wait;
 	struct work_struct work;
 	struct list_head turn;
@@ -97,12 +97,12 @@ struct kbr_devtxn {
 };
 
 /**
- * struct kbr_devtxn_seat - an open that has joined, or not
+ * struct kbr_devtxn_member - an open that has joined, or not
  * @txn: a reference, or NULL (under the open's lock; freed under RCU)
- * @node: in kbr_devtxn.seats
+ * @node: in kbr_devtxn.members
  * @pending: bytes of the open's unfinished line
  */
-struct kbr_devtxn_seat {
+struct kbr_devtxn_member {
 	struct kbr_devtxn *txn;
 	struct list_head node;
 	const size_t *pending;
@@ -126,15 +126,15 @@ void kbr_devtxn_put(struct kbr_devtxn *txn);
 
 /**
  * kbr_devtxn_join() - an open takes part in @txn from now on
- * @seat: free
+ * @member: free
  *
  * Return: 0; -ECANCELED it has ended or cannot be committed.
  */
-int kbr_devtxn_join(struct kbr_devtxn *txn, struct kbr_devtxn_seat *seat);
+int kbr_devtxn_join(struct kbr_devtxn *txn, struct kbr_devtxn_member *member);
 /** kbr_devtxn_leave() - an open no longer takes part; what it wrote still does. May be free */
-void kbr_devtxn_leave(struct kbr_devtxn_seat *seat);
+void kbr_devtxn_leave(struct kbr_devtxn_member *member);
 /** kbr_devtxn_move() - the open of @from continues as that of @to, which has @to->pending */
-void kbr_devtxn_move(struct kbr_devtxn_seat *from, struct kbr_devtxn_seat *to);
+void kbr_devtxn_move(struct kbr_devtxn_member *from, struct kbr_devtxn_member *to);
 
 /** kbr_devtxn_fail() - it can no longer be committed: a write has failed with @err. Any context but interrupts */
 void kbr_devtxn_fail(struct kbr_devtxn *txn, int err);

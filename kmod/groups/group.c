@@ -169,7 +169,7 @@ static struct kbr_group *kbr_group_alloc(struct kbr_groups *groups, const struct
 	INIT_LIST_HEAD(&group->promised);
 	INIT_LIST_HEAD(&group->pending);
 	INIT_LIST_HEAD(&group->txns);
-	INIT_LIST_HEAD(&group->seats);
+	INIT_LIST_HEAD(&group->devsets);
 	INIT_LIST_HEAD(&group->news);
 	/* What was loaded is no news. */
 	group->told = kbr_coord_state(&groups->coord) != KBR_COORD_READY;

@@ -5,7 +5,7 @@
  * The broker's table finds a group by its name. Its members are clients that use
  * Kafka's classic protocol, clients for which the broker assigns the partitions
  * (group_consumer.h), open devices (devgroups/devgroup.h), or the last two kinds
- * together (group_seat.h). All use the same offsets. Groups and offsets are
+ * together (group_devices.h). All use the same offsets. Groups and offsets are
  * stored in the topic __consumer_offsets, in the partition that the group's
  * name hashes to, in Kafka's record formats; the current state is also in
  * memory.
@@ -296,7 +296,7 @@ struct kbr_group_offset {
 	s16 code;
 };
 
-/* For group_seat.c */
+/* For group_devices.c */
 /**
  * kbr_group_set_kind_locked() - claim it for devices, or give it back (NONE)
  *

@@ -21,6 +21,7 @@
 #include "broker/cluster.h"
 #include "groups/group_classic.h"
 #include "groups/group_consumer.h"
+#include "groups/group_devices.h"
 #include "groups/group_event.h"
 #include "groups/group_internal.h"
 #include "groups/group_log.h"
@@ -28,7 +29,6 @@
 #include "groups/group_memory.h"
 #include "groups/group_mixed.h"
 #include "groups/group_offsets.h"
-#include "groups/group_seat.h"
 #include "groups/group_topics.h"
 
 /* After a failed append it is tried again, ms */
@@ -248,8 +248,8 @@ void kbr_consumer_detach_locked(struct kbr_group *group, struct kbr_group_member
 {
 	struct kbr_consumer_member *ext = member->consumer;
 
-	if (ext->seat)
-		ext->seat->member = NULL;
+	if (ext->devset)
+		ext->devset->member = NULL;
 	member->consumer = NULL;
 	kbr_consumer_bury(group, ext);
 }
@@ -328,9 +328,9 @@ static void kbr_consumer_left(struct kbr_group *group, s64 now)
 	LIST_HEAD(none);
 
 	kbr_consumer_regexes_update_locked(group, &none, now);
-	if (kbr_consumer_maybe_classic_locked(group, now) || kbr_seats_maybe_alone_locked(group))
+	if (kbr_consumer_maybe_classic_locked(group, now) || kbr_devsets_maybe_alone_locked(group))
 		return;
-	kbr_seats_wake_locked(group);
+	kbr_devsets_wake_locked(group);
 	consumer->epoch++;
 	kbr_consumer_mark_locked(group, &consumer->epoch_slot);
 	if (!group->members_count) {
@@ -356,7 +356,7 @@ static s64 kbr_consumer_deadline(const struct kbr_group_member *member)
 	const struct kbr_consumer_member *ext = member->consumer;
 
 	if (ext->devices)
-		return ext->seat ? KBR_GROUP_NEVER : member->deadline;
+		return ext->devset ? KBR_GROUP_NEVER : member->deadline;
 	return min(min(member->deadline, ext->revoke_end), min(ext->join_end, ext->sync_end));
 }
 
@@ -380,7 +380,7 @@ s64 kbr_consumer_tick_locked(struct kbr_group *group, s64 now)
 	if (gone)
 		kbr_consumer_left(group, now);
 	else if (!kbr_consumer_maybe_classic_locked(group, now))
-		kbr_seats_maybe_alone_locked(group);
+		kbr_devsets_maybe_alone_locked(group);
 	kbr_consumer_set_state_locked(group);
 	if (kbr_consumer_flush_locked(group))
 		soonest = min(soonest, now + KBR_CONSUMER_RETRY_MS);
@@ -442,7 +442,7 @@ void kbr_consumer_move_locked(struct kbr_group *group, struct kbr_group_member *
 	if (state == KBR_CONSUMER_REVOKING && !ext->classic)
 		ext->revoke_end = now + max(member->rebalance_timeout_ms, 0);
 	kbr_consumer_mark_locked(group, &ext->current_slot);
-	kbr_seats_wake_locked(group);
+	kbr_devsets_wake_locked(group);
 }
 
 /* Its subscription has changed while it gives up partitions: there may be more of them. */
@@ -569,7 +569,7 @@ static s16 kbr_consumer_enter(struct kbr_group *group, const struct kbr_consumer
 	*why = NULL;
 	if (!kbr_consumer_open_locked(group))
 		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
-	return kbr_seats_open_locked(group, now);
+	return kbr_devsets_open_locked(group, now);
 }
 
 /* Is the epoch of a member that is there right? The answer that told it a newer one may be lost. */
@@ -635,7 +635,7 @@ static s16 kbr_consumer_identify(struct kbr_group *group, const struct kbr_consu
 {
 	bool join = beat->epoch == KBR_CONSUMER_JOIN;
 
-	if (kbr_seats_have_id_locked(group, &beat->member_id)) {
+	if (kbr_devsets_have_id_locked(group, &beat->member_id)) {
 		*why = "this member id stands for open devices";
 		return KBR_KAFKA_UNKNOWN_MEMBER_ID;
 	}
@@ -773,7 +773,7 @@ static s16 kbr_consumer_leave(struct kbr_group *group, struct kbr_group_member *
 	ext->previous_epoch = ext->epoch;
 	ext->epoch = KBR_CONSUMER_AWAY;
 	kbr_consumer_mark_locked(group, &ext->current_slot);
-	kbr_seats_wake_locked(group);
+	kbr_devsets_wake_locked(group);
 	kbr_consumer_alive(group, member, now);
 	return kbr_consumer_flush_locked(group) ? KBR_KAFKA_COORDINATOR_NOT_AVAILABLE : 0;
 }

@@ -7,7 +7,7 @@
  * group_topics.c	subscriptions, regular expressions, and who is to get what
  * group_consumer_log.c	records
  * group_mixed.c	members that use the classic protocol, and groups that change their protocol
- * group_seat.c		members that stand for devices
+ * group_devices.c		members that stand for devices
  *
  * A group has two epochs. The group epoch rises when a member comes or goes, or the subscribed
  * topics change. Then the assignor runs, and the target epoch catches up. A member is at the epoch
@@ -30,7 +30,7 @@
 struct kbr_consumer_names;
 struct kbr_group;
 struct kbr_group_member;
-struct kbr_seat;
+struct kbr_devset;
 struct kbr_topic;
 
 /* Epochs that members send: join; leave; a static member leaves for a time */
@@ -69,7 +69,7 @@ struct kbr_consumer_slot {
  * @assignor: that it prefers, null any
  * @classic: it uses the classic protocol
  * @devices: it is no client, but stands for the devices that read its topic
- * @seat: those, NULL while they are not here
+ * @devset: those, NULL while they are not here
  * @weight: as how many members the assignor counts it
  * @guessed: it was loaded, and its target may have been made for another weight
  * @state: enum kbr_consumer_state
@@ -97,7 +97,7 @@ struct kbr_consumer_member {
 	bool classic;
 	bool devices;
 	bool guessed;
-	struct kbr_seat *seat;
+	struct kbr_devset *devset;
 	u32 weight;
 	u8 state;
 	s32 epoch;

@@ -12,11 +12,11 @@
 #include "groups/group_classic.h"
 #include "groups/group_consumer.h"
 #include "groups/group_consumer_log.h"
+#include "groups/group_devices.h"
 #include "groups/group_internal.h"
 #include "groups/group_log.h"
 #include "groups/group_member.h"
 #include "groups/group_memory.h"
-#include "groups/group_seat.h"
 #include "groups/group_topics.h"
 
 /* More than a record takes beside its texts and partitions, and than a partition takes */
@@ -595,7 +595,7 @@ void kbr_consumer_loaded_locked(struct kbr_group *group, s64 now)
 
 		if (!ext->classic)
 			member->session_timeout_ms = READ_ONCE(group->groups->broker->config.consumer_session_ms);
-		kbr_seat_loaded_locked(member);
+		kbr_devset_loaded_locked(member);
 		kbr_group_member_alive(member, now);
 		if (ext->state == KBR_CONSUMER_REVOKING && !ext->classic)
 			ext->revoke_end = now + max(member->rebalance_timeout_ms, 0);

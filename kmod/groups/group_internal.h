@@ -126,7 +126,7 @@ struct kbr_groups {
  * @member_bytes: of that, what its members hold
  * @holder: the client for whom that counts (READ_ONCE without @lock)
  * @consumer: what it has as a group of the consumer group protocol, or what that left; or NULL
- * @seats: struct kbr_seat: topics that devices of the group read
+ * @devsets: struct kbr_devset: topics that devices of the group read
  * @devices: such devices
  * @news: in kbr_groups.news (its news_lock)
  * @told: somebody was told that there is such a group (kbr_groups.tell alone; or
@@ -173,7 +173,7 @@ struct kbr_group {
 	size_t member_bytes;
 	u16 holder;
 	struct kbr_consumer *consumer;
-	struct list_head seats;
+	struct list_head devsets;
 	unsigned int devices;
 	struct list_head news;
 	bool told;

@@ -140,7 +140,7 @@ static int kbr_group_batch_flush(struct kbr_group_batch *batch)
 	if (!pending || !batch->bld.count)
 		return 0;
 	/* A device that leaves must not forget how far it came. */
-	if (list_empty(&group->seats) && !kbr_broker_has_room(broker))
+	if (list_empty(&group->devsets) && !kbr_broker_has_room(broker))
 		return -EAGAIN;
 	produce.len = kbr_batch_builder_close(&batch->bld, &produce.verdict.batch);
 	if (batch->producer)

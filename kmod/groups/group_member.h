@@ -21,7 +21,7 @@ bool kbr_group_member_make_id(struct kbr_group *group, struct kbr_str *id, const
 /** kbr_group_size_max() - how many members a group may have */
 u32 kbr_group_size_max(const struct kbr_group *group);
 
-/** kbr_group_member_is_client() - false if it stands for devices (group_seat.h) */
+/** kbr_group_member_is_client() - false if it stands for devices (group_devices.h) */
 bool kbr_group_member_is_client(const struct kbr_group_member *member);
 /** kbr_group_member_find() - the client with that id in @list, or NULL */
 struct kbr_group_member *kbr_group_member_find(const struct list_head *list,

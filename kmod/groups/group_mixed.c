@@ -18,13 +18,13 @@
 #include "codec/consumer_record.h"
 #include "groups/group_classic.h"
 #include "groups/group_consumer.h"
+#include "groups/group_devices.h"
 #include "groups/group_internal.h"
 #include "groups/group_log.h"
 #include "groups/group_member.h"
 #include "groups/group_memory.h"
 #include "groups/group_mixed.h"
 #include "groups/group_offsets.h"
-#include "groups/group_seat.h"
 #include "groups/group_topics.h"
 
 /* ---- assignments of the classic protocol ---- */
@@ -440,7 +440,7 @@ void kbr_consumer_check_offsets_locked(struct kbr_group *group, const struct kbr
 	if (group->kind != KBR_GROUP_CONSUMER)
 		return;
 	member = kbr_group_member_find(&group->members, &id->member_id);
-	if (kbr_seats_any_locked(group))
+	if (kbr_devsets_any_locked(group))
 		kbr_consumer_check_owners(group, member, offsets, count);
 	if (!member || id->generation == member->consumer->epoch)
 		return;

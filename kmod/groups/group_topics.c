@@ -12,10 +12,10 @@
 
 #include "codec/regex.h"
 #include "groups/group_consumer.h"
+#include "groups/group_devices.h"
 #include "groups/group_internal.h"
 #include "groups/group_member.h"
 #include "groups/group_memory.h"
-#include "groups/group_seat.h"
 #include "groups/group_topics.h"
 
 /* Topics that come one after the other are matched together, ms */
@@ -773,7 +773,7 @@ static int kbr_consumer_plan_run(struct kbr_group *group, struct kbr_consumer_pl
 		return err;
 	consumer->target_epoch = consumer->epoch;
 	kbr_consumer_mark_locked(group, &consumer->target_slot);
-	kbr_seats_wake_locked(group);
+	kbr_devsets_wake_locked(group);
 	return 0;
 }
 

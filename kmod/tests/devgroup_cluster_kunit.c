@@ -88,7 +88,7 @@ static void kbr_sf_finish(struct kbr_sf_test *st)
 
 static struct kbr_devgroup *kbr_sf_devgroup(struct kbr_sf_test *st)
 {
-	return list_first_entry_or_null(&st->gt->group->seats, struct kbr_devgroup, seat.node);
+	return list_first_entry_or_null(&st->gt->group->devsets, struct kbr_devgroup, devset.node);
 }
 
 static void kbr_sf_put_head(struct kbr_sf_test *st, u8 kind, u64 sequence, u64 synced, u32 members,

@@ -97,8 +97,8 @@ static void kbr_dtx_begin(struct kbr_dtx_test *dt)
 
 	KUNIT_ASSERT_EQ(dt->test, kbr_devtxn_begin(dt->topic->broker, 0, &dt->txn), 0);
 	for (i = 0; i < ARRAY_SIZE(dt->open); i++) {
-		kbr_devtxn_leave(&dt->open[i]->writer.seat);
-		KUNIT_ASSERT_EQ(dt->test, kbr_devtxn_join(dt->txn, &dt->open[i]->writer.seat), 0);
+		kbr_devtxn_leave(&dt->open[i]->writer.txn_member);
+		KUNIT_ASSERT_EQ(dt->test, kbr_devtxn_join(dt->txn, &dt->open[i]->writer.txn_member), 0);
 	}
 }
 

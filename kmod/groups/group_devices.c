@@ -1,49 +1,49 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Devices as members of a group of the consumer group protocol; see group_seat.h. */
+/* Devices as members of a group of the consumer group protocol; see group_devices.h. */
 #include <linux/string.h>
 
 #include "groups/group_classic.h"
 #include "groups/group_consumer.h"
+#include "groups/group_devices.h"
 #include "groups/group_event.h"
 #include "groups/group_internal.h"
 #include "groups/group_member.h"
 #include "groups/group_memory.h"
 #include "groups/group_offsets.h"
-#include "groups/group_seat.h"
 #include "groups/group_topics.h"
 #include "groups/group_txn.h"
 
 /* The host tells such members from clients, also on disk: theirs is an address that the broker saw. */
-#define KBR_SEAT_CLIENT	"devices"
-#define KBR_SEAT_HOST	"kbroker"
+#define KBR_DEVSET_CLIENT	"devices"
+#define KBR_DEVSET_HOST	"kbroker"
 
-static struct kbr_str kbr_seat_text(const char *text)
+static struct kbr_str kbr_devset_text(const char *text)
 {
 	return (struct kbr_str) { .at = text, .len = strlen(text) };
 }
 
 /* More members than partitions would get nothing more, and cost the assignor time. */
-static u32 kbr_seat_weight(const struct kbr_seat *seat, u32 devices)
+static u32 kbr_devset_weight(const struct kbr_devset *devset, u32 devices)
 {
-	return min(devices, kbr_topic_partitions(seat->topic));
+	return min(devices, kbr_topic_partitions(devset->topic));
 }
 
 /* ---- members ---- */
 
-static void kbr_seat_link(struct kbr_seat *seat, struct kbr_group_member *member)
+static void kbr_devset_link(struct kbr_devset *devset, struct kbr_group_member *member)
 {
-	seat->member = member;
-	member->consumer->seat = seat;
+	devset->member = member;
+	member->consumer->devset = devset;
 }
 
 /* A member without partitions; Kafka's error */
-static s16 kbr_seat_add(struct kbr_group *group, struct kbr_seat *seat)
+static s16 kbr_devset_add(struct kbr_group *group, struct kbr_devset *devset)
 {
-	const struct kbr_str topic = kbr_seat_text(seat->topic->name), regex = { .len = -1 };
+	const struct kbr_str topic = kbr_devset_text(devset->topic->name), regex = { .len = -1 };
 	const struct kbr_group_join join = {
 		.id.instance_id.len = -1,
-		.client_id = kbr_seat_text(KBR_SEAT_CLIENT),
-		.client_host = kbr_seat_text(KBR_SEAT_HOST),
+		.client_id = kbr_devset_text(KBR_DEVSET_CLIENT),
+		.client_host = kbr_devset_text(KBR_DEVSET_HOST),
 	};
 	struct kbr_consumer_names *names;
 	struct kbr_group_member *member;
@@ -60,42 +60,42 @@ static s16 kbr_seat_add(struct kbr_group *group, struct kbr_seat *seat)
 		kbr_group_member_remove(group, member, code);
 		return code;
 	}
-	member->session_timeout_ms = KBR_SEAT_VACANT_MS;
-	member->rebalance_timeout_ms = KBR_SEAT_VACANT_MS;
+	member->session_timeout_ms = KBR_DEVSET_VACANT_MS;
+	member->rebalance_timeout_ms = KBR_DEVSET_VACANT_MS;
 	member->consumer->devices = true;
 	member->consumer->weight = 0;
-	kbr_seat_link(seat, member);
+	kbr_devset_link(devset, member);
 	kbr_consumer_mark_locked(group, &member->consumer->client_slot);
 	return 0;
 }
 
-/* Take over the member that an earlier coordinator has stored for the seat's topic, if there is one. */
-static bool kbr_seat_adopt(struct kbr_group *group, struct kbr_seat *seat)
+/* Take over the member that an earlier coordinator has stored for the device set's topic, if there is one. */
+static bool kbr_devset_adopt(struct kbr_group *group, struct kbr_devset *devset)
 {
-	const struct kbr_str topic = kbr_seat_text(seat->topic->name);
+	const struct kbr_str topic = kbr_devset_text(devset->topic->name);
 	struct kbr_group_member *member;
 
 	list_for_each_entry(member, &group->members, node) {
 		const struct kbr_consumer_member *ext = member->consumer;
 
-		if (ext->devices && !ext->seat && kbr_consumer_names_have(ext->names, &topic)) {
-			kbr_seat_link(seat, member);
+		if (ext->devices && !ext->devset && kbr_consumer_names_have(ext->names, &topic)) {
+			kbr_devset_link(devset, member);
 			return true;
 		}
 	}
 	return false;
 }
 
-void kbr_seat_loaded_locked(struct kbr_group_member *member)
+void kbr_devset_loaded_locked(struct kbr_group_member *member)
 {
-	if (!kbr_str_equal(&member->client_host, KBR_SEAT_HOST))
+	if (!kbr_str_equal(&member->client_host, KBR_DEVSET_HOST))
 		return;
 	member->consumer->devices = true;
 	member->consumer->guessed = true;
-	member->session_timeout_ms = KBR_SEAT_VACANT_MS;
+	member->session_timeout_ms = KBR_DEVSET_VACANT_MS;
 }
 
-bool kbr_seats_any_locked(struct kbr_group *group)
+bool kbr_devsets_any_locked(struct kbr_group *group)
 {
 	const struct kbr_group_member *member;
 
@@ -105,7 +105,7 @@ bool kbr_seats_any_locked(struct kbr_group *group)
 	return false;
 }
 
-bool kbr_seats_have_id_locked(struct kbr_group *group, const struct kbr_str *id)
+bool kbr_devsets_have_id_locked(struct kbr_group *group, const struct kbr_str *id)
 {
 	const struct kbr_group_member *member;
 
@@ -115,19 +115,19 @@ bool kbr_seats_have_id_locked(struct kbr_group *group, const struct kbr_str *id)
 	return false;
 }
 
-void kbr_seats_wake_locked(struct kbr_group *group)
+void kbr_devsets_wake_locked(struct kbr_group *group)
 {
-	struct kbr_seat *seat;
+	struct kbr_devset *devset;
 
-	list_for_each_entry(seat, &group->seats, node)
-		if (seat->member)
-			seat->wake(seat);
+	list_for_each_entry(devset, &group->devsets, node)
+		if (devset->member)
+			devset->wake(devset);
 }
 
 /* ---- the first client comes, the last one goes ---- */
 
-static bool kbr_seat_all_parts(struct kbr_group *group, const struct kbr_seat *seat, u32 count,
-			       struct kbr_group_parts *parts)
+static bool kbr_devset_all_parts(struct kbr_group *group, const struct kbr_devset *devset, u32 count,
+				 struct kbr_group_parts *parts)
 {
 	u32 i;
 
@@ -135,40 +135,40 @@ static bool kbr_seat_all_parts(struct kbr_group *group, const struct kbr_seat *s
 		return false;
 	for (i = 0; i < count; i++) {
 		parts->at[i] = (struct kbr_group_part) { .partition = i };
-		memcpy(parts->at[i].topic, seat->topic->id, sizeof(parts->at[i].topic));
+		memcpy(parts->at[i].topic, devset->topic->id, sizeof(parts->at[i].topic));
 	}
 	parts->count = count;
 	return true;
 }
 
-/* The new member of @seat has the whole topic, as its devices had so far. False on -ENOMEM */
-static bool kbr_seat_keep_all(struct kbr_group *group, struct kbr_seat *seat, s64 now)
+/* The new member of @devset has the whole topic, as its devices had so far. False on -ENOMEM */
+static bool kbr_devset_keep_all(struct kbr_group *group, struct kbr_devset *devset, s64 now)
 {
-	struct kbr_consumer_member *ext = seat->member->consumer;
+	struct kbr_consumer_member *ext = devset->member->consumer;
 	struct kbr_group_parts target = {}, assigned = {}, none = {};
-	u32 count = kbr_topic_partitions(seat->topic);
+	u32 count = kbr_topic_partitions(devset->topic);
 
-	if (!kbr_seat_all_parts(group, seat, count, &target) ||
-	    !kbr_seat_all_parts(group, seat, count, &assigned)) {
+	if (!kbr_devset_all_parts(group, devset, count, &target) ||
+	    !kbr_devset_all_parts(group, devset, count, &assigned)) {
 		kbr_group_parts_free(&target);
 		return false;
 	}
-	ext->weight = kbr_seat_weight(seat, READ_ONCE(seat->devices));
+	ext->weight = kbr_devset_weight(devset, READ_ONCE(devset->devices));
 	ext->target = target;
 	kbr_consumer_mark_locked(group, &ext->target_slot);
-	kbr_consumer_move_locked(group, seat->member, KBR_CONSUMER_STABLE, &assigned, &none, now);
+	kbr_consumer_move_locked(group, devset->member, KBR_CONSUMER_STABLE, &assigned, &none, now);
 	return true;
 }
 
-/* The last client has left: remove the members of the seats, and give the group back to the devices. */
-static void kbr_seats_close(struct kbr_group *group)
+/* The last client has left: remove the members of the device sets, and give the group back to the devices. */
+static void kbr_devsets_close(struct kbr_group *group)
 {
 	struct kbr_group_member *member, *next;
-	struct kbr_seat *seat;
+	struct kbr_devset *devset;
 
-	kbr_seats_wake_locked(group);
-	list_for_each_entry(seat, &group->seats, node)
-		seat->seq = group->seq;
+	kbr_devsets_wake_locked(group);
+	list_for_each_entry(devset, &group->devsets, node)
+		devset->seq = group->seq;
 	list_for_each_entry_safe(member, next, &group->members, node)
 		kbr_group_member_remove(group, member, KBR_KAFKA_UNKNOWN_MEMBER_ID);
 	kbr_consumer_end_locked(group);
@@ -178,19 +178,19 @@ static void kbr_seats_close(struct kbr_group *group)
 	kbr_group_set_state_locked(group, group->devices ? KBR_GROUP_STABLE : KBR_GROUP_EMPTY);
 }
 
-s16 kbr_seats_open_locked(struct kbr_group *group, s64 now)
+s16 kbr_devsets_open_locked(struct kbr_group *group, s64 now)
 {
-	struct kbr_seat *seat;
+	struct kbr_devset *devset;
 	s16 code = 0;
 
-	list_for_each_entry(seat, &group->seats, node) {
-		if (kbr_topic_gone(seat->topic))
+	list_for_each_entry(devset, &group->devsets, node) {
+		if (kbr_topic_gone(devset->topic))
 			continue;
-		code = kbr_seat_add(group, seat);
-		if (!code && !kbr_seat_keep_all(group, seat, now))
+		code = kbr_devset_add(group, devset);
+		if (!code && !kbr_devset_keep_all(group, devset, now))
 			code = KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 		if (code) {
-			kbr_seats_close(group);
+			kbr_devsets_close(group);
 			break;
 		}
 		cond_resched();
@@ -198,43 +198,43 @@ s16 kbr_seats_open_locked(struct kbr_group *group, s64 now)
 	return code;
 }
 
-bool kbr_seats_maybe_alone_locked(struct kbr_group *group)
+bool kbr_devsets_maybe_alone_locked(struct kbr_group *group)
 {
 	const struct kbr_group_member *member;
-	bool seated = false;
+	bool linked = false;
 
 	list_for_each_entry(member, &group->members, node) {
 		if (!member->consumer->devices)
 			return false;
-		seated |= !!member->consumer->seat;
+		linked |= !!member->consumer->devset;
 	}
-	if (seated)
-		kbr_seats_close(group);
-	return seated;
+	if (linked)
+		kbr_devsets_close(group);
+	return linked;
 }
 
 /* ---- devices come and go ---- */
 
-int kbr_seat_take_locked(struct kbr_group *group, struct kbr_seat *seat, s64 now)
+int kbr_devset_take_locked(struct kbr_group *group, struct kbr_devset *devset, s64 now)
 {
 	if (group->kind != KBR_GROUP_CONSUMER || !group->members_count || group->state == KBR_GROUP_DEAD)
 		return kbr_group_set_kind_locked(group, KBR_GROUP_DEVICE);
-	if (seat->member)
+	if (devset->member)
 		return 0;
-	if (!kbr_seat_adopt(group, seat) && kbr_seat_add(group, seat))
+	if (!kbr_devset_adopt(group, devset) && kbr_devset_add(group, devset))
 		return -ENOMEM;
-	seat->wake(seat);
+	devset->wake(devset);
 	return 1;
 }
 
-void kbr_seat_leave_locked(struct kbr_group *group, struct kbr_seat *seat, bool keep, s64 now)
+void kbr_devset_leave_locked(struct kbr_group *group, struct kbr_devset *devset, bool keep, s64 now)
 {
-	struct kbr_group_member *member = seat->member;
+	struct kbr_group_member *member = devset->member;
 
 	if (!member)
 		return;
-	member->consumer->seat = NULL;
-	seat->member = NULL;
+	member->consumer->devset = NULL;
+	devset->member = NULL;
 	if (keep)
 		kbr_group_member_alive(member, now);
 	else
@@ -242,7 +242,7 @@ void kbr_seat_leave_locked(struct kbr_group *group, struct kbr_seat *seat, bool 
 	kbr_group_arm_locked(group, now);
 }
 
-void kbr_seats_count_locked(struct kbr_group *group, int more)
+void kbr_devsets_count_locked(struct kbr_group *group, int more)
 {
 	group->devices += more;
 	kbr_group_changed_locked(group);
@@ -255,11 +255,11 @@ void kbr_seats_count_locked(struct kbr_group *group, int more)
 /* ---- partitions ---- */
 
 /*
- * Unlike a client, a seat gives up each partition by itself, and gets others meanwhile: one of its
+ * Unlike a client, a device set gives up each partition by itself, and gets others meanwhile: one of its
  * devices may keep a partition for as long as it likes. False on -ENOMEM
  */
-static bool kbr_seat_reconcile(struct kbr_group *group, struct kbr_group_member *member,
-			       const struct kbr_group_parts *held, s64 now)
+static bool kbr_devset_reconcile(struct kbr_group *group, struct kbr_group_member *member,
+				 const struct kbr_group_parts *held, s64 now)
 {
 	struct kbr_group_parts had = {}, extra = {}, revoking = {}, assigned = {};
 	struct kbr_consumer_member *ext = member->consumer;
@@ -289,49 +289,49 @@ out:
 	return ok;
 }
 
-bool kbr_seat_advance_locked(struct kbr_group *group, struct kbr_seat *seat, s32 devices,
-			     const struct kbr_group_parts *held, s64 now)
+bool kbr_devset_advance_locked(struct kbr_group *group, struct kbr_devset *devset, s32 devices,
+			       const struct kbr_group_parts *held, s64 now)
 {
-	struct kbr_consumer_member *ext = seat->member->consumer;
-	u32 weight = devices < 0 ? ext->weight : kbr_seat_weight(seat, devices);
+	struct kbr_consumer_member *ext = devset->member->consumer;
+	u32 weight = devices < 0 ? ext->weight : kbr_devset_weight(devset, devices);
 	bool changed = weight != ext->weight || (ext->guessed && devices >= 0), ok;
 
 	ext->guessed &= devices < 0;
 	ext->weight = weight;
 	ok = !kbr_consumer_retarget_locked(group, changed);
-	ok &= kbr_seat_reconcile(group, seat->member, held, now);
+	ok &= kbr_devset_reconcile(group, devset->member, held, now);
 	/* It writes the changes, and tries that again if need be. */
 	kbr_group_arm_locked(group, now);
 	return ok;
 }
 
-enum kbr_seat_share kbr_seat_share_locked(const struct kbr_seat *seat, u32 partition)
+enum kbr_devset_share kbr_devset_share_locked(const struct kbr_devset *devset, u32 partition)
 {
 	struct kbr_group_part part = { .partition = partition };
 
-	if (!seat->member)
-		return KBR_SEAT_OURS;
-	memcpy(part.topic, seat->topic->id, sizeof(part.topic));
-	if (kbr_group_parts_find(&seat->member->consumer->assigned, &part))
-		return KBR_SEAT_OURS;
-	return kbr_group_parts_find(&seat->member->consumer->revoking, &part) ? KBR_SEAT_LEAVING :
-										KBR_SEAT_THEIRS;
+	if (!devset->member)
+		return KBR_DEVSET_OURS;
+	memcpy(part.topic, devset->topic->id, sizeof(part.topic));
+	if (kbr_group_parts_find(&devset->member->consumer->assigned, &part))
+		return KBR_DEVSET_OURS;
+	return kbr_group_parts_find(&devset->member->consumer->revoking, &part) ? KBR_DEVSET_LEAVING :
+										KBR_DEVSET_THEIRS;
 }
 
-bool kbr_seat_settled_locked(struct kbr_group *group, const struct kbr_seat *seat, u32 partition)
+bool kbr_devset_settled_locked(struct kbr_group *group, const struct kbr_devset *devset, u32 partition)
 {
-	const struct kbr_str topic = kbr_seat_text(seat->topic->name);
+	const struct kbr_str topic = kbr_devset_text(devset->topic->name);
 	const struct kbr_consumer_slot *slot;
 	struct kbr_group_pending *first;
 
-	/* The client's last commit was appended before the seat got the partition. */
-	if (seat->member) {
-		slot = &seat->member->consumer->current_slot;
+	/* The client's last commit was appended before the device set got the partition. */
+	if (devset->member) {
+		slot = &devset->member->consumer->current_slot;
 		if (slot->dirty || slot->seq)
 			return false;
 	} else {
 		first = list_first_entry_or_null(&group->pending, struct kbr_group_pending, node);
-		if (first && (s32)(first->seq - seat->seq) <= 0)
+		if (first && (s32)(first->seq - devset->seq) <= 0)
 			return false;
 	}
 	return !kbr_group_txn_unstable_locked(group, &topic, partition);

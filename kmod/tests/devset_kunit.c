@@ -17,14 +17,14 @@
 #define KBR_ST_STEPS	250
 
 /**
- * struct kbr_seat_test - the fixture
+ * struct kbr_devset_test - the fixture
  * @test: the running test
  * @gt: a broker, group "g", topic "t"
  * @topic: "t"
  * @devices: those with a device group are open
  * @clients: those with an epoch are members
  */
-struct kbr_seat_test {
+struct kbr_devset_test {
 	struct kunit *test;
 	struct kbr_group_test *gt;
 	struct kbr_topic *topic;
@@ -32,9 +32,9 @@ struct kbr_seat_test {
 	struct kbr_cgt_client clients[KBR_ST_EACH];
 };
 
-static struct kbr_seat_test *kbr_st_begin(struct kunit *test)
+static struct kbr_devset_test *kbr_st_begin(struct kunit *test)
 {
-	struct kbr_seat_test *st = kunit_kzalloc(test, sizeof(*st), GFP_KERNEL);
+	struct kbr_devset_test *st = kunit_kzalloc(test, sizeof(*st), GFP_KERNEL);
 	unsigned int i;
 
 	KUNIT_ASSERT_NOT_NULL(test, st);
@@ -46,7 +46,7 @@ static struct kbr_seat_test *kbr_st_begin(struct kunit *test)
 	return st;
 }
 
-static struct kbr_devgroup_member *kbr_st_open(struct kbr_seat_test *st, unsigned int n)
+static struct kbr_devgroup_member *kbr_st_open(struct kbr_devset_test *st, unsigned int n)
 {
 	const struct kbr_str name = kbr_gt_str("g");
 
@@ -62,7 +62,7 @@ static void kbr_st_close(struct kbr_devgroup_member *device)
 	device->dg = NULL;
 }
 
-static void kbr_st_end(struct kbr_seat_test *st)
+static void kbr_st_end(struct kbr_devset_test *st)
 {
 	unsigned int i;
 
@@ -98,7 +98,7 @@ static void kbr_st_read(struct kbr_devgroup_member *device, u32 bits, s64 offset
 }
 
 /* All clients beat and obey. Returns what they have; no partition has two owners. */
-static u32 kbr_st_round(struct kbr_seat_test *st)
+static u32 kbr_st_round(struct kbr_devset_test *st)
 {
 	u32 clients = 0, devices = 0;
 	unsigned int i;
@@ -120,13 +120,13 @@ static u32 kbr_st_round(struct kbr_seat_test *st)
 }
 
 /* Does it come to pass that the clients have @clients partitions, and the first device @device? */
-static bool kbr_st_reaches(struct kbr_seat_test *st, unsigned int clients, unsigned int device)
+static bool kbr_st_reaches(struct kbr_devset_test *st, unsigned int clients, unsigned int device)
 {
 	return kbr_gt_until(hweight32(kbr_st_round(st)) == clients &&
 			    hweight32(kbr_st_has(&st->devices[0])) == device);
 }
 
-static struct kbr_group_info kbr_st_info(struct kbr_seat_test *st)
+static struct kbr_group_info kbr_st_info(struct kbr_devset_test *st)
 {
 	struct kbr_group_info info;
 
@@ -146,7 +146,7 @@ static void kbr_st_flush(struct kbr_devgroup_member *device)
 /* A client joins devices, goes on at their positions, and hands its own back. */
 static void kbr_st_test_client_comes(struct kunit *test)
 {
-	struct kbr_seat_test *st = kbr_st_begin(test);
+	struct kbr_devset_test *st = kbr_st_begin(test);
 	struct kbr_devgroup_member *d = kbr_st_open(st, 0);
 	struct kbr_cgt_client *c = &st->clients[0];
 	u32 part;
@@ -186,7 +186,7 @@ static void kbr_st_test_client_comes(struct kunit *test)
 /* A device joins a client, which cannot move its position, nor act as the devices. */
 static void kbr_st_test_device_comes(struct kunit *test)
 {
-	struct kbr_seat_test *st = kbr_st_begin(test);
+	struct kbr_devset_test *st = kbr_st_begin(test);
 	struct kbr_cgt_client *c = &st->clients[0], thief = { .gt = st->gt };
 	struct kbr_gt_member classic = { .gt = st->gt };
 	struct kbr_devgroup_member *d;
@@ -206,7 +206,7 @@ static void kbr_st_test_device_comes(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_gt_commit_txn(st->gt, 7, part, 3), KBR_KAFKA_UNKNOWN_MEMBER_ID);
 	KUNIT_EXPECT_EQ(test, kbr_gt_committed(st->gt, part), 9LL);
 
-	strscpy(thief.id, d->dg->seat.member->id.at, sizeof(thief.id));
+	strscpy(thief.id, d->dg->devset.member->id.at, sizeof(thief.id));
 	strscpy(classic.id, thief.id, sizeof(classic.id));
 	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&thief), KBR_KAFKA_UNKNOWN_MEMBER_ID);
 	KUNIT_EXPECT_EQ(test, kbr_cgt_leave(&thief, KBR_CONSUMER_LEAVE), KBR_KAFKA_UNKNOWN_MEMBER_ID);
@@ -224,7 +224,7 @@ static void kbr_st_test_device_comes(struct kunit *test)
 /* One partition that a device keeps holds up no other, and goes after KBROKER_IOC_SET_MAX_POLL. */
 static void kbr_st_test_kept(struct kunit *test)
 {
-	struct kbr_seat_test *st = kbr_st_begin(test);
+	struct kbr_devset_test *st = kbr_st_begin(test);
 	struct kbr_devgroup_member *d = kbr_st_open(st, 0);
 
 	kbr_st_read(d, BIT(0), 5);
@@ -242,7 +242,7 @@ static void kbr_st_test_kept(struct kunit *test)
 /* A device that reads on and on does not put off the handover until its next periodic commit. */
 static void kbr_st_test_busy(struct kunit *test)
 {
-	struct kbr_seat_test *st = kbr_st_begin(test);
+	struct kbr_devset_test *st = kbr_st_begin(test);
 	struct kbr_devgroup_member *d = kbr_st_open(st, 0);
 	s64 offset = 0;
 
@@ -257,7 +257,7 @@ static void kbr_st_test_busy(struct kunit *test)
 /* A device waits for the end of the transaction in which a client has committed. */
 static void kbr_st_test_transaction(struct kunit *test)
 {
-	struct kbr_seat_test *st = kbr_st_begin(test);
+	struct kbr_devset_test *st = kbr_st_begin(test);
 	struct kbr_devgroup_member *d;
 
 	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&st->clients[0]), 0);
@@ -284,7 +284,7 @@ static void kbr_st_test_transaction(struct kunit *test)
 static void kbr_st_test_topic_changes(struct kunit *test)
 {
 	struct kbr_topic_change change = { .partitions = 12 };
-	struct kbr_seat_test *st = kbr_st_begin(test);
+	struct kbr_devset_test *st = kbr_st_begin(test);
 	struct kbr_cgt_client *c = &st->clients[0];
 
 	kbr_st_open(st, 0);
@@ -300,14 +300,14 @@ static void kbr_st_test_topic_changes(struct kunit *test)
 	kbr_st_end(st);
 }
 
-static void kbr_st_restart(struct kbr_seat_test *st)
+static void kbr_st_restart(struct kbr_devset_test *st)
 {
 	unsigned int i;
 
 	kbr_devgroups_end(st->gt->group);
 	for (i = 0; i < KBR_ST_EACH; i++)
 		kbr_st_close(&st->devices[i]);
-	KUNIT_EXPECT_TRUE(st->test, kbr_gt_until(list_empty_careful(&st->gt->group->seats)));
+	KUNIT_EXPECT_TRUE(st->test, kbr_gt_until(list_empty_careful(&st->gt->group->devsets)));
 	kbr_topic_put(st->topic);
 	kbr_gt_restart(st->gt, false);
 	st->topic = kbr_test_topic(st->gt->tb, "t");
@@ -316,7 +316,7 @@ static void kbr_st_restart(struct kbr_seat_test *st)
 /* After a restart the devices' partitions are kept for a while, and then go to the clients. */
 static void kbr_st_test_restart(struct kunit *test)
 {
-	struct kbr_seat_test *st = kbr_st_begin(test);
+	struct kbr_devset_test *st = kbr_st_begin(test);
 	struct kbr_devgroup_member *d = kbr_st_open(st, 0);
 
 	kbr_st_open(st, 1);
@@ -333,13 +333,13 @@ static void kbr_st_test_restart(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&st->clients[1]), 0);
 	KUNIT_EXPECT_EQ(test, kbr_cgt_beat(&st->clients[2]), 0);
 	kbr_st_flush(d);
-	kbr_gt_pass(st->gt, 2 * KBR_SEAT_VACANT_MS);
+	kbr_gt_pass(st->gt, 2 * KBR_DEVSET_VACANT_MS);
 	kbr_st_restart(st);
 	kbr_st_round(st);
 	kbr_st_round(st);
 	KUNIT_EXPECT_LE(test, hweight32(kbr_st_round(st)), 4U);
 	KUNIT_EXPECT_EQ(test, kbr_st_info(st).members, 3U);
-	kbr_gt_pass(st->gt, KBR_SEAT_VACANT_MS);
+	kbr_gt_pass(st->gt, KBR_DEVSET_VACANT_MS);
 	KUNIT_EXPECT_TRUE(test, kbr_st_reaches(st, 8, 0));
 	kbr_st_end(st);
 }
@@ -347,7 +347,7 @@ static void kbr_st_test_restart(struct kunit *test)
 /* Clients that use the classic protocol stay with the devices when the last other one has left. */
 static void kbr_st_test_classic(struct kunit *test)
 {
-	struct kbr_seat_test *st = kbr_st_begin(test);
+	struct kbr_devset_test *st = kbr_st_begin(test);
 	struct kbr_gt_member classic = { .gt = st->gt, .reads = "t" };
 	struct kbr_devgroup_member *d = kbr_st_open(st, 0);
 
@@ -358,7 +358,7 @@ static void kbr_st_test_classic(struct kunit *test)
 	KUNIT_EXPECT_TRUE(test, kbr_st_reaches(st, 0, 4));
 	KUNIT_EXPECT_EQ(test, (int)kbr_st_info(st).kind, (int)KBR_GROUP_CONSUMER);
 	kbr_st_close(d);
-	KUNIT_EXPECT_TRUE(test, kbr_gt_until(list_empty_careful(&st->gt->group->seats)));
+	KUNIT_EXPECT_TRUE(test, kbr_gt_until(list_empty_careful(&st->gt->group->devsets)));
 	KUNIT_EXPECT_TRUE(test, kbr_gt_join(&classic, false) || kbr_gt_until(kbr_gt_joined(&classic)));
 	KUNIT_EXPECT_TRUE(test, kbr_gt_sync(&classic, NULL, 0));
 	KUNIT_EXPECT_EQ(test, (int)kbr_st_info(st).kind, (int)KBR_GROUP_CLASSIC);
@@ -367,7 +367,7 @@ static void kbr_st_test_classic(struct kunit *test)
 }
 
 /* A device reads one record of each of its partitions, which must be the next ones, and counts them. */
-static void kbr_st_device_step(struct kbr_seat_test *st, struct kbr_devgroup_member *d, s64 *next)
+static void kbr_st_device_step(struct kbr_devset_test *st, struct kbr_devgroup_member *d, s64 *next)
 {
 	unsigned long mine;
 	unsigned int i;
@@ -383,7 +383,7 @@ static void kbr_st_device_step(struct kbr_seat_test *st, struct kbr_devgroup_mem
 }
 
 /* Likewise a client, for one of its partitions, after a heartbeat. */
-static void kbr_st_client_step(struct kbr_seat_test *st, struct kbr_cgt_client *c, u32 i, s64 *next)
+static void kbr_st_client_step(struct kbr_devset_test *st, struct kbr_cgt_client *c, u32 i, s64 *next)
 {
 	KUNIT_EXPECT_EQ(st->test, kbr_cgt_beat(c), 0);
 	kbr_cgt_settle(c);
@@ -394,7 +394,7 @@ static void kbr_st_client_step(struct kbr_seat_test *st, struct kbr_cgt_client *
 }
 
 /* Have all members their part of the partitions, within one? */
-static bool kbr_st_is_even(struct kbr_seat_test *st)
+static bool kbr_st_is_even(struct kbr_devset_test *st)
 {
 	unsigned int i, sum = 0, least = KBR_ST_PARTS, most = 0, has;
 
@@ -420,7 +420,7 @@ static void kbr_st_test_model(struct kunit *test)
 	unsigned int seed, step;
 
 	for (seed = 1; seed <= KBR_ST_SEEDS && test->status != KUNIT_FAILURE; seed++) {
-		struct kbr_seat_test *st = kbr_st_begin(test);
+		struct kbr_devset_test *st = kbr_st_begin(test);
 		s64 next[KBR_ST_PARTS] = {};
 
 		prandom_seed_state(&rnd, seed);
@@ -461,7 +461,7 @@ static struct kunit_case kbr_st_cases[] = {
 };
 
 static struct kunit_suite kbr_st_suite = {
-	.name = "kbroker_seat",
+	.name = "kbroker_devset",
 	.exit = kbr_gt_exit,
 	.test_cases = kbr_st_cases,
 };
