@@ -55,7 +55,7 @@ struct kbr_op;
 struct kbr_producer_ids;
 struct kbr_remotes;
 struct kbr_server;
-struct kbr_devgroup_posts;
+struct kbr_devgroup_outbox;
 struct kbr_start;
 struct kbr_topic;
 struct kbr_txns;
@@ -168,7 +168,7 @@ enum kbr_broker_state {
  *	broker, as all up to @acls are (ops/broker_parts.c)
  * @forwards: device writes that wait for leaders on other brokers
  * @remotes: what device readers want from leaders on other brokers
- * @devgroup_posts: messages about device groups to other brokers
+ * @devgroup_outbox: messages about device groups to other brokers
  * @calls: requests to other brokers that somebody here waits for
  * @users: whom clients can authenticate as
  * @mappings: principals that act as Unix users (auth/mapping.h)
@@ -275,7 +275,7 @@ struct kbr_broker {
 	struct kbr_producer_ids *producer_ids;
 	struct kbr_forwards *forwards;
 	struct kbr_remotes *remotes;
-	struct kbr_devgroup_posts *devgroup_posts;
+	struct kbr_devgroup_outbox *devgroup_outbox;
 	struct kbr_calls *calls;
 	struct kbr_users *users;
 	struct kbr_mappings *mappings;

@@ -36,7 +36,7 @@ struct kbr_link_wish {
  * @devgroup: a message about device groups waits for @peer
  * @remote: device readers want records of @leader (forward/remote_read.h)
  * @call: a request waits for @peer (forward/call.h)
- * @txn: something about transactions waits for @peer, to be sent with API @key (txn/txn_post.h)
+ * @txn: something about transactions waits for @peer, to be sent with API @key (txn/txn_outbox.h)
  * @peer_changed: peer @id has another address or epoch, or was removed
  * @connected: the daemon answers wish @id with @sock, whose reference is taken over on
  *	success, or with NULL if it could not connect; 0, or -errno and @why

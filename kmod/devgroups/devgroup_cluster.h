@@ -23,10 +23,10 @@
  * offset. A node that was only unreachable is asked again when it is back.
  *
  * Messages are queued for a broker and written when the fetcher has a connection
- * there, with the state of that moment (devgroup_post.c).
+ * there, with the state of that moment (devgroup_outbox.c).
  *
- * Locks: kbr_devgroup_posts.mirrors_lock (mutex) is outer to kbr_devgroup.commit_lock;
- * kbr_devgroup_posts.lock (spinlock) is innermost but for kbr_cluster.lock.
+ * Locks: kbr_devgroup_outbox.mirrors_lock (mutex) is outer to kbr_devgroup.commit_lock;
+ * kbr_devgroup_outbox.lock (spinlock) is innermost but for kbr_cluster.lock.
  */
 #ifndef _KBR_DEVGROUPS_DEVGROUP_CLUSTER_H
 #define _KBR_DEVGROUPS_DEVGROUP_CLUSTER_H
@@ -39,7 +39,7 @@
 #include "broker/waiter.h"
 #include "codec/devgroup_wire.h"
 #include "devgroups/devgroup.h"
-#include "devgroups/devgroup_post.h"
+#include "devgroups/devgroup_outbox.h"
 
 /* How long a new coordinator waits for what nodes have, ms */
 #define KBR_DEVGROUP_GATHER_MS	5000
@@ -49,17 +49,17 @@
 /**
  * struct kbr_devgroup_node - a node at the coordinator
  * @member: as the device group sees it
- * @ref: kref: its device group, each letter in the post
+ * @ref: kref: its device group, each update in the outbox
  * @dg: its device group, a reference
  * @id: node.id
- * @letter: GRANT
- * @all: in kbr_devgroup_posts.nodes (its lock); empty: it has left
+ * @update: GRANT
+ * @all: in kbr_devgroup_outbox.nodes (its lock); empty: it has left
  * @epoch: its broker epoch
  * @asked: nothing was heard of it yet; of one that has left: it may come back
  * @heard: sequence of the last STATE
- * @told_heard: @heard when the letter that is under way was written
+ * @told_heard: @heard when the update that is under way was written
  * @lost: its connection or session has ended, and it has not answered since
- *	(kbr_devgroup_posts.lock)
+ *	(kbr_devgroup_outbox.lock)
  * @lost_at: jiffies when it did
  * @sync: STATE that is to be told to be on disk, 0 none
  * @sync_commit: number of the commit that has it
@@ -76,7 +76,7 @@ struct kbr_devgroup_node {
 	struct kref ref;
 	struct kbr_devgroup *dg;
 	s32 id;
-	struct kbr_devgroup_letter letter;
+	struct kbr_devgroup_update update;
 	struct list_head all;
 	s64 epoch;
 	bool asked;
@@ -128,10 +128,10 @@ struct kbr_devgroup_lead {
 
 /**
  * struct kbr_devgroup_mirror - of a device group at a node
- * @dg: its device group; the list of mirrors and each letter in the post hold a reference
- * @node: in kbr_devgroup_posts.mirrors
+ * @dg: its device group; the list of mirrors and each update in the outbox hold a reference
+ * @node: in kbr_devgroup_outbox.mirrors
  * @group: name of the group
- * @letter: STATE
+ * @update: STATE
  * @work: finds the coordinator, and tells it again what it would not hear
  * @retry_ms: how soon (@work alone)
  * @leader: node.id of the coordinator, -1 not known
@@ -156,7 +156,7 @@ struct kbr_devgroup_mirror {
 	struct kbr_devgroup *dg;
 	struct list_head node;
 	char group[KBR_GROUP_NAME_MAX + 1];
-	struct kbr_devgroup_letter letter;
+	struct kbr_devgroup_update update;
 	struct delayed_work work;
 	unsigned int retry_ms;
 	s32 leader;

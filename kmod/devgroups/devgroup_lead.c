@@ -108,7 +108,7 @@ static void kbr_devgroup_node_weigh(struct kbr_devgroup_node *node, unsigned int
  */
 static void kbr_devgroup_node_drop(struct kbr_devgroup_node *node)
 {
-	struct kbr_devgroup_posts *posts = kbr_devgroup_broker(node->dg)->devgroup_posts;
+	struct kbr_devgroup_outbox *outbox = kbr_devgroup_broker(node->dg)->devgroup_outbox;
 	struct kbr_devgroup *dg = node->dg;
 	unsigned int i;
 
@@ -121,9 +121,9 @@ static void kbr_devgroup_node_drop(struct kbr_devgroup_node *node)
 	kbr_devgroup_balance(dg);
 	list_del_init(&node->member.node);
 	WRITE_ONCE(dg->members_count, dg->members_count - 1);
-	spin_lock(&posts->lock);
+	spin_lock(&outbox->lock);
 	list_del_init(&node->all);
-	spin_unlock(&posts->lock);
+	spin_unlock(&outbox->lock);
 }
 
 /* Have all nodes said what they have, or had their time to? */
@@ -143,7 +143,7 @@ static void kbr_devgroup_lead_gathered(struct kbr_devgroup *dg)
 
 static void kbr_devgroup_node_tell(struct kbr_devgroup_node *node)
 {
-	kbr_devgroup_post(kbr_devgroup_broker(node->dg), &node->letter, node->id);
+	kbr_devgroup_send(kbr_devgroup_broker(node->dg), &node->update, node->id);
 }
 
 /* Is it in the cluster, in the life that is known here? */
@@ -159,7 +159,7 @@ static bool kbr_devgroup_node_is_peer(const struct kbr_devgroup_node *node)
 /* Nodes that may have gone: @gone gets them. When to look again, in jiffies; 0 never */
 static unsigned long kbr_devgroup_lead_check(struct kbr_devgroup *dg, struct list_head *gone)
 {
-	struct kbr_devgroup_posts *posts = kbr_devgroup_broker(dg)->devgroup_posts;
+	struct kbr_devgroup_outbox *outbox = kbr_devgroup_broker(dg)->devgroup_outbox;
 	struct kbr_devgroup_member *member, *next;
 	unsigned long again = 0, now = jiffies;
 
@@ -168,9 +168,9 @@ static unsigned long kbr_devgroup_lead_check(struct kbr_devgroup *dg, struct lis
 		unsigned long end = node->lost_at + msecs_to_jiffies(KBR_DEVGROUP_GRACE_MS);
 		bool lost, silent, peer = kbr_devgroup_node_is_peer(node);
 
-		spin_lock(&posts->lock);
+		spin_lock(&outbox->lock);
 		lost = node->lost;
-		spin_unlock(&posts->lock);
+		spin_unlock(&outbox->lock);
 		silent = (lost && time_after_eq(now, end)) ||
 			 (node->asked && time_after_eq(now, dg->lead->gather_end));
 		if (silent || !peer) {
@@ -213,14 +213,14 @@ static void kbr_devgroup_lead_watch(struct work_struct *work)
 
 /* ---- what nodes are told ---- */
 
-static struct kbr_devgroup_node *kbr_devgroup_node_by(struct kbr_devgroup_letter *letter)
+static struct kbr_devgroup_node *kbr_devgroup_node_by(struct kbr_devgroup_update *update)
 {
-	return container_of(letter, struct kbr_devgroup_node, letter);
+	return container_of(update, struct kbr_devgroup_node, update);
 }
 
-static bool kbr_devgroup_node_write(struct kbr_devgroup_letter *letter, struct kbr_wire_writer *w)
+static bool kbr_devgroup_node_write(struct kbr_devgroup_update *update, struct kbr_wire_writer *w)
 {
-	struct kbr_devgroup_node *node = kbr_devgroup_node_by(letter);
+	struct kbr_devgroup_node *node = kbr_devgroup_node_by(update);
 	struct kbr_devgroup *dg = node->dg;
 	const char *topic = dg->topic->name;
 	struct kbr_devgroup_message message = {
@@ -265,16 +265,16 @@ static bool kbr_devgroup_node_write(struct kbr_devgroup_letter *letter, struct k
 	return true;
 }
 
-static void kbr_devgroup_node_answered(struct kbr_devgroup_letter *letter, s16 code)
+static void kbr_devgroup_node_answered(struct kbr_devgroup_update *update, s16 code)
 {
-	struct kbr_devgroup_node *node = kbr_devgroup_node_by(letter);
+	struct kbr_devgroup_node *node = kbr_devgroup_node_by(update);
 	struct kbr_devgroup *dg = node->dg;
-	struct kbr_devgroup_posts *posts = kbr_devgroup_broker(dg)->devgroup_posts;
+	struct kbr_devgroup_outbox *outbox = kbr_devgroup_broker(dg)->devgroup_outbox;
 	bool left;
 
-	spin_lock(&posts->lock);
+	spin_lock(&outbox->lock);
 	node->lost = false;
-	spin_unlock(&posts->lock);
+	spin_unlock(&outbox->lock);
 	mutex_lock(&dg->lock);
 	/* It has no members: unless it has said something else since. */
 	left = code == KBR_KAFKA_UNKNOWN_MEMBER_ID && !list_empty(&node->all) &&
@@ -285,46 +285,46 @@ static void kbr_devgroup_node_answered(struct kbr_devgroup_letter *letter, s16 c
 	}
 	mutex_unlock(&dg->lock);
 	if (left)
-		kbr_devgroup_node_put(node);	/* the letter has another reference */
+		kbr_devgroup_node_put(node);	/* the update has another reference */
 }
 
-static void kbr_devgroup_node_letter_get(struct kbr_devgroup_letter *letter)
+static void kbr_devgroup_node_update_get(struct kbr_devgroup_update *update)
 {
-	kref_get(&kbr_devgroup_node_by(letter)->ref);
+	kref_get(&kbr_devgroup_node_by(update)->ref);
 }
 
-static void kbr_devgroup_node_letter_put(struct kbr_devgroup_letter *letter)
+static void kbr_devgroup_node_update_put(struct kbr_devgroup_update *update)
 {
-	kbr_devgroup_node_put(kbr_devgroup_node_by(letter));
+	kbr_devgroup_node_put(kbr_devgroup_node_by(update));
 }
 
-/* Under kbr_devgroup_posts.lock: is it in the group again? */
+/* Under kbr_devgroup_outbox.lock: is it in the group again? */
 static bool kbr_devgroup_node_is_back(const struct kbr_devgroup_node *node)
 {
 	const struct kbr_devgroup_node *other;
 
-	list_for_each_entry(other, &kbr_devgroup_broker(node->dg)->devgroup_posts->nodes, all)
+	list_for_each_entry(other, &kbr_devgroup_broker(node->dg)->devgroup_outbox->nodes, all)
 		if (other->dg == node->dg && other->id == node->id)
 			return true;
 	return false;
 }
 
 /* One that was given up is asked for as long as it may come back, and there is something to be had. */
-static bool kbr_devgroup_node_is_void(struct kbr_devgroup_letter *letter)
+static bool kbr_devgroup_node_is_void(struct kbr_devgroup_update *update)
 {
-	struct kbr_devgroup_node *node = kbr_devgroup_node_by(letter);
+	struct kbr_devgroup_node *node = kbr_devgroup_node_by(update);
 
 	return list_empty(&node->all) &&
 	       (READ_ONCE(node->dg->ended) || kbr_topic_gone(node->dg->topic) ||
 		!kbr_devgroup_node_is_peer(node) || kbr_devgroup_node_is_back(node));
 }
 
-static const struct kbr_devgroup_letter_ops kbr_devgroup_node_letter_ops = {
+static const struct kbr_devgroup_update_ops kbr_devgroup_node_update_ops = {
 	.write = kbr_devgroup_node_write,
 	.is_void = kbr_devgroup_node_is_void,
 	.answered = kbr_devgroup_node_answered,
-	.get = kbr_devgroup_node_letter_get,
-	.put = kbr_devgroup_node_letter_put,
+	.get = kbr_devgroup_node_update_get,
+	.put = kbr_devgroup_node_update_put,
 };
 
 /* Partitions may have moved: tell those whom it concerns. */
@@ -352,7 +352,7 @@ static void kbr_devgroup_lead_settled(struct kbr_devgroup *dg)
 /* NULL on -ENOMEM. Its first reference is that of the device group's list. */
 static struct kbr_devgroup_node *kbr_devgroup_node_add(struct kbr_devgroup *dg, s32 id, s64 epoch)
 {
-	struct kbr_devgroup_posts *posts = kbr_devgroup_broker(dg)->devgroup_posts;
+	struct kbr_devgroup_outbox *outbox = kbr_devgroup_broker(dg)->devgroup_outbox;
 	struct kbr_devgroup_node *node = kzalloc(sizeof(*node), GFP_KERNEL);
 
 	lockdep_assert_held(&dg->lock);
@@ -368,13 +368,13 @@ static struct kbr_devgroup_node *kbr_devgroup_node_add(struct kbr_devgroup *dg, 
 	node->member.proxy = true;
 	node->member.weight = 0;
 	node->member.away = true;
-	INIT_LIST_HEAD(&node->letter.node);
-	node->letter.ops = &kbr_devgroup_node_letter_ops;
+	INIT_LIST_HEAD(&node->update.node);
+	node->update.ops = &kbr_devgroup_node_update_ops;
 	list_add_tail(&node->member.node, &dg->members);
 	WRITE_ONCE(dg->members_count, dg->members_count + 1);
-	spin_lock(&posts->lock);
-	list_add(&node->all, &posts->nodes);
-	spin_unlock(&posts->lock);
+	spin_lock(&outbox->lock);
+	list_add(&node->all, &outbox->nodes);
+	spin_unlock(&outbox->lock);
 	return node;
 }
 

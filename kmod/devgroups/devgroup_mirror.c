@@ -14,7 +14,7 @@
 #include "devgroups/devgroup_cluster.h"
 #include "devgroups/devgroup_mirror.h"
 #include "devgroups/devgroup_offsets.h"
-#include "devgroups/devgroup_post.h"
+#include "devgroups/devgroup_outbox.h"
 #include "groups/group_lead.h"
 
 /* How soon a coordinator that would not hear is told again: at first, at last, ms */
@@ -39,7 +39,7 @@ static struct kbr_str kbr_mirror_group(const struct kbr_devgroup_mirror *mirror)
 /* There is something to be told, soon. */
 static void kbr_mirror_tell(struct kbr_devgroup_mirror *mirror)
 {
-	kbr_devgroup_post(kbr_mirror_broker(mirror), &mirror->letter, READ_ONCE(mirror->leader));
+	kbr_devgroup_send(kbr_mirror_broker(mirror), &mirror->update, READ_ONCE(mirror->leader));
 }
 
 /* Have the coordinator looked for, or told again, in @ms. */
@@ -76,9 +76,9 @@ static void kbr_mirror_work(struct work_struct *work)
 
 /* ---- what the coordinator is told ---- */
 
-static struct kbr_devgroup_mirror *kbr_mirror_by(struct kbr_devgroup_letter *letter)
+static struct kbr_devgroup_mirror *kbr_mirror_by(struct kbr_devgroup_update *update)
 {
-	return container_of(letter, struct kbr_devgroup_mirror, letter);
+	return container_of(update, struct kbr_devgroup_mirror, update);
 }
 
 static void kbr_mirror_put_readers(struct kbr_devgroup *dg, struct kbr_wire_writer *w)
@@ -143,9 +143,9 @@ static unsigned int kbr_mirror_weight(const struct kbr_devgroup *dg)
 	return weight;
 }
 
-static bool kbr_mirror_write(struct kbr_devgroup_letter *letter, struct kbr_wire_writer *w)
+static bool kbr_mirror_write(struct kbr_devgroup_update *update, struct kbr_wire_writer *w)
 {
-	struct kbr_devgroup_mirror *mirror = kbr_mirror_by(letter);
+	struct kbr_devgroup_mirror *mirror = kbr_mirror_by(update);
 	struct kbr_devgroup *dg = mirror->dg;
 	const char *topic = dg->topic->name;
 	struct kbr_devgroup_message message = {
@@ -179,12 +179,12 @@ static bool kbr_mirror_write(struct kbr_devgroup_letter *letter, struct kbr_wire
 /* The coordinator knows that there are no members any more: forget it, unless members or grants came since. */
 static void kbr_mirror_forget(struct kbr_devgroup_mirror *mirror)
 {
-	struct kbr_devgroup_posts *posts = kbr_mirror_broker(mirror)->devgroup_posts;
+	struct kbr_devgroup_outbox *outbox = kbr_mirror_broker(mirror)->devgroup_outbox;
 	struct kbr_devgroup *dg = mirror->dg;
 	unsigned int i;
 	bool gone;
 
-	mutex_lock(&posts->mirrors_lock);
+	mutex_lock(&outbox->mirrors_lock);
 	mutex_lock(&dg->lock);
 	gone = mirror->gone && !dg->members_count && !list_empty(&mirror->node);
 	/* No GRANT follows that. These positions must not be told again, after somebody has reset them. */
@@ -202,14 +202,14 @@ static void kbr_mirror_forget(struct kbr_devgroup_mirror *mirror)
 		WRITE_ONCE(dg->ended, true);
 	}
 	mutex_unlock(&dg->lock);
-	mutex_unlock(&posts->mirrors_lock);
+	mutex_unlock(&outbox->mirrors_lock);
 	if (gone)
 		kbr_devgroup_put(dg);
 }
 
-static void kbr_mirror_answered(struct kbr_devgroup_letter *letter, s16 code)
+static void kbr_mirror_answered(struct kbr_devgroup_update *update, s16 code)
 {
-	struct kbr_devgroup_mirror *mirror = kbr_mirror_by(letter);
+	struct kbr_devgroup_mirror *mirror = kbr_mirror_by(update);
 
 	WRITE_ONCE(mirror->refused, code);
 	switch (code) {
@@ -238,21 +238,21 @@ static void kbr_mirror_answered(struct kbr_devgroup_letter *letter, s16 code)
 	mirror->retry_ms = min(2 * mirror->retry_ms, KBR_DEVGROUP_AGAIN_MAX_MS);
 }
 
-static void kbr_mirror_letter_get(struct kbr_devgroup_letter *letter)
+static void kbr_mirror_update_get(struct kbr_devgroup_update *update)
 {
-	kref_get(&kbr_mirror_by(letter)->dg->ref);
+	kref_get(&kbr_mirror_by(update)->dg->ref);
 }
 
-static void kbr_mirror_letter_put(struct kbr_devgroup_letter *letter)
+static void kbr_mirror_update_put(struct kbr_devgroup_update *update)
 {
-	kbr_devgroup_put(kbr_mirror_by(letter)->dg);
+	kbr_devgroup_put(kbr_mirror_by(update)->dg);
 }
 
-static const struct kbr_devgroup_letter_ops kbr_mirror_letter_ops = {
+static const struct kbr_devgroup_update_ops kbr_mirror_update_ops = {
 	.write = kbr_mirror_write,
 	.answered = kbr_mirror_answered,
-	.get = kbr_mirror_letter_get,
-	.put = kbr_mirror_letter_put,
+	.get = kbr_mirror_update_get,
+	.put = kbr_mirror_update_put,
 };
 
 /* Partitions may have moved: what nobody has, and nobody is to have, is let go of. */
@@ -400,8 +400,8 @@ static struct kbr_devgroup_mirror *kbr_mirror_find_locked(struct kbr_broker *bro
 {
 	struct kbr_devgroup_mirror *mirror;
 
-	lockdep_assert_held(&broker->devgroup_posts->mirrors_lock);
-	list_for_each_entry(mirror, &broker->devgroup_posts->mirrors, node) {
+	lockdep_assert_held(&broker->devgroup_outbox->mirrors_lock);
+	list_for_each_entry(mirror, &broker->devgroup_outbox->mirrors, node) {
 		if (!kbr_str_equal(name, mirror->group) ||
 		    memcmp(mirror->dg->topic->id, topic_id, sizeof(mirror->dg->topic->id)))
 			continue;
@@ -414,13 +414,13 @@ static struct kbr_devgroup_mirror *kbr_mirror_find_locked(struct kbr_broker *bro
 s16 kbr_devgroup_mirror_receive(struct kbr_broker *broker, s32 from,
 				const struct kbr_devgroup_message *message, struct kbr_wire_reader *r)
 {
-	struct kbr_devgroup_posts *posts = broker->devgroup_posts;
+	struct kbr_devgroup_outbox *outbox = broker->devgroup_outbox;
 	struct kbr_devgroup_mirror *mirror;
 	s16 code;
 
-	mutex_lock(&posts->mirrors_lock);
+	mutex_lock(&outbox->mirrors_lock);
 	mirror = kbr_mirror_find_locked(broker, &message->group, message->topic_id);
-	mutex_unlock(&posts->mirrors_lock);
+	mutex_unlock(&outbox->mirrors_lock);
 	if (!mirror)
 		return KBR_KAFKA_UNKNOWN_MEMBER_ID;
 	code = kbr_mirror_hear(mirror, from, message, r);
@@ -460,8 +460,8 @@ static struct kbr_devgroup_mirror *kbr_mirror_create(struct kbr_topic *topic,
 	dg->settled = kbr_mirror_settled;
 	dg->mirror = mirror;
 	mirror->dg = dg;
-	INIT_LIST_HEAD(&mirror->letter.node);
-	mirror->letter.ops = &kbr_mirror_letter_ops;
+	INIT_LIST_HEAD(&mirror->update.node);
+	mirror->update.ops = &kbr_mirror_update_ops;
 	INIT_DELAYED_WORK(&mirror->work, kbr_mirror_work);
 	mirror->retry_ms = KBR_DEVGROUP_AGAIN_MIN_MS;
 	mirror->leader = -1;
@@ -482,32 +482,32 @@ void kbr_devgroup_mirror_free(struct kbr_devgroup *dg)
 int kbr_devgroup_mirror_join(struct kbr_devgroup_member *member, struct kbr_topic *topic,
 			     const struct kbr_str *name)
 {
-	struct kbr_devgroup_posts *posts = topic->broker->devgroup_posts;
+	struct kbr_devgroup_outbox *outbox = topic->broker->devgroup_outbox;
 	struct kbr_devgroup_mirror *mirror;
 	struct kbr_devgroup *dg;
 	int err;
 
 	member->pid = task_tgid_nr(current);
 	get_task_comm(member->comm, current);
-	mutex_lock(&posts->mirrors_lock);
-	if (posts->closed) {
-		mutex_unlock(&posts->mirrors_lock);
+	mutex_lock(&outbox->mirrors_lock);
+	if (outbox->closed) {
+		mutex_unlock(&outbox->mirrors_lock);
 		return -ENODEV;
 	}
 	mirror = kbr_mirror_find_locked(topic->broker, name, topic->id);
 	if (!mirror) {
 		mirror = kbr_mirror_create(topic, name);
 		if (IS_ERR(mirror)) {
-			mutex_unlock(&posts->mirrors_lock);
+			mutex_unlock(&outbox->mirrors_lock);
 			return PTR_ERR(mirror);
 		}
-		list_add_tail(&mirror->node, &posts->mirrors);
+		list_add_tail(&mirror->node, &outbox->mirrors);
 		kref_get(&mirror->dg->ref);
 	}
 	dg = mirror->dg;
 	WRITE_ONCE(mirror->err, 0);
 	kbr_devgroup_add(dg, member);
-	mutex_unlock(&posts->mirrors_lock);
+	mutex_unlock(&outbox->mirrors_lock);
 	if (!READ_ONCE(mirror->welcome))
 		kbr_mirror_look(mirror, 0);
 
@@ -564,19 +564,19 @@ int kbr_devgroup_mirror_commit(struct kbr_devgroup *dg)
 
 void kbr_devgroup_mirrors_moved(struct kbr_broker *broker)
 {
-	struct kbr_devgroup_posts *posts = broker->devgroup_posts;
+	struct kbr_devgroup_outbox *outbox = broker->devgroup_outbox;
 	struct kbr_devgroup_mirror *mirror;
 	s32 leader, epoch;
 
-	mutex_lock(&posts->mirrors_lock);
-	list_for_each_entry(mirror, &posts->mirrors, node) {
+	mutex_lock(&outbox->mirrors_lock);
+	list_for_each_entry(mirror, &outbox->mirrors, node) {
 		struct kbr_str name = kbr_mirror_group(mirror);
 
 		if (kbr_groups_leadership(broker, &name, &leader, &epoch) ||
 		    epoch != READ_ONCE(mirror->leader_epoch))
 			kbr_mirror_look(mirror, 0);
 	}
-	mutex_unlock(&posts->mirrors_lock);
+	mutex_unlock(&outbox->mirrors_lock);
 }
 
 /* All that it has is let go of, whatever its members do: nothing counts any more. */
@@ -598,26 +598,26 @@ static void kbr_mirror_end(struct kbr_devgroup *dg)
 
 void kbr_devgroup_mirrors_stop(struct kbr_broker *broker)
 {
-	struct kbr_devgroup_posts *posts = broker->devgroup_posts;
+	struct kbr_devgroup_outbox *outbox = broker->devgroup_outbox;
 	unsigned long end = jiffies + msecs_to_jiffies(KBR_DEVGROUP_FAREWELL_MS);
 	struct kbr_devgroup_mirror *mirror;
 	bool idle;
 
-	mutex_lock(&posts->mirrors_lock);
+	mutex_lock(&outbox->mirrors_lock);
 	/* Who joined later would wait for a coordinator that is asked no more. */
-	posts->closed = true;
-	list_for_each_entry(mirror, &posts->mirrors, node)
+	outbox->closed = true;
+	list_for_each_entry(mirror, &outbox->mirrors, node)
 		kbr_mirror_end(mirror->dg);
-	mutex_unlock(&posts->mirrors_lock);
+	mutex_unlock(&outbox->mirrors_lock);
 	if (broker->net_gone)
 		return;
 	do {
 		idle = true;
-		mutex_lock(&posts->mirrors_lock);
-		list_for_each_entry(mirror, &posts->mirrors, node)
+		mutex_lock(&outbox->mirrors_lock);
+		list_for_each_entry(mirror, &outbox->mirrors, node)
 			idle &= READ_ONCE(mirror->leader) < 0 ||
-				(kbr_devgroup_is_idle(broker, &mirror->letter) && !READ_ONCE(mirror->refused));
-		mutex_unlock(&posts->mirrors_lock);
+				(kbr_devgroup_is_idle(broker, &mirror->update) && !READ_ONCE(mirror->refused));
+		mutex_unlock(&outbox->mirrors_lock);
 		if (!idle)
 			schedule_timeout_uninterruptible(1);
 	} while (!idle && time_before(jiffies, end));
@@ -626,16 +626,16 @@ KBR_EXPORT_IF_KUNIT(kbr_devgroup_mirrors_stop);
 
 void kbr_devgroup_mirrors_free(struct kbr_broker *broker)
 {
-	struct kbr_devgroup_posts *posts = broker->devgroup_posts;
+	struct kbr_devgroup_outbox *outbox = broker->devgroup_outbox;
 	struct kbr_devgroup_mirror *mirror;
 
 	for (;;) {
-		mutex_lock(&posts->mirrors_lock);
-		mirror = list_first_entry_or_null(&posts->mirrors, struct kbr_devgroup_mirror,
+		mutex_lock(&outbox->mirrors_lock);
+		mirror = list_first_entry_or_null(&outbox->mirrors, struct kbr_devgroup_mirror,
 						  node);
 		if (mirror)
 			list_del_init(&mirror->node);
-		mutex_unlock(&posts->mirrors_lock);
+		mutex_unlock(&outbox->mirrors_lock);
 		if (!mirror)
 			return;
 		if (cancel_delayed_work_sync(&mirror->work))

@@ -19,7 +19,7 @@ void kbr_devgroup_mirror_free(struct kbr_devgroup *dg);
 void kbr_devgroup_mirrors_moved(struct kbr_broker *broker);
 /** kbr_devgroup_mirrors_stop() - the broker stops: readers get end of file, and the coordinators all they had */
 void kbr_devgroup_mirrors_stop(struct kbr_broker *broker);
-/** kbr_devgroup_mirrors_free() - no letter is under way any more: forget those that have no members */
+/** kbr_devgroup_mirrors_free() - no update is under way any more: forget those that have no members */
 void kbr_devgroup_mirrors_free(struct kbr_broker *broker);
 
 #endif /* _KBR_DEVGROUPS_DEVGROUP_MIRROR_H */

@@ -232,7 +232,7 @@ int kbr_devtxn_write_again(struct kbr_devtxn_part *at, struct kbr_produce *p)
 
 	int err = kbr_devtxn_ask(at, &question.call, p, false);
 
-	/* After a signal it still has its letter. */
+	/* After a signal it still has its message. */
 	kbr_txn_ask_drop(&question.call.ask);
 	return err ?: kbr_devtxn_stamp(at, p, true);
 }

@@ -210,10 +210,10 @@ enum kbr_link_state {
  * @backoff: when it may be connected again
  * @stats: what netlink is told
  * @route: forwards: what is on its way
- * @letter: device groups: what was said last and is not answered, or NULL
+ * @update: device groups: what was said last and is not answered, or NULL
  * @asked: reads: &struct kbr_remote_request that are not answered, oldest first
  * @call: calls: the one under way, with a reference, or NULL
- * @letters: transactions: &struct kbr_txn_letter that are not answered
+ * @msgs: transactions: &struct kbr_txn_msg that are not answered
  */
 struct kbr_link {
 	struct list_head node;
@@ -262,10 +262,10 @@ struct kbr_link {
 	struct kbr_backoff backoff;
 	struct kbr_peer_stats stats;
 	struct kbr_forward_route route;
-	struct kbr_devgroup_letter *letter;
+	struct kbr_devgroup_update *update;
 	struct list_head asked;
 	struct kbr_call *call;
-	struct list_head letters;
+	struct list_head msgs;
 };
 
 /* link.c */

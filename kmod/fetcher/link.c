@@ -589,7 +589,7 @@ struct kbr_link *kbr_link_create(struct kbr_fetcher *fetcher, const struct kbr_l
 	spin_lock_init(&link->news_lock);
 	INIT_LIST_HEAD(&link->news);
 	INIT_LIST_HEAD(&link->asked);
-	INIT_LIST_HEAD(&link->letters);
+	INIT_LIST_HEAD(&link->msgs);
 	kbr_wire_writer_init(&link->out, KBR_LINK_OUT_MAX, false);
 	return link;
 }

@@ -2,12 +2,12 @@
 /*
  * Sends transaction markers to another broker, and questions about transactions,
  * over a link for each, since markers are answered when the partition's replicas
- * have them. txn/txn_post.h has the contents.
+ * have them. txn/txn_outbox.h has the contents.
  */
 #include "base/kunit.h"
 #include "codec/proto.h"
 #include "fetcher/fetcher.h"
-#include "txn/txn_post.h"
+#include "txn/txn_outbox.h"
 
 static s16 kbr_link_txn_key(const struct kbr_link *link)
 {
@@ -22,13 +22,13 @@ static bool kbr_link_put_txn(struct kbr_link *link)
 	s16 version = KBR_TXN_QUESTIONS_VERSION;
 	size_t at;
 
-	if (!list_empty(&link->letters) || !kbr_txn_post_waits(broker, link->peer, key))
+	if (!list_empty(&link->msgs) || !kbr_txn_outbox_waits(broker, link->peer, key))
 		return false;
 	if (key == KBR_API_WRITE_TXN_MARKERS)
 		version = kbr_link_speaks(link, key, KBR_TXN_MARKERS_VERSION) ?
 			  KBR_TXN_MARKERS_VERSION : KBR_TXN_MARKERS_VERSION_OLD;
 	at = kbr_link_begin_request(link, key, version);
-	kbr_txn_post_take(broker, link->peer, key, version, &link->out, &link->letters);
+	kbr_txn_outbox_take(broker, link->peer, key, version, &link->out, &link->msgs);
 	kbr_link_end_request(link, at);
 	return true;
 }
@@ -38,10 +38,10 @@ static int kbr_link_take_txn(struct kbr_link *link, void *buf, size_t len)
 	struct kbr_wire_reader r;
 
 	kbr_wire_reader_init(&r, buf, len, true);
-	if (kbr_get_s32(&r) != link->correlation || list_empty(&link->letters))
+	if (kbr_get_s32(&r) != link->correlation || list_empty(&link->msgs))
 		return -EPROTO;
 	kbr_get_tags(&r);
-	if (kbr_txn_post_answered(&link->letters, kbr_link_txn_key(link), &r))
+	if (kbr_txn_outbox_answered(&link->msgs, kbr_link_txn_key(link), &r))
 		return -EPROTO;
 	link->in_flight--;
 	link->moved = ktime_get();
@@ -50,19 +50,19 @@ static int kbr_link_take_txn(struct kbr_link *link, void *buf, size_t len)
 
 static void kbr_link_txn_closed(struct kbr_link *link)
 {
-	kbr_txn_post_lost(&link->letters);
+	kbr_txn_outbox_lost(&link->msgs);
 	/* Their senders look for another broker. */
-	kbr_txn_post_unreached(link->fetcher->broker, link->peer, kbr_link_txn_key(link));
+	kbr_txn_outbox_unreached(link->fetcher->broker, link->peer, kbr_link_txn_key(link));
 }
 
 static bool kbr_link_markers_wait(struct kbr_broker *broker, s32 peer)
 {
-	return kbr_txn_post_waits(broker, peer, KBR_API_WRITE_TXN_MARKERS);
+	return kbr_txn_outbox_waits(broker, peer, KBR_API_WRITE_TXN_MARKERS);
 }
 
 static bool kbr_link_questions_wait(struct kbr_broker *broker, s32 peer)
 {
-	return kbr_txn_post_waits(broker, peer, KBR_API_ADD_PARTITIONS_TO_TXN);
+	return kbr_txn_outbox_waits(broker, peer, KBR_API_ADD_PARTITIONS_TO_TXN);
 }
 
 const struct kbr_link_ops kbr_txn_marker_ops = {

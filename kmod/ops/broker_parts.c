@@ -10,7 +10,7 @@
 #include "auth/quota.h"
 #include "auth/user.h"
 #include "broker/broker.h"
-#include "devgroups/devgroup_post.h"
+#include "devgroups/devgroup_outbox.h"
 #include "forward/call.h"
 #include "forward/forward.h"
 #include "forward/remote_read.h"
@@ -24,7 +24,7 @@ struct kbr_broker_parts {
 	struct kbr_producer_ids producer_ids;
 	struct kbr_forwards forwards;
 	struct kbr_remotes remotes;
-	struct kbr_devgroup_posts devgroup_posts;
+	struct kbr_devgroup_outbox devgroup_outbox;
 	struct kbr_calls calls;
 	struct kbr_users users;
 	struct kbr_mappings mappings;
@@ -42,7 +42,7 @@ int kbr_broker_parts_alloc(struct kbr_broker *broker)
 	broker->producer_ids = &parts->producer_ids;
 	broker->forwards = &parts->forwards;
 	broker->remotes = &parts->remotes;
-	broker->devgroup_posts = &parts->devgroup_posts;
+	broker->devgroup_outbox = &parts->devgroup_outbox;
 	broker->calls = &parts->calls;
 	broker->users = &parts->users;
 	broker->mappings = &parts->mappings;
@@ -52,7 +52,7 @@ int kbr_broker_parts_alloc(struct kbr_broker *broker)
 	kbr_producer_ids_init(broker);
 	kbr_forward_init(broker);
 	kbr_remote_init(broker);
-	kbr_devgroup_posts_init(broker);
+	kbr_devgroup_outbox_init(broker);
 	kbr_calls_init(broker);
 	kbr_users_init(broker);
 	kbr_mappings_init(broker);

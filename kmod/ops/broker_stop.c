@@ -204,7 +204,7 @@ void kbr_broker_stop_work(struct work_struct *work)
 		kbr_forward_stop(broker);
 		/* While logs still work: what was counted is written, what was accepted is answered. */
 		kbr_devgroups_stop(broker);
-		kbr_devgroup_posts_stop(broker);
+		kbr_devgroup_outbox_stop(broker);
 		kbr_devgroup_mirrors_free(broker);
 		kbr_txns_stop(broker);
 		kbr_groups_stop(broker);

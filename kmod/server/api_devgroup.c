@@ -5,7 +5,7 @@
  */
 #include "codec/devgroup_wire.h"
 #include "codec/kafka_error.h"
-#include "devgroups/devgroup_post.h"
+#include "devgroups/devgroup_outbox.h"
 #include "server/request.h"
 
 static enum kbr_request_state kbr_devgroup_start(struct kbr_request *req)

@@ -12,7 +12,7 @@
 #include "codec/kafka_error.h"
 #include "codec/txn_state.h"
 #include "server/request.h"
-#include "txn/txn_post.h"
+#include "txn/txn_outbox.h"
 
 /* How long the disks may take, until the coordinator is told to ask again, ms */
 #define KBR_WRITE_MARKERS_MS	5000
@@ -103,7 +103,7 @@ static void kbr_write_marker_topics(struct kbr_request *req, struct kbr_wire_rea
 
 	kbr_put_count(w, topics);
 	kbr_request_for_each(req, topics) {
-		topic = kbr_txn_post_lookup_marked(kbr_request_broker(req), *r);
+		topic = kbr_txn_outbox_lookup_marked(kbr_request_broker(req), *r);
 		name = kbr_get_string(r);
 		kbr_put_str(w, &name);
 		count = kbr_get_count(r);

@@ -13,7 +13,7 @@
 #include <linux/overflow.h>
 
 #include "server/txn_ask.h"
-#include "txn/txn_post.h"
+#include "txn/txn_outbox.h"
 
 /* How long an addition may hold up the other questions of its broker, ms */
 #define KBR_TXN_PEER_MS		100
@@ -84,7 +84,7 @@ static bool kbr_txn_peer_knows_all(struct kbr_broker *broker, struct kbr_wire_re
 	bool known = true;
 
 	for (topics = kbr_get_count(&r); topics > 0 && known; topics--) {
-		topic = kbr_txn_post_lookup_topic(broker, r);
+		topic = kbr_txn_outbox_lookup_topic(broker, r);
 		kbr_get_string(&r);
 		for (count = kbr_get_count(&r); count > 0; count--)
 			known &= kbr_txn_peer_knows(topic, kbr_get_s32(&r));
@@ -163,7 +163,7 @@ static void kbr_txn_peer_put(struct kbr_request *req, const struct kbr_txn_addit
 	topics = kbr_get_count(r);
 	kbr_put_count(w, topics);
 	for (; topics > 0; topics--) {
-		topic = verify_only ? kbr_txn_post_lookup_topic(broker, *r) : NULL;
+		topic = verify_only ? kbr_txn_outbox_lookup_topic(broker, *r) : NULL;
 		item.topic = kbr_get_string(r);
 		kbr_put_str(w, &item.topic);
 		count = kbr_get_count(r);

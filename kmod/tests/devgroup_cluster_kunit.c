@@ -17,7 +17,7 @@
 #include "devgroups/devgroup_lead.h"
 #include "devgroups/devgroup_mirror.h"
 #include "devgroups/devgroup_offsets.h"
-#include "devgroups/devgroup_post.h"
+#include "devgroups/devgroup_outbox.h"
 
 #define KBR_SF_PARTS	8
 #define KBR_SF_EPOCH	5
@@ -151,15 +151,15 @@ static bool kbr_sf_hear(struct kbr_sf_test *st, struct kbr_sf_node *node, s16 co
 {
 	bool named[KBR_SF_PARTS] = { };
 	struct kbr_devgroup_message message;
-	struct kbr_devgroup_letter *letter;
+	struct kbr_devgroup_update *update;
 	struct kbr_devgroup_item item;
 	struct kbr_wire_reader r;
 	s32 count;
 	u32 i;
 
 	st->w.len = 0;
-	letter = kbr_devgroup_next(st->gt->broker, node->id, &st->w);
-	if (!letter)
+	update = kbr_devgroup_next(st->gt->broker, node->id, &st->w);
+	if (!update)
 		return false;
 	kbr_wire_reader_init(&r, st->w.buf, st->w.len, false);
 	if (kbr_devgroup_check(&r))
@@ -186,7 +186,7 @@ static bool kbr_sf_hear(struct kbr_sf_test *st, struct kbr_sf_node *node, s16 co
 		node->grant[i] = 0;
 		node->let_go[i] = false;
 	}
-	kbr_devgroup_answered(st->gt->broker, letter, code);
+	kbr_devgroup_answered(st->gt->broker, update, code);
 	return true;
 }
 
@@ -483,14 +483,14 @@ static void kbr_sf_test_lost(struct kunit *test)
 	kbr_sf_finish(&st);
 }
 
-/* The nodes that the test plays are in the broker's cluster; it carries their letters itself. */
+/* The nodes that the test plays are in the broker's cluster; it carries their updates itself. */
 static void kbr_sf_join_cluster(struct kunit *test, struct kbr_sf_test *st)
 {
 	struct kbr_peer peer = { .epoch = 1, .address.ss_family = AF_INET };
 	struct kbr_refusal why;
 	unsigned int i;
 
-	disable_work_sync(&st->gt->broker->devgroup_posts->work);
+	disable_work_sync(&st->gt->broker->devgroup_outbox->work);
 	KUNIT_ASSERT_EQ(test, kbr_cluster_create(st->gt->broker, "a cluster's id!"), 0);
 	for (i = 0; i < KBR_SF_NODES; i++) {
 		peer.id = st->nodes[i].id;
@@ -840,15 +840,15 @@ static bool kbr_sf_mirror_has(struct kbr_sf_mirror *mt, unsigned int count)
 static bool kbr_sf_overhear(struct kbr_sf_mirror *mt, struct kbr_sf_node *said, s16 code)
 {
 	struct kbr_devgroup_message message;
-	struct kbr_devgroup_letter *letter;
+	struct kbr_devgroup_update *update;
 	struct kbr_devgroup_reader reader;
 	struct kbr_devgroup_item item;
 	struct kbr_wire_reader r;
 	s32 count;
 
 	mt->st.w.len = 0;
-	letter = kbr_devgroup_next(mt->st.gt->broker, 2, &mt->st.w);
-	if (!letter)
+	update = kbr_devgroup_next(mt->st.gt->broker, 2, &mt->st.w);
+	if (!update)
 		return false;
 	memset(said, 0, sizeof(*said));
 	kbr_wire_reader_init(&r, mt->st.w.buf, mt->st.w.len, false);
@@ -864,7 +864,7 @@ static bool kbr_sf_overhear(struct kbr_sf_mirror *mt, struct kbr_sf_node *said, 
 		said->counted[item.partition] = item.offset;
 		said->let_go[item.partition] = item.flags & KBR_DEVGROUP_LET_GO;
 	}
-	kbr_devgroup_answered(mt->st.gt->broker, letter, code);
+	kbr_devgroup_answered(mt->st.gt->broker, update, code);
 	return true;
 }
 
@@ -1024,18 +1024,18 @@ static void kbr_sf_test_crossed_grant(struct kunit *test)
 {
 	struct kbr_sf_mirror *mt = kunit_kzalloc(test, sizeof(*mt), GFP_KERNEL);
 	struct kbr_sf_node said, granted = {};
-	struct kbr_devgroup_letter *letter;
+	struct kbr_devgroup_update *update;
 
 	KUNIT_ASSERT_NOT_NULL(test, mt);
 	kbr_sf_join(test, mt);
 	kbr_sf_elect(mt, 2);
 	KUNIT_ASSERT_TRUE(test, kbr_gt_until(kbr_sf_overhear(mt, &said, 0)));
 	kbr_devgroup_mirror_leave(&mt->member);
-	letter = kbr_devgroup_next(mt->st.gt->broker, 2, &mt->st.w);
-	KUNIT_ASSERT_NOT_NULL(test, letter);
+	update = kbr_devgroup_next(mt->st.gt->broker, 2, &mt->st.w);
+	KUNIT_ASSERT_NOT_NULL(test, update);
 	granted.grant[1] = (u64)mt->state.leader_epoch << 32 | 1;
 	KUNIT_EXPECT_EQ(test, kbr_sf_grant(mt, KBR_DEVGROUP_GRANT, 1, &granted), 0);
-	kbr_devgroup_answered(mt->st.gt->broker, letter, 0);
+	kbr_devgroup_answered(mt->st.gt->broker, update, 0);
 	KUNIT_EXPECT_TRUE(test, kbr_sf_overhear(mt, &said, 0));
 	KUNIT_EXPECT_EQ(test, said.grant[1], granted.grant[1]);
 	KUNIT_EXPECT_TRUE(test, said.let_go[1]);

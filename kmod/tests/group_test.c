@@ -161,7 +161,7 @@ bool kbr_gt_join(struct kbr_gt_member *m, bool id_first)
 	const char *speaks = m->speaks ?: "r";
 	char subscription[32];
 
-	/* each letter is a protocol */
+	/* each message is a protocol */
 	for (count = 0; speaks[count] && count < ARRAY_SIZE(protocols); count++) {
 		protocols[count].name = (struct kbr_str){ .at = speaks + count, .len = 1 };
 		protocols[count].metadata = m->reads ?

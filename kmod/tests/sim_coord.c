@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Runs the coordinators of a simulated cluster, and carries their letters as fetcher/txn.c does; see sim_txn.h. */
+/* Runs the coordinators of a simulated cluster, and carries their messages as fetcher/txn.c does; see sim_txn.h. */
 #include "base/clock.h"
 #include "sim_txn.h"
+#include "txn/txn_outbox.h"
 #include "txn/txn_owed.h"
-#include "txn/txn_post.h"
 
 /* The id behind @txn, whose reference is dropped; NULL: the first one */
 static struct kbr_txn *sim_coord_next(struct kbr_broker *broker, struct kbr_txn *txn)
@@ -15,56 +15,56 @@ static struct kbr_txn *sim_coord_next(struct kbr_broker *broker, struct kbr_txn 
 	return next;
 }
 
-/* ---- letters ---- */
+/* ---- messages ---- */
 
-static void sim_post_end(struct sim *s, void *owner, struct kbr_wire_reader *answer)
+static void sim_outbox_end(struct sim *s, void *owner, struct kbr_wire_reader *answer)
 {
-	struct sim_post *post = owner;
+	struct sim_outbox *outbox = owner;
 
-	post->call = NULL;
+	outbox->call = NULL;
 	if (answer)
-		sim_expect(s, !kbr_txn_post_answered(&post->sent, post->key, answer),
-			   "a broker does not understand the answer to its letters", post->key, 0, 0);
-	kbr_txn_post_lost(&post->sent);
+		sim_expect(s, !kbr_txn_outbox_answered(&outbox->sent, outbox->key, answer),
+			   "a broker does not understand the answer to its messages", outbox->key, 0, 0);
+	kbr_txn_outbox_lost(&outbox->sent);
 }
 
-static void sim_post_send(struct sim *s, unsigned int i, unsigned int to, struct sim_post *post)
+static void sim_outbox_send(struct sim *s, unsigned int i, unsigned int to, struct sim_outbox *outbox)
 {
-	bool markers = post->key == KBR_API_WRITE_TXN_MARKERS;
+	bool markers = outbox->key == KBR_API_WRITE_TXN_MARKERS;
 	s16 version = markers ? KBR_TXN_MARKERS_VERSION : KBR_TXN_QUESTIONS_VERSION;
 	struct kbr_broker *broker = s->node[i].broker;
-	struct kbr_txn_letter *letter;
+	struct kbr_txn_msg *msg;
 	struct sim_call *call;
 
-	if (post->call || !kbr_txn_post_waits(broker, to + 1, post->key))
+	if (outbox->call || !kbr_txn_outbox_waits(broker, to + 1, outbox->key))
 		return;
 	if (!s->node[to].up) {
 		/* It takes some time to find that out. */
 		if (!sim_below(s, 8))
-			kbr_txn_post_unreached(broker, to + 1, post->key);
+			kbr_txn_outbox_unreached(broker, to + 1, outbox->key);
 		return;
 	}
-	call = sim_call_new(s, i, to, post->key, version);
+	call = sim_call_new(s, i, to, outbox->key, version);
 	if (!call)
 		return;
-	kbr_txn_post_take(broker, to + 1, post->key, version, &call->tr->body, &post->sent);
-	call->end = sim_post_end;
-	call->owner = post;
+	kbr_txn_outbox_take(broker, to + 1, outbox->key, version, &call->tr->body, &outbox->sent);
+	call->end = sim_outbox_end;
+	call->owner = outbox;
 	/* In the old protocol a late marker of the same coordinator may end the producer's next transaction. */
 	call->lingers = true;
-	list_for_each_entry(letter, &post->sent, node)
-		call->lingers &= !markers || letter->marker.raised;
-	post->call = call;
-	sim_trace(s, "letters", i, to, post->key);
+	list_for_each_entry(msg, &outbox->sent, node)
+		call->lingers &= !markers || msg->marker.raised;
+	outbox->call = call;
+	sim_trace(s, "messages", i, to, outbox->key);
 }
 
 /* ---- life ---- */
 
 void sim_coord_start(struct sim *s, unsigned int i)
 {
-	static const s16 keys[SIM_POSTS] = { KBR_API_WRITE_TXN_MARKERS, KBR_API_ADD_PARTITIONS_TO_TXN };
+	static const s16 keys[SIM_OUTBOXES] = { KBR_API_WRITE_TXN_MARKERS, KBR_API_ADD_PARTITIONS_TO_TXN };
 	struct kbr_coord *coord = &s->node[i].broker->txns->coord;
-	struct sim_post *post;
+	struct sim_outbox *outbox;
 	unsigned int to, n;
 
 	/* It leads nothing yet, so these works find nothing to load. */
@@ -74,26 +74,26 @@ void sim_coord_start(struct sim *s, unsigned int i)
 		   coord->err);
 	coord->wq = s->txns->wq;
 	for (to = 0; to < SIM_NODES; to++)
-		for (n = 0; n < SIM_POSTS; n++) {
-			post = &s->txns->node[i].post[to][n];
-			post->key = keys[n];
-			INIT_LIST_HEAD(&post->sent);
+		for (n = 0; n < SIM_OUTBOXES; n++) {
+			outbox = &s->txns->node[i].outbox[to][n];
+			outbox->key = keys[n];
+			INIT_LIST_HEAD(&outbox->sent);
 		}
 }
 
 void sim_coord_leave(struct sim *s, unsigned int i)
 {
-	struct sim_post *post;
+	struct sim_outbox *outbox;
 	unsigned int to, n;
 
 	for (to = 0; to < SIM_NODES; to++)
-		for (n = 0; n < SIM_POSTS; n++) {
-			post = &s->txns->node[i].post[to][n];
-			if (!post->call)
+		for (n = 0; n < SIM_OUTBOXES; n++) {
+			outbox = &s->txns->node[i].outbox[to][n];
+			if (!outbox->call)
 				continue;
 			/* What it has sent may arrive long after another coordinator has taken over. */
-			sim_call_forget(s, post->call);
-			sim_post_end(s, post, NULL);
+			sim_call_forget(s, outbox->call);
+			sim_outbox_end(s, outbox, NULL);
 		}
 }
 
@@ -147,8 +147,8 @@ void sim_coord_work(struct sim *s, unsigned int i)
 		sim_coord_run(s, i, txn);
 	kbr_clock_set_error(0);
 	for (to = 0; to < SIM_NODES; to++)
-		for (n = 0; n < SIM_POSTS && to != i; n++)
-			sim_post_send(s, i, to, &s->txns->node[i].post[to][n]);
+		for (n = 0; n < SIM_OUTBOXES && to != i; n++)
+			sim_outbox_send(s, i, to, &s->txns->node[i].outbox[to][n]);
 }
 
 /* ---- states ---- */

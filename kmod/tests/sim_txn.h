@@ -2,7 +2,7 @@
 /*
  * Transactions in a simulated cluster; see sim.h.
  *
- * Real are the coordinators, on a replicated and compacted __transaction_state, their letters
+ * Real are the coordinators, on a replicated and compacted __transaction_state, their messages
  * to other brokers, and the server's handlers of all requests. The coordinators' works are
  * queued on a workqueue that never runs them: the simulation calls them when the seed says so.
  *
@@ -10,7 +10,7 @@
  *
  *	sim_txn.c	the events
  *	sim_call.c	requests on their way, and in a handler
- *	sim_coord.c	runs the coordinators, and carries their letters
+ *	sim_coord.c	runs the coordinators, and carries their messages
  *	sim_writer.c	transactional producers
  *	sim_reader.c	readers of committed records, and the checks
  */
@@ -27,7 +27,7 @@
 #define SIM_TXNS_MAX	256
 #define SIM_CALLS_MAX	48
 /* Requests between brokers: markers, and questions */
-#define SIM_POSTS	2
+#define SIM_OUTBOXES	2
 
 /**
  * struct sim_call - a request, from its sender to its handler and back
@@ -58,12 +58,12 @@ struct sim_call {
 };
 
 /**
- * struct sim_post - a broker's connection to another one, for one kind of letters
- * @key: API of the letters
- * @sent: letters that wait for their answer
+ * struct sim_outbox - a broker's connection to another one, for one kind of messages
+ * @key: API of the messages
+ * @sent: messages that wait for their answer
  * @call: has them, or NULL
  */
-struct sim_post {
+struct sim_outbox {
 	s16 key;
 	struct list_head sent;
 	struct sim_call *call;
@@ -83,13 +83,13 @@ struct sim_reader {
  * struct sim_txn_node - a broker's side of transactions
  * @clients: the connection that producers' requests come by
  * @peers: likewise, those of other brokers
- * @post: to each other node
+ * @outbox: to each other node
  * @reader: of each partition
  */
 struct sim_txn_node {
 	struct kbr_test_server clients;
 	struct kbr_test_server peers;
-	struct sim_post post[SIM_NODES][SIM_POSTS];
+	struct sim_outbox outbox[SIM_NODES][SIM_OUTBOXES];
 	struct sim_reader reader[SIM_PARTS];
 };
 
@@ -239,9 +239,9 @@ void sim_call_lose(struct sim *s, struct sim_call *call);
 
 /** sim_coord_start() - from now on the coordinator of broker @i works only in sim_coord_work() */
 void sim_coord_start(struct sim *s, unsigned int i);
-/** sim_coord_leave() - broker @i gets no answer to the letters that it has sent */
+/** sim_coord_leave() - broker @i gets no answer to the messages that it has sent */
 void sim_coord_leave(struct sim *s, unsigned int i);
-/** sim_coord_work() - the coordinator of @i runs its queued works, and sends its letters */
+/** sim_coord_work() - the coordinator of @i runs its queued works, and sends its messages */
 void sim_coord_work(struct sim *s, unsigned int i);
 /** sim_coord_commits() - is a coordinator in the middle of a commit? */
 bool sim_coord_commits(struct sim *s);

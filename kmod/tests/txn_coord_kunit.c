@@ -2,7 +2,7 @@
 /*
  * The coordinator of transactions, asked as producers do: from the first InitProducerId to
  * the markers, fencing, time-outs and expiry, and what a restart or a power cut leaves. And
- * the letters to other brokers, with the test in place of the connection.
+ * the messages to other brokers, with the test in place of the connection.
  */
 #include <kunit/test.h>
 
@@ -14,8 +14,8 @@
 #include "ops/undelete.h"
 #include "server_test.h"
 #include "storage/checkpoint.h"
+#include "txn/txn_outbox.h"
 #include "txn/txn_owed.h"
-#include "txn/txn_post.h"
 
 /**
  * struct kbr_tc - a transactional producer
@@ -1564,7 +1564,7 @@ static void kbr_tc_test_power(struct kunit *test)
 	kbr_test_exit(tb);
 }
 
-/* ---- letters ---- */
+/* ---- messages ---- */
 
 /* Broker 2's answer to a question about two partitions of "t" */
 static void kbr_tc_put_answer(struct kbr_wire_writer *w, const char *id)
@@ -1589,7 +1589,7 @@ static void kbr_tc_put_answer(struct kbr_wire_writer *w, const char *id)
 	kbr_put_tags(w);
 }
 
-static struct kbr_txn_letter *kbr_tc_question(struct kbr_broker *broker, struct list_head *sent)
+static struct kbr_txn_msg *kbr_tc_question(struct kbr_broker *broker, struct list_head *sent)
 {
 	const struct kbr_txn_who who = { .id = { .at = "id", .len = 2 }, .producer_id = 7 };
 	struct kbr_txn_item items[] = {
@@ -1597,27 +1597,27 @@ static struct kbr_txn_letter *kbr_tc_question(struct kbr_broker *broker, struct 
 		{ .topic = { .at = "t", .len = 1 } },
 	};
 	const struct kbr_api *api = kbr_api_find(KBR_API_ADD_PARTITIONS_TO_TXN);
-	struct kbr_txn_letter *letter;
+	struct kbr_txn_msg *msg;
 	struct kbr_wire_reader r;
 	struct kbr_wire_writer w;
 
-	letter = kbr_txn_post_question(broker, 2, &who,
-				       kbr_txn_set_add(NULL, items, ARRAY_SIZE(items)), false);
-	if (!letter || !sent)
-		return letter;
+	msg = kbr_txn_outbox_question(broker, 2, &who,
+				      kbr_txn_set_add(NULL, items, ARRAY_SIZE(items)), false);
+	if (!msg || !sent)
+		return msg;
 	kbr_wire_writer_init(&w, 1000, true);
-	kbr_txn_post_take(broker, 2, api->key, KBR_TXN_QUESTIONS_VERSION, &w, sent);
+	kbr_txn_outbox_take(broker, 2, api->key, KBR_TXN_QUESTIONS_VERSION, &w, sent);
 	kbr_wire_reader_init(&r, w.buf, w.len, true);
 	WARN_ON(kbr_message_check(&r, api->request, KBR_TXN_QUESTIONS_VERSION));
 	kbr_wire_writer_free(&w);
-	return letter;
+	return msg;
 }
 
-static void kbr_tc_test_letters(struct kunit *test)
+static void kbr_tc_test_msgs(struct kunit *test)
 {
 	const s16 key = KBR_API_ADD_PARTITIONS_TO_TXN;
 	struct kbr_test_broker *tb = kbr_test_init(test);
-	struct kbr_txn_letter *letter;
+	struct kbr_txn_msg *msg;
 	struct kbr_broker *broker;
 	struct kbr_wire_reader r;
 	struct kbr_wire_writer w;
@@ -1626,43 +1626,43 @@ static void kbr_tc_test_letters(struct kunit *test)
 
 	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
 	broker = kbr_test_get(tb);
-	letter = kbr_tc_question(broker, NULL);
-	KUNIT_ASSERT_NOT_NULL(test, letter);
-	KUNIT_EXPECT_TRUE(test, kbr_txn_post_waits(broker, 2, key));
-	KUNIT_EXPECT_FALSE(test, kbr_txn_post_waits(broker, 3, key));
-	KUNIT_EXPECT_FALSE(test, kbr_txn_post_waits(broker, 2, KBR_API_WRITE_TXN_MARKERS));
-	KUNIT_EXPECT_TRUE(test, kbr_txn_letter_recall(letter));
-	KUNIT_EXPECT_FALSE(test, kbr_txn_post_waits(broker, 2, key));
-	kbr_txn_letter_put(letter);
+	msg = kbr_tc_question(broker, NULL);
+	KUNIT_ASSERT_NOT_NULL(test, msg);
+	KUNIT_EXPECT_TRUE(test, kbr_txn_outbox_waits(broker, 2, key));
+	KUNIT_EXPECT_FALSE(test, kbr_txn_outbox_waits(broker, 3, key));
+	KUNIT_EXPECT_FALSE(test, kbr_txn_outbox_waits(broker, 2, KBR_API_WRITE_TXN_MARKERS));
+	KUNIT_EXPECT_TRUE(test, kbr_txn_msg_recall(msg));
+	KUNIT_EXPECT_FALSE(test, kbr_txn_outbox_waits(broker, 2, key));
+	kbr_txn_msg_put(msg);
 
-	letter = kbr_tc_question(broker, &sent);
-	KUNIT_ASSERT_NOT_NULL(test, letter);
-	KUNIT_EXPECT_FALSE(test, kbr_txn_letter_recall(letter));
+	msg = kbr_tc_question(broker, &sent);
+	KUNIT_ASSERT_NOT_NULL(test, msg);
+	KUNIT_EXPECT_FALSE(test, kbr_txn_msg_recall(msg));
 	kbr_tc_put_answer(&w, "other");
 	kbr_wire_reader_init(&r, w.buf, w.len, true);
-	KUNIT_EXPECT_EQ(test, kbr_txn_post_answered(&sent, key, &r), -EPROTO);
+	KUNIT_EXPECT_EQ(test, kbr_txn_outbox_answered(&sent, key, &r), -EPROTO);
 	kbr_wire_writer_free(&w);
 	kbr_tc_put_answer(&w, "id");
 	/* the last tags say nothing */
 	for (len = 0; len < w.len - 1; len++) {
 		kbr_wire_reader_init(&r, w.buf, len, true);
-		KUNIT_EXPECT_EQ(test, kbr_txn_post_answered(&sent, key, &r), -EPROTO);
+		KUNIT_EXPECT_EQ(test, kbr_txn_outbox_answered(&sent, key, &r), -EPROTO);
 	}
-	KUNIT_EXPECT_FALSE(test, kbr_txn_letter_answered(letter));
+	KUNIT_EXPECT_FALSE(test, kbr_txn_msg_answered(msg));
 	kbr_wire_reader_init(&r, w.buf, w.len, true);
-	KUNIT_EXPECT_EQ(test, kbr_txn_post_answered(&sent, key, &r), 0);
+	KUNIT_EXPECT_EQ(test, kbr_txn_outbox_answered(&sent, key, &r), 0);
 	kbr_wire_writer_free(&w);
-	KUNIT_EXPECT_TRUE(test, kbr_txn_letter_answered(letter));
-	KUNIT_EXPECT_EQ(test, letter->codes[0], 0);
-	KUNIT_EXPECT_EQ(test, letter->codes[1], 120);
-	kbr_txn_letter_put(letter);
+	KUNIT_EXPECT_TRUE(test, kbr_txn_msg_answered(msg));
+	KUNIT_EXPECT_EQ(test, msg->codes[0], 0);
+	KUNIT_EXPECT_EQ(test, msg->codes[1], 120);
+	kbr_txn_msg_put(msg);
 
-	letter = kbr_tc_question(broker, &sent);
-	KUNIT_ASSERT_NOT_NULL(test, letter);
-	kbr_txn_post_lost(&sent);
+	msg = kbr_tc_question(broker, &sent);
+	KUNIT_ASSERT_NOT_NULL(test, msg);
+	kbr_txn_outbox_lost(&sent);
 	KUNIT_EXPECT_TRUE(test, list_empty(&sent));
-	KUNIT_EXPECT_EQ(test, letter->codes[0], 7);
-	kbr_txn_letter_put(letter);
+	KUNIT_EXPECT_EQ(test, msg->codes[0], 7);
+	kbr_txn_msg_put(msg);
 	kbr_broker_put(broker);
 	kbr_test_exit(tb);
 }
@@ -1698,7 +1698,7 @@ static struct kunit_case kbr_tc_cases[] = {
 	KUNIT_CASE(kbr_tc_test_abort_late),
 	KUNIT_CASE(kbr_tc_test_abort_overtaken),
 	KUNIT_CASE(kbr_tc_test_power),
-	KUNIT_CASE(kbr_tc_test_letters),
+	KUNIT_CASE(kbr_tc_test_msgs),
 	{}
 };
 

@@ -14,8 +14,8 @@
 #include "coord/coord_load.h"
 #include "txn/txn_log.h"
 #include "txn/txn_marker.h"
+#include "txn/txn_outbox.h"
 #include "txn/txn_owed.h"
-#include "txn/txn_post.h"
 
 /* How long an id is kept at least, however little room there is */
 #define KBR_TXN_KEEP_MIN_MS	3600000LL
@@ -126,7 +126,7 @@ static struct kbr_txn *kbr_txn_alloc(struct kbr_txns *txns, const struct kbr_str
 	init_waitqueue_head(&txn->wait);
 	txn->partition = kbr_group_partition(id, txns->coord.partitions);
 	txn->now = KBR_TXN_NOTHING;
-	INIT_LIST_HEAD(&txn->letters);
+	INIT_LIST_HEAD(&txn->msgs);
 	INIT_WORK(&txn->work, kbr_txn_work);
 	INIT_DELAYED_WORK(&txn->later, kbr_txn_later_work);
 	mutex_lock(&txn->lock);
@@ -523,7 +523,7 @@ int kbr_txns_start(struct kbr_broker *broker)
 	txns->broker = broker;
 	txns->tree = RB_ROOT;
 	spin_lock_init(&txns->post_lock);
-	INIT_LIST_HEAD(&txns->letters);
+	INIT_LIST_HEAD(&txns->msgs);
 	INIT_LIST_HEAD(&txns->own);
 	hash_init(txns->owed);
 	init_waitqueue_head(&txns->answers);
@@ -541,7 +541,7 @@ void kbr_txns_stop(struct kbr_broker *broker)
 		return;
 	kbr_coord_stop(&txns->coord);
 	kbr_txns_drop(txns, KBR_TXNS_ALL);
-	kbr_txn_post_stop(broker);
+	kbr_txn_outbox_stop(broker);
 	/* The topic holds the broker; no id that is not dead needs it. */
 	kbr_coord_put_topic(&txns->coord);
 }

@@ -37,7 +37,7 @@ struct kbr_partition;
 struct kbr_txn;
 struct kbr_txn_change;
 struct kbr_txn_item;
-struct kbr_txn_letter;
+struct kbr_txn_msg;
 struct kbr_txn_set;
 
 /** kbr_txns_start() - the broker's logs are open: load what __transaction_state holds, in its own work */
@@ -130,7 +130,7 @@ wait_queue_head_t *kbr_txn_wait_head(struct kbr_txn *txn);
  * struct kbr_txn_ask - a request that may have to wait; zeroed before its first use
  * @txn: its transactional id, a reference
  * @change: what it has begun, a reference
- * @letter: a question to another broker, a reference
+ * @msg: a question to another broker, a reference
  * @head: what it waits for
  * @err: out: why its change failed, as errno
  * @open_only: in: kbr_txn_init() is refused unless it aborts a transaction
@@ -141,7 +141,7 @@ wait_queue_head_t *kbr_txn_wait_head(struct kbr_txn *txn);
 struct kbr_txn_ask {
 	struct kbr_txn *txn;
 	struct kbr_txn_change *change;
-	struct kbr_txn_letter *letter;
+	struct kbr_txn_msg *msg;
 	wait_queue_head_t *head;
 	int err;
 	bool open_only;

@@ -6,7 +6,7 @@
  * txn_request.c	what producers ask for
  * txn_log.c		__transaction_state: changes and their end, loading
  * txn_marker.c		writes markers and ends transactions, in the id's own work
- * txn_post.c		letters to other brokers
+ * txn_outbox.c		messages to other brokers
  * txn_own.c		ids of the broker's own, for devices
  * txn_owed.c		markers for deleted topics
  * txn_wait.c		requests of callers that can sleep
@@ -47,9 +47,9 @@
  * @tree: ids
  * @bytes: memory that they hold
  * @holdings: the same by client
- * @post_lock: guards @letters, @own and @owed
- * @letters: to other brokers, that were not sent, oldest first
- * @answers: woken when a letter is answered, or an id leaves @owed
+ * @post_lock: guards @msgs, @own and @owed
+ * @msgs: to other brokers, that were not sent, oldest first
+ * @answers: woken when a message is answered, or an id leaves @owed
  * @own: ids of the broker's own that no transaction uses now, see txn_own.c (@post_lock)
  * @owed: stand-ins that owe markers, by producer id. Their state does not change while they are here
  * @elect_ms: the controller is not asked for a partition for such ids before (monotonic)
@@ -62,7 +62,7 @@ struct kbr_txns {
 	atomic64_t bytes;
 	struct kbr_client_memory holdings;
 	spinlock_t post_lock;
-	struct list_head letters;
+	struct list_head msgs;
 	wait_queue_head_t answers;
 	struct list_head own;
 	DECLARE_HASHTABLE(owed, KBR_TXN_OWED_BITS);
@@ -171,7 +171,7 @@ enum kbr_txn_mark_step {
  * @marks_count: entries of @marks
  * @marked: those before it are done (@work alone)
  * @due: markers that are to be written or sent (@work alone)
- * @letters: markers that were sent to other brokers (@work alone)
+ * @msgs: markers that were sent to other brokers (@work alone)
  * @owed: in kbr_txns.owed
  * @gone: on its way out of the table
  */
@@ -200,7 +200,7 @@ struct kbr_txn {
 	u32 marks_count;
 	u32 marked;
 	u32 due;
-	struct list_head letters;
+	struct list_head msgs;
 	struct hlist_node owed;
 	struct list_head gone;
 };

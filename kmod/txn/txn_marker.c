@@ -13,13 +13,13 @@
 #include "broker/replica.h"
 #include "txn/txn_log.h"
 #include "txn/txn_marker.h"
+#include "txn/txn_outbox.h"
 #include "txn/txn_owed.h"
-#include "txn/txn_post.h"
 
 /* What failed is tried again: at first, at last */
 #define KBR_TXN_LATER_MIN_MS	20U
 #define KBR_TXN_LATER_MAX_MS	1000U
-/* A letter that could not be sent for so long is written anew: there may be another leader */
+/* A message that could not be sent for so long is written anew: there may be another leader */
 #define KBR_TXN_RECALL_MS	1000U
 
 void kbr_txn_kick_locked(struct kbr_txn *txn)
@@ -45,20 +45,20 @@ static void kbr_txn_retry_locked(struct kbr_txn *txn)
 
 /* ---- markers ---- */
 
-static void kbr_txn_letter_drop(struct kbr_txn_letter *letter)
+static void kbr_txn_msg_drop(struct kbr_txn_msg *msg)
 {
-	list_del(&letter->own);
-	kbr_txn_letter_recall(letter);
-	kbr_txn_letter_put(letter);
+	list_del(&msg->own);
+	kbr_txn_msg_recall(msg);
+	kbr_txn_msg_put(msg);
 }
 
 void kbr_txn_marks_free(struct kbr_txn *txn)
 {
-	struct kbr_txn_letter *letter, *next;
+	struct kbr_txn_msg *msg, *next;
 	u32 i;
 
-	list_for_each_entry_safe(letter, next, &txn->letters, own)
-		kbr_txn_letter_drop(letter);
+	list_for_each_entry_safe(msg, next, &txn->msgs, own)
+		kbr_txn_msg_drop(msg);
 	for (i = 0; i < txn->marks_count; i++)
 		if (txn->marks[i].part)
 			kbr_topic_put(txn->marks[i].part->topic);
@@ -189,7 +189,7 @@ static int kbr_txn_mark_write(struct kbr_txn *txn, u32 i, const struct kbr_txn_m
 /* Send the markers of all partitions that broker @to leads. */
 static int kbr_txn_send_to(struct kbr_txn *txn, s32 to, const struct kbr_txn_marker *marker)
 {
-	struct kbr_txn_letter *letter;
+	struct kbr_txn_msg *msg;
 	struct kbr_txn_item *items;
 	struct kbr_txn_set *set;
 	u32 i, count = 0;
@@ -202,10 +202,10 @@ static int kbr_txn_send_to(struct kbr_txn *txn, s32 to, const struct kbr_txn_mar
 			items[count++] = txn->now.set->items[i];
 	set = kbr_txn_set_add(NULL, items, count);
 	kvfree(items);
-	letter = set ? kbr_txn_post_markers(txn, to, marker, set) : NULL;
-	if (!letter)
+	msg = set ? kbr_txn_outbox_markers(txn, to, marker, set) : NULL;
+	if (!msg)
 		return -ENOMEM;
-	list_add_tail(&letter->own, &txn->letters);
+	list_add_tail(&msg->own, &txn->msgs);
 	for (i = txn->marked; i < txn->marks_count; i++)
 		if (txn->marks[i].step == KBR_TXN_MARK_REMOTE && txn->marks[i].to == to)
 			txn->marks[i].step = KBR_TXN_MARK_SENT;
@@ -253,20 +253,20 @@ static int kbr_txn_write_markers(struct kbr_txn *txn)
 }
 
 /*
- * What has become of the markers in @letter? They are written again if it was not answered.
+ * What has become of the markers in @msg? They are written again if it was not answered.
  * True: some were refused.
  */
-static bool kbr_txn_read_letter(struct kbr_txn *txn, const struct kbr_txn_letter *letter)
+static bool kbr_txn_read_msg(struct kbr_txn *txn, const struct kbr_txn_msg *msg)
 {
-	bool answered = kbr_txn_letter_answered(letter);
+	bool answered = kbr_txn_msg_answered(msg);
 	struct kbr_txn_mark *mark;
 	bool refused = false;
 	s16 code;
 	u32 i;
 
-	for (i = 0; i < letter->set->count; i++) {
-		mark = &txn->marks[kbr_txn_set_find(txn->now.set, &letter->set->items[i])];
-		code = answered ? letter->codes[i] : KBR_KAFKA_TIMED_OUT;
+	for (i = 0; i < msg->set->count; i++) {
+		mark = &txn->marks[kbr_txn_set_find(txn->now.set, &msg->set->items[i])];
+		code = answered ? msg->codes[i] : KBR_KAFKA_TIMED_OUT;
 		/* see kbr_txn_mark_write() */
 		if (!code || code == KBR_KAFKA_INVALID_PRODUCER_EPOCH) {
 			mark->step = KBR_TXN_MARK_DONE;
@@ -279,18 +279,18 @@ static bool kbr_txn_read_letter(struct kbr_txn *txn, const struct kbr_txn_letter
 	return refused;
 }
 
-static bool kbr_txn_read_letters(struct kbr_txn *txn)
+static bool kbr_txn_read_msgs(struct kbr_txn *txn)
 {
-	struct kbr_txn_letter *letter, *next;
+	struct kbr_txn_msg *msg, *next;
 	bool refused = false;
 
-	list_for_each_entry_safe(letter, next, &txn->letters, own) {
-		if (!kbr_txn_letter_answered(letter) &&
-		    (kbr_clock_mono_ms() < letter->since_ms + KBR_TXN_RECALL_MS ||
-		     !kbr_txn_letter_recall(letter)))
+	list_for_each_entry_safe(msg, next, &txn->msgs, own) {
+		if (!kbr_txn_msg_answered(msg) &&
+		    (kbr_clock_mono_ms() < msg->since_ms + KBR_TXN_RECALL_MS ||
+		     !kbr_txn_msg_recall(msg)))
 			continue;
-		refused |= kbr_txn_read_letter(txn, letter);
-		kbr_txn_letter_drop(letter);
+		refused |= kbr_txn_read_msg(txn, msg);
+		kbr_txn_msg_drop(msg);
 	}
 	return refused;
 }
@@ -341,7 +341,7 @@ static int kbr_txn_end_partitions(struct kbr_txn *txn)
 		txn->due = set->count;
 	}
 	/* What was refused is refused again unless some time passes. */
-	if (kbr_txn_read_letters(txn))
+	if (kbr_txn_read_msgs(txn))
 		return -EAGAIN;
 	if (txn->due) {
 		err = kbr_txn_write_markers(txn);

@@ -12,9 +12,9 @@
 #include "coord/coord_lead.h"
 #include "metadata/producer_id.h"
 #include "txn/txn_log.h"
+#include "txn/txn_outbox.h"
 #include "txn/txn_owed.h"
 #include "txn/txn_own.h"
-#include "txn/txn_post.h"
 
 /* Partitions of one transaction */
 #define KBR_TXN_PARTITIONS_MAX	(2 * KBR_TOPIC_PARTITIONS_MAX)
@@ -22,9 +22,9 @@
 void kbr_txn_ask_drop(struct kbr_txn_ask *ask)
 {
 	kbr_txn_change_put(ask->change);
-	if (ask->letter)
-		kbr_txn_letter_recall(ask->letter);
-	kbr_txn_letter_put(ask->letter);
+	if (ask->msg)
+		kbr_txn_msg_recall(ask->msg);
+	kbr_txn_msg_put(ask->msg);
 	kbr_txn_put(ask->txn);
 	*ask = (struct kbr_txn_ask) {};
 }
@@ -481,18 +481,18 @@ s16 kbr_txn_verify_here(struct kbr_broker *broker, const struct kbr_txn_who *who
 }
 KBR_EXPORT_IF_KUNIT(kbr_txn_verify_here);
 
-/* What another broker says to @ask->letter; that is gone then */
+/* What another broker says to @ask->msg; that is gone then */
 static s16 kbr_txn_read_answer(struct kbr_broker *broker, struct kbr_txn_ask *ask)
 {
 	s16 code;
 
-	if (!ask->letter)
+	if (!ask->msg)
 		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
-	if (!kbr_txn_letter_answered(ask->letter))
+	if (!kbr_txn_msg_answered(ask->msg))
 		return kbr_txn_wait_for(ask, &broker->txns->answers);
-	code = ask->letter->codes[0];
-	kbr_txn_letter_put(ask->letter);
-	ask->letter = NULL;
+	code = ask->msg->codes[0];
+	kbr_txn_msg_put(ask->msg);
+	ask->msg = NULL;
 	return code;
 }
 
@@ -502,14 +502,14 @@ s16 kbr_txn_verify(struct kbr_broker *broker, struct kbr_txn_ask *ask,
 	struct kbr_txn_set *set;
 	s32 id;
 
-	if (!ask->letter) {
+	if (!ask->msg) {
 		if (kbr_txns_coordinator(broker, &who->id, &id))
 			return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 		if (id == READ_ONCE(broker->id))
 			return kbr_txn_verify_here(broker, who, item);
 		set = kbr_txn_set_merge(NULL, item, 1);
 		if (set)
-			ask->letter = kbr_txn_post_question(broker, id, who, set, false);
+			ask->msg = kbr_txn_outbox_question(broker, id, who, set, false);
 	}
 	return kbr_txn_read_answer(broker, ask);
 }
@@ -521,13 +521,13 @@ static s16 kbr_txn_enter_once(struct kbr_broker *broker, struct kbr_txn_ask *ask
 	s16 code;
 	s32 id;
 
-	if (ask->letter)
+	if (ask->msg)
 		return kbr_txn_read_answer(broker, ask);
 	if (!ask->change) {
 		if (kbr_txns_coordinator(broker, &who->id, &id))
 			return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 		if (id != READ_ONCE(broker->id)) {
-			ask->letter = kbr_txn_post_question(broker, id, who, kbr_txn_set_get(set), true);
+			ask->msg = kbr_txn_outbox_question(broker, id, who, kbr_txn_set_get(set), true);
 			return kbr_txn_read_answer(broker, ask);
 		}
 	}

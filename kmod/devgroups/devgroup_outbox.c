@@ -1,0 +1,331 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * The queue of messages about device groups; see devgroup_cluster.h. The fetcher
+ * takes one at a time for each broker that it is connected to. A message is written
+ * when it is taken. If its owner's state has changed since, or if no answer came, it is
+ * written and sent again. Messages to this broker itself go through the same queue, but
+ * need no connection.
+ */
+#include <linux/slab.h>
+
+#include "base/kunit.h"
+#include "broker/broker.h"
+#include "broker/cluster.h"
+#include "codec/kafka_error.h"
+#include "control/fetcher_ops.h"
+#include "devgroups/devgroup_cluster.h"
+#include "devgroups/devgroup_lead.h"
+#include "devgroups/devgroup_mirror.h"
+#include "devgroups/devgroup_offsets.h"
+
+/* Most that one message can have: all partitions of a topic, and names */
+#define KBR_DEVGROUP_MESSAGE_MAX	(1u << 20)
+
+static void kbr_devgroup_queue_locked(struct kbr_devgroup_outbox *outbox,
+				      struct kbr_devgroup_update *update)
+{
+	lockdep_assert_held(&outbox->lock);
+	list_add_tail(&update->node, &outbox->updates);
+}
+
+void kbr_devgroup_send(struct kbr_broker *broker, struct kbr_devgroup_update *update, s32 to)
+{
+	struct kbr_devgroup_outbox *outbox = broker->devgroup_outbox;
+
+	spin_lock(&outbox->lock);
+	if (outbox->stopped || to < 0)
+		goto out;
+	update->to = to;
+	if (update->under_way) {
+		update->again = true;
+	} else if (list_empty(&update->node)) {
+		update->ops->get(update);
+		kbr_devgroup_queue_locked(outbox, update);
+	}
+	queue_work(broker->work_wq, &outbox->work);
+out:
+	spin_unlock(&outbox->lock);
+}
+
+u64 kbr_devgroup_sequence(struct kbr_broker *broker)
+{
+	struct kbr_devgroup_outbox *outbox = broker->devgroup_outbox;
+	u64 sequence;
+
+	spin_lock(&outbox->lock);
+	sequence = ++outbox->sequence;
+	spin_unlock(&outbox->lock);
+	return sequence;
+}
+
+bool kbr_devgroup_is_idle(struct kbr_broker *broker, struct kbr_devgroup_update *update)
+{
+	struct kbr_devgroup_outbox *outbox = broker->devgroup_outbox;
+	bool idle;
+
+	spin_lock(&outbox->lock);
+	idle = outbox->stopped || (list_empty(&update->node) && !update->under_way);
+	spin_unlock(&outbox->lock);
+	return idle;
+}
+
+bool kbr_devgroup_waits(struct kbr_broker *broker, s32 to)
+{
+	struct kbr_devgroup_outbox *outbox = broker->devgroup_outbox;
+	struct kbr_devgroup_update *update;
+	bool waits = false;
+
+	spin_lock(&outbox->lock);
+	list_for_each_entry(update, &outbox->updates, node) {
+		waits = update->to == to;
+		if (waits)
+			break;
+	}
+	spin_unlock(&outbox->lock);
+	return waits;
+}
+KBR_EXPORT_IF_KUNIT(kbr_devgroup_waits);
+
+/* The oldest update to @to, under way from now on, with its reference; or NULL. */
+static struct kbr_devgroup_update *kbr_devgroup_take(struct kbr_devgroup_outbox *outbox, s32 to)
+{
+	struct kbr_devgroup_update *update, *found = NULL;
+
+	spin_lock(&outbox->lock);
+	list_for_each_entry(update, &outbox->updates, node) {
+		if (update->to != to)
+			continue;
+		list_del_init(&update->node);
+		update->under_way = true;
+		update->again = false;
+		found = update;
+		break;
+	}
+	spin_unlock(&outbox->lock);
+	return found;
+}
+
+/* It is under way no more; @again: it is to be written anew in any case. */
+static void kbr_devgroup_end_update(struct kbr_broker *broker, struct kbr_devgroup_update *update,
+				    bool again)
+{
+	struct kbr_devgroup_outbox *outbox = broker->devgroup_outbox;
+
+	spin_lock(&outbox->lock);
+	update->under_way = false;
+	again = (again || update->again) && !outbox->stopped;
+	if (again) {
+		kbr_devgroup_queue_locked(outbox, update);
+		queue_work(broker->work_wq, &outbox->work);
+	}
+	spin_unlock(&outbox->lock);
+	if (!again)
+		update->ops->put(update);
+}
+
+struct kbr_devgroup_update *kbr_devgroup_next(struct kbr_broker *broker, s32 to,
+					      struct kbr_wire_writer *w)
+{
+	struct kbr_devgroup_update *update;
+
+	while ((update = kbr_devgroup_take(broker->devgroup_outbox, to))) {
+		if (update->ops->write(update, w))
+			return update;
+		kbr_devgroup_end_update(broker, update, false);
+	}
+	return NULL;
+}
+KBR_EXPORT_IF_KUNIT(kbr_devgroup_next);
+
+void kbr_devgroup_answered(struct kbr_broker *broker, struct kbr_devgroup_update *update, s16 code)
+{
+	update->ops->answered(update, code);
+	kbr_devgroup_end_update(broker, update, false);
+}
+KBR_EXPORT_IF_KUNIT(kbr_devgroup_answered);
+
+/* Have the device group look after its nodes in @ms. */
+static void kbr_devgroup_watch_locked(struct kbr_broker *broker, struct kbr_devgroup_node *node,
+				      unsigned int ms)
+{
+	struct kbr_devgroup *dg = node->dg;
+
+	kref_get(&dg->ref);
+	if (mod_delayed_work(broker->work_wq, &dg->lead->watch, msecs_to_jiffies(ms)))
+		kbr_devgroup_put(dg);	/* never the last: the node has one */
+}
+
+/* It may have died: the next answer tells that it lives. */
+static void kbr_devgroup_miss_locked(struct kbr_broker *broker, struct kbr_devgroup_node *node)
+{
+	struct kbr_devgroup_outbox *outbox = broker->devgroup_outbox;
+
+	lockdep_assert_held(&outbox->lock);
+	if (node->lost)
+		return;
+	node->lost = true;
+	node->lost_at = jiffies;
+	kbr_devgroup_watch_locked(broker, node, KBR_DEVGROUP_GRACE_MS + 1);
+	if (node->update.under_way || !list_empty(&node->update.node))
+		return;
+	kref_get(&node->ref);
+	node->update.to = node->id;
+	kbr_devgroup_queue_locked(outbox, &node->update);
+	queue_work(broker->work_wq, &outbox->work);
+}
+
+/* Take the oldest void update to @peer out of the outbox, with its reference; NULL: there is none. */
+static struct kbr_devgroup_update *kbr_devgroup_take_void(struct kbr_devgroup_outbox *outbox,
+							  s32 peer)
+{
+	struct kbr_devgroup_update *update, *found = NULL;
+
+	spin_lock(&outbox->lock);
+	list_for_each_entry(update, &outbox->updates, node) {
+		if (update->to != peer || !update->ops->is_void || !update->ops->is_void(update))
+			continue;
+		list_del_init(&update->node);
+		found = update;
+		break;
+	}
+	spin_unlock(&outbox->lock);
+	return found;
+}
+
+void kbr_devgroup_lost(struct kbr_broker *broker, s32 peer, struct kbr_devgroup_update *update)
+{
+	struct kbr_devgroup_outbox *outbox = broker->devgroup_outbox;
+	struct kbr_devgroup_node *node;
+
+	if (update)
+		kbr_devgroup_end_update(broker, update, true);
+	while ((update = kbr_devgroup_take_void(outbox, peer)))
+		update->ops->put(update);
+	spin_lock(&outbox->lock);
+	list_for_each_entry(node, &outbox->nodes, all) {
+		if (node->id == peer && !outbox->stopped)
+			kbr_devgroup_miss_locked(broker, node);
+	}
+	spin_unlock(&outbox->lock);
+}
+KBR_EXPORT_IF_KUNIT(kbr_devgroup_lost);
+
+void kbr_devgroups_peer_changed(struct kbr_broker *broker, s32 id)
+{
+	struct kbr_devgroup_outbox *outbox = broker->devgroup_outbox;
+	struct kbr_devgroup_node *node;
+	struct kbr_peer peer;
+	bool fenced;
+
+	if (id == READ_ONCE(broker->id))
+		return;
+	fenced = !kbr_cluster_peer(broker, id, &peer) && peer.fenced;
+	spin_lock(&outbox->lock);
+	list_for_each_entry(node, &outbox->nodes, all) {
+		if (node->id != id || outbox->stopped)
+			continue;
+		if (fenced)
+			kbr_devgroup_miss_locked(broker, node);
+		else
+			kbr_devgroup_watch_locked(broker, node, 0);
+	}
+	spin_unlock(&outbox->lock);
+}
+
+s16 kbr_devgroup_receive(struct kbr_broker *broker, s32 from, s64 epoch, struct kbr_wire_reader *r)
+{
+	struct kbr_devgroup_message message;
+
+	kbr_devgroup_get_head(r, &message);
+	if (message.kind == KBR_DEVGROUP_STATE)
+		return kbr_devgroup_lead_receive(broker, from, epoch, &message, r);
+	return kbr_devgroup_mirror_receive(broker, from, &message, r);
+}
+KBR_EXPORT_IF_KUNIT(kbr_devgroup_receive);
+
+/* What this broker has to say to itself. */
+static void kbr_devgroup_deliver(struct kbr_broker *broker)
+{
+	s32 me = READ_ONCE(broker->id);
+	struct kbr_devgroup_update *update;
+	struct kbr_wire_writer w;
+	struct kbr_wire_reader r;
+	s16 code;
+
+	kbr_wire_writer_init(&w, KBR_DEVGROUP_MESSAGE_MAX, false);
+	while ((update = kbr_devgroup_next(broker, me, &w))) {
+		code = KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+		if (!w.err) {
+			kbr_wire_reader_init(&r, w.buf, w.len, false);
+			code = kbr_devgroup_receive(broker, me, kbr_cluster_epoch(broker), &r);
+		}
+		kbr_devgroup_answered(broker, update, code);
+		w.len = 0;
+		w.err = 0;
+		cond_resched();
+	}
+	kbr_wire_writer_free(&w);
+}
+
+/* The next broker above @after that something is to be said to; -1 none */
+static s32 kbr_devgroup_next_peer(struct kbr_devgroup_outbox *outbox, s32 after)
+{
+	struct kbr_devgroup_update *update;
+	s32 next = -1;
+
+	spin_lock(&outbox->lock);
+	list_for_each_entry(update, &outbox->updates, node)
+		if (update->to > after && (next < 0 || update->to < next))
+			next = update->to;
+	spin_unlock(&outbox->lock);
+	return next;
+}
+
+static void kbr_devgroup_outbox_work(struct work_struct *work)
+{
+	struct kbr_devgroup_outbox *outbox = container_of(work, struct kbr_devgroup_outbox, work);
+	struct kbr_broker *broker = outbox->broker;
+	s32 to = -1;
+
+	while ((to = kbr_devgroup_next_peer(outbox, to)) >= 0) {
+		if (to == READ_ONCE(broker->id))
+			kbr_devgroup_deliver(broker);
+		else if (kbr_cluster_is_member(broker) && kbr_fetcher())
+			kbr_fetcher()->devgroup(broker, to);
+	}
+}
+
+void kbr_devgroup_outbox_init(struct kbr_broker *broker)
+{
+	struct kbr_devgroup_outbox *outbox = broker->devgroup_outbox;
+
+	outbox->broker = broker;
+	spin_lock_init(&outbox->lock);
+	INIT_LIST_HEAD(&outbox->updates);
+	INIT_LIST_HEAD(&outbox->nodes);
+	INIT_WORK(&outbox->work, kbr_devgroup_outbox_work);
+	mutex_init(&outbox->mirrors_lock);
+	INIT_LIST_HEAD(&outbox->mirrors);
+}
+
+void kbr_devgroup_outbox_stop(struct kbr_broker *broker)
+{
+	struct kbr_devgroup_outbox *outbox = broker->devgroup_outbox;
+	struct kbr_devgroup_update *update;
+
+	spin_lock(&outbox->lock);
+	outbox->stopped = true;
+	spin_unlock(&outbox->lock);
+	cancel_work_sync(&outbox->work);
+	for (;;) {
+		spin_lock(&outbox->lock);
+		update = list_first_entry_or_null(&outbox->updates, struct kbr_devgroup_update,
+						  node);
+		if (update)
+			list_del_init(&update->node);
+		spin_unlock(&outbox->lock);
+		if (!update)
+			break;
+		update->ops->put(update);
+	}
+}
