@@ -45,7 +45,7 @@ static bool kbr_client_fails_topic(const struct kbr_client *client, enum kbr_acl
 static bool kbr_client_decide(const struct kbr_client *client, enum kbr_acl_operation operation,
 			      enum kbr_acl_resource resource, const char *name, s32 len, bool granted)
 {
-	const struct kbr_acl_ask ask = {
+	const struct kbr_acl_query query = {
 		.principal = client->identity ? client->identity->principal : "",
 		.host = client->identity ? client->identity->host : "",
 		.operation = operation,
@@ -56,7 +56,7 @@ static bool kbr_client_decide(const struct kbr_client *client, enum kbr_acl_oper
 
 	if (!client->identity)
 		return false;
-	return kbr_acl_allows(client->broker, &ask) || kbr_client_fails(client, operation, resource, name, len);
+	return kbr_acl_allows(client->broker, &query) || kbr_client_fails(client, operation, resource, name, len);
 }
 
 static bool kbr_client_asks(const struct kbr_client *client, enum kbr_acl_operation operation,
@@ -223,18 +223,18 @@ bool kbr_client_may_txn(const struct kbr_client *client, const struct kbr_str *n
 /* As in Kafka, who may write to any topic needs no other ACL for this. A Unix user may be such a one. */
 bool kbr_client_may_be_idempotent(const struct kbr_client *client)
 {
-	struct kbr_acl_ask ask = { .operation = KBR_ACL_WRITE, .resource = KBR_ACL_TOPIC };
+	struct kbr_acl_query query = { .operation = KBR_ACL_WRITE, .resource = KBR_ACL_TOPIC };
 	struct kbr_client quiet = *client;
 
 	if (client->trusted || client->mapped || !kbr_access_uses_acls(client->broker))
 		return true;
 	if (!client->identity)
 		return false;
-	ask.principal = client->identity->principal;
-	ask.host = client->identity->host;
+	query.principal = client->identity->principal;
+	query.host = client->identity->host;
 	quiet.quiet = true;
 	return kbr_client_asks_cluster(&quiet, KBR_ACL_IDEMPOTENT_WRITE) ||
-	       kbr_acl_allows_some(client->broker, &ask) ||
+	       kbr_acl_allows_some(client->broker, &query) ||
 	       /* once more, to report the refusal */
 	       kbr_client_asks_cluster(client, KBR_ACL_IDEMPOTENT_WRITE);
 }
@@ -250,7 +250,7 @@ static bool kbr_process_is_denied(const struct cred *cred, struct kbr_broker *br
 				  const struct kbr_str *name)
 {
 	char principal[KBR_ACL_PRINCIPAL_MAX + 1] = KBR_USER_PREFIX;
-	struct kbr_acl_ask ask = {
+	struct kbr_acl_query query = {
 		.principal = principal,
 		.host = "",
 		.operation = operation,
@@ -266,13 +266,13 @@ static bool kbr_process_is_denied(const struct cred *cred, struct kbr_broker *br
 	while ((user = kbr_mapping_next(broker, principal + strlen(KBR_USER_PREFIX)))) {
 		same = uid_eq(user->fsuid, cred->fsuid);
 		put_cred(user);
-		if (same && !kbr_acl_allows(broker, &ask))
+		if (same && !kbr_acl_allows(broker, &query))
 			return true;
 		mapped |= same;
 		cond_resched();
 	}
-	ask.principal = KBR_USER_PREFIX KBR_EVERYTHING;
-	return !mapped && !kbr_acl_allows(broker, &ask);
+	query.principal = KBR_USER_PREFIX KBR_EVERYTHING;
+	return !mapped && !kbr_acl_allows(broker, &query);
 }
 
 /* Does @broker use ACLs that its cluster has not sent yet? A cluster of a lower level has none. */

@@ -136,10 +136,10 @@ void kbr_acls_set(struct kbr_broker *broker, struct kbr_acl_table *table)
 
 /* ---- questions ---- */
 
-static bool kbr_acl_decide(struct kbr_broker *broker, const struct kbr_acl_ask *ask,
+static bool kbr_acl_decide(struct kbr_broker *broker, const struct kbr_acl_query *query,
 			   bool (*decide)(const struct kbr_acl_table *table,
 					  const struct kbr_acl_policy *policy,
-					  const struct kbr_acl_ask *ask))
+					  const struct kbr_acl_query *query))
 {
 	struct kbr_acls *acls = broker->acls;
 	const struct kbr_acl_policy policy = {
@@ -149,20 +149,20 @@ static bool kbr_acl_decide(struct kbr_broker *broker, const struct kbr_acl_ask *
 	bool allowed;
 
 	down_read(&acls->lock);
-	allowed = decide(acls->table, &policy, ask);
+	allowed = decide(acls->table, &policy, query);
 	up_read(&acls->lock);
 	return allowed;
 }
 
-bool kbr_acl_allows(struct kbr_broker *broker, const struct kbr_acl_ask *ask)
+bool kbr_acl_allows(struct kbr_broker *broker, const struct kbr_acl_query *query)
 {
-	return kbr_acl_decide(broker, ask, kbr_acl_table_allows);
+	return kbr_acl_decide(broker, query, kbr_acl_table_allows);
 }
 KBR_EXPORT_IF_KUNIT(kbr_acl_allows);
 
-bool kbr_acl_allows_some(struct kbr_broker *broker, const struct kbr_acl_ask *ask)
+bool kbr_acl_allows_some(struct kbr_broker *broker, const struct kbr_acl_query *query)
 {
-	return kbr_acl_decide(broker, ask, kbr_acl_table_allows_some);
+	return kbr_acl_decide(broker, query, kbr_acl_table_allows_some);
 }
 KBR_EXPORT_IF_KUNIT(kbr_acl_allows_some);
 

@@ -87,8 +87,8 @@ u32 kbr_acl_each(struct kbr_broker *broker, const struct kbr_acl *filter, u32 sk
 		 bool (*each)(const struct kbr_acl *acl, void *arg), void *arg);
 
 /** kbr_acl_allows() - kbr_acl_table_allows() */
-bool kbr_acl_allows(struct kbr_broker *broker, const struct kbr_acl_ask *ask);
+bool kbr_acl_allows(struct kbr_broker *broker, const struct kbr_acl_query *query);
 /** kbr_acl_allows_some() - kbr_acl_table_allows_some() */
-bool kbr_acl_allows_some(struct kbr_broker *broker, const struct kbr_acl_ask *ask);
+bool kbr_acl_allows_some(struct kbr_broker *broker, const struct kbr_acl_query *query);
 
 #endif /* _KBR_AUTH_ACL_H */

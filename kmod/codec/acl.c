@@ -264,21 +264,21 @@ static bool kbr_acl_is_super(const struct kbr_acl_policy *policy, const char *pr
 }
 
 /* Does @acl apply to this client and operation? Only permissions imply other operations. */
-static bool kbr_acl_concerns(const struct kbr_acl *acl, const struct kbr_acl_ask *ask)
+static bool kbr_acl_concerns(const struct kbr_acl *acl, const struct kbr_acl_query *query)
 {
 	if (!kbr_str_equal(&acl->principal, "User:*") &&
-	    !kbr_str_equal(&acl->principal, ask->principal))
+	    !kbr_str_equal(&acl->principal, query->principal))
 		return false;
-	if (!kbr_str_equal(&acl->host, KBR_EVERYTHING) && !kbr_str_equal(&acl->host, ask->host))
+	if (!kbr_str_equal(&acl->host, KBR_EVERYTHING) && !kbr_str_equal(&acl->host, query->host))
 		return false;
-	if (acl->operation == ask->operation || acl->operation == KBR_ACL_ALL)
+	if (acl->operation == query->operation || acl->operation == KBR_ACL_ALL)
 		return true;
 	if (acl->permission == KBR_ACL_DENY)
 		return false;
-	if (ask->operation == KBR_ACL_DESCRIBE)
+	if (query->operation == KBR_ACL_DESCRIBE)
 		return acl->operation == KBR_ACL_READ || acl->operation == KBR_ACL_WRITE ||
 		       acl->operation == KBR_ACL_DELETE || acl->operation == KBR_ACL_ALTER;
-	return ask->operation == KBR_ACL_DESCRIBE_CONFIGS && acl->operation == KBR_ACL_ALTER_CONFIGS;
+	return query->operation == KBR_ACL_DESCRIBE_CONFIGS && acl->operation == KBR_ACL_ALTER_CONFIGS;
 }
 
 /**
@@ -294,14 +294,14 @@ struct kbr_acl_verdict {
 };
 
 /* Add what the ACLs with the same resource as the one at @i say; where the next resource begins. */
-static u32 kbr_acl_judge(const struct kbr_acl_table *table, u32 i, const struct kbr_acl_ask *ask,
+static u32 kbr_acl_judge(const struct kbr_acl_table *table, u32 i, const struct kbr_acl_query *query,
 			 struct kbr_acl_verdict *verdict)
 {
 	const struct kbr_acl *first = &table->acl[i];
 
 	for (; i < table->count && !kbr_acl_order_name(&table->acl[i], first); i++) {
 		verdict->any = true;
-		if (!kbr_acl_concerns(&table->acl[i], ask))
+		if (!kbr_acl_concerns(&table->acl[i], query))
 			continue;
 		if (table->acl[i].permission == KBR_ACL_DENY)
 			verdict->denied = true;
@@ -311,35 +311,35 @@ static u32 kbr_acl_judge(const struct kbr_acl_table *table, u32 i, const struct 
 	return i;
 }
 
-static void kbr_acl_judge_name(const struct kbr_acl_table *table, const struct kbr_acl_ask *ask,
+static void kbr_acl_judge_name(const struct kbr_acl_table *table, const struct kbr_acl_query *query,
 			       enum kbr_acl_pattern pattern, struct kbr_str name,
 			       struct kbr_acl_verdict *verdict)
 {
-	const struct kbr_acl key = { .resource = ask->resource, .pattern = pattern, .name = name };
+	const struct kbr_acl key = { .resource = query->resource, .pattern = pattern, .name = name };
 	u32 i = kbr_acl_table_seek(table, &key);
 
 	if (i < table->count && !kbr_acl_order_name(&table->acl[i], &key))
-		kbr_acl_judge(table, i, ask, verdict);
+		kbr_acl_judge(table, i, query, verdict);
 }
 
 bool kbr_acl_table_allows(const struct kbr_acl_table *table, const struct kbr_acl_policy *policy,
-			  const struct kbr_acl_ask *ask)
+			  const struct kbr_acl_query *query)
 {
 	struct kbr_acl_verdict verdict = {};
-	struct kbr_str name = ask->name;
+	struct kbr_str name = query->name;
 	u32 i;
 
-	if (kbr_acl_is_super(policy, ask->principal))
+	if (kbr_acl_is_super(policy, query->principal))
 		return true;
-	kbr_acl_judge_name(table, ask, KBR_ACL_LITERAL, name, &verdict);
+	kbr_acl_judge_name(table, query, KBR_ACL_LITERAL, name, &verdict);
 	if (!kbr_str_equal(&name, KBR_EVERYTHING))
-		kbr_acl_judge_name(table, ask, KBR_ACL_LITERAL, kbr_acl_str(KBR_EVERYTHING), &verdict);
+		kbr_acl_judge_name(table, query, KBR_ACL_LITERAL, kbr_acl_str(KBR_EVERYTHING), &verdict);
 	for (i = 0; i < table->lengths_count && !verdict.denied; i++) {
 		name.len = table->lengths[i];
-		if (name.len <= ask->name.len)
-			kbr_acl_judge_name(table, ask, KBR_ACL_PREFIXED, name, &verdict);
+		if (name.len <= query->name.len)
+			kbr_acl_judge_name(table, query, KBR_ACL_PREFIXED, name, &verdict);
 	}
-	if (verdict.denied || verdict.allowed || ask->granted)
+	if (verdict.denied || verdict.allowed || query->granted)
 		return !verdict.denied;
 	return !verdict.any && policy->allow_unnamed;
 }
@@ -363,15 +363,15 @@ static bool kbr_acl_walk_denies(const struct kbr_acl_walk *walk, const struct kb
 
 /* Go on until behind the ACLs that may be for @name; NULL: to the end. */
 static void kbr_acl_walk_to(const struct kbr_acl_table *table, struct kbr_acl_walk *walk,
-			    const struct kbr_acl_ask *ask, const struct kbr_str *name)
+			    const struct kbr_acl_query *query, const struct kbr_str *name)
 {
 	while (walk->at < table->count) {
 		const struct kbr_acl *acl = &table->acl[walk->at];
 		struct kbr_acl_verdict verdict = {};
 
-		if (acl->resource != ask->resource || (name && kbr_str_cmp(&acl->name, name) > 0))
+		if (acl->resource != query->resource || (name && kbr_str_cmp(&acl->name, name) > 0))
 			break;
-		walk->at = kbr_acl_judge(table, walk->at, ask, &verdict);
+		walk->at = kbr_acl_judge(table, walk->at, query, &verdict);
 		if (kbr_acl_walk_denies(walk, &acl->name))
 			continue;
 		if (verdict.denied)
@@ -383,11 +383,11 @@ static void kbr_acl_walk_to(const struct kbr_acl_table *table, struct kbr_acl_wa
 
 /* A denial of one name leaves the others that begin with it; one of "*" leaves none. */
 bool kbr_acl_table_allows_some(const struct kbr_acl_table *table, const struct kbr_acl_policy *policy,
-			       const struct kbr_acl_ask *ask)
+			       const struct kbr_acl_query *query)
 {
-	struct kbr_acl key = { .resource = ask->resource, .pattern = KBR_ACL_PREFIXED, .name = { "", 0 } };
+	struct kbr_acl key = { .resource = query->resource, .pattern = KBR_ACL_PREFIXED, .name = { "", 0 } };
 	struct kbr_acl_verdict verdict = {};
-	struct kbr_acl_ask other = *ask;
+	struct kbr_acl_query other = *query;
 	struct kbr_acl_walk walk = {};
 	u32 i;
 
@@ -395,23 +395,23 @@ bool kbr_acl_table_allows_some(const struct kbr_acl_table *table, const struct k
 	other.name = kbr_acl_str("\x01");
 	if (kbr_acl_table_allows(table, policy, &other))
 		return true;
-	kbr_acl_judge_name(table, ask, KBR_ACL_LITERAL, kbr_acl_str(KBR_EVERYTHING), &verdict);
+	kbr_acl_judge_name(table, query, KBR_ACL_LITERAL, kbr_acl_str(KBR_EVERYTHING), &verdict);
 	if (verdict.denied)
 		return false;
 	walk.at = kbr_acl_table_seek(table, &key);
 	key.pattern = KBR_ACL_LITERAL;
 	i = kbr_acl_table_seek(table, &key);
-	while (i < table->count && table->acl[i].resource == ask->resource &&
+	while (i < table->count && table->acl[i].resource == query->resource &&
 	       table->acl[i].pattern == KBR_ACL_LITERAL && !walk.allowed) {
 		const struct kbr_str *name = &table->acl[i].name;
 
 		verdict = (struct kbr_acl_verdict){};
-		i = kbr_acl_judge(table, i, ask, &verdict);
-		kbr_acl_walk_to(table, &walk, ask, name);
+		i = kbr_acl_judge(table, i, query, &verdict);
+		kbr_acl_walk_to(table, &walk, query, name);
 		if (verdict.allowed && !verdict.denied && !kbr_acl_walk_denies(&walk, name))
 			return true;
 	}
-	kbr_acl_walk_to(table, &walk, ask, NULL);
+	kbr_acl_walk_to(table, &walk, query, NULL);
 	return walk.allowed;
 }
 

@@ -142,7 +142,7 @@ struct kbr_acl_policy {
 };
 
 /**
- * struct kbr_acl_ask - may somebody do something?
+ * struct kbr_acl_query - may somebody do something?
  * @principal: who, like "User:alice"
  * @host: from where
  * @operation: what
@@ -150,7 +150,7 @@ struct kbr_acl_policy {
  * @name: with which one
  * @granted: something else allows it, as an ACL would; a denial still decides
  */
-struct kbr_acl_ask {
+struct kbr_acl_query {
 	const char *principal;
 	const char *host;
 	enum kbr_acl_operation operation;
@@ -161,10 +161,10 @@ struct kbr_acl_ask {
 
 /** kbr_acl_table_allows() - Kafka's rule: super users may, else a denial decides, else a permission */
 bool kbr_acl_table_allows(const struct kbr_acl_table *table, const struct kbr_acl_policy *policy,
-			  const struct kbr_acl_ask *ask);
-/** kbr_acl_table_allows_some() - is that allowed with any resource of the type? @ask->name and granted are not used */
+			  const struct kbr_acl_query *query);
+/** kbr_acl_table_allows_some() - is that allowed with any resource of the type? @query->name and granted are not used */
 bool kbr_acl_table_allows_some(const struct kbr_acl_table *table, const struct kbr_acl_policy *policy,
-			       const struct kbr_acl_ask *ask);
+			       const struct kbr_acl_query *query);
 
 /** kbr_acl_table_print() - the table as a file (Documentation/disk-format.rst): kvfree() it; NULL without memory */
 char *kbr_acl_table_print(const struct kbr_acl_table *table, size_t *len);

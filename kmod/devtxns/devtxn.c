@@ -85,20 +85,20 @@ static s16 kbr_devtxn_try_init(struct kbr_broker *broker, struct kbr_txn_call *c
 		err = kbr_txn_own_take(broker, txn->id);
 		/* A new leader has to load its partitions first. */
 		if (err == -EAGAIN || err == -EHOSTDOWN) {
-			call->ask.head = kbr_txns_wait_head(broker);
+			call->progress.head = kbr_txns_wait_head(broker);
 			return KBR_TXN_WAIT;
 		}
 		if (err) {
-			call->ask.err = err;
+			call->progress.err = err;
 			return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 		}
 		txn->who.id.len = strlen(txn->id);
 	}
-	call->ask.holder = kbr_holder_of_current();
-	return kbr_txn_init(broker, &call->ask, &txn->who, init->timeout_ms, &init->producer);
+	call->progress.holder = kbr_holder_of_current();
+	return kbr_txn_init(broker, &call->progress, &txn->who, init->timeout_ms, &init->producer);
 }
 
-int kbr_devtxn_errno(const struct kbr_broker *broker, const struct kbr_txn_ask *ask, s16 code)
+int kbr_devtxn_errno(const struct kbr_broker *broker, const struct kbr_txn_progress *progress, s16 code)
 {
 	switch (code) {
 	case KBR_KAFKA_NONE:
@@ -117,8 +117,8 @@ int kbr_devtxn_errno(const struct kbr_broker *broker, const struct kbr_txn_ask *
 	case KBR_KAFKA_POLICY_VIOLATION:
 		return -E2BIG;
 	default:
-		if (ask->err)
-			return ask->err;
+		if (progress->err)
+			return progress->err;
 		/* The coordinator is moving, or has stopped; it does so before the broker counts as dead. */
 		return READ_ONCE(broker->state) == KBR_BROKER_RUNNING ? -ECANCELED : -ENODEV;
 	}
@@ -146,8 +146,8 @@ static int kbr_devtxn_try_producer(struct kbr_devtxn *txn, s32 timeout_ms, unsig
 					KBR_DEVTXN_AGAIN_MS, &code);
 	} while (err == -ETIMEDOUT && time_before(jiffies, deadline));
 	if (!err)
-		err = kbr_devtxn_errno(txn->broker, &init.call.ask, code);
-	kbr_txn_ask_drop(&init.call.ask);
+		err = kbr_devtxn_errno(txn->broker, &init.call.progress, code);
+	kbr_txn_progress_drop(&init.call.progress);
 	if (!txn->who.id.len)
 		return err == -ETIMEDOUT ? -EHOSTDOWN : err;
 	/* One that is refused, or still waits for the end of its last transaction, would hold up the next try. */
@@ -295,7 +295,7 @@ static s16 kbr_devtxn_try_end(struct kbr_broker *broker, struct kbr_txn_call *ca
 {
 	const struct kbr_devtxn_ending *ending = container_of(call, struct kbr_devtxn_ending, call);
 
-	return kbr_txn_end(broker, &call->ask, &ending->txn->who, ending->commit);
+	return kbr_txn_end(broker, &call->progress, &ending->txn->who, ending->commit);
 }
 
 /* Ask the coordinator for the end; what it says, and whether it has decided anything. */
@@ -309,8 +309,8 @@ static int kbr_devtxn_ask_end(const struct kbr_devtxn *txn, bool commit, unsigne
 	};
 	int err = kbr_txn_call_wait(txn->broker, &ending.call, TASK_IDLE, ms, code);
 
-	*decided = ending.call.ask.change;
-	kbr_txn_ask_drop(&ending.call.ask);
+	*decided = ending.call.progress.change;
+	kbr_txn_progress_drop(&ending.call.progress);
 	return err;
 }
 

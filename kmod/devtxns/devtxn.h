@@ -159,7 +159,7 @@ pid_t kbr_devtxn_find_owner(struct kbr_broker *broker, const struct kbr_str *id,
 			    char comm[TASK_COMM_LEN]);
 
 /** kbr_devtxn_errno() - what the coordinator's answer @code means for a caller of the functions above */
-int kbr_devtxn_errno(const struct kbr_broker *broker, const struct kbr_txn_ask *ask, s16 code);
+int kbr_devtxn_errno(const struct kbr_broker *broker, const struct kbr_txn_progress *progress, s16 code);
 void kbr_devtxn_work(struct work_struct *work);
 
 /** kbr_devtxns_init() - before the first open; 0 or -ENOMEM */

@@ -62,8 +62,8 @@ static s16 kbr_devtxn_try_add(struct kbr_broker *broker, struct kbr_txn_call *ca
 	mutex_lock(&txn->lock);
 	/* After an abort it would begin another transaction, which nobody ends. A commit waits for it. */
 	if (txn->step == KBR_DEVTXN_OPEN || txn->commit) {
-		code = kbr_txn_add(broker, &call->ask, &txn->who, &item, 1);
-		txn->begun |= !code || call->ask.change;
+		code = kbr_txn_add(broker, &call->progress, &txn->who, &item, 1);
+		txn->begun |= !code || call->progress.change;
 	}
 	mutex_unlock(&txn->lock);
 	return code;
@@ -99,7 +99,7 @@ void kbr_devtxn_free_parts(struct kbr_devtxn *txn)
 	unsigned int i;
 
 	hash_for_each_safe(txn->parts, i, next, at, node) {
-		kbr_txn_ask_drop(&at->add.ask);
+		kbr_txn_progress_drop(&at->add.progress);
 		kbr_forwarded_put(at->forward.account);
 		kbr_topic_put(at->part->topic);
 		mutex_destroy(&at->lock);
@@ -136,8 +136,8 @@ static int kbr_devtxn_ask(struct kbr_devtxn_part *at, struct kbr_txn_call *call,
 	if (err == -EINTR)
 		return err;
 	if (!err)
-		err = kbr_devtxn_errno(broker, &call->ask, code);
-	kbr_txn_ask_drop(&call->ask);
+		err = kbr_devtxn_errno(broker, &call->progress, code);
+	kbr_txn_progress_drop(&call->progress);
 	return err;
 }
 
@@ -223,7 +223,7 @@ static s16 kbr_devtxn_try_verify(struct kbr_broker *broker, struct kbr_txn_call 
 	const struct kbr_devtxn_part *at = container_of(call, struct kbr_devtxn_question, call)->at;
 	const struct kbr_txn_item item = kbr_devtxn_item(at->part);
 
-	return kbr_txn_verify(broker, &call->ask, &at->txn->who, &item);
+	return kbr_txn_verify(broker, &call->progress, &at->txn->who, &item);
 }
 
 int kbr_devtxn_write_again(struct kbr_devtxn_part *at, struct kbr_produce *p)
@@ -233,7 +233,7 @@ int kbr_devtxn_write_again(struct kbr_devtxn_part *at, struct kbr_produce *p)
 	int err = kbr_devtxn_ask(at, &question.call, p, false);
 
 	/* After a signal it still has its message. */
-	kbr_txn_ask_drop(&question.call.ask);
+	kbr_txn_progress_drop(&question.call.progress);
 	return err ?: kbr_devtxn_stamp(at, p, true);
 }
 KBR_EXPORT_IF_KUNIT(kbr_devtxn_write_again);

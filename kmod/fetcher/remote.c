@@ -20,7 +20,7 @@
 static void kbr_link_put_wanted(struct kbr_link *link, const struct kbr_remote_request *request)
 {
 	struct kbr_wire_writer *w = &link->out;
-	const struct kbr_remote_ask *ask;
+	const struct kbr_remote_query *query;
 	size_t at;
 
 	at = kbr_link_begin_request(link, KBR_API_FETCH, KBR_FETCHED_VERSION);
@@ -32,17 +32,17 @@ static void kbr_link_put_wanted(struct kbr_link *link, const struct kbr_remote_r
 	kbr_put_s32(w, 0);
 	kbr_put_s32(w, -1);	/* no session */
 	kbr_put_count(w, request->count);
-	for (ask = request->asks; ask < request->asks + request->count; ask++) {
-		kbr_put_string(w, ask->topic->name);
+	for (query = request->queries; query < request->queries + request->count; query++) {
+		kbr_put_string(w, query->topic->name);
 		kbr_put_count(w, 1);
-		kbr_put_s32(w, (s32)ask->part->index);
-		kbr_put_s32(w, ask->leader_epoch);
-		kbr_put_s64(w, ask->offset);
+		kbr_put_s32(w, (s32)query->part->index);
+		kbr_put_s32(w, query->leader_epoch);
+		kbr_put_s64(w, query->offset);
 		kbr_put_s32(w, -1);	/* last epoch */
 		kbr_put_s64(w, -1);	/* log start */
 		kbr_put_s32(w, KBR_REMOTE_PART_BYTES);
 		kbr_put_uvarint(w, 1);
-		kbr_put_identity(w, ask->topic->id, -1);
+		kbr_put_identity(w, query->topic->id, -1);
 		kbr_put_tags(w);
 	}
 	kbr_put_count(w, 0);
@@ -54,21 +54,21 @@ static void kbr_link_put_wanted(struct kbr_link *link, const struct kbr_remote_r
 static void kbr_link_put_times(struct kbr_link *link, const struct kbr_remote_request *request)
 {
 	struct kbr_wire_writer *w = &link->out;
-	const struct kbr_remote_ask *ask;
+	const struct kbr_remote_query *query;
 	size_t at;
 
 	at = kbr_link_begin_request(link, KBR_API_LIST_OFFSETS, KBR_LIST_OFFSETS_VERSION);
 	kbr_put_s32(w, -1);
 	kbr_put_s8(w, 0);
 	kbr_put_count(w, request->count);
-	for (ask = request->asks; ask < request->asks + request->count; ask++) {
-		kbr_put_string(w, ask->topic->name);
+	for (query = request->queries; query < request->queries + request->count; query++) {
+		kbr_put_string(w, query->topic->name);
 		kbr_put_count(w, 1);
-		kbr_put_s32(w, (s32)ask->part->index);
-		kbr_put_s32(w, ask->leader_epoch);
-		kbr_put_s64(w, ask->offset);
+		kbr_put_s32(w, (s32)query->part->index);
+		kbr_put_s32(w, query->leader_epoch);
+		kbr_put_s64(w, query->offset);
 		kbr_put_uvarint(w, 1);
-		kbr_put_identity(w, ask->topic->id, -1);
+		kbr_put_identity(w, query->topic->id, -1);
 		kbr_put_tags(w);
 	}
 	kbr_put_tags(w);
@@ -93,19 +93,19 @@ static bool kbr_link_put_remote(struct kbr_link *link)
 }
 
 /* What was asked of partition @index of topic @name; NULL: nothing. @at: where it may be. */
-static const struct kbr_remote_ask *kbr_link_find_ask(const struct kbr_remote_request *request,
-						      const struct kbr_str *name, s32 index,
-						      unsigned int *at)
+static const struct kbr_remote_query *kbr_link_find_ask(const struct kbr_remote_request *request,
+							const struct kbr_str *name, s32 index,
+							unsigned int *at)
 {
-	const struct kbr_remote_ask *ask;
+	const struct kbr_remote_query *query;
 	unsigned int tried;
 
 	for (tried = 0; tried < request->count; tried++) {
-		ask = &request->asks[(*at + tried) % request->count];
-		if ((s32)ask->part->index != index || !kbr_str_equal(name, ask->topic->name))
+		query = &request->queries[(*at + tried) % request->count];
+		if ((s32)query->part->index != index || !kbr_str_equal(name, query->topic->name))
 			continue;
 		*at = (*at + tried + 1) % request->count;
-		return ask;
+		return query;
 	}
 	return NULL;
 }
@@ -124,7 +124,7 @@ static int kbr_link_take_aborted(struct kbr_fetched_part *part, struct kbr_abort
 }
 
 static void kbr_link_take_records(const struct kbr_remote_request *request,
-				  const struct kbr_remote_ask *ask, struct kbr_fetched_part *part)
+				  const struct kbr_remote_query *query, struct kbr_fetched_part *part)
 {
 	const struct kbr_remote_bounds bounds = {
 		.start = part->start, .hw = part->hw, .stable = min(part->stable, part->hw)
@@ -132,14 +132,14 @@ static void kbr_link_take_records(const struct kbr_remote_request *request,
 	struct kbr_aborted_list aborted = {};
 	int err = kbr_error_from_kafka(part->code) ?: kbr_link_take_aborted(part, &aborted);
 
-	kbr_remote_answer_records(request, ask, err, &bounds, &part->records, &aborted);
+	kbr_remote_answer_records(request, query, err, &bounds, &part->records, &aborted);
 	kvfree(aborted.txn);
 }
 
 static int kbr_link_take_wanted(const struct kbr_remote_request *request, s32 correlation,
 				const void *buf, size_t len)
 {
-	const struct kbr_remote_ask *ask;
+	const struct kbr_remote_query *query;
 	struct kbr_fetched_part part;
 	struct kbr_fetched_head head;
 	struct kbr_wire_reader r;
@@ -153,10 +153,10 @@ static int kbr_link_take_wanted(const struct kbr_remote_request *request, s32 co
 		name = kbr_get_string(&r);
 		for (parts = kbr_get_count(&r); parts > 0; parts--) {
 			kbr_fetched_get_part(&r, &part);
-			ask = kbr_link_find_ask(request, &name, part.index, &at);
-			if (!ask)
+			query = kbr_link_find_ask(request, &name, part.index, &at);
+			if (!query)
 				return -EPROTO;
-			kbr_link_take_records(request, ask, &part);
+			kbr_link_take_records(request, query, &part);
 			cond_resched();
 		}
 		kbr_get_tags(&r);
@@ -167,7 +167,7 @@ static int kbr_link_take_wanted(const struct kbr_remote_request *request, s32 co
 static int kbr_link_take_times(const struct kbr_remote_request *request, s32 correlation,
 			       const void *buf, size_t len)
 {
-	const struct kbr_remote_ask *ask;
+	const struct kbr_remote_query *query;
 	struct kbr_wire_reader r;
 	s32 topics, parts, index;
 	struct kbr_str name;
@@ -192,10 +192,10 @@ static int kbr_link_take_times(const struct kbr_remote_request *request, s32 cor
 			offset = kbr_get_s64(&r);
 			kbr_get_s32(&r);	/* leader epoch */
 			kbr_get_tags(&r);
-			ask = kbr_link_find_ask(request, &name, index, &at);
-			if (!ask)
+			query = kbr_link_find_ask(request, &name, index, &at);
+			if (!query)
 				return -EPROTO;
-			kbr_remote_answer_time(request, ask, err, offset, found);
+			kbr_remote_answer_time(request, query, err, offset, found);
 			cond_resched();
 		}
 		kbr_get_tags(&r);

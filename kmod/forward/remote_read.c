@@ -226,7 +226,7 @@ int kbr_remote_read(struct kbr_remote_want *want, s64 offset, struct kbr_remote_
 		    struct kbr_remote_bounds *bounds)
 {
 	struct kbr_remotes *rs = kbr_remotes_of(want->part);
-	bool asks = false;
+	bool queries = false;
 	LIST_HEAD(dead);
 	int ret;
 
@@ -237,12 +237,12 @@ int kbr_remote_read(struct kbr_remote_want *want, s64 offset, struct kbr_remote_
 		return ret;
 	spin_lock(&rs->lock);
 	ret = kbr_remote_look_locked(rs, want, offset, chunk, bounds, &dead);
-	asks = !ret && (want->step != KBR_REMOTE_WAITING || want->offset != offset);
-	if (asks)
+	queries = !ret && (want->step != KBR_REMOTE_WAITING || want->offset != offset);
+	if (queries)
 		kbr_remote_queue_locked(rs, want, offset, &dead);
 	spin_unlock(&rs->lock);
 	kbr_remote_free_chunks(&dead);
-	if (asks)
+	if (queries)
 		kbr_remote_kick(want->part);
 	return ret;
 }
@@ -419,7 +419,7 @@ static void kbr_remote_add_locked(struct kbr_remote *remote, struct kbr_remote_r
 			want->asked_by = request->number;
 	remote->backoff.waits = false;
 	kbr_topic_get(remote->part->topic);
-	request->asks[request->count++] = (struct kbr_remote_ask) {
+	request->queries[request->count++] = (struct kbr_remote_query) {
 		.topic = remote->part->topic,
 		.part = remote->part,
 		.leader_epoch = epoch,
@@ -492,7 +492,7 @@ struct kbr_remote_request *kbr_remote_next(struct kbr_broker *broker, s32 leader
 
 	if (!room)
 		return NULL;
-	request = kvzalloc(struct_size(request, asks, room), GFP_KERNEL);
+	request = kvzalloc(struct_size(request, queries, room), GFP_KERNEL);
 	if (!request)
 		return NULL;
 	INIT_LIST_HEAD(&request->node);
@@ -531,14 +531,14 @@ KBR_EXPORT_IF_KUNIT(kbr_remote_next_retry);
 
 /* ---- answers ---- */
 
-/* Does what @request's leader says of @ask still count? */
+/* Does what @request's leader says of @query still count? */
 static bool kbr_remote_is_current(const struct kbr_remote_request *request,
-				  const struct kbr_remote_ask *ask)
+				  const struct kbr_remote_query *query)
 {
 	s32 epoch;
 
-	return kbr_remote_leader(ask->part, &epoch) == request->leader &&
-	       epoch == ask->leader_epoch;
+	return kbr_remote_leader(query->part, &epoch) == request->leader &&
+	       epoch == query->leader_epoch;
 }
 
 /* Not again for a while. */
@@ -548,16 +548,16 @@ static void kbr_remote_refused_locked(struct kbr_remote *remote)
 							    KBR_REMOTE_RETRY_MS_MAX));
 }
 
-/* Tell @err, or 0, to all wants of @ask that are of @kind. */
-static void kbr_remote_tell_locked(struct kbr_remotes *rs, const struct kbr_remote_ask *ask,
+/* Tell @err, or 0, to all wants of @query that are of @kind. */
+static void kbr_remote_tell_locked(struct kbr_remotes *rs, const struct kbr_remote_query *query,
 				   enum kbr_remote_kind kind, int err,
 				   const struct kbr_remote_bounds *bounds)
 {
-	struct kbr_remote *remote = ask->part->replicas->remote;
+	struct kbr_remote *remote = query->part->replicas->remote;
 	struct kbr_remote_want *want, *next;
 
 	list_for_each_entry_safe(want, next, &remote->wants, node) {
-		if (want->kind != kind || want->offset != ask->offset)
+		if (want->kind != kind || want->offset != query->offset)
 			continue;
 		want->bounds = *bounds;
 		kbr_remote_ready_locked(rs, want, err, NULL);
@@ -571,30 +571,30 @@ static void kbr_remote_wake(struct kbr_partition *part)
 	wake_up_all(&part->topic->wait);
 }
 
-/* What @ask's leader says instead of records. */
+/* What @query's leader says instead of records. */
 static void kbr_remote_answer_error(const struct kbr_remote_request *request,
-				    const struct kbr_remote_ask *ask, int err,
+				    const struct kbr_remote_query *query, int err,
 				    const struct kbr_remote_bounds *bounds)
 {
-	struct kbr_remotes *rs = kbr_remotes_of(ask->part);
+	struct kbr_remotes *rs = kbr_remotes_of(query->part);
 
 	spin_lock(&rs->lock);
-	if (!kbr_remote_is_current(request, ask))
+	if (!kbr_remote_is_current(request, query))
 		goto out;
 	if (err == -ERANGE && bounds->start >= 0 && bounds->hw >= bounds->start) {
-		ask->part->replicas->remote->stable = bounds->stable;
-		if (ask->offset == S64_MAX)
-			kbr_remote_tell_locked(rs, ask, KBR_REMOTE_BOUNDS, 0, bounds);
+		query->part->replicas->remote->stable = bounds->stable;
+		if (query->offset == S64_MAX)
+			kbr_remote_tell_locked(rs, query, KBR_REMOTE_BOUNDS, 0, bounds);
 		else
-			kbr_remote_tell_locked(rs, ask, KBR_REMOTE_RECORDS, err, bounds);
+			kbr_remote_tell_locked(rs, query, KBR_REMOTE_RECORDS, err, bounds);
 	} else if (err == -EBADMSG) {
-		kbr_remote_tell_locked(rs, ask, KBR_REMOTE_RECORDS, err, bounds);
+		kbr_remote_tell_locked(rs, query, KBR_REMOTE_RECORDS, err, bounds);
 	} else {
-		kbr_remote_refused_locked(ask->part->replicas->remote);
+		kbr_remote_refused_locked(query->part->replicas->remote);
 	}
 out:
 	spin_unlock(&rs->lock);
-	kbr_remote_wake(ask->part);
+	kbr_remote_wake(query->part);
 }
 
 /*
@@ -686,60 +686,60 @@ static void kbr_remote_note_aborted(struct kbr_remote_chunk *chunk, struct kbr_a
 }
 
 void kbr_remote_answer_records(const struct kbr_remote_request *request,
-			       const struct kbr_remote_ask *ask, int err,
+			       const struct kbr_remote_query *query, int err,
 			       const struct kbr_remote_bounds *bounds,
 			       const struct kbr_str *records, struct kbr_aborted_list *aborted)
 {
-	struct kbr_remotes *rs = kbr_remotes_of(ask->part);
+	struct kbr_remotes *rs = kbr_remotes_of(query->part);
 	struct kbr_remote_chunk *chunk = NULL;
 	size_t len = max(records->len, 0), whole;
 	const u8 *data = (const u8 *)records->at;
-	s64 first = ask->offset, end;
+	s64 first = query->offset, end;
 	bool bad;
 
 	if (err) {
-		kbr_remote_answer_error(request, ask, err, bounds);
+		kbr_remote_answer_error(request, query, err, bounds);
 		return;
 	}
 	whole = kbr_remote_whole(data, len, bounds->hw, &first, &end);
 	/* Where nothing is left of what was there before, the first may lie above. */
-	first = min(first, ask->offset);
-	bad = len && end <= ask->offset;
-	if (!bad && whole && kbr_remote_is_wanted(ask->part, first, end)) {
-		chunk = kbr_remote_copy(ask->topic->broker, data, whole, first, end);
+	first = min(first, query->offset);
+	bad = len && end <= query->offset;
+	if (!bad && whole && kbr_remote_is_wanted(query->part, first, end)) {
+		chunk = kbr_remote_copy(query->topic->broker, data, whole, first, end);
 		bad = !chunk;
 	}
 	spin_lock(&rs->lock);
 	if (bad) {
-		kbr_remote_refused_locked(ask->part->replicas->remote);
-	} else if (kbr_remote_is_current(request, ask)) {
-		ask->part->replicas->remote->stable = bounds->stable;
-		ask->part->replicas->remote->backoff.failures = 0;
+		kbr_remote_refused_locked(query->part->replicas->remote);
+	} else if (kbr_remote_is_current(request, query)) {
+		query->part->replicas->remote->stable = bounds->stable;
+		query->part->replicas->remote->backoff.failures = 0;
 	}
 	spin_unlock(&rs->lock);
 	if (!chunk)
 		return;
 	kbr_remote_note_aborted(chunk, aborted);
-	kbr_remote_give(ask->part, chunk);
+	kbr_remote_give(query->part, chunk);
 }
 KBR_EXPORT_IF_KUNIT(kbr_remote_answer_records);
 
 void kbr_remote_answer_time(const struct kbr_remote_request *request,
-			    const struct kbr_remote_ask *ask, int err, s64 offset, s64 found)
+			    const struct kbr_remote_query *query, int err, s64 offset, s64 found)
 {
-	struct kbr_remotes *rs = kbr_remotes_of(ask->part);
-	struct kbr_remote *remote = ask->part->replicas->remote;
+	struct kbr_remotes *rs = kbr_remotes_of(query->part);
+	struct kbr_remote *remote = query->part->replicas->remote;
 	struct kbr_remote_want *want, *next;
 
 	spin_lock(&rs->lock);
-	if (!kbr_remote_is_current(request, ask))
+	if (!kbr_remote_is_current(request, query))
 		goto out;
 	if (err && err != -EBADMSG) {
 		kbr_remote_refused_locked(remote);
 		goto out;
 	}
 	list_for_each_entry_safe(want, next, &remote->wants, node) {
-		if (want->kind != KBR_REMOTE_TIME || want->offset != ask->offset)
+		if (want->kind != KBR_REMOTE_TIME || want->offset != query->offset)
 			continue;
 		WRITE_ONCE(want->offset, offset);
 		want->found = found;
@@ -748,7 +748,7 @@ void kbr_remote_answer_time(const struct kbr_remote_request *request,
 	remote->backoff.failures = 0;
 out:
 	spin_unlock(&rs->lock);
-	kbr_remote_wake(ask->part);
+	kbr_remote_wake(query->part);
 }
 KBR_EXPORT_IF_KUNIT(kbr_remote_answer_time);
 
@@ -761,14 +761,14 @@ void kbr_remote_end(struct kbr_broker *broker, struct kbr_remote_request *reques
 
 	spin_lock(&rs->lock);
 	for (i = 0; i < request->count; i++) {
-		remote = request->asks[i].part->replicas->remote;
+		remote = request->queries[i].part->replicas->remote;
 		list_for_each_entry(want, &remote->wants, node)
 			if (want->asked_by == request->number)
 				want->asked_by = 0;
 	}
 	spin_unlock(&rs->lock);
 	for (i = 0; i < request->count; i++)
-		kbr_topic_put(request->asks[i].topic);
+		kbr_topic_put(request->queries[i].topic);
 	kvfree(request);
 }
 KBR_EXPORT_IF_KUNIT(kbr_remote_end);

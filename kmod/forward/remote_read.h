@@ -172,13 +172,13 @@ int kbr_remote_find_time(struct kbr_partition *part, s64 timestamp, s64 *offset,
 /* ---- for the fetcher: one caller at a time for each leader ---- */
 
 /**
- * struct kbr_remote_ask - one partition of a request
+ * struct kbr_remote_query - one partition of a request
  * @topic: its topic, a reference
  * @part: it
  * @leader_epoch: in which it is asked
  * @offset: where, S64_MAX for the bounds alone; or the timestamp
  */
-struct kbr_remote_ask {
+struct kbr_remote_query {
 	struct kbr_topic *topic;
 	struct kbr_partition *part;
 	s32 leader_epoch;
@@ -191,9 +191,9 @@ struct kbr_remote_ask {
  * @number: of it
  * @leader: node.id
  * @kind: KBR_REMOTE_RECORDS, bounds included, or KBR_REMOTE_TIME
- * @count: entries of @asks
+ * @count: entries of @queries
  * @room: for so many
- * @asks: the partitions, each once
+ * @queries: the partitions, each once
  */
 struct kbr_remote_request {
 	struct list_head node;
@@ -202,7 +202,7 @@ struct kbr_remote_request {
 	u8 kind;
 	unsigned int count;
 	unsigned int room;
-	struct kbr_remote_ask asks[];
+	struct kbr_remote_query queries[];
 };
 
 /** kbr_remote_waits() - is anything wanted from @leader, now or later? */
@@ -225,12 +225,12 @@ long kbr_remote_next_retry(struct kbr_broker *broker, s32 leader);
  * @aborted: transactions that it calls aborted, without their ends; may be taken over
  */
 void kbr_remote_answer_records(const struct kbr_remote_request *request,
-			       const struct kbr_remote_ask *ask, int err,
+			       const struct kbr_remote_query *query, int err,
 			       const struct kbr_remote_bounds *bounds,
 			       const struct kbr_str *records, struct kbr_aborted_list *aborted);
 /** kbr_remote_answer_time() - likewise, of a time */
 void kbr_remote_answer_time(const struct kbr_remote_request *request,
-			    const struct kbr_remote_ask *ask, int err, s64 offset, s64 found);
+			    const struct kbr_remote_query *query, int err, s64 offset, s64 found);
 /** kbr_remote_end() - @request is answered, or its connection is gone; frees it */
 void kbr_remote_end(struct kbr_broker *broker, struct kbr_remote_request *request);
 

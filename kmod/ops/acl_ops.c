@@ -103,8 +103,8 @@ static int kbr_acl_find_entries(struct kbr_broker *broker, struct kbr_acl_entrie
 	return entries->err ?: entries->list.count ? 0 : kbr_refuse(why, -ENOENT, 0, "there is no such ACL");
 }
 
-static int kbr_acl_ask(struct kbr_broker *broker, const struct kbr_acl_change *change, u32 *op_id,
-		       struct kbr_refusal *why)
+static int kbr_acl_query(struct kbr_broker *broker, const struct kbr_acl_change *change, u32 *op_id,
+			 struct kbr_refusal *why)
 {
 	struct kbr_acl_entries *entries = kzalloc(sizeof(*entries), GFP_KERNEL);
 	int err;
@@ -225,7 +225,7 @@ int kbr_acl_alter(struct kbr_broker *broker, const struct kbr_acl *acls, u32 cou
 		return err;
 	if (!kbr_cluster_is_member(broker))
 		return kbr_acl_queue(broker, change, op_id, why);
-	err = kbr_acl_ask(broker, change, op_id, why);
+	err = kbr_acl_query(broker, change, op_id, why);
 	kvfree(change);
 	return err;
 }

@@ -26,7 +26,7 @@ static s16 kbr_txn_abort_try(struct kbr_broker *broker, struct kbr_txn_call *cal
 	const struct kbr_txn_who who = { .id = info->id, .producer_id = -1, .producer_epoch = -1 };
 	struct kbr_txn_producer next;
 
-	return kbr_txn_init(broker, &call->ask, &who,
+	return kbr_txn_init(broker, &call->progress, &who,
 			    min_t(u32, info->timeout_ms, READ_ONCE(broker->config.txn_timeout_ms_max)),
 			    &next);
 }
@@ -34,14 +34,14 @@ static s16 kbr_txn_abort_try(struct kbr_broker *broker, struct kbr_txn_call *cal
 int kbr_txn_abort_of(struct kbr_broker *broker, const struct kbr_txn_info *info)
 {
 	struct kbr_txn_takeover takeover = {
-		.call = { .try = kbr_txn_abort_try, .ask.open_only = true },
+		.call = { .try = kbr_txn_abort_try, .progress.open_only = true },
 		.info = info,
 	};
 	s16 code;
 	int err;
 
 	err = kbr_txn_call_wait(broker, &takeover.call, TASK_INTERRUPTIBLE, KBR_TXN_ABORT_MS, &code);
-	kbr_txn_ask_drop(&takeover.call.ask);
+	kbr_txn_progress_drop(&takeover.call.progress);
 	if (err)
 		return err;
 	switch (code) {

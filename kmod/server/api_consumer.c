@@ -12,7 +12,7 @@
 #include "groups/group_consumer.h"
 #include "groups/group_internal.h"
 #include "groups/group_topics.h"
-#include "server/group_ask.h"
+#include "server/group_request.h"
 
 /* First version in which the client makes its member id, and may have a regular expression */
 #define KBR_BEAT_OWN_ID		1
@@ -56,9 +56,9 @@ static void kbr_beat_refuse(struct kbr_request *req, s16 code, const char *why)
 }
 
 /* Replace an answer that does not hold: the disk has failed, or took too long. */
-static void kbr_beat_withdraw(struct kbr_request *req, struct kbr_group_ask *ask)
+static void kbr_beat_withdraw(struct kbr_request *req, struct kbr_group_request *greq)
 {
-	req->reply.len = ask->answer_at;
+	req->reply.len = greq->answer_at;
 	kbr_beat_refuse(req, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE, NULL);
 }
 
@@ -175,7 +175,7 @@ static s16 kbr_beat_check_topics(struct kbr_request *req, const struct kbr_consu
 	return left > 0 ? KBR_KAFKA_COORDINATOR_NOT_AVAILABLE : 0;
 }
 
-static bool kbr_beat_run(struct kbr_request *req, struct kbr_group_ask *ask,
+static bool kbr_beat_run(struct kbr_request *req, struct kbr_group_request *greq,
 			 struct kbr_consumer_beat *beat, const struct kbr_str *name,
 			 struct kbr_str **names)
 {
@@ -184,7 +184,7 @@ static bool kbr_beat_run(struct kbr_request *req, struct kbr_group_ask *ask,
 	bool answered;
 	s16 code;
 
-	if (!kbr_group_ask_may(req, name, KBR_ACL_READ))
+	if (!kbr_group_request_may(req, name, KBR_ACL_READ))
 		code = KBR_KAFKA_GROUP_AUTHORIZATION;
 	else
 		code = kbr_beat_get_lists(req, beat, names, &why) ?:
@@ -192,18 +192,18 @@ static bool kbr_beat_run(struct kbr_request *req, struct kbr_group_ask *ask,
 		       kbr_beat_check(req, beat, name, &why);
 	/* A member of a group that is gone joins again. */
 	if (!code)
-		group = kbr_group_ask_find(req, name, beat->epoch == KBR_CONSUMER_JOIN,
-					   KBR_KAFKA_UNKNOWN_MEMBER_ID, &code);
+		group = kbr_group_request_find(req, name, beat->epoch == KBR_CONSUMER_JOIN,
+					       KBR_KAFKA_UNKNOWN_MEMBER_ID, &code);
 	if (!group) {
 		kbr_beat_refuse(req, code, why);
 		return true;
 	}
-	answered = kbr_consumer_beat(group, beat, kbr_clock_mono_ms(), &ask->wait, kbr_beat_tell, req);
+	answered = kbr_consumer_beat(group, beat, kbr_clock_mono_ms(), &greq->wait, kbr_beat_tell, req);
 	kbr_group_put(group);
 	return answered;
 }
 
-static bool kbr_beat_begin(struct kbr_request *req, struct kbr_group_ask *ask)
+static bool kbr_beat_begin(struct kbr_request *req, struct kbr_group_request *greq)
 {
 	struct kbr_str name = kbr_get_string(&req->body), *names = NULL;
 	struct kbr_consumer_beat beat = {
@@ -216,7 +216,7 @@ static bool kbr_beat_begin(struct kbr_request *req, struct kbr_group_ask *ask)
 	bool answered;
 	char host[64];
 
-	ask->answer_at = req->reply.len;
+	greq->answer_at = req->reply.len;
 	beat.member_id = kbr_get_string(&req->body);
 	beat.epoch = kbr_get_s32(&req->body);
 	beat.instance_id = kbr_get_nullable_string(&req->body);
@@ -224,33 +224,33 @@ static bool kbr_beat_begin(struct kbr_request *req, struct kbr_group_ask *ask)
 	beat.rebalance_timeout_ms = kbr_get_s32(&req->body);
 	kbr_request_client_host(req, host, sizeof(host));
 	beat.client_host = (struct kbr_str) { .at = host, .len = strlen(host) };
-	answered = kbr_beat_run(req, ask, &beat, &name, &names);
+	answered = kbr_beat_run(req, greq, &beat, &name, &names);
 	kbr_group_parts_free(&beat.owned);
 	kvfree(names);
 	return answered;
 }
 
-static bool kbr_beat_again(struct kbr_request *req, struct kbr_group_ask *ask)
+static bool kbr_beat_again(struct kbr_request *req, struct kbr_group_request *greq)
 {
-	int fate = kbr_consumer_beat_again(&ask->wait);
+	int fate = kbr_consumer_beat_again(&greq->wait);
 
 	if (fate < 0)
-		kbr_beat_withdraw(req, ask);
+		kbr_beat_withdraw(req, greq);
 	return fate;
 }
 
-static const struct kbr_group_ask_calls kbr_beat_calls = {
+static const struct kbr_group_request_calls kbr_beat_calls = {
 	.create = true,
 	.begin = kbr_beat_begin,
 	.again = kbr_beat_again,
 	.expire = kbr_beat_withdraw,
-	.wait_ms = KBR_GROUP_ASK_DISK_MS,
+	.wait_ms = KBR_GROUP_REQUEST_DISK_MS,
 };
 
 const struct kbr_handler kbr_handle_consumer_heartbeat = {
-	.start = kbr_group_ask_start,
-	.resume = kbr_group_ask_run,
-	.drop = kbr_group_ask_drop,
+	.start = kbr_group_request_start,
+	.resume = kbr_group_request_run,
+	.drop = kbr_group_request_drop,
 	.group = &kbr_beat_calls,
 };
 
@@ -437,7 +437,7 @@ static void kbr_consumer_put_missing(struct kbr_request *req, const struct kbr_s
 	kbr_put_count(w, 0);
 }
 
-static bool kbr_consumer_describe_begin(struct kbr_request *req, struct kbr_group_ask *ask)
+static bool kbr_consumer_describe_begin(struct kbr_request *req, struct kbr_group_request *greq)
 {
 	struct kbr_wire_reader after = req->body;
 	struct kbr_wire_writer *w = &req->reply;
@@ -454,14 +454,14 @@ static bool kbr_consumer_describe_begin(struct kbr_request *req, struct kbr_grou
 	kbr_put_count(w, count);
 	kbr_request_for_each(req, count) {
 		name = kbr_get_string(&req->body);
-		group = kbr_group_ask_find(req, &name, false, KBR_KAFKA_GROUP_ID_NOT_FOUND, &code);
+		group = kbr_group_request_find(req, &name, false, KBR_KAFKA_GROUP_ID_NOT_FOUND, &code);
 		if (group) {
 			code = kbr_consumer_put_group(req, group);
 			kbr_group_put(group);
 		}
 		if (code)
 			kbr_consumer_put_missing(req, &name, code);
-		kbr_put_s32(w, !code && rights ? kbr_group_ask_operations(req, &name) :
+		kbr_put_s32(w, !code && rights ? kbr_group_request_operations(req, &name) :
 						 KBR_OPERATIONS_NOT_ASKED);
 		kbr_put_tags(w);
 	}
@@ -469,13 +469,13 @@ static bool kbr_consumer_describe_begin(struct kbr_request *req, struct kbr_grou
 	return true;
 }
 
-static const struct kbr_group_ask_calls kbr_consumer_describe_calls = {
+static const struct kbr_group_request_calls kbr_consumer_describe_calls = {
 	.begin = kbr_consumer_describe_begin,
 };
 
 const struct kbr_handler kbr_handle_consumer_describe = {
-	.start = kbr_group_ask_start,
-	.resume = kbr_group_ask_run,
-	.drop = kbr_group_ask_drop,
+	.start = kbr_group_request_start,
+	.resume = kbr_group_request_run,
+	.drop = kbr_group_request_drop,
 	.group = &kbr_consumer_describe_calls,
 };

@@ -9,7 +9,7 @@
 
 #include "base/clock.h"
 #include "groups/group_classic.h"
-#include "server/group_ask.h"
+#include "server/group_request.h"
 
 /* First version of JoinGroup in which a new member is told its id first */
 #define KBR_JOIN_ID_FIRST	4
@@ -62,7 +62,7 @@ static void kbr_join_put_members(struct kbr_request *req, struct kbr_group *grou
 		kbr_put_str(w, &member.id);
 		if (req->header.version >= 5)
 			kbr_put_str(w, &member.instance_id);
-		kbr_group_ask_put_bytes(w, &member.metadata);
+		kbr_group_request_put_bytes(w, &member.metadata);
 		kbr_put_tags(w);
 	}
 }
@@ -86,7 +86,7 @@ static void kbr_join_tell(void *ctx, const struct kbr_group_answer *answer)
 
 	if (answer->group)
 		kbr_group_info_locked(answer->group, &info);
-	kbr_group_ask_throttle(req, 2);
+	kbr_group_request_throttle(req, 2);
 	kbr_put_s16(w, answer->code);
 	kbr_put_s32(w, answer->generation);
 	if (version >= KBR_JOIN_PROTOCOL)
@@ -137,7 +137,7 @@ static void kbr_join_read(struct kbr_request *req, struct kbr_str *name,
 	join->client_host = (struct kbr_str) { .at = host, .len = strlen(host) };
 }
 
-static bool kbr_join_begin(struct kbr_request *req, struct kbr_group_ask *ask)
+static bool kbr_join_begin(struct kbr_request *req, struct kbr_group_request *greq)
 {
 	struct kbr_group_protocol *protocols;
 	struct kbr_group_join join = {};
@@ -167,10 +167,10 @@ static bool kbr_join_begin(struct kbr_request *req, struct kbr_group_ask *ask)
 	join.protocols = protocols;
 	join.protocols_count = count;
 	/* only who begins a group may make it: a member of one that is gone is unknown */
-	group = kbr_group_ask_find(req, &name, !join.id.member_id.len, KBR_KAFKA_UNKNOWN_MEMBER_ID,
-				   &code);
+	group = kbr_group_request_find(req, &name, !join.id.member_id.len, KBR_KAFKA_UNKNOWN_MEMBER_ID,
+				       &code);
 	if (group) {
-		answered = kbr_group_join(group, &join, kbr_clock_mono_ms(), &ask->wait,
+		answered = kbr_group_join(group, &join, kbr_clock_mono_ms(), &greq->wait,
 					  kbr_join_tell, req);
 		kbr_group_put(group);
 	} else {
@@ -183,20 +183,20 @@ static bool kbr_join_begin(struct kbr_request *req, struct kbr_group_ask *ask)
 	return answered;
 }
 
-static bool kbr_join_again(struct kbr_request *req, struct kbr_group_ask *ask)
+static bool kbr_join_again(struct kbr_request *req, struct kbr_group_request *greq)
 {
-	return kbr_group_join_again(&ask->wait, kbr_clock_mono_ms(), kbr_join_tell, req);
+	return kbr_group_join_again(&greq->wait, kbr_clock_mono_ms(), kbr_join_tell, req);
 }
 
 /* The broker stops, or the client waits no more: what it can do is to ask for its coordinator. */
-static void kbr_join_expire(struct kbr_request *req, struct kbr_group_ask *ask)
+static void kbr_join_expire(struct kbr_request *req, struct kbr_group_request *greq)
 {
 	static const struct kbr_str nobody = { .at = "" };
 
 	kbr_join_refuse(req, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE, &nobody);
 }
 
-static const struct kbr_group_ask_calls kbr_join_calls = {
+static const struct kbr_group_request_calls kbr_join_calls = {
 	.create = true,
 	.begin = kbr_join_begin,
 	.again = kbr_join_again,
@@ -205,9 +205,9 @@ static const struct kbr_group_ask_calls kbr_join_calls = {
 };
 
 const struct kbr_handler kbr_handle_join_group = {
-	.start = kbr_group_ask_start,
-	.resume = kbr_group_ask_run,
-	.drop = kbr_group_ask_drop,
+	.start = kbr_group_request_start,
+	.resume = kbr_group_request_run,
+	.drop = kbr_group_request_drop,
 	.group = &kbr_join_calls,
 };
 
@@ -219,7 +219,7 @@ static void kbr_sync_tell(void *ctx, const struct kbr_group_answer *answer)
 	struct kbr_wire_writer *w = &req->reply;
 	struct kbr_group_info info = {};
 
-	kbr_group_ask_throttle(req, 1);
+	kbr_group_request_throttle(req, 1);
 	kbr_put_s16(w, answer->code);
 	if (req->header.version >= KBR_SYNC_PROTOCOL) {
 		if (answer->group && !answer->code)
@@ -230,7 +230,7 @@ static void kbr_sync_tell(void *ctx, const struct kbr_group_answer *answer)
 		else
 			kbr_put_string(w, NULL);
 	}
-	kbr_group_ask_put_bytes(w, &answer->assignment);
+	kbr_group_request_put_bytes(w, &answer->assignment);
 	kbr_put_tags(w);
 }
 
@@ -265,7 +265,7 @@ static bool kbr_sync_differs(struct kbr_group *group, const struct kbr_group_id 
 	return differs;
 }
 
-static bool kbr_sync_begin(struct kbr_request *req, struct kbr_group_ask *ask)
+static bool kbr_sync_begin(struct kbr_request *req, struct kbr_group_request *greq)
 {
 	struct kbr_str name = kbr_get_string(&req->body);
 	struct kbr_group_id id = kbr_group_get_id(req, 3);
@@ -295,13 +295,13 @@ static bool kbr_sync_begin(struct kbr_request *req, struct kbr_group_ask *ask)
 		assignments[i].assignment = kbr_get_bytes(&req->body);
 		kbr_get_tags(&req->body);
 	}
-	group = kbr_group_ask_find(req, &name, false, KBR_KAFKA_UNKNOWN_MEMBER_ID, &code);
+	group = kbr_group_request_find(req, &name, false, KBR_KAFKA_UNKNOWN_MEMBER_ID, &code);
 	if (group && kbr_sync_differs(group, &id, &type, &protocol)) {
 		kbr_sync_refuse(req, KBR_KAFKA_INCONSISTENT_GROUP_PROTOCOL);
 		kbr_group_put(group);
 	} else if (group) {
 		answered = kbr_group_sync(group, &id, assignments, count, kbr_clock_mono_ms(),
-					  &ask->wait, kbr_sync_tell, req);
+					  &greq->wait, kbr_sync_tell, req);
 		kbr_group_put(group);
 	} else {
 		kbr_sync_refuse(req, code);
@@ -312,17 +312,17 @@ static bool kbr_sync_begin(struct kbr_request *req, struct kbr_group_ask *ask)
 	return answered;
 }
 
-static bool kbr_sync_again(struct kbr_request *req, struct kbr_group_ask *ask)
+static bool kbr_sync_again(struct kbr_request *req, struct kbr_group_request *greq)
 {
-	return kbr_group_sync_again(&ask->wait, kbr_clock_mono_ms(), kbr_sync_tell, req);
+	return kbr_group_sync_again(&greq->wait, kbr_clock_mono_ms(), kbr_sync_tell, req);
 }
 
-static void kbr_sync_expire(struct kbr_request *req, struct kbr_group_ask *ask)
+static void kbr_sync_expire(struct kbr_request *req, struct kbr_group_request *greq)
 {
 	kbr_sync_refuse(req, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
 }
 
-static const struct kbr_group_ask_calls kbr_sync_calls = {
+static const struct kbr_group_request_calls kbr_sync_calls = {
 	.begin = kbr_sync_begin,
 	.again = kbr_sync_again,
 	.expire = kbr_sync_expire,
@@ -330,22 +330,22 @@ static const struct kbr_group_ask_calls kbr_sync_calls = {
 };
 
 const struct kbr_handler kbr_handle_sync_group = {
-	.start = kbr_group_ask_start,
-	.resume = kbr_group_ask_run,
-	.drop = kbr_group_ask_drop,
+	.start = kbr_group_request_start,
+	.resume = kbr_group_request_run,
+	.drop = kbr_group_request_drop,
 	.group = &kbr_sync_calls,
 };
 
 /* ---- Heartbeat ---- */
 
-static bool kbr_heartbeat_begin(struct kbr_request *req, struct kbr_group_ask *ask)
+static bool kbr_heartbeat_begin(struct kbr_request *req, struct kbr_group_request *greq)
 {
 	struct kbr_str name = kbr_get_string(&req->body);
 	struct kbr_group_id id = kbr_group_get_id(req, 3);
 	struct kbr_group *group;
 	s16 code;
 
-	group = kbr_group_ask_find(req, &name, false, KBR_KAFKA_UNKNOWN_MEMBER_ID, &code);
+	group = kbr_group_request_find(req, &name, false, KBR_KAFKA_UNKNOWN_MEMBER_ID, &code);
 	if (group) {
 		code = kbr_group_heartbeat(group, &id, kbr_clock_mono_ms());
 		kbr_group_put(group);
@@ -353,20 +353,20 @@ static bool kbr_heartbeat_begin(struct kbr_request *req, struct kbr_group_ask *a
 		/* nobody's session ends before its group is loaded */
 		code = KBR_KAFKA_NONE;
 	}
-	kbr_group_ask_throttle(req, 1);
+	kbr_group_request_throttle(req, 1);
 	kbr_put_s16(&req->reply, code);
 	kbr_put_tags(&req->reply);
 	return true;
 }
 
-static const struct kbr_group_ask_calls kbr_heartbeat_calls = {
+static const struct kbr_group_request_calls kbr_heartbeat_calls = {
 	.begin = kbr_heartbeat_begin,
 };
 
 const struct kbr_handler kbr_handle_heartbeat = {
-	.start = kbr_group_ask_start,
-	.resume = kbr_group_ask_run,
-	.drop = kbr_group_ask_drop,
+	.start = kbr_group_request_start,
+	.resume = kbr_group_request_run,
+	.drop = kbr_group_request_drop,
 	.group = &kbr_heartbeat_calls,
 };
 
@@ -398,7 +398,7 @@ static void kbr_leave_members(struct kbr_request *req, struct kbr_group *group)
 	}
 }
 
-static bool kbr_leave_begin(struct kbr_request *req, struct kbr_group_ask *ask)
+static bool kbr_leave_begin(struct kbr_request *req, struct kbr_group_request *greq)
 {
 	struct kbr_str name = kbr_get_string(&req->body);
 	s16 version = req->header.version;
@@ -407,12 +407,12 @@ static bool kbr_leave_begin(struct kbr_request *req, struct kbr_group_ask *ask)
 	s16 code;
 
 	/* where there is no group nobody is its member */
-	group = kbr_group_ask_find(req, &name, false, KBR_KAFKA_NONE, &code);
+	group = kbr_group_request_find(req, &name, false, KBR_KAFKA_NONE, &code);
 	if (version < 3 && !code) {
 		id = kbr_group_read_id(&req->body, false);
 		code = kbr_leave_member(group, &id);
 	}
-	kbr_group_ask_throttle(req, 1);
+	kbr_group_request_throttle(req, 1);
 	kbr_put_s16(&req->reply, code);
 	if (version >= 3 && !code)
 		kbr_leave_members(req, group);
@@ -424,13 +424,13 @@ static bool kbr_leave_begin(struct kbr_request *req, struct kbr_group_ask *ask)
 	return true;
 }
 
-static const struct kbr_group_ask_calls kbr_leave_calls = {
+static const struct kbr_group_request_calls kbr_leave_calls = {
 	.begin = kbr_leave_begin,
 };
 
 const struct kbr_handler kbr_handle_leave_group = {
-	.start = kbr_group_ask_start,
-	.resume = kbr_group_ask_run,
-	.drop = kbr_group_ask_drop,
+	.start = kbr_group_request_start,
+	.resume = kbr_group_request_run,
+	.drop = kbr_group_request_drop,
 	.group = &kbr_leave_calls,
 };

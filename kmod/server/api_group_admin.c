@@ -9,7 +9,7 @@
 #include "base/clock.h"
 #include "devgroups/devgroup_offsets.h"
 #include "groups/group_offsets.h"
-#include "server/group_ask.h"
+#include "server/group_request.h"
 
 /* First version of DescribeGroups in which a group that is not there is an error */
 #define KBR_DESCRIBE_MISSING	6
@@ -35,8 +35,8 @@ static void kbr_describe_put_member(struct kbr_request *req,
 		kbr_put_str(w, &member->instance_id);
 	kbr_put_str(w, &member->client_id);
 	kbr_put_str(w, &member->client_host);
-	kbr_group_ask_put_bytes(w, stable ? &member->metadata : &nothing);
-	kbr_group_ask_put_bytes(w, stable ? &member->assignment : &nothing);
+	kbr_group_request_put_bytes(w, stable ? &member->metadata : &nothing);
+	kbr_group_request_put_bytes(w, stable ? &member->assignment : &nothing);
 	kbr_put_tags(w);
 }
 
@@ -61,7 +61,7 @@ static void kbr_describe_put_share(struct kbr_wire_writer *w, const char *topic,
 		kbr_put_s32(&inner, partitions[i]);
 	kbr_put_s32(&inner, -1);
 	bytes = (struct kbr_str){ .at = inner.buf, .len = inner.err ? 0 : inner.len };
-	kbr_group_ask_put_bytes(w, &bytes);
+	kbr_group_request_put_bytes(w, &bytes);
 	kbr_wire_writer_free(&inner);
 }
 
@@ -189,7 +189,7 @@ static bool kbr_describe_asks(const struct kbr_request *req)
 	return kbr_get_bool(&r);
 }
 
-static bool kbr_describe_begin(struct kbr_request *req, struct kbr_group_ask *ask)
+static bool kbr_describe_begin(struct kbr_request *req, struct kbr_group_request *greq)
 {
 	/* that there is none is no error before version 6 */
 	bool missing = req->header.version >= KBR_DESCRIBE_MISSING;
@@ -202,13 +202,13 @@ static bool kbr_describe_begin(struct kbr_request *req, struct kbr_group_ask *as
 	s16 code;
 
 	count = kbr_get_count(&req->body);
-	kbr_group_ask_throttle(req, 1);
+	kbr_group_request_throttle(req, 1);
 	kbr_put_count(w, count);
 	kbr_request_for_each(req, count) {
 		name = kbr_get_string(&req->body);
-		group = kbr_group_ask_find(req, &name, false,
-					   missing ? KBR_KAFKA_GROUP_ID_NOT_FOUND : KBR_KAFKA_NONE,
-					   &code);
+		group = kbr_group_request_find(req, &name, false,
+					       missing ? KBR_KAFKA_GROUP_ID_NOT_FOUND : KBR_KAFKA_NONE,
+					       &code);
 		why = "the group does not exist";
 		if (group && !kbr_describe_is_classic(group)) {
 			kbr_group_put(group);
@@ -229,21 +229,21 @@ static bool kbr_describe_begin(struct kbr_request *req, struct kbr_group_ask *as
 		}
 		if (req->header.version >= 3)
 			kbr_put_s32(w, code || !asks ? KBR_OPERATIONS_NOT_ASKED :
-						       kbr_group_ask_operations(req, &name));
+						       kbr_group_request_operations(req, &name));
 		kbr_put_tags(w);
 	}
 	kbr_put_tags(w);
 	return true;
 }
 
-static const struct kbr_group_ask_calls kbr_describe_calls = {
+static const struct kbr_group_request_calls kbr_describe_calls = {
 	.begin = kbr_describe_begin,
 };
 
 const struct kbr_handler kbr_handle_describe_groups = {
-	.start = kbr_group_ask_start,
-	.resume = kbr_group_ask_run,
-	.drop = kbr_group_ask_drop,
+	.start = kbr_group_request_start,
+	.resume = kbr_group_request_run,
+	.drop = kbr_group_request_drop,
 	.group = &kbr_describe_calls,
 };
 
@@ -303,7 +303,7 @@ static bool kbr_list_put_group(struct kbr_request *req, struct kbr_group *group,
 	struct kbr_group_info info;
 	bool listed, consumer;
 
-	if (!kbr_group_ask_may(req, &name, KBR_ACL_DESCRIBE) &&
+	if (!kbr_group_request_may(req, &name, KBR_ACL_DESCRIBE) &&
 	    !kbr_request_may_admin(req, KBR_ACL_DESCRIBE))
 		return false;
 	kbr_group_lock(group);
@@ -325,7 +325,7 @@ static bool kbr_list_put_group(struct kbr_request *req, struct kbr_group *group,
 	return listed;
 }
 
-static bool kbr_list_begin(struct kbr_request *req, struct kbr_group_ask *ask)
+static bool kbr_list_begin(struct kbr_request *req, struct kbr_group_request *greq)
 {
 	struct kbr_broker *broker = kbr_request_broker(req);
 	bool loaded = kbr_groups_ready(broker, false) != -EAGAIN;
@@ -338,7 +338,7 @@ static bool kbr_list_begin(struct kbr_request *req, struct kbr_group_ask *ask)
 
 	req->quiet = true;
 	kbr_list_get_filter(req, &filter);
-	kbr_group_ask_throttle(req, 1);
+	kbr_group_request_throttle(req, 1);
 	kbr_put_s16(w, loaded ? KBR_KAFKA_NONE : KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
 	count_at = kbr_put_open_count(w);
 	while (!kbr_request_is_futile(req)) {
@@ -359,97 +359,97 @@ static bool kbr_list_begin(struct kbr_request *req, struct kbr_group_ask *ask)
 	return true;
 }
 
-static const struct kbr_group_ask_calls kbr_list_calls = {
+static const struct kbr_group_request_calls kbr_list_calls = {
 	.begin = kbr_list_begin,
 };
 
 const struct kbr_handler kbr_handle_list_groups = {
-	.start = kbr_group_ask_start,
-	.resume = kbr_group_ask_run,
-	.drop = kbr_group_ask_drop,
+	.start = kbr_group_request_start,
+	.resume = kbr_group_request_run,
+	.drop = kbr_group_request_drop,
 	.group = &kbr_list_calls,
 };
 
 /* ---- DeleteGroups ---- */
 
-static void kbr_delete_put(struct kbr_request *req, struct kbr_group_ask *ask, s16 code)
+static void kbr_delete_put(struct kbr_request *req, struct kbr_group_request *greq, s16 code)
 {
 	/* the next one may wait for another group */
 	kbr_waiter_drop(&req->waiter);
-	kbr_group_wait_drop(&ask->wait);
-	kbr_put_str(&req->reply, &ask->name);
+	kbr_group_wait_drop(&greq->wait);
+	kbr_put_str(&req->reply, &greq->name);
 	kbr_put_s16(&req->reply, code);
 	kbr_put_tags(&req->reply);
 }
 
 /* The next group. False: it waits for the disk. */
-static bool kbr_delete_next(struct kbr_request *req, struct kbr_group_ask *ask)
+static bool kbr_delete_next(struct kbr_request *req, struct kbr_group_request *greq)
 {
 	struct kbr_group *group;
 	bool done = true;
 	s16 code;
 
-	ask->name = kbr_get_string(&req->body);
-	group = kbr_group_ask_find(req, &ask->name, false, KBR_KAFKA_GROUP_ID_NOT_FOUND, &code);
+	greq->name = kbr_get_string(&req->body);
+	group = kbr_group_request_find(req, &greq->name, false, KBR_KAFKA_GROUP_ID_NOT_FOUND, &code);
 	if (group) {
-		done = kbr_group_delete(group, kbr_clock_now_ms(), &ask->wait, &code);
+		done = kbr_group_delete(group, kbr_clock_now_ms(), &greq->wait, &code);
 		kbr_group_put(group);
 	}
 	if (done)
-		kbr_delete_put(req, ask, code);
+		kbr_delete_put(req, greq, code);
 	return done;
 }
 
-static bool kbr_delete_go_on(struct kbr_request *req, struct kbr_group_ask *ask)
+static bool kbr_delete_go_on(struct kbr_request *req, struct kbr_group_request *greq)
 {
-	kbr_request_for_each(req, ask->left)
-		if (!kbr_delete_next(req, ask))
+	kbr_request_for_each(req, greq->left)
+		if (!kbr_delete_next(req, greq))
 			return false;
 	kbr_put_tags(&req->reply);
 	return true;
 }
 
-static bool kbr_delete_begin(struct kbr_request *req, struct kbr_group_ask *ask)
+static bool kbr_delete_begin(struct kbr_request *req, struct kbr_group_request *greq)
 {
-	kbr_group_ask_throttle(req, 0);
-	ask->left = kbr_get_count(&req->body);
-	kbr_put_count(&req->reply, ask->left);
-	return kbr_delete_go_on(req, ask);
+	kbr_group_request_throttle(req, 0);
+	greq->left = kbr_get_count(&req->body);
+	kbr_put_count(&req->reply, greq->left);
+	return kbr_delete_go_on(req, greq);
 }
 
-static bool kbr_delete_again(struct kbr_request *req, struct kbr_group_ask *ask)
+static bool kbr_delete_again(struct kbr_request *req, struct kbr_group_request *greq)
 {
 	s16 code = KBR_KAFKA_NONE;
 
-	if (!kbr_group_delete_again(&ask->wait, &code))
+	if (!kbr_group_delete_again(&greq->wait, &code))
 		return false;
-	kbr_delete_put(req, ask, code);
-	ask->left--;
-	return kbr_delete_go_on(req, ask);
+	kbr_delete_put(req, greq, code);
+	greq->left--;
+	return kbr_delete_go_on(req, greq);
 }
 
 /* The one that waits, and those that were not begun */
-static void kbr_delete_expire(struct kbr_request *req, struct kbr_group_ask *ask)
+static void kbr_delete_expire(struct kbr_request *req, struct kbr_group_request *greq)
 {
-	kbr_delete_put(req, ask, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
-	ask->left--;
-	kbr_request_for_each(req, ask->left) {
-		ask->name = kbr_get_string(&req->body);
-		kbr_delete_put(req, ask, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
+	kbr_delete_put(req, greq, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
+	greq->left--;
+	kbr_request_for_each(req, greq->left) {
+		greq->name = kbr_get_string(&req->body);
+		kbr_delete_put(req, greq, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
 	}
 	kbr_put_tags(&req->reply);
 }
 
-static const struct kbr_group_ask_calls kbr_delete_calls = {
+static const struct kbr_group_request_calls kbr_delete_calls = {
 	.begin = kbr_delete_begin,
 	.again = kbr_delete_again,
 	.expire = kbr_delete_expire,
-	.wait_ms = KBR_GROUP_ASK_DISK_MS,
+	.wait_ms = KBR_GROUP_REQUEST_DISK_MS,
 };
 
 const struct kbr_handler kbr_handle_delete_groups = {
-	.start = kbr_group_ask_start,
-	.resume = kbr_group_ask_run,
-	.drop = kbr_group_ask_drop,
+	.start = kbr_group_request_start,
+	.resume = kbr_group_request_run,
+	.drop = kbr_group_request_drop,
 	.group = &kbr_delete_calls,
 };

@@ -6,7 +6,7 @@
 #include "base/error.h"
 #include "broker/broker.h"
 #include "metadata/producer_id.h"
-#include "server/txn_ask.h"
+#include "server/txn_request.h"
 
 /* How long a client waits for the disk, ms; it asks again then */
 #define KBR_INIT_PRODUCER_ID_MS	10000
@@ -34,12 +34,12 @@ static s16 kbr_init_producer_id_ask(struct kbr_request *req, struct kbr_txn_requ
 
 	if (err != -EAGAIN)
 		return kbr_error_to_kafka(err);
-	tr->ask.head = &broker->producer_ids->wait;
+	tr->progress.head = &broker->producer_ids->wait;
 	return KBR_TXN_WAIT;
 }
 
 static const struct kbr_txn_request_calls kbr_init_producer_id_calls = {
-	.ask = kbr_init_producer_id_ask,
+	.progress = kbr_init_producer_id_ask,
 	.answer = kbr_init_producer_id_put,
 	.late = KBR_KAFKA_TIMED_OUT,
 };
@@ -48,12 +48,12 @@ static const struct kbr_txn_request_calls kbr_init_producer_id_calls = {
 
 static s16 kbr_init_txn_ask(struct kbr_request *req, struct kbr_txn_request *tr)
 {
-	tr->ask.holder = kbr_request_holder(req);
-	return kbr_txn_init(kbr_request_broker(req), &tr->ask, &tr->who, tr->timeout_ms, &tr->next);
+	tr->progress.holder = kbr_request_holder(req);
+	return kbr_txn_init(kbr_request_broker(req), &tr->progress, &tr->who, tr->timeout_ms, &tr->next);
 }
 
 static const struct kbr_txn_request_calls kbr_init_txn_calls = {
-	.ask = kbr_init_txn_ask,
+	.progress = kbr_init_txn_ask,
 	.answer = kbr_init_producer_id_put,
 };
 

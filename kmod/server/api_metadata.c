@@ -34,7 +34,7 @@
 #define KBR_DESCRIBE_PARTITIONS_MAX	2000
 
 /**
- * struct kbr_metadata_ask - what a client asks for
+ * struct kbr_metadata_query - what a client asks for
  * @all: every topic that it may see
  * @count: names that follow
  * @names: at the first of them
@@ -42,7 +42,7 @@
  * @topic_operations: what it may do with each topic
  * @cluster_operations: what it may do with the broker
  */
-struct kbr_metadata_ask {
+struct kbr_metadata_query {
 	bool all;
 	s32 count;
 	struct kbr_wire_reader names;
@@ -65,25 +65,25 @@ static void kbr_metadata_get_key(struct kbr_wire_reader *r, s16 version,
 	kbr_get_tags(r);
 }
 
-static void kbr_metadata_read(struct kbr_request *req, struct kbr_metadata_ask *ask)
+static void kbr_metadata_read(struct kbr_request *req, struct kbr_metadata_query *query)
 {
 	const struct kbr_api *api = req->header.api;
 	s16 version = req->header.version;
 	struct kbr_wire_reader r = req->body;
 
-	memset(ask, 0, sizeof(*ask));
-	ask->count = kbr_get_nullable_count(&r);
+	memset(query, 0, sizeof(*query));
+	query->count = kbr_get_nullable_count(&r);
 	/* "all" is null, and was no names in version 0 */
-	ask->all = ask->count < 0 || (!version && !ask->count);
-	ask->names = r;
+	query->all = query->count < 0 || (!version && !query->count);
+	query->names = r;
 	r = req->body;
 	kbr_field_skip(&r, &api->request[0], version);
-	ask->create = version >= 4 ? kbr_get_bool(&r) : true;
+	query->create = version >= 4 ? kbr_get_bool(&r) : true;
 	if (version >= 8 && version <= 10)
-		ask->cluster_operations = kbr_get_bool(&r);
+		query->cluster_operations = kbr_get_bool(&r);
 	if (version >= 8)
-		ask->topic_operations = kbr_get_bool(&r);
-	ask->create = ask->create &&
+		query->topic_operations = kbr_get_bool(&r);
+	query->create = query->create &&
 		      READ_ONCE(kbr_request_broker(req)->config.auto_create_topics);
 }
 
@@ -313,29 +313,29 @@ static struct kbr_topic *kbr_metadata_find(struct kbr_request *req,
 	return topic;
 }
 
-static void kbr_metadata_put_named(struct kbr_request *req, const struct kbr_metadata_ask *ask)
+static void kbr_metadata_put_named(struct kbr_request *req, const struct kbr_metadata_query *query)
 {
 	struct kbr_topic_key key;
-	struct kbr_wire_reader r = ask->names;
+	struct kbr_wire_reader r = query->names;
 	struct kbr_topic *topic;
 	s16 code;
 	s32 i;
 
-	kbr_put_count(&req->reply, ask->count);
-	for (i = 0; i < ask->count && !kbr_request_is_futile(req); i++) {
+	kbr_put_count(&req->reply, query->count);
+	for (i = 0; i < query->count && !kbr_request_is_futile(req); i++) {
 		kbr_metadata_get_key(&r, req->header.version, &key);
-		topic = kbr_metadata_find(req, &key, ask->create, &code);
+		topic = kbr_metadata_find(req, &key, query->create, &code);
 		if (topic && !kbr_admin_may_see(req, topic))
 			code = KBR_KAFKA_TOPIC_AUTHORIZATION;
 		if (code)
 			kbr_metadata_put_refused(req, &key, code);
 		else
-			kbr_metadata_put_topic(req, topic, ask->topic_operations);
+			kbr_metadata_put_topic(req, topic, query->topic_operations);
 		kbr_topic_put(topic);
 	}
 }
 
-static void kbr_metadata_put_all(struct kbr_request *req, const struct kbr_metadata_ask *ask)
+static void kbr_metadata_put_all(struct kbr_request *req, const struct kbr_metadata_query *query)
 {
 	struct kbr_broker *broker = kbr_request_broker(req);
 	size_t at = kbr_put_open_count(&req->reply);
@@ -349,7 +349,7 @@ static void kbr_metadata_put_all(struct kbr_request *req, const struct kbr_metad
 			break;
 		if (!kbr_admin_may_see(req, topic))
 			continue;
-		kbr_metadata_put_topic(req, topic, ask->topic_operations);
+		kbr_metadata_put_topic(req, topic, query->topic_operations);
 		count++;
 	}
 	kbr_topic_put(topic);
@@ -363,9 +363,9 @@ static void kbr_metadata_answer(struct kbr_request *req)
 	struct kbr_wire_writer *w = &req->reply;
 	s16 version = req->header.version;
 	struct kbr_cluster_info info;
-	struct kbr_metadata_ask ask;
+	struct kbr_metadata_query query;
 
-	kbr_metadata_read(req, &ask);
+	kbr_metadata_read(req, &query);
 	if (version >= 3)
 		kbr_put_s32(w, 0);	/* throttle */
 	kbr_cluster_describe(broker, &info);
@@ -377,12 +377,12 @@ static void kbr_metadata_answer(struct kbr_request *req)
 	/* whom to send changes of topics: any broker hands them on */
 	if (version >= 1)
 		kbr_put_s32(w, broker->id);
-	if (ask.all)
-		kbr_metadata_put_all(req, &ask);
+	if (query.all)
+		kbr_metadata_put_all(req, &query);
 	else
-		kbr_metadata_put_named(req, &ask);
+		kbr_metadata_put_named(req, &query);
 	if (version >= 8 && version <= 10)
-		kbr_put_s32(w, ask.cluster_operations ? kbr_admin_cluster_operations(req) :
+		kbr_put_s32(w, query.cluster_operations ? kbr_admin_cluster_operations(req) :
 							KBR_OPERATIONS_NOT_ASKED);
 	if (version >= 13)
 		kbr_put_s16(w, KBR_KAFKA_NONE);
@@ -442,12 +442,12 @@ static enum kbr_request_state kbr_metadata_start(struct kbr_request *req)
 {
 	/* Most producers allow it for topics that exist, which is no refusal. */
 	const struct kbr_client client = kbr_request_quiet_client(req);
-	struct kbr_metadata_ask ask;
+	struct kbr_metadata_query query;
 	struct kbr_admin *admin;
 
-	kbr_metadata_read(req, &ask);
+	kbr_metadata_read(req, &query);
 	/* With ACLs it depends on the names. */
-	if (ask.all || !ask.count || !ask.create || kbr_cluster_is_waiting(client.broker) ||
+	if (query.all || !query.count || !query.create || kbr_cluster_is_waiting(client.broker) ||
 	    (!kbr_access_uses_acls(client.broker) && !kbr_client_may_admin(&client, KBR_ACL_CREATE))) {
 		kbr_metadata_answer(req);
 		return KBR_REQUEST_DONE;

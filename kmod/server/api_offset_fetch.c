@@ -12,7 +12,7 @@
 #include "groups/group_mixed.h"
 #include "groups/group_offsets.h"
 #include "groups/group_txn.h"
-#include "server/group_ask.h"
+#include "server/group_request.h"
 
 /* First version that names topics by their ids */
 #define KBR_OFFSET_FETCH_BY_ID	10
@@ -42,9 +42,9 @@ static bool kbr_offset_fetch_stable(const struct kbr_request *req)
 static void kbr_offset_fetch_hide(struct kbr_request *req, struct kbr_group *group,
 				  const struct kbr_str *topic, struct kbr_group_offset *offset)
 {
-	const struct kbr_group_ask *ask = req->priv;
+	const struct kbr_group_request *greq = req->priv;
 
-	if (offset->code || !ask->stable ||
+	if (offset->code || !greq->stable ||
 	    !kbr_group_txn_unstable_locked(group, topic, offset->partition))
 		return;
 	*offset = (struct kbr_group_offset) {
@@ -257,7 +257,7 @@ static s16 kbr_offset_fetch_group(struct kbr_request *req, const struct kbr_str 
 	struct kbr_group *group;
 	s16 code;
 
-	group = kbr_group_ask_find(req, name, false, KBR_KAFKA_NONE, &code);
+	group = kbr_group_request_find(req, name, false, KBR_KAFKA_NONE, &code);
 	if (group)
 		code = kbr_consumer_check_fetch(group, member_id, epoch);
 	/* from version 2 on an error of the group is told once, without its partitions */
@@ -295,15 +295,15 @@ static void kbr_offset_fetch_groups(struct kbr_request *req)
 	}
 }
 
-static bool kbr_offset_fetch_begin(struct kbr_request *req, struct kbr_group_ask *ask)
+static bool kbr_offset_fetch_begin(struct kbr_request *req, struct kbr_group_request *greq)
 {
 	static const struct kbr_str nobody = { .len = -1 };
 	s16 version = req->header.version;
 	struct kbr_str name;
 	s16 code;
 
-	ask->stable = kbr_offset_fetch_stable(req);
-	kbr_group_ask_throttle(req, 3);
+	greq->stable = kbr_offset_fetch_stable(req);
+	kbr_group_request_throttle(req, 3);
 	if (version >= KBR_FETCH_GROUPS) {
 		kbr_offset_fetch_groups(req);
 	} else {
@@ -316,14 +316,14 @@ static bool kbr_offset_fetch_begin(struct kbr_request *req, struct kbr_group_ask
 	return true;
 }
 
-static const struct kbr_group_ask_calls kbr_offset_fetch_calls = {
+static const struct kbr_group_request_calls kbr_offset_fetch_calls = {
 	.begin = kbr_offset_fetch_begin,
 };
 
 const struct kbr_handler kbr_handle_offset_fetch = {
-	.start = kbr_group_ask_start,
-	.resume = kbr_group_ask_run,
-	.drop = kbr_group_ask_drop,
+	.start = kbr_group_request_start,
+	.resume = kbr_group_request_run,
+	.drop = kbr_group_request_drop,
 	.group = &kbr_offset_fetch_calls,
 	.looks = true,
 };

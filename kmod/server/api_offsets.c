@@ -10,8 +10,8 @@
 #include "base/error.h"
 #include "broker/mode.h"
 #include "groups/group_offsets.h"
-#include "server/group_ask.h"
-#include "server/txn_ask.h"
+#include "server/group_request.h"
+#include "server/txn_request.h"
 
 /* First version of OffsetCommit that names topics by their ids */
 #define KBR_COMMIT_BY_ID	10
@@ -56,24 +56,24 @@ static void kbr_offsets_get_key(struct kbr_request *req, struct kbr_wire_reader 
 }
 
 /* Groups keep offsets by the names of topics: the one of @topic, for as long as the request lives */
-static int kbr_offsets_keep_name(struct kbr_request *req, struct kbr_group_ask *ask,
+static int kbr_offsets_keep_name(struct kbr_request *req, struct kbr_group_request *greq,
 				 const struct kbr_topic *topic, struct kbr_str *name)
 {
 	size_t len = strlen(topic->name);
-	struct kbr_group_ask_name *kept = kmalloc(struct_size(kept, text, len + 1), GFP_KERNEL);
+	struct kbr_group_request_name *kept = kmalloc(struct_size(kept, text, len + 1), GFP_KERNEL);
 
 	if (!kept)
 		return -ENOMEM;
 	memcpy(kept->text, topic->name, len + 1);
-	kept->next = ask->names;
-	ask->names = kept;
+	kept->next = greq->names;
+	greq->names = kept;
 	req->pinned += struct_size(kept, text, len + 1);
 	*name = (struct kbr_str) { .at = kept->text, .len = len };
 	return 0;
 }
 
 /* May this client commit offsets of the topic? 0 or Kafka's error; @key gets its name */
-static s16 kbr_offsets_check_topic(struct kbr_request *req, struct kbr_group_ask *ask,
+static s16 kbr_offsets_check_topic(struct kbr_request *req, struct kbr_group_request *greq,
 				   struct kbr_topic_key *key)
 {
 	struct kbr_topic *topic;
@@ -81,7 +81,7 @@ static s16 kbr_offsets_check_topic(struct kbr_request *req, struct kbr_group_ask
 
 	topic = kbr_request_topic_by_key(req, key, KBR_MAY_CONSUME, &err);
 	if (key->by_id && topic)
-		err = kbr_offsets_keep_name(req, ask, topic, &key->name);
+		err = kbr_offsets_keep_name(req, greq, topic, &key->name);
 	kbr_topic_put(topic);
 	if (err == -EACCES && req->header.key == KBR_API_OFFSET_DELETE &&
 	    !kbr_access_uses_acls(kbr_request_broker(req)) &&
@@ -90,7 +90,7 @@ static s16 kbr_offsets_check_topic(struct kbr_request *req, struct kbr_group_ask
 	return kbr_error_to_kafka(err);
 }
 
-static void kbr_offsets_read_topic(struct kbr_request *req, struct kbr_group_ask *ask,
+static void kbr_offsets_read_topic(struct kbr_request *req, struct kbr_group_request *greq,
 				   unsigned int room, s64 expire_ms)
 {
 	struct kbr_topic_key key;
@@ -100,9 +100,9 @@ static void kbr_offsets_read_topic(struct kbr_request *req, struct kbr_group_ask
 	kbr_offsets_get_key(req, &req->body, &key);
 	parts = kbr_get_count(&req->body);
 	/* Only the number of partitions is bounded, so keep no name without one. */
-	code = parts ? kbr_offsets_check_topic(req, ask, &key) : 0;
-	for (; parts > 0 && ask->offsets_count < room; parts--) {
-		struct kbr_group_offset *offset = &ask->offsets[ask->offsets_count++];
+	code = parts ? kbr_offsets_check_topic(req, greq, &key) : 0;
+	for (; parts > 0 && greq->offsets_count < room; parts--) {
+		struct kbr_group_offset *offset = &greq->offsets[greq->offsets_count++];
 
 		offset->topic = key.name;
 		memcpy(offset->topic_id, key.id, sizeof(offset->topic_id));
@@ -114,7 +114,7 @@ static void kbr_offsets_read_topic(struct kbr_request *req, struct kbr_group_ask
 }
 
 /* Topics and partitions, which are read once more for the answer. 0 or Kafka's error */
-static s16 kbr_offsets_read(struct kbr_request *req, struct kbr_group_ask *ask, size_t bytes_min,
+static s16 kbr_offsets_read(struct kbr_request *req, struct kbr_group_request *greq, size_t bytes_min,
 			    s64 expire_ms)
 {
 	/* one more than may be: if it is used up there are too many */
@@ -122,25 +122,25 @@ static s16 kbr_offsets_read(struct kbr_request *req, struct kbr_group_ask *ask, 
 				  KBR_GROUP_OFFSETS_MAX) + 1;
 	s32 topics;
 
-	ask->body = req->body;
-	ask->offsets = kvcalloc(room, sizeof(*ask->offsets), GFP_KERNEL);
-	if (!ask->offsets)
+	greq->body = req->body;
+	greq->offsets = kvcalloc(room, sizeof(*greq->offsets), GFP_KERNEL);
+	if (!greq->offsets)
 		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
-	req->pinned += room * sizeof(*ask->offsets);
+	req->pinned += room * sizeof(*greq->offsets);
 	topics = kbr_get_count(&req->body);
 	kbr_request_for_each(req, topics) {
-		kbr_offsets_read_topic(req, ask, room, expire_ms);
-		if (ask->offsets_count == room)
+		kbr_offsets_read_topic(req, greq, room, expire_ms);
+		if (greq->offsets_count == room)
 			return KBR_KAFKA_INVALID_COMMIT_OFFSET_SIZE;
 	}
 	return topics > 0 ? KBR_KAFKA_COORDINATOR_NOT_AVAILABLE : 0;
 }
 
 /* Each partition with its code, or with @code if that is set */
-static void kbr_offsets_put(struct kbr_request *req, struct kbr_group_ask *ask, s16 code)
+static void kbr_offsets_put(struct kbr_request *req, struct kbr_group_request *greq, s16 code)
 {
-	const struct kbr_group_offset *offset = ask->offsets;
-	struct kbr_wire_reader *r = &ask->body;
+	const struct kbr_group_offset *offset = greq->offsets;
+	struct kbr_wire_reader *r = &greq->body;
 	struct kbr_wire_writer *w = &req->reply;
 	struct kbr_group_offset skipped;
 	s32 parts, topics = kbr_get_count(r);
@@ -166,10 +166,10 @@ static void kbr_offsets_put(struct kbr_request *req, struct kbr_group_ask *ask, 
 
 /* ---- OffsetCommit ---- */
 
-static void kbr_commit_answer(struct kbr_request *req, struct kbr_group_ask *ask, s16 code)
+static void kbr_commit_answer(struct kbr_request *req, struct kbr_group_request *greq, s16 code)
 {
-	kbr_group_ask_throttle(req, req->header.key == KBR_API_TXN_OFFSET_COMMIT ? 0 : 3);
-	kbr_offsets_put(req, ask, code);
+	kbr_group_request_throttle(req, req->header.key == KBR_API_TXN_OFFSET_COMMIT ? 0 : 3);
+	kbr_offsets_put(req, greq, code);
 }
 
 /* Everything before the topics; when these offsets end, -1 as the config says */
@@ -191,7 +191,7 @@ static s64 kbr_commit_read(struct kbr_request *req, struct kbr_str *name, struct
 	return kbr_clock_now_ms() + min_t(s64, retention_ms, S64_MAX / 2);
 }
 
-static bool kbr_commit_begin(struct kbr_request *req, struct kbr_group_ask *ask)
+static bool kbr_commit_begin(struct kbr_request *req, struct kbr_group_request *greq)
 {
 	struct kbr_group_id id = {};
 	struct kbr_group *group;
@@ -201,57 +201,57 @@ static bool kbr_commit_begin(struct kbr_request *req, struct kbr_group_ask *ask)
 	s16 code;
 
 	expire_ms = kbr_commit_read(req, &name, &id);
-	code = kbr_offsets_read(req, ask, KBR_COMMIT_BYTES_MIN, expire_ms);
+	code = kbr_offsets_read(req, greq, KBR_COMMIT_BYTES_MIN, expire_ms);
 	if (code) {
-		kbr_commit_answer(req, ask, code);
+		kbr_commit_answer(req, greq, code);
 		return true;
 	}
 	id.old = req->header.version < KBR_COMMIT_EPOCHS;
 	/* who has no generation may begin a group by a commit */
-	group = kbr_group_ask_find(req, &name, id.generation < 0,
-				   req->header.version < KBR_COMMIT_MISSING ?
-				   KBR_KAFKA_ILLEGAL_GENERATION : KBR_KAFKA_GROUP_ID_NOT_FOUND,
-				   &code);
+	group = kbr_group_request_find(req, &name, id.generation < 0,
+				       req->header.version < KBR_COMMIT_MISSING ?
+				       KBR_KAFKA_ILLEGAL_GENERATION : KBR_KAFKA_GROUP_ID_NOT_FOUND,
+				       &code);
 	if (!group) {
-		kbr_commit_answer(req, ask, code);
+		kbr_commit_answer(req, greq, code);
 		return true;
 	}
-	answered = kbr_group_commit(group, &id, ask->offsets, ask->offsets_count,
-				    kbr_clock_now_ms(), &ask->wait);
+	answered = kbr_group_commit(group, &id, greq->offsets, greq->offsets_count,
+				    kbr_clock_now_ms(), &greq->wait);
 	kbr_group_put(group);
 	if (answered)
-		kbr_commit_answer(req, ask, 0);
+		kbr_commit_answer(req, greq, 0);
 	/* it is appended, and safe soon, whatever becomes of the client */
 	req->settled = true;
 	req->ordered = true;
 	return answered;
 }
 
-static bool kbr_commit_again(struct kbr_request *req, struct kbr_group_ask *ask)
+static bool kbr_commit_again(struct kbr_request *req, struct kbr_group_request *greq)
 {
-	if (!kbr_group_commit_again(&ask->wait, ask->offsets, ask->offsets_count))
+	if (!kbr_group_commit_again(&greq->wait, greq->offsets, greq->offsets_count))
 		return false;
-	kbr_commit_answer(req, ask, 0);
+	kbr_commit_answer(req, greq, 0);
 	return true;
 }
 
-static void kbr_commit_expire(struct kbr_request *req, struct kbr_group_ask *ask)
+static void kbr_commit_expire(struct kbr_request *req, struct kbr_group_request *greq)
 {
-	kbr_commit_answer(req, ask, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
+	kbr_commit_answer(req, greq, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
 }
 
-static const struct kbr_group_ask_calls kbr_commit_calls = {
+static const struct kbr_group_request_calls kbr_commit_calls = {
 	.create = true,
 	.begin = kbr_commit_begin,
 	.again = kbr_commit_again,
 	.expire = kbr_commit_expire,
-	.wait_ms = KBR_GROUP_ASK_DISK_MS,
+	.wait_ms = KBR_GROUP_REQUEST_DISK_MS,
 };
 
 const struct kbr_handler kbr_handle_offset_commit = {
-	.start = kbr_group_ask_start,
-	.resume = kbr_group_ask_run,
-	.drop = kbr_group_ask_drop,
+	.start = kbr_group_request_start,
+	.resume = kbr_group_request_run,
+	.drop = kbr_group_request_drop,
 	.group = &kbr_commit_calls,
 };
 
@@ -295,13 +295,13 @@ static s16 kbr_txn_commit_ask(struct kbr_request *req, struct kbr_txn_commit *tx
 		set = kbr_txn_set_merge(NULL, item, 1);
 		if (!set)
 			return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
-		code = kbr_txn_enter(broker, &txn->ask, &txn->who, set);
+		code = kbr_txn_enter(broker, &txn->progress, &txn->who, set);
 		kbr_txn_set_put(set);
 		txn->entered = code != KBR_TXN_WAIT;
 		if (code != KBR_KAFKA_INVALID_REQUEST)
 			return code;
 	}
-	return kbr_txn_verify(broker, &txn->ask, &txn->who, item);
+	return kbr_txn_verify(broker, &txn->progress, &txn->who, item);
 }
 
 /*
@@ -333,9 +333,9 @@ static s16 kbr_txn_commit_verify(struct kbr_request *req, struct kbr_txn_commit 
 }
 
 /* Commit what was read, once the transaction's coordinator has said what it must know; true: answered */
-static bool kbr_txn_commit_try(struct kbr_request *req, struct kbr_group_ask *ask)
+static bool kbr_txn_commit_try(struct kbr_request *req, struct kbr_group_request *greq)
 {
-	struct kbr_txn_commit *txn = ask->txn;
+	struct kbr_txn_commit *txn = greq->txn;
 	bool answered = true;
 	s16 code = 0;
 
@@ -346,128 +346,128 @@ static bool kbr_txn_commit_try(struct kbr_request *req, struct kbr_group_ask *as
 		txn->asking = false;
 		if (code)
 			break;
-		ask->wait.err = 0;
+		greq->wait.err = 0;
 		answered = kbr_group_commit_txn(txn->group, &txn->member, &txn->producer,
-						ask->offsets, ask->offsets_count,
-						kbr_clock_now_ms(), &ask->wait);
+						greq->offsets, greq->offsets_count,
+						kbr_clock_now_ms(), &greq->wait);
 		/* A marker of the producer may come between question and commit. */
-		txn->asking = ask->wait.err == -ENOTCONN;
+		txn->asking = greq->wait.err == -ENOTCONN;
 		if (txn->asking && txn->asked++ == KBR_COMMIT_VERIFY_MAX)
 			code = KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 	} while (txn->asking && !code);
 	if (answered)
-		kbr_commit_answer(req, ask, kbr_txn_commit_code(req, code));
+		kbr_commit_answer(req, greq, kbr_txn_commit_code(req, code));
 	/* as in OffsetCommit */
 	req->settled = true;
 	req->ordered = true;
 	return answered;
 }
 
-static bool kbr_txn_commit_begin(struct kbr_request *req, struct kbr_group_ask *ask)
+static bool kbr_txn_commit_begin(struct kbr_request *req, struct kbr_group_request *greq)
 {
 	struct kbr_txn_commit *txn = kzalloc(sizeof(*txn), GFP_KERNEL);
 	struct kbr_txn_commit none = {};
 	struct kbr_str name;
 	s16 code;
 
-	ask->txn = txn;
+	greq->txn = txn;
 	req->pinned += txn ? sizeof(*txn) : 0;
 	kbr_txn_commit_read(req, txn ?: &none, &name);
-	code = kbr_offsets_read(req, ask, KBR_COMMIT_BYTES_MIN, -1);
+	code = kbr_offsets_read(req, greq, KBR_COMMIT_BYTES_MIN, -1);
 	if (!code && !txn)
 		code = KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	if (!code && !kbr_txn_request_may(req, &txn->who.id))
 		code = KBR_KAFKA_TRANSACTIONAL_ID;
 	if (!code)
-		txn->group = kbr_group_ask_find(req, &name, txn->member.generation < 0,
-						KBR_KAFKA_ILLEGAL_GENERATION, &code);
+		txn->group = kbr_group_request_find(req, &name, txn->member.generation < 0,
+						    KBR_KAFKA_ILLEGAL_GENERATION, &code);
 	if (!code)
-		return kbr_txn_commit_try(req, ask);
-	kbr_commit_answer(req, ask, kbr_txn_commit_code(req, code));
+		return kbr_txn_commit_try(req, greq);
+	kbr_commit_answer(req, greq, kbr_txn_commit_code(req, code));
 	return true;
 }
 
-static bool kbr_txn_commit_again(struct kbr_request *req, struct kbr_group_ask *ask)
+static bool kbr_txn_commit_again(struct kbr_request *req, struct kbr_group_request *greq)
 {
-	return ask->txn->asking ? kbr_txn_commit_try(req, ask) : kbr_commit_again(req, ask);
+	return greq->txn->asking ? kbr_txn_commit_try(req, greq) : kbr_commit_again(req, greq);
 }
 
-static const struct kbr_group_ask_calls kbr_txn_commit_calls = {
+static const struct kbr_group_request_calls kbr_txn_commit_calls = {
 	.create = true,
 	.begin = kbr_txn_commit_begin,
 	.again = kbr_txn_commit_again,
 	.expire = kbr_commit_expire,
-	.wait_ms = KBR_GROUP_ASK_DISK_MS,
+	.wait_ms = KBR_GROUP_REQUEST_DISK_MS,
 };
 
 const struct kbr_handler kbr_handle_txn_offset_commit = {
-	.start = kbr_group_ask_start,
-	.resume = kbr_group_ask_run,
-	.drop = kbr_group_ask_drop,
+	.start = kbr_group_request_start,
+	.resume = kbr_group_request_run,
+	.drop = kbr_group_request_drop,
 	.group = &kbr_txn_commit_calls,
 };
 
 /* ---- OffsetDelete ---- */
 
-static void kbr_offset_delete_answer(struct kbr_request *req, struct kbr_group_ask *ask, s16 code)
+static void kbr_offset_delete_answer(struct kbr_request *req, struct kbr_group_request *greq, s16 code)
 {
 	unsigned int i;
 
 	/* This concerns the group, not one partition. */
-	for (i = 0; i < ask->offsets_count && !code; i++)
-		if (ask->offsets[i].code == KBR_KAFKA_NON_EMPTY_GROUP)
+	for (i = 0; i < greq->offsets_count && !code; i++)
+		if (greq->offsets[i].code == KBR_KAFKA_NON_EMPTY_GROUP)
 			code = KBR_KAFKA_NON_EMPTY_GROUP;
 	kbr_put_s16(&req->reply, code);
 	kbr_put_s32(&req->reply, 0);	/* throttle */
 	if (code)
 		kbr_put_count(&req->reply, 0);
 	else
-		kbr_offsets_put(req, ask, 0);
+		kbr_offsets_put(req, greq, 0);
 }
 
-static bool kbr_offset_delete_begin(struct kbr_request *req, struct kbr_group_ask *ask)
+static bool kbr_offset_delete_begin(struct kbr_request *req, struct kbr_group_request *greq)
 {
 	struct kbr_str name = kbr_get_string(&req->body);
 	struct kbr_group *group = NULL;
 	bool answered = true;
 	s16 code;
 
-	code = kbr_offsets_read(req, ask, KBR_DELETE_BYTES_MIN, -1);
+	code = kbr_offsets_read(req, greq, KBR_DELETE_BYTES_MIN, -1);
 	if (!code)
-		group = kbr_group_ask_find(req, &name, false, KBR_KAFKA_GROUP_ID_NOT_FOUND, &code);
+		group = kbr_group_request_find(req, &name, false, KBR_KAFKA_GROUP_ID_NOT_FOUND, &code);
 	if (group) {
-		answered = kbr_group_delete_offsets(group, ask->offsets, ask->offsets_count,
-						    kbr_clock_now_ms(), &ask->wait);
+		answered = kbr_group_delete_offsets(group, greq->offsets, greq->offsets_count,
+						    kbr_clock_now_ms(), &greq->wait);
 		kbr_group_put(group);
 	}
 	if (answered)
-		kbr_offset_delete_answer(req, ask, code);
+		kbr_offset_delete_answer(req, greq, code);
 	return answered;
 }
 
-static bool kbr_offset_delete_again(struct kbr_request *req, struct kbr_group_ask *ask)
+static bool kbr_offset_delete_again(struct kbr_request *req, struct kbr_group_request *greq)
 {
-	if (!kbr_group_commit_again(&ask->wait, ask->offsets, ask->offsets_count))
+	if (!kbr_group_commit_again(&greq->wait, greq->offsets, greq->offsets_count))
 		return false;
-	kbr_offset_delete_answer(req, ask, 0);
+	kbr_offset_delete_answer(req, greq, 0);
 	return true;
 }
 
-static void kbr_offset_delete_expire(struct kbr_request *req, struct kbr_group_ask *ask)
+static void kbr_offset_delete_expire(struct kbr_request *req, struct kbr_group_request *greq)
 {
-	kbr_offset_delete_answer(req, ask, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
+	kbr_offset_delete_answer(req, greq, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
 }
 
-static const struct kbr_group_ask_calls kbr_offset_delete_calls = {
+static const struct kbr_group_request_calls kbr_offset_delete_calls = {
 	.begin = kbr_offset_delete_begin,
 	.again = kbr_offset_delete_again,
 	.expire = kbr_offset_delete_expire,
-	.wait_ms = KBR_GROUP_ASK_DISK_MS,
+	.wait_ms = KBR_GROUP_REQUEST_DISK_MS,
 };
 
 const struct kbr_handler kbr_handle_offset_delete = {
-	.start = kbr_group_ask_start,
-	.resume = kbr_group_ask_run,
-	.drop = kbr_group_ask_drop,
+	.start = kbr_group_request_start,
+	.resume = kbr_group_request_run,
+	.drop = kbr_group_request_drop,
 	.group = &kbr_offset_delete_calls,
 };

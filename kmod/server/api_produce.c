@@ -29,7 +29,7 @@
 #include "codec/unpack.h"
 #include "server/admin.h"
 #include "server/server.h"
-#include "server/txn_ask.h"
+#include "server/txn_request.h"
 #include "txn/txn_own.h"
 
 /* First version that names the current leader; brokers of ours produce with an older one */
@@ -99,12 +99,12 @@ struct kbr_produce_added {
  * @index: partition that is being written
  * @index_err: why it can't be
  * @produce: what is written to it
- * @again: @produce was validated and waits for room, or for @ask
+ * @again: @produce was validated and waits for room, or for @progress
  * @asking: the transaction's coordinator must know of the partition first
  * @asked: how often it was asked
- * @ask: the question
+ * @progress: the question
  * @abortable: its answer: the transaction cannot have the partition
- * @adding: partitions that @ask adds to the transaction, a reference, or NULL
+ * @adding: partitions that @progress adds to the transaction, a reference, or NULL
  * @added: the last addition that has ended
  * @failed: a partition was refused
  * @hints: the answer names the current leader of one
@@ -135,7 +135,7 @@ struct kbr_produce_state {
 	bool again;
 	bool asking;
 	unsigned int asked;
-	struct kbr_txn_ask ask;
+	struct kbr_txn_progress progress;
 	bool abortable;
 	struct kbr_txn_set *adding;
 	struct kbr_produce_added added;
@@ -457,20 +457,20 @@ static s16 kbr_produce_ask(struct kbr_request *req, const struct kbr_txn_who *wh
 	s16 code;
 
 	if (req->header.version < KBR_PRODUCE_ADDS)
-		return kbr_txn_verify(broker, &state->ask, who, item);
+		return kbr_txn_verify(broker, &state->progress, who, item);
 	if (added->producer_id == who->producer_id && added->producer_epoch == who->producer_epoch &&
 	    kbr_txn_set_find(added->set, item) >= 0)
-		return added->code ?: kbr_txn_verify(broker, &state->ask, who, item);
+		return added->code ?: kbr_txn_verify(broker, &state->progress, who, item);
 	if (!state->adding)
 		state->adding = kbr_produce_look_ahead(req);
 	if (!state->adding)
 		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
-	code = kbr_txn_enter(broker, &state->ask, who, state->adding);
+	code = kbr_txn_enter(broker, &state->progress, who, state->adding);
 	if (code == KBR_TXN_WAIT)
 		return code;
 	/* A coordinator of an older version can only verify. */
 	kbr_produce_end_adding(state, code == KBR_KAFKA_INVALID_REQUEST ? 0 : code);
-	return code == KBR_KAFKA_INVALID_REQUEST ? kbr_txn_verify(broker, &state->ask, who, item) : code;
+	return code == KBR_KAFKA_INVALID_REQUEST ? kbr_txn_verify(broker, &state->progress, who, item) : code;
 }
 
 /*
@@ -646,7 +646,7 @@ static void kbr_produce_end_asking(struct kbr_produce_state *state)
 	state->asking = false;
 	state->asked = 0;
 	state->abortable = false;
-	kbr_txn_ask_drop(&state->ask);
+	kbr_txn_progress_drop(&state->progress);
 	kbr_txn_set_put(state->adding);
 	state->adding = NULL;
 }
@@ -694,7 +694,7 @@ static wait_queue_head_t *kbr_produce_head(struct kbr_request *req)
 {
 	const struct kbr_produce_state *state = req->priv;
 
-	return state->asking ? state->ask.head : &kbr_request_broker(req)->unsynced_wait;
+	return state->asking ? state->progress.head : &kbr_request_broker(req)->unsynced_wait;
 }
 
 /* Append all that is left. True when through; false: parked until there is room. */

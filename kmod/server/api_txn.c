@@ -9,8 +9,8 @@
 #include "base/error.h"
 #include "groups/group.h"
 #include "groups/group_lead.h"
-#include "server/group_ask.h"
-#include "server/txn_ask.h"
+#include "server/group_request.h"
+#include "server/txn_request.h"
 
 /* First version of all three that knows PRODUCER_FENCED */
 #define KBR_TXN_FENCED		2
@@ -25,7 +25,7 @@
 
 static s16 kbr_add_ask(struct kbr_request *req, struct kbr_txn_request *tr)
 {
-	return kbr_txn_add(kbr_request_broker(req), &tr->ask, &tr->who, tr->items, tr->count);
+	return kbr_txn_add(kbr_request_broker(req), &tr->progress, &tr->who, tr->items, tr->count);
 }
 
 /* May the client write to @topic? 0 and how many partitions it has, or Kafka's error */
@@ -141,7 +141,7 @@ static bool kbr_add_take(struct kbr_request *req, struct kbr_txn_request *tr)
 }
 
 static const struct kbr_txn_request_calls kbr_add_calls = {
-	.ask = kbr_add_ask,
+	.progress = kbr_add_ask,
 	.answer = kbr_add_answer,
 };
 
@@ -222,17 +222,17 @@ static s16 kbr_add_offsets_ask(struct kbr_request *req, struct kbr_txn_request *
 	int err = kbr_groups_ready(broker, true);
 
 	if (err == -EAGAIN) {
-		tr->ask.head = kbr_groups_wait_head(broker);
+		tr->progress.head = kbr_groups_wait_head(broker);
 		return KBR_TXN_WAIT;
 	}
 	if (err)
 		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	item.partition = kbr_groups_partition(broker, &tr->group);
-	return kbr_txn_add(broker, &tr->ask, &tr->who, &item, 1);
+	return kbr_txn_add(broker, &tr->progress, &tr->who, &item, 1);
 }
 
 static const struct kbr_txn_request_calls kbr_add_offsets_calls = {
-	.ask = kbr_add_offsets_ask,
+	.progress = kbr_add_offsets_ask,
 	.answer = kbr_add_offsets_answer,
 };
 
@@ -253,7 +253,7 @@ static enum kbr_request_state kbr_txn_start(struct kbr_request *req,
 		tr->group = kbr_get_string(&req->body);
 	if (!kbr_txn_request_may(req, &tr->who.id))
 		code = KBR_KAFKA_TRANSACTIONAL_ID;
-	else if (!ends && !kbr_group_ask_may(req, &tr->group, KBR_ACL_READ))
+	else if (!ends && !kbr_group_request_may(req, &tr->group, KBR_ACL_READ))
 		code = KBR_KAFKA_GROUP_AUTHORIZATION;
 	if (!code)
 		return kbr_txn_request_run(req, false);
@@ -280,8 +280,8 @@ static s16 kbr_end_txn_ask(struct kbr_request *req, struct kbr_txn_request *tr)
 	struct kbr_broker *broker = kbr_request_broker(req);
 
 	if (req->header.version >= KBR_END_RAISES)
-		return kbr_txn_raise_end(broker, &tr->ask, &tr->who, tr->commit, &tr->next);
-	return kbr_txn_end(broker, &tr->ask, &tr->who, tr->commit);
+		return kbr_txn_raise_end(broker, &tr->progress, &tr->who, tr->commit, &tr->next);
+	return kbr_txn_end(broker, &tr->progress, &tr->who, tr->commit);
 }
 
 static void kbr_end_txn_answer(struct kbr_request *req, struct kbr_txn_request *tr, s16 code)
@@ -295,7 +295,7 @@ static void kbr_end_txn_answer(struct kbr_request *req, struct kbr_txn_request *
 }
 
 static const struct kbr_txn_request_calls kbr_end_txn_calls = {
-	.ask = kbr_end_txn_ask,
+	.progress = kbr_end_txn_ask,
 	.answer = kbr_end_txn_answer,
 };
 

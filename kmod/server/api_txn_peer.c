@@ -12,7 +12,7 @@
 #include <linux/mm.h>
 #include <linux/overflow.h>
 
-#include "server/txn_ask.h"
+#include "server/txn_request.h"
 #include "txn/txn_outbox.h"
 
 /* How long an addition may hold up the other questions of its broker, ms */
@@ -24,13 +24,13 @@
  * struct kbr_txn_addition - partitions that are added to one transaction
  * @who: its producer
  * @set: the partitions, a reference
- * @ask: where the coordinator is with them
+ * @progress: where the coordinator is with them
  * @code: its answer, or KBR_TXN_WAIT
  */
 struct kbr_txn_addition {
 	struct kbr_txn_who who;
 	struct kbr_txn_set *set;
-	struct kbr_txn_ask ask;
+	struct kbr_txn_progress progress;
 	s16 code;
 };
 
@@ -213,10 +213,10 @@ static bool kbr_txn_peer_ask(struct kbr_request *req, struct kbr_txn_peer *peer)
 	for (add = peer->additions; add < peer->additions + peer->count; add++) {
 		if (add->code != KBR_TXN_WAIT)
 			continue;
-		head = add->ask.head;
-		add->code = kbr_txn_enter_here(kbr_request_broker(req), &add->ask, &add->who,
+		head = add->progress.head;
+		add->code = kbr_txn_enter_here(kbr_request_broker(req), &add->progress, &add->who,
 					       add->set);
-		changed |= add->code != KBR_TXN_WAIT || add->ask.head != head;
+		changed |= add->code != KBR_TXN_WAIT || add->progress.head != head;
 		cond_resched();
 	}
 	return changed;
@@ -232,7 +232,7 @@ static bool kbr_txn_peer_park(struct kbr_request *req, struct kbr_txn_peer *peer
 			 max_t(s64, ktime_ms_delta(peer->deadline, ktime_get()), 0) + 1);
 	for (i = 0; i < peer->count; i++)
 		if (peer->additions[i].code == KBR_TXN_WAIT)
-			kbr_waiter_add_head(&req->waiter, peer->additions[i].ask.head);
+			kbr_waiter_add_head(&req->waiter, peer->additions[i].progress.head);
 	return req->waiter.count;
 }
 
@@ -282,7 +282,7 @@ static void kbr_txn_peer_drop(struct kbr_request *req)
 		return;
 	kbr_waiter_drop(&req->waiter);
 	for (i = 0; i < peer->count; i++) {
-		kbr_txn_ask_drop(&peer->additions[i].ask);
+		kbr_txn_progress_drop(&peer->additions[i].progress);
 		kbr_txn_set_put(peer->additions[i].set);
 	}
 	kvfree(peer->entries);

@@ -50,7 +50,7 @@ enum kbr_request_state {
  * @drop: free @req->priv and put references, whatever state it is in; called
  *	once, also after DONE; may be NULL
  * @lasting: what it does lasts: it is done though the client has gone meanwhile
- * @group: of an API that goes through kbr_group_ask_start(), or NULL
+ * @group: of an API that goes through kbr_group_request_start(), or NULL
  * @looks: it changes nothing: who has gone need not be answered
  */
 struct kbr_handler {
@@ -58,7 +58,7 @@ struct kbr_handler {
 	enum kbr_request_state (*resume)(struct kbr_request *req, bool expired);
 	void (*drop)(struct kbr_request *req);
 	bool lasting;
-	const struct kbr_group_ask_calls *group;
+	const struct kbr_group_request_calls *group;
 	bool looks;
 };
 

@@ -80,7 +80,7 @@ static bool kbr_acl_test_may(struct kbr_test_server *ts, const char *principal, 
 			     enum kbr_acl_operation operation, enum kbr_acl_resource resource,
 			     const char *name)
 {
-	const struct kbr_acl_ask ask = {
+	const struct kbr_acl_query query = {
 		.principal = principal,
 		.host = host,
 		.operation = operation,
@@ -88,19 +88,19 @@ static bool kbr_acl_test_may(struct kbr_test_server *ts, const char *principal, 
 		.name = kbr_acl_test_str(name),
 	};
 
-	return kbr_acl_allows(ts->server.broker, &ask);
+	return kbr_acl_allows(ts->server.broker, &query);
 }
 
 static bool kbr_acl_test_may_some(struct kbr_test_server *ts, const char *principal)
 {
-	const struct kbr_acl_ask ask = {
+	const struct kbr_acl_query query = {
 		.principal = principal,
 		.host = "10.0.0.1",
 		.operation = KBR_ACL_WRITE,
 		.resource = KBR_ACL_TOPIC,
 	};
 
-	return kbr_acl_allows_some(ts->server.broker, &ask);
+	return kbr_acl_allows_some(ts->server.broker, &query);
 }
 
 /* ---- the rule ---- */

@@ -1241,22 +1241,22 @@ static void kbr_lnk_test_markers(struct kunit *test)
 	struct kbr_lnk_test *lt = kbr_lnk_begin(test);
 	struct kbr_txn_producer producer;
 	struct kbr_txn_msg *msg;
-	struct kbr_txn_ask ask = {};
+	struct kbr_txn_progress progress = {};
 	struct kbr_link *link;
 	s16 newest;
 
 	KUNIT_EXPECT_TRUE(test, kbr_txn_marker_ops.versions);
-	KUNIT_ASSERT_TRUE(test, kbr_test_until(!kbr_txn_init(lt->topic->broker, &ask, &who, 1000, &producer)));
+	KUNIT_ASSERT_TRUE(test, kbr_test_until(!kbr_txn_init(lt->topic->broker, &progress, &who, 1000, &producer)));
 	for (newest = 1; newest <= 3; newest++) {
 		link = kbr_lnk_greeted(lt, &kbr_txn_marker_ops, KBR_API_WRITE_TXN_MARKERS, newest);
-		msg = kbr_txn_outbox_markers(ask.txn, 2, &marker, kbr_txn_set_add(NULL, &item, 1));
+		msg = kbr_txn_outbox_markers(progress.txn, 2, &marker, kbr_txn_set_add(NULL, &item, 1));
 		KUNIT_ASSERT_NOT_NULL(test, msg);
 		kbr_lnk_sent(lt, link, KBR_API_WRITE_TXN_MARKERS, min_t(s16, newest, 2));
 		link->ops->closed(link);
 		kbr_txn_msg_put(msg);
 		kbr_link_free(link);
 	}
-	kbr_txn_ask_drop(&ask);
+	kbr_txn_progress_drop(&progress);
 	kbr_lnk_end(lt);
 }
 

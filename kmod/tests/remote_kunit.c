@@ -137,8 +137,8 @@ static struct kbr_remote_request *kbr_rem_asks(struct kbr_rem_test *rt, s32 lead
 	}
 	KUNIT_ASSERT_NOT_NULL(rt->test, request);
 	KUNIT_ASSERT_EQ(rt->test, request->count, 1);
-	KUNIT_EXPECT_EQ(rt->test, request->asks[0].offset, offset);
-	KUNIT_EXPECT_EQ(rt->test, request->asks[0].leader_epoch, rt->state.leader_epoch);
+	KUNIT_EXPECT_EQ(rt->test, request->queries[0].offset, offset);
+	KUNIT_EXPECT_EQ(rt->test, request->queries[0].leader_epoch, rt->state.leader_epoch);
 	return request;
 }
 
@@ -150,7 +150,7 @@ static void kbr_rem_answer(struct kbr_rem_test *rt, struct kbr_remote_request *r
 	const struct kbr_str records = { .at = rt->buf, .len = rt->len };
 	struct kbr_aborted_list none = {};
 
-	kbr_remote_answer_records(request, &request->asks[0], err, &bounds, &records, &none);
+	kbr_remote_answer_records(request, &request->queries[0], err, &bounds, &records, &none);
 	kbr_remote_end(rt->broker, request);
 	rt->len = 0;
 }
@@ -465,7 +465,7 @@ static void kbr_remote_test_aborted(struct kunit *test)
 		aborted.txn[0] = (struct kbr_txn_aborted) { .producer = 8, .first = 3, .last = S64_MAX };
 		aborted.txn[1] = (struct kbr_txn_aborted) { .producer = 7, .first = 0, .last = S64_MAX };
 		records = (struct kbr_str) { .at = rt->buf, .len = rt->len };
-		kbr_remote_answer_records(request, &request->asks[0], 0, &bounds, &records, &aborted);
+		kbr_remote_answer_records(request, &request->queries[0], 0, &bounds, &records, &aborted);
 		kvfree(aborted.txn);
 		kbr_remote_end(rt->broker, request);
 		rt->len = 0;

@@ -630,10 +630,10 @@ static unsigned int kbr_tc_owing(struct kbr_broker *broker)
 
 	kbr_txns_upkeep(broker, 0);
 	flush_workqueue(broker->txns->coord.wq);
-	spin_lock(&broker->txns->post_lock);
+	spin_lock(&broker->txns->outbox_lock);
 	hash_for_each(broker->txns->owed, i, txn, owed)
 		count++;
-	spin_unlock(&broker->txns->post_lock);
+	spin_unlock(&broker->txns->outbox_lock);
 	return count;
 }
 
@@ -1385,7 +1385,7 @@ static void kbr_tc_test_identity(struct kunit *test)
 	s16 _code = KBR_TXN_WAIT;					\
 									\
 	kbr_test_until((_code = (_call)) != KBR_TXN_WAIT);		\
-	kbr_txn_ask_drop(_ask);						\
+	kbr_txn_progress_drop(_ask);						\
 	_code;								\
 })
 
@@ -1462,14 +1462,14 @@ static void kbr_tc_test_abort_late(struct kunit *test)
 {
 	const struct kbr_txn_who who = { .id = { .at = "id", .len = 2 }, .producer_id = -1, .producer_epoch = -1 };
 	struct kbr_test_server *ts = kbr_tc_begin(test);
-	struct kbr_txn_ask ask = { .open_only = true };
+	struct kbr_txn_progress progress = { .open_only = true };
 	struct kbr_tc tc = { .ts = ts, .id = "id" };
 	struct kbr_txn_producer next;
 
 	KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 4, 60000, false), 0);
 	KUNIT_ASSERT_EQ(test, kbr_tc_add(&tc, 3, 0), 0);
 	KUNIT_ASSERT_EQ(test, kbr_tc_end(&tc, 3, true), 0);
-	KUNIT_EXPECT_EQ(test, kbr_tc_answer(&ask, kbr_txn_init(ts->server.broker, &ask, &who, 60000, &next)), 48);
+	KUNIT_EXPECT_EQ(test, kbr_tc_answer(&progress, kbr_txn_init(ts->server.broker, &progress, &who, 60000, &next)), 48);
 	KUNIT_EXPECT_EQ(test, kbr_tc_add(&tc, 3, 0), 0);
 	kbr_test_server_end(ts);
 }
@@ -1479,7 +1479,7 @@ static void kbr_tc_test_abort_overtaken(struct kunit *test)
 {
 	const struct kbr_txn_who who = { .id = { .at = "id", .len = 2 }, .producer_id = -1, .producer_epoch = -1 };
 	struct kbr_test_server *ts = kbr_tc_begin(test);
-	struct kbr_txn_ask ask = { .open_only = true };
+	struct kbr_txn_progress progress = { .open_only = true };
 	struct kbr_broker *broker = ts->server.broker;
 	struct kbr_tc tc = { .ts = ts, .id = "id" };
 	struct kbr_txn_producer next;
@@ -1487,9 +1487,9 @@ static void kbr_tc_test_abort_overtaken(struct kunit *test)
 	KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 4, 60000, false), 0);
 	KUNIT_ASSERT_EQ(test, kbr_tc_add(&tc, 3, 0), 0);
 	KUNIT_ASSERT_TRUE(test, kbr_ram_fail(ts->tb->dir, KBR_RAM_SYNC, 0, 1, -EIO, "__transaction_state-"));
-	KUNIT_ASSERT_EQ(test, kbr_txn_init(broker, &ask, &who, 60000, &next), KBR_TXN_WAIT);
+	KUNIT_ASSERT_EQ(test, kbr_txn_init(broker, &progress, &who, 60000, &next), KBR_TXN_WAIT);
 	kbr_tc_end_at_last(&tc, true);
-	KUNIT_EXPECT_EQ(test, kbr_tc_answer(&ask, kbr_txn_init(broker, &ask, &who, 60000, &next)), 48);
+	KUNIT_EXPECT_EQ(test, kbr_tc_answer(&progress, kbr_txn_init(broker, &progress, &who, 60000, &next)), 48);
 	KUNIT_EXPECT_EQ(test, kbr_tc_add(&tc, 3, 0), 0);
 	kbr_test_server_end(ts);
 }
@@ -1503,30 +1503,30 @@ static void kbr_tc_cut(struct kbr_test_broker *tb, unsigned int seed, unsigned i
 	struct kbr_txn_item items[KBR_TC_PARTITIONS];
 	struct kbr_broker *broker = kbr_test_get(tb);
 	struct kbr_txn_producer producer;
-	struct kbr_txn_ask ask = {};
+	struct kbr_txn_progress progress = {};
 	struct kbr_topic *topic;
 	struct kbr_dir *after;
 	bool decided;
 	s16 code;
 	int i;
 
-	KUNIT_ASSERT_EQ(tb->test, kbr_tc_answer(&ask, kbr_txn_init(broker, &ask, &who, 60000,
-								   &producer)), 0);
+	KUNIT_ASSERT_EQ(tb->test, kbr_tc_answer(&progress, kbr_txn_init(broker, &progress, &who, 60000,
+									&producer)), 0);
 	who.producer_id = producer.id;
 	who.producer_epoch = producer.epoch;
 	for (i = 0; i < KBR_TC_PARTITIONS; i++)
 		items[i] = (struct kbr_txn_item) {
 			.topic = { .at = "t", .len = 1 }, .partition = i,
 		};
-	KUNIT_ASSERT_EQ(tb->test, kbr_tc_answer(&ask, kbr_txn_add(broker, &ask, &who, items,
-								  ARRAY_SIZE(items))), 0);
+	KUNIT_ASSERT_EQ(tb->test, kbr_tc_answer(&progress, kbr_txn_add(broker, &progress, &who, items,
+								       ARRAY_SIZE(items))), 0);
 	kbr_tc_fill(tb, &who);
 	/* the disk may have lost the decision */
 	kbr_ram_hold_syncs(tb->dir, seed % 2);
-	kbr_txn_end(broker, &ask, &who, true);
+	kbr_txn_end(broker, &progress, &who, true);
 	usleep_range(100 * seed, 100 * seed + 50);
-	decided = !kbr_txn_end(broker, &ask, &who, true);
-	kbr_txn_ask_drop(&ask);
+	decided = !kbr_txn_end(broker, &progress, &who, true);
+	kbr_txn_progress_drop(&progress);
 	kbr_broker_put(broker);
 	after = kbr_ram_crash(tb->dir, seed);
 	kbr_ram_hold_syncs(tb->dir, false);
@@ -1536,11 +1536,11 @@ static void kbr_tc_cut(struct kbr_test_broker *tb, unsigned int seed, unsigned i
 	KUNIT_ASSERT_EQ(tb->test, kbr_test_start(tb), 0);
 	broker = kbr_test_get(tb);
 	/* 48: it is committed */
-	code = kbr_tc_answer(&ask, kbr_txn_end(broker, &ask, &who, false));
+	code = kbr_tc_answer(&progress, kbr_txn_end(broker, &progress, &who, false));
 	KUNIT_EXPECT_TRUE(tb->test, code == 48 || (!code && !decided));
 	*committed += code == 48;
 	/* once more, when it has ended everywhere */
-	KUNIT_EXPECT_EQ(tb->test, kbr_tc_answer(&ask, kbr_txn_end(broker, &ask, &who, code == 48)), 0);
+	KUNIT_EXPECT_EQ(tb->test, kbr_tc_answer(&progress, kbr_txn_end(broker, &progress, &who, code == 48)), 0);
 	topic = kbr_test_topic(tb, "t");
 	for (i = 0; i < KBR_TC_PARTITIONS; i++)
 		KUNIT_EXPECT_EQ(tb->test, kbr_tc_fate(kbr_topic_partition(topic, i), &who), code == 48);

@@ -522,7 +522,7 @@ int kbr_txns_start(struct kbr_broker *broker)
 	kref_init(&txns->ref);
 	txns->broker = broker;
 	txns->tree = RB_ROOT;
-	spin_lock_init(&txns->post_lock);
+	spin_lock_init(&txns->outbox_lock);
 	INIT_LIST_HEAD(&txns->msgs);
 	INIT_LIST_HEAD(&txns->own);
 	hash_init(txns->owed);

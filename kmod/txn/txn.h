@@ -12,8 +12,8 @@
  * An id has one change at a time. A change is appended to __transaction_state, and
  * is valid as soon as its record is committed.
  *
- * Requests that may have to wait take a struct kbr_txn_ask. They return
- * KBR_TXN_WAIT if the caller must wait: it then parks on @ask->head and calls
+ * Requests that may have to wait take a struct kbr_txn_progress. They return
+ * KBR_TXN_WAIT if the caller must wait: it then parks on @progress->head and calls
  * again, with the same arguments, when it is woken.
  *
  * Lifetime: kref. The table holds one reference until the id has expired, the
@@ -127,7 +127,7 @@ wait_queue_head_t *kbr_txn_wait_head(struct kbr_txn *txn);
 #define KBR_TXN_WAIT	S16_MIN
 
 /**
- * struct kbr_txn_ask - a request that may have to wait; zeroed before its first use
+ * struct kbr_txn_progress - a request that may have to wait; zeroed before its first use
  * @txn: its transactional id, a reference
  * @change: what it has begun, a reference
  * @msg: a question to another broker, a reference
@@ -138,7 +138,7 @@ wait_queue_head_t *kbr_txn_wait_head(struct kbr_txn *txn);
  * @was_open: it has found one
  * @refusal: the answer if @change, which only confirms the coordinator, is committed
  */
-struct kbr_txn_ask {
+struct kbr_txn_progress {
 	struct kbr_txn *txn;
 	struct kbr_txn_change *change;
 	struct kbr_txn_msg *msg;
@@ -150,8 +150,8 @@ struct kbr_txn_ask {
 	s16 refusal;
 };
 
-/** kbr_txn_ask_drop() - the request has ended; any state, also zeroed */
-void kbr_txn_ask_drop(struct kbr_txn_ask *ask);
+/** kbr_txn_progress_drop() - the request has ended; any state, also zeroed */
+void kbr_txn_progress_drop(struct kbr_txn_progress *progress);
 
 /**
  * struct kbr_txn_who - the producer of a request
@@ -172,7 +172,7 @@ struct kbr_txn_who {
  *
  * Creates __transaction_state if it does not exist. Ends an open transaction first.
  */
-s16 kbr_txn_init(struct kbr_broker *broker, struct kbr_txn_ask *ask, const struct kbr_txn_who *who,
+s16 kbr_txn_init(struct kbr_broker *broker, struct kbr_txn_progress *progress, const struct kbr_txn_who *who,
 		 s32 timeout_ms, struct kbr_txn_producer *next);
 /**
  * kbr_txn_add() - partitions belong to the transaction, which begins with the first (AddPartitionsToTxn)
@@ -180,16 +180,16 @@ s16 kbr_txn_init(struct kbr_broker *broker, struct kbr_txn_ask *ask, const struc
  *
  * The caller has checked that they exist, and that the producer may write to them.
  */
-s16 kbr_txn_add(struct kbr_broker *broker, struct kbr_txn_ask *ask, const struct kbr_txn_who *who,
+s16 kbr_txn_add(struct kbr_broker *broker, struct kbr_txn_progress *progress, const struct kbr_txn_who *who,
 		struct kbr_txn_item *items, u32 count);
 /** kbr_txn_end() - commit or abort the transaction (EndTxn): 0 once that is certain */
-s16 kbr_txn_end(struct kbr_broker *broker, struct kbr_txn_ask *ask, const struct kbr_txn_who *who,
+s16 kbr_txn_end(struct kbr_broker *broker, struct kbr_txn_progress *progress, const struct kbr_txn_who *who,
 		bool commit);
 /**
  * kbr_txn_raise_end() - the same in transaction.version 2, where the end raises the epoch
  * @next: out: producer id and epoch of the next transaction
  */
-s16 kbr_txn_raise_end(struct kbr_broker *broker, struct kbr_txn_ask *ask,
+s16 kbr_txn_raise_end(struct kbr_broker *broker, struct kbr_txn_progress *progress,
 		      const struct kbr_txn_who *who, bool commit, struct kbr_txn_producer *next);
 /**
  * kbr_txn_enter() - add partitions in transaction.version 2, whichever broker coordinates the id
@@ -197,17 +197,17 @@ s16 kbr_txn_raise_end(struct kbr_broker *broker, struct kbr_txn_ask *ask,
  * For their leader, before the first batch; an answer is also that of kbr_txn_verify(). Waits while the
  * transaction before is ending. INVALID_REQUEST: the coordinator has an older version, and can only verify.
  */
-s16 kbr_txn_enter(struct kbr_broker *broker, struct kbr_txn_ask *ask, const struct kbr_txn_who *who,
+s16 kbr_txn_enter(struct kbr_broker *broker, struct kbr_txn_progress *progress, const struct kbr_txn_who *who,
 		  struct kbr_txn_set *set);
 /** kbr_txn_enter_here() - the same, if this broker coordinates the id */
-s16 kbr_txn_enter_here(struct kbr_broker *broker, struct kbr_txn_ask *ask,
+s16 kbr_txn_enter_here(struct kbr_broker *broker, struct kbr_txn_progress *progress,
 		       const struct kbr_txn_who *who, const struct kbr_txn_set *set);
 /**
  * kbr_txn_verify() - does @item belong to the open transaction? TRANSACTION_ABORTABLE: it does not
  *
  * For the leader of a partition, before the first batch. Waits only for other brokers.
  */
-s16 kbr_txn_verify(struct kbr_broker *broker, struct kbr_txn_ask *ask,
+s16 kbr_txn_verify(struct kbr_broker *broker, struct kbr_txn_progress *progress,
 		   const struct kbr_txn_who *who, const struct kbr_txn_item *item);
 /** kbr_txn_verify_here() - the same, if this broker coordinates the id; at once */
 s16 kbr_txn_verify_here(struct kbr_broker *broker, const struct kbr_txn_who *who,

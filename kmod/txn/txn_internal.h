@@ -47,10 +47,10 @@
  * @tree: ids
  * @bytes: memory that they hold
  * @holdings: the same by client
- * @post_lock: guards @msgs, @own and @owed
+ * @outbox_lock: guards @msgs, @own and @owed
  * @msgs: to other brokers, that were not sent, oldest first
  * @answers: woken when a message is answered, or an id leaves @owed
- * @own: ids of the broker's own that no transaction uses now, see txn_own.c (@post_lock)
+ * @own: ids of the broker's own that no transaction uses now, see txn_own.c (@outbox_lock)
  * @owed: stand-ins that owe markers, by producer id. Their state does not change while they are here
  * @elect_ms: the controller is not asked for a partition for such ids before (monotonic)
  */
@@ -61,7 +61,7 @@ struct kbr_txns {
 	struct rb_root tree;
 	atomic64_t bytes;
 	struct kbr_client_memory holdings;
-	spinlock_t post_lock;
+	spinlock_t outbox_lock;
 	struct list_head msgs;
 	wait_queue_head_t answers;
 	struct list_head own;

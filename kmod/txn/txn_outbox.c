@@ -60,10 +60,10 @@ static void kbr_txn_msg_queue(struct kbr_txn_msg *msg)
 	struct kbr_txns *txns = msg->broker->txns;
 
 	kref_get(&msg->ref);
-	spin_lock(&txns->post_lock);
+	spin_lock(&txns->outbox_lock);
 	msg->queued = true;
 	list_add_tail(&msg->node, &txns->msgs);
-	spin_unlock(&txns->post_lock);
+	spin_unlock(&txns->outbox_lock);
 	if (kbr_fetcher())
 		kbr_fetcher()->txn(msg->broker, msg->to, msg->key);
 }
@@ -113,12 +113,12 @@ bool kbr_txn_msg_recall(struct kbr_txn_msg *msg)
 	struct kbr_txns *txns = msg->broker->txns;
 	bool queued;
 
-	spin_lock(&txns->post_lock);
+	spin_lock(&txns->outbox_lock);
 	queued = msg->queued;
 	if (queued)
 		list_del(&msg->node);
 	msg->queued = false;
-	spin_unlock(&txns->post_lock);
+	spin_unlock(&txns->outbox_lock);
 	if (queued)
 		kbr_txn_msg_put(msg);
 	return queued;
@@ -182,7 +182,7 @@ static struct kbr_txn_msg *kbr_txn_outbox_find_locked(struct kbr_txns *txns, s32
 {
 	struct kbr_txn_msg *msg;
 
-	lockdep_assert_held(&txns->post_lock);
+	lockdep_assert_held(&txns->outbox_lock);
 	list_for_each_entry(msg, &txns->msgs, node)
 		if (msg->to == to && msg->key == key)
 			return msg;
@@ -196,9 +196,9 @@ bool kbr_txn_outbox_waits(struct kbr_broker *broker, s32 to, s16 key)
 
 	if (!txns)
 		return false;
-	spin_lock(&txns->post_lock);
+	spin_lock(&txns->outbox_lock);
 	waits = kbr_txn_outbox_find_locked(txns, to, key);
-	spin_unlock(&txns->post_lock);
+	spin_unlock(&txns->outbox_lock);
 	return waits;
 }
 KBR_EXPORT_IF_KUNIT(kbr_txn_outbox_waits);
@@ -250,13 +250,13 @@ void kbr_txn_outbox_take(struct kbr_broker *broker, s32 to, s16 key, s16 version
 	struct kbr_txn_msg *msg;
 
 	while (partitions < KBR_TXN_OUTBOX_PARTITIONS) {
-		spin_lock(&txns->post_lock);
+		spin_lock(&txns->outbox_lock);
 		msg = kbr_txn_outbox_find_locked(txns, to, key);
 		if (msg) {
 			msg->queued = false;
 			list_move_tail(&msg->node, sent);
 		}
-		spin_unlock(&txns->post_lock);
+		spin_unlock(&txns->outbox_lock);
 		if (!msg)
 			break;
 		partitions += msg->set->count;
@@ -340,14 +340,14 @@ static void kbr_txn_outbox_give_up(struct kbr_txns *txns, s32 to, s16 key)
 	struct kbr_txn_msg *msg, *next;
 	LIST_HEAD(lost);
 
-	spin_lock(&txns->post_lock);
+	spin_lock(&txns->outbox_lock);
 	list_for_each_entry_safe(msg, next, &txns->msgs, node) {
 		if (to >= 0 && (msg->to != to || msg->key != key))
 			continue;
 		msg->queued = false;
 		list_move_tail(&msg->node, &lost);
 	}
-	spin_unlock(&txns->post_lock);
+	spin_unlock(&txns->outbox_lock);
 	kbr_txn_outbox_lost(&lost);
 }
 

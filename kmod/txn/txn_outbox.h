@@ -40,7 +40,7 @@ struct kbr_txn_who;
  * @to: node.id
  * @key: KBR_API_WRITE_TXN_MARKERS or KBR_API_ADD_PARTITIONS_TO_TXN
  * @since_ms: when it was written (monotonic)
- * @queued: it was not sent yet (kbr_txns.post_lock)
+ * @queued: it was not sent yet (kbr_txns.outbox_lock)
  * @answered: @codes are there (release/acquire); then kbr_txns.answers is woken
  * @add: a question: the partitions are to be added, not only verified
  * @txn: markers: whose, a reference; its work runs then

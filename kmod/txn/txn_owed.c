@@ -34,18 +34,18 @@ void kbr_txn_owed_list_locked(struct kbr_txn *txn)
 	if (likely(!kbr_txn_is_stand_in(txn)) || txn->dead || !txn->now.set ||
 	    !kbr_txn_state_ending(txn->now.state))
 		return;
-	spin_lock(&txn->txns->post_lock);
+	spin_lock(&txn->txns->outbox_lock);
 	hash_add(txn->txns->owed, &txn->owed, txn->now.producer.id);
-	spin_unlock(&txn->txns->post_lock);
+	spin_unlock(&txn->txns->outbox_lock);
 }
 
 void kbr_txn_owed_unlist_locked(struct kbr_txn *txn)
 {
 	if (likely(!hash_hashed(&txn->owed)))
 		return;
-	spin_lock(&txn->txns->post_lock);
+	spin_lock(&txn->txns->outbox_lock);
 	hash_del(&txn->owed);
-	spin_unlock(&txn->txns->post_lock);
+	spin_unlock(&txn->txns->outbox_lock);
 	wake_up_all(&txn->txns->answers);
 }
 
@@ -55,11 +55,11 @@ bool kbr_txns_owe(struct kbr_txns *txns, s64 producer_id, const struct kbr_txn_i
 	bool owes = false;
 	u32 i;
 
-	spin_lock(&txns->post_lock);
+	spin_lock(&txns->outbox_lock);
 	hash_for_each_possible(txns->owed, txn, owed, producer_id)
 		for (i = 0; i < count && !owes && txn->now.producer.id == producer_id; i++)
 			owes = kbr_txn_owes_to(txn, items[i].id);
-	spin_unlock(&txns->post_lock);
+	spin_unlock(&txns->outbox_lock);
 	return owes;
 }
 
@@ -72,11 +72,11 @@ void kbr_txns_topic_added(struct kbr_broker *broker, const u8 id[16])
 	/* Ids that are being loaded begin their work afterwards. */
 	if (!txns || kbr_coord_state(&txns->coord) != KBR_COORD_READY)
 		return;
-	spin_lock(&txns->post_lock);
+	spin_lock(&txns->outbox_lock);
 	hash_for_each(txns->owed, i, txn, owed)
 		if (kbr_txn_owes_to(txn, id) && kbr_coord_is_here(&txns->coord, txn->partition))
 			queue_work(txns->coord.wq, &txn->work);
-	spin_unlock(&txns->post_lock);
+	spin_unlock(&txns->outbox_lock);
 }
 
 /* ---- stand-ins ---- */

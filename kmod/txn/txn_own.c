@@ -69,14 +69,14 @@ static bool kbr_txn_own_take_kept(struct kbr_txns *txns, char id[KBR_TXN_OWN_ID_
 	struct kbr_txn_own *own;
 	bool found = false;
 
-	spin_lock(&txns->post_lock);
+	spin_lock(&txns->outbox_lock);
 	while (!found && (own = list_first_entry_or_null(&txns->own, struct kbr_txn_own, node))) {
 		list_del(&own->node);
 		memcpy(id, own->id, KBR_TXN_OWN_ID_SIZE);
 		found = kbr_coord_is_here(&txns->coord, kbr_txn_own_partition(&txns->coord, id));
 		kfree(own);
 	}
-	spin_unlock(&txns->post_lock);
+	spin_unlock(&txns->outbox_lock);
 	return found;
 }
 
@@ -184,9 +184,9 @@ void kbr_txn_own_return(struct kbr_broker *broker, const char *id)
 	if (!own)
 		return;	/* It expires. */
 	strscpy(own->id, id, sizeof(own->id));
-	spin_lock(&txns->post_lock);
+	spin_lock(&txns->outbox_lock);
 	list_add(&own->node, &txns->own);
-	spin_unlock(&txns->post_lock);
+	spin_unlock(&txns->outbox_lock);
 }
 KBR_EXPORT_IF_KUNIT(kbr_txn_own_return);
 

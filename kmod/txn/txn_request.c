@@ -19,86 +19,86 @@
 /* Partitions of one transaction */
 #define KBR_TXN_PARTITIONS_MAX	(2 * KBR_TOPIC_PARTITIONS_MAX)
 
-void kbr_txn_ask_drop(struct kbr_txn_ask *ask)
+void kbr_txn_progress_drop(struct kbr_txn_progress *progress)
 {
-	kbr_txn_change_put(ask->change);
-	if (ask->msg)
-		kbr_txn_msg_recall(ask->msg);
-	kbr_txn_msg_put(ask->msg);
-	kbr_txn_put(ask->txn);
-	*ask = (struct kbr_txn_ask) {};
+	kbr_txn_change_put(progress->change);
+	if (progress->msg)
+		kbr_txn_msg_recall(progress->msg);
+	kbr_txn_msg_put(progress->msg);
+	kbr_txn_put(progress->txn);
+	*progress = (struct kbr_txn_progress) {};
 }
-KBR_EXPORT_IF_KUNIT(kbr_txn_ask_drop);
+KBR_EXPORT_IF_KUNIT(kbr_txn_progress_drop);
 
 /* Kafka's error of a change that failed. The client looks for the coordinator and tries again. */
-static s16 kbr_txn_code(struct kbr_txn_ask *ask, int err)
+static s16 kbr_txn_code(struct kbr_txn_progress *progress, int err)
 {
-	ask->err = err;
+	progress->err = err;
 	if (!err)
 		return KBR_KAFKA_NONE;
 	return err == -EREMOTE ? KBR_KAFKA_NOT_COORDINATOR : KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 }
 
-static s16 kbr_txn_wait_for(struct kbr_txn_ask *ask, wait_queue_head_t *head)
+static s16 kbr_txn_wait_for(struct kbr_txn_progress *progress, wait_queue_head_t *head)
 {
-	ask->head = head;
+	progress->head = head;
 	return KBR_TXN_WAIT;
 }
 
 /* Find the id of a request that was not here before. */
-static s16 kbr_txn_ask_find(struct kbr_broker *broker, struct kbr_txn_ask *ask,
-			    const struct kbr_str *id, bool create)
+static s16 kbr_txn_progress_find(struct kbr_broker *broker, struct kbr_txn_progress *progress,
+				 const struct kbr_str *id, bool create)
 {
 	struct kbr_txns *txns = kbr_txns_of(broker);
 	int err = txns ? kbr_txns_ready(broker, create) : -ENODEV;
 	s16 code;
 
 	if (err == -EAGAIN)
-		return kbr_txn_wait_for(ask, &txns->coord.wait);
+		return kbr_txn_wait_for(progress, &txns->coord.wait);
 	if (err)
 		return err == -ENOENT ? KBR_KAFKA_INVALID_PRODUCER_ID_MAPPING :
 					KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	code = kbr_coord_check_here(&txns->coord, kbr_group_partition(id, txns->coord.partitions));
 	if (code)
 		return code;
-	ask->txn = kbr_txn_get_in(txns, id, false);
-	if (!ask->txn && create) {
-		if (!kbr_txns_have_memory_for_id(txns, ask->holder, id->len))
-			return kbr_txn_code(ask, -ENOBUFS);
-		ask->txn = kbr_txn_get_in(txns, id, true);
+	progress->txn = kbr_txn_get_in(txns, id, false);
+	if (!progress->txn && create) {
+		if (!kbr_txns_have_memory_for_id(txns, progress->holder, id->len))
+			return kbr_txn_code(progress, -ENOBUFS);
+		progress->txn = kbr_txn_get_in(txns, id, true);
 	}
-	if (!ask->txn)
+	if (!progress->txn)
 		return create ? KBR_KAFKA_COORDINATOR_NOT_AVAILABLE :
 				KBR_KAFKA_INVALID_PRODUCER_ID_MAPPING;
 	return 0;
 }
 
 /*
- * Begin or continue a request: 0 with the lock of @ask->txn, for which nothing is under way;
+ * Begin or continue a request: 0 with the lock of @progress->txn, for which nothing is under way;
  * otherwise what is answered.
  */
-static s16 kbr_txn_ask_lock(struct kbr_broker *broker, struct kbr_txn_ask *ask,
-			    const struct kbr_str *id, bool create, bool *done)
+static s16 kbr_txn_progress_lock(struct kbr_broker *broker, struct kbr_txn_progress *progress,
+				 const struct kbr_str *id, bool create, bool *done)
 {
 	struct kbr_txn *txn;
 	s16 code = 0;
 
 	*done = true;
-	if (!ask->txn)
-		code = kbr_txn_ask_find(broker, ask, id, create);
+	if (!progress->txn)
+		code = kbr_txn_progress_find(broker, progress, id, create);
 	if (code)
 		return code;
-	txn = ask->txn;
+	txn = progress->txn;
 	mutex_lock(&txn->lock);
 	kbr_txn_settle_locked(txn);
-	if (ask->change && ask->change->done)
-		code = kbr_txn_code(ask, ask->change->err) ?: ask->refusal;
+	if (progress->change && progress->change->done)
+		code = kbr_txn_code(progress, progress->change->err) ?: progress->refusal;
 	/* Of one that is being loaded a newer record may come. */
 	else if (txn->dead || !kbr_coord_is_here(&txn->txns->coord, txn->partition))
 		code = kbr_coord_stopped(&txn->txns->coord) ? KBR_KAFKA_COORDINATOR_NOT_AVAILABLE :
 							      KBR_KAFKA_NOT_COORDINATOR;
 	else if (txn->change || kbr_txn_state_ending(txn->now.state))
-		code = kbr_txn_wait_for(ask, &txn->wait);
+		code = kbr_txn_wait_for(progress, &txn->wait);
 	else
 		*done = false;
 	if (*done)
@@ -125,60 +125,60 @@ static bool kbr_txn_is_doubtful(const struct kbr_txn *txn, const struct kbr_txn_
 }
 
 /* @code, which is 0 if a change has begun: then wait for it. */
-static s16 kbr_txn_ask_unlock(struct kbr_txn_ask *ask, const struct kbr_txn_who *who, s16 code)
+static s16 kbr_txn_progress_unlock(struct kbr_txn_progress *progress, const struct kbr_txn_who *who, s16 code)
 {
-	struct kbr_txn *txn = ask->txn;
+	struct kbr_txn *txn = progress->txn;
 
 	if (kbr_txn_is_doubtful(txn, who, code)) {
-		ask->refusal = code;
-		code = kbr_txn_code(ask, kbr_txn_confirm_locked(txn, &ask->change));
+		progress->refusal = code;
+		code = kbr_txn_code(progress, kbr_txn_confirm_locked(txn, &progress->change));
 	}
-	if (!code && ask->change)
-		code = kbr_txn_wait_for(ask, &txn->wait);
+	if (!code && progress->change)
+		code = kbr_txn_wait_for(progress, &txn->wait);
 	mutex_unlock(&txn->lock);
 	return code;
 }
 
 /* May more be appended? What begins or goes on with transactions waits until it may. */
-static bool kbr_txn_has_room(struct kbr_txn_ask *ask)
+static bool kbr_txn_has_room(struct kbr_txn_progress *progress)
 {
-	struct kbr_broker *broker = ask->txn->txns->broker;
+	struct kbr_broker *broker = progress->txn->txns->broker;
 
 	if (kbr_broker_has_room(broker))
 		return true;
-	ask->head = &broker->unsynced_wait;
+	progress->head = &broker->unsynced_wait;
 	return false;
 }
 
-static s16 kbr_txn_take_id(struct kbr_txn_ask *ask, s64 *id)
+static s16 kbr_txn_take_id(struct kbr_txn_progress *progress, s64 *id)
 {
-	struct kbr_broker *broker = ask->txn->txns->broker;
+	struct kbr_broker *broker = progress->txn->txns->broker;
 	int err = kbr_producer_id_take(broker, id);
 
-	return err == -EAGAIN ? kbr_txn_wait_for(ask, &broker->producer_ids->wait) :
-				kbr_txn_code(ask, err);
+	return err == -EAGAIN ? kbr_txn_wait_for(progress, &broker->producer_ids->wait) :
+				kbr_txn_code(progress, err);
 }
 
 /* Abort the open transaction, and answer the request after that. */
-static s16 kbr_txn_abort_first(struct kbr_txn_ask *ask, bool fence)
+static s16 kbr_txn_abort_first(struct kbr_txn_progress *progress, bool fence)
 {
-	int err = kbr_txn_abort_locked(ask->txn, fence);
+	int err = kbr_txn_abort_locked(progress->txn, fence);
 
-	return err ? kbr_txn_code(ask, err) : kbr_txn_wait_for(ask, &ask->txn->wait);
+	return err ? kbr_txn_code(progress, err) : kbr_txn_wait_for(progress, &progress->txn->wait);
 }
 
 /* ---- InitProducerId ---- */
 
-static s16 kbr_txn_init_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who *who,
+static s16 kbr_txn_init_locked(struct kbr_txn_progress *progress, const struct kbr_txn_who *who,
 			       s32 timeout_ms, struct kbr_txn_producer *answer)
 {
-	struct kbr_txn *txn = ask->txn;
+	struct kbr_txn *txn = progress->txn;
 	struct kbr_txn_status next = KBR_TXN_NOTHING;
 	enum kbr_txn_init how;
 	s16 code;
 
-	ask->was_open |= txn->now.state == KBR_TXN_ONGOING;
-	if (ask->open_only && (!ask->was_open || txn->now.state == KBR_TXN_COMPLETE_COMMIT))
+	progress->was_open |= txn->now.state == KBR_TXN_ONGOING;
+	if (progress->open_only && (!progress->was_open || txn->now.state == KBR_TXN_COMPLETE_COMMIT))
 		return KBR_KAFKA_INVALID_TXN_STATE;
 	how = kbr_txn_init_next(&txn->now.producer, who->producer_id, who->producer_epoch,
 				&next.producer);
@@ -190,19 +190,19 @@ static s16 kbr_txn_init_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who
 	}
 	/* A producer that names itself recovers from an error: in version 2 that does not fence it. */
 	if (txn->now.state == KBR_TXN_ONGOING)
-		return kbr_txn_abort_first(ask, who->producer_id < 0);
-	if (!kbr_txn_has_room(ask))
+		return kbr_txn_abort_first(progress, who->producer_id < 0);
+	if (!kbr_txn_has_room(progress))
 		return KBR_TXN_WAIT;
 	if (how == KBR_TXN_INIT_NEW_ID || next.producer.id < 0) {
-		code = kbr_txn_take_id(ask, &next.producer.id);
+		code = kbr_txn_take_id(progress, &next.producer.id);
 		if (code)
 			return code;
 	}
 	next.timeout_ms = timeout_ms;
-	return kbr_txn_code(ask, kbr_txn_change_locked(txn, &next, &ask->change));
+	return kbr_txn_code(progress, kbr_txn_change_locked(txn, &next, &progress->change));
 }
 
-s16 kbr_txn_init(struct kbr_broker *broker, struct kbr_txn_ask *ask, const struct kbr_txn_who *who,
+s16 kbr_txn_init(struct kbr_broker *broker, struct kbr_txn_progress *progress, const struct kbr_txn_who *who,
 		 s32 timeout_ms, struct kbr_txn_producer *next)
 {
 	bool done;
@@ -215,15 +215,15 @@ s16 kbr_txn_init(struct kbr_broker *broker, struct kbr_txn_ask *ask, const struc
 		return KBR_KAFKA_INVALID_REQUEST;
 	if (timeout_ms <= 0 || (u32)timeout_ms > READ_ONCE(broker->config.txn_timeout_ms_max))
 		return KBR_KAFKA_INVALID_TRANSACTION_TIMEOUT;
-	code = kbr_txn_ask_lock(broker, ask, &who->id, true, &done);
+	code = kbr_txn_progress_lock(broker, progress, &who->id, true, &done);
 	if (done) {
 		if (!code)
-			*next = ask->change->status.producer;
+			*next = progress->change->status.producer;
 		return code;
 	}
-	if (ask->holder != KBR_HOLDER_NONE)
-		kbr_txn_set_holder_locked(ask->txn, ask->holder);
-	return kbr_txn_ask_unlock(ask, who, kbr_txn_init_locked(ask, who, timeout_ms, next));
+	if (progress->holder != KBR_HOLDER_NONE)
+		kbr_txn_set_holder_locked(progress->txn, progress->holder);
+	return kbr_txn_progress_unlock(progress, who, kbr_txn_init_locked(progress, who, timeout_ms, next));
 }
 KBR_EXPORT_IF_KUNIT(kbr_txn_init);
 
@@ -260,21 +260,21 @@ static bool kbr_txn_identify(struct kbr_broker *broker, struct kbr_txn_item *ite
 }
 
 /* @items: sorted, with their ids */
-static s16 kbr_txn_grow_locked(struct kbr_txn_ask *ask, const struct kbr_txn_item *items, u32 count,
+static s16 kbr_txn_grow_locked(struct kbr_txn_progress *progress, const struct kbr_txn_item *items, u32 count,
 			       bool v2)
 {
-	struct kbr_txn *txn = ask->txn;
+	struct kbr_txn *txn = progress->txn;
 	struct kbr_txn_status next = txn->now;
 	bool open = next.state == KBR_TXN_ONGOING;
 	s16 code = 0;
 
-	if (!kbr_txn_has_room(ask))
+	if (!kbr_txn_has_room(progress))
 		return KBR_TXN_WAIT;
 	if (kbr_txns_owe(txn->txns, next.producer.id, items, count))
-		return kbr_txn_wait_for(ask, &txn->txns->answers);
+		return kbr_txn_wait_for(progress, &txn->txns->answers);
 	next.set = kbr_txn_set_merge(open ? next.set : NULL, items, count);
 	if (!next.set)
-		return kbr_txn_code(ask, -ENOMEM);
+		return kbr_txn_code(progress, -ENOMEM);
 	if (open && next.set->count == txn->now.set->count) {
 		kbr_txn_set_put(next.set);
 		return KBR_KAFKA_NONE;
@@ -282,7 +282,7 @@ static s16 kbr_txn_grow_locked(struct kbr_txn_ask *ask, const struct kbr_txn_ite
 	if (next.set->count > KBR_TXN_PARTITIONS_MAX)
 		code = KBR_KAFKA_POLICY_VIOLATION;
 	else if (!kbr_txn_has_memory_locked(txn, next.set->bytes))
-		code = kbr_txn_code(ask, -ENOBUFS);
+		code = kbr_txn_code(progress, -ENOBUFS);
 	if (code) {
 		kbr_txn_set_put(next.set);
 		return code;
@@ -291,14 +291,14 @@ static s16 kbr_txn_grow_locked(struct kbr_txn_ask *ask, const struct kbr_txn_ite
 	next.v2 = v2;
 	if (!open)
 		next.start_ms = kbr_clock_now_ms();
-	return kbr_txn_code(ask, kbr_txn_change_locked(txn, &next, &ask->change));
+	return kbr_txn_code(progress, kbr_txn_change_locked(txn, &next, &progress->change));
 }
 
 /* @items: sorted, without ids */
-static s16 kbr_txn_add_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who *who,
+static s16 kbr_txn_add_locked(struct kbr_txn_progress *progress, const struct kbr_txn_who *who,
 			      const struct kbr_txn_item *items, u32 count, bool v2)
 {
-	s16 code = kbr_txn_check_locked(ask->txn, who);
+	s16 code = kbr_txn_check_locked(progress->txn, who);
 	struct kbr_txn_item *known;
 	u32 i;
 
@@ -306,47 +306,47 @@ static s16 kbr_txn_add_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who 
 		return code;
 	known = kvmalloc_array(count, sizeof(*known), GFP_KERNEL);
 	if (!known)
-		return kbr_txn_code(ask, -ENOMEM);
+		return kbr_txn_code(progress, -ENOMEM);
 	for (i = 0; i < count && !code; i++) {
 		known[i] = items[i];
 		if (i && !kbr_str_cmp(&items[i].topic, &items[i - 1].topic))
 			memcpy(known[i].id, known[i - 1].id, sizeof(known[i].id));
-		else if (!kbr_txn_identify(ask->txn->txns->broker, &known[i]))
+		else if (!kbr_txn_identify(progress->txn->txns->broker, &known[i]))
 			code = KBR_KAFKA_UNKNOWN_TOPIC;
 	}
 	if (!code)
-		code = kbr_txn_grow_locked(ask, known, count, v2);
+		code = kbr_txn_grow_locked(progress, known, count, v2);
 	kvfree(known);
 	return code;
 }
 
-s16 kbr_txn_add(struct kbr_broker *broker, struct kbr_txn_ask *ask, const struct kbr_txn_who *who,
+s16 kbr_txn_add(struct kbr_broker *broker, struct kbr_txn_progress *progress, const struct kbr_txn_who *who,
 		struct kbr_txn_item *items, u32 count)
 {
 	bool done;
-	s16 code = kbr_txn_ask_lock(broker, ask, &who->id, false, &done);
+	s16 code = kbr_txn_progress_lock(broker, progress, &who->id, false, &done);
 
 	if (done)
 		return code;
 	kbr_txn_items_sort(items, count);
-	return kbr_txn_ask_unlock(ask, who, kbr_txn_add_locked(ask, who, items, count, false));
+	return kbr_txn_progress_unlock(progress, who, kbr_txn_add_locked(progress, who, items, count, false));
 }
 KBR_EXPORT_IF_KUNIT(kbr_txn_add);
 
-s16 kbr_txn_enter_here(struct kbr_broker *broker, struct kbr_txn_ask *ask,
+s16 kbr_txn_enter_here(struct kbr_broker *broker, struct kbr_txn_progress *progress,
 		       const struct kbr_txn_who *who, const struct kbr_txn_set *set)
 {
 	bool done;
-	s16 code = kbr_txn_ask_lock(broker, ask, &who->id, false, &done);
+	s16 code = kbr_txn_progress_lock(broker, progress, &who->id, false, &done);
 
 	if (done)
 		return code;
-	return kbr_txn_ask_unlock(ask, who, kbr_txn_add_locked(ask, who, set->items, set->count, true));
+	return kbr_txn_progress_unlock(progress, who, kbr_txn_add_locked(progress, who, set->items, set->count, true));
 }
 
-static s16 kbr_txn_end_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who *who, bool commit)
+static s16 kbr_txn_end_locked(struct kbr_txn_progress *progress, const struct kbr_txn_who *who, bool commit)
 {
-	struct kbr_txn *txn = ask->txn;
+	struct kbr_txn *txn = progress->txn;
 	struct kbr_txn_status next = txn->now;
 	s16 code = kbr_txn_check_locked(txn, who);
 
@@ -355,35 +355,35 @@ static s16 kbr_txn_end_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who 
 	switch (kbr_txn_end_in(next.state, commit)) {
 	case KBR_TXN_END_BEGIN:
 		if (commit && txn->doomed)
-			return kbr_txn_abort_first(ask, true);
+			return kbr_txn_abort_first(progress, true);
 		next.state = commit ? KBR_TXN_PREPARE_COMMIT : KBR_TXN_PREPARE_ABORT;
 		next.v2 = false;
 		kbr_txn_set_get(next.set);
-		return kbr_txn_code(ask, kbr_txn_change_locked(txn, &next, &ask->change));
+		return kbr_txn_code(progress, kbr_txn_change_locked(txn, &next, &progress->change));
 	case KBR_TXN_END_DONE:
 		/* The epoch is the same in the producer's next transaction, which a successor may have. */
 		if (kbr_txn_may_be_stale(txn))
-			return kbr_txn_code(ask, kbr_txn_confirm_locked(txn, &ask->change));
+			return kbr_txn_code(progress, kbr_txn_confirm_locked(txn, &progress->change));
 		return KBR_KAFKA_NONE;
 	default:
 		return KBR_KAFKA_INVALID_TXN_STATE;
 	}
 }
 
-s16 kbr_txn_end(struct kbr_broker *broker, struct kbr_txn_ask *ask, const struct kbr_txn_who *who,
+s16 kbr_txn_end(struct kbr_broker *broker, struct kbr_txn_progress *progress, const struct kbr_txn_who *who,
 		bool commit)
 {
 	bool done;
-	s16 code = kbr_txn_ask_lock(broker, ask, &who->id, false, &done);
+	s16 code = kbr_txn_progress_lock(broker, progress, &who->id, false, &done);
 
-	return done ? code : kbr_txn_ask_unlock(ask, who, kbr_txn_end_locked(ask, who, commit));
+	return done ? code : kbr_txn_progress_unlock(progress, who, kbr_txn_end_locked(progress, who, commit));
 }
 KBR_EXPORT_IF_KUNIT(kbr_txn_end);
 
-static s16 kbr_txn_raise_end_locked(struct kbr_txn_ask *ask, const struct kbr_txn_who *who,
+static s16 kbr_txn_raise_end_locked(struct kbr_txn_progress *progress, const struct kbr_txn_who *who,
 				    bool commit, struct kbr_txn_producer *answer)
 {
-	struct kbr_txn *txn = ask->txn;
+	struct kbr_txn *txn = progress->txn;
 	struct kbr_txn_status next = txn->now;
 	s16 code;
 
@@ -393,7 +393,7 @@ static s16 kbr_txn_raise_end_locked(struct kbr_txn_ask *ask, const struct kbr_tx
 			       who->producer_epoch, commit)) {
 	case KBR_TXN_END_BEGIN:
 		if (commit && txn->doomed)
-			return kbr_txn_abort_first(ask, false);
+			return kbr_txn_abort_first(progress, false);
 		break;
 	case KBR_TXN_END_DONE:
 		*answer = next.producer;
@@ -405,30 +405,30 @@ static s16 kbr_txn_raise_end_locked(struct kbr_txn_ask *ask, const struct kbr_tx
 	}
 	if (next.state != KBR_TXN_ONGOING) {
 		/* It gives no room back. */
-		if (!kbr_txn_has_room(ask))
+		if (!kbr_txn_has_room(progress))
 			return KBR_TXN_WAIT;
 		next.start_ms = kbr_clock_now_ms();
 		next.set = NULL;
 	}
-	code = next.producer.epoch == KBR_TXN_EPOCH_LAST ? kbr_txn_take_id(ask, &next.next_id) : 0;
+	code = next.producer.epoch == KBR_TXN_EPOCH_LAST ? kbr_txn_take_id(progress, &next.next_id) : 0;
 	if (code)
 		return code;
 	next.state = commit ? KBR_TXN_PREPARE_COMMIT : KBR_TXN_PREPARE_ABORT;
 	kbr_txn_raise(&next);
 	kbr_txn_set_get(next.set);
-	return kbr_txn_code(ask, kbr_txn_change_locked(txn, &next, &ask->change));
+	return kbr_txn_code(progress, kbr_txn_change_locked(txn, &next, &progress->change));
 }
 
-s16 kbr_txn_raise_end(struct kbr_broker *broker, struct kbr_txn_ask *ask,
+s16 kbr_txn_raise_end(struct kbr_broker *broker, struct kbr_txn_progress *progress,
 		      const struct kbr_txn_who *who, bool commit, struct kbr_txn_producer *next)
 {
 	bool done;
-	s16 code = kbr_txn_ask_lock(broker, ask, &who->id, false, &done);
+	s16 code = kbr_txn_progress_lock(broker, progress, &who->id, false, &done);
 
 	if (!done)
-		code = kbr_txn_ask_unlock(ask, who, kbr_txn_raise_end_locked(ask, who, commit, next));
+		code = kbr_txn_progress_unlock(progress, who, kbr_txn_raise_end_locked(progress, who, commit, next));
 	else if (!code)
-		*next = kbr_txn_successor(&ask->change->status);
+		*next = kbr_txn_successor(&progress->change->status);
 	return code;
 }
 
@@ -437,7 +437,7 @@ s16 kbr_txn_raise_end(struct kbr_broker *broker, struct kbr_txn_ask *ask,
 /* Does @item belong to the open transaction? */
 static s16 kbr_txn_has_locked(struct kbr_txn *txn, const struct kbr_txn_item *item)
 {
-	struct kbr_txn_ask ask = { .txn = txn };
+	struct kbr_txn_progress progress = { .txn = txn };
 	struct kbr_txn_item known = *item;
 
 	if (!kbr_txn_identify(txn->txns->broker, &known))
@@ -448,8 +448,8 @@ static s16 kbr_txn_has_locked(struct kbr_txn *txn, const struct kbr_txn_item *it
 		return KBR_KAFKA_TRANSACTION_ABORTABLE;
 	/* The name has gone to another topic since the producer added it: add that one, too. */
 	if (!txn->change)
-		kbr_txn_grow_locked(&ask, &known, 1, txn->now.v2);
-	kbr_txn_change_put(ask.change);
+		kbr_txn_grow_locked(&progress, &known, 1, txn->now.v2);
+	kbr_txn_change_put(progress.change);
 	return KBR_KAFKA_CONCURRENT_TRANSACTIONS;
 }
 
@@ -481,73 +481,73 @@ s16 kbr_txn_verify_here(struct kbr_broker *broker, const struct kbr_txn_who *who
 }
 KBR_EXPORT_IF_KUNIT(kbr_txn_verify_here);
 
-/* What another broker says to @ask->msg; that is gone then */
-static s16 kbr_txn_read_answer(struct kbr_broker *broker, struct kbr_txn_ask *ask)
+/* What another broker says to @progress->msg; that is gone then */
+static s16 kbr_txn_read_answer(struct kbr_broker *broker, struct kbr_txn_progress *progress)
 {
 	s16 code;
 
-	if (!ask->msg)
+	if (!progress->msg)
 		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
-	if (!kbr_txn_msg_answered(ask->msg))
-		return kbr_txn_wait_for(ask, &broker->txns->answers);
-	code = ask->msg->codes[0];
-	kbr_txn_msg_put(ask->msg);
-	ask->msg = NULL;
+	if (!kbr_txn_msg_answered(progress->msg))
+		return kbr_txn_wait_for(progress, &broker->txns->answers);
+	code = progress->msg->codes[0];
+	kbr_txn_msg_put(progress->msg);
+	progress->msg = NULL;
 	return code;
 }
 
-s16 kbr_txn_verify(struct kbr_broker *broker, struct kbr_txn_ask *ask,
+s16 kbr_txn_verify(struct kbr_broker *broker, struct kbr_txn_progress *progress,
 		   const struct kbr_txn_who *who, const struct kbr_txn_item *item)
 {
 	struct kbr_txn_set *set;
 	s32 id;
 
-	if (!ask->msg) {
+	if (!progress->msg) {
 		if (kbr_txns_coordinator(broker, &who->id, &id))
 			return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 		if (id == READ_ONCE(broker->id))
 			return kbr_txn_verify_here(broker, who, item);
 		set = kbr_txn_set_merge(NULL, item, 1);
 		if (set)
-			ask->msg = kbr_txn_outbox_question(broker, id, who, set, false);
+			progress->msg = kbr_txn_outbox_question(broker, id, who, set, false);
 	}
-	return kbr_txn_read_answer(broker, ask);
+	return kbr_txn_read_answer(broker, progress);
 }
 KBR_EXPORT_IF_KUNIT(kbr_txn_verify);
 
-static s16 kbr_txn_enter_once(struct kbr_broker *broker, struct kbr_txn_ask *ask,
+static s16 kbr_txn_enter_once(struct kbr_broker *broker, struct kbr_txn_progress *progress,
 			      const struct kbr_txn_who *who, struct kbr_txn_set *set)
 {
 	s16 code;
 	s32 id;
 
-	if (ask->msg)
-		return kbr_txn_read_answer(broker, ask);
-	if (!ask->change) {
+	if (progress->msg)
+		return kbr_txn_read_answer(broker, progress);
+	if (!progress->change) {
 		if (kbr_txns_coordinator(broker, &who->id, &id))
 			return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 		if (id != READ_ONCE(broker->id)) {
-			ask->msg = kbr_txn_outbox_question(broker, id, who, kbr_txn_set_get(set), true);
-			return kbr_txn_read_answer(broker, ask);
+			progress->msg = kbr_txn_outbox_question(broker, id, who, kbr_txn_set_get(set), true);
+			return kbr_txn_read_answer(broker, progress);
 		}
 	}
-	code = kbr_txn_enter_here(broker, ask, who, set);
+	code = kbr_txn_enter_here(broker, progress, who, set);
 	/* The caller may ask about others, and may still be in the id's wait queue. */
 	if (code != KBR_TXN_WAIT) {
-		kbr_txn_change_put(ask->change);
-		ask->change = NULL;
-		ask->refusal = 0;
+		kbr_txn_change_put(progress->change);
+		progress->change = NULL;
+		progress->refusal = 0;
 	}
 	return code;
 }
 
-s16 kbr_txn_enter(struct kbr_broker *broker, struct kbr_txn_ask *ask, const struct kbr_txn_who *who,
+s16 kbr_txn_enter(struct kbr_broker *broker, struct kbr_txn_progress *progress, const struct kbr_txn_who *who,
 		  struct kbr_txn_set *set)
 {
-	s16 code = kbr_txn_enter_once(broker, ask, who, set);
+	s16 code = kbr_txn_enter_once(broker, progress, who, set);
 
 	/* Another broker has waited for a while, and had to answer the questions of others. */
 	if (code == KBR_KAFKA_CONCURRENT_TRANSACTIONS)
-		code = kbr_txn_enter_once(broker, ask, who, set);
+		code = kbr_txn_enter_once(broker, progress, who, set);
 	return code;
 }

@@ -15,14 +15,14 @@ int kbr_txn_call_wait(struct kbr_broker *broker, struct kbr_txn_call *call, unsi
 
 	while ((*code = call->try(broker, call)) == KBR_TXN_WAIT && left &&
 	       !signal_pending_state(mode, current)) {
-		if (head == call->ask.head) {
+		if (head == call->progress.head) {
 			left = wait_woken(&wait, mode, left);
 			continue;
 		}
 		/* Asked once more with the wait begun, no news is missed. */
 		if (head)
 			remove_wait_queue(head, &wait);
-		head = call->ask.head;
+		head = call->progress.head;
 		add_wait_queue(head, &wait);
 	}
 	if (head)

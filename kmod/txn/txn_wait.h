@@ -7,11 +7,11 @@
 
 /**
  * struct kbr_txn_call - a request that is tried until it is answered
- * @ask: zeroed; kbr_txn_ask_drop() is the caller's
- * @try: calls kbr_txn_init(), kbr_txn_add(), ... with @ask, and returns what they do
+ * @progress: zeroed; kbr_txn_progress_drop() is the caller's
+ * @try: calls kbr_txn_init(), kbr_txn_add(), ... with @progress, and returns what they do
  */
 struct kbr_txn_call {
-	struct kbr_txn_ask ask;
+	struct kbr_txn_progress progress;
 	s16 (*try)(struct kbr_broker *broker, struct kbr_txn_call *call);
 };
 

@@ -40,12 +40,12 @@ static void check_denial(const struct kbr_acl_table *table, const struct kbr_acl
 {
 	const struct kbr_acl_policy policy = { .super_users = "", .allow_unnamed = true };
 	char *principal = strndup(acl->principal.at, acl->principal.len), *host = strndup(acl->host.at, acl->host.len);
-	const struct kbr_acl_ask ask = {
+	const struct kbr_acl_query query = {
 		.principal = principal, .host = host, .resource = acl->resource, .name = acl->name, .granted = true,
 		.operation = acl->operation == KBR_ACL_ALL ? KBR_ACL_READ : acl->operation,
 	};
 
-	FUZZ_HOLDS(!kbr_acl_table_allows(table, &policy, &ask));
+	FUZZ_HOLDS(!kbr_acl_table_allows(table, &policy, &query));
 	free(principal);
 	free(host);
 }

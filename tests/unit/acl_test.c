@@ -32,9 +32,9 @@ static void add(struct kbr_acl_table **table, const struct kbr_acl *acl)
 static bool may(const struct kbr_acl_table *table, const struct kbr_acl_policy *policy, const char *principal,
 		enum kbr_acl_operation operation, const char *name)
 {
-	const struct kbr_acl_ask ask = { principal, "10.0.0.1", operation, KBR_ACL_TOPIC, str(name) };
+	const struct kbr_acl_query query = { principal, "10.0.0.1", operation, KBR_ACL_TOPIC, str(name) };
 
-	return kbr_acl_table_allows(table, policy, &ask);
+	return kbr_acl_table_allows(table, policy, &query);
 }
 
 static void test_policy(void)

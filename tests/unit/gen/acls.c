@@ -40,7 +40,7 @@ int main(void)
 	struct kbr_acl_policy policy = { .super_users = users };
 	unsigned long number = 0, asked = 0, allowed = 0;
 	struct kbr_acl_table *table = NULL;
-	struct kbr_acl_ask ask;
+	struct kbr_acl_query query;
 	struct kbr_acl one;
 	int got = 0, want = 0, n;
 
@@ -51,7 +51,7 @@ int main(void)
 		rest = copy;
 		for (n = 0; n < FIELDS_MAX; n++)
 			field[n] = rest ? strsep(&rest, "\t") : "";
-		ask = (struct kbr_acl_ask){ .principal = field[1], .host = field[2], .operation = atoi(field[3]),
+		query = (struct kbr_acl_query){ .principal = field[1], .host = field[2], .operation = atoi(field[3]),
 			.resource = atoi(field[4]), .name = str(field[5], false) };
 		got = 0;
 		want = 0;
@@ -75,11 +75,11 @@ int main(void)
 			want = atoi(field[1]);
 			break;
 		case 'Q':
-			got = kbr_acl_table_allows(table, &policy, &ask);
+			got = kbr_acl_table_allows(table, &policy, &query);
 			want = atoi(field[6]);
 			break;
 		case 'T':
-			got = kbr_acl_table_allows_some(table, &policy, &ask);
+			got = kbr_acl_table_allows_some(table, &policy, &query);
 			want = atoi(field[5]);
 			break;
 		default:

@@ -3,8 +3,8 @@
  * A producer's request to the coordinator of its transactional id. It is parked
  * until the coordinator has an answer.
  */
-#ifndef _KBR_SERVER_TXN_ASK_H
-#define _KBR_SERVER_TXN_ASK_H
+#ifndef _KBR_SERVER_TXN_REQUEST_H
+#define _KBR_SERVER_TXN_REQUEST_H
 
 #include "codec/kafka_error.h"
 #include "server/request.h"
@@ -15,13 +15,13 @@ struct kbr_txn_request;
 
 /**
  * struct kbr_txn_request_calls - what differs between APIs
- * @ask: ask the coordinator: one of Kafka's errors, or KBR_TXN_WAIT and @tr->ask.head; may be
+ * @progress: ask the coordinator: one of Kafka's errors, or KBR_TXN_WAIT and @tr->progress.head; may be
  *	called again and again
  * @answer: write the response
  * @late: error if the coordinator has no answer in time, 0: depends on what it does
  */
 struct kbr_txn_request_calls {
-	s16 (*ask)(struct kbr_request *req, struct kbr_txn_request *tr);
+	s16 (*progress)(struct kbr_request *req, struct kbr_txn_request *tr);
 	void (*answer)(struct kbr_request *req, struct kbr_txn_request *tr, s16 code);
 	s16 late;
 };
@@ -29,7 +29,7 @@ struct kbr_txn_request_calls {
 /**
  * struct kbr_txn_request - such a request; its private part
  * @calls: see there
- * @ask: where the coordinator is with it
+ * @progress: where the coordinator is with it
  * @entry: its wait queue
  * @deadline: when the client is told to ask again
  * @who: whose request
@@ -43,7 +43,7 @@ struct kbr_txn_request_calls {
  */
 struct kbr_txn_request {
 	const struct kbr_txn_request_calls *calls;
-	struct kbr_txn_ask ask;
+	struct kbr_txn_progress progress;
 	struct kbr_waiter_entry entry;
 	ktime_t deadline;
 	struct kbr_txn_who who;
@@ -73,4 +73,4 @@ void kbr_txn_request_drop(struct kbr_request *req);
  */
 void kbr_txn_request_put_code(struct kbr_request *req, s16 code, s16 fenced);
 
-#endif /* _KBR_SERVER_TXN_ASK_H */
+#endif /* _KBR_SERVER_TXN_REQUEST_H */

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Shared by the requests of transactional producers; see txn_ask.h. */
+/* Shared by the requests of transactional producers; see txn_request.h. */
 #include <linux/mm.h>
 #include <linux/slab.h>
 
-#include "server/txn_ask.h"
+#include "server/txn_request.h"
 #include "txn/txn_own.h"
 
 /* How long the coordinator may take, until the client is told to ask again, ms */
@@ -45,18 +45,18 @@ enum kbr_request_state kbr_txn_request_run(struct kbr_request *req, bool expired
 	s16 code;
 
 	kbr_waiter_drop(&req->waiter);
-	while ((code = tr->calls->ask(req, tr)) == KBR_TXN_WAIT && !expired) {
+	while ((code = tr->calls->progress(req, tr)) == KBR_TXN_WAIT && !expired) {
 		/* It was asked once more after it began to wait for this. */
-		if (head == tr->ask.head)
+		if (head == tr->progress.head)
 			return KBR_REQUEST_PARKED;
-		head = tr->ask.head;
+		head = tr->progress.head;
 		kbr_waiter_drop(&req->waiter);
 		kbr_request_park(req, &tr->entry,
 				 max_t(s64, ktime_ms_delta(tr->deadline, ktime_get()), 0) + 1);
 		kbr_waiter_add_head(&req->waiter, head);
 	}
 	if (code == KBR_TXN_WAIT)
-		code = tr->calls->late ?: tr->ask.txn ? KBR_KAFKA_CONCURRENT_TRANSACTIONS :
+		code = tr->calls->late ?: tr->progress.txn ? KBR_KAFKA_CONCURRENT_TRANSACTIONS :
 							KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 	tr->calls->answer(req, tr, code);
 	return KBR_REQUEST_DONE;
@@ -69,7 +69,7 @@ void kbr_txn_request_drop(struct kbr_request *req)
 	if (!tr)
 		return;
 	kbr_waiter_drop(&req->waiter);
-	kbr_txn_ask_drop(&tr->ask);
+	kbr_txn_progress_drop(&tr->progress);
 	kvfree(tr->items);
 	kfree(tr);
 	req->priv = NULL;

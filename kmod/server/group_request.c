@@ -1,0 +1,200 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * Shared by the requests to consumer groups; see group_request.h.
+ *
+ * While such a request waits, the later requests of its connection wait, too,
+ * as in Kafka: otherwise a heartbeat that was sent after a JoinGroup would be
+ * answered for a generation that the member does not know yet.
+ */
+#include <linux/slab.h>
+
+#include "server/group_request.h"
+
+/* How long groups may take to be ready, until the client is told to ask again, ms */
+#define KBR_GROUP_READY_MS	5000
+
+static void kbr_group_request_park(struct kbr_request *req, struct kbr_group_request *greq)
+{
+	kbr_request_park(req, greq->entries,
+			 max_t(s64, ktime_ms_delta(greq->deadline, ktime_get()), 0) + 1);
+}
+
+/* May it make __consumer_offsets? Not for a client that may not use the group, whose name comes first */
+static bool kbr_group_request_may_create(const struct kbr_request *req, const struct kbr_group_request *greq)
+{
+	struct kbr_wire_reader r = req->body;
+	struct kbr_str name;
+
+	if (!greq->calls->create)
+		return false;
+	/* but for the transactional id */
+	if (req->header.key == KBR_API_TXN_OFFSET_COMMIT)
+		kbr_get_string(&r);
+	name = kbr_get_string(&r);
+	return kbr_group_request_may(req, &name, KBR_ACL_READ);
+}
+
+/* Are groups made and loaded, or is there something to say about it? */
+static bool kbr_group_request_looks(const struct kbr_request *req, const struct kbr_group_request *greq)
+{
+	struct kbr_broker *broker = kbr_request_broker(req);
+	int err = kbr_groups_ready(broker, false);
+
+	if (err == -ENOENT && kbr_group_request_may_create(req, greq))
+		err = kbr_groups_ready(broker, true);
+	return err != -EAGAIN;
+}
+
+/* The same; else it is parked. */
+static bool kbr_group_request_ready(struct kbr_request *req, struct kbr_group_request *greq)
+{
+	if (kbr_group_request_looks(req, greq))
+		return true;
+	kbr_waiter_drop(&req->waiter);
+	kbr_group_request_park(req, greq);
+	kbr_waiter_add_head(&req->waiter, kbr_groups_wait_head(kbr_request_broker(req)));
+	/* once more: it may have come before it was waited for */
+	return kbr_group_request_looks(req, greq);
+}
+
+/* What it waits for if a transaction's coordinator has a question to answer first; else NULL */
+static wait_queue_head_t *kbr_group_request_head(const struct kbr_group_request *greq)
+{
+	return greq->txn && greq->txn->asking ? greq->txn->progress.head : NULL;
+}
+
+/* It waits for its group, or for that coordinator. False: answered meanwhile. */
+static bool kbr_group_request_wait(struct kbr_request *req, struct kbr_group_request *greq)
+{
+	struct kbr_group_wait before;
+	wait_queue_head_t *head;
+
+	do {
+		before = greq->wait;
+		head = kbr_group_request_head(greq);
+		kbr_waiter_drop(&req->waiter);
+		kbr_group_request_park(req, greq);
+		if (head)
+			kbr_waiter_add_head(&req->waiter, head);
+		else
+			kbr_group_wait_add(&greq->wait, &req->waiter);
+		if (greq->calls->again(req, greq))
+			return false;
+		/* what it waits for may have changed with the look */
+	} while (before.group != greq->wait.group || before.part != greq->wait.part ||
+		 before.last != greq->wait.last || head != kbr_group_request_head(greq));
+	return true;
+}
+
+enum kbr_request_state kbr_group_request_run(struct kbr_request *req, bool expired)
+{
+	struct kbr_group_request *greq = req->priv;
+
+	if (!greq->begun) {
+		if (!kbr_group_request_ready(req, greq) && !expired)
+			return KBR_REQUEST_PARKED;
+		greq->begun = true;
+		greq->deadline = ktime_add_ms(ktime_get(), greq->calls->wait_ms);
+		if (greq->calls->begin(req, greq))
+			return KBR_REQUEST_DONE;
+	} else if (greq->calls->again(req, greq)) {
+		return KBR_REQUEST_DONE;
+	}
+	if (expired) {
+		greq->calls->expire(req, greq);
+		return KBR_REQUEST_DONE;
+	}
+	return kbr_group_request_wait(req, greq) ? KBR_REQUEST_PARKED : KBR_REQUEST_DONE;
+}
+
+enum kbr_request_state kbr_group_request_start(struct kbr_request *req)
+{
+	struct kbr_group_request *greq = kzalloc(sizeof(*greq), GFP_KERNEL);
+
+	if (!greq)
+		return KBR_REQUEST_CLOSE;
+	greq->calls = req->handler->group;
+	greq->deadline = ktime_add_ms(req->received, KBR_GROUP_READY_MS);
+	req->priv = greq;
+	req->pinned += sizeof(*greq);
+	return kbr_group_request_run(req, false);
+}
+
+/* A client that is gone while its JoinGroup waits is no member any more. */
+void kbr_group_request_drop(struct kbr_request *req)
+{
+	struct kbr_group_request *greq = req->priv;
+	struct kbr_group_request_name *name;
+
+	if (!greq)
+		return;
+	while (greq->names) {
+		name = greq->names;
+		greq->names = name->next;
+		kfree(name);
+	}
+	kbr_waiter_drop(&req->waiter);
+	kbr_group_wait_drop(&greq->wait);
+	if (greq->txn) {
+		kbr_txn_progress_drop(&greq->txn->progress);
+		kbr_group_put(greq->txn->group);
+		kfree(greq->txn);
+	}
+	kvfree(greq->offsets);
+	kfree(greq);
+	req->priv = NULL;
+}
+
+/* Kafka keeps offsets of a group without a name, which nobody can join. */
+static bool kbr_group_request_needs_name(const struct kbr_request *req)
+{
+	switch (req->header.key) {
+	case KBR_API_JOIN_GROUP:
+	case KBR_API_SYNC_GROUP:
+	case KBR_API_HEARTBEAT:
+	case KBR_API_LEAVE_GROUP:
+		return true;
+	default:
+		return false;
+	}
+}
+
+/* What a request does with the groups that it names */
+static enum kbr_acl_operation kbr_group_request_operation(const struct kbr_request *req)
+{
+	switch (req->header.key) {
+	case KBR_API_DESCRIBE_GROUPS:
+	case KBR_API_CONSUMER_DESCRIBE:
+	case KBR_API_OFFSET_FETCH:
+		return KBR_ACL_DESCRIBE;
+	case KBR_API_DELETE_GROUPS:
+		return KBR_ACL_DELETE;
+	case KBR_API_OFFSET_DELETE:
+		/* without ACLs, whoever may read the topic */
+		return kbr_access_uses_acls(kbr_request_broker(req)) ? KBR_ACL_DELETE : KBR_ACL_READ;
+	default:
+		return KBR_ACL_READ;
+	}
+}
+
+struct kbr_group *kbr_group_request_find(struct kbr_request *req, const struct kbr_str *name,
+					 bool create, s16 missing, s16 *code)
+{
+	enum kbr_acl_operation operation = kbr_group_request_operation(req);
+	bool uses = operation == KBR_ACL_READ && req->header.key != KBR_API_OFFSET_DELETE;
+	struct kbr_group *group;
+
+	if (!name->len && kbr_group_request_needs_name(req)) {
+		*code = KBR_KAFKA_INVALID_GROUP_ID;
+		return NULL;
+	}
+	if (!kbr_group_request_may(req, name, operation)) {
+		*code = KBR_KAFKA_GROUP_AUTHORIZATION;
+		return NULL;
+	}
+	group = kbr_group_find_for(kbr_request_broker(req), name, create,
+				   uses ? kbr_request_holder(req) : KBR_HOLDER_NONE, code);
+	if (!group && *code == KBR_KAFKA_GROUP_ID_NOT_FOUND)
+		*code = missing;
+	return group;
+}
