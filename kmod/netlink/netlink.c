@@ -16,7 +16,7 @@
 #include "kbr_genetlink.h"
 #include "netlink/family.h"
 #include "netlink/nl.h"
-#include "netlink/nl_later.h"
+#include "netlink/nl_deferred.h"
 
 /* Largest reply, bytes */
 #define KBR_NL_ANSWER_MAX	(64u << 10)
@@ -472,13 +472,13 @@ KBR_EXPORT_IF_KUNIT(kbr_nl_family);
 
 int __init kbr_netlink_init(void)
 {
-	int err = kbr_nl_later_init();
+	int err = kbr_nl_deferred_init();
 
 	if (err)
 		return err;
 	err = genl_register_family(&kbr_nl_family);
 	if (err) {
-		kbr_nl_later_exit();
+		kbr_nl_deferred_exit();
 		return err;
 	}
 	kbr_event_set_listener(kbr_nl_event);
@@ -491,5 +491,5 @@ void kbr_netlink_exit(void)
 	kbr_event_set_presence(NULL);
 	kbr_event_set_listener(NULL);
 	genl_unregister_family(&kbr_nl_family);
-	kbr_nl_later_exit();
+	kbr_nl_deferred_exit();
 }

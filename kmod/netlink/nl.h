@@ -6,7 +6,7 @@
  * a disk, for recovery or for a worker: a request for a change starts an
  * operation, and its reply has the operation's id. Only requests that show
  * consumer groups, or abort a transaction, may wait; a worker handles them
- * (nl_later.c).
+ * (nl_deferred.c).
  */
 #ifndef _KBR_NETLINK_NL_H
 #define _KBR_NETLINK_NL_H

@@ -13,14 +13,14 @@
 #include "base/kunit.h"
 #include "kbr_genetlink.h"
 #include "netlink/nl.h"
-#include "netlink/nl_later.h"
+#include "netlink/nl_deferred.h"
 #include "ops/group_remote.h"
 #include "ops/group_view.h"
 
 /* The largest attribute of each request that is handed to a worker */
-static_assert(KBROKER_A_GROUP_NAME + 1 == KBR_NL_LATER_ATTRS);
-static_assert(KBROKER_A_GROUP_MEMBER_GROUP + 1 == KBR_NL_LATER_ATTRS);
-static_assert(KBROKER_A_GROUP_OFFSET_GROUP + 1 == KBR_NL_LATER_ATTRS);
+static_assert(KBROKER_A_GROUP_NAME + 1 == KBR_NL_DEFERRED_ATTRS);
+static_assert(KBROKER_A_GROUP_MEMBER_GROUP + 1 == KBR_NL_DEFERRED_ATTRS);
+static_assert(KBROKER_A_GROUP_OFFSET_GROUP + 1 == KBR_NL_DEFERRED_ATTRS);
 static_assert((int)KBR_GROUP_NONE == (int)KBROKER_GROUP_KIND_NONE);
 static_assert((int)KBR_GROUP_CLASSIC == (int)KBROKER_GROUP_KIND_CLASSIC);
 static_assert((int)KBR_GROUP_DEVICE == (int)KBROKER_GROUP_KIND_DEVICE);
@@ -250,7 +250,7 @@ static int kbr_nl_group_get(struct sk_buff *skb, struct genl_info *info)
 }
 
 /* In a worker: the references that the core had for the request are dropped. */
-static int kbr_nl_group_get_later(struct sk_buff *skb, struct genl_info *info)
+static int kbr_nl_group_get_deferred(struct sk_buff *skb, struct genl_info *info)
 {
 	int err = kbr_nl_pre_doit(NULL, skb, info);
 
@@ -264,7 +264,7 @@ static int kbr_nl_group_get_later(struct sk_buff *skb, struct genl_info *info)
 /** kbroker_nl_group_get_doit() - show one group */
 int kbroker_nl_group_get_doit(struct sk_buff *skb, struct genl_info *info)
 {
-	return kbr_nl_later_do(skb, info, kbr_nl_group_get_later);
+	return kbr_nl_deferred_do(skb, info, kbr_nl_group_get_deferred);
 }
 
 /* ---- dumps ---- */
@@ -395,7 +395,7 @@ static int kbr_nl_view_dump(struct sk_buff *skb, struct netlink_callback *cb,
 /* A worker sends the dump: it may wait for other brokers, or for a group whose holder writes to a file. */
 static int kbr_nl_view_begin(struct netlink_callback *cb, kbr_nl_start start, kbr_nl_dumpit dumpit)
 {
-	return kbr_nl_later_dump(cb, start, dumpit, kbroker_nl_dump_done);
+	return kbr_nl_deferred_dump(cb, start, dumpit, kbroker_nl_dump_done);
 }
 
 static int kbr_nl_group_start(struct netlink_callback *cb)

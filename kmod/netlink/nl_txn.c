@@ -6,11 +6,11 @@
 #include "codec/kafka_error.h"
 #include "devtxns/devtxn.h"
 #include "netlink/nl.h"
-#include "netlink/nl_later.h"
+#include "netlink/nl_deferred.h"
 #include "ops/txn_abort.h"
 #include "txn/txn_set.h"
 
-static_assert(KBROKER_A_TRANSACTION_ID + 1 == KBR_NL_LATER_ATTRS);
+static_assert(KBROKER_A_TRANSACTION_ID + 1 == KBR_NL_DEFERRED_ATTRS);
 static_assert((int)KBR_TXN_EMPTY == (int)KBROKER_TRANSACTION_STATE_EMPTY);
 static_assert((int)KBR_TXN_ONGOING == (int)KBROKER_TRANSACTION_STATE_ONGOING);
 static_assert((int)KBR_TXN_PREPARE_COMMIT == (int)KBROKER_TRANSACTION_STATE_PREPARE_COMMIT);
@@ -202,7 +202,7 @@ static int kbr_nl_txn_abort(struct genl_info *info)
 }
 
 /* In a worker: the references that the core had for the request are dropped. */
-static int kbr_nl_txn_abort_later(struct sk_buff *skb, struct genl_info *info)
+static int kbr_nl_txn_abort_deferred(struct sk_buff *skb, struct genl_info *info)
 {
 	int err = kbr_nl_pre_doit(NULL, skb, info);
 
@@ -216,5 +216,5 @@ static int kbr_nl_txn_abort_later(struct sk_buff *skb, struct genl_info *info)
 /** kbroker_nl_transaction_abort_doit() - abort the transaction of a transactional id */
 int kbroker_nl_transaction_abort_doit(struct sk_buff *skb, struct genl_info *info)
 {
-	return kbr_nl_later_do(skb, info, kbr_nl_txn_abort_later);
+	return kbr_nl_deferred_do(skb, info, kbr_nl_txn_abort_deferred);
 }

@@ -14,7 +14,7 @@
 #include "control/config_set.h"
 #include "kbr_genetlink.h"
 #include "netlink/nl.h"
-#include "netlink/nl_later.h"
+#include "netlink/nl_deferred.h"
 
 #define NL_TEST_ROOM	(256U << 10)
 
@@ -363,92 +363,92 @@ static void nl_privilege(struct kunit *test)
 
 /* ---- requests that wait ---- */
 
-static DECLARE_COMPLETION(nl_later_go);
-static atomic_t nl_later_begun;
+static DECLARE_COMPLETION(nl_deferred_go);
+static atomic_t nl_deferred_begun;
 
 /* 0, or -ETIMEDOUT: the test could not go on while this waited */
-static int nl_later_wait(struct sk_buff *skb, struct genl_info *info)
+static int nl_deferred_wait(struct sk_buff *skb, struct genl_info *info)
 {
-	atomic_inc(&nl_later_begun);
-	return wait_for_completion_timeout(&nl_later_go, 60 * HZ) ? 0 : -ETIMEDOUT;
+	atomic_inc(&nl_deferred_begun);
+	return wait_for_completion_timeout(&nl_deferred_go, 60 * HZ) ? 0 : -ETIMEDOUT;
 }
 
-static int nl_later_doit(struct sk_buff *skb, struct genl_info *info)
+static int nl_deferred_doit(struct sk_buff *skb, struct genl_info *info)
 {
-	return kbr_nl_later_do(skb, info, nl_later_wait);
+	return kbr_nl_deferred_do(skb, info, nl_deferred_wait);
 }
 
 /* The dump has so many messages, each a part of its own, and then ends with that result */
-static unsigned int nl_later_parts;
-static int nl_later_result;
-static unsigned int nl_later_ended;
-static DECLARE_COMPLETION(nl_later_read);
+static unsigned int nl_deferred_parts;
+static int nl_deferred_result;
+static unsigned int nl_deferred_ended;
+static DECLARE_COMPLETION(nl_deferred_read);
 
-static int nl_later_start(struct netlink_callback *cb)
+static int nl_deferred_start(struct netlink_callback *cb)
 {
 	cb->args[1] = (long)kbr_compat_dump_attrs(cb)[1];
 	return cb->args[1] ? 0 : -EINVAL;
 }
 
-static struct genl_family nl_later_family;
+static struct genl_family nl_deferred_family;
 
-static int nl_later_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
+static int nl_deferred_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 {
-	atomic_inc(&nl_later_begun);
+	atomic_inc(&nl_deferred_begun);
 	/* What the core has set is there, also where the worker does not know of it. */
 	if (cb->module != THIS_MODULE)
 		return -EFAULT;
-	if (!wait_for_completion_timeout(&nl_later_go, 5 * HZ))
+	if (!wait_for_completion_timeout(&nl_deferred_go, 5 * HZ))
 		return -ETIMEDOUT;
-	if (cb->args[0] == nl_later_parts) {
-		if (nl_later_result)
+	if (cb->args[0] == nl_deferred_parts) {
+		if (nl_deferred_result)
 			NL_SET_ERR_MSG_ATTR(cb->extack, (struct nlattr *)cb->args[1], "why");
-		return nl_later_result;
+		return nl_deferred_result;
 	}
-	if (!genlmsg_put(skb, NETLINK_CB(cb->skb).portid, cb->nlh->nlmsg_seq, &nl_later_family,
+	if (!genlmsg_put(skb, NETLINK_CB(cb->skb).portid, cb->nlh->nlmsg_seq, &nl_deferred_family,
 			 NLM_F_MULTI, 1))
 		return -EMSGSIZE;
 	cb->args[0]++;
 	return skb->len;
 }
 
-static int nl_later_done(struct netlink_callback *cb)
+static int nl_deferred_done(struct netlink_callback *cb)
 {
 	/* The worker is slower than the reader. */
-	wait_for_completion_timeout(&nl_later_read, HZ);
-	WRITE_ONCE(nl_later_ended, nl_later_ended + 1);
+	wait_for_completion_timeout(&nl_deferred_read, HZ);
+	WRITE_ONCE(nl_deferred_ended, nl_deferred_ended + 1);
 	return 0;
 }
 
-static int nl_later_dump_start(struct netlink_callback *cb)
+static int nl_deferred_dump_start(struct netlink_callback *cb)
 {
-	return kbr_nl_later_dump(cb, nl_later_start, nl_later_dumpit, nl_later_done);
+	return kbr_nl_deferred_dump(cb, nl_deferred_start, nl_deferred_dumpit, nl_deferred_done);
 }
 
-static const struct nla_policy nl_later_policy[KBR_NL_LATER_ATTRS] = {
+static const struct nla_policy nl_deferred_policy[KBR_NL_DEFERRED_ATTRS] = {
 	[1] = { .type = NLA_U32 },
 };
 
-static const struct genl_ops nl_later_ops[] = {
+static const struct genl_ops nl_deferred_ops[] = {
 	{
 		.cmd = 1,
-		.doit = nl_later_doit,
-		.start = nl_later_dump_start,
-		.dumpit = nl_later_dumpit,
-		.done = nl_later_done,
-		.policy = nl_later_policy,
-		.maxattr = ARRAY_SIZE(nl_later_policy) - 1,
+		.doit = nl_deferred_doit,
+		.start = nl_deferred_dump_start,
+		.dumpit = nl_deferred_dumpit,
+		.done = nl_deferred_done,
+		.policy = nl_deferred_policy,
+		.maxattr = ARRAY_SIZE(nl_deferred_policy) - 1,
 	},
 };
 
-static struct genl_family nl_later_family = {
+static struct genl_family nl_deferred_family = {
 	.name = "kbr_test",
 	.version = 1,
 	.netnsok = true,
 	.parallel_ops = true,
 	.module = THIS_MODULE,
-	.ops = nl_later_ops,
-	.n_ops = ARRAY_SIZE(nl_later_ops),
+	.ops = nl_deferred_ops,
+	.n_ops = ARRAY_SIZE(nl_deferred_ops),
 };
 
 static struct genl_family nl_other_family = {
@@ -458,7 +458,7 @@ static struct genl_family nl_other_family = {
 };
 
 /* While requests wait others can register families; then they are answered in order. */
-static void nl_later(struct kunit *test)
+static void nl_deferred(struct kunit *test)
 {
 	struct {
 		struct nlmsghdr nlh;
@@ -473,14 +473,14 @@ static void nl_later(struct kunit *test)
 	struct socket *sock;
 	unsigned int i;
 
-	reinit_completion(&nl_later_go);
-	KUNIT_ASSERT_EQ(test, genl_register_family(&nl_later_family), 0);
+	reinit_completion(&nl_deferred_go);
+	KUNIT_ASSERT_EQ(test, genl_register_family(&nl_deferred_family), 0);
 	KUNIT_ASSERT_EQ(test, sock_create_kern(&init_net, AF_NETLINK, SOCK_RAW, NETLINK_GENERIC,
 					       &sock), 0);
 	sock->sk->sk_rcvtimeo = 20 * HZ;
 	for (i = 0; i < ARRAY_SIZE(request); i++) {
 		request[i].nlh.nlmsg_len = sizeof(request[i]);
-		request[i].nlh.nlmsg_type = nl_later_family.id;
+		request[i].nlh.nlmsg_type = nl_deferred_family.id;
 		request[i].nlh.nlmsg_flags = NLM_F_REQUEST | NLM_F_ACK;
 		request[i].nlh.nlmsg_seq = 7 + i;
 		request[i].genl.cmd = 1;
@@ -489,7 +489,7 @@ static void nl_later(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kernel_sendmsg(sock, &msg, &vec, 1, sizeof(request)),
 			(int)sizeof(request));
 	KUNIT_EXPECT_EQ(test, genl_register_family(&nl_other_family), 0);
-	complete_all(&nl_later_go);
+	complete_all(&nl_deferred_go);
 	for (i = 0; i < ARRAY_SIZE(request); i++) {
 		vec = (struct kvec) { .iov_base = &answer, .iov_len = sizeof(answer) };
 		KUNIT_ASSERT_EQ(test, kernel_recvmsg(sock, &msg, &vec, 1, sizeof(answer), 0),
@@ -500,11 +500,11 @@ static void nl_later(struct kunit *test)
 	}
 	sock_release(sock);
 	KUNIT_EXPECT_EQ(test, genl_unregister_family(&nl_other_family), 0);
-	KUNIT_EXPECT_EQ(test, genl_unregister_family(&nl_later_family), 0);
+	KUNIT_EXPECT_EQ(test, genl_unregister_family(&nl_deferred_family), 0);
 }
 
 /* The error that @sock is answered with; then it is closed. */
-static int nl_later_answer(struct socket *sock)
+static int nl_deferred_answer(struct socket *sock)
 {
 	struct {
 		struct nlmsghdr nlh;
@@ -521,9 +521,9 @@ static int nl_later_answer(struct socket *sock)
 }
 
 /* All requests that a user may have wait at once, so they take no worker from others. The next is refused. */
-static void nl_later_many(struct kunit *test)
+static void nl_deferred_many(struct kunit *test)
 {
-	struct socket **sock = kunit_kcalloc(test, KBR_NL_LATER_USER_MAX + 1, sizeof(*sock), GFP_KERNEL);
+	struct socket **sock = kunit_kcalloc(test, KBR_NL_DEFERRED_USER_MAX + 1, sizeof(*sock), GFP_KERNEL);
 	struct {
 		struct nlmsghdr nlh;
 		struct genlmsghdr genl;
@@ -537,38 +537,38 @@ static void nl_later_many(struct kunit *test)
 	unsigned int i;
 
 	KUNIT_ASSERT_NOT_NULL(test, sock);
-	reinit_completion(&nl_later_go);
-	atomic_set(&nl_later_begun, 0);
-	KUNIT_ASSERT_EQ(test, genl_register_family(&nl_later_family), 0);
-	request.nlh.nlmsg_type = nl_later_family.id;
-	for (i = 0; i <= KBR_NL_LATER_USER_MAX; i++) {
+	reinit_completion(&nl_deferred_go);
+	atomic_set(&nl_deferred_begun, 0);
+	KUNIT_ASSERT_EQ(test, genl_register_family(&nl_deferred_family), 0);
+	request.nlh.nlmsg_type = nl_deferred_family.id;
+	for (i = 0; i <= KBR_NL_DEFERRED_USER_MAX; i++) {
 		KUNIT_ASSERT_EQ(test, sock_create_kern(&init_net, AF_NETLINK, SOCK_RAW, NETLINK_GENERIC,
 						       &sock[i]), 0);
 		KUNIT_EXPECT_EQ(test, kernel_sendmsg(sock[i], &msg, &vec, 1, sizeof(request)),
 				(int)sizeof(request));
 	}
-	KUNIT_EXPECT_EQ(test, nl_later_answer(sock[KBR_NL_LATER_USER_MAX]), -EBUSY);
-	KUNIT_EXPECT_TRUE(test, kbr_test_until(atomic_read(&nl_later_begun) == KBR_NL_LATER_USER_MAX));
-	complete_all(&nl_later_go);
-	for (i = 0; i < KBR_NL_LATER_USER_MAX; i++)
-		KUNIT_EXPECT_EQ(test, nl_later_answer(sock[i]), 0);
-	KUNIT_EXPECT_EQ(test, genl_unregister_family(&nl_later_family), 0);
+	KUNIT_EXPECT_EQ(test, nl_deferred_answer(sock[KBR_NL_DEFERRED_USER_MAX]), -EBUSY);
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(atomic_read(&nl_deferred_begun) == KBR_NL_DEFERRED_USER_MAX));
+	complete_all(&nl_deferred_go);
+	for (i = 0; i < KBR_NL_DEFERRED_USER_MAX; i++)
+		KUNIT_EXPECT_EQ(test, nl_deferred_answer(sock[i]), 0);
+	KUNIT_EXPECT_EQ(test, genl_unregister_family(&nl_deferred_family), 0);
 }
 
 /**
- * struct nl_later_end - NLMSG_DONE
+ * struct nl_deferred_end - NLMSG_DONE
  * @nlh: its header
  * @result: of the dump
  * @attrs: the reason
  */
-struct nl_later_end {
+struct nl_deferred_end {
 	struct nlmsghdr nlh;
 	int result;
 	struct nlattr attrs[16];
 };
 
 /* The next message, read as libnl does it: a look first. */
-static void nl_later_receive(struct kunit *test, struct socket *sock, struct nl_later_end *got, int type)
+static void nl_deferred_receive(struct kunit *test, struct socket *sock, struct nl_deferred_end *got, int type)
 {
 	struct kvec vec = { .iov_base = got, .iov_len = sizeof(*got) };
 	struct msghdr msg = {};
@@ -579,7 +579,7 @@ static void nl_later_receive(struct kunit *test, struct socket *sock, struct nl_
 	KUNIT_EXPECT_EQ(test, got->nlh.nlmsg_seq, 7);
 }
 
-static void nl_later_ask(struct kunit *test, struct socket *sock)
+static void nl_deferred_ask(struct kunit *test, struct socket *sock)
 {
 	struct {
 		struct nlmsghdr nlh;
@@ -597,27 +597,27 @@ static void nl_later_ask(struct kunit *test, struct socket *sock)
 	struct kvec vec = { .iov_base = &request, .iov_len = sizeof(request) };
 	struct msghdr msg = {};
 
-	request.nlh.nlmsg_type = nl_later_family.id;
+	request.nlh.nlmsg_type = nl_deferred_family.id;
 	KUNIT_EXPECT_EQ(test, kernel_sendmsg(sock, &msg, &vec, 1, sizeof(request)), (int)sizeof(request));
 }
 
-/* A socket that has asked for a dump of @parts, which has begun and waits for nl_later_go */
-static struct socket *nl_later_begin(struct kunit *test, unsigned int parts, int result)
+/* A socket that has asked for a dump of @parts, which has begun and waits for nl_deferred_go */
+static struct socket *nl_deferred_begin(struct kunit *test, unsigned int parts, int result)
 {
 	struct socket *sock;
 
-	atomic_set(&nl_later_begun, 0);
-	reinit_completion(&nl_later_go);
-	reinit_completion(&nl_later_read);
-	nl_later_parts = parts;
-	nl_later_result = result;
-	nl_later_ended = 0;
-	KUNIT_ASSERT_EQ(test, genl_register_family(&nl_later_family), 0);
+	atomic_set(&nl_deferred_begun, 0);
+	reinit_completion(&nl_deferred_go);
+	reinit_completion(&nl_deferred_read);
+	nl_deferred_parts = parts;
+	nl_deferred_result = result;
+	nl_deferred_ended = 0;
+	KUNIT_ASSERT_EQ(test, genl_register_family(&nl_deferred_family), 0);
 	KUNIT_ASSERT_EQ(test, sock_create_kern(&init_net, AF_NETLINK, SOCK_RAW, NETLINK_GENERIC,
 					       &sock), 0);
 	sock->sk->sk_rcvtimeo = 20 * HZ;
-	nl_later_ask(test, sock);
-	KUNIT_EXPECT_TRUE(test, kbr_test_until(atomic_read(&nl_later_begun)));
+	nl_deferred_ask(test, sock);
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(atomic_read(&nl_deferred_begun)));
 	return sock;
 }
 
@@ -625,92 +625,92 @@ static struct socket *nl_later_begin(struct kunit *test, unsigned int parts, int
  * While a dump waits, its socket can ask for another one, and other families can be registered.
  * Each has @parts, and the end of the second is read into @end.
  */
-static void nl_later_dump(struct kunit *test, unsigned int parts, int result, struct nl_later_end *end)
+static void nl_deferred_dump(struct kunit *test, unsigned int parts, int result, struct nl_deferred_end *end)
 {
-	struct socket *sock = nl_later_begin(test, parts, result);
+	struct socket *sock = nl_deferred_begin(test, parts, result);
 	struct kvec vec = {};
 	struct msghdr msg = {};
 	unsigned int dump, i;
 
-	nl_later_ask(test, sock);
+	nl_deferred_ask(test, sock);
 	KUNIT_EXPECT_EQ(test, genl_register_family(&nl_other_family), 0);
-	complete_all(&nl_later_go);
+	complete_all(&nl_deferred_go);
 	for (dump = 0; dump < 2; dump++) {
 		for (i = 0; i < parts; i++)
-			nl_later_receive(test, sock, end, nl_later_family.id);
-		nl_later_receive(test, sock, end, NLMSG_DONE);
+			nl_deferred_receive(test, sock, end, nl_deferred_family.id);
+		nl_deferred_receive(test, sock, end, NLMSG_DONE);
 		KUNIT_EXPECT_EQ(test, end->result, result);
 	}
-	complete_all(&nl_later_read);
-	KUNIT_EXPECT_TRUE(test, kbr_test_until(READ_ONCE(nl_later_ended) == 2));
+	complete_all(&nl_deferred_read);
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(READ_ONCE(nl_deferred_ended) == 2));
 	/* Nothing follows, and the socket has no error. */
 	KUNIT_EXPECT_EQ(test, kernel_recvmsg(sock, &msg, &vec, 1, 0, MSG_DONTWAIT), -EAGAIN);
 	sock_release(sock);
 	KUNIT_EXPECT_EQ(test, genl_unregister_family(&nl_other_family), 0);
-	KUNIT_EXPECT_EQ(test, genl_unregister_family(&nl_later_family), 0);
+	KUNIT_EXPECT_EQ(test, genl_unregister_family(&nl_deferred_family), 0);
 }
 
-static void nl_later_dumps(struct kunit *test)
+static void nl_deferred_dumps(struct kunit *test)
 {
-	struct nl_later_end end = {};
+	struct nl_deferred_end end = {};
 
-	nl_later_dump(test, 3, 0, &end);
-	nl_later_dump(test, 1, 0, &end);
+	nl_deferred_dump(test, 3, 0, &end);
+	nl_deferred_dump(test, 1, 0, &end);
 	/* more than the socket holds */
-	nl_later_dump(test, 1000, 0, &end);
+	nl_deferred_dump(test, 1000, 0, &end);
 }
 
 /* A socket that has room for less than a part gets all of them, also if its reader is slow. */
-static void nl_later_dump_small(struct kunit *test)
+static void nl_deferred_dump_small(struct kunit *test)
 {
-	struct socket *sock = nl_later_begin(test, 3, 0);
-	struct nl_later_end end = {};
+	struct socket *sock = nl_deferred_begin(test, 3, 0);
+	struct nl_deferred_end end = {};
 	unsigned int i;
 
 	sock_set_rcvbuf(sock->sk, 0);
-	complete_all(&nl_later_read);
-	complete_all(&nl_later_go);
+	complete_all(&nl_deferred_read);
+	complete_all(&nl_deferred_go);
 	for (i = 0; i <= 3; i++) {
 		msleep(20);
-		nl_later_receive(test, sock, &end, i < 3 ? nl_later_family.id : NLMSG_DONE);
+		nl_deferred_receive(test, sock, &end, i < 3 ? nl_deferred_family.id : NLMSG_DONE);
 	}
 	sock_release(sock);
-	KUNIT_EXPECT_TRUE(test, kbr_test_until(READ_ONCE(nl_later_ended) == 1));
-	KUNIT_EXPECT_EQ(test, genl_unregister_family(&nl_later_family), 0);
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(READ_ONCE(nl_deferred_ended) == 1));
+	KUNIT_EXPECT_EQ(test, genl_unregister_family(&nl_deferred_family), 0);
 }
 
 /* A dump that nobody reads stops at half of the socket's buffer, and ends with the socket. */
-static void nl_later_dump_unread(struct kunit *test)
+static void nl_deferred_dump_unread(struct kunit *test)
 {
-	struct socket *sock = nl_later_begin(test, UINT_MAX, 0);
+	struct socket *sock = nl_deferred_begin(test, UINT_MAX, 0);
 	struct sock *sk = sock->sk;
 
-	complete_all(&nl_later_read);
-	complete_all(&nl_later_go);
+	complete_all(&nl_deferred_read);
+	complete_all(&nl_deferred_go);
 	KUNIT_EXPECT_TRUE(test, kbr_test_until(sk_rmem_alloc_get(sk)));
 	msleep(50);
 	KUNIT_EXPECT_LE(test, sk_rmem_alloc_get(sk), sk->sk_rcvbuf / 2);
-	KUNIT_EXPECT_EQ(test, READ_ONCE(nl_later_ended), 0);
+	KUNIT_EXPECT_EQ(test, READ_ONCE(nl_deferred_ended), 0);
 	sock_release(sock);
-	KUNIT_EXPECT_TRUE(test, kbr_test_until(READ_ONCE(nl_later_ended) == 1));
-	KUNIT_EXPECT_EQ(test, genl_unregister_family(&nl_later_family), 0);
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(READ_ONCE(nl_deferred_ended) == 1));
+	KUNIT_EXPECT_EQ(test, genl_unregister_family(&nl_deferred_family), 0);
 }
 
 /* The reader is quicker than the worker. */
-static void nl_later_dump_empty(struct kunit *test)
+static void nl_deferred_dump_empty(struct kunit *test)
 {
-	struct nl_later_end end = {};
+	struct nl_deferred_end end = {};
 
-	nl_later_dump(test, 0, 0, &end);
+	nl_deferred_dump(test, 0, 0, &end);
 	KUNIT_EXPECT_EQ(test, end.nlh.nlmsg_flags, NLM_F_MULTI);
 }
 
-static void nl_later_dump_refused(struct kunit *test)
+static void nl_deferred_dump_refused(struct kunit *test)
 {
-	struct nl_later_end end = {};
+	struct nl_deferred_end end = {};
 	const struct nlattr *why, *where;
 
-	nl_later_dump(test, 0, -ENOENT, &end);
+	nl_deferred_dump(test, 0, -ENOENT, &end);
 	KUNIT_EXPECT_EQ(test, end.nlh.nlmsg_flags, NLM_F_MULTI | NLM_F_ACK_TLVS);
 	why = nlmsg_find_attr(&end.nlh, sizeof(end.result), NLMSGERR_ATTR_MSG);
 	where = nlmsg_find_attr(&end.nlh, sizeof(end.result), NLMSGERR_ATTR_OFFS);
@@ -733,13 +733,13 @@ static struct kunit_case nl_cases[] = {
 	KUNIT_CASE(nl_op),
 	KUNIT_CASE(nl_op_room),
 	KUNIT_CASE(nl_privilege),
-	KUNIT_CASE(nl_later_many),
-	KUNIT_CASE(nl_later),
-	KUNIT_CASE(nl_later_dumps),
-	KUNIT_CASE(nl_later_dump_small),
-	KUNIT_CASE(nl_later_dump_unread),
-	KUNIT_CASE(nl_later_dump_empty),
-	KUNIT_CASE(nl_later_dump_refused),
+	KUNIT_CASE(nl_deferred_many),
+	KUNIT_CASE(nl_deferred),
+	KUNIT_CASE(nl_deferred_dumps),
+	KUNIT_CASE(nl_deferred_dump_small),
+	KUNIT_CASE(nl_deferred_dump_unread),
+	KUNIT_CASE(nl_deferred_dump_empty),
+	KUNIT_CASE(nl_deferred_dump_refused),
 	{ }
 };
 

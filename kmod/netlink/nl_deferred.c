@@ -20,17 +20,17 @@
 #include "base/kunit.h"
 #include "base/user_limit.h"
 #include "kbr_genetlink.h"
-#include "netlink/nl_later.h"
+#include "netlink/nl_deferred.h"
 
 /* Requests of all users, and handled at the same time: more than one user may have */
-#define KBR_NL_LATER_MAX	1024
-#define KBR_NL_LATER_ACTIVE	(4 * KBR_NL_LATER_USER_MAX)
+#define KBR_NL_DEFERRED_MAX	1024
+#define KBR_NL_DEFERRED_ACTIVE	(4 * KBR_NL_DEFERRED_USER_MAX)
 /* Netlink tells no module that a reader has made room. The longest time between two looks, jiffies */
-#define KBR_NL_LATER_PAUSE_MAX	(HZ / 4)
+#define KBR_NL_DEFERRED_PAUSE_MAX	(HZ / 4)
 
 /**
- * struct kbr_nl_later - a request that was handed over
- * @node: in kbr_nl_later_jobs
+ * struct kbr_nl_deferred - a request that was handed over
+ * @node: in kbr_nl_deferred_jobs
  * @work: handles it; queued when it is the first of its socket
  * @sk: the socket that it came from, a reference
  * @uid: who is charged for it: that socket's owner
@@ -48,7 +48,7 @@
  * @cb: for these two: a copy of the core's, in which the dump has begun
  * @pause: how long the dump last waited for its reader, jiffies
  */
-struct kbr_nl_later {
+struct kbr_nl_deferred {
 	struct list_head node;
 	struct delayed_work work;
 	struct sock *sk;
@@ -59,7 +59,7 @@ struct kbr_nl_later {
 	struct nlmsghdr *nlh;
 	struct netlink_ext_ack extack;
 	struct genl_info info;
-	struct nlattr *attrs[KBR_NL_LATER_ATTRS];
+	struct nlattr *attrs[KBR_NL_DEFERRED_ATTRS];
 	kbr_nl_doit doit;
 	kbr_nl_dumpit dumpit;
 	kbr_nl_start done;
@@ -67,17 +67,17 @@ struct kbr_nl_later {
 	unsigned long pause;
 };
 
-static struct workqueue_struct *kbr_nl_later_wq;
+static struct workqueue_struct *kbr_nl_deferred_wq;
 /* Guards the list; innermost */
-static DEFINE_SPINLOCK(kbr_nl_later_lock);
-static LIST_HEAD(kbr_nl_later_jobs);
+static DEFINE_SPINLOCK(kbr_nl_deferred_lock);
+static LIST_HEAD(kbr_nl_deferred_jobs);
 /* The module is being unloaded (READ_ONCE) */
-static bool kbr_nl_later_ending;
+static bool kbr_nl_deferred_ending;
 
 /* ---- dumps ---- */
 
 /* NLMSG_DONE with @result. The reason is always added: a module cannot see NETLINK_EXT_ACK. 0 or -errno. */
-static int kbr_nl_later_send_end(struct kbr_nl_later *job, int result)
+static int kbr_nl_deferred_send_end(struct kbr_nl_deferred *job, int result)
 {
 	const char *why = result ? job->extack._msg : NULL;
 	const void *bad = result ? job->extack.bad_attr : NULL;
@@ -100,15 +100,15 @@ static int kbr_nl_later_send_end(struct kbr_nl_later *job, int result)
 	return genlmsg_unicast(job->net, skb, portid);
 }
 
-static size_t kbr_nl_later_part_size(const struct kbr_nl_later *job)
+static size_t kbr_nl_deferred_part_size(const struct kbr_nl_deferred *job)
 {
 	return max_t(size_t, job->cb.min_dump_alloc, NLMSG_GOODSIZE);
 }
 
 /* Send the next part. 1: more follows; 0: it was the end; -errno: it cannot be sent. */
-static int kbr_nl_later_send_part(struct kbr_nl_later *job)
+static int kbr_nl_deferred_send_part(struct kbr_nl_deferred *job)
 {
-	size_t size = kbr_nl_later_part_size(job);
+	size_t size = kbr_nl_deferred_part_size(job);
 	struct sk_buff *skb = alloc_skb(size, GFP_KERNEL);
 	int ret;
 
@@ -123,37 +123,37 @@ static int kbr_nl_later_send_part(struct kbr_nl_later *job)
 	if (ret > 0)
 		return genlmsg_unicast(job->net, skb, NETLINK_CB(job->skb).portid) ?: 1;
 	consume_skb(skb);
-	return kbr_nl_later_send_end(job, ret);
+	return kbr_nl_deferred_send_end(job, ret);
 }
 
 /* Would the socket be at most half full with another part? Its allocation may be rounded up to twice its size. */
-static bool kbr_nl_later_has_room(const struct kbr_nl_later *job)
+static bool kbr_nl_deferred_has_room(const struct kbr_nl_deferred *job)
 {
-	return sk_rmem_alloc_get(job->sk) + SKB_TRUESIZE(2 * kbr_nl_later_part_size(job)) <=
+	return sk_rmem_alloc_get(job->sk) + SKB_TRUESIZE(2 * kbr_nl_deferred_part_size(job)) <=
 	       READ_ONCE(job->sk->sk_rcvbuf) / 2;
 }
 
-/* Send as many parts as the socket has room for. Returns as kbr_nl_later_send_part(). */
-static int kbr_nl_later_run_dump(struct kbr_nl_later *job)
+/* Send as many parts as the socket has room for. Returns as kbr_nl_deferred_send_part(). */
+static int kbr_nl_deferred_run_dump(struct kbr_nl_deferred *job)
 {
 	int ret;
 
-	if (READ_ONCE(kbr_nl_later_ending))
-		return kbr_nl_later_send_end(job, -ESHUTDOWN);
+	if (READ_ONCE(kbr_nl_deferred_ending))
+		return kbr_nl_deferred_send_end(job, -ESHUTDOWN);
 	/* Only an empty socket takes a part for sure: it may be small, or events may have overrun it. */
 	if (sk_rmem_alloc_get(job->sk))
 		return 1;
 	job->pause = 0;
 	do {
-		ret = kbr_nl_later_send_part(job);
+		ret = kbr_nl_deferred_send_part(job);
 		cond_resched();
-	} while (ret > 0 && kbr_nl_later_has_room(job) && !READ_ONCE(kbr_nl_later_ending));
+	} while (ret > 0 && kbr_nl_deferred_has_room(job) && !READ_ONCE(kbr_nl_deferred_ending));
 	return ret;
 }
 
 /* ---- the worker ---- */
 
-static void kbr_nl_later_free(struct kbr_nl_later *job)
+static void kbr_nl_deferred_free(struct kbr_nl_deferred *job)
 {
 	if (job->done)
 		job->done(&job->cb);
@@ -167,29 +167,29 @@ static void kbr_nl_later_free(struct kbr_nl_later *job)
 }
 
 /* The next of the same socket may go. */
-static void kbr_nl_later_end(struct kbr_nl_later *job)
+static void kbr_nl_deferred_end(struct kbr_nl_deferred *job)
 {
-	struct kbr_nl_later *next;
+	struct kbr_nl_deferred *next;
 
-	spin_lock(&kbr_nl_later_lock);
+	spin_lock(&kbr_nl_deferred_lock);
 	list_del(&job->node);
-	list_for_each_entry(next, &kbr_nl_later_jobs, node) {
+	list_for_each_entry(next, &kbr_nl_deferred_jobs, node) {
 		if (next->sk != job->sk)
 			continue;
-		queue_delayed_work(kbr_nl_later_wq, &next->work, 0);
+		queue_delayed_work(kbr_nl_deferred_wq, &next->work, 0);
 		break;
 	}
-	spin_unlock(&kbr_nl_later_lock);
-	smp_mb();	/* pairs with the one in prepare_to_wait() of kbr_nl_later_exit() */
-	wake_up_var(&kbr_nl_later_jobs);
-	kbr_nl_later_free(job);
+	spin_unlock(&kbr_nl_deferred_lock);
+	smp_mb();	/* pairs with the one in prepare_to_wait() of kbr_nl_deferred_exit() */
+	wake_up_var(&kbr_nl_deferred_jobs);
+	kbr_nl_deferred_free(job);
 }
 
 /*
  * Keep the socket open, so that no other one gets its port and the
  * answer. False: it is closed. @file: for fput(), NULL: the kernel's own has none.
  */
-static bool kbr_nl_later_hold(struct sock *sk, struct file **file)
+static bool kbr_nl_deferred_hold(struct sock *sk, struct file **file)
 {
 	bool open;
 
@@ -202,24 +202,24 @@ static bool kbr_nl_later_hold(struct sock *sk, struct file **file)
 	return open;
 }
 
-static void kbr_nl_later_work(struct work_struct *work)
+static void kbr_nl_deferred_work(struct work_struct *work)
 {
-	struct kbr_nl_later *job = container_of(to_delayed_work(work), struct kbr_nl_later, work);
+	struct kbr_nl_deferred *job = container_of(to_delayed_work(work), struct kbr_nl_deferred, work);
 	struct file *file;
 	int ret;
 
-	if (!kbr_nl_later_hold(job->sk, &file)) {
-		kbr_nl_later_end(job);
+	if (!kbr_nl_deferred_hold(job->sk, &file)) {
+		kbr_nl_deferred_end(job);
 		return;
 	}
-	ret = job->doit ? job->doit(job->skb, &job->info) : kbr_nl_later_run_dump(job);
+	ret = job->doit ? job->doit(job->skb, &job->info) : kbr_nl_deferred_run_dump(job);
 	if (ret < 0 || (job->doit && (job->nlh->nlmsg_flags & NLM_F_ACK)))
 		netlink_ack(job->acked, job->nlh, ret, &job->extack);
 	if (ret > 0) {
-		job->pause = min_t(unsigned long, 2 * job->pause ?: 1, KBR_NL_LATER_PAUSE_MAX);
-		queue_delayed_work(kbr_nl_later_wq, &job->work, job->pause);
+		job->pause = min_t(unsigned long, 2 * job->pause ?: 1, KBR_NL_DEFERRED_PAUSE_MAX);
+		queue_delayed_work(kbr_nl_deferred_wq, &job->work, job->pause);
 	} else {
-		kbr_nl_later_end(job);
+		kbr_nl_deferred_end(job);
 	}
 	if (file)
 		fput(file);
@@ -228,34 +228,34 @@ static void kbr_nl_later_work(struct work_struct *work)
 /* ---- handing over ---- */
 
 /* 0; -EBUSY too many wait. */
-static int kbr_nl_later_queue(struct kbr_nl_later *job)
+static int kbr_nl_deferred_queue(struct kbr_nl_deferred *job)
 {
 	unsigned int all = 0, users = 0;
-	struct kbr_nl_later *other;
+	struct kbr_nl_deferred *other;
 	bool first = true;
 	int err = 0;
 
-	spin_lock(&kbr_nl_later_lock);
-	list_for_each_entry(other, &kbr_nl_later_jobs, node) {
+	spin_lock(&kbr_nl_deferred_lock);
+	list_for_each_entry(other, &kbr_nl_deferred_jobs, node) {
 		all++;
 		users += uid_eq(other->uid, job->uid);
 		first &= other->sk != job->sk;
 	}
 	/* Dumps that nobody reads stay, and must not lock the administrator out. */
-	if ((all >= KBR_NL_LATER_MAX && !uid_eq(job->uid, GLOBAL_ROOT_UID)) || users >= KBR_NL_LATER_USER_MAX) {
+	if ((all >= KBR_NL_DEFERRED_MAX && !uid_eq(job->uid, GLOBAL_ROOT_UID)) || users >= KBR_NL_DEFERRED_USER_MAX) {
 		err = -EBUSY;
 	} else {
-		list_add_tail(&job->node, &kbr_nl_later_jobs);
+		list_add_tail(&job->node, &kbr_nl_deferred_jobs);
 		if (first)
-			queue_delayed_work(kbr_nl_later_wq, &job->work, 0);
+			queue_delayed_work(kbr_nl_deferred_wq, &job->work, 0);
 	}
-	spin_unlock(&kbr_nl_later_lock);
+	spin_unlock(&kbr_nl_deferred_lock);
 	return err;
 }
 
-static struct kbr_nl_later *kbr_nl_later_new(struct sk_buff *skb, const struct nlmsghdr *nlh)
+static struct kbr_nl_deferred *kbr_nl_deferred_new(struct sk_buff *skb, const struct nlmsghdr *nlh)
 {
-	struct kbr_nl_later *job = kzalloc(sizeof(*job), GFP_KERNEL_ACCOUNT);
+	struct kbr_nl_deferred *job = kzalloc(sizeof(*job), GFP_KERNEL_ACCOUNT);
 
 	if (!job)
 		return NULL;
@@ -265,7 +265,7 @@ static struct kbr_nl_later *kbr_nl_later_new(struct sk_buff *skb, const struct n
 		return NULL;
 	}
 	job->acked->sk = skb->sk;
-	INIT_DELAYED_WORK(&job->work, kbr_nl_later_work);
+	INIT_DELAYED_WORK(&job->work, kbr_nl_deferred_work);
 	job->sk = NETLINK_CB(skb).sk;
 	sock_hold(job->sk);
 	job->uid = kbr_user_charged(kbr_compat_sock_uid(job->sk));
@@ -276,20 +276,20 @@ static struct kbr_nl_later *kbr_nl_later_new(struct sk_buff *skb, const struct n
 }
 
 /* Hand it over. Returns what the core takes for "there is nothing to acknowledge". */
-static int kbr_nl_later_submit(struct kbr_nl_later *job, struct netlink_ext_ack *extack)
+static int kbr_nl_deferred_submit(struct kbr_nl_deferred *job, struct netlink_ext_ack *extack)
 {
-	int err = kbr_nl_later_queue(job);
+	int err = kbr_nl_deferred_queue(job);
 
 	if (!err)
 		return -EINTR;
-	kbr_nl_later_free(job);
+	kbr_nl_deferred_free(job);
 	NL_SET_ERR_MSG(extack, "too many requests are waiting for other brokers or a disk; try again");
 	return err;
 }
 
-int kbr_nl_later_do(struct sk_buff *skb, struct genl_info *info, kbr_nl_doit doit)
+int kbr_nl_deferred_do(struct sk_buff *skb, struct genl_info *info, kbr_nl_doit doit)
 {
-	struct kbr_nl_later *job = kbr_nl_later_new(skb, info->nlhdr);
+	struct kbr_nl_deferred *job = kbr_nl_deferred_new(skb, info->nlhdr);
 
 	if (!job)
 		return -ENOMEM;
@@ -300,19 +300,19 @@ int kbr_nl_later_do(struct sk_buff *skb, struct genl_info *info, kbr_nl_doit doi
 	/* The core drops those references when this returns. */
 	memset(job->info.user_ptr, 0, sizeof(job->info.user_ptr));
 	memcpy(job->attrs, info->attrs, sizeof(job->attrs));
-	return kbr_nl_later_submit(job, info->extack);
+	return kbr_nl_deferred_submit(job, info->extack);
 }
-KBR_EXPORT_IF_KUNIT(kbr_nl_later_do);
+KBR_EXPORT_IF_KUNIT(kbr_nl_deferred_do);
 
-int kbr_nl_later_dump(struct netlink_callback *cb, kbr_nl_start start, kbr_nl_dumpit dumpit,
-		      kbr_nl_start done)
+int kbr_nl_deferred_dump(struct netlink_callback *cb, kbr_nl_start start, kbr_nl_dumpit dumpit,
+			 kbr_nl_start done)
 {
-	struct kbr_nl_later *job;
+	struct kbr_nl_deferred *job;
 	int err = start(cb);
 
 	if (err)
 		return err;
-	job = kbr_nl_later_new(cb->skb, cb->nlh);
+	job = kbr_nl_deferred_new(cb->skb, cb->nlh);
 	if (!job) {
 		done(cb);
 		return -ENOMEM;
@@ -323,21 +323,21 @@ int kbr_nl_later_dump(struct netlink_callback *cb, kbr_nl_start start, kbr_nl_du
 	/* The core frees these two when this returns. */
 	job->cb.extack = &job->extack;
 	job->cb.data = NULL;
-	return kbr_nl_later_submit(job, cb->extack);
+	return kbr_nl_deferred_submit(job, cb->extack);
 }
-KBR_EXPORT_IF_KUNIT(kbr_nl_later_dump);
+KBR_EXPORT_IF_KUNIT(kbr_nl_deferred_dump);
 
 /* ---- the module ---- */
 
-int __init kbr_nl_later_init(void)
+int __init kbr_nl_deferred_init(void)
 {
-	kbr_nl_later_wq = alloc_workqueue("kbr-netlink", WQ_UNBOUND, KBR_NL_LATER_ACTIVE);
-	return kbr_nl_later_wq ? 0 : -ENOMEM;
+	kbr_nl_deferred_wq = alloc_workqueue("kbr-netlink", WQ_UNBOUND, KBR_NL_DEFERRED_ACTIVE);
+	return kbr_nl_deferred_wq ? 0 : -ENOMEM;
 }
 
-void kbr_nl_later_exit(void)
+void kbr_nl_deferred_exit(void)
 {
-	WRITE_ONCE(kbr_nl_later_ending, true);
-	wait_var_event(&kbr_nl_later_jobs, list_empty(&kbr_nl_later_jobs));
-	destroy_workqueue(kbr_nl_later_wq);
+	WRITE_ONCE(kbr_nl_deferred_ending, true);
+	wait_var_event(&kbr_nl_deferred_jobs, list_empty(&kbr_nl_deferred_jobs));
+	destroy_workqueue(kbr_nl_deferred_wq);
 }
