@@ -96,8 +96,8 @@ static void kbr_batch_copied(struct kbr_open *open, unsigned int index, ssize_t 
 }
 
 /* As kbr_batch_read_from(), of a partition that is read at its leader. */
-static ssize_t kbr_batch_read_far(struct kbr_open *open, unsigned int index,
-				  struct iov_iter *to, size_t *room)
+static ssize_t kbr_batch_read_remote(struct kbr_open *open, unsigned int index,
+				     struct iov_iter *to, size_t *room)
 {
 	struct kbr_log_pos *pos = kbr_cursor_pos(open, index);
 	struct kbr_remote_chunk *chunk;
@@ -106,7 +106,7 @@ static ssize_t kbr_batch_read_far(struct kbr_open *open, unsigned int index,
 	s64 next;
 
 	do {
-		ret = kbr_reader_look_far(open, index, &chunk);
+		ret = kbr_reader_look_remote(open, index, &chunk);
 		if (ret <= 0)
 			return ret;
 		batches = (struct kbr_batches) { chunk->data, chunk->len, chunk->end };
@@ -123,7 +123,7 @@ static ssize_t kbr_batch_read_far(struct kbr_open *open, unsigned int index,
 		ret = kbr_batch_copy(&batches, &next, to, room);
 		kbr_batch_copied(open, index, ret, next);
 		if (next == chunk->end)
-			kbr_reader_took_far(open, index, chunk);
+			kbr_reader_took_remote(open, index, chunk);
 		else
 			kbr_remote_put_chunk(chunk);
 	} while (!ret);
@@ -168,8 +168,8 @@ static ssize_t kbr_batch_read_from(struct kbr_open *open, unsigned int index,
 	struct kbr_log_pos *pos = kbr_cursor_pos(open, index);
 	ssize_t ret;
 
-	if (unlikely(kbr_reader_is_far(part, pos->offset)))
-		return kbr_batch_read_far(open, index, to, room);
+	if (unlikely(kbr_reader_is_remote(part, pos->offset)))
+		return kbr_batch_read_remote(open, index, to, room);
 	for (;;) {
 		ret = kbr_batch_look(open, index);
 		if (ret <= 0)

@@ -179,7 +179,7 @@ static int kbr_chardev_release(struct inode *inode, struct file *file)
 	for (; open; open = former) {
 		former = open->former;
 		kbr_open_end_quota(open);
-		kbr_reader_forget_far(open);
+		kbr_reader_forget_remote(open);
 		kbr_handle_del(&open->handle);
 		if (kbr_open_group(open))
 			kbr_member_leave(open);

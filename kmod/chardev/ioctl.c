@@ -136,8 +136,8 @@ static long kbr_ioctl_get_info(struct kbr_open *open, void __user *arg)
 }
 
 /* Of a partition that is read at its leader: one that has not begun stands at the log start. */
-static s64 kbr_ioctl_far_position(struct kbr_open *open, unsigned int index,
-				  const struct kbr_remote_bounds *bounds)
+static s64 kbr_ioctl_remote_position(struct kbr_open *open, unsigned int index,
+				     const struct kbr_remote_bounds *bounds)
 {
 	s64 position = *kbr_cursor_position(open, index);
 
@@ -177,7 +177,7 @@ static long kbr_ioctl_get_position(struct kbr_open *open, void __user *arg)
 		pos.position = group ? kbr_devgroup_counted(group->member.dg, index) :
 				       kbr_reader_position(open, index);
 	if (far && !err && !group)
-		pos.position = kbr_ioctl_far_position(open, index, &bounds);
+		pos.position = kbr_ioctl_remote_position(open, index, &bounds);
 	mutex_unlock(&open->reader.lock);
 	if (err)
 		return err;

@@ -64,7 +64,7 @@ ssize_t kbr_lines_read(struct kbr_open *open, struct iov_iter *to)
 		kbr_reader_consume(open);
 		/* The commonest end, without looking for another batch. */
 		if (open->part && kbr_reader_end(open, open->part) <= reader->rec.offset + 1 &&
-		    !kbr_reader_is_far(open->part, reader->rec.offset + 1))
+		    !kbr_reader_is_remote(open->part, reader->rec.offset + 1))
 			break;
 	}
 	return bytes ?: ret;

@@ -381,13 +381,13 @@ int kbr_reader_grow(struct kbr_open *open);
 int kbr_reader_adopt(struct kbr_open *open);
 void kbr_reader_given(struct kbr_open *open, unsigned int index, s64 offset);
 void kbr_reader_skip(struct kbr_open *open, unsigned int index, s64 offset);
-bool kbr_reader_is_far(const struct kbr_partition *part, s64 offset);
-int kbr_reader_look_far(struct kbr_open *open, unsigned int index,
-			struct kbr_remote_chunk **chunk);
-void kbr_reader_took_far(struct kbr_open *open, unsigned int index,
-			 struct kbr_remote_chunk *chunk);
+bool kbr_reader_is_remote(const struct kbr_partition *part, s64 offset);
+int kbr_reader_look_remote(struct kbr_open *open, unsigned int index,
+			   struct kbr_remote_chunk **chunk);
+void kbr_reader_took_remote(struct kbr_open *open, unsigned int index,
+			    struct kbr_remote_chunk *chunk);
 void kbr_reader_look(struct kbr_open *open);
-void kbr_reader_forget_far(struct kbr_open *open);
+void kbr_reader_forget_remote(struct kbr_open *open);
 int kbr_reader_get_bounds(struct kbr_partition *part, struct kbr_remote_bounds *bounds);
 int kbr_reader_check_start(struct kbr_open *open, unsigned int index);
 int kbr_reader_next(struct kbr_open *open);

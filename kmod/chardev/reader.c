@@ -404,7 +404,7 @@ size_t kbr_reader_copy(const struct kbr_reader *reader, const void *from, size_t
 }
 
 /**
- * kbr_reader_is_far() - is a partition to be read at its leader?
+ * kbr_reader_is_remote() - is a partition to be read at its leader?
  * @part: the partition
  * @offset: where from
  *
@@ -412,7 +412,7 @@ size_t kbr_reader_copy(const struct kbr_reader *reader, const void *from, size_t
  * is lost, or has no log while that is dropped and begun anew.
  * Context: any.
  */
-bool kbr_reader_is_far(const struct kbr_partition *part, s64 offset)
+bool kbr_reader_is_remote(const struct kbr_partition *part, s64 offset)
 {
 	const struct kbr_replicas *reps = part->replicas;
 
@@ -442,7 +442,7 @@ static struct kbr_remote_want *kbr_reader_want(struct kbr_open *open, struct kbr
 }
 
 /**
- * kbr_reader_look_far() - what has come from the leader of a partition that is far
+ * kbr_reader_look_remote() - what has come from the leader of a partition that is far
  * @open: the open
  * @index: entry of the cursors
  * @chunk: out: for 1: a reference; has what comes next
@@ -451,7 +451,7 @@ static struct kbr_remote_want *kbr_reader_want(struct kbr_open *open, struct kbr
  * Return: 1; 0 nothing yet; -EPIPE as kbr_reader_check_start(); else
  * kbr_remote_read()'s.
  */
-int kbr_reader_look_far(struct kbr_open *open, unsigned int index, struct kbr_remote_chunk **chunk)
+int kbr_reader_look_remote(struct kbr_open *open, unsigned int index, struct kbr_remote_chunk **chunk)
 {
 	struct kbr_log_pos *pos = kbr_cursor_pos(open, index);
 	s64 position = *kbr_cursor_position(open, index);
@@ -479,14 +479,14 @@ int kbr_reader_look_far(struct kbr_open *open, unsigned int index, struct kbr_re
 }
 
 /**
- * kbr_reader_took_far() - all of @chunk was copied; gives the reference back
+ * kbr_reader_took_remote() - all of @chunk was copied; gives the reference back
  * @open: the open
  * @index: entry of the cursors
- * @chunk: the one that kbr_reader_look_far() told
+ * @chunk: the one that kbr_reader_look_remote() told
  *
  * What follows is fetched while that is read. Context: reader lock held.
  */
-void kbr_reader_took_far(struct kbr_open *open, unsigned int index, struct kbr_remote_chunk *chunk)
+void kbr_reader_took_remote(struct kbr_open *open, unsigned int index, struct kbr_remote_chunk *chunk)
 {
 	s64 end = chunk->end;
 
@@ -510,9 +510,9 @@ void kbr_reader_look(struct kbr_open *open)
 	kbr_reader_grow(open);
 	cursors = kbr_reader_cursors(open);
 	for (i = 0; cursors && i < cursors->count; i++) {
-		if (!kbr_reader_is_far(kbr_reader_partition(open, i), cursors->pos[i].offset))
+		if (!kbr_reader_is_remote(kbr_reader_partition(open, i), cursors->pos[i].offset))
 			continue;
-		ret = kbr_reader_look_far(open, i, &chunk);
+		ret = kbr_reader_look_remote(open, i, &chunk);
 		if (ret == 1)
 			kbr_remote_put_chunk(chunk);
 		else if (ret == -EPIPE)
@@ -521,8 +521,8 @@ void kbr_reader_look(struct kbr_open *open)
 	mutex_unlock(&open->reader.lock);
 }
 
-/** kbr_reader_forget_far() - the last close, while its handle still holds the topic */
-void kbr_reader_forget_far(struct kbr_open *open)
+/** kbr_reader_forget_remote() - the last close, while its handle still holds the topic */
+void kbr_reader_forget_remote(struct kbr_open *open)
 {
 	struct kbr_remote_want *want;
 	unsigned long number;
@@ -532,7 +532,7 @@ void kbr_reader_forget_far(struct kbr_open *open)
 		kfree(want);
 	}
 }
-KBR_EXPORT_IF_KUNIT(kbr_reader_forget_far);
+KBR_EXPORT_IF_KUNIT(kbr_reader_forget_remote);
 
 /**
  * kbr_reader_get_bounds() - where a partition begins and ends for readers
@@ -579,7 +579,7 @@ ssize_t kbr_reader_keep_chunk(struct kbr_open *open, const struct kbr_remote_chu
 }
 
 /* As kbr_reader_load_from(), from the leader. */
-static int kbr_reader_load_far(struct kbr_open *open, unsigned int index)
+static int kbr_reader_load_remote(struct kbr_open *open, unsigned int index)
 {
 	struct kbr_reader *reader = &open->reader;
 	struct kbr_remote_chunk *chunk;
@@ -587,7 +587,7 @@ static int kbr_reader_load_far(struct kbr_open *open, unsigned int index)
 	int ret;
 
 	do {
-		ret = kbr_reader_look_far(open, index, &chunk);
+		ret = kbr_reader_look_remote(open, index, &chunk);
 		if (ret <= 0)
 			return ret;
 		len = kbr_reader_keep_chunk(open, chunk);
@@ -597,7 +597,7 @@ static int kbr_reader_load_far(struct kbr_open *open, unsigned int index)
 		}
 		if (!len)
 			kbr_reader_skip(open, index, chunk->end);
-		kbr_reader_took_far(open, index, chunk);
+		kbr_reader_took_remote(open, index, chunk);
 	} while (!len);
 	reader->len = len;
 	reader->pos = 0;
@@ -717,8 +717,8 @@ static int kbr_reader_load_from(struct kbr_open *open, unsigned int index)
 	/* What was loaded last was read to its end, behind which there was aborted data. */
 	if (unlikely(position >= 0 && position < pos->offset))
 		kbr_reader_skip(open, index, pos->offset);
-	if (unlikely(kbr_reader_is_far(part, pos->offset)))
-		return kbr_reader_load_far(open, index);
+	if (unlikely(kbr_reader_is_remote(part, pos->offset)))
+		return kbr_reader_load_remote(open, index);
 	ret = kbr_reader_fetch(open, index, reader->size ?: KBR_READER_BUF_MIN);
 	if (ret <= 0)
 		return ret;
@@ -851,7 +851,7 @@ int kbr_reader_next(struct kbr_open *open)
 static bool kbr_reader_may_gap(const struct kbr_partition *part, s64 position)
 {
 	return (READ_ONCE(part->topic->config.log.compact) || position < kbr_log_cleaned(&part->log)) &&
-	       !kbr_reader_is_far(part, position);
+	       !kbr_reader_is_remote(part, position);
 }
 
 /**
@@ -897,7 +897,7 @@ static bool kbr_reader_part_ready(struct kbr_open *open, struct kbr_partition *p
 {
 	const struct kbr_remote_want *want;
 
-	if (likely(!kbr_reader_is_far(part, max(position, 0LL))))
+	if (likely(!kbr_reader_is_remote(part, max(position, 0LL))))
 		return kbr_reader_end(open, part) >
 		       (position < 0 ? kbr_log_start(&part->log) : position);
 	want = xa_load(&open->reader.wants, part->index);

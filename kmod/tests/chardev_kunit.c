@@ -362,7 +362,7 @@ static void kbr_chardev_test_dropped(struct kunit *test)
 	WRITE_ONCE(part->state, KBR_PARTITION_FOLLOWER);
 	WRITE_ONCE(part->opened, true);
 	kbr_chardev_test_expect(test, ct, "value\n");
-	kbr_reader_forget_far(ct->open);
+	kbr_reader_forget_remote(ct->open);
 	kbr_chardev_test_end(ct);
 }
 

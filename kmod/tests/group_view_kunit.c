@@ -273,7 +273,7 @@ static int kbr_gv_answer(struct kunit *test, struct kbr_gv_asker *asker, s16 cod
 	return asker->err;
 }
 
-static void kbr_gv_test_far(struct kunit *test)
+static void kbr_gv_test_remote(struct kunit *test)
 {
 	struct kbr_group_test *gt = kbr_gt_begin(test, "0");
 	struct kbr_group_place from = { .kind = KBR_GROUP_VIEW_GROUPS, .group.len = -1,
@@ -321,7 +321,7 @@ static struct kunit_case kbr_gv_cases[] = {
 	KUNIT_CASE(kbr_gv_test_groups),
 	KUNIT_CASE(kbr_gv_test_members),
 	KUNIT_CASE(kbr_gv_test_none),
-	KUNIT_CASE(kbr_gv_test_far),
+	KUNIT_CASE(kbr_gv_test_remote),
 	{}
 };
 

@@ -473,7 +473,7 @@ static void kbr_remote_test_aborted(struct kunit *test)
 				round ? 11 + 12 + 13 + 14 : 12 + 14);
 		kbr_remote_end(rt->broker, kbr_rem_asks(rt, 2, 5));
 	}
-	kbr_reader_forget_far(open);
+	kbr_reader_forget_remote(open);
 	kbr_handle_del(&open->handle);
 	kbr_open_destroy_reader(open);
 	kbr_open_destroy_writer(open);
