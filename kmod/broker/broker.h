@@ -184,7 +184,7 @@ enum kbr_broker_state {
  * @server: its listeners and connections; NULL: it never had one (server/server.c)
  * @buffer_cache: memory for the frames of connections and links; upkeep frees what is kept
  * @latency: how long requests of clients took that concern no single topic, by Kafka's API keys
- * @fetcher: its links to other brokers; NULL: it has needed none yet (fetcher/fetcher.c)
+ * @fetcher: its links to other brokers; NULL: it has needed none yet (links/fetcher.c)
  * @groups: its consumer groups; NULL until its start is that far
  * @txns: its transactional ids; likewise
  * @incarnation: UUID of this start

@@ -9,7 +9,7 @@
  * transactions (sim_txn.h) so are the coordinators and the handlers of their requests.
  *
  * Simulated are Fetches and their responses (with the functions that server/api_fetch.c and
- * fetcher/fetch.c call), the daemons (what a session sends to its kernel, and their log), the
+ * links/fetch.c call), the daemons (what a session sends to its kernel, and their log), the
  * clients, and time.
  *
  * Everything runs in one thread. Once a broker runs, the simulation replaces its syncer: it

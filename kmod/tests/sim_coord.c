@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Runs the coordinators of a simulated cluster, and carries their messages as fetcher/txn.c does; see sim_txn.h. */
+/* Runs the coordinators of a simulated cluster, and carries their messages as links/txn.c does; see sim_txn.h. */
 #include "base/clock.h"
 #include "sim_txn.h"
 #include "txn/txn_outbox.h"

@@ -220,7 +220,7 @@ static int sim_truncate(struct sim *s, struct kbr_partition *part,
 	return -EBADMSG;
 }
 
-/* As the fetcher (kbr_link_obey() in fetcher/fetch.c). */
+/* As the fetcher (kbr_link_obey() in links/fetch.c). */
 static int sim_obey(struct sim *s, struct sim_replica *rep, unsigned int leader,
 		    const struct sim_fetched *fetched)
 {

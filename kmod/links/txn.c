@@ -6,7 +6,7 @@
  */
 #include "base/kunit.h"
 #include "codec/proto.h"
-#include "fetcher/fetcher.h"
+#include "links/fetcher.h"
 #include "txn/txn_outbox.h"
 
 static s16 kbr_link_txn_key(const struct kbr_link *link)

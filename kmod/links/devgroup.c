@@ -5,7 +5,7 @@
  * response.
  */
 #include "codec/proto.h"
-#include "fetcher/fetcher.h"
+#include "links/fetcher.h"
 
 static bool kbr_link_put_devgroup(struct kbr_link *link)
 {

@@ -10,8 +10,8 @@
 #include "base/kunit.h"
 #include "broker/expiry.h"
 #include "codec/proto.h"
-#include "fetcher/fetcher.h"
 #include "kbr_unaligned.h"
+#include "links/fetcher.h"
 
 #define KBR_SASL_HANDSHAKE_VERSION	1
 #define KBR_SASL_AUTHENTICATE_VERSION	1

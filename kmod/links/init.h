@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /* Called when the module is loaded. */
-#ifndef _KBR_FETCHER_INIT_H
-#define _KBR_FETCHER_INIT_H
+#ifndef _KBR_LINKS_INIT_H
+#define _KBR_LINKS_INIT_H
 
 /** kbr_fetcher_init() - followers fetch from now on; before any broker starts */
 void kbr_fetcher_init(void);
 
-#endif /* _KBR_FETCHER_INIT_H */
+#endif /* _KBR_LINKS_INIT_H */

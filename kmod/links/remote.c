@@ -11,8 +11,8 @@
 #include "base/kunit.h"
 #include "codec/fetched.h"
 #include "codec/proto.h"
-#include "fetcher/fetcher.h"
 #include "forward/remote_read.h"
+#include "links/fetcher.h"
 #include "storage/txn_abort.h"
 
 #define KBR_LIST_OFFSETS_VERSION	6

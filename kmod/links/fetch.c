@@ -22,7 +22,7 @@
 #include "broker/replica_throttle.h"
 #include "codec/fetched.h"
 #include "codec/proto.h"
-#include "fetcher/fetcher.h"
+#include "links/fetcher.h"
 
 /*
  * Every so many ms, up to KBR_LINK_LOOK_PARTS partitions are checked without news, in turn. A

@@ -12,7 +12,7 @@
 #include <linux/slab.h>
 
 #include "base/kunit.h"
-#include "fetcher/fetcher.h"
+#include "links/fetcher.h"
 
 /* With more partitions to be named, a new session begins */
 #define KBR_LINK_GONE_MAX	1024

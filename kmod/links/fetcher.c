@@ -10,8 +10,8 @@
 
 #include "codec/proto.h"
 #include "control/fetcher_ops.h"
-#include "fetcher/fetcher.h"
-#include "fetcher/init.h"
+#include "links/fetcher.h"
+#include "links/init.h"
 
 /* Over making a fetcher and taking it from its broker; outer to kbr_fetcher.lock */
 static DEFINE_MUTEX(kbr_fetchers_lock);

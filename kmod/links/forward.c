@@ -9,7 +9,7 @@
 #include "base/error.h"
 #include "base/kunit.h"
 #include "codec/proto.h"
-#include "fetcher/fetcher.h"
+#include "links/fetcher.h"
 
 /* The first that has room for the topic's id; and what brokers before it serve */
 #define KBR_PRODUCE_VERSION	9

@@ -5,8 +5,8 @@
  */
 #include "base/kunit.h"
 #include "codec/proto.h"
-#include "fetcher/fetcher.h"
 #include "forward/call.h"
+#include "links/fetcher.h"
 
 static bool kbr_link_put_call(struct kbr_link *link)
 {

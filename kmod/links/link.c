@@ -31,8 +31,8 @@
 #include "base/kunit.h"
 #include "control/event.h"
 #include "control/fetcher_ops.h"
-#include "fetcher/fetcher.h"
 #include "kbr_socket.h"
+#include "links/fetcher.h"
 
 /* How long a leader may take to accept a connection and to prove what it is, ms */
 #define KBR_LINK_GREET_MS	3000

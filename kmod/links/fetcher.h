@@ -17,8 +17,8 @@
  *
  * M1 and M5 are assumptions of tests/model/replication.pml.
  */
-#ifndef _KBR_FETCHER_FETCHER_H
-#define _KBR_FETCHER_FETCHER_H
+#ifndef _KBR_LINKS_FETCHER_H
+#define _KBR_LINKS_FETCHER_H
 
 #include <linux/kref.h>
 #include <linux/ktime.h>
@@ -349,4 +349,4 @@ void kbr_link_end_request(struct kbr_link *link, size_t at);
 /** kbr_link_speaks() - does the peer serve @version of @key? For links that ask (kbr_link_ops.versions) */
 bool kbr_link_speaks(const struct kbr_link *link, s16 key, s16 version);
 
-#endif /* _KBR_FETCHER_FETCHER_H */
+#endif /* _KBR_LINKS_FETCHER_H */
