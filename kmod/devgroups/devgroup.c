@@ -184,7 +184,7 @@ KBR_EXPORT_IF_KUNIT(kbr_devgroup_free);
 /* Is there @sp to be shared out? */
 static bool kbr_devgroup_offers(const struct kbr_devgroup *dg, const struct kbr_devgroup_part *sp)
 {
-	if (likely(!dg->mirror))
+	if (likely(!dg->local))
 		return sp->share == KBR_DEVSET_OURS;
 	return sp->grant && !sp->wanted && !sp->let_go;
 }

@@ -13,7 +13,7 @@
  * partitions, and its successors read again what it was given and did not count.
  *
  * If the group has Kafka clients, too, only some of the partitions are the device
- * group's to divide; see devgroup_share.c.
+ * group's to divide; see devgroup_mixed.c.
  *
  * Locks, outer to inner: kbr_devgroup.commit_lock (mutex: commits reach the group in
  * order), kbr_devgroup.lock (mutex: members and the plan for the partitions),
@@ -22,7 +22,7 @@
  * changed. The locks of front ends are outer to all of these.
  *
  * In a cluster a group that is read on several nodes has two kinds of device
- * groups. Each node has a mirror: its members are the devices of that node, and it
+ * groups. Each node has a local group: its members are the devices of that node, and it
  * has the partitions that the group's coordinator granted to the node. The
  * coordinator has the leading one: its members are the nodes, weighted by their
  * number of devices, and a partition moves to another node when its node reports
@@ -49,7 +49,7 @@ struct kbr_group;
 struct kbr_devgroup;
 struct kbr_devgroup_lead;
 struct kbr_devgroup_member;
-struct kbr_devgroup_mirror;
+struct kbr_devgroup_local;
 
 /**
  * struct kbr_devgroup_part - one partition of a device group
@@ -178,7 +178,7 @@ struct kbr_devgroup_member {
  *	while it is queued
  * @commit_soon: called when there is one (any context), NULL nobody cares
  * @settled: called when partitions may have moved (@lock held), NULL nobody cares
- * @mirror: of a node of a cluster, or NULL
+ * @local: of a node of a cluster, or NULL
  * @lead: of a coordinator of a cluster, or NULL
  * @grants: at a coordinator: the upper half of each &struct kbr_devgroup_part.grant, its epoch
  * @ended: see KBR_DEVGROUP_ENDED (READ_ONCE; set under @lock)
@@ -201,7 +201,7 @@ struct kbr_devgroup {
 	struct delayed_work commit;
 	void (*commit_soon)(struct kbr_devgroup *dg);
 	void (*settled)(struct kbr_devgroup *dg);
-	struct kbr_devgroup_mirror *mirror;
+	struct kbr_devgroup_local *local;
 	struct kbr_devgroup_lead *lead;
 	u64 grants;
 	bool ended;

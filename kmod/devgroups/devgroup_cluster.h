@@ -4,7 +4,7 @@
  *
  * The coordinator of the group grants partitions to nodes (devgroup_lead.c). Each node
  * divides its granted partitions among its own devices, as a standalone broker does
- * with all partitions (devgroup_mirror.c). The coordinator's own node is no
+ * with all partitions (devgroup_local.c). The coordinator's own node is no
  * exception.
  *
  * Each side sends its whole state whenever that has changed (codec/devgroup_wire.h),
@@ -25,7 +25,7 @@
  * Messages are queued for a broker and written when the fetcher has a connection
  * there, with the state of that moment (devgroup_outbox.c).
  *
- * Locks: kbr_devgroup_outbox.mirrors_lock (mutex) is outer to kbr_devgroup.commit_lock;
+ * Locks: kbr_devgroup_outbox.locals_lock (mutex) is outer to kbr_devgroup.commit_lock;
  * kbr_devgroup_outbox.lock (spinlock) is innermost but for kbr_cluster.lock.
  */
 #ifndef _KBR_DEVGROUPS_DEVGROUP_CLUSTER_H
@@ -127,9 +127,9 @@ struct kbr_devgroup_lead {
 };
 
 /**
- * struct kbr_devgroup_mirror - of a device group at a node
- * @dg: its device group; the list of mirrors and each update in the outbox hold a reference
- * @node: in kbr_devgroup_outbox.mirrors
+ * struct kbr_devgroup_local - of a device group at a node
+ * @dg: its device group; the list of local groups and each update in the outbox hold a reference
+ * @node: in kbr_devgroup_outbox.locals
  * @group: name of the group
  * @update: STATE
  * @work: finds the coordinator, and tells it again what it would not hear
@@ -142,7 +142,7 @@ struct kbr_devgroup_lead {
  * @sync: STATE that somebody waits for to be on disk, 0 none
  * @stored: STATE that is on disk
  * @gone: the last STATE said that there are no members, and nothing is held
- * @forgotten: it has left the list, and neither speaks nor hears: a new mirror may stand for the node
+ * @forgotten: it has left the list, and neither speaks nor hears: a new local group may stand for the node
  * @weight: members that were told
  * @welcome: the coordinator knows it
  * @refused: the last STATE was not taken (READ_ONCE)
@@ -152,7 +152,7 @@ struct kbr_devgroup_lead {
  *
  * What has no other word is under kbr_devgroup.lock.
  */
-struct kbr_devgroup_mirror {
+struct kbr_devgroup_local {
 	struct kbr_devgroup *dg;
 	struct list_head node;
 	char group[KBR_GROUP_NAME_MAX + 1];

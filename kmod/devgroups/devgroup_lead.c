@@ -7,8 +7,8 @@
 #include "broker/replica.h"
 #include "devgroups/devgroup_cluster.h"
 #include "devgroups/devgroup_lead.h"
+#include "devgroups/devgroup_mixed.h"
 #include "devgroups/devgroup_offsets.h"
-#include "devgroups/devgroup_share.h"
 #include "groups/group_internal.h"
 #include "groups/group_memory.h"
 
@@ -346,7 +346,7 @@ static void kbr_devgroup_lead_settled(struct kbr_devgroup *dg)
 	list_for_each_entry(member, &dg->members, node)
 		if (member->notify)
 			kbr_devgroup_node_tell(kbr_devgroup_node_of(member));
-	kbr_devgroup_share_settled(dg);
+	kbr_devgroup_mixed_settled(dg);
 }
 
 /* NULL on -ENOMEM. Its first reference is that of the device group's list. */
@@ -707,7 +707,7 @@ static struct kbr_devgroup *kbr_devgroup_lead_get(struct kbr_group *group,
 /* May a node with @members take part? Kafka's error. commit_lock held. */
 static s16 kbr_devgroup_lead_admit(struct kbr_devgroup *dg, u32 members)
 {
-	switch (members || !dg->lead->asked ? kbr_devgroup_share_join(dg, 0) : 0) {
+	switch (members || !dg->lead->asked ? kbr_devgroup_mixed_join(dg, 0) : 0) {
 	case 0:
 		break;
 	case -EBUSY:

@@ -21,9 +21,9 @@
 #include "broker/partition.h"
 #include "devgroups/devgroup_cluster.h"
 #include "devgroups/devgroup_lead.h"
-#include "devgroups/devgroup_mirror.h"
+#include "devgroups/devgroup_local.h"
+#include "devgroups/devgroup_mixed.h"
 #include "devgroups/devgroup_offsets.h"
-#include "devgroups/devgroup_share.h"
 #include "groups/group_internal.h"
 #include "groups/group_offsets.h"
 
@@ -114,8 +114,8 @@ static void kbr_devgroup_release(struct kref *ref)
 {
 	struct kbr_devgroup *dg = container_of(ref, struct kbr_devgroup, ref);
 
-	if (dg->mirror) {
-		kbr_devgroup_mirror_free(dg);
+	if (dg->local) {
+		kbr_devgroup_local_free(dg);
 	} else if (dg->lead) {
 		INIT_WORK(&dg->lead->end, kbr_devgroup_lead_end_work);
 		queue_work(dg->topic->broker->work_wq, &dg->lead->end);
@@ -312,7 +312,7 @@ static void kbr_devgroup_commit_work(struct work_struct *work)
 	kbr_devgroup_reap(dg);
 	if (dg->lead)
 		ms = kbr_devgroup_lead_look(dg);
-	again = kbr_devgroup_share(dg);
+	again = kbr_devgroup_mixed_step(dg);
 	more = kbr_devgroup_unwritten(dg);
 	if (!READ_ONCE(dg->members_count))
 		ms = KBR_DEVGROUP_LINGER_MS;
@@ -357,8 +357,8 @@ int kbr_devgroup_commit(struct kbr_devgroup *dg)
 	struct kbr_group_wait wait;
 	int err;
 
-	if (unlikely(dg->mirror))
-		return kbr_devgroup_mirror_commit(dg);
+	if (unlikely(dg->local))
+		return kbr_devgroup_local_commit(dg);
 	mutex_lock(&dg->commit_lock);
 	kbr_devgroup_reap(dg);
 	err = kbr_devgroup_append(dg);
@@ -415,7 +415,7 @@ struct kbr_devgroup *kbr_devgroup_create(struct kbr_group *group, struct kbr_top
 	if (!dg)
 		return NULL;
 	mutex_init(&dg->commit_lock);
-	kbr_devgroup_share_init(dg);
+	kbr_devgroup_mixed_init(dg);
 	INIT_LIST_HEAD(&dg->commits);
 	INIT_DELAYED_WORK(&dg->commit, kbr_devgroup_commit_work);
 	dg->commit_soon = kbr_devgroup_commit_soon;
@@ -483,7 +483,7 @@ int kbr_devgroup_join(struct kbr_devgroup_member *member, struct kbr_topic *topi
 	if (err)
 		return err;
 	if (unlikely(kbr_cluster_is_member(broker)))
-		return kbr_devgroup_mirror_join(member, topic, name);
+		return kbr_devgroup_local_join(member, topic, name);
 	group = kbr_group_find_for(broker, name, true, kbr_holder_of_current(), &code);
 	if (!group)
 		return kbr_devgroup_errno(code);
@@ -494,7 +494,7 @@ int kbr_devgroup_join(struct kbr_devgroup_member *member, struct kbr_topic *topi
 	member->pid = task_tgid_nr(current);
 	get_task_comm(member->comm, current);
 	mutex_lock(&dg->commit_lock);
-	err = kbr_devgroup_share_join(dg, 1);
+	err = kbr_devgroup_mixed_join(dg, 1);
 	if (!err) {
 		/* From here on nobody else moves the offsets of its partitions. */
 		kbr_devgroup_load(dg);
@@ -519,8 +519,8 @@ void kbr_devgroup_leave(struct kbr_devgroup_member *member)
 	struct kbr_devgroup *dg = member->dg;
 	bool last;
 
-	if (unlikely(dg->mirror)) {
-		kbr_devgroup_mirror_leave(member);
+	if (unlikely(dg->local)) {
+		kbr_devgroup_local_leave(member);
 		return;
 	}
 	/* First of all the successors go on. */

@@ -15,7 +15,7 @@
 #include "control/fetcher_ops.h"
 #include "devgroups/devgroup_cluster.h"
 #include "devgroups/devgroup_lead.h"
-#include "devgroups/devgroup_mirror.h"
+#include "devgroups/devgroup_local.h"
 #include "devgroups/devgroup_offsets.h"
 
 /* Most that one message can have: all partitions of a topic, and names */
@@ -239,7 +239,7 @@ s16 kbr_devgroup_receive(struct kbr_broker *broker, s32 from, s64 epoch, struct 
 	kbr_devgroup_get_head(r, &message);
 	if (message.kind == KBR_DEVGROUP_STATE)
 		return kbr_devgroup_lead_receive(broker, from, epoch, &message, r);
-	return kbr_devgroup_mirror_receive(broker, from, &message, r);
+	return kbr_devgroup_local_receive(broker, from, &message, r);
 }
 KBR_EXPORT_IF_KUNIT(kbr_devgroup_receive);
 
@@ -304,8 +304,8 @@ void kbr_devgroup_outbox_init(struct kbr_broker *broker)
 	INIT_LIST_HEAD(&outbox->updates);
 	INIT_LIST_HEAD(&outbox->nodes);
 	INIT_WORK(&outbox->work, kbr_devgroup_outbox_work);
-	mutex_init(&outbox->mirrors_lock);
-	INIT_LIST_HEAD(&outbox->mirrors);
+	mutex_init(&outbox->locals_lock);
+	INIT_LIST_HEAD(&outbox->locals);
 }
 
 void kbr_devgroup_outbox_stop(struct kbr_broker *broker)

@@ -59,8 +59,8 @@ struct kbr_devgroup_update {
  * @sequence: of the last message
  * @work: has updates fetched, and delivers those to this broker itself
  * @stopped: the broker ends
- * @mirrors_lock: guards @mirrors and @closed
- * @mirrors: &struct kbr_devgroup_mirror
+ * @locals_lock: guards @locals and @closed
+ * @locals: &struct kbr_devgroup_local
  * @closed: the broker stops: nobody joins any more
  */
 struct kbr_devgroup_outbox {
@@ -71,8 +71,8 @@ struct kbr_devgroup_outbox {
 	u64 sequence;
 	struct work_struct work;
 	bool stopped;
-	struct mutex mirrors_lock;
-	struct list_head mirrors;
+	struct mutex locals_lock;
+	struct list_head locals;
 	bool closed;
 };
 

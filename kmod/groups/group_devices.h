@@ -5,7 +5,7 @@
  * The devices that read one topic have a device set in their group. While the group has no clients, a device set
  * has all partitions of its topic. With clients, each device set is one member, which the assignor counts
  * once for each device. The devices divide the partitions of that member among themselves, without the
- * group's log (devgroups/devgroup_share.h).
+ * group's log (devgroups/devgroup_mixed.h).
  *
  * The member is stored like any other, so a new coordinator does not give clients what the devices of
  * other brokers still read. If no device set takes it over in time, it is removed.

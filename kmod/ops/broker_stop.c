@@ -21,7 +21,7 @@
 #include "broker/topic.h"
 #include "control/fetcher_ops.h"
 #include "control/op.h"
-#include "devgroups/devgroup_mirror.h"
+#include "devgroups/devgroup_local.h"
 #include "devgroups/devgroup_offsets.h"
 #include "forward/call.h"
 #include "forward/forward.h"
@@ -198,14 +198,14 @@ void kbr_broker_stop_work(struct work_struct *work)
 		/* Who waits for the controller is answered first: the server waits for them. */
 		kbr_cluster_stop(broker);
 		kbr_calls_stop(broker);
-		kbr_devgroup_mirrors_stop(broker);
+		kbr_devgroup_locals_stop(broker);
 		if (kbr_fetcher())
 			kbr_fetcher()->stop(broker);
 		kbr_forward_stop(broker);
 		/* While logs still work: what was counted is written, what was accepted is answered. */
 		kbr_devgroups_stop(broker);
 		kbr_devgroup_outbox_stop(broker);
-		kbr_devgroup_mirrors_free(broker);
+		kbr_devgroup_locals_free(broker);
 		kbr_txns_stop(broker);
 		kbr_groups_stop(broker);
 		kbr_server()->stop(broker, clean && !broker->net_gone);

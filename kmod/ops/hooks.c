@@ -5,7 +5,7 @@
  */
 #include "broker/partition.h"
 #include "control/hooks.h"
-#include "devgroups/devgroup_mirror.h"
+#include "devgroups/devgroup_local.h"
 #include "devgroups/devgroup_offsets.h"
 #include "devtxns/devtxn_write.h"
 #include "forward/forward.h"
@@ -23,7 +23,7 @@ static void kbr_hook_leader_changed(struct kbr_partition *part)
 	kbr_remote_moved(part);
 	/* A member of a device group looks for its coordinator before that one loads the group. */
 	if (kbr_groups_concerns(part))
-		kbr_devgroup_mirrors_moved(part->topic->broker);
+		kbr_devgroup_locals_moved(part->topic->broker);
 	kbr_groups_moved(part);
 	kbr_txns_moved(part);
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * Device groups in a cluster: a coordinator whose nodes are played by the test, and the
- * mirror of a node whose coordinator is the test or the broker itself. The selftests test
+ * local group of a node whose coordinator is the test or the broker itself. The selftests test
  * several real brokers.
  */
 #include <kunit/test.h>
@@ -15,7 +15,7 @@
 #include "consumer_test.h"
 #include "devgroups/devgroup_cluster.h"
 #include "devgroups/devgroup_lead.h"
-#include "devgroups/devgroup_mirror.h"
+#include "devgroups/devgroup_local.h"
 #include "devgroups/devgroup_offsets.h"
 #include "devgroups/devgroup_outbox.h"
 
@@ -783,23 +783,23 @@ static void kbr_sf_test_model(struct kunit *test)
 	}
 }
 
-/* ---- the mirror ---- */
+/* ---- the local group ---- */
 
 /**
- * struct kbr_sf_mirror - a broker that is node 1, whose groups are led by whom the test says
+ * struct kbr_sf_local - a broker that is node 1, whose groups are led by whom the test says
  * @st: the fixture
  * @part: the partition of __consumer_offsets
  * @state: what is told of it
  * @member: a device
  */
-struct kbr_sf_mirror {
+struct kbr_sf_local {
 	struct kbr_sf_test st;
 	struct kbr_partition *part;
 	struct kbr_replica_state state;
 	struct kbr_devgroup_member member;
 };
 
-static void kbr_sf_elect(struct kbr_sf_mirror *mt, s32 leader)
+static void kbr_sf_elect(struct kbr_sf_local *mt, s32 leader)
 {
 	struct kbr_refusal why;
 
@@ -810,7 +810,7 @@ static void kbr_sf_elect(struct kbr_sf_mirror *mt, s32 leader)
 	flush_delayed_work(&mt->st.gt->broker->groups->coord.move);
 }
 
-static void kbr_sf_join(struct kunit *test, struct kbr_sf_mirror *mt)
+static void kbr_sf_join(struct kunit *test, struct kbr_sf_local *mt)
 {
 	const struct kbr_str name = kbr_gt_str("g");
 
@@ -828,16 +828,16 @@ static void kbr_sf_join(struct kunit *test, struct kbr_sf_mirror *mt)
 	};
 	kbr_sf_elect(mt, 1);
 	kbr_devgroup_member_init(&mt->member);
-	KUNIT_ASSERT_EQ(test, kbr_devgroup_mirror_join(&mt->member, mt->st.topic, &name), 0);
+	KUNIT_ASSERT_EQ(test, kbr_devgroup_local_join(&mt->member, mt->st.topic, &name), 0);
 }
 
-static bool kbr_sf_mirror_has(struct kbr_sf_mirror *mt, unsigned int count)
+static bool kbr_sf_local_has(struct kbr_sf_local *mt, unsigned int count)
 {
 	return kbr_devgroup_list(&mt->member, NULL, 0) == count;
 }
 
-/* What the mirror says to node 2, as a node that the test could play */
-static bool kbr_sf_overhear(struct kbr_sf_mirror *mt, struct kbr_sf_node *said, s16 code)
+/* What the local group says to node 2, as a node that the test could play */
+static bool kbr_sf_overhear(struct kbr_sf_local *mt, struct kbr_sf_node *said, s16 code)
 {
 	struct kbr_devgroup_message message;
 	struct kbr_devgroup_update *update;
@@ -869,7 +869,7 @@ static bool kbr_sf_overhear(struct kbr_sf_mirror *mt, struct kbr_sf_node *said, 
 }
 
 /* Node 2 says what @node has. */
-static s16 kbr_sf_grant(struct kbr_sf_mirror *mt, u8 kind, u64 sequence,
+static s16 kbr_sf_grant(struct kbr_sf_local *mt, u8 kind, u64 sequence,
 			const struct kbr_sf_node *node)
 {
 	struct kbr_wire_reader r;
@@ -900,15 +900,15 @@ static s16 kbr_sf_grant(struct kbr_sf_mirror *mt, u8 kind, u64 sequence,
 }
 
 /* A member of the coordinator's own node; then the coordinator moves, and it keeps what it has. */
-static void kbr_sf_test_mirror(struct kunit *test)
+static void kbr_sf_test_local(struct kunit *test)
 {
-	struct kbr_sf_mirror *mt = kunit_kzalloc(test, sizeof(*mt), GFP_KERNEL);
+	struct kbr_sf_local *mt = kunit_kzalloc(test, sizeof(*mt), GFP_KERNEL);
 	struct kbr_sf_node said, had;
 	struct kbr_devgroup_part *sp;
 
 	KUNIT_ASSERT_NOT_NULL(test, mt);
 	kbr_sf_join(test, mt);
-	KUNIT_ASSERT_TRUE(test, kbr_gt_until(kbr_sf_mirror_has(mt, KBR_SF_PARTS)));
+	KUNIT_ASSERT_TRUE(test, kbr_gt_until(kbr_sf_local_has(mt, KBR_SF_PARTS)));
 	sp = mt->member.dg->parts[2];
 	kbr_devgroup_enter(&mt->member, KBR_DEVGROUP_READ);
 	kbr_devgroup_give(&mt->member, sp, 4);
@@ -917,7 +917,7 @@ static void kbr_sf_test_mirror(struct kunit *test)
 	kbr_sf_elect(mt, 2);
 	KUNIT_ASSERT_TRUE(test, kbr_gt_until(kbr_sf_overhear(mt, &said,
 							     KBR_KAFKA_NOT_COORDINATOR)));
-	KUNIT_EXPECT_TRUE(test, kbr_sf_mirror_has(mt, KBR_SF_PARTS));
+	KUNIT_EXPECT_TRUE(test, kbr_sf_local_has(mt, KBR_SF_PARTS));
 	KUNIT_EXPECT_EQ(test, kbr_sf_has(&said), KBR_SF_PARTS);
 	KUNIT_EXPECT_EQ(test, said.members, 1U);
 	/* it is told again, and then asked */
@@ -938,23 +938,23 @@ static void kbr_sf_test_mirror(struct kunit *test)
 	kbr_devgroup_exit(&mt->member, NULL);
 	KUNIT_ASSERT_TRUE(test, kbr_gt_until(kbr_sf_overhear(mt, &said, 0) && said.let_go[2]));
 	KUNIT_EXPECT_EQ(test, said.counted[2], 4);
-	KUNIT_EXPECT_TRUE(test, kbr_sf_mirror_has(mt, KBR_SF_PARTS - 2));
+	KUNIT_EXPECT_TRUE(test, kbr_sf_local_has(mt, KBR_SF_PARTS - 2));
 
 	/* what is older is not believed; what is not named is gone */
 	memset(had.wanted, 0, sizeof(had.wanted));
 	KUNIT_EXPECT_EQ(test, kbr_sf_grant(mt, KBR_DEVGROUP_GRANT, 2, &had), 0);
-	KUNIT_EXPECT_TRUE(test, kbr_sf_mirror_has(mt, KBR_SF_PARTS - 2));
+	KUNIT_EXPECT_TRUE(test, kbr_sf_local_has(mt, KBR_SF_PARTS - 2));
 	had.grant[2] = 0;
 	had.grant[3] = (u64)mt->state.leader_epoch << 32 | 1;
 	had.counted[3] = 9;
 	had.grant[5] = 0;
 	KUNIT_EXPECT_EQ(test, kbr_sf_grant(mt, KBR_DEVGROUP_GRANT, 4, &had), 0);
-	KUNIT_EXPECT_TRUE(test, kbr_sf_mirror_has(mt, KBR_SF_PARTS - 2));
+	KUNIT_EXPECT_TRUE(test, kbr_sf_local_has(mt, KBR_SF_PARTS - 2));
 	KUNIT_EXPECT_EQ(test, mt->member.dg->parts[3]->next, 9);
 	KUNIT_EXPECT_FALSE(test, kbr_devgroup_owns(&mt->member, mt->member.dg->parts[5]));
 
 	/* it leaves, and lets go of all */
-	kbr_devgroup_mirror_leave(&mt->member);
+	kbr_devgroup_local_leave(&mt->member);
 	KUNIT_ASSERT_TRUE(test, kbr_gt_until(kbr_sf_overhear(mt, &said, 0) && !said.members));
 	KUNIT_EXPECT_EQ(test, kbr_sf_has(&said), 0U);
 	KUNIT_EXPECT_TRUE(test, kbr_gt_until(kbr_sf_grant(mt, KBR_DEVGROUP_GRANT, 5, NULL) ==
@@ -962,10 +962,10 @@ static void kbr_sf_test_mirror(struct kunit *test)
 	kbr_sf_finish(&mt->st);
 }
 
-/* A mirror that nobody has any more looks for no coordinator, or its broker would never be gone. */
+/* A local group that nobody has any more looks for no coordinator, or its broker would never be gone. */
 static void kbr_sf_test_forgotten(struct kunit *test)
 {
-	struct kbr_sf_mirror *mt = kunit_kzalloc(test, sizeof(*mt), GFP_KERNEL);
+	struct kbr_sf_local *mt = kunit_kzalloc(test, sizeof(*mt), GFP_KERNEL);
 	struct kbr_devgroup *dg;
 	struct kbr_sf_node said;
 	unsigned int i;
@@ -979,26 +979,26 @@ static void kbr_sf_test_forgotten(struct kunit *test)
 	for (i = 0; i < 7; i++)
 		KUNIT_ASSERT_TRUE(test, kbr_gt_until(kbr_sf_overhear(mt, &said,
 								     KBR_KAFKA_NOT_COORDINATOR)));
-	kbr_devgroup_mirror_leave(&mt->member);
+	kbr_devgroup_local_leave(&mt->member);
 	KUNIT_ASSERT_TRUE(test, kbr_gt_until(kbr_sf_overhear(mt, &said, 0)));
 	KUNIT_EXPECT_EQ(test, said.members, 0U);
-	KUNIT_EXPECT_TRUE(test, delayed_work_pending(&dg->mirror->work));
+	KUNIT_EXPECT_TRUE(test, delayed_work_pending(&dg->local->work));
 	kbr_sf_elect(mt, -1);
 	KUNIT_EXPECT_TRUE(test, kbr_gt_until(kref_read(&dg->ref) == 1));
 	kbr_devgroup_put(dg);
 	kbr_sf_finish(&mt->st);
 }
 
-/* The node may have a new mirror by now, whose members a late "no members" would take out of the group. */
+/* The node may have a new local group by now, whose members a late "no members" would take out of the group. */
 static void kbr_sf_test_forgotten_is_silent(struct kunit *test)
 {
-	struct kbr_sf_mirror *mt = kunit_kzalloc(test, sizeof(*mt), GFP_KERNEL);
+	struct kbr_sf_local *mt = kunit_kzalloc(test, sizeof(*mt), GFP_KERNEL);
 	struct kbr_devgroup *dg;
 	struct kbr_sf_node said;
 
 	KUNIT_ASSERT_NOT_NULL(test, mt);
 	kbr_sf_join(test, mt);
-	KUNIT_ASSERT_TRUE(test, kbr_gt_until(kbr_sf_mirror_has(mt, KBR_SF_PARTS)));
+	KUNIT_ASSERT_TRUE(test, kbr_gt_until(kbr_sf_local_has(mt, KBR_SF_PARTS)));
 	dg = mt->member.dg;
 	kref_get(&dg->ref);
 	kbr_sf_elect(mt, 2);
@@ -1009,7 +1009,7 @@ static void kbr_sf_test_forgotten_is_silent(struct kunit *test)
 	kbr_devgroup_exit(&mt->member, NULL);
 	kbr_devgroup_enter(&mt->member, KBR_DEVGROUP_READ);
 	kbr_devgroup_exit(&mt->member, NULL);
-	kbr_devgroup_mirror_leave(&mt->member);
+	kbr_devgroup_local_leave(&mt->member);
 	KUNIT_ASSERT_TRUE(test, kbr_gt_until(kbr_sf_overhear(mt, &said, 0)));
 	KUNIT_EXPECT_EQ(test, said.members, 0U);
 	KUNIT_EXPECT_EQ(test, said.counted[2], 4);
@@ -1019,10 +1019,10 @@ static void kbr_sf_test_forgotten_is_silent(struct kunit *test)
 	kbr_sf_finish(&mt->st);
 }
 
-/* A grant that crosses the node's last word is given back before the mirror falls silent. */
+/* A grant that crosses the node's last word is given back before the local group falls silent. */
 static void kbr_sf_test_crossed_grant(struct kunit *test)
 {
-	struct kbr_sf_mirror *mt = kunit_kzalloc(test, sizeof(*mt), GFP_KERNEL);
+	struct kbr_sf_local *mt = kunit_kzalloc(test, sizeof(*mt), GFP_KERNEL);
 	struct kbr_sf_node said, granted = {};
 	struct kbr_devgroup_update *update;
 
@@ -1030,7 +1030,7 @@ static void kbr_sf_test_crossed_grant(struct kunit *test)
 	kbr_sf_join(test, mt);
 	kbr_sf_elect(mt, 2);
 	KUNIT_ASSERT_TRUE(test, kbr_gt_until(kbr_sf_overhear(mt, &said, 0)));
-	kbr_devgroup_mirror_leave(&mt->member);
+	kbr_devgroup_local_leave(&mt->member);
 	update = kbr_devgroup_next(mt->st.gt->broker, 2, &mt->st.w);
 	KUNIT_ASSERT_NOT_NULL(test, update);
 	granted.grant[1] = (u64)mt->state.leader_epoch << 32 | 1;
@@ -1046,7 +1046,7 @@ static void kbr_sf_test_crossed_grant(struct kunit *test)
 /* A commit is on disk when it returns; a member that is back claims what it has. */
 static void kbr_sf_test_commit(struct kunit *test)
 {
-	struct kbr_sf_mirror *mt = kunit_kzalloc(test, sizeof(*mt), GFP_KERNEL);
+	struct kbr_sf_local *mt = kunit_kzalloc(test, sizeof(*mt), GFP_KERNEL);
 	const struct kbr_str name = kbr_gt_str("g");
 	s16 code;
 
@@ -1054,7 +1054,7 @@ static void kbr_sf_test_commit(struct kunit *test)
 	kbr_sf_join(test, mt);
 	mt->state.isr = (struct kbr_id_set) { 1, { 1 } };
 	kbr_sf_elect(mt, 1);
-	KUNIT_ASSERT_TRUE(test, kbr_gt_until(kbr_sf_mirror_has(mt, KBR_SF_PARTS)));
+	KUNIT_ASSERT_TRUE(test, kbr_gt_until(kbr_sf_local_has(mt, KBR_SF_PARTS)));
 	kbr_devgroup_enter(&mt->member, KBR_DEVGROUP_READ);
 	kbr_devgroup_give(&mt->member, mt->member.dg->parts[6], 12);
 	kbr_devgroup_exit(&mt->member, NULL);
@@ -1069,7 +1069,7 @@ static void kbr_sf_test_commit(struct kunit *test)
 	/* the next leadership has it from the log, and the member its partitions */
 	kbr_sf_elect(mt, 1);
 	KUNIT_EXPECT_EQ(test, kbr_devgroup_commit(mt->member.dg), 0);
-	KUNIT_EXPECT_TRUE(test, kbr_sf_mirror_has(mt, KBR_SF_PARTS));
+	KUNIT_EXPECT_TRUE(test, kbr_sf_local_has(mt, KBR_SF_PARTS));
 	KUNIT_EXPECT_EQ(test, mt->member.dg->parts[6]->counted, 12);
 	/* a member that is away for too long leaves nothing that could be told to a later coordinator */
 	kbr_devgroup_enter(&mt->member, KBR_DEVGROUP_READ);
@@ -1080,17 +1080,17 @@ static void kbr_sf_test_commit(struct kunit *test)
 	kbr_devgroup_set_poll(&mt->member, 0);
 	kbr_devgroup_enter(&mt->member, KBR_DEVGROUP_READ);
 	kbr_devgroup_exit(&mt->member, NULL);
-	KUNIT_EXPECT_TRUE(test, kbr_gt_until(kbr_sf_mirror_has(mt, KBR_SF_PARTS)));
+	KUNIT_EXPECT_TRUE(test, kbr_gt_until(kbr_sf_local_has(mt, KBR_SF_PARTS)));
 	/* the broker stops: it reports the counted positions, and refuses new members at once */
 	WRITE_ONCE(mt->member.dg->parts[6]->counted, 13);
-	kbr_devgroup_mirrors_stop(mt->st.gt->broker);
+	kbr_devgroup_locals_stop(mt->st.gt->broker);
 	mt->st.gt->group = kbr_group_find(mt->st.gt->broker, &name, false, &code);
 	KUNIT_EXPECT_TRUE(test, mt->st.gt->group && kbr_gt_until(kbr_gt_committed(mt->st.gt, 6) == 13));
 	kbr_group_put(mt->st.gt->group);
 	mt->st.gt->group = NULL;
-	kbr_devgroup_mirror_leave(&mt->member);
+	kbr_devgroup_local_leave(&mt->member);
 	kbr_devgroup_member_init(&mt->member);
-	KUNIT_EXPECT_EQ(test, kbr_devgroup_mirror_join(&mt->member, mt->st.topic, &name), -ENODEV);
+	KUNIT_EXPECT_EQ(test, kbr_devgroup_local_join(&mt->member, mt->st.topic, &name), -ENODEV);
 	kbr_sf_finish(&mt->st);
 }
 
@@ -1157,7 +1157,7 @@ static struct kunit_case kbr_sf_cases[] = {
 	KUNIT_CASE(kbr_sf_test_last_word),
 	KUNIT_CASE(kbr_sf_test_clients),
 	KUNIT_CASE(kbr_sf_test_model),
-	KUNIT_CASE(kbr_sf_test_mirror),
+	KUNIT_CASE(kbr_sf_test_local),
 	KUNIT_CASE(kbr_sf_test_forgotten),
 	KUNIT_CASE(kbr_sf_test_forgotten_is_silent),
 	KUNIT_CASE(kbr_sf_test_crossed_grant),

@@ -11,21 +11,21 @@
  */
 #include "base/clock.h"
 #include "devgroups/devgroup_lead.h"
+#include "devgroups/devgroup_mixed.h"
 #include "devgroups/devgroup_offsets.h"
-#include "devgroups/devgroup_share.h"
 #include "groups/group_internal.h"
 #include "groups/group_offsets.h"
 #include "groups/group_txn.h"
 
 /* How soon it looks again whether the disk, or a client's transaction, is done: at first, at last, ms */
-#define KBR_SHARE_AGAIN_MIN_MS	4U
-#define KBR_SHARE_AGAIN_MAX_MS	250U
+#define KBR_MIXED_AGAIN_MIN_MS	4U
+#define KBR_MIXED_AGAIN_MAX_MS	250U
 
 /*
  * With the group's lock, which the end of a device group takes. So the reference that is put here must
  * not be the last one: the queued work has another, and needs that lock before it ends.
  */
-static void kbr_devgroup_share_wake(struct kbr_devset *devset)
+static void kbr_devgroup_mixed_wake(struct kbr_devset *devset)
 {
 	struct kbr_devgroup *dg = container_of(devset, struct kbr_devgroup, devset);
 
@@ -33,22 +33,22 @@ static void kbr_devgroup_share_wake(struct kbr_devset *devset)
 		kbr_devgroup_put(dg);
 }
 
-void kbr_devgroup_share_settled(struct kbr_devgroup *dg)
+void kbr_devgroup_mixed_settled(struct kbr_devgroup *dg)
 {
 	if (unlikely(dg->sharing))
 		kbr_devgroup_linger(dg, 0);
 }
 
-void kbr_devgroup_share_init(struct kbr_devgroup *dg)
+void kbr_devgroup_mixed_init(struct kbr_devgroup *dg)
 {
 	INIT_LIST_HEAD(&dg->devset.node);
 	dg->devset.topic = dg->topic;
-	dg->devset.wake = kbr_devgroup_share_wake;
-	dg->settled = kbr_devgroup_share_settled;
+	dg->devset.wake = kbr_devgroup_mixed_wake;
+	dg->settled = kbr_devgroup_mixed_settled;
 }
 
 /* The first member comes, or the device set is a new member (@linked): what may be read at once? */
-static void kbr_share_begin(struct kbr_devgroup *dg, bool linked)
+static void kbr_mixed_devices_begin(struct kbr_devgroup *dg, bool linked)
 {
 	const struct kbr_str topic = { .at = dg->topic->name, .len = strlen(dg->topic->name) };
 	unsigned int i;
@@ -66,7 +66,7 @@ static void kbr_share_begin(struct kbr_devgroup *dg, bool linked)
 	}
 }
 
-int kbr_devgroup_share_join(struct kbr_devgroup *dg, unsigned int devices)
+int kbr_devgroup_mixed_join(struct kbr_devgroup *dg, unsigned int devices)
 {
 	int ret;
 
@@ -74,7 +74,7 @@ int kbr_devgroup_share_join(struct kbr_devgroup *dg, unsigned int devices)
 	kbr_group_lock(dg->group);
 	ret = dg->ended ? -ENODEV : kbr_devset_take_locked(dg->group, &dg->devset, kbr_clock_mono_ms());
 	if (ret > 0 || (!ret && !dg->members_count))
-		kbr_share_begin(dg, ret);
+		kbr_mixed_devices_begin(dg, ret);
 	dg->sharing |= !!dg->devset.member;
 	if (ret >= 0 && devices)
 		kbr_devsets_count_locked(dg->group, devices);
@@ -84,13 +84,13 @@ int kbr_devgroup_share_join(struct kbr_devgroup *dg, unsigned int devices)
 }
 
 /**
- * struct kbr_share_round - one look at all partitions
+ * struct kbr_mixed_devices_round - one look at all partitions
  * @written: all that was counted is on disk, or will never be
  * @gathering: nodes may have members and partitions that are not known yet
  * @changed: partitions came or went
  * @again: something is waited for that wakes nobody
  */
-struct kbr_share_round {
+struct kbr_mixed_devices_round {
 	bool written;
 	bool gathering;
 	bool changed;
@@ -98,7 +98,7 @@ struct kbr_share_round {
 };
 
 /* Give up what can be given up, and tell the group. */
-static void kbr_share_give(struct kbr_devgroup *dg, struct kbr_share_round *round)
+static void kbr_mixed_devices_give(struct kbr_devgroup *dg, struct kbr_mixed_devices_round *round)
 {
 	struct kbr_group_parts held;
 	struct kbr_group_part *part;
@@ -137,7 +137,7 @@ static void kbr_share_give(struct kbr_devgroup *dg, struct kbr_share_round *roun
 }
 
 /* Do what the device set says about partition @index. */
-static void kbr_share_follow(struct kbr_devgroup *dg, unsigned int index, struct kbr_share_round *round)
+static void kbr_mixed_devices_follow(struct kbr_devgroup *dg, unsigned int index, struct kbr_mixed_devices_round *round)
 {
 	bool ours = kbr_devset_share_locked(&dg->devset, index) == KBR_DEVSET_OURS;
 	struct kbr_devgroup_part *sp = dg->parts[index];
@@ -155,9 +155,9 @@ static void kbr_share_follow(struct kbr_devgroup *dg, unsigned int index, struct
 	round->changed = true;
 }
 
-unsigned int kbr_devgroup_share(struct kbr_devgroup *dg)
+unsigned int kbr_devgroup_mixed_step(struct kbr_devgroup *dg)
 {
-	struct kbr_share_round round = {};
+	struct kbr_mixed_devices_round round = {};
 	struct kbr_group *group = dg->group;
 	unsigned int known, i;
 	bool follow;
@@ -172,12 +172,12 @@ unsigned int kbr_devgroup_share(struct kbr_devgroup *dg)
 	if (unlikely(dg->sharing || dg->devset.member) && !dg->ended && group->state != KBR_GROUP_DEAD) {
 		kbr_group_settle_locked(group);
 		if (dg->devset.member)
-			kbr_share_give(dg, &round);
+			kbr_mixed_devices_give(dg, &round);
 		follow = dg->devset.member || (group->kind == KBR_GROUP_DEVICE && !kbr_topic_gone(dg->topic));
 		dg->sharing = dg->devset.member;
 		for (i = 0; i < dg->count; i++) {
 			if (follow)
-				kbr_share_follow(dg, i, &round);
+				kbr_mixed_devices_follow(dg, i, &round);
 			dg->sharing |= dg->parts[i]->share != KBR_DEVSET_OURS;
 		}
 	}
@@ -186,6 +186,6 @@ unsigned int kbr_devgroup_share(struct kbr_devgroup *dg)
 		kbr_devgroup_balance(dg);
 	mutex_unlock(&dg->lock);
 	dg->share_ms = !round.again ? 0 :
-		       clamp(2 * dg->share_ms, KBR_SHARE_AGAIN_MIN_MS, KBR_SHARE_AGAIN_MAX_MS);
+		       clamp(2 * dg->share_ms, KBR_MIXED_AGAIN_MIN_MS, KBR_MIXED_AGAIN_MAX_MS);
 	return dg->share_ms;
 }

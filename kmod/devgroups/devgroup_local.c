@@ -1,0 +1,647 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * A node's side of a device group in a cluster: its members read the partitions that
+ * the coordinator granted to the node; see devgroup_cluster.h.
+ */
+#include <linux/cred.h>
+#include <linux/jiffies.h>
+#include <linux/sched/signal.h>
+#include <linux/slab.h>
+
+#include "base/kunit.h"
+#include "base/user_limit.h"
+#include "codec/kafka_error.h"
+#include "devgroups/devgroup_cluster.h"
+#include "devgroups/devgroup_local.h"
+#include "devgroups/devgroup_offsets.h"
+#include "devgroups/devgroup_outbox.h"
+#include "groups/group_lead.h"
+
+/* How soon a coordinator that would not hear is told again: at first, at last, ms */
+#define KBR_DEVGROUP_AGAIN_MIN_MS	20U
+#define KBR_DEVGROUP_AGAIN_MAX_MS	500U
+/* How long a broker that stops waits for coordinators to hear what was consumed, ms */
+#define KBR_DEVGROUP_FAREWELL_MS	1000
+
+/* A local group outlives its devices until the coordinator has answered, so their limit is not enough. */
+static struct kbr_user_limit kbr_locals_limit = KBR_USER_LIMIT_INIT(kbr_locals_limit);
+
+static struct kbr_broker *kbr_local_broker(const struct kbr_devgroup_local *local)
+{
+	return local->dg->topic->broker;
+}
+
+static struct kbr_str kbr_local_group(const struct kbr_devgroup_local *local)
+{
+	return (struct kbr_str) { .at = local->group, .len = strlen(local->group) };
+}
+
+/* There is something to be told, soon. */
+static void kbr_local_tell(struct kbr_devgroup_local *local)
+{
+	kbr_devgroup_send(kbr_local_broker(local), &local->update, READ_ONCE(local->leader));
+}
+
+/* Have the coordinator looked for, or told again, in @ms. */
+static void kbr_local_look(struct kbr_devgroup_local *local, unsigned int ms)
+{
+	kref_get(&local->dg->ref);
+	if (mod_delayed_work(kbr_local_broker(local)->work_wq, &local->work,
+			     msecs_to_jiffies(ms)))
+		kbr_devgroup_put(local->dg);	/* it was queued, with a reference of its own */
+}
+
+static void kbr_local_work(struct work_struct *work)
+{
+	struct kbr_devgroup_local *local = container_of(to_delayed_work(work),
+							struct kbr_devgroup_local, work);
+	struct kbr_str name = kbr_local_group(local);
+	struct kbr_devgroup *dg = local->dg;
+	s32 leader, epoch;
+
+	if (!kbr_groups_leadership(kbr_local_broker(local), &name, &leader, &epoch)) {
+		mutex_lock(&dg->lock);
+		/* One that is newer may have told so itself. */
+		if (epoch >= local->leader_epoch) {
+			WRITE_ONCE(local->leader, leader);
+			WRITE_ONCE(local->leader_epoch, epoch);
+		}
+		mutex_unlock(&dg->lock);
+		kbr_local_tell(local);
+	} else if (!READ_ONCE(dg->ended)) {
+		kbr_local_look(local, KBR_DEVGROUP_AGAIN_MAX_MS);
+	}
+	kbr_devgroup_put(dg);
+}
+
+/* ---- what the coordinator is told ---- */
+
+static struct kbr_devgroup_local *kbr_local_by(struct kbr_devgroup_update *update)
+{
+	return container_of(update, struct kbr_devgroup_local, update);
+}
+
+static void kbr_local_put_readers(struct kbr_devgroup *dg, struct kbr_wire_writer *w)
+{
+	struct kbr_devgroup_member *member;
+	struct kbr_devgroup_reader reader;
+	size_t at = kbr_put_open_count(w);
+	s32 count = 0;
+
+	list_for_each_entry(member, &dg->members, node) {
+		member->index = KBR_DEVGROUP_READERS_MAX;
+		if (member->away || count == KBR_DEVGROUP_READERS_MAX)
+			continue;
+		reader.pid = member->pid;
+		strscpy(reader.comm, member->comm, sizeof(reader.comm));
+		kbr_devgroup_put_reader(w, &reader);
+		member->index = count++;
+	}
+	kbr_wire_writer_patch_count(w, at, count);
+}
+
+static void kbr_local_put_items(struct kbr_devgroup *dg, struct kbr_wire_writer *w)
+{
+	size_t at = kbr_put_open_count(w);
+	struct kbr_devgroup_item item;
+	unsigned int i;
+	s32 count = 0;
+
+	for (i = 0; i < dg->count; i++) {
+		struct kbr_devgroup_part *sp = dg->parts[i];
+
+		if (!sp->grant || sp->returned)
+			continue;
+		if (sp->let_go)
+			sp->seen = dg->local->said;
+		item = (struct kbr_devgroup_item) {
+			.partition = i,
+			.grant = sp->grant,
+			.flags = sp->let_go ? KBR_DEVGROUP_LET_GO : 0,
+			.offset = READ_ONCE(sp->counted),
+			.reader = -1,
+		};
+		/* A broker that stops names no readers. */
+		if (!dg->ended && sp->owner && !sp->owner->away && sp->owner->index < KBR_DEVGROUP_READERS_MAX)
+			item.reader = sp->owner->index;
+		kbr_devgroup_put_item(w, &item);
+		count++;
+	}
+	kbr_wire_writer_patch_count(w, at, count);
+}
+
+/* Members that take part */
+static unsigned int kbr_local_weight(const struct kbr_devgroup *dg)
+{
+	const struct kbr_devgroup_member *member;
+	unsigned int weight = 0;
+
+	if (dg->ended)
+		return 0;
+	list_for_each_entry(member, &dg->members, node)
+		weight += !member->away;
+	return weight;
+}
+
+static bool kbr_local_write(struct kbr_devgroup_update *update, struct kbr_wire_writer *w)
+{
+	struct kbr_devgroup_local *local = kbr_local_by(update);
+	struct kbr_devgroup *dg = local->dg;
+	const char *topic = dg->topic->name;
+	struct kbr_devgroup_message message = {
+		.kind = KBR_DEVGROUP_STATE,
+		.group = kbr_local_group(local),
+		.topic = { .at = topic, .len = strlen(topic) },
+		.sequence = kbr_devgroup_sequence(kbr_local_broker(local)),
+	};
+
+	memcpy(message.topic_id, dg->topic->id, sizeof(message.topic_id));
+	mutex_lock(&dg->lock);
+	if (local->forgotten) {
+		mutex_unlock(&dg->lock);
+		return false;
+	}
+	local->said = message.sequence;
+	local->weight = kbr_local_weight(dg);
+	local->gone = !local->weight;
+	message.members = local->weight;
+	message.synced = local->sync > local->stored ? message.sequence : 0;
+	kbr_devgroup_put_head(w, &message);
+	if (local->weight)
+		kbr_local_put_readers(dg, w);
+	else
+		kbr_put_count(w, 0);
+	kbr_local_put_items(dg, w);
+	mutex_unlock(&dg->lock);
+	return true;
+}
+
+/* The coordinator knows that there are no members any more: forget it, unless members or grants came since. */
+static void kbr_local_forget(struct kbr_devgroup_local *local)
+{
+	struct kbr_devgroup_outbox *outbox = kbr_local_broker(local)->devgroup_outbox;
+	struct kbr_devgroup *dg = local->dg;
+	unsigned int i;
+	bool gone;
+
+	mutex_lock(&outbox->locals_lock);
+	mutex_lock(&dg->lock);
+	gone = local->gone && !dg->members_count && !list_empty(&local->node);
+	/* No GRANT follows that. These positions must not be told again, after somebody has reset them. */
+	for (i = 0; local->gone && i < dg->count; i++) {
+		struct kbr_devgroup_part *sp = dg->parts[i];
+
+		if (sp->let_go && sp->seen == local->said)
+			WRITE_ONCE(sp->returned, true);
+		gone &= !sp->grant || sp->returned;
+	}
+	if (gone) {
+		list_del_init(&local->node);
+		local->forgotten = true;
+		/* Nobody finds it to end it when the broker stops: no coordinator is looked for any more. */
+		WRITE_ONCE(dg->ended, true);
+	}
+	mutex_unlock(&dg->lock);
+	mutex_unlock(&outbox->locals_lock);
+	if (gone)
+		kbr_devgroup_put(dg);
+}
+
+static void kbr_local_answered(struct kbr_devgroup_update *update, s16 code)
+{
+	struct kbr_devgroup_local *local = kbr_local_by(update);
+
+	WRITE_ONCE(local->refused, code);
+	switch (code) {
+	case KBR_KAFKA_NONE:
+		local->retry_ms = KBR_DEVGROUP_AGAIN_MIN_MS;
+		kbr_local_forget(local);
+		return;
+	case KBR_KAFKA_NOT_COORDINATOR:
+	case KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS:
+	case KBR_KAFKA_COORDINATOR_NOT_AVAILABLE:
+	case KBR_KAFKA_STALE_BROKER_EPOCH:
+	case KBR_KAFKA_UNKNOWN_TOPIC:
+		break;
+	case KBR_KAFKA_INCONSISTENT_GROUP_PROTOCOL:
+		WRITE_ONCE(local->err, -EBUSY);
+		break;
+	default:
+		WRITE_ONCE(local->err, kbr_devgroup_errno(code));
+		break;
+	}
+	wake_up_all(&local->wait);
+	/* Its topic is gone there: it has nothing of this any more. */
+	if (code == KBR_KAFKA_UNKNOWN_TOPIC && kbr_topic_gone(local->dg->topic))
+		kbr_local_forget(local);
+	kbr_local_look(local, local->retry_ms);
+	local->retry_ms = min(2 * local->retry_ms, KBR_DEVGROUP_AGAIN_MAX_MS);
+}
+
+static void kbr_local_update_get(struct kbr_devgroup_update *update)
+{
+	kref_get(&kbr_local_by(update)->dg->ref);
+}
+
+static void kbr_local_update_put(struct kbr_devgroup_update *update)
+{
+	kbr_devgroup_put(kbr_local_by(update)->dg);
+}
+
+static const struct kbr_devgroup_update_ops kbr_local_update_ops = {
+	.write = kbr_local_write,
+	.answered = kbr_local_answered,
+	.get = kbr_local_update_get,
+	.put = kbr_local_update_put,
+};
+
+/* Partitions may have moved: what nobody has, and nobody is to have, is let go of. */
+static void kbr_local_settled(struct kbr_devgroup *dg)
+{
+	struct kbr_devgroup_local *local = dg->local;
+	unsigned int weight = kbr_local_weight(dg), i;
+	bool tell = weight != local->weight;
+	struct kbr_devgroup_member *member;
+
+	/* Who reads what is told, too. */
+	list_for_each_entry(member, &dg->members, node)
+		tell |= member->notify;
+	for (i = 0; i < dg->count; i++) {
+		struct kbr_devgroup_part *sp = dg->parts[i];
+
+		if (!sp->grant || sp->let_go || sp->owner || (!sp->wanted && weight))
+			continue;
+		sp->let_go = true;
+		tell = true;
+	}
+	if (tell)
+		kbr_local_tell(local);
+}
+
+/* What is counted from now on is told of again. */
+static void kbr_local_clean(struct kbr_devgroup *dg)
+{
+	struct llist_node *first = llist_del_all(&dg->dirty), *node, *next;
+
+	llist_for_each_safe(node, next, first) {
+		struct kbr_devgroup_part *sp = llist_entry(node, struct kbr_devgroup_part, dirty);
+
+		kbr_devgroup_part_clean(sp);
+	}
+}
+
+static void kbr_local_commit_work(struct work_struct *work)
+{
+	struct kbr_devgroup *dg = container_of(to_delayed_work(work), struct kbr_devgroup, commit);
+
+	mutex_lock(&dg->commit_lock);
+	kbr_local_clean(dg);
+	mutex_unlock(&dg->commit_lock);
+	kbr_local_tell(dg->local);
+	kbr_devgroup_put(dg);
+}
+
+/* ---- what the coordinator tells ---- */
+
+/* It is not the node's any more, or not in this way: it goes once its owner can spare it. */
+static void kbr_local_revoke(struct kbr_devgroup_part *sp)
+{
+	sp->wanted = true;
+	if (sp->let_go)
+		sp->grant = 0;
+}
+
+static void kbr_local_grant(struct kbr_devgroup_part *sp, const struct kbr_devgroup_item *item)
+{
+	if (sp->grant == item->grant) {
+		sp->wanted = item->flags & KBR_DEVGROUP_WANTED;
+		return;
+	}
+	if (sp->grant && !sp->let_go) {
+		/* When that is over this word is heard again. */
+		sp->wanted = true;
+		return;
+	}
+	sp->grant = item->grant;
+	sp->wanted = item->flags & KBR_DEVGROUP_WANTED;
+	sp->let_go = false;
+	sp->returned = false;
+	sp->seen = 0;
+	WRITE_ONCE(sp->counted, item->offset);
+}
+
+/* All that the node has is in @r. */
+static void kbr_local_take(struct kbr_devgroup *dg, struct kbr_wire_reader *r)
+{
+	struct kbr_devgroup_item item = { };
+	unsigned int i = 0;
+	s32 count;
+
+	for (count = kbr_get_count(r); count > 0; count--) {
+		kbr_devgroup_get_item(r, &item);
+		for (; i < item.partition && i < dg->count; i++)
+			if (dg->parts[i]->grant)
+				kbr_local_revoke(dg->parts[i]);
+		if (i < dg->count)
+			kbr_local_grant(dg->parts[i++], &item);
+	}
+	for (; i < dg->count; i++)
+		if (dg->parts[i]->grant)
+			kbr_local_revoke(dg->parts[i]);
+}
+
+static bool kbr_local_is_news(const struct kbr_devgroup_local *local,
+			      const struct kbr_devgroup_message *message)
+{
+	if (message->epoch != local->heard_epoch)
+		return message->epoch > local->heard_epoch;
+	return message->sequence > local->heard;
+}
+
+/* Kafka's error */
+static s16 kbr_local_hear(struct kbr_devgroup_local *local, s32 from,
+			  const struct kbr_devgroup_message *message, struct kbr_wire_reader *r)
+{
+	struct kbr_devgroup *dg = local->dg;
+	bool tell = message->kind == KBR_DEVGROUP_ASK;
+	s16 code;
+
+	mutex_lock(&dg->lock);
+	code = local->forgotten ? KBR_KAFKA_UNKNOWN_MEMBER_ID : 0;
+	if (code || !kbr_local_is_news(local, message))
+		goto out;
+	local->heard_epoch = message->epoch;
+	local->heard = message->sequence;
+	if (message->epoch >= local->leader_epoch) {
+		WRITE_ONCE(local->leader_epoch, message->epoch);
+		WRITE_ONCE(local->leader, from);
+	}
+	if (!tell) {
+		kbr_get_count(r);	/* readers: none */
+		kbr_devgroup_grow(dg);
+		kbr_local_take(dg, r);
+		WRITE_ONCE(local->stored, max(local->stored, message->synced));
+		WRITE_ONCE(local->welcome, true);
+		WRITE_ONCE(local->err, 0);
+		kbr_devgroup_balance(dg);
+		wake_up_all(&local->wait);
+	}
+out:
+	mutex_unlock(&dg->lock);
+	if (tell)
+		kbr_local_tell(local);
+	return code;
+}
+
+/* The local group of @name and a topic, with a reference, or NULL. locals_lock held. */
+static struct kbr_devgroup_local *kbr_local_find_locked(struct kbr_broker *broker,
+							const struct kbr_str *name,
+							const u8 topic_id[16])
+{
+	struct kbr_devgroup_local *local;
+
+	lockdep_assert_held(&broker->devgroup_outbox->locals_lock);
+	list_for_each_entry(local, &broker->devgroup_outbox->locals, node) {
+		if (!kbr_str_equal(name, local->group) ||
+		    memcmp(local->dg->topic->id, topic_id, sizeof(local->dg->topic->id)))
+			continue;
+		kref_get(&local->dg->ref);
+		return local;
+	}
+	return NULL;
+}
+
+s16 kbr_devgroup_local_receive(struct kbr_broker *broker, s32 from,
+			       const struct kbr_devgroup_message *message, struct kbr_wire_reader *r)
+{
+	struct kbr_devgroup_outbox *outbox = broker->devgroup_outbox;
+	struct kbr_devgroup_local *local;
+	s16 code;
+
+	mutex_lock(&outbox->locals_lock);
+	local = kbr_local_find_locked(broker, &message->group, message->topic_id);
+	mutex_unlock(&outbox->locals_lock);
+	if (!local)
+		return KBR_KAFKA_UNKNOWN_MEMBER_ID;
+	code = kbr_local_hear(local, from, message, r);
+	kbr_devgroup_put(local->dg);
+	return code;
+}
+
+/* ---- members ---- */
+
+static struct kbr_devgroup_local *kbr_local_create(struct kbr_topic *topic,
+						   const struct kbr_str *name)
+{
+	struct kbr_devgroup_local *local = kzalloc(sizeof(*local), GFP_KERNEL_ACCOUNT);
+	struct kbr_devgroup *dg;
+	int err;
+
+	if (!local)
+		return ERR_PTR(-ENOMEM);
+	local->uid = kbr_user_charged(current_fsuid());
+	err = kbr_user_limit_take(&kbr_locals_limit, local->uid, KBR_GROUP_NODES_MAX);
+	if (err) {
+		kfree(local);
+		return ERR_PTR(err == -EUSERS ? -ENOSPC : err);
+	}
+	dg = kbr_devgroup_alloc(topic);
+	if (!dg || kbr_str_copy(name, local->group, sizeof(local->group))) {
+		if (dg)
+			kbr_devgroup_free(dg);
+		kbr_user_limit_put(&kbr_locals_limit, local->uid);
+		kfree(local);
+		return ERR_PTR(-ENOMEM);
+	}
+	mutex_init(&dg->commit_lock);
+	INIT_LIST_HEAD(&dg->commits);
+	INIT_DELAYED_WORK(&dg->commit, kbr_local_commit_work);
+	dg->commit_soon = kbr_devgroup_commit_soon;
+	dg->settled = kbr_local_settled;
+	dg->local = local;
+	local->dg = dg;
+	INIT_LIST_HEAD(&local->update.node);
+	local->update.ops = &kbr_local_update_ops;
+	INIT_DELAYED_WORK(&local->work, kbr_local_work);
+	local->retry_ms = KBR_DEVGROUP_AGAIN_MIN_MS;
+	local->leader = -1;
+	local->leader_epoch = -1;
+	local->heard_epoch = -1;
+	init_waitqueue_head(&local->wait);
+	return local;
+}
+
+void kbr_devgroup_local_free(struct kbr_devgroup *dg)
+{
+	kbr_user_limit_put(&kbr_locals_limit, dg->local->uid);
+	kfree(dg->local);
+	mutex_destroy(&dg->commit_lock);
+	kbr_devgroup_free(dg);
+}
+
+int kbr_devgroup_local_join(struct kbr_devgroup_member *member, struct kbr_topic *topic,
+			    const struct kbr_str *name)
+{
+	struct kbr_devgroup_outbox *outbox = topic->broker->devgroup_outbox;
+	struct kbr_devgroup_local *local;
+	struct kbr_devgroup *dg;
+	int err;
+
+	member->pid = task_tgid_nr(current);
+	get_task_comm(member->comm, current);
+	mutex_lock(&outbox->locals_lock);
+	if (outbox->closed) {
+		mutex_unlock(&outbox->locals_lock);
+		return -ENODEV;
+	}
+	local = kbr_local_find_locked(topic->broker, name, topic->id);
+	if (!local) {
+		local = kbr_local_create(topic, name);
+		if (IS_ERR(local)) {
+			mutex_unlock(&outbox->locals_lock);
+			return PTR_ERR(local);
+		}
+		list_add_tail(&local->node, &outbox->locals);
+		kref_get(&local->dg->ref);
+	}
+	dg = local->dg;
+	WRITE_ONCE(local->err, 0);
+	kbr_devgroup_add(dg, member);
+	mutex_unlock(&outbox->locals_lock);
+	if (!READ_ONCE(local->welcome))
+		kbr_local_look(local, 0);
+
+	err = wait_event_interruptible(local->wait, READ_ONCE(local->welcome) ||
+				       READ_ONCE(local->err) || READ_ONCE(dg->ended) ||
+				       kbr_topic_gone(topic));
+	if (!err && !READ_ONCE(local->welcome))
+		err = READ_ONCE(local->err) ?: -ENODEV;
+	if (err)
+		kbr_devgroup_local_leave(member);
+	return err;
+}
+KBR_EXPORT_IF_KUNIT(kbr_devgroup_local_join);
+
+void kbr_devgroup_local_leave(struct kbr_devgroup_member *member)
+{
+	struct kbr_devgroup *dg = member->dg;
+
+	/* First of all the successors go on, here and elsewhere: kbr_local_settled(). */
+	kbr_devgroup_remove(member);
+	kbr_local_tell(dg->local);
+	kbr_devgroup_put(dg);
+}
+KBR_EXPORT_IF_KUNIT(kbr_devgroup_local_leave);
+
+int kbr_devgroup_local_commit(struct kbr_devgroup *dg)
+{
+	s64 timeout_ms = READ_ONCE(dg->topic->config.delivery_timeout_ms);
+	struct kbr_devgroup_local *local = dg->local;
+	bool nothing;
+	long left;
+	u64 sync;
+
+	mutex_lock(&dg->lock);
+	/* Whatever is said from now on has it. */
+	sync = local->said + 1;
+	nothing = READ_ONCE(dg->ended);
+	local->sync = max(local->sync, sync);
+	mutex_unlock(&dg->lock);
+	if (nothing)
+		return -ENODEV;
+	kbr_local_tell(local);
+	left = wait_event_killable_timeout(local->wait, READ_ONCE(local->stored) >= sync ||
+					   READ_ONCE(dg->ended) || kbr_topic_gone(dg->topic),
+					   msecs_to_jiffies(min_t(s64, timeout_ms, INT_MAX)));
+	if (left < 0)
+		return -EINTR;
+	if (READ_ONCE(local->stored) >= sync)
+		return 0;
+	return left ? -ENODEV : -ETIMEDOUT;
+}
+
+/* ---- the broker ---- */
+
+void kbr_devgroup_locals_moved(struct kbr_broker *broker)
+{
+	struct kbr_devgroup_outbox *outbox = broker->devgroup_outbox;
+	struct kbr_devgroup_local *local;
+	s32 leader, epoch;
+
+	mutex_lock(&outbox->locals_lock);
+	list_for_each_entry(local, &outbox->locals, node) {
+		struct kbr_str name = kbr_local_group(local);
+
+		if (kbr_groups_leadership(broker, &name, &leader, &epoch) ||
+		    epoch != READ_ONCE(local->leader_epoch))
+			kbr_local_look(local, 0);
+	}
+	mutex_unlock(&outbox->locals_lock);
+}
+
+/* All that it has is let go of, whatever its members do: nothing counts any more. */
+static void kbr_local_end(struct kbr_devgroup *dg)
+{
+	struct kbr_devgroup_member *member;
+	unsigned int i;
+
+	mutex_lock(&dg->lock);
+	WRITE_ONCE(dg->ended, true);
+	for (i = 0; i < dg->count; i++)
+		dg->parts[i]->let_go = dg->parts[i]->grant;
+	list_for_each_entry(member, &dg->members, node)
+		wake_up_all(&member->wait);
+	wake_up_all(&dg->local->wait);
+	mutex_unlock(&dg->lock);
+	kbr_local_tell(dg->local);
+}
+
+void kbr_devgroup_locals_stop(struct kbr_broker *broker)
+{
+	struct kbr_devgroup_outbox *outbox = broker->devgroup_outbox;
+	unsigned long end = jiffies + msecs_to_jiffies(KBR_DEVGROUP_FAREWELL_MS);
+	struct kbr_devgroup_local *local;
+	bool idle;
+
+	mutex_lock(&outbox->locals_lock);
+	/* Who joined later would wait for a coordinator that is asked no more. */
+	outbox->closed = true;
+	list_for_each_entry(local, &outbox->locals, node)
+		kbr_local_end(local->dg);
+	mutex_unlock(&outbox->locals_lock);
+	if (broker->net_gone)
+		return;
+	do {
+		idle = true;
+		mutex_lock(&outbox->locals_lock);
+		list_for_each_entry(local, &outbox->locals, node)
+			idle &= READ_ONCE(local->leader) < 0 ||
+				(kbr_devgroup_is_idle(broker, &local->update) && !READ_ONCE(local->refused));
+		mutex_unlock(&outbox->locals_lock);
+		if (!idle)
+			schedule_timeout_uninterruptible(1);
+	} while (!idle && time_before(jiffies, end));
+}
+KBR_EXPORT_IF_KUNIT(kbr_devgroup_locals_stop);
+
+void kbr_devgroup_locals_free(struct kbr_broker *broker)
+{
+	struct kbr_devgroup_outbox *outbox = broker->devgroup_outbox;
+	struct kbr_devgroup_local *local;
+
+	for (;;) {
+		mutex_lock(&outbox->locals_lock);
+		local = list_first_entry_or_null(&outbox->locals, struct kbr_devgroup_local,
+						 node);
+		if (local)
+			list_del_init(&local->node);
+		mutex_unlock(&outbox->locals_lock);
+		if (!local)
+			return;
+		if (cancel_delayed_work_sync(&local->work))
+			kbr_devgroup_put(local->dg);
+		if (cancel_delayed_work_sync(&local->dg->commit))
+			kbr_devgroup_put(local->dg);
+		kbr_devgroup_put(local->dg);
+	}
+}

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* A node's side of a device group in a cluster; see devgroup_cluster.h. */
+#ifndef _KBR_DEVGROUPS_DEVGROUP_LOCAL_H
+#define _KBR_DEVGROUPS_DEVGROUP_LOCAL_H
+
+#include <linux/types.h>
+
+#include "devgroups/devgroup_cluster.h"
+
+s16 kbr_devgroup_local_receive(struct kbr_broker *broker, s32 from,
+			       const struct kbr_devgroup_message *message, struct kbr_wire_reader *r);
+int kbr_devgroup_local_join(struct kbr_devgroup_member *member, struct kbr_topic *topic,
+			    const struct kbr_str *name);
+void kbr_devgroup_local_leave(struct kbr_devgroup_member *member);
+int kbr_devgroup_local_commit(struct kbr_devgroup *dg);
+/** kbr_devgroup_local_free() - nobody has it any more */
+void kbr_devgroup_local_free(struct kbr_devgroup *dg);
+/** kbr_devgroup_locals_moved() - some group may have another coordinator */
+void kbr_devgroup_locals_moved(struct kbr_broker *broker);
+/** kbr_devgroup_locals_stop() - the broker stops: readers get end of file, and the coordinators all they had */
+void kbr_devgroup_locals_stop(struct kbr_broker *broker);
+/** kbr_devgroup_locals_free() - no update is under way any more: forget those that have no members */
+void kbr_devgroup_locals_free(struct kbr_broker *broker);
+
+#endif /* _KBR_DEVGROUPS_DEVGROUP_LOCAL_H */
