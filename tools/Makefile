@@ -36,9 +36,12 @@ NL_CFLAGS := $(shell $(PKG_CONFIG) --cflags libnl-3.0 libnl-genl-3.0)
 LIB_LIBS := $(shell $(PKG_CONFIG) --libs zlib liblz4 libzstd) -lpthread
 KB_LIBS	:= $(shell $(PKG_CONFIG) --libs $(PACKAGES)) -lpthread -lm
 
-LIB_SRC	:= $(filter-out %pack_lib.c,$(wildcard $(TOP)/kmod/codec/*.c)) \
+LIB_SRC	:= $(filter-out %pack_lib.c,$(wildcard $(TOP)/kmod/codec/*.c $(TOP)/kmod/codec/compress/*.c)) \
 	   $(wildcard $(COMPAT)/*.c $(TOP)/tools/lib/*.c)
 LIB_OBJ	:= $(patsubst $(TOP)/%.c,$(BUILD)/lib/%.o,$(LIB_SRC))
+# The parts of the codec that the command and the daemon need, and the library does not
+CODEC_OBJ := $(patsubst $(TOP)/%.c,$(BUILD)/lib/%.o,$(wildcard $(TOP)/kmod/codec/proto/*.c $(TOP)/kmod/codec/auth/*.c))
+ARCHIVES := $(BUILD)/codec.a $(BUILD)/libkbroker.a
 # The netlink client, for the command and the daemon
 NETLINK_OBJ := $(patsubst $(TOP)/tools/%.c,$(BUILD)/%.o,$(wildcard $(TOP)/tools/netlink/*.c))
 TOOL_SRC := $(wildcard $(TOP)/tools/kbroker/*.c)
@@ -73,7 +76,7 @@ TLSD	:= $(if $(shell $(PKG_CONFIG) --exists gnutls libpcre2-8 libseccomp && echo
 
 all: $(DAEMON) $(TLSD) $(BUILD)/kbroker $(BUILD)/libkbroker.a $(BUILD)/libkbroker.so.0 $(MAN) $(BUILD)/completion/kbroker
 
-$(BUILD)/kbroker: $(TOOL_OBJ) $(MSG_OBJ) $(NETLINK_OBJ) $(BUILD)/libkbroker.a
+$(BUILD)/kbroker: $(TOOL_OBJ) $(MSG_OBJ) $(NETLINK_OBJ) $(ARCHIVES)
 	@echo "  LD      $(notdir $@)"
 	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(KB_LIBS)
 
@@ -82,11 +85,11 @@ $(BUILD)/command.a: $(filter-out %/main.o,$(TOOL_OBJ)) $(MSG_OBJ) $(NETLINK_OBJ)
 	@rm -f $@
 	@$(AR) rcs $@ $^
 
-$(BUILD)/tests/%: $(TOP)/tests/tools/%.c $(BUILD)/command.a $(BUILD)/libkbroker.a
+$(BUILD)/tests/%: $(TOP)/tests/tools/%.c $(BUILD)/command.a $(ARCHIVES)
 	@mkdir -p $(dir $@)
 	@$(CC) $(TOOL_CFLAGS) $(LDFLAGS) -o $@ $^ $(KB_LIBS)
 
-$(BUILD)/kbrokerd: $(DAEMON_OBJ) $(NETLINK_OBJ) $(BUILD)/libkbroker.a
+$(BUILD)/kbrokerd: $(DAEMON_OBJ) $(NETLINK_OBJ) $(ARCHIVES)
 	@echo "  LD      $(notdir $@)"
 	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(DAEMON_LIBS)
 
@@ -105,13 +108,15 @@ $(BUILD)/daemon/%.o: $(TOP)/%.c | packages
 	@$(CCACHE) $(CC) $(NL_CFLAGS) $(KB_CFLAGS) -I$(TOP)/tools/kbrokerd -I$(TOP)/tools -isystem $(RAFT)/include -c -o $@ $<
 
 $(BUILD)/libkbroker.a: $(LIB_OBJ)
+$(BUILD)/codec.a: $(CODEC_OBJ)
+$(ARCHIVES):
 	@echo "  AR      $(notdir $@)"
 	@rm -f $@
 	@$(AR) rcs $@ $^
 
 $(BUILD)/libkbroker.so.0: $(LIB_OBJ) $(TOP)/tools/lib/libkbroker.map
 	@echo "  LD      $(notdir $@)"
-	@$(CC) $(CFLAGS) $(LDFLAGS) -shared -Wl,-soname,libkbroker.so.0 \
+	@$(CC) $(CFLAGS) $(LDFLAGS) -shared -Wl,-z,defs -Wl,-soname,libkbroker.so.0 \
 		-Wl,--version-script=$(TOP)/tools/lib/libkbroker.map -o $@ $(LIB_OBJ) $(LIB_LIBS)
 	@ln -sf libkbroker.so.0 $(BUILD)/libkbroker.so
 
@@ -225,4 +230,4 @@ clean:
 	rm -rf $(BUILD)
 
 .PHONY: all packages install uninstall check clean FORCE
--include $(TOOL_OBJ:.o=.d) $(NETLINK_OBJ:.o=.d) $(LIB_OBJ:.o=.d) $(DAEMON_OBJ:.o=.d) $(TLSD_OBJ:.o=.d)
+-include $(TOOL_OBJ:.o=.d) $(NETLINK_OBJ:.o=.d) $(LIB_OBJ:.o=.d) $(CODEC_OBJ:.o=.d) $(DAEMON_OBJ:.o=.d) $(TLSD_OBJ:.o=.d)

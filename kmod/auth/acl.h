@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The access control lists of a broker (codec/acl.h), in memory and in its directory.
+ * The access control lists of a broker (codec/auth/acl.h), in memory and in its directory.
  * auth/access.h says when they are used. Those of a cluster are entries of its metadata
  * (ops/entry_ops.h), which its brokers have in memory.
  */
@@ -13,7 +13,7 @@
 #include "auth/audit.h"
 #include "base/limits.h"
 #include "base/refusal.h"
-#include "codec/acl.h"
+#include "codec/auth/acl.h"
 
 struct kbr_broker;
 

@@ -20,7 +20,7 @@
 
 #include <linux/kbroker_netlink.h>
 
-#include "codec/acl.h"
+#include "codec/auth/acl.h"
 
 struct kbr_broker;
 struct kbr_op;

@@ -13,7 +13,7 @@
 #include <linux/spinlock.h>
 #include <linux/types.h>
 
-#include "codec/quota.h"
+#include "codec/auth/quota.h"
 
 struct kbr_cgroup_quota;
 

@@ -6,7 +6,7 @@
 
 #include "auth/plain.h"
 #include "auth/scram.h"
-#include "codec/plain.h"
+#include "codec/auth/plain.h"
 
 static_assert(KBROKER_HASHES == KBR_SCRAM_KINDS);
 static_assert(KBROKER_HASH_PASSWORD_MAX == KBR_PLAIN_PASSWORD_MAX);

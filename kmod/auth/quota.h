@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The quotas of a broker (codec/quota.h), and how much of them clients have used.
+ * The quotas of a broker (codec/auth/quota.h), and how much of them clients have used.
  *
  * A quota is a rate. What somebody uses is paid for by time that passes: a client that has used more
  * than ten seconds' worth waits until it is paid. All connections of the same user, or of the same
@@ -18,7 +18,7 @@
 #include "auth/cgroup_quota.h"
 #include "auth/rate.h"
 #include "broker/broker.h"
-#include "codec/quota.h"
+#include "codec/auth/quota.h"
 
 /* The kind of the entries that are quotas */
 #define KBR_QUOTA_ENTRY	"quota"

@@ -11,7 +11,7 @@
 #include <linux/math64.h>
 #include <linux/minmax.h>
 
-#include "codec/quota.h"
+#include "codec/auth/quota.h"
 
 /* For so many seconds a quota can be used at once after a pause: Kafka looks at as many */
 #define KBR_QUOTA_BURST		10

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
  * The broker's side of SCRAM: a client proves that it knows a user's password, and learns that
- * the broker knows the user. codec/scram.h has the messages.
+ * the broker knows the user. codec/auth/scram.h has the messages.
  *
  * A client that names a user that does not exist gets the same answers, in the same time, as one
  * with a wrong password.
@@ -10,7 +10,7 @@
 #define _KBR_AUTH_SCRAM_H
 
 #include "auth/user.h"
-#include "codec/scram.h"
+#include "codec/auth/scram.h"
 
 /* Bytes of the broker's part of the nonce */
 #define KBR_SCRAM_NONCE_LEN	24

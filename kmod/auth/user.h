@@ -17,7 +17,7 @@
 
 #include "base/limits.h"
 #include "base/refusal.h"
-#include "codec/scram.h"
+#include "codec/auth/scram.h"
 
 struct kbr_broker;
 struct kbr_entry_list;

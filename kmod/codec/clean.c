@@ -14,9 +14,9 @@
 #include "base/kunit.h"
 #include "base/limits.h"
 #include "codec/clean.h"
-#include "codec/pack.h"
+#include "codec/compress/pack.h"
+#include "codec/compress/unpack.h"
 #include "codec/record.h"
-#include "codec/unpack.h"
 #include "codec/varint.h"
 
 /* What a batch keeps of its attributes */

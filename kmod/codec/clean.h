@@ -16,7 +16,7 @@
 
 #include <linux/types.h>
 #include "codec/batch.h"
-#include "codec/scratch.h"
+#include "codec/compress/scratch.h"
 
 /**
  * struct kbr_clean_rules - what a pass knows of the log

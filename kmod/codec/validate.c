@@ -14,8 +14,8 @@
 #include "base/limits.h"
 #include "codec/batch.h"
 #include "codec/batch_header.h"
+#include "codec/compress/unpack.h"
 #include "codec/record_parse.h"
-#include "codec/unpack.h"
 
 /* A call of kbr_batch_walk_twins() costs what it saves on so many records */
 #define KBR_TWINS_COST	3

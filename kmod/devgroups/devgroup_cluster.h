@@ -7,7 +7,7 @@
  * with all partitions (devgroup_local.c). The coordinator's own node is no
  * exception.
  *
- * Each side sends its whole state whenever that has changed (codec/devgroup_wire.h),
+ * Each side sends its whole state whenever that has changed (codec/proto/devgroup_wire.h),
  * so that the next message makes up for a lost one; outdated ones are
  * recognised by their sequence numbers. A partition has one owner: the coordinator grants it to another node only
  * after its node has released it or has left. Each grant has a number, and a node's
@@ -37,7 +37,7 @@
 
 #include "base/limits.h"
 #include "broker/waiter.h"
-#include "codec/devgroup_wire.h"
+#include "codec/proto/devgroup_wire.h"
 #include "devgroups/devgroup.h"
 #include "devgroups/devgroup_outbox.h"
 

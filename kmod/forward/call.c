@@ -8,7 +8,7 @@
 
 #include "base/kunit.h"
 #include "broker/broker.h"
-#include "codec/proto.h"
+#include "codec/proto/proto.h"
 #include "control/fetcher_ops.h"
 #include "forward/call.h"
 

@@ -32,8 +32,8 @@
 #include "base/client_memory.h"
 #include "broker/broker.h"
 #include "broker/waiter.h"
-#include "codec/consumer_record.h"
-#include "codec/proto.h"
+#include "codec/proto/consumer_record.h"
+#include "codec/proto/proto.h"
 
 struct kbr_group;
 struct kbr_group_member;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * How groups are stored for which the broker assigns the partitions. The group, each member and each
- * regular expression have records of their own (codec/consumer_record.h). A change marks those that
+ * regular expression have records of their own (codec/proto/consumer_record.h). A change marks those that
  * it concerns, and the next append of the group writes them, all in one batch.
  */
 #include <linux/mm.h>

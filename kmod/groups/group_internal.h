@@ -26,9 +26,9 @@
 
 #include "broker/partition.h"
 #include "broker/topic.h"
-#include "codec/consumer_record.h"
-#include "codec/group_record.h"
 #include "codec/kafka_error.h"
+#include "codec/proto/consumer_record.h"
+#include "codec/proto/group_record.h"
 #include "codec/record.h"
 #include "coord/coord.h"
 #include "groups/group.h"

@@ -15,7 +15,7 @@
 #include <linux/string.h>
 
 #include "base/kunit.h"
-#include "codec/consumer_record.h"
+#include "codec/proto/consumer_record.h"
 #include "groups/group_classic.h"
 #include "groups/group_consumer.h"
 #include "groups/group_devices.h"

@@ -5,7 +5,7 @@
 
 #include <linux/types.h>
 
-#include "codec/consumer_record.h"
+#include "codec/proto/consumer_record.h"
 
 struct kbr_group;
 

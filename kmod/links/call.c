@@ -4,7 +4,7 @@
  * send and handle the answer (forward/call.h).
  */
 #include "base/kunit.h"
-#include "codec/proto.h"
+#include "codec/proto/proto.h"
 #include "forward/call.h"
 #include "links/fetcher.h"
 

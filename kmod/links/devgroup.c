@@ -4,7 +4,7 @@
  * devgroups/devgroup_cluster.h describes the messages and what follows from the
  * response.
  */
-#include "codec/proto.h"
+#include "codec/proto/proto.h"
 #include "links/fetcher.h"
 
 static bool kbr_link_put_devgroup(struct kbr_link *link)

@@ -20,8 +20,8 @@
 #include "broker/replica_clean.h"
 #include "broker/replica_follow.h"
 #include "broker/replica_throttle.h"
-#include "codec/fetched.h"
-#include "codec/proto.h"
+#include "codec/proto/fetched.h"
+#include "codec/proto/proto.h"
 #include "links/fetcher.h"
 
 /*

@@ -8,7 +8,7 @@
 #include <linux/rculist.h>
 #include <linux/slab.h>
 
-#include "codec/proto.h"
+#include "codec/proto/proto.h"
 #include "control/fetcher_ops.h"
 #include "links/fetcher.h"
 #include "links/init.h"

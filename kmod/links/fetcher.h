@@ -35,7 +35,7 @@
 #include "broker/cluster.h"
 #include "broker/partition.h"
 #include "broker/replica.h"
-#include "codec/peer_auth.h"
+#include "codec/auth/peer_auth.h"
 #include "codec/wire.h"
 #include "devgroups/devgroup_cluster.h"
 #include "forward/forward.h"

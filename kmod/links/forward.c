@@ -8,7 +8,7 @@
 
 #include "base/error.h"
 #include "base/kunit.h"
-#include "codec/proto.h"
+#include "codec/proto/proto.h"
 #include "links/fetcher.h"
 
 /* The first that has room for the topic's id; and what brokers before it serve */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * The first messages of a link: both brokers prove that they know the
- * cluster's secret (codec/peer_auth.h). Until then nothing that the other side
+ * cluster's secret (codec/auth/peer_auth.h). Until then nothing that the other side
  * sends is treated as a leader's response.
  */
 #include <linux/random.h>
@@ -9,7 +9,7 @@
 
 #include "base/kunit.h"
 #include "broker/expiry.h"
-#include "codec/proto.h"
+#include "codec/proto/proto.h"
 #include "kbr_unaligned.h"
 #include "links/fetcher.h"
 

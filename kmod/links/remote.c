@@ -9,8 +9,8 @@
 
 #include "base/error.h"
 #include "base/kunit.h"
-#include "codec/fetched.h"
-#include "codec/proto.h"
+#include "codec/proto/fetched.h"
+#include "codec/proto/proto.h"
 #include "forward/remote_read.h"
 #include "links/fetcher.h"
 #include "storage/txn_abort.h"

@@ -5,7 +5,7 @@
  * have them. txn/txn_outbox.h has the contents.
  */
 #include "base/kunit.h"
-#include "codec/proto.h"
+#include "codec/proto/proto.h"
 #include "links/fetcher.h"
 #include "txn/txn_outbox.h"
 

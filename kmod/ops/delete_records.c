@@ -20,7 +20,7 @@
 #include "broker/replica.h"
 #include "broker/topic.h"
 #include "codec/kafka_error.h"
-#include "codec/proto.h"
+#include "codec/proto/proto.h"
 #include "control/op.h"
 #include "forward/call.h"
 #include "ops/delete_records.h"

@@ -13,7 +13,7 @@
 #include "base/clock.h"
 #include "base/kunit.h"
 #include "codec/kafka_error.h"
-#include "codec/proto.h"
+#include "codec/proto/proto.h"
 #include "control/op.h"
 #include "groups/group_lead.h"
 #include "groups/group_offsets.h"

@@ -11,7 +11,7 @@
 #include "base/kunit.h"
 #include "broker/cluster.h"
 #include "broker/replica.h"
-#include "codec/proto.h"
+#include "codec/proto/proto.h"
 #include "forward/call.h"
 #include "groups/group_internal.h"
 #include "groups/group_lead.h"

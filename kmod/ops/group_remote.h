@@ -7,7 +7,7 @@
 #define _KBR_OPS_GROUP_REMOTE_H
 
 #include "base/refusal.h"
-#include "codec/group_wire.h"
+#include "codec/proto/group_wire.h"
 #include "groups/group.h"
 
 /**

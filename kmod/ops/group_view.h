@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
  * Views of groups for administrators: groups, their members, how far they are;
- * page by page, as codec/group_wire.h lays them out. In a cluster each broker knows the
+ * page by page, as codec/proto/group_wire.h lays them out. In a cluster each broker knows the
  * groups that it coordinates, and is asked for them by the others.
  */
 #ifndef _KBR_OPS_GROUP_VIEW_H
 #define _KBR_OPS_GROUP_VIEW_H
 
 #include "base/refusal.h"
-#include "codec/group_wire.h"
+#include "codec/proto/group_wire.h"
 
 struct kbr_broker;
 struct kbr_group;

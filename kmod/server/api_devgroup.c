@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * DeviceGroup, a private request between brokers of a cluster about the device
- * members of a group (codec/devgroup_wire.h).
+ * members of a group (codec/proto/devgroup_wire.h).
  */
-#include "codec/devgroup_wire.h"
 #include "codec/kafka_error.h"
+#include "codec/proto/devgroup_wire.h"
 #include "devgroups/devgroup_outbox.h"
 #include "server/request.h"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * GroupView, a private request between brokers of a cluster: returns a page of
- * the groups that this broker coordinates (codec/group_wire.h).
+ * the groups that this broker coordinates (codec/proto/group_wire.h).
  */
 #include "codec/kafka_error.h"
 #include "ops/group_view.h"

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * SaslHandshake and SaslAuthenticate. A broker of the cluster uses them to prove that it knows
- * the cluster's secret (codec/peer_auth.h), and the client of a listener with SASL to prove that it
+ * the cluster's secret (codec/auth/peer_auth.h), and the client of a listener with SASL to prove that it
  * knows a user's password (auth.c).
  */
 #define pr_fmt(fmt) "kbroker: " fmt
@@ -14,8 +14,8 @@
 
 #include "base/clock.h"
 #include "broker/cluster.h"
+#include "codec/auth/peer_auth.h"
 #include "codec/kafka_error.h"
-#include "codec/peer_auth.h"
 #include "kbr_unaligned.h"
 #include "ops/entry_ops.h"
 #include "server/server.h"

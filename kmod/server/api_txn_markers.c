@@ -10,7 +10,7 @@
 #include "base/error.h"
 #include "broker/partition_txn.h"
 #include "codec/kafka_error.h"
-#include "codec/txn_state.h"
+#include "codec/proto/txn_state.h"
 #include "server/request.h"
 #include "txn/txn_outbox.h"
 

@@ -17,7 +17,7 @@
 
 #include "auth/access.h"
 #include "broker/waiter.h"
-#include "codec/proto.h"
+#include "codec/proto/proto.h"
 #include "storage/log.h"
 
 struct kbr_conn;

@@ -27,7 +27,7 @@
 #include "base/ktls.h"
 #include "broker/broker.h"
 #include "broker/server_ops.h"
-#include "codec/peer_auth.h"
+#include "codec/auth/peer_auth.h"
 #include "server/init.h"
 #include "server/refused.h"
 #include "server/request.h"

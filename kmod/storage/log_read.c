@@ -18,8 +18,8 @@
 
 #include "base/kunit.h"
 #include "base/limits.h"
+#include "codec/compress/unpack.h"
 #include "codec/record.h"
-#include "codec/unpack.h"
 #include "kbr_compat.h"
 #include "storage/log_internal.h"
 

@@ -8,7 +8,7 @@
 #include <linux/slab.h>
 
 #include "broker_test.h"
-#include "codec/proto.h"
+#include "codec/proto/proto.h"
 #include "forward/call.h"
 
 #define KBR_CT_PEER	2

@@ -14,7 +14,7 @@
 #include <linux/slab.h>
 
 #include "base/clock.h"
-#include "codec/pack.h"
+#include "codec/compress/pack.h"
 #include "codec/record.h"
 #include "storage/clean.h"
 #include "storage/keymap.h"

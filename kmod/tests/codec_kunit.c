@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * The codec as compiled for the kernel: the decompressors and checksums below
- * codec/unpack_internal.h, and a few batches. tests/unit tests the same code much more thoroughly in
+ * codec/compress/unpack_internal.h, and a few batches. tests/unit tests the same code much more thoroughly in
  * user space.
  */
 #include <kunit/test.h>
@@ -15,11 +15,11 @@
 
 #include "base/limits.h"
 #include "codec/batch.h"
+#include "codec/compress/pack.h"
+#include "codec/compress/unpack.h"
 #include "codec/crc32c.h"
-#include "codec/pack.h"
 #include "codec/record.h"
 #include "codec/regex.h"
-#include "codec/unpack.h"
 #include "codec/varint.h"
 #include "tests/codec_packed.h"
 #include "tests/codec_vectors.h"

@@ -15,7 +15,7 @@
 #include "broker/replica.h"
 #include "broker/replica_follow.h"
 #include "broker_test.h"
-#include "codec/proto.h"
+#include "codec/proto/proto.h"
 #include "codec/record.h"
 #include "control/fetcher_ops.h"
 #include "forward/call.h"

@@ -7,7 +7,7 @@
 #include <kunit/test.h>
 #include <linux/slab.h>
 
-#include "codec/proto.h"
+#include "codec/proto/proto.h"
 #include "forward/call.h"
 #include "group_test.h"
 #include "groups/group_offsets.h"

@@ -8,7 +8,7 @@
 #include <linux/slab.h>
 #include <linux/string.h>
 
-#include "codec/proto.h"
+#include "codec/proto/proto.h"
 #include "tests/proto_vectors.h"
 #include "tests/vector_bytes.h"
 

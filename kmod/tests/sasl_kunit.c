@@ -8,8 +8,8 @@
 
 #include "base/clock.h"
 #include "broker/cluster.h"
+#include "codec/auth/peer_auth.h"
 #include "codec/kafka_error.h"
-#include "codec/peer_auth.h"
 #include "kbr_unaligned.h"
 #include "ops/cluster_join.h"
 #include "server_test.h"

@@ -9,7 +9,7 @@
 #include "base/clock.h"
 #include "base/kunit.h"
 #include "broker/cluster.h"
-#include "codec/group_record.h"
+#include "codec/proto/group_record.h"
 #include "coord/coord_lead.h"
 #include "coord/coord_load.h"
 #include "txn/txn_log.h"

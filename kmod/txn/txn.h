@@ -29,7 +29,7 @@
 #include <linux/types.h>
 #include <linux/wait.h>
 
-#include "codec/txn_state.h"
+#include "codec/proto/txn_state.h"
 #include "codec/wire.h"
 
 struct kbr_broker;

@@ -28,7 +28,7 @@
 #include "broker/partition.h"
 #include "broker/waiter.h"
 #include "codec/kafka_error.h"
-#include "codec/txn_state.h"
+#include "codec/proto/txn_state.h"
 #include "coord/coord.h"
 #include "txn/txn.h"
 #include "txn/txn_own.h"

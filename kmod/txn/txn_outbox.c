@@ -7,7 +7,7 @@
 
 #include "base/clock.h"
 #include "base/kunit.h"
-#include "codec/proto.h"
+#include "codec/proto/proto.h"
 #include "control/fetcher_ops.h"
 #include "txn/txn_internal.h"
 #include "txn/txn_marker.h"

@@ -20,7 +20,7 @@
 #include "base/kunit.h"
 #include "broker/controller_request.h"
 #include "broker/replica.h"
-#include "codec/group_record.h"
+#include "codec/proto/group_record.h"
 #include "coord/coord_lead.h"
 #include "txn/txn_internal.h"
 #include "txn/txn_own.h"

@@ -8,7 +8,7 @@
 
 #include "base/clock.h"
 #include "base/kunit.h"
-#include "codec/group_record.h"
+#include "codec/proto/group_record.h"
 #include "coord/coord_lead.h"
 #include "metadata/producer_id.h"
 #include "txn/txn_log.h"

@@ -10,7 +10,7 @@
 #include <linux/string.h>
 
 #include "base/kunit.h"
-#include "codec/proto.h"
+#include "codec/proto/proto.h"
 #include "txn/txn_set.h"
 
 static int kbr_txn_topic_cmp(const struct kbr_txn_item *a, const struct kbr_txn_item *b)

@@ -38,7 +38,8 @@ def build(kernel: str, share: str) -> str:
     call(["gcc", *flags, "-o", f"{share}/bin/icount-mark", f"{here}/icount-mark.c"])
     for name in ("client", "load"):
         call(["gcc", *flags, f"-I{TOP}/tools/lib", f"-I{TOP}/uapi", "-o", f"{share}/bin/{name}", f"{here}/{name}.c",
-              f"{BUILD}/tools/libkbroker.a", "-lz", "-llz4", "-lzstd", "-lpthread"])
+              f"{BUILD}/tools/codec.a", f"{BUILD}/tools/libkbroker.a",
+          "-lz", "-llz4", "-lzstd", "-lpthread"])
     return share
 
 

@@ -16,9 +16,9 @@
 
 #include "codec/batch.h"
 #include "codec/clean.h"
+#include "codec/compress/pack.h"
+#include "codec/compress/unpack.h"
 #include "codec/crc32c.h"
-#include "codec/pack.h"
-#include "codec/unpack.h"
 #include "fake_device.h"
 #include "tap.h"
 #include "unit.h"

@@ -26,7 +26,7 @@ FUZZ_CFLAGS := -O1 -g -std=gnu11 -D_GNU_SOURCE -Wall -Wextra -Wno-sign-compare \
 FUZZ_LIBS := $(shell $(PKG_CONFIG) --libs zlib liblz4 libzstd libpcre2-8)
 
 # pack_lib.c and unpack_lib.c are the kernel's half of the seam
-SOURCES	:= $(filter-out %pack_lib.c,$(wildcard $(TOP)/kmod/codec/*.c)) \
+SOURCES	:= $(filter-out %pack_lib.c,$(wildcard $(TOP)/kmod/codec/*.c $(TOP)/kmod/codec/*/*.c)) \
 	$(wildcard $(TOP)/tools/lib/kernel-compat/*.c) $(TOP)/tools/lib/reader.c $(TOP)/tools/lib/message.c \
 	$(TOP)/tools/tlsd/principal.c $(TOP)/tests/unit/message.c
 OBJECTS	:= $(SOURCES:$(TOP)/%.c=$(BUILD)/%.o)
@@ -71,7 +71,7 @@ $(BUILD)/corpus: $(BUILD)/gen-corpus
 	@touch $@
 
 $(BUILD)/gen-corpus: $(BUILD)/tests/fuzz/gen/corpus.o $(addprefix $(BUILD)/,tests/unit/message.o \
-		kmod/codec/wire.o kmod/codec/varint.o kmod/codec/group_record.o kmod/codec/txn_record.o kmod/codec/devgroup_wire.o kmod/codec/group_wire.o kmod/codec/proto.o kmod/codec/proto_schema.o)
+		kmod/codec/wire.o kmod/codec/varint.o kmod/codec/proto/group_record.o kmod/codec/proto/txn_record.o kmod/codec/proto/devgroup_wire.o kmod/codec/proto/group_wire.o kmod/codec/proto/proto.o kmod/codec/proto/proto_schema.o)
 	@$(CLANG) -fsanitize=address,undefined -o $@ $^
 
 $(BUILD)/%.o: $(TOP)/%.c

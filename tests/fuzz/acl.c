@@ -8,7 +8,7 @@
 #include <string.h>
 #include <linux/slab.h>
 
-#include "codec/acl.h"
+#include "codec/auth/acl.h"
 #include "codec/crc32c.h"
 #include "fuzz.h"
 

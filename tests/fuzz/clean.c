@@ -11,8 +11,8 @@
 #include "base/limits.h"
 #include "codec/batch.h"
 #include "codec/clean.h"
+#include "codec/compress/unpack.h"
 #include "codec/record.h"
-#include "codec/unpack.h"
 #include "fuzz.h"
 
 #define NOW	1800000000000

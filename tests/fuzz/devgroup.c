@@ -5,7 +5,7 @@
  */
 #include <string.h>
 
-#include "codec/devgroup_wire.h"
+#include "codec/proto/devgroup_wire.h"
 #include "fuzz.h"
 
 static void fuzz_name(const struct kbr_str *name, const uint8_t *data, size_t size, s32 max)

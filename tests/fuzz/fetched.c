@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "codec/batch.h"
-#include "codec/fetched.h"
+#include "codec/proto/fetched.h"
 #include "fuzz.h"
 
 static void fuzz_records(const struct kbr_fetched_part *part, const uint8_t *data, size_t size, s64 end)

@@ -6,8 +6,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "codec/consumer_record.h"
-#include "codec/group_record.h"
+#include "codec/proto/consumer_record.h"
+#include "codec/proto/group_record.h"
 #include "fuzz.h"
 
 static int same(const struct kbr_str *a, const struct kbr_str *b)

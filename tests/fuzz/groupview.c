@@ -5,7 +5,7 @@
  */
 #include <string.h>
 
-#include "codec/group_wire.h"
+#include "codec/proto/group_wire.h"
 #include "fuzz.h"
 
 static void fuzz_text(const struct kbr_str *text, s32 max, const uint8_t *data, size_t size)

@@ -9,7 +9,7 @@
  */
 #include <string.h>
 
-#include "codec/proto.h"
+#include "codec/proto/proto.h"
 #include "fuzz.h"
 #include "tests/unit/message.h"
 

@@ -5,7 +5,7 @@
  */
 #include <string.h>
 
-#include "codec/quota.h"
+#include "codec/auth/quota.h"
 #include "fuzz.h"
 
 static void fuzz_entity(const char *text)

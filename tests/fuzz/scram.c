@@ -6,8 +6,8 @@
  */
 #include <string.h>
 
-#include "codec/plain.h"
-#include "codec/scram.h"
+#include "codec/auth/plain.h"
+#include "codec/auth/scram.h"
 #include "fuzz.h"
 
 static int inside(const struct kbr_str *part, const struct kbr_str *text)

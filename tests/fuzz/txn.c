@@ -5,7 +5,7 @@
  */
 #include <string.h>
 
-#include "codec/txn_record.h"
+#include "codec/proto/txn_record.h"
 #include "fuzz.h"
 
 static int same(const struct kbr_str *a, const struct kbr_str *b)

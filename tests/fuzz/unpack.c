@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "codec/batch.h"
-#include "codec/unpack.h"
+#include "codec/compress/unpack.h"
 #include "fuzz.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

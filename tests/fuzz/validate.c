@@ -9,8 +9,8 @@
 
 #include "base/limits.h"
 #include "codec/batch.h"
+#include "codec/compress/unpack.h"
 #include "codec/record.h"
-#include "codec/unpack.h"
 #include "fuzz.h"
 
 /* What validation let through can be unpacked and walked to its end */

@@ -25,7 +25,7 @@ UNIT_LIBS := $(shell $(PKG_CONFIG) --libs $(PACKAGES)) -lsnappy -lpthread
 
 # pack_lib.c and unpack_lib.c are the kernel's half of the seam
 SOURCES	:= $(wildcard $(TOP)/tests/unit/*.c) \
-	$(filter-out %pack_lib.c,$(wildcard $(TOP)/kmod/codec/*.c)) \
+	$(filter-out %pack_lib.c,$(wildcard $(TOP)/kmod/codec/*.c $(TOP)/kmod/codec/*/*.c)) \
 	$(wildcard $(TOP)/tools/lib/kernel-compat/*.c) $(wildcard $(TOP)/tools/lib/*.c) \
 	$(addprefix $(TOP)/tools/kbrokerd/,decide.c encode.c entries.c state.c apply.c recover.c compare.c controller.c request.c session.c updates.c voters.c) \
 	$(addprefix $(TOP)/tools/kbroker/,properties.c when.c) $(TOP)/tools/tlsd/principal.c
@@ -94,11 +94,11 @@ cleaned: $(BUILD)/gcc/gen-cleaned
 schemas: $(BUILD)/gcc/gen-schemas
 acls: $(BUILD)/gcc/check-acls
 
-$(BUILD)/gcc/check-acls: $(addprefix $(BUILD)/gcc/,tests/unit/gen/acls.o kmod/codec/acl.o kmod/codec/wire.o \
+$(BUILD)/gcc/check-acls: $(addprefix $(BUILD)/gcc/,tests/unit/gen/acls.o kmod/codec/auth/acl.o kmod/codec/wire.o \
 		kmod/codec/varint.o kmod/codec/crc32c.o tools/lib/kernel-compat/crc32c_user.o)
 	@gcc -fsanitize=address,undefined -o $@ $^
 
-$(BUILD)/gcc/gen-schemas: $(addprefix $(BUILD)/gcc/,tests/unit/gen/schemas.o kmod/codec/proto_schema.o)
+$(BUILD)/gcc/gen-schemas: $(addprefix $(BUILD)/gcc/,tests/unit/gen/schemas.o kmod/codec/proto/proto_schema.o)
 	@gcc -fsanitize=address,undefined -o $@ $^
 
 $(BUILD)/gcc/gen-cleaned: $(patsubst $(TOP)/%.c,$(BUILD)/gcc/%.o,$(TOP)/tests/unit/gen/cleaned.c \

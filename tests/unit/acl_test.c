@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "codec/acl.h"
+#include "codec/auth/acl.h"
 #include "tap.h"
 
 static struct kbr_str str(const char *text)

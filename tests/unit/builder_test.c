@@ -7,8 +7,8 @@
 
 #include "base/limits.h"
 #include "codec/batch.h"
+#include "codec/compress/unpack.h"
 #include "codec/record.h"
-#include "codec/unpack.h"
 #include "codec/varint.h"
 #include "tap.h"
 #include "tests/codec_vectors.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "codec/consumer_record.h"
+#include "codec/proto/consumer_record.h"
 #include "tap.h"
 #include "unit.h"
 

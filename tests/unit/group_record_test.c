@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "codec/group_record.h"
+#include "codec/proto/group_record.h"
 #include "tap.h"
 #include "unit.h"
 

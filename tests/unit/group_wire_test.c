@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "codec/group_wire.h"
+#include "codec/proto/group_wire.h"
 #include "tap.h"
 #include "unit.h"
 

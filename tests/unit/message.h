@@ -5,7 +5,7 @@
 
 #include <stdint.h>
 
-#include "codec/proto.h"
+#include "codec/proto/proto.h"
 
 /* Appends a message with these fields; @random gives what is left open, below its argument */
 void message_write(struct kbr_wire_writer *w, const struct kbr_field *fields, s16 version,

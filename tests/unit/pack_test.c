@@ -9,8 +9,8 @@
 #include <zstd.h>
 
 #include "base/limits.h"
-#include "codec/pack.h"
-#include "codec/unpack.h"
+#include "codec/compress/pack.h"
+#include "codec/compress/unpack.h"
 #include "tap.h"
 #include "unit.h"
 

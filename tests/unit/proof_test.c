@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "codec/peer_auth.h"
+#include "codec/auth/peer_auth.h"
 #include "tap.h"
 #include "unit.h"
 

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "codec/proto.h"
+#include "codec/proto/proto.h"
 #include "message.h"
 #include "tap.h"
 #include "tests/proto_vectors.h"

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "codec/quota.h"
+#include "codec/auth/quota.h"
 #include "tap.h"
 
 static void quota_entities(void)

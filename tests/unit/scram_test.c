@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "codec/plain.h"
-#include "codec/scram.h"
+#include "codec/auth/plain.h"
+#include "codec/auth/scram.h"
 #include "tap.h"
 #include "unit.h"
 

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "codec/txn_record.h"
+#include "codec/proto/txn_record.h"
 #include "tap.h"
 #include "unit.h"
 

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "base/limits.h"
-#include "codec/unpack.h"
-#include "codec/unpack_internal.h"
+#include "codec/compress/unpack.h"
+#include "codec/compress/unpack_internal.h"
 #include "tap.h"
 #include "tests/codec_packed.h"
 #include "tests/codec_vectors.h"

@@ -10,8 +10,8 @@
 
 #include "base/limits.h"
 #include "codec/batch.h"
+#include "codec/compress/unpack.h"
 #include "codec/record.h"
-#include "codec/unpack.h"
 #include "tap.h"
 #include "tests/codec_vectors.h"
 #include "unit.h"

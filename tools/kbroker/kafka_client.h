@@ -5,7 +5,7 @@
 
 #include <linux/kbroker_netlink.h>
 
-#include "codec/proto.h"
+#include "codec/proto/proto.h"
 #include "kbroker.h"
 
 /* How long a broker may take, ms */

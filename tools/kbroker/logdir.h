@@ -11,8 +11,8 @@
 
 #include "base/limits.h"
 #include "codec/batch.h"
+#include "codec/compress/unpack.h"
 #include "codec/record.h"
-#include "codec/unpack.h"
 #include "record.h"
 
 /**

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/base64.h"
-#include "codec/proto.h"
+#include "codec/proto/proto.h"
 #include "kbroker.h"
 #include "kbrokerd/tls_files.h"
 #include "objects.h"

@@ -8,7 +8,7 @@
 
 #include <linux/kbroker_netlink.h>
 
-#include "codec/scram.h"
+#include "codec/auth/scram.h"
 
 /* Longest password, bytes */
 #define KB_PASSWORD_MAX 1023

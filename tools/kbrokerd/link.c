@@ -9,7 +9,7 @@
 
 #include <gnutls/crypto.h>
 
-#include "codec/peer_auth.h"
+#include "codec/auth/peer_auth.h"
 #include "link.h"
 #include "tlsd/ktls.h"
 

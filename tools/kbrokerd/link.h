@@ -3,7 +3,7 @@
  * Connections between daemons, over TCP. Each side must first prove that it knows
  * the cluster's secret.
  *
- * The handshake is that of codec/peer_auth.h, in these messages:
+ * The handshake is that of codec/auth/peer_auth.h, in these messages:
  *
  *	client	hello
  *	server	answer

@@ -13,7 +13,7 @@
 
 #include <kbroker/batch.h>
 
-#include "codec/pack.h"
+#include "codec/compress/pack.h"
 #include "pack.h"
 
 /**

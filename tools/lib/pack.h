@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Compression for libkbroker, with levels and a state that is kept. The broker's own is in codec/pack.h. */
+/* Compression for libkbroker, with levels and a state that is kept. The broker's own is in codec/compress/pack.h. */
 #ifndef _KB_LIB_PACK_H
 #define _KB_LIB_PACK_H
 

@@ -11,9 +11,9 @@
 
 #include <kbroker/batch.h>
 
+#include "codec/compress/unpack.h"
 #include "codec/record.h"
 #include "codec/record_parse.h"
-#include "codec/unpack.h"
 
 /**
  * struct kbroker_reader - a walk over batches; zero it to begin

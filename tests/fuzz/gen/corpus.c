@@ -10,11 +10,11 @@
 #include <sys/stat.h>
 
 #include "codec/batch.h"
-#include "codec/devgroup_wire.h"
-#include "codec/group_record.h"
-#include "codec/group_wire.h"
-#include "codec/txn_record.h"
-#include "codec/proto.h"
+#include "codec/proto/devgroup_wire.h"
+#include "codec/proto/group_record.h"
+#include "codec/proto/group_wire.h"
+#include "codec/proto/txn_record.h"
+#include "codec/proto/proto.h"
 #include "tests/codec_packed.h"
 #include "tests/codec_vectors.h"
 #include "tests/proto_vectors.h"

@@ -13,7 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "codec/proto.h"
+#include "codec/proto/proto.h"
 #include "machine.h"
 
 #define FRAME_MAX	(10 << 20)

@@ -12,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "codec/peer_auth.h"
+#include "codec/auth/peer_auth.h"
 #include "machine.h"
 
 #define TEXT_MAX	600

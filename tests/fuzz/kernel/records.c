@@ -4,8 +4,8 @@
 #include <string.h>
 #include <linux/kbroker.h>
 
+#include "codec/compress/pack.h"
 #include "codec/crc32c.h"
-#include "codec/pack.h"
 #include "machine.h"
 
 #define BYTES_MAX	(4 << 20)

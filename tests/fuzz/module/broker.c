@@ -3,8 +3,8 @@
 #include "broker.h"
 
 #include "base/digest.h"
-#include "codec/acl.h"
-#include "codec/quota.h"
+#include "codec/auth/acl.h"
+#include "codec/auth/quota.h"
 
 void fuzz_broker_init(struct kbr_broker *broker, const void *text, size_t len)
 {

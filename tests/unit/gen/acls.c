@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "codec/acl.h"
+#include "codec/auth/acl.h"
 
 #define FIELDS_MAX	8
 

@@ -5,7 +5,7 @@
  */
 #include <stdio.h>
 
-#include "codec/proto.h"
+#include "codec/proto/proto.h"
 
 static const char *const types[] = {
 	[KBR_FIELD_BOOL] = "BOOLEAN", [KBR_FIELD_S8] = "INT8", [KBR_FIELD_S16] = "INT16",

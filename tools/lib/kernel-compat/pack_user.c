@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 /*
- * The user-space implementation of the kbr_lib_pack_*() functions of kmod/codec/pack.h, with
+ * The user-space implementation of the kbr_lib_pack_*() functions of kmod/codec/compress/pack.h, with
  * zlib, liblz4 and libzstd, which allocate their own memory.
  */
 #include <errno.h>
@@ -10,7 +10,7 @@
 #include <zstd.h>
 #include <zstd_errors.h>
 
-#include "codec/pack.h"
+#include "codec/compress/pack.h"
 
 ssize_t kbr_lib_pack_deflate(const u8 *src, size_t len, u8 *dst, size_t dst_size,
 			     struct kbr_scratch *work)

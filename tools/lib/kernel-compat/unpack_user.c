@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 /*
- * The user-space implementation of kmod/codec/unpack_internal.h, with zlib, liblz4 and libzstd. It
+ * The user-space implementation of kmod/codec/compress/unpack_internal.h, with zlib, liblz4 and libzstd. It
  * has its own xxHash32, because liblz4 does not export its function.
  */
 #include <errno.h>
@@ -11,7 +11,7 @@
 #include <zstd.h>
 #include <zstd_errors.h>
 
-#include "codec/unpack_internal.h"
+#include "codec/compress/unpack_internal.h"
 
 /* A process has its own memory, and its own limits. */
 bool kbr_lib_begin_large(void)

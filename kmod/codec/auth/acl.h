@@ -1,0 +1,179 @@
+/* SPDX-License-Identifier: GPL-2.0-only OR LGPL-2.1-or-later */
+/*
+ * Access control lists with Kafka's semantics: which principal may do what, from which host, with
+ * which topics, groups and transactional ids, and with the cluster.
+ *
+ * A table of ACLs never changes: each change makes a new one. So nothing here needs a lock.
+ */
+#ifndef _KBR_CODEC_AUTH_ACL_H
+#define _KBR_CODEC_AUTH_ACL_H
+
+#include <linux/types.h>
+
+#include "codec/wire.h"
+
+/* Kafka's numbers for all of the following. KBR_ACL_ANY is in filters only. */
+#define KBR_ACL_ANY	1
+
+enum kbr_acl_resource {
+	KBR_ACL_TOPIC = 2,
+	KBR_ACL_GROUP = 3,
+	KBR_ACL_CLUSTER = 4,
+	KBR_ACL_TXN = 5,
+	KBR_ACL_RESOURCE_MAX = KBR_ACL_TXN,
+};
+
+enum kbr_acl_pattern {
+	KBR_ACL_MATCH = 2,		/* in filters: all ACLs that apply to that name */
+	KBR_ACL_LITERAL = 3,
+	KBR_ACL_PREFIXED = 4,
+};
+
+enum kbr_acl_operation {
+	KBR_ACL_ALL = 2,
+	KBR_ACL_READ = 3,
+	KBR_ACL_WRITE = 4,
+	KBR_ACL_CREATE = 5,
+	KBR_ACL_DELETE = 6,
+	KBR_ACL_ALTER = 7,
+	KBR_ACL_DESCRIBE = 8,
+	KBR_ACL_CLUSTER_ACTION = 9,
+	KBR_ACL_DESCRIBE_CONFIGS = 10,
+	KBR_ACL_ALTER_CONFIGS = 11,
+	KBR_ACL_IDEMPOTENT_WRITE = 12,
+	KBR_ACL_OPERATION_MAX = KBR_ACL_IDEMPOTENT_WRITE,
+};
+
+enum kbr_acl_permission {
+	KBR_ACL_DENY = 2,
+	KBR_ACL_ALLOW = 3,
+};
+
+/* The name of the only resource of the type cluster, and the one that means all resources of a type */
+#define KBR_CLUSTER_NAME	"kafka-cluster"
+#define KBR_EVERYTHING		"*"
+
+/* Longest texts of an ACL, bytes: that of a transactional id, "User:" and a certificate's subject, an address */
+#define KBR_ACL_NAME_MAX	1024
+#define KBR_ACL_PRINCIPAL_MAX	516
+#define KBR_ACL_HOST_MAX	45
+#define KBR_ACL_TEXT_MAX	(KBR_ACL_NAME_MAX + KBR_ACL_PRINCIPAL_MAX + KBR_ACL_HOST_MAX)
+
+/**
+ * struct kbr_acl - an ACL, or a filter for some
+ * @resource: enum kbr_acl_resource
+ * @pattern: enum kbr_acl_pattern: what @name means
+ * @operation: enum kbr_acl_operation
+ * @permission: enum kbr_acl_permission
+ * @name: of the resources; length -1 in a filter: any
+ * @principal: like "User:alice", or "User:*"; likewise
+ * @host: the client's address, or "*"; likewise
+ */
+struct kbr_acl {
+	u8 resource;
+	u8 pattern;
+	u8 operation;
+	u8 permission;
+	struct kbr_str name;
+	struct kbr_str principal;
+	struct kbr_str host;
+};
+
+/* The filter that matches all ACLs */
+extern const struct kbr_acl kbr_acl_any;
+
+/* Longest ACL as text, bytes */
+#define KBR_ACL_LINE_MAX	(KBR_ACL_TEXT_MAX + 4 * 4 + 3)
+
+/** kbr_acl_check() - what is wrong with @acl (@filter: as a filter), apart from its host; NULL: nothing */
+const char *kbr_acl_check(const struct kbr_acl *acl, bool filter);
+/** kbr_acl_keep() - copy the texts of @acl to @text, and let it refer to them there; their length */
+size_t kbr_acl_keep(struct kbr_acl *acl, char *text);
+/** kbr_acl_matches() - does @filter match @acl? */
+bool kbr_acl_matches(const struct kbr_acl *filter, const struct kbr_acl *acl);
+/** kbr_acl_matches_any() - does one of the @count @filters match @acl? */
+bool kbr_acl_matches_any(const struct kbr_acl *filters, u32 count, const struct kbr_acl *acl);
+/** kbr_acl_order() - the order of ACLs in a table: < 0, 0 the same, > 0 */
+int kbr_acl_order(const struct kbr_acl *a, const struct kbr_acl *b);
+/** kbr_acl_print() - write @acl as in a file, with a NUL in the place of the line end */
+void kbr_acl_print(const struct kbr_acl *acl, char text[KBR_ACL_LINE_MAX + 1]);
+/** kbr_acl_parse() - read it again; its texts stay in @text. false: malformed */
+bool kbr_acl_parse(const char *text, struct kbr_acl *acl);
+
+/**
+ * struct kbr_acl_table - ACLs, ordered by resource type, pattern and name
+ * @count: number of ACLs
+ * @lengths_count: entries of @lengths
+ * @text_len: length of all texts, which follow @acl
+ * @lengths: lengths of the names of prefixed ACLs
+ * @has_length: the same by length
+ * @acl: the ACLs
+ */
+struct kbr_acl_table {
+	u32 count;
+	u32 lengths_count;
+	size_t text_len;
+	u16 lengths[KBR_ACL_NAME_MAX];
+	bool has_length[KBR_ACL_NAME_MAX + 1];
+	struct kbr_acl acl[];
+};
+
+/**
+ * kbr_acl_table_add() - a table with those of @old and others; NULL without memory
+ * @old: NULL: none
+ * @acls: ACLs in their order, each once; @old may have some of them
+ */
+struct kbr_acl_table *kbr_acl_table_add(const struct kbr_acl_table *old, const struct kbr_acl *acls, u32 count);
+/** kbr_acl_table_remove() - a table with those of @old that match none of the filters; NULL without memory */
+struct kbr_acl_table *kbr_acl_table_remove(const struct kbr_acl_table *old, const struct kbr_acl *filters,
+					   u32 count);
+/** kbr_acl_table_build() - a table of @count ACLs in their order; NULL without memory */
+struct kbr_acl_table *kbr_acl_table_build(const struct kbr_acl *acls, u32 count);
+void kbr_acl_table_free(struct kbr_acl_table *table);
+
+/**
+ * struct kbr_acl_policy - what else counts
+ * @super_users: principals that may do everything, separated by semicolons
+ * @allow_unnamed: everybody may use a resource for which there is no ACL
+ */
+struct kbr_acl_policy {
+	const char *super_users;
+	bool allow_unnamed;
+};
+
+/**
+ * struct kbr_acl_query - may somebody do something?
+ * @principal: who, like "User:alice"
+ * @host: from where
+ * @operation: what
+ * @resource: with which type of resource
+ * @name: with which one
+ * @granted: something else allows it, as an ACL would; a denial still decides
+ */
+struct kbr_acl_query {
+	const char *principal;
+	const char *host;
+	enum kbr_acl_operation operation;
+	enum kbr_acl_resource resource;
+	struct kbr_str name;
+	bool granted;
+};
+
+/** kbr_acl_table_allows() - Kafka's rule: super users may, else a denial decides, else a permission */
+bool kbr_acl_table_allows(const struct kbr_acl_table *table, const struct kbr_acl_policy *policy,
+			  const struct kbr_acl_query *query);
+/** kbr_acl_table_allows_some() - is that allowed with any resource of the type? @query->name and granted are not used */
+bool kbr_acl_table_allows_some(const struct kbr_acl_table *table, const struct kbr_acl_policy *policy,
+			       const struct kbr_acl_query *query);
+
+/** kbr_acl_table_print() - the table as a file (Documentation/disk-format.rst): kvfree() it; NULL without memory */
+char *kbr_acl_table_print(const struct kbr_acl_table *table, size_t *len);
+/**
+ * kbr_acl_table_parse() - the table in a file
+ * @max: most ACLs that it may have
+ *
+ * Return: 0; -ENOMEM; -EPROTONOSUPPORT another version; -EBADMSG the file is damaged.
+ */
+int kbr_acl_table_parse(const char *text, size_t len, u32 max, struct kbr_acl_table **table);
+
+#endif /* _KBR_CODEC_AUTH_ACL_H */
