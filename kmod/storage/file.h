@@ -5,7 +5,7 @@
  * Code above this header never calls the VFS. There are two implementations:
  * file_vfs.c for real file systems, which uses the credentials and the root
  * directory of the process that started the broker and ignores the caller's
- * RLIMIT_FSIZE; and tests/file_ram.c, a RAM disk that tears, reorders and
+ * RLIMIT_FSIZE; and tests/lib/file_ram.c, a RAM disk that tears, reorders and
  * drops unsynced writes and fails any call, from a seed.
  *
  * Paths are relative to the broker's directory and have at most two components

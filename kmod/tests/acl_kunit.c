@@ -16,7 +16,7 @@
 #include "ops/acl_ops.h"
 #include "ops/cluster_join.h"
 #include "ops/entry_ops.h"
-#include "server_test.h"
+#include "tests/lib/server_test.h"
 #include "storage/checkpoint.h"
 
 /**

@@ -10,7 +10,7 @@
 #include "control/config_text.h"
 #include "ops/broker_ops.h"
 #include "server/admin.h"
-#include "server_test.h"
+#include "tests/lib/server_test.h"
 
 #define KBR_ADMIN_TEST_TOPIC	2
 #define KBR_ADMIN_TEST_BROKER	4

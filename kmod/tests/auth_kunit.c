@@ -14,7 +14,7 @@
 #include "ops/entry_ops.h"
 #include "ops/cluster_join.h"
 #include "ops/user_ops.h"
-#include "server_test.h"
+#include "tests/lib/server_test.h"
 #include "storage/checkpoint.h"
 
 /* What RFC 7677 has: user "user", password "pencil" */

@@ -12,7 +12,7 @@
 #include "base/expiry_clock.h"
 #include "broker/broker_checkpoint.h"
 #include "broker/expiry.h"
-#include "broker_test.h"
+#include "tests/lib/broker_test.h"
 #include "codec/record.h"
 #include "control/config_set.h"
 #include "control/net.h"

@@ -7,7 +7,7 @@
 #include <linux/delay.h>
 #include <linux/slab.h>
 
-#include "broker_test.h"
+#include "tests/lib/broker_test.h"
 #include "codec/proto/proto.h"
 #include "forward/call.h"
 

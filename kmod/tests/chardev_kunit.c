@@ -13,7 +13,7 @@
 #include <linux/uio.h>
 
 #include "broker/replica.h"
-#include "broker_test.h"
+#include "tests/lib/broker_test.h"
 #include "chardev/async.h"
 #include "chardev/open.h"
 #include "ops/broker_ops.h"

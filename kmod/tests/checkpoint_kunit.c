@@ -10,7 +10,7 @@
 
 #include "base/limits.h"
 #include "storage/checkpoint.h"
-#include "tests/file_ram.h"
+#include "tests/lib/file_ram.h"
 
 static int checkpoint_env_init(struct kunit *test)
 {

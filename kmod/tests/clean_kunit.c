@@ -19,7 +19,7 @@
 #include "storage/clean.h"
 #include "storage/keymap.h"
 #include "storage/txn_skip.h"
-#include "tests/log_fixture.h"
+#include "tests/lib/log_fixture.h"
 
 static unsigned long clean_seed;
 module_param(clean_seed, ulong, 0444);

@@ -13,7 +13,7 @@
 #include "broker/partition_life.h"
 #include "broker/replica_follow.h"
 #include "broker/replica_isr.h"
-#include "broker_test.h"
+#include "tests/lib/broker_test.h"
 #include "codec/record.h"
 #include "control/config_set.h"
 #include "control/event.h"

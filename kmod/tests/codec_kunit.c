@@ -21,8 +21,8 @@
 #include "codec/record.h"
 #include "codec/regex.h"
 #include "codec/varint.h"
-#include "tests/codec_packed.h"
-#include "tests/codec_vectors.h"
+#include "tests/lib/codec_packed.h"
+#include "tests/lib/codec_vectors.h"
 
 static const struct kbr_batch_rules codec_rules = {
 	.batch_bytes_max = 1048588,

@@ -17,7 +17,7 @@
 #include "broker/server_ops.h"
 #include "control/config_set.h"
 #include "control/net.h"
-#include "server_test.h"
+#include "tests/lib/server_test.h"
 
 /* Clients of one test */
 #define KBR_CONN_TEST_CLIENTS	4

@@ -5,7 +5,7 @@
  */
 #include <kunit/test.h>
 
-#include "consumer_test.h"
+#include "tests/lib/consumer_test.h"
 #include "groups/group_classic.h"
 #include "groups/group_mixed.h"
 #include "groups/group_offsets.h"

@@ -13,7 +13,7 @@
 #include <linux/module.h>
 #include <linux/prandom.h>
 
-#include "consumer_test.h"
+#include "tests/lib/consumer_test.h"
 
 #define KBR_CM_CLIENTS		6
 #define KBR_CM_STEPS		700

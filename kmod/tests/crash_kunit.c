@@ -21,7 +21,7 @@
 #include <linux/slab.h>
 
 #include "codec/crc32c.h"
-#include "tests/log_fixture.h"
+#include "tests/lib/log_fixture.h"
 
 static unsigned long crash_seed;
 module_param(crash_seed, ulong, 0444);

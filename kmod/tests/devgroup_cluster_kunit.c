@@ -12,7 +12,7 @@
 #include "broker/partition_life.h"
 #include "broker/replica.h"
 #include "codec/kafka_error.h"
-#include "consumer_test.h"
+#include "tests/lib/consumer_test.h"
 #include "devgroups/devgroup_cluster.h"
 #include "devgroups/devgroup_lead.h"
 #include "devgroups/devgroup_local.h"

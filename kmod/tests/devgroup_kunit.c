@@ -13,7 +13,7 @@
 #include <linux/prandom.h>
 #include <linux/slab.h>
 
-#include "broker_test.h"
+#include "tests/lib/broker_test.h"
 #include "devgroups/devgroup.h"
 
 static unsigned long share_seed;

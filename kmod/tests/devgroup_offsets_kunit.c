@@ -9,7 +9,7 @@
 #include <linux/delay.h>
 #include <linux/slab.h>
 
-#include "broker_test.h"
+#include "tests/lib/broker_test.h"
 #include "codec/kafka_error.h"
 #include "devgroups/devgroup.h"
 #include "devgroups/devgroup_offsets.h"

@@ -6,7 +6,7 @@
 #include <kunit/test.h>
 #include <linux/prandom.h>
 
-#include "consumer_test.h"
+#include "tests/lib/consumer_test.h"
 #include "devgroups/devgroup.h"
 #include "devgroups/devgroup_offsets.h"
 

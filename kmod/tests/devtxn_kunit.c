@@ -8,7 +8,7 @@
 #include <linux/uio.h>
 
 #include "base/limits.h"
-#include "broker_test.h"
+#include "tests/lib/broker_test.h"
 #include "chardev/open.h"
 #include "codec/kafka_error.h"
 #include "codec/proto/group_record.h"

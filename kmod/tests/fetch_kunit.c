@@ -10,7 +10,7 @@
 #include "broker/partition_life.h"
 #include "codec/kafka_error.h"
 #include "server/fetch_session.h"
-#include "server_test.h"
+#include "tests/lib/server_test.h"
 
 /**
  * struct kbr_fetch_test - the fixture

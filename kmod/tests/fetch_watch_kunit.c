@@ -11,7 +11,7 @@
 #include "broker/replica.h"
 #include "codec/kafka_error.h"
 #include "server/fetch_session.h"
-#include "server_test.h"
+#include "tests/lib/server_test.h"
 
 #define KBR_WATCH_PARTS	20
 /* Long before it is time for a look at all, however slow the test is */

@@ -14,7 +14,7 @@
 #include "broker/partition_life.h"
 #include "broker/replica.h"
 #include "broker/replica_follow.h"
-#include "broker_test.h"
+#include "tests/lib/broker_test.h"
 #include "codec/proto/proto.h"
 #include "codec/record.h"
 #include "control/fetcher_ops.h"

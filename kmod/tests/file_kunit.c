@@ -11,7 +11,7 @@
 
 #include "storage/file.h"
 #include "storage/file_vfs.h"
-#include "tests/file_ram.h"
+#include "tests/lib/file_ram.h"
 
 /*
  * Where the VFS is tested: the first that can be written. Suites run in a kernel

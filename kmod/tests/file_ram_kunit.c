@@ -8,7 +8,7 @@
 #include <linux/slab.h>
 
 #include "storage/file.h"
-#include "tests/file_ram.h"
+#include "tests/lib/file_ram.h"
 
 #define RAM_SEEDS	300
 

@@ -10,7 +10,7 @@
 
 #include "broker/partition_life.h"
 #include "broker/replica.h"
-#include "broker_test.h"
+#include "tests/lib/broker_test.h"
 #include "codec/record.h"
 #include "forward/forward.h"
 

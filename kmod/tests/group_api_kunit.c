@@ -12,7 +12,7 @@
 #include "control/config_set.h"
 #include "groups/group_internal.h"
 #include "ops/acl_ops.h"
-#include "server_test.h"
+#include "tests/lib/server_test.h"
 
 /* A fixture whose rebalances begin at once, with a topic */
 static struct kbr_test_server *kbr_gapi_begin(struct kunit *test)

@@ -3,11 +3,11 @@
 #include <kunit/test.h>
 #include <linux/mm.h>
 
-#include "consumer_test.h"
+#include "tests/lib/consumer_test.h"
 #include "groups/group_classic.h"
 #include "groups/group_offsets.h"
 #include "ops/group_ops.h"
-#include "server_test.h"
+#include "tests/lib/server_test.h"
 
 static void kbr_gb_tell(void *ctx, const struct kbr_group_answer *answer)
 {

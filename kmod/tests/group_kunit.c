@@ -6,7 +6,7 @@
 #include <kunit/test.h>
 
 #include "base/clock.h"
-#include "group_test.h"
+#include "tests/lib/group_test.h"
 
 /* Empty, first join, delay, all rejoined, the leader's sync, leave: each state after the other. */
 static void kbr_group_states_test(struct kunit *test)

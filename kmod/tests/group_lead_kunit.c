@@ -11,7 +11,7 @@
 #include "broker/replica_isr.h"
 #include "broker/replica_resign.h"
 #include "codec/kafka_error.h"
-#include "group_test.h"
+#include "tests/lib/group_test.h"
 #include "groups/group_lead.h"
 #include "groups/group_offsets.h"
 

@@ -12,7 +12,7 @@
 #include "broker/cluster.h"
 #include "broker/cluster_internal.h"
 #include "control/config_set.h"
-#include "group_test.h"
+#include "tests/lib/group_test.h"
 #include "groups/group_expiry.h"
 #include "groups/group_log.h"
 #include "groups/group_offsets.h"

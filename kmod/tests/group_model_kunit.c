@@ -12,7 +12,7 @@
 #include <linux/module.h>
 #include <linux/prandom.h>
 
-#include "group_test.h"
+#include "tests/lib/group_test.h"
 
 #define KBR_GM_CLIENTS	6
 #define KBR_GM_PARTS	8

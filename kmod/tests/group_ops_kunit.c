@@ -6,7 +6,7 @@
 #include <linux/delay.h>
 
 #include "broker/partition_lag.h"
-#include "broker_test.h"
+#include "tests/lib/broker_test.h"
 #include "control/event.h"
 #include "control/op.h"
 #include "groups/group_internal.h"

@@ -6,7 +6,7 @@
 #include <kunit/test.h>
 
 #include "codec/txn_marker.h"
-#include "group_test.h"
+#include "tests/lib/group_test.h"
 #include "groups/group_offsets.h"
 #include "groups/group_txn.h"
 

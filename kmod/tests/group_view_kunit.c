@@ -9,7 +9,7 @@
 
 #include "codec/proto/proto.h"
 #include "forward/call.h"
-#include "group_test.h"
+#include "tests/lib/group_test.h"
 #include "groups/group_offsets.h"
 #include "ops/group_remote.h"
 #include "ops/group_view.h"

@@ -4,7 +4,7 @@
 #include <linux/prandom.h>
 
 #include "storage/index.h"
-#include "tests/file_ram.h"
+#include "tests/lib/file_ram.h"
 
 struct index_env {
 	struct kbr_dir *dir;

@@ -6,7 +6,7 @@
 #include <kunit/test.h>
 
 #include "base/clock.h"
-#include "tests/log_fixture.h"
+#include "tests/lib/log_fixture.h"
 
 #define LAG_BATCHES	60
 #define LAG_RECORDS	(LAG_BATCHES * 10)

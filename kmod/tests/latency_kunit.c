@@ -7,7 +7,7 @@
 #include <linux/slab.h>
 
 #include "base/latency.h"
-#include "server_test.h"
+#include "tests/lib/server_test.h"
 
 static u64 kbr_latency_test_count(const struct kbr_latency *latency)
 {

@@ -8,7 +8,7 @@
 
 #include "base/client_memory.h"
 #include "broker/handle.h"
-#include "broker_test.h"
+#include "tests/lib/broker_test.h"
 
 #define KBR_LIMIT_TEST_PART	(KBR_TOPIC_OPENS_MAX / KBR_USER_LIMIT_PARTS)
 /* First of the subordinate uids */

@@ -8,7 +8,7 @@
 #include <linux/uio.h>
 
 #include "base/clock.h"
-#include "tests/log_fixture.h"
+#include "tests/lib/log_fixture.h"
 
 static int log_test_init(struct kunit *test)
 {

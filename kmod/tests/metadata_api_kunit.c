@@ -7,7 +7,7 @@
 #include <linux/string.h>
 
 #include "codec/kafka_error.h"
-#include "server_test.h"
+#include "tests/lib/server_test.h"
 
 #define KBR_METADATA_TEST_IDS	10
 #define KBR_METADATA_TEST_NEWEST 13

@@ -14,7 +14,7 @@
 #include "control/config_set.h"
 #include "ops/cluster_join.h"
 #include "ops/topic_ops.h"
-#include "server_test.h"
+#include "tests/lib/server_test.h"
 
 static const u8 kbr_near_topic_id[16] = "a topic's own id";
 

@@ -10,7 +10,7 @@
 #include <net/net_namespace.h>
 #include <net/sock.h>
 
-#include "broker_test.h"
+#include "tests/lib/broker_test.h"
 #include "control/config_set.h"
 #include "kbr_genetlink.h"
 #include "netlink/nl.h"

@@ -10,7 +10,7 @@
 
 #include "base/clock.h"
 #include "broker/partition_life.h"
-#include "broker_test.h"
+#include "tests/lib/broker_test.h"
 #include "codec/record.h"
 #include "control/config_set.h"
 #include "ops/upkeep.h"

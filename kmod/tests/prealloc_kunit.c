@@ -5,7 +5,7 @@
  */
 #include <kunit/test.h>
 
-#include "tests/log_fixture.h"
+#include "tests/lib/log_fixture.h"
 
 #define PREALLOC_FIRST	FIX_NAME "/00000000000000000000.log"
 

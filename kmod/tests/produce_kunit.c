@@ -8,7 +8,7 @@
 #include <linux/slab.h>
 
 #include "control/config_set.h"
-#include "server_test.h"
+#include "tests/lib/server_test.h"
 
 static struct kbr_test_server *kbr_prod_test_begin(struct kunit *test, const char *config,
 						   const char *value)

@@ -7,7 +7,7 @@
 #include <linux/bitmap.h>
 #include <linux/slab.h>
 
-#include "broker_test.h"
+#include "tests/lib/broker_test.h"
 #include "control/config_set.h"
 #include "metadata/metadata.h"
 #include "metadata/producer_id.h"

@@ -11,7 +11,7 @@
 #include "codec/txn_marker.h"
 #include "storage/producer.h"
 #include "storage/txn_open.h"
-#include "tests/log_fixture.h"
+#include "tests/lib/log_fixture.h"
 
 static s64 producer_offset;
 static struct kbr_txn_open producer_txns;

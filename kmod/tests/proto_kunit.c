@@ -9,8 +9,8 @@
 #include <linux/string.h>
 
 #include "codec/proto/proto.h"
-#include "tests/proto_vectors.h"
-#include "tests/vector_bytes.h"
+#include "tests/lib/proto_vectors.h"
+#include "tests/lib/vector_bytes.h"
 
 /* The first @len bytes in memory of their own, so that KASAN sees what is beyond */
 static int proto_check(struct kunit *test, const struct kbr_proto_vector *v, const u8 *bytes,

@@ -10,7 +10,7 @@
 #include "ops/cluster_join.h"
 #include "ops/entry_ops.h"
 #include "ops/quota_ops.h"
-#include "server_test.h"
+#include "tests/lib/server_test.h"
 
 static void kbr_quota_test_set(struct kbr_test_server *ts, const char *entity, const char *limits)
 {

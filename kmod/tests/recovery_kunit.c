@@ -8,7 +8,7 @@
 #include <linux/prandom.h>
 #include <linux/slab.h>
 
-#include "tests/log_fixture.h"
+#include "tests/lib/log_fixture.h"
 
 #define SEG(n)	"0000000000000000" n
 #define PATH(f)	FIX_NAME "/" f

@@ -11,7 +11,7 @@
 
 #include "broker/partition_life.h"
 #include "broker/replica.h"
-#include "broker_test.h"
+#include "tests/lib/broker_test.h"
 #include "chardev/open.h"
 #include "codec/record.h"
 #include "forward/remote_read.h"

@@ -16,7 +16,7 @@
 #include "broker/replica_follow.h"
 #include "broker/replica_isr.h"
 #include "broker/replica_resign.h"
-#include "broker_test.h"
+#include "tests/lib/broker_test.h"
 #include "codec/record.h"
 #include "codec/txn_marker.h"
 #include "control/fetcher_ops.h"

@@ -11,7 +11,7 @@
 #include "broker/cluster.h"
 #include "broker/replica_follow.h"
 #include "broker/trash.h"
-#include "broker_test.h"
+#include "tests/lib/broker_test.h"
 #include "codec/record.h"
 #include "ops/cluster_join.h"
 #include "ops/replica_ops.h"

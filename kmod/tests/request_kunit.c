@@ -3,7 +3,7 @@
 #include <kunit/test.h>
 
 #include "server/fetch_session.h"
-#include "server_test.h"
+#include "tests/lib/server_test.h"
 
 /* Elements of a long array */
 #define KBR_REQUEST_TEST_MANY	500

@@ -12,7 +12,7 @@
 #include "codec/kafka_error.h"
 #include "kbr_unaligned.h"
 #include "ops/cluster_join.h"
-#include "server_test.h"
+#include "tests/lib/server_test.h"
 
 static const u8 kbr_sasl_test_cluster[16] = { 1, 2, 3, 4, 5, 6, 7, 8 };
 

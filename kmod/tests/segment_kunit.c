@@ -5,7 +5,7 @@
  */
 #include <kunit/test.h>
 
-#include "tests/log_fixture.h"
+#include "tests/lib/log_fixture.h"
 
 /* one open segment of 14 batches of 10 records, about 1130 bytes each */
 struct seg_env {

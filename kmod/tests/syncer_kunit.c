@@ -14,7 +14,7 @@
 
 #include "base/clock.h"
 #include "storage/syncer.h"
-#include "tests/file_ram.h"
+#include "tests/lib/file_ram.h"
 
 #define SYNCER_FILES_MAX	200
 

@@ -12,7 +12,7 @@
 #include "broker/replica_throttle.h"
 #include "control/throttle.h"
 #include "server/fetch_session.h"
-#include "server_test.h"
+#include "tests/lib/server_test.h"
 
 /* The rate holds whatever is taken at once, and a second's worth is saved at most. */
 static void kbr_throttle_test_rate(struct kunit *test)

@@ -11,7 +11,7 @@
 #include "broker/devnode.h"
 #include "broker/handle.h"
 #include "broker/mode.h"
-#include "broker_test.h"
+#include "tests/lib/broker_test.h"
 #include "control/config_set.h"
 #include "control/op.h"
 #include "ops/handle_view.h"

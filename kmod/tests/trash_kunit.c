@@ -7,7 +7,7 @@
 
 #include "base/clock.h"
 #include "broker/trash.h"
-#include "broker_test.h"
+#include "tests/lib/broker_test.h"
 #include "control/config_set.h"
 #include "ops/topic_ops.h"
 #include "ops/undelete.h"

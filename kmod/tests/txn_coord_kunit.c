@@ -12,7 +12,7 @@
 #include "control/config_set.h"
 #include "coord/coord_load.h"
 #include "ops/undelete.h"
-#include "server_test.h"
+#include "tests/lib/server_test.h"
 #include "storage/checkpoint.h"
 #include "txn/txn_outbox.h"
 #include "txn/txn_owed.h"

@@ -8,7 +8,7 @@
 #include <linux/uio.h>
 
 #include "broker/partition_lag.h"
-#include "broker_test.h"
+#include "tests/lib/broker_test.h"
 #include "chardev/open.h"
 #include "codec/batch.h"
 

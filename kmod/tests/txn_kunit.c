@@ -10,7 +10,7 @@
 
 #include "codec/txn_marker.h"
 #include "storage/txn_skip.h"
-#include "tests/log_fixture.h"
+#include "tests/lib/log_fixture.h"
 
 #define TXN_RECORDS_MAX	6000
 #define TXN_MAX		2000

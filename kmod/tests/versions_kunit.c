@@ -11,7 +11,7 @@
 #include "codec/kafka_error.h"
 #include "control/config_set.h"
 #include "ops/acl_ops.h"
-#include "server_test.h"
+#include "tests/lib/server_test.h"
 
 /**
  * struct kbr_versions_test - what requests are made of

@@ -11,7 +11,7 @@
 #include "broker/partition_life.h"
 #include "broker/partition_txn.h"
 #include "broker/waiter.h"
-#include "broker_test.h"
+#include "tests/lib/broker_test.h"
 
 #define KBR_WAITER_TEST_ENTRIES	3
 

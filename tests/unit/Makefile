@@ -83,7 +83,7 @@ $(BUILD)/corpus: $(BUILD)/gcc/gen-corpus
 
 # Compressed data for the kernel's tests, which can't compress
 packed: $(BUILD)/gcc/gen-packed
-	$< >$(TOP)/kmod/tests/codec_packed.h
+	$< >$(TOP)/kmod/tests/lib/codec_packed.h
 
 $(BUILD)/gcc/gen-packed: $(addprefix $(BUILD)/gcc/,tests/unit/gen/packed.o tests/unit/pack.o \
 		kmod/codec/batch.o kmod/codec/crc32c.o tools/lib/kernel-compat/crc32c_user.o)

@@ -11,7 +11,7 @@
 #include "codec/record.h"
 #include "codec/varint.h"
 #include "tap.h"
-#include "tests/codec_vectors.h"
+#include "tests/lib/codec_vectors.h"
 #include "unit.h"
 
 #define COUNT(a)	(sizeof(a) / sizeof((a)[0]))

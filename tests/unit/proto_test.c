@@ -10,8 +10,8 @@
 #include "codec/proto/proto.h"
 #include "message.h"
 #include "tap.h"
-#include "tests/proto_vectors.h"
-#include "tests/vector_bytes.h"
+#include "tests/lib/proto_vectors.h"
+#include "tests/lib/vector_bytes.h"
 #include "unit.h"
 
 #define COUNT(a)	(sizeof(a) / sizeof((a)[0]))

@@ -11,8 +11,8 @@
 #include "codec/compress/unpack.h"
 #include "codec/compress/unpack_internal.h"
 #include "tap.h"
-#include "tests/codec_packed.h"
-#include "tests/codec_vectors.h"
+#include "tests/lib/codec_packed.h"
+#include "tests/lib/codec_vectors.h"
 #include "unit.h"
 
 #define COUNT(a)	(sizeof(a) / sizeof((a)[0]))

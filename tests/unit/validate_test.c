@@ -16,7 +16,7 @@
 #include "codec/record_parse.h"
 #include "codec/varint.h"
 #include "tap.h"
-#include "tests/codec_vectors.h"
+#include "tests/lib/codec_vectors.h"
 #include "unit.h"
 
 #define COUNT(a)	(sizeof(a) / sizeof((a)[0]))

@@ -7,7 +7,7 @@
 #include "codec/crc32c.h"
 #include "codec/varint.h"
 #include "tap.h"
-#include "tests/codec_vectors.h"
+#include "tests/lib/codec_vectors.h"
 
 #define COUNT(a)	(sizeof(a) / sizeof((a)[0]))
 

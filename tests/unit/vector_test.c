@@ -13,7 +13,7 @@
 #include "codec/compress/unpack.h"
 #include "codec/record.h"
 #include "tap.h"
-#include "tests/codec_vectors.h"
+#include "tests/lib/codec_vectors.h"
 #include "unit.h"
 
 #define COUNT(a)	(sizeof(a) / sizeof((a)[0]))

@@ -11,7 +11,7 @@
 
 #include "codec/wire.h"
 #include "tap.h"
-#include "tests/vector_bytes.h"
+#include "tests/lib/vector_bytes.h"
 #include "unit.h"
 
 #define COUNT(a)	(sizeof(a) / sizeof((a)[0]))

@@ -15,9 +15,9 @@
 #include "codec/proto/group_wire.h"
 #include "codec/proto/txn_record.h"
 #include "codec/proto/proto.h"
-#include "tests/codec_packed.h"
-#include "tests/codec_vectors.h"
-#include "tests/proto_vectors.h"
+#include "tests/lib/codec_packed.h"
+#include "tests/lib/codec_vectors.h"
+#include "tests/lib/proto_vectors.h"
 #include "tests/unit/message.h"
 
 static int status;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Writes kmod/tests/codec_packed.h: data that the real libraries have compressed, in every
+ * Writes kmod/tests/lib/codec_packed.h: data that the real libraries have compressed, in every
  * form, for the kernel's tests, which cannot call these libraries.
  */
 #include <stdio.h>
@@ -27,7 +27,7 @@ int main(void)
 	printf("/* SPDX-License-Identifier: GPL-2.0-only OR LGPL-2.1-or-later */\n"
 	       "/*\n * Compressed by zlib, libsnappy, liblz4 and libzstd; written by\n"
 	       " * \"make -C tests/unit packed\".\n */\n"
-	       "#ifndef _KBR_TESTS_CODEC_PACKED_H\n#define _KBR_TESTS_CODEC_PACKED_H\n\n"
+	       "#ifndef _KBR_TESTS_LIB_CODEC_PACKED_H\n#define _KBR_TESTS_LIB_CODEC_PACKED_H\n\n"
 	       "#include <linux/types.h>\n\n#include \"codec/batch.h\"\n\n"
 	       "/* Byte @i of what was compressed */\n"
 	       "static inline u8 kbr_packed_plain(u32 i)\n{\n"
@@ -52,6 +52,6 @@ int main(void)
 	for (form = 0; form < UNIT_FORMS; form++)
 		printf("\t{ \"%s\", %d, kbr_packed_%d, sizeof(kbr_packed_%d), %zu },\n",
 		       unit_form_name(form), unit_form_codec(form), form, form, packed_lens[form]);
-	printf("};\n\n#endif /* _KBR_TESTS_CODEC_PACKED_H */\n");
+	printf("};\n\n#endif /* _KBR_TESTS_LIB_CODEC_PACKED_H */\n");
 	return 0;
 }

@@ -1,0 +1,753 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * Simulates clusters from seeds (see sim.h) that crash, lose messages and disks, and are
+ * partitioned. After each event, and after all brokers have recovered:
+ *
+ *	- every record that was acknowledged with acks=all is there once, byte for byte, at the
+ *	  offset in the acknowledgement
+ *	- what a reader has seen below the high watermark of any replica never changes or
+ *	  disappears, and all replicas are equal there
+ *	- an open reads all records in order, and its position never moves back
+ *	- a high watermark never moves back while its log is open
+ *	- only records that were to be deleted are deleted
+ *	- no leader epoch has two leaders
+ *	- in a compacted topic, each replica has the newest record of each key, and deleted keys
+ *	  do not come back
+ *	- readers of committed records get all records of a committed transaction, once and in
+ *	  order, and none of any other
+ *	- after the last fault all replicas get in sync and accept records, and all transactions end
+ *
+ * A failure prints its seed. sim_seed=N runs only that seed and logs all events to the
+ * kernel's log; sim_seeds=N runs N seeds from sim_first on. With sim_all_txns=1 every cluster
+ * has transactions.
+ */
+#include <kunit/test.h>
+#include <linux/mm.h>
+#include <linux/module.h>
+#include <linux/sched.h>
+#include <linux/slab.h>
+
+#include "base/clock.h"
+#include "codec/crc32c.h"
+#include "control/fetcher_ops.h"
+#include "tests/sim/sim_txn.h"
+
+static unsigned long sim_seed;
+module_param(sim_seed, ulong, 0444);
+MODULE_PARM_DESC(sim_seed, "run this seed of the cluster simulation only, and print what happens");
+
+static unsigned int sim_kind;
+module_param(sim_kind, uint, 0444);
+MODULE_PARM_DESC(sim_kind, "run the seeds in the kind of cluster that this planted bug harms (enum sim_bug)");
+
+static unsigned long sim_first = 1;
+module_param(sim_first, ulong, 0444);
+MODULE_PARM_DESC(sim_first, "the first seed of the cluster simulation");
+
+static unsigned int sim_seeds = 10;
+module_param(sim_seeds, uint, 0444);
+MODULE_PARM_DESC(sim_seeds, "how many seeds the cluster simulation runs");
+
+static bool sim_all_txns;
+module_param(sim_all_txns, bool, 0444);
+MODULE_PARM_DESC(sim_all_txns, "all clusters of the simulation have transactions");
+
+static unsigned int sim_search = 1000;
+module_param(sim_search, uint, 0444);
+MODULE_PARM_DESC(sim_search, "in how many seeds the cluster simulation must find a planted bug");
+
+/* Rounds in which a cluster without faults must come to rest */
+#define SIM_CALM_ROUNDS	100
+/* So many seeds have clusters of all kinds */
+#define SIM_MANY_SEEDS	100
+
+static const char sim_stuck[] = "the cluster does not come back";
+static const char sim_open[] = "a transaction never ends";
+static const char sim_full[] = "a full disk stops a partition's writers";
+
+u32 sim_below(struct sim *s, u32 n)
+{
+	return prandom_u32_state(&s->rnd) % n;
+}
+
+bool sim_expect(struct sim *s, bool ok, const char *what, s64 a, s64 b, s64 c)
+{
+	if (ok || s->what)
+		return ok;
+	s->what = what;
+	s->detail[0] = a;
+	s->detail[1] = b;
+	s->detail[2] = c;
+	return false;
+}
+
+void sim_trace(struct sim *s, const char *what, s64 a, s64 b, s64 c)
+{
+	s64 detail[3] = { a, b, c };
+
+	s->hash = kbr_crc32c(s->hash, what, strlen(what));
+	s->hash = kbr_crc32c(s->hash, detail, sizeof(detail));
+	if (s->verbose)
+		pr_info("sim: %u: %s %lld %lld %lld\n", s->step, what, a, b, c);
+}
+
+/* Fetches are the simulation's. */
+static void sim_follow(struct kbr_partition *part, s32 leader)
+{
+}
+
+static void sim_follow_part(struct kbr_partition *part)
+{
+}
+
+static void sim_follow_peer(struct kbr_broker *broker, s32 id)
+{
+}
+
+static void sim_follow_broker(struct kbr_broker *broker)
+{
+}
+
+static void sim_follow_txn(struct kbr_broker *broker, s32 peer, s16 key)
+{
+}
+
+static const struct kbr_fetcher_ops sim_follow_ops = {
+	.follow = sim_follow,
+	.unfollow = sim_follow_part,
+	.synced = sim_follow_part,
+	.forward = sim_follow_peer,
+	.txn = sim_follow_txn,
+	.peer_changed = sim_follow_peer,
+	.abort = sim_follow_broker,
+	.stop = sim_follow_broker,
+};
+
+/* ---- a run ---- */
+
+/* Has @node all of @p, if it is to have a replica, and else nothing? @end: of the others' logs, -1 not known */
+static bool sim_is_settled(const struct sim *s, const struct sim_node *node, unsigned int p, s64 *end)
+{
+	const struct kbd_partition *decided = &s->part[p].decided;
+	struct kbr_partition *part = node->replica[p].part;
+
+	if (node->joined < 0 || node->replica[p].nth != s->part[p].nth)
+		return false;
+	if (!kbd_set_has(&decided->replicas, node->tb->id))
+		return !sim_opened(node, p);
+	if (!sim_opened(node, p) || kbr_partition_leader_epoch(part) != decided->leader_epoch)
+		return false;
+	if (*end < 0)
+		*end = kbr_log_end(&part->log);
+	return kbr_log_end(&part->log) == *end && kbr_log_synced(&part->log) == *end &&
+	       kbr_partition_hw(part) == *end;
+}
+
+/* All is well again: does the cluster come back? */
+static bool sim_is_calm(struct sim *s)
+{
+	unsigned int i, p;
+
+	for (p = 0; p < s->logs; p++) {
+		const struct kbd_partition *decided = &s->part[p].decided;
+		s64 end = -1;
+
+		if (decided->leader < 0 || decided->target.count ||
+		    decided->isr.count < decided->replicas.count)
+			return false;
+		for (i = 0; i < SIM_NODES; i++)
+			if (!sim_is_settled(s, &s->node[i], p, &end))
+				return false;
+		if (s->part[p].persistent.len && end <= SIM_RECORDS_MAX - 8)
+			return false;
+	}
+	return !s->waiting;
+}
+
+static void sim_deliver_all(struct sim *s)
+{
+	while (sim_net_deliver(s, false))
+		;
+}
+
+static void sim_calm_node(struct sim *s, unsigned int i)
+{
+	struct sim_node *node = &s->node[i];
+	unsigned int p;
+
+	if (node->aborted)
+		sim_node_crash(s, i);
+	sim_node_heal(node);
+	if (!node->up)
+		sim_node_start(s, i);
+	if (s->what)
+		return;
+	if (node->life < 0)
+		sim_register(s, i);
+	sim_heartbeat(s, i);
+	/* who announced a stop has stopped by now */
+	if (kbd_broker_find(&s->brokers, i + 1)->stopping && node->life >= 0) {
+		sim_node_stop(s, i);
+		sim_expire(s, i);
+		return;
+	}
+	sim_net_push(s, i, s->index);
+	sim_node_upkeep(s, i);
+	sim_net_ask(s, i);
+	for (p = 0; p < SIM_PARTS; p++)
+		if (s->part[p].persistent.len && s->part[p].decided.leader == (s32)i + 1)
+			sim_persist(s, i, p);
+	if (s->txns)
+		sim_txn_calm(s, i);
+	sim_net_hang_up(s, i);
+	sim_net_fetch(s, i);
+	sim_deliver_all(s);
+	sim_node_sync(s, i, false);
+	sim_check(s);
+}
+
+static void sim_calm_all(struct sim *s)
+{
+	unsigned int i;
+
+	for (i = 0; i < SIM_NODES && !s->what; i++)
+		sim_calm_node(s, i);
+	s->now += 20;
+	s->step++;
+}
+
+static void sim_calm(struct sim *s)
+{
+	unsigned int i, round;
+
+	memset(s->cut, 0, sizeof(s->cut));
+	s->calm = true;
+	s->stalled = false;
+	for (i = 0; i < SIM_NODES; i++)
+		s->node[i].linked = true;
+	for (round = 0; round < SIM_CALM_ROUNDS && !s->what; round++) {
+		sim_calm_all(s);
+		if (!s->what && sim_is_calm(s) && (!s->txns || sim_txn_is_calm(s)))
+			return;
+	}
+	if (!s->what)
+		sim_expect(s, false, sim_is_calm(s) ? sim_open : sim_stuck, s->part[0].decided.leader,
+			   s->part[1].decided.leader, 0);
+}
+
+/* The disk of the leader of @p is full, others have room: its writers go on before long. */
+static void sim_fill_leader(struct sim *s, unsigned int p)
+{
+	const struct kbd_partition *part = &s->part[p].decided;
+	unsigned int i = part->leader - 1, round;
+
+	if (part->isr.count <= max_t(unsigned int, part->min_isr, 1))
+		return;
+	/* It still is in sync, and would be asked to lead again at once. */
+	s->habits.eager = false;
+	sim_node_fill(s, i, true);
+	sim_persist(s, i, p);
+	for (round = 0; round < SIM_CALM_ROUNDS && s->part[p].persistent.len && !s->what; round++)
+		sim_calm_all(s);
+	sim_expect(s, !s->part[p].persistent.len, sim_full, sim_at(i, p), part->leader,
+		   part->isr.count);
+	sim_node_fill(s, i, false);
+}
+
+static void sim_begin(struct sim *s)
+{
+	unsigned int i;
+
+	s->calm = true;
+	for (i = 0; i < SIM_NODES; i++) {
+		s->brokers.broker[s->brokers.count++] = (struct kbd_broker) {
+			.id = i + 1,
+			.epoch = -1,
+			.fenced = true,
+		};
+		sim_node_init(s, i);
+		s->node[i].old = s->habits.mixed && sim_below(s, 2);
+		sim_node_start(s, i);
+		if (s->what)
+			return;
+		sim_register(s, i);
+		s->brokers.broker[i].fenced = false;
+	}
+	sim_begin_parts(s);
+	sim_deliver_all(s);
+	for (i = 0; i < SIM_PARTS && s->help == SIM_BUG_CONFIG; i++)
+		sim_alter(s, i, 2);
+	s->calm = false;
+}
+
+/* What a planted bug needs to do harm happens often, and what would hide it does not. */
+static void sim_help_bug(struct sim_habits *habits, enum sim_bug bug)
+{
+	switch (bug) {
+	case SIM_BUG_STALE_EPOCH:
+		/* a broker that comes back with another disk while a wish is under way */
+		habits->disk_loss = 1;
+		habits->hasty = true;
+		habits->eager = true;
+		habits->often = SIM_TROUBLE_LIFE;
+		break;
+	case SIM_BUG_UNSYNCED:
+		habits->often = SIM_TROUBLE_LIFE;
+		break;
+	case SIM_BUG_ISR_ALONE:
+		/* followers that lag behind without having lost their sessions */
+		habits->often = SIM_TROUBLE_TIME;
+		habits->trouble = 8;
+		break;
+	case SIM_BUG_NAME:
+	case SIM_BUG_DELETED:
+		habits->often = SIM_TROUBLE_RENEW;
+		break;
+	case SIM_BUG_READDED:
+		habits->often = SIM_TROUBLE_REASSIGN;
+		habits->eager = true;
+		habits->slow = true;
+		habits->trouble = 4;
+		break;
+	case SIM_BUG_CONFIG:
+		/* a leader that is alone, after its topic was altered and it has refused that */
+		habits->level = 1;
+		habits->min_isr = 1;
+		habits->trouble = 10;
+		habits->often = SIM_TROUBLE_LIFE;
+		break;
+	case SIM_BUG_CLOCK:
+		habits->retention_ms = 3000;
+		habits->retention_bytes = -1;
+		habits->often = SIM_TROUBLE_CLOCK;
+		break;
+	case SIM_BUG_ABORTED:
+		habits->often = SIM_TROUBLE_ABORT;
+		break;
+	case SIM_BUG_UNCOMPARED:
+		habits->outages = true;
+		habits->level = 5;
+		break;
+	case SIM_BUG_TOMBSTONES:
+	case SIM_BUG_UNHEARD:
+		/* brokers that stay away while others compact */
+		habits->often = SIM_TROUBLE_LIFE;
+		habits->trouble = 2;
+		habits->compact = true;
+		habits->level = 2;
+		break;
+	case SIM_BUG_PRODUCER:
+		habits->undeletes = true;
+		habits->level = 1;
+		break;
+	case SIM_BUG_UNOWED:
+		habits->undeletes = true;
+		habits->txns = true;
+		habits->level = 2;
+		break;
+	case SIM_BUG_UNDECIDED:
+	case SIM_BUG_UNMARKED:
+	case SIM_BUG_UNVERIFIED:
+	case SIM_BUG_UNLOADED:
+	case SIM_BUG_ABORTS:
+		/* leaders and coordinators that change, and records that stay */
+		habits->often = SIM_TROUBLE_LIFE;
+		habits->eager = true;
+		habits->retention_ms = -1;
+		habits->retention_bytes = -1;
+		habits->txns = true;
+		habits->level = 2;
+		break;
+	default:
+		break;
+	}
+}
+
+/* Each cluster is troubled in its own way. */
+static void sim_draw_habits(struct sim *s)
+{
+	struct sim_habits *habits = &s->habits;
+
+	habits->min_isr = 1 + (!!sim_below(s, 4) || s->help);
+	habits->async = !s->help && !sim_below(s, 4);
+	habits->segment_ms = sim_below(s, 4) ? 3000 : 300;
+	habits->retention_ms = sim_below(s, 3) ? -1 : 500 + sim_below(s, 3000);
+	habits->retention_bytes = sim_below(s, 3) ? -1 : 1000 + sim_below(s, 4000);
+	/* much trouble hides some of the planted bugs */
+	habits->trouble = s->help ? 1 + sim_below(s, 6) : 2 + sim_below(s, 9);
+	habits->loss = 4 + sim_below(s, 40);
+	habits->lateness = 4 + sim_below(s, 40);
+	habits->disk_loss = 1 + sim_below(s, 8);
+	habits->hasty = !sim_below(s, 4);
+	habits->eager = !sim_below(s, 4);
+	habits->orderly = sim_below(s, 4) || s->help;
+	habits->mixed = !sim_below(s, 8) && !s->help && !sim_all_txns;
+	/* what the planted bugs undo is all that there is at level 0 */
+	habits->level = sim_below(s, 4) && !s->help && !habits->mixed;
+	habits->txns = sim_all_txns || (habits->level && s->seed % 6 == 1);
+	habits->compact = habits->level && !habits->txns && !(s->seed % 3);
+	/* A transaction needs a cluster that works for some time. */
+	if (habits->txns)
+		habits->trouble = 1 + habits->trouble / 4;
+	if (habits->compact || habits->txns)
+		habits->level = 2;
+	if (habits->level && s->seed % 5 < 2)
+		habits->level = 5;
+	habits->outages = habits->level >= 5 && !habits->async;
+	habits->undeletes = habits->level && habits->orderly && !habits->compact && s->seed % 5 == 2;
+	habits->slow = false;
+	habits->often = SIM_TROUBLES;
+	sim_help_bug(habits, s->help);
+}
+
+static const char *sim_play(struct sim *s)
+{
+	unsigned int steps, i, p;
+
+	prandom_seed_state(&s->rnd, s->seed);
+	sim_draw_habits(s);
+	s->now = 1700000000000;
+	s->next_epoch = 1;
+	INIT_LIST_HEAD(&s->msgs);
+	sim_daemons_begin(s);
+	sim_clean_begin(s);
+	sim_outage_begin(s);
+	s->logs = s->habits.txns ? SIM_LOGS : SIM_PARTS;
+	if (s->habits.txns)
+		sim_txn_begin(s);
+	for (p = 0; p < s->logs; p++) {
+		memset(s->part[p].leader, -1, sizeof(s->part[p].leader));
+		s->part[p].nth = 1;
+		s->part[p].returns = 1;
+		s->part[p].decided.min_isr = s->habits.min_isr;
+	}
+	sim_begin(s);
+	/* compaction and transactions take their time */
+	steps = (200 + sim_below(s, 300)) * (s->habits.compact || s->txns ? 3 : 1);
+	for (; steps && !s->what; steps--) {
+		sim_event(s, SIM_NODES);
+		sim_check(s);
+	}
+	if (!s->what)
+		sim_calm(s);
+	/* and it takes records */
+	for (p = 0; p < SIM_PARTS && !s->what; p++)
+		sim_produce(s, s->part[p].decided.leader - 1, p, KBR_ACKS_ALL);
+	if (s->txns)
+		sim_writer_commit_one(s);
+	if (!s->what)
+		sim_calm(s);
+	/* That takes long, and the other clusters try it. */
+	if (!s->what && !s->txns)
+		sim_fill_leader(s, sim_below(s, SIM_PARTS));
+	if (!s->what)
+		sim_calm(s);
+	if (!s->what)
+		sim_check_end(s);
+	sim_net_drop_all(s);
+	for (i = 0; i < SIM_NODES; i++)
+		if (s->node[i].tb)
+			sim_node_free(s, i);
+	return s->what;
+}
+
+/**
+ * struct sim_result - of a run
+ * @what: what went wrong, NULL nothing
+ * @safe: records were kept all the same
+ * @hash: of all that happened
+ * @acks: records that were acknowledged
+ * @cleaned: passes of compaction that got further
+ * @rots: outages that damaged synced records
+ * @elections: leader epochs
+ * @txns: what became of transactions
+ */
+struct sim_result {
+	const char *what;
+	bool safe;
+	u32 hash;
+	unsigned int acks;
+	unsigned int cleaned;
+	unsigned int rots;
+	s32 elections;
+	struct sim_txn_counts txns;
+};
+
+/* @help: the cluster is one that @bug would harm, if it were there */
+static struct sim_result sim_run(struct kunit *test, u64 seed, enum sim_bug bug, enum sim_bug help,
+				 bool verbose)
+{
+	const struct kbr_fetcher_ops *follow = kbr_fetcher();
+	struct sim *s = kvzalloc(sizeof(*s), GFP_KERNEL);
+	struct sim_result result = { .what = "no memory" };
+	unsigned int p;
+
+	KUNIT_ASSERT_NOT_NULL(test, s);
+	s->buf = kvmalloc(SIM_BUF, GFP_KERNEL);
+	KUNIT_ASSERT_NOT_NULL(test, s->buf);
+	s->test = test;
+	s->seed = seed;
+	s->bug = bug;
+	s->help = help;
+	s->verbose = verbose;
+	kbr_fetcher_register(&sim_follow_ops);
+	kbr_clock_set_fake(&s->now);
+	result.what = sim_play(s);
+	if (s->txns)
+		result.txns = sim_txn_end(s);
+	kbr_clock_set_fake(NULL);
+	kbr_fetcher_register(follow);
+	result.safe = !result.what || result.what == sim_stuck ||
+		      (result.what == sim_full && bug != SIM_BUG_FULL);
+	result.hash = s->hash;
+	result.acks = s->acks;
+	result.cleaned = s->cleaned;
+	result.rots = s->rots;
+	for (p = 0; p < SIM_PARTS; p++)
+		result.elections += s->part[p].decided.leader_epoch;
+	if (result.what && !bug)
+		kunit_err(test, "sim_seed=%llu: event %u: %s (%lld, %lld, %lld)\n", seed, s->step,
+			  s->what, s->detail[0], s->detail[1], s->detail[2]);
+	kvfree(s->buf);
+	kvfree(s);
+	return result;
+}
+
+/* ---- cases ---- */
+
+static void sim_test_seeds(struct kunit *test)
+{
+	unsigned int n, bad = 0, acks = 0, elections = 0, cleaned = 0, rots = 0;
+	struct sim_txn_counts txns = {};
+	struct sim_result result;
+
+	if (sim_seed) {
+		KUNIT_EXPECT_NULL(test, sim_run(test, sim_seed, SIM_BUG_NONE, sim_kind, true).what);
+		return;
+	}
+	for (n = 0; n < sim_seeds && bad < 10; n++) {
+		result = sim_run(test, sim_first + n, SIM_BUG_NONE, sim_kind, false);
+		bad += !!result.what;
+		acks += result.acks;
+		cleaned += result.cleaned;
+		rots += result.rots;
+		elections += result.elections;
+		txns.committed += result.txns.committed;
+		txns.aborted += result.txns.aborted;
+		txns.cuts += result.txns.cuts;
+		cond_resched();
+	}
+	KUNIT_EXPECT_EQ(test, bad, 0U);
+	kunit_info(test, "%u clusters: %u records acknowledged, %u elections, %u compactions, %u outages with damage\n",
+		   n, acks, elections, cleaned, rots);
+	kunit_info(test, "%u clusters: %u transactions committed, %u aborted, %u power cuts within commits\n",
+		   n, txns.committed, txns.aborted, txns.cuts);
+	/* else it tries nothing */
+	KUNIT_EXPECT_GT(test, acks, n);
+	KUNIT_EXPECT_GT(test, elections, n);
+	KUNIT_EXPECT_TRUE(test, sim_all_txns || cleaned > n / 4);
+	/* Few seeds may have no cluster with transactions; sim_test_txns() has some in any case. */
+	if (n < SIM_MANY_SEEDS)
+		return;
+	KUNIT_EXPECT_GT(test, txns.committed, n / 4);
+	KUNIT_EXPECT_GT(test, txns.aborted, n / 20);
+	KUNIT_EXPECT_GE(test, txns.cuts, n / 20);
+	KUNIT_EXPECT_TRUE(test, sim_kind || rots >= n / 20);
+}
+
+/* What a seed does it does again. */
+static void sim_test_again(struct kunit *test)
+{
+	u64 seed;
+
+	for (seed = 1000; seed < 1002; seed++)
+		KUNIT_EXPECT_EQ(test, sim_run(test, seed, SIM_BUG_NONE, SIM_BUG_NONE, false).hash,
+				sim_run(test, seed, SIM_BUG_NONE, SIM_BUG_NONE, false).hash);
+}
+
+/* So does one with transactions, in which some are committed, some aborted, and the power fails within commits. */
+static void sim_test_txns(struct kunit *test)
+{
+	struct sim_txn_counts txns = {};
+	struct sim_result result;
+	u64 seed;
+
+	for (seed = 1; seed <= 2; seed++) {
+		result = sim_run(test, seed, SIM_BUG_NONE, SIM_BUG_ABORTS, false);
+		KUNIT_EXPECT_NULL(test, result.what);
+		KUNIT_EXPECT_EQ(test, result.hash, sim_run(test, seed, SIM_BUG_NONE, SIM_BUG_ABORTS, false).hash);
+		txns.committed += result.txns.committed;
+		txns.aborted += result.txns.aborted;
+		txns.cuts += result.txns.cuts;
+	}
+	KUNIT_EXPECT_GT(test, txns.committed, 2U);
+	KUNIT_EXPECT_GT(test, txns.aborted, 0U);
+	KUNIT_EXPECT_GT(test, txns.cuts, 0U);
+}
+
+/* The simulation is not blind: with that bug something acknowledged or seen is lost before long. */
+static void sim_find(struct kunit *test, enum sim_bug bug, u64 first)
+{
+	struct sim_result result = { .safe = true };
+	u64 seed;
+
+	/* from the one that found it when this was written */
+	for (seed = first; seed < first + sim_search && result.safe; seed++)
+		result = sim_run(test, seed, bug, bug, false);
+	KUNIT_EXPECT_FALSE(test, result.safe);
+	kunit_info(test, "found in seed %llu: %s\n", seed - 1, result.what ?: "nothing");
+	/* and it is the bug that does it */
+	KUNIT_EXPECT_NULL(test, sim_run(test, seed - 1, SIM_BUG_NONE, bug, false).what);
+}
+
+static void sim_test_unsynced(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_UNSYNCED, 42);
+}
+
+static void sim_test_truncate(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_TRUNCATE, 45);
+}
+
+static void sim_test_stale_epoch(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_STALE_EPOCH, 13);
+}
+
+static void sim_test_isr_alone(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_ISR_ALONE, 57);
+}
+
+static void sim_test_name(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_NAME, 3);
+}
+
+static void sim_test_readded(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_READDED, 4);
+}
+
+static void sim_test_config(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_CONFIG, 9);
+}
+
+static void sim_test_clock(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_CLOCK, 1);
+}
+
+static void sim_test_aborted(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_ABORTED, 1);
+}
+
+static void sim_test_unflushed(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_UNFLUSHED, 12);
+}
+
+static void sim_test_deleted(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_DELETED, 1);
+}
+
+static void sim_test_full(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_FULL, 1);
+}
+
+static void sim_test_copy(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_COPY, 8);
+}
+
+static void sim_test_uncompared(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_UNCOMPARED, 5);
+}
+
+static void sim_test_tombstones(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_TOMBSTONES, 1);
+}
+
+static void sim_test_unheard(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_UNHEARD, 1);
+}
+
+static void sim_test_undecided(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_UNDECIDED, 50);
+}
+
+static void sim_test_unmarked(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_UNMARKED, 4);
+}
+
+static void sim_test_unverified(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_UNVERIFIED, 9);
+}
+
+static void sim_test_unloaded(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_UNLOADED, 27);
+}
+
+static void sim_test_aborts(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_ABORTS, 1);
+}
+
+static void sim_test_producer(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_PRODUCER, 3);
+}
+
+static void sim_test_unowed(struct kunit *test)
+{
+	sim_find(test, SIM_BUG_UNOWED, 3);
+}
+
+static struct kunit_case sim_cases[] = {
+	KUNIT_CASE_SLOW(sim_test_seeds),
+	KUNIT_CASE(sim_test_again),
+	KUNIT_CASE_SLOW(sim_test_txns),
+	KUNIT_CASE_SLOW(sim_test_unsynced),
+	KUNIT_CASE_SLOW(sim_test_truncate),
+	KUNIT_CASE_SLOW(sim_test_stale_epoch),
+	KUNIT_CASE_SLOW(sim_test_isr_alone),
+	KUNIT_CASE_SLOW(sim_test_name),
+	KUNIT_CASE_SLOW(sim_test_readded),
+	KUNIT_CASE_SLOW(sim_test_config),
+	KUNIT_CASE_SLOW(sim_test_clock),
+	KUNIT_CASE_SLOW(sim_test_aborted),
+	KUNIT_CASE_SLOW(sim_test_unflushed),
+	KUNIT_CASE_SLOW(sim_test_deleted),
+	KUNIT_CASE_SLOW(sim_test_full),
+	KUNIT_CASE_SLOW(sim_test_copy),
+	KUNIT_CASE_SLOW(sim_test_uncompared),
+	KUNIT_CASE_SLOW(sim_test_tombstones),
+	KUNIT_CASE_SLOW(sim_test_unheard),
+	KUNIT_CASE_SLOW(sim_test_undecided),
+	KUNIT_CASE_SLOW(sim_test_unmarked),
+	KUNIT_CASE_SLOW(sim_test_unverified),
+	KUNIT_CASE_SLOW(sim_test_unloaded),
+	KUNIT_CASE_SLOW(sim_test_aborts),
+	KUNIT_CASE_SLOW(sim_test_producer),
+	KUNIT_CASE_SLOW(sim_test_unowed),
+	{}
+};
+
+static struct kunit_suite sim_suite = {
+	.name = "kbroker_sim",
+	.exit = kbr_test_cleanup,
+	.test_cases = sim_cases,
+};
+kunit_test_suite(sim_suite);
