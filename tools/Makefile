@@ -44,7 +44,7 @@ CODEC_OBJ := $(patsubst $(TOP)/%.c,$(BUILD)/lib/%.o,$(wildcard $(TOP)/kmod/codec
 ARCHIVES := $(BUILD)/codec.a $(BUILD)/libkbroker.a
 # The netlink client, for the command and the daemon
 NETLINK_OBJ := $(patsubst $(TOP)/tools/%.c,$(BUILD)/%.o,$(wildcard $(TOP)/tools/netlink/*.c))
-TOOL_SRC := $(wildcard $(TOP)/tools/kbroker/*.c)
+TOOL_SRC := $(wildcard $(TOP)/tools/kbroker/*.c $(TOP)/tools/kbroker/*/*.c)
 TOOL_OBJ := $(patsubst $(TOP)/tools/kbroker/%.c,$(BUILD)/obj/%.o,$(TOOL_SRC))
 # What the daemon and the command have in common
 MSG_OBJ	:= $(patsubst %,$(BUILD)/daemon/%.o,tools/kbrokerd/encode tools/kbrokerd/decide tools/kbrokerd/secret tools/tlsd/text \
@@ -83,7 +83,7 @@ $(BUILD)/kbroker: $(TOOL_OBJ) $(MSG_OBJ) $(NETLINK_OBJ) $(ARCHIVES)
 # The command's functions without its main(), for tests/tools
 $(BUILD)/command.a: $(filter-out %/main.o,$(TOOL_OBJ)) $(MSG_OBJ) $(NETLINK_OBJ)
 	@rm -f $@
-	@$(AR) rcs $@ $^
+	@$(AR) qcs $@ $^
 
 $(BUILD)/tests/%: $(TOP)/tests/tools/%.c $(BUILD)/command.a $(ARCHIVES)
 	@mkdir -p $(dir $@)
@@ -147,8 +147,8 @@ $(BUILD)/gen/config_names.h: $(TOP)/kmod/control/config.c $(TOP)/tools/configs/n
 	@mv $@.tmp $@
 
 # The web page's files as C strings, and whether the library that serves them is there
-WEB_FILES := $(wildcard $(TOP)/tools/kbroker/web/*)
-$(BUILD)/gen/web_files.h: $(TOP)/tools/kbroker/web-files.sh $(WEB_FILES)
+WEB_FILES := $(wildcard $(TOP)/tools/kbroker/web/assets/*)
+$(BUILD)/gen/web_files.h: $(TOP)/tools/kbroker/web/embed.sh $(WEB_FILES)
 	@mkdir -p $(dir $@)
 	@$< $(WEB_FILES) > $@.tmp
 	@mv $@.tmp $@
@@ -158,8 +158,8 @@ $(BUILD)/gen/web_config.h: FORCE
 	@if $(PKG_CONFIG) --exists libmicrohttpd; then echo '#define KB_HAVE_MICROHTTPD'; fi > $@.tmp
 	@if cmp -s $@.tmp $@; then rm $@.tmp; else mv $@.tmp $@; fi
 
-$(BUILD)/obj/cmd_web.o $(BUILD)/obj/web_library.o $(BUILD)/obj/web_server.o: $(BUILD)/gen/web_config.h
-$(BUILD)/obj/web_server.o: $(BUILD)/gen/web_files.h
+$(addprefix $(BUILD)/obj/web/,cmd_web.o library.o server.o): $(BUILD)/gen/web_config.h
+$(BUILD)/obj/web/server.o: $(BUILD)/gen/web_files.h
 
 # The script as a C string, so that the command can print it
 $(BUILD)/gen/completion_script.h: $(TOP)/tools/completion/kbroker.bash

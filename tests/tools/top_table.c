@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "kbroker.h"
-#include "top.h"
+#include "watch/top.h"
 
 struct kb_state kb = { .out_tty = true };
 

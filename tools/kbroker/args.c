@@ -8,10 +8,10 @@
 #include <string.h>
 #include <strings.h>
 
+#include "broker/config_file.h"
 #include "kbroker.h"
 #include "names.h"
 #include "objects.h"
-#include "server_file.h"
 
 /* a user's or group's number; KB_OK or KB_USAGE (reported) */
 static int find_id(const char *opt, const char *text, bool group, uint32_t *id)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* "kbroker version": the versions of the command and of the loaded module. */
+#include "broker/modprobe.h"
 #include "json.h"
 #include "kbroker.h"
-#include "modprobe.h"
 
 static int cmd_version(int argc, char **argv)
 {

@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* Requests in Kafka's protocol; see kafka_client.h. */
+#include <errno.h>
+#include <netdb.h>
+#include <netinet/tcp.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "base/error.h"
+#include "bench/kafka_client.h"
+
+#define REQUEST_MAX	(128u << 20)
+#define REPLY_MAX	(16u << 20)
+#define CONNECT_S	10
+/* No reply overtakes another, so all requests can have this id. */
+#define CORRELATION_ID	1
+
+static int connect_to(const struct addrinfo *to)
+{
+	struct timeval soon = { CONNECT_S }, later = { 2 * KB_KAFKA_TIMEOUT_MS / 1000 };
+	int fd = socket(to->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0), on = 1, err;
+
+	if (fd < 0)
+		return -errno;
+	if (!setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &soon, sizeof(soon)) &&
+	    !setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &later, sizeof(later)) &&
+	    !setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) && !connect(fd, to->ai_addr, to->ai_addrlen))
+		return fd;
+	err = errno == EINPROGRESS ? ETIMEDOUT : errno;
+	close(fd);
+	return -err;
+}
+
+int kb_kafka_connect(const struct kb_address *address, int *fd)
+{
+	struct addrinfo hints = { .ai_socktype = SOCK_STREAM }, *list, *to;
+	char port[8], text[sizeof(address->host) + 8];
+	int ret;
+
+	snprintf(port, sizeof(port), "%u", address->port);
+	ret = getaddrinfo(address->host, port, &hints, &list);
+	if (ret)
+		return kb_fail(EHOSTUNREACH, NULL, "cannot resolve '%s': %s", address->host, gai_strerror(ret));
+	for (ret = -1, to = list; to && ret < 0; to = to->ai_next)
+		while ((ret = connect_to(to)) == -EINTR)
+			;
+	freeaddrinfo(list);
+	if (ret < 0)
+		return kb_fail(ret, NULL, "cannot connect to %s: %s",
+			       kb_host_port(text, sizeof(text), address->host, address->port), strerror(-ret));
+	*fd = ret;
+	return KB_OK;
+}
+
+void kb_kafka_begin(struct kbr_wire_writer *w, enum kbr_api_key key, int16_t version)
+{
+	kbr_wire_writer_init(w, REQUEST_MAX, false);
+	kbr_put_s32(w, 0);
+	kbr_put_s16(w, (int16_t)key);
+	kbr_put_s16(w, version);
+	kbr_put_s32(w, CORRELATION_ID);
+	kbr_put_string(w, "kbroker");
+}
+
+void kb_kafka_end(struct kbr_wire_writer *w)
+{
+	/* Only a lack of memory can cause it. */
+	if (w->err)
+		abort();
+	kbr_wire_writer_patch_s32(w, 0, (int32_t)w->len - 4);
+}
+
+size_t kb_kafka_frame(const uint8_t *bytes, size_t len, struct kbr_wire_reader *body)
+{
+	uint32_t size;
+
+	kbr_wire_reader_init(body, bytes, len, false);
+	size = (uint32_t)kbr_get_s32(body);
+	if (body->bad || size > len - 4)
+		return 0;
+	kbr_wire_reader_init(body, bytes + 4, size, false);
+	body->bad |= kbr_get_s32(body) != CORRELATION_ID;
+	return 4 + (size_t)size;
+}
+
+/* 0 or a negative errno; -EPROTO for what is not Kafka's protocol */
+static int transfer(int fd, uint8_t *bytes, size_t len, bool out)
+{
+	ssize_t n;
+
+	for (; len; bytes += n, len -= (size_t)n) {
+		/* A signal does not end the wait: the topic has to be deleted. */
+		n = TEMP_FAILURE_RETRY(out ? send(fd, bytes, len, MSG_NOSIGNAL) : recv(fd, bytes, len, 0));
+		if (n <= 0)
+			return !n || errno == ECONNRESET ? -EPROTO : errno == EAGAIN ? -ETIMEDOUT : -errno;
+	}
+	return 0;
+}
+
+static int exchange(int fd, const struct kbr_wire_writer *request, uint8_t **reply, struct kbr_wire_reader *body)
+{
+	uint32_t size, head;
+	int err = transfer(fd, request->buf, request->len, true) ?: transfer(fd, (uint8_t *)&head, 4, false);
+
+	if (err)
+		return err;
+	size = ntohl(head);
+	if (size > REPLY_MAX)
+		return -EPROTO;
+	*reply = memcpy(kb_alloc(4 + size), &head, 4);
+	err = transfer(fd, *reply + 4, size, false);
+	kb_kafka_frame(*reply, 4 + size, body);
+	return err ?: body->bad ? -EPROTO : 0;
+}
+
+int kb_kafka_ask(const struct kb_address *address, struct kbr_wire_writer *request, uint8_t **reply,
+		 struct kbr_wire_reader *body)
+{
+	char text[sizeof(address->host) + 8];
+	int fd, err = 1;
+
+	*reply = NULL;
+	kb_kafka_end(request);
+	if (kb_kafka_connect(address, &fd) == KB_OK) {
+		err = exchange(fd, request, reply, body);
+		close(fd);
+	}
+	kbr_wire_writer_free(request);
+	if (!err)
+		return KB_OK;
+	free(*reply);
+	*reply = NULL;
+	kb_host_port(text, sizeof(text), address->host, address->port);
+	if (err == -EPROTO)
+		return kb_fail(err, "this command needs a listener without TLS and SASL",
+			       "%s does not answer in Kafka's protocol", text);
+	return err > 0 ? KB_REFUSED : kb_fail(err, NULL, "%s does not answer: %s", text, strerror(-err));
+}
+
+const char *kb_kafka_error(int16_t code, char buf[32])
+{
+	int err = kbr_error_from_kafka(code);
+
+	if (kbr_error_to_kafka(err) == code)
+		return kbr_error_name(err);
+	snprintf(buf, 32, "Kafka's error %d", code);
+	return buf;
+}

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* Configuration files of brokers: "broker start --config FILE". */
+#ifndef KBROKER_TOOL_CONFIG_FILE_H
+#define KBROKER_TOOL_CONFIG_FILE_H
+
+#include <stdbool.h>
+
+#include "properties.h"
+
+/* The file of kbroker.service */
+#define KB_SERVICE_FILE	"/etc/kbroker/kbroker.conf"
+
+/**
+ * struct kb_server_file - a configuration file
+ * @path: where it is; NULL without a file
+ * @props: its settings
+ * @where: place in it that errors are about
+ * @daemon: directory of the daemon, if the broker belongs to a cluster; or NULL
+ * @dir_line: line that the directory is from, 0: none
+ * @listeners_line: the same for the listeners
+ * @sasl: the file asks for SASL where the cluster expects that broker
+ * @advertises: the command line has an address to advertise
+ * @shared_auth: a TLS listener of the file has no settings of its own for the certificates of clients
+ * @own_authority: one asks for them with its own settings
+ */
+struct kb_server_file {
+	char *path;
+	struct kb_properties props;
+	char *where;
+	const char *daemon;
+	unsigned int dir_line;
+	unsigned int listeners_line;
+	bool sasl;
+	bool advertises;
+	bool shared_auth;
+	bool own_authority;
+};
+
+bool kb_config_is_file(const char *text);
+int kb_server_file_load(struct kb_server_file *file, const char *daemon);
+void kb_server_file_compare(const struct kb_server_file *file, const char *name, const char *value);
+bool kb_server_file_is_true(const char *path, const char *name);
+void kb_server_file_note(const struct kb_server_file *file, const char *broker);
+int kb_server_file_of(struct kb_server_file *file, const char *broker);
+void kb_server_file_free(struct kb_server_file *file);
+
+#endif /* KBROKER_TOOL_CONFIG_FILE_H */

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* What config_file.c and config_listeners.c, which read a broker's configuration file, need of each other. */
+#ifndef KBROKER_TOOL_CONFIG_LISTENERS_H
+#define KBROKER_TOOL_CONFIG_LISTENERS_H
+
+#include "broker/config_file.h"
+
+#define KB_BY_DAEMON	"kbrokerd controls clusters, see kbroker-cluster(8)"
+
+int kb_file_check_text(const char *value);
+void kb_file_ignore(struct kb_server_file *file, const struct kb_property *prop, const char *why);
+void kb_file_ignore_as(struct kb_server_file *file, const struct kb_property *prop, const char *name);
+bool kb_file_is_of_listeners(const char *name);
+char *kb_file_item(const char *text, const char **next);
+bool kb_file_matches(const char *pattern, const char *name);
+void kb_file_where(struct kb_server_file *file, unsigned int line);
+
+int kb_file_take_listeners(struct kb_server_file *file, const struct kb_property *prop);
+int kb_file_finish_listeners(struct kb_server_file *file);
+
+#endif /* KBROKER_TOOL_CONFIG_LISTENERS_H */

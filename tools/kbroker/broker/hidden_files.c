@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* The hidden files of a broker's directory; see hidden_files.h. */
+#include <errno.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "broker/hidden_files.h"
+#include "kbroker.h"
+
+/* @format makes the file's name of @name */
+static bool lacks(const char *dir, const char *format, const char *name)
+{
+	char *file = kb_asprintf(format, name), *path = kb_asprintf("%s/%s", dir, file);
+	bool missing = access(path, F_OK) && errno == ENOENT;
+
+	free(path);
+	free(file);
+	return missing;
+}
+
+bool kb_hidden_warn(const char *dir)
+{
+	if (lacks(dir, "%s", "__cluster_metadata-0") || !lacks(dir, ".%s", "lock") || !lacks(dir, ".%s", "reserve"))
+		return false;
+	kb_warn("%s was copied without its hidden files, which have the users, ACLs, quotas and mappings; 'cp -a OLD/. NEW' copies all",
+		dir);
+	return true;
+}
+
+int kb_hidden_check(const char *dir)
+{
+	static const char *const names[] = { "acls", "users", "entries" };
+	int ret = KB_OK;
+	size_t i;
+
+	for (i = 0; i < ARRAY_SIZE(names); i++)
+		if (lacks(dir, ".%s", names[i]) && !lacks(dir, "%s.required", names[i]))
+			ret = kb_fail(ENOENT, "copy the hidden files, too: the broker does not start without them",
+				      "%s/.%s is missing", dir, names[i]);
+	return ret;
+}

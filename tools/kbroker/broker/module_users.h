@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* What uses the module and keeps it from being unloaded: brokers, mounts and open devices. */
+#ifndef KBROKER_TOOL_MODULE_USERS_H
+#define KBROKER_TOOL_MODULE_USERS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <sys/types.h>
+
+/**
+ * struct kb_user - something that uses the module
+ * @kind: "broker", "mount" or "device"
+ * @pid: process, 0 if it belongs to none
+ * @command: the process's name
+ * @what: path
+ * @broker: the broker's name, may be empty
+ * @writes: the device is open for writing
+ */
+struct kb_user {
+	const char *kind;
+	int pid;
+	char command[32];
+	char *what;
+	char *broker;
+	bool writes;
+};
+
+/**
+ * struct kb_users - all of them
+ * @list: users
+ * @count: how many
+ */
+struct kb_users {
+	struct kb_user *list;
+	size_t count;
+};
+
+/* release it with kb_users_free() */
+void kb_users_find(struct kb_users *users);
+void kb_users_free(struct kb_users *users);
+
+#endif /* KBROKER_TOOL_MODULE_USERS_H */

@@ -1,0 +1,355 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* "kbroker acl": what Kafka clients may do, with Kafka's access control lists. */
+#include <ctype.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster/setup.h"
+#include "kbroker.h"
+#include "names.h"
+#include "objects.h"
+#include "records/device.h"
+
+#define USE_ACLS "kbroker broker alter%s --config authorizer.class.name=StandardAuthorizer"
+#define OP(name) (1U << KBROKER_ACL_OPERATION_##name)
+
+/* the operations that Kafka has for each kind of resource */
+static const unsigned int applicable[ARRAY_SIZE(kb_acl_resources)] = {
+	[KBROKER_ACL_RESOURCE_TOPIC] = OP(ALL) | OP(READ) | OP(WRITE) | OP(CREATE) | OP(DELETE) | OP(ALTER) |
+				       OP(DESCRIBE) | OP(DESCRIBE_CONFIGS) | OP(ALTER_CONFIGS),
+	[KBROKER_ACL_RESOURCE_GROUP] = OP(ALL) | OP(READ) | OP(DELETE) | OP(DESCRIBE),
+	[KBROKER_ACL_RESOURCE_CLUSTER] = OP(ALL) | OP(CREATE) | OP(ALTER) | OP(DESCRIBE) | OP(CLUSTER_ACTION) |
+					 OP(DESCRIBE_CONFIGS) | OP(ALTER_CONFIGS) | OP(IDEMPOTENT_WRITE),
+	[KBROKER_ACL_RESOURCE_TRANSACTIONAL_ID] = OP(ALL) | OP(WRITE) | OP(DESCRIBE),
+};
+
+static const struct kb_opt add_opts[] = {
+	{ "deny", 0, NULL, "deny the operations; this overrides all ACLs that allow them" },
+	{ "host", 0, "ADDRESS", "only for clients with this IP address (default: all clients)" },
+	{ 0 }
+};
+
+static const struct kb_opt remove_opts[] = {
+	{ "deny", 0, NULL, "remove only ACLs that deny something" },
+	{ "host", 0, "ADDRESS", "remove only ACLs for clients with this IP address" },
+	{ 0 }
+};
+
+/* ---- names that match nothing ---- */
+
+/* The rule for the names of topics that @name breaks; NULL if it breaks none, or is not for topics */
+static const char *topic_problem(uint8_t kind, uint8_t pattern, const char *name)
+{
+	if (kind != KBROKER_ACL_RESOURCE_TOPIC)
+		return NULL;
+	if (pattern == KBROKER_ACL_PATTERN_PREFIXED ? !strcmp(name, ".") || !strcmp(name, "..") : !strcmp(name, "*"))
+		return NULL;
+	return kb_topic_name_problem(name);
+}
+
+static void warn_resource(uint8_t kind, uint8_t pattern, const char *name)
+{
+	bool prefixed = pattern == KBROKER_ACL_PATTERN_PREFIXED;
+	const char *why = kb_name_doubt(name) ?: topic_problem(kind, pattern, name);
+	char *text;
+
+	if (prefixed && !strcmp(name, "."))
+		why = "it is no regular expression, and stands for the names that begin with a dot";
+	if (!why || (!prefixed && !strcmp(name, "*")) || kind >= ARRAY_SIZE(kb_acl_resources))
+		return;
+	text = kb_asprintf("%s:%s%s", kb_acl_resources[kind], name, prefixed ? "*" : "");
+	kb_warn_unmatched("resource", kb_disarm(text), why);
+	free(text);
+}
+
+static void warn_principal(const char *principal)
+{
+	char *text = kb_disarm(kb_strdup(principal));
+
+	if (!strncmp(text, "User:", 5) && strcmp(text, "User:*"))
+		kb_warn_user("principal", text + 5);
+	free(text);
+}
+
+/* ---- list ---- */
+
+/* as "kbroker acl remove" wants it */
+static void acl_row(struct kb_table *tab, const struct kb_nl_msg *msg)
+{
+	bool prefixed = kb_attr_u8(msg->attrs[KBROKER_A_ACL_PATTERN]) == KBROKER_ACL_PATTERN_PREFIXED;
+	const char *name = kb_attr_text(msg->attrs[KBROKER_A_ACL_NAME]);
+	size_t len = strlen(name);
+
+	kb_table_cell(tab, "%s", kb_attr_text(msg->attrs[KBROKER_A_ACL_PRINCIPAL]));
+	kb_table_cell(tab, "%s", kb_attr_text(msg->attrs[KBROKER_A_ACL_HOST]));
+	kb_table_cell(tab, "%s", kb_attr_word(kb_acl_attrs, msg, KBROKER_A_ACL_PERMISSION));
+	kb_table_cell(tab, "%s", kb_attr_word(kb_acl_attrs, msg, KBROKER_A_ACL_OPERATION));
+	if (kb_attr_u8(msg->attrs[KBROKER_A_ACL_RESOURCE]) == KBROKER_ACL_RESOURCE_CLUSTER)
+		kb_table_cell(tab, "cluster");
+	else
+		kb_table_cell(tab, "%s:%s%s", kb_attr_word(kb_acl_attrs, msg, KBROKER_A_ACL_RESOURCE), name,
+			      prefixed ? "*" : len > 1 && name[len - 1] == '*' ? " (literal)" : "");
+	/* Kafka's tools add any name without a word. */
+	warn_principal(kb_attr_text(msg->attrs[KBROKER_A_ACL_PRINCIPAL]));
+	warn_resource(kb_attr_u8(msg->attrs[KBROKER_A_ACL_RESOURCE]), kb_attr_u8(msg->attrs[KBROKER_A_ACL_PATTERN]),
+		      name);
+}
+
+static int cmd_list(int argc, char **argv)
+{
+	static const char *const heads[] = { "PRINCIPAL", "HOST", "PERMISSION", "OPERATION", "RESOURCE" };
+	static const struct kb_list acls = { heads, ARRAY_SIZE(heads), acl_row, NULL, kb_acl_attrs,
+		.of_broker = true };
+
+	(void)argc;
+	(void)argv;
+	return kb_list_command(KBROKER_CMD_ACL_GET, &acls, "ACLs");
+}
+
+/* ---- what people type ---- */
+
+/* is it @word? DESCRIBE_CONFIGS and DescribeConfigs are describe-configs */
+static bool same(const char *text, size_t len, const char *word)
+{
+	const char *end = text + len;
+
+	for (;; text++, word++) {
+		while (text < end && (*text == '-' || *text == '_'))
+			text++;
+		word += *word == '-';
+		if (text == end || !*word)
+			return text == end && !*word;
+		if (tolower((unsigned char)*text) != *word)
+			return false;
+	}
+}
+
+/* index of the word in @words, 0 if it is not there */
+static uint8_t find(const char *text, size_t len, const char *const *words, size_t count)
+{
+	size_t i;
+
+	for (i = 1; i < count; i++)
+		if (len && words[i][0] && same(text, len, words[i]))
+			return (uint8_t)i;
+	return 0;
+}
+
+/* "all, read, write": those whose bits are in @set */
+static const char *names(unsigned int set)
+{
+	static char text[160];
+	size_t i, n = 0;
+
+	for (i = 1; i < ARRAY_SIZE(kb_acl_operations); i++)
+		if (kb_acl_operations[i][0] && (set & (1U << i)))
+			n += (size_t)snprintf(text + n, sizeof(text) - n, "%s%s", n ? ", " : "", kb_acl_operations[i]);
+	return text;
+}
+
+/* bits of "read,write" */
+static int take_operations(const char *text, unsigned int *set)
+{
+	uint8_t operation;
+	size_t len;
+
+	for (*set = 0;; text += len + 1) {
+		len = strcspn(text, ",");
+		operation = find(text, len, kb_acl_operations, ARRAY_SIZE(kb_acl_operations));
+		if (!operation)
+			return kb_usage("OPERATION: '%.*s' is not one of %s", (int)len, text, names(~0U));
+		*set |= 1U << operation;
+		if (!text[len])
+			return KB_OK;
+	}
+}
+
+/**
+ * struct resource - "topic:orders", "topic:ord*" or "cluster"
+ * @kind: enum kbroker_acl_resource
+ * @pattern: enum kbroker_acl_pattern
+ * @name: its name, or how names begin
+ */
+struct resource {
+	uint8_t kind;
+	uint8_t pattern;
+	char name[KBROKER_TRANSACTIONAL_ID_MAX + 2];
+};
+
+static int take_resource(const char *text, struct resource *to)
+{
+	size_t kind = strcspn(text, ":"), len;
+	const char *name = text[kind] ? text + kind + 1 : "";
+
+	to->kind = find(text, kind, kb_acl_resources, ARRAY_SIZE(kb_acl_resources));
+	to->pattern = KBROKER_ACL_PATTERN_LITERAL;
+	if (to->kind == KBROKER_ACL_RESOURCE_CLUSTER && (!*name || !strcmp(name, "kafka-cluster"))) {
+		strcpy(to->name, "kafka-cluster");
+		return KB_OK;
+	}
+	if (!to->kind || to->kind == KBROKER_ACL_RESOURCE_CLUSTER || !*name)
+		return kb_usage("RESOURCE: '%s' is not topic:NAME, group:NAME, transactional-id:NAME or cluster", text);
+	len = strlen(name);
+	if (len >= sizeof(to->name))
+		return kb_usage("RESOURCE: '%s' is longer than %d bytes", name, KBROKER_TRANSACTIONAL_ID_MAX);
+	strcpy(to->name, name);
+	if (len > 1 && name[len - 1] == '*') {
+		to->name[len - 1] = '\0';
+		to->pattern = KBROKER_ACL_PATTERN_PREFIXED;
+	}
+	return KB_OK;
+}
+
+/* does each of the operations in @set apply to the resource? */
+static int check_operations(unsigned int set, const struct resource *of)
+{
+	unsigned int wrong = set & ~applicable[of->kind];
+
+	if (!wrong)
+		return KB_OK;
+	return kb_usage("OPERATION: '%s' does not apply to a %s, which has only %s",
+			kb_acl_operations[__builtin_ctz(wrong)], kb_acl_resources[of->kind],
+			names(applicable[of->kind]));
+}
+
+/* An ACL for a name that no topic can have can only be removed. */
+static int check_new(const char *text, const struct resource *of)
+{
+	const char *problem = topic_problem(of->kind, of->pattern, of->name);
+
+	if (problem)
+		return kb_usage("RESOURCE: '%s' matches no topic: %s; give each topic by itself, or a prefix and '*'",
+				text, problem);
+	warn_resource(of->kind, of->pattern, of->name);
+	return KB_OK;
+}
+
+/* ---- add and remove ---- */
+
+/* One ACL, or if @operation is 0, a filter for all of the principal */
+static int change(struct kb_nl *nl, uint8_t cmd, const char *principal, uint8_t operation,
+		  const struct resource *resource)
+{
+	const char *host = kb_opt_get("host"), *what = cmd == KBROKER_CMD_ACL_SET ? "add" : "remove";
+	struct nl_msg *msg = kb_request(nl, cmd, 0);
+	bool deny = kb_opt_has("deny");
+	const char *hint = NULL;
+	uint32_t op = 0;
+	int ret;
+
+	kb_put_text(msg, KBROKER_A_ACL_PRINCIPAL, principal);
+	if (operation) {
+		kb_put_u8(msg, KBROKER_A_ACL_OPERATION, operation);
+		kb_put_u8(msg, KBROKER_A_ACL_RESOURCE, resource->kind);
+		kb_put_u8(msg, KBROKER_A_ACL_PATTERN, resource->pattern);
+		kb_put_text(msg, KBROKER_A_ACL_NAME, resource->name);
+	}
+	if (operation || deny)
+		kb_put_u8(msg, KBROKER_A_ACL_PERMISSION,
+			  deny ? KBROKER_ACL_PERMISSION_DENY : KBROKER_ACL_PERMISSION_ALLOW);
+	if (operation || host)
+		kb_put_text(msg, KBROKER_A_ACL_HOST, host ? host : "*");
+	ret = kb_nl_call(nl, msg, kb_op_take_id, &op);
+	if (ret == -ENOENT)
+		hint = "'kbroker acl list' lists the ACLs";
+	if (!operation)
+		return kb_op_result(nl, ret, op, hint, "cannot remove the ACLs of %s", principal);
+	return kb_op_result(nl, ret, op, hint, "cannot %s the ACL that %s %s to %s %s%s%s%s", what,
+			    deny ? "forbids" : "allows", principal, kb_acl_operations[operation],
+			    kb_acl_resources[resource->kind],
+			    resource->kind == KBROKER_ACL_RESOURCE_CLUSTER ? "" : ":",
+			    resource->kind == KBROKER_ACL_RESOURCE_CLUSTER ? "" : resource->name,
+			    resource->pattern == KBROKER_ACL_PATTERN_PREFIXED ? "*" : "");
+}
+
+/* All operations with one resource */
+static int change_resource(struct kb_nl *nl, uint8_t cmd, const char *principal, unsigned int set,
+			   const struct resource *resource)
+{
+	int ret = KB_OK;
+	uint8_t i;
+
+	for (i = 1; ret == KB_OK && i < ARRAY_SIZE(kb_acl_operations); i++)
+		if (set & (1U << i))
+			ret = change(nl, cmd, principal, i, resource);
+	return ret;
+}
+
+/* Nothing is changed unless all words are valid. */
+static int change_all(uint8_t cmd, int argc, char **argv)
+{
+	struct resource resource;
+	char *principal = NULL;
+	unsigned int set = 0;
+	struct kb_nl nl;
+	int i, ret;
+
+	ret = kb_arg_principal(argv[0], &principal);
+	if (ret == KB_OK && argc == 2)
+		ret = kb_usage("missing argument: a RESOURCE, such as topic:NAME");
+	if (ret == KB_OK && argc > 2)
+		ret = take_operations(argv[1], &set);
+	for (i = 2; ret == KB_OK && i < argc; i++) {
+		ret = take_resource(argv[i], &resource);
+		if (ret == KB_OK)
+			ret = check_operations(set, &resource);
+		if (ret == KB_OK && cmd == KBROKER_CMD_ACL_SET)
+			ret = check_new(argv[i], &resource);
+	}
+	if (ret == KB_OK && cmd == KBROKER_CMD_ACL_SET)
+		warn_principal(principal);
+	if (ret == KB_OK && kb_nl_open(&nl))
+		ret = KB_REFUSED;
+	if (ret != KB_OK)
+		goto out;
+	if (argc == 1)
+		ret = change(&nl, cmd, principal, 0, NULL);
+	for (i = 2; ret == KB_OK && i < argc; i++) {
+		take_resource(argv[i], &resource);
+		ret = change_resource(&nl, cmd, principal, set, &resource);
+	}
+	kb_nl_close(&nl);
+out:
+	free(principal);
+	return ret;
+}
+
+/* Who adds ACLs without using them should know. */
+static void remark_unused(void)
+{
+	struct kb_running running;
+	struct kb_nl nl;
+	char *class;
+
+	if (kb_nl_open(&nl))
+		return;
+	kb_running_get(kb_broker_name(), &running);
+	class = kb_config_value(&nl, NULL, "authorizer.class.name");
+	if (class && !class[0])
+		kb_remark("the broker does not use its ACLs yet; to change that, run '" USE_ACLS "'",
+			  running.member ? " --all-brokers" : "");
+	free(class);
+	kb_nl_close(&nl);
+}
+
+static int cmd_add(int argc, char **argv)
+{
+	int ret = change_all(KBROKER_CMD_ACL_SET, argc, argv);
+
+	if (ret == KB_OK)
+		remark_unused();
+	return ret;
+}
+
+static int cmd_remove(int argc, char **argv)
+{
+	return change_all(KBROKER_CMD_ACL_DEL, argc, argv);
+}
+
+const struct kb_cmd kb_cmds_acl[] = {
+	{ "list", NULL, "list the ACLs", NULL, cmd_list },
+	{ "add", "PRINCIPAL OPERATION RESOURCE...", "allow or deny operations", add_opts, cmd_add },
+	{ "remove", "PRINCIPAL [OPERATION] [RESOURCE...]", "remove ACLs of a principal", remove_opts, cmd_remove },
+	{ 0 }
+};

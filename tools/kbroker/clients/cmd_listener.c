@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* "kbroker listener": the addresses where the broker accepts Kafka clients. */
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "clients/listener.h"
+#include "clients/tls.h"
+#include "kbroker.h"
+#include "objects.h"
+
+static const struct kb_opt add_opts[] = {
+	{ "tls", 0, NULL, "encrypt its connections; needs --certificate" },
+	KB_OPTS_TLS,
+	{ "sasl", 0, NULL, "serve only clients that authenticate as a user (see 'kbroker user')" },
+	KB_OPT_SASL_MECHANISM,
+	{ "data-only", 0, NULL, "serve only producers and consumers, and no admin requests" },
+	KB_OPT_ADVERTISED,
+	KB_OPT_LISTENER_USER,
+	{ 0 }
+};
+
+static void address_text(const struct kb_nl_msg *msg, char *buf, size_t size)
+{
+	const char *address = kb_attr_text(msg->attrs[KBROKER_A_LISTENER_ADDRESS]);
+
+	kb_host_port(buf, size, address, kb_attr_u16(msg->attrs[KBROKER_A_LISTENER_PORT]));
+}
+
+static void advertised_text(const struct kb_nl_msg *msg, char *buf, size_t size)
+{
+	const char *host = kb_attr_text(msg->attrs[KBROKER_A_LISTENER_ADVERTISED_HOST]);
+
+	if (host[0])
+		kb_host_port(buf, size, host, kb_attr_u16(msg->attrs[KBROKER_A_LISTENER_ADVERTISED_PORT]));
+	else
+		snprintf(buf, size, "-");
+}
+
+/* "-", when the certificate expires, or why the listener is not open */
+static void tls_text(const struct kb_nl_msg *msg, char *buf, size_t size)
+{
+	uint64_t until_ms = kb_attr_u64(msg->attrs[KBROKER_A_LISTENER_VALID_UNTIL_MS]);
+	uint8_t state = kb_attr_u8(msg->attrs[KBROKER_A_LISTENER_STATE]);
+	char when[40];
+
+	if (!msg->attrs[KBROKER_A_LISTENER_CERTIFICATE])
+		snprintf(buf, size, "-");
+	else if (state == KBROKER_LISTENER_STATE_WAITING)
+		snprintf(buf, size, "closed: kbroker-tlsd is not running");
+	else if (state == KBROKER_LISTENER_STATE_FAILED)
+		snprintf(buf, size, "closed: %s", kb_attr_text(msg->attrs[KBROKER_A_LISTENER_MESSAGE]));
+	else
+		snprintf(buf, size, "until %.10s", kb_human_time((int64_t)until_ms, when));
+}
+
+/* "-", or such as "SCRAM,PLAIN" */
+static void sasl_text(const struct kb_nl_msg *msg, char *buf, size_t size)
+{
+	static const char *const scrams[] = { "", "SCRAM-SHA-256", "SCRAM-SHA-512", "SCRAM" };
+	uint8_t sasl = kb_attr_u8(msg->attrs[KBROKER_A_LISTENER_SASL]);
+	const char *scram = scrams[sasl % ARRAY_SIZE(scrams)];
+
+	if (sasl & KBROKER_SASL_MECHANISM_PLAIN)
+		snprintf(buf, size, "%s%sPLAIN", scram, scram[0] ? "," : "");
+	else
+		snprintf(buf, size, "%s", scram[0] ? scram : "-");
+}
+
+static void listener_row(struct kb_table *tab, const struct kb_nl_msg *msg)
+{
+	char buf[KBROKER_TLS_MESSAGE_MAX + 16];
+
+	kb_table_cell(tab, "%" PRIu32, kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_ID]));
+	address_text(msg, buf, sizeof(buf));
+	kb_table_cell(tab, "%s", buf);
+	advertised_text(msg, buf, sizeof(buf));
+	kb_table_cell(tab, "%s", buf);
+	kb_table_cell(tab, "%s", kb_user_name(kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_UID]), buf));
+	kb_table_cell(tab, "%" PRIu32, kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_CONNECTIONS]));
+	kb_table_cell(tab, "%" PRIu64, kb_attr_u64(msg->attrs[KBROKER_A_LISTENER_ACCEPTED]));
+	kb_table_cell(tab, "%" PRIu64, kb_attr_u64(msg->attrs[KBROKER_A_LISTENER_REFUSED]));
+	kb_table_cell(tab, "%" PRIu64, kb_attr_u64(msg->attrs[KBROKER_A_LISTENER_MALFORMED]));
+	tls_text(msg, buf, sizeof(buf));
+	kb_table_cell(tab, "%s", buf);
+	sasl_text(msg, buf, sizeof(buf));
+	kb_table_cell(tab, "%s", buf);
+	kb_table_cell(tab, "%s", msg->attrs[KBROKER_A_LISTENER_DATA_ONLY] ? "data" : "all");
+}
+
+static int cmd_list(int argc, char **argv)
+{
+	static const char *const heads[] = { ">ID", "ADDRESS", "ADVERTISED", "USER", ">CONNECTIONS",
+		">ACCEPTED", ">REFUSED", ">MALFORMED", "TLS", "SASL", "REQUESTS" };
+	static const struct kb_list listeners = { heads, ARRAY_SIZE(heads), listener_row, NULL,
+		kb_listener_attrs, .of_broker = true };
+
+	(void)argc;
+	(void)argv;
+	return kb_list_command(KBROKER_CMD_LISTENER_GET, &listeners, "listeners");
+}
+
+static void take_listener(const struct kb_nl_msg *msg, void *arg)
+{
+	char buf[KBROKER_HOST_MAX + 16];
+	struct kb_json *js = arg;
+
+	if (kb.json) {
+		kb_attrs_json(js, kb_listener_attrs, msg);
+		return;
+	}
+	address_text(msg, buf, sizeof(buf));
+	kb_note("listener %" PRIu32 ": %s", kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_ID]), buf);
+}
+
+static void take_id(const struct kb_nl_msg *msg, void *arg)
+{
+	*(uint32_t *)arg = kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_ID]);
+}
+
+static struct nl_msg *request_one(struct kb_nl *nl, uint8_t cmd, uint32_t id)
+{
+	struct nl_msg *msg = kb_request(nl, cmd, 0);
+
+	kb_put_u32(msg, KBROKER_A_LISTENER_ID, id);
+	return msg;
+}
+
+/* The TLS daemon opens it now; if that fails, it goes away again. */
+static int open_tls(struct kb_nl *nl, uint32_t id, const char *at)
+{
+	struct kb_tls_verdict verdict = { .id = id };
+	int ret = kb_tls_wait(nl, &verdict);
+
+	if (ret == KB_OK && !verdict.failed)
+		return KB_OK;
+	kb_nl_call(nl, request_one(nl, KBROKER_CMD_LISTENER_DEL, id), NULL, NULL);
+	return ret == KB_OK ? kb_fail(EIO, NULL, "cannot listen on %s: %s", at, verdict.why) : ret;
+}
+
+static int add_one(struct kb_nl *nl, const struct kb_listeners *listeners, size_t n)
+{
+	struct nl_msg *msg = kb_request(nl, KBROKER_CMD_LISTENER_NEW, 0);
+	char at[KBROKER_ADDRESS_MAX + 16];
+	struct kb_json js;
+	uint32_t id = 0;
+	int ret;
+
+	kb_listener_put(msg, listeners, n);
+	kb_host_port(at, sizeof(at), listeners->list[n].address, listeners->list[n].port);
+	ret = kb_nl_call(nl, msg, take_id, &id);
+	if (ret)
+		return kb_nl_refused(nl, ret,
+				     ret == -EACCES ? "add --sasl, and create users with 'kbroker user add'" : NULL,
+				     "cannot listen on %s", at);
+	if (listeners->list[n].tls) {
+		ret = open_tls(nl, id, at);
+		if (ret != KB_OK)
+			return ret;
+	}
+	kb_json_init(&js, stdout, true);
+	if (kb.json)
+		kb_json_object(&js, NULL);
+	ret = kb_nl_call(nl, request_one(nl, KBROKER_CMD_LISTENER_GET, id), take_listener, &js);
+	if (kb.json) {
+		kb_json_object_end(&js);
+		kb_json_finish(&js);
+	}
+	/* somebody may have deleted it at once */
+	return !ret || ret == -ENOENT ? KB_OK : kb_nl_refused(nl, ret, NULL, "cannot show the listener on %s", at);
+}
+
+static int cmd_add(int argc, char **argv)
+{
+	struct kb_listeners listeners = { 0 };
+	int ret = kb_listeners_check();
+	struct kb_nl nl;
+	size_t i;
+
+	(void)argc;
+	if (ret == KB_OK)
+		ret = kb_listeners_add(&listeners, argv[0], 0);
+	if (ret == KB_OK && kb_opt_has("certificate") && !listeners.list[0].tls)
+		ret = kb_usage("--certificate needs --tls");
+	if (ret == KB_OK && kb_opt_has("sasl-mechanism") && !listeners.list[0].sasl)
+		ret = kb_usage("--sasl-mechanism needs --sasl");
+	if (ret == KB_OK && (kb_mechanisms_given() & KBROKER_SASL_MECHANISM_PLAIN) && !listeners.list[0].tls)
+		ret = kb_usage("--sasl-mechanism plain sends the password, so it needs --tls");
+	if (ret != KB_OK)
+		return ret;
+	if (kb_nl_open(&nl))
+		return KB_REFUSED;
+	for (i = 0; i < listeners.count && ret == KB_OK; i++)
+		ret = add_one(&nl, &listeners, i);
+	if (ret == KB_OK)
+		kb_listeners_warn(&nl, &listeners);
+	kb_nl_close(&nl);
+	return ret == KB_OK ? kb_out_check() : ret;
+}
+
+static int cmd_del(int argc, char **argv)
+{
+	static const struct kb_by_id listener = {
+		KBROKER_CMD_LISTENER_DEL, KBROKER_A_LISTENER_ID, 1, UINT32_MAX, "delete listener",
+		"'kbroker listener list' lists the listeners"
+	};
+
+	(void)argc;
+	return kb_remove_by_id(argv[0], &listener);
+}
+
+const struct kb_cmd kb_cmds_listener[] = {
+	{ "list", NULL, "list the broker's listeners", NULL, cmd_list },
+	{ "add", "ADDRESS", "make the broker listen on another address", add_opts, cmd_add },
+	{ "del", "ID", "delete a listener and close its connections", NULL, cmd_del },
+	{ 0 }
+};

@@ -1,0 +1,623 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * Listeners on the command line: parsing their addresses, adding them to
+ * requests, and a warning if one gives access that file modes deny.
+ */
+#include <netdb.h>
+#include <netinet/in.h>
+#include <arpa/inet.h>
+#include <pwd.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "clients/listener.h"
+#include "kbroker.h"
+#include "objects.h"
+
+/*
+ * split "HOST:PORT", "[IPV6]:PORT", ":PORT" or "HOST" into @host and @port, which keeps its value
+ * where the text has none; false if it is malformed
+ */
+static bool split(const char *text, char *host, size_t size, uint16_t *port)
+{
+	const char *colon = strrchr(text, ':'), *end = text + strlen(text);
+	unsigned long val;
+	char *rest;
+
+	if (text[0] == '[') {
+		end = strchr(++text, ']');
+		if (!end || (end[1] && end[1] != ':'))
+			return false;
+		colon = end[1] ? end + 1 : NULL;
+	} else if (colon) {
+		/* an IPv6 address without brackets is ambiguous */
+		if (strchr(text, ':') != colon)
+			return false;
+		end = colon;
+	}
+	if (colon) {
+		val = strtoul(colon + 1, &rest, 10);
+		if (rest == colon + 1 || *rest || colon[1] == '-' || colon[1] == '+' || val > 65535)
+			return false;
+		*port = (uint16_t)val;
+	}
+	if ((size_t)(end - text) >= size)
+		return false;
+	snprintf(host, size, "%.*s", (int)(end - text), text);
+	return true;
+}
+
+/* whether a host is "0.0.0.0" or "::" in any spelling, on which one can only listen */
+static bool stands_for_all(const char *host)
+{
+	static const unsigned char any[16];
+	struct addrinfo hints = { .ai_flags = AI_NUMERICHOST }, *found;
+	bool all;
+
+	if (!strcmp(host, "*"))
+		return true;
+	if (getaddrinfo(host, NULL, &hints, &found))
+		return false;
+	if (found->ai_family == AF_INET)
+		all = !memcmp(&((struct sockaddr_in *)found->ai_addr)->sin_addr, any, 4);
+	else
+		all = !memcmp(&((struct sockaddr_in6 *)found->ai_addr)->sin6_addr, any, 16);
+	freeaddrinfo(found);
+	return all;
+}
+
+/* Such a "host" is a port. The resolver would take 9092 for the address 0.0.35.132. */
+static bool is_number(const char *host)
+{
+	return host[0] && !host[strspn(host, "0123456789")];
+}
+
+/* what follows the protocol's name, whose meaning goes to @end; NULL for an unknown protocol (reported) */
+static const char *skip_protocol(const char *text, struct kb_endpoint *end)
+{
+	static const struct {
+		const char *name;
+		bool tls;
+		bool sasl;
+	} protocols[] = {
+		{ "PLAINTEXT", false, false }, { "SSL", true, false },
+		{ "SASL_PLAINTEXT", false, true }, { "SASL_SSL", true, true },
+	};
+	const char *sep = strstr(text, "://");
+	size_t i;
+
+	if (!sep)
+		return text;
+	for (i = 0; i < ARRAY_SIZE(protocols); i++) {
+		if (strlen(protocols[i].name) != (size_t)(sep - text) ||
+		    strncasecmp(text, protocols[i].name, (size_t)(sep - text)))
+			continue;
+		/* --tls and --sasl are not taken back */
+		end->tls |= protocols[i].tls;
+		end->sasl |= protocols[i].sasl;
+		return sep + 3;
+	}
+	kb_usage("'%s': the supported protocols are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL", text);
+	return NULL;
+}
+
+/* @like has the port and the protocol */
+static int add_one(struct kb_listeners *listeners, const char *address, const struct kb_endpoint *like,
+		   size_t advertised)
+{
+	struct kb_endpoint *end = &listeners->list[listeners->count];
+
+	if (listeners->count == KB_LISTENERS_MAX)
+		return kb_usage("too many listeners: a broker has at most %d", KB_LISTENERS_MAX);
+	*end = *like;
+	snprintf(end->address, sizeof(end->address), "%s", address);
+	listeners->advertised[listeners->count++] = advertised;
+	return KB_OK;
+}
+
+static int add_name(struct kb_listeners *listeners, const char *host, const struct kb_endpoint *like,
+		    size_t advertised)
+{
+	struct addrinfo hints = { .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM };
+	struct addrinfo *found, *at, *best;
+	char text[INET6_ADDRSTRLEN];
+	const void *raw;
+	int err;
+
+	err = getaddrinfo(host, NULL, &hints, &found);
+	if (err)
+		return kb_usage("cannot resolve '%s': %s", host, gai_strerror(err));
+	best = found;
+	for (at = found; at; at = at->ai_next)
+		if (at->ai_family == AF_INET) {
+			best = at;
+			break;
+		}
+	if (best->ai_family == AF_INET)
+		raw = &((struct sockaddr_in *)best->ai_addr)->sin_addr;
+	else
+		raw = &((struct sockaddr_in6 *)best->ai_addr)->sin6_addr;
+	inet_ntop(best->ai_family, raw, text, sizeof(text));
+	freeaddrinfo(found);
+	return add_one(listeners, text, like, advertised);
+}
+
+/** kb_mechanism_parse() - the KBROKER_SASL_MECHANISM_* that is called @name, in any case; 0: none */
+uint8_t kb_mechanism_parse(const char *name)
+{
+	if (!strcasecmp(name, "scram-sha-256"))
+		return KBROKER_SASL_MECHANISM_SCRAM_SHA_256;
+	if (!strcasecmp(name, "scram-sha-512"))
+		return KBROKER_SASL_MECHANISM_SCRAM_SHA_512;
+	return strcasecmp(name, "plain") ? 0 : KBROKER_SASL_MECHANISM_PLAIN;
+}
+
+/** kb_mechanisms_given() - the set that --sasl-mechanism names */
+uint8_t kb_mechanisms_given(void)
+{
+	const char *name;
+	uint8_t set = 0;
+	size_t i;
+
+	for (i = 0; kb_opt_known("sasl-mechanism") && (name = kb_opt_nth("sasl-mechanism", i)); i++)
+		set |= kb_mechanism_parse(name);
+	return set;
+}
+
+/* the nth --listener-option, or NULL; the command need not have that option */
+static const char *nth_own(size_t n)
+{
+	return kb_opt_known("listener-option") ? kb_opt_nth("listener-option", n) : NULL;
+}
+
+/* the VALUE of @text if that is PORT:OPTION=VALUE for @port and @option, else NULL */
+static const char *own_value(const char *text, unsigned long port, const char *option)
+{
+	size_t len = strlen(option);
+	char *at;
+
+	if (strtoul(text, &at, 10) != port || at == text || *at++ != ':')
+		return NULL;
+	return !strncmp(at, option, len) && at[len] == '=' && at[len + 1] ? at + len + 1 : NULL;
+}
+
+static const char *own_option(const struct kb_endpoint *end, const char *option)
+{
+	const char *text, *value = NULL;
+	size_t i;
+
+	for (i = 0; (text = nth_own(i)); i++)
+		value = own_value(text, end->port, option) ?: value;
+	return value;
+}
+
+/* a TLS option of one listener: its own, or that of all unless its own certificate or client-auth rules that out */
+static const char *tls_option(const struct kb_endpoint *end, const char *option)
+{
+	const char *auth = own_option(end, "client-auth");
+
+	if (own_option(end, option) || !kb_opt_known(option))
+		return own_option(end, option);
+	if (!strcmp(option, "key") && own_option(end, "certificate"))
+		return NULL;
+	if (auth && !strcmp(auth, "none") && (!strcmp(option, "client-ca") || !strcmp(option, "principal-rules")))
+		return NULL;
+	return kb_opt_get(option);
+}
+
+/* those that a listener with SASL offers */
+static uint8_t mechanisms_of(const struct kb_endpoint *end)
+{
+	const char *text;
+	uint8_t set = 0;
+	size_t i;
+
+	for (i = 0; (text = nth_own(i)); i++)
+		set |= kb_mechanism_parse(own_value(text, end->port, "sasl-mechanism") ?: "");
+	set = set ?: kb_mechanisms_given() ?: KB_MECHANISMS_ALL;
+	return end->tls ? set : set & ~KBROKER_SASL_MECHANISM_PLAIN;
+}
+
+/** kb_listener_split() - whether @text is [HOST][:PORT]; @port keeps its value if it has none */
+bool kb_listener_split(const char *text, char host[KBROKER_HOST_MAX + 1], uint16_t *port)
+{
+	return split(text, host, KBROKER_HOST_MAX + 1, port);
+}
+
+static int check_tls(const struct kb_endpoint *end)
+{
+	const char *auth = tls_option(end, "client-auth"), *rules = tls_option(end, "principal-rules");
+
+	if (!tls_option(end, "certificate"))
+		return kb_usage("a TLS listener needs --certificate FILE");
+	if (auth && strcmp(auth, "none") && !tls_option(end, "client-ca"))
+		return kb_usage("--client-auth %s needs --client-ca FILE", auth);
+	if (rules && !tls_option(end, "client-ca"))
+		return kb_usage("--principal-rules needs --client-ca FILE");
+	if (rules && strlen(rules) > KBROKER_PRINCIPAL_RULES_MAX)
+		return kb_usage("--principal-rules: the rules have more than %d bytes", KBROKER_PRINCIPAL_RULES_MAX);
+	return KB_OK;
+}
+
+/**
+ * kb_listeners_add() - parse a listener
+ * @listeners: gets it; without a HOST these are two entries, for IPv4 and IPv6
+ * @text: [PLAINTEXT://|SSL://|SASL_PLAINTEXT://|SASL_SSL://][HOST][:PORT]
+ * @advertised: number of its --advertised-listener
+ *
+ * Return: KB_OK or KB_USAGE (reported).
+ */
+int kb_listeners_add(struct kb_listeners *listeners, const char *text, size_t advertised)
+{
+	struct kb_endpoint end = {
+		.tls = kb_opt_known("tls") && kb_opt_has("tls"),
+		.sasl = kb_opt_known("sasl") && kb_opt_has("sasl"),
+		.data_only = kb_opt_known("data-only") && kb_opt_has("data-only"),
+	};
+	const char *address = skip_protocol(text, &end);
+	char host[KBROKER_HOST_MAX + 1];
+	int ret;
+
+	if (!address)
+		return KB_USAGE;
+	end.port = end.tls ? KB_PORT_TLS : KB_PORT_DEFAULT;
+	if (!split(address, host, sizeof(host), &end.port))
+		return kb_usage("'%s' is not HOST:PORT, [IPV6]:PORT or :PORT", text);
+	if (end.tls && check_tls(&end))
+		return KB_USAGE;
+	if (end.sasl && !mechanisms_of(&end))
+		return kb_usage("'%s': PLAIN sends the password, so it needs TLS", text);
+	if (is_number(host))
+		return kb_usage("'%s' is not HOST:PORT; write 127.0.0.1:%s, or :%s for all addresses", text, host,
+				host);
+	if (host[0] && strcmp(host, "*"))
+		return add_name(listeners, host, &end, advertised);
+	ret = add_one(listeners, "0.0.0.0", &end, advertised);
+	/* with port 0 the kernel would choose two different ports */
+	if (ret == KB_OK && end.port && !access("/proc/self/net/if_inet6", R_OK))
+		ret = add_one(listeners, "::", &end, advertised);
+	return ret;
+}
+
+/**
+ * kb_listeners_limit() - apply a --data-only-listener
+ * @listeners: all listeners of the start
+ * @text: as for kb_listeners_add(); an address that stands for all means each listener on that port
+ *
+ * Return: KB_OK or KB_USAGE (reported).
+ */
+int kb_listeners_limit(struct kb_listeners *listeners, const char *text)
+{
+	struct kb_listeners named = { 0 };
+	const struct kb_endpoint *want = &named.list[0];
+	int ret = kb_listeners_add(&named, text, 0);
+	bool found = false;
+	size_t i;
+
+	if (ret != KB_OK)
+		return ret;
+	for (i = 0; i < listeners->count; i++) {
+		struct kb_endpoint *end = &listeners->list[i];
+
+		if (end->port != want->port || (strcmp(end->address, want->address) && !stands_for_all(want->address)))
+			continue;
+		end->data_only = true;
+		found = true;
+	}
+	return found ? KB_OK : kb_usage("--data-only-listener: %s is not one of the broker's listeners", text);
+}
+
+static int get_advertised(size_t n, char *host, size_t size, uint16_t *port)
+{
+	const char *text = kb_opt_nth("advertised-listener", n), *address;
+	struct kb_endpoint end = { 0 };
+
+	if (!text)
+		return KB_OK;
+	address = skip_protocol(text, &end);
+	if (!address)
+		return KB_USAGE;
+	*port = end.tls ? KB_PORT_TLS : KB_PORT_DEFAULT;
+	if (!split(address, host, size, port) || !host[0] || !*port || (is_number(host) && strcmp(host, "0")) ||
+	    strpbrk(host, "/,; "))
+		return kb_usage("--advertised-listener: '%s' is not HOST:PORT", text);
+	if (stands_for_all(host))
+		return kb_usage("--advertised-listener: clients cannot connect to '%s'; give an address they reach",
+				text);
+	if (strpbrk(host, "$<>{}()[]\"'`#,;=/\\*@ \t"))
+		return kb_usage("--advertised-listener: '%s' is no host name", host);
+	return KB_OK;
+}
+
+/**
+ * kb_advertised_put() - add an --advertised-listener to a request, if it was given
+ * @msg: request
+ * @n: its number
+ * @host_type: attribute of the host
+ * @port_type: attribute of the port
+ *
+ * Return: KB_OK or KB_USAGE (reported).
+ */
+int kb_advertised_put(struct nl_msg *msg, size_t n, int host_type, int port_type)
+{
+	char host[KBROKER_HOST_MAX + 1] = "";
+	uint16_t port = 0;
+	int ret = get_advertised(n, host, sizeof(host), &port);
+
+	if (ret == KB_OK && host[0]) {
+		kb_put_text(msg, host_type, host);
+		kb_put_u16(msg, port_type, port);
+	}
+	return ret;
+}
+
+/** kb_unix_user_find() - ids of a user, by name or number; an unknown number is also its group. false: neither */
+bool kb_unix_user_find(const char *text, uint32_t *uid, uint32_t *gid)
+{
+	struct passwd *pw = getpwnam(text);
+	unsigned long val;
+	char *end;
+
+	if (!pw) {
+		val = strtoul(text, &end, 10);
+		if (end == text || *end || text[0] == '-' || val >= UINT32_MAX)
+			return false;
+		pw = getpwuid((uid_t)val);
+		*uid = (uint32_t)val;
+		*gid = (uint32_t)val;
+	}
+	if (pw) {
+		*uid = pw->pw_uid;
+		*gid = pw->pw_gid;
+	}
+	return true;
+}
+
+static int get_user(uint32_t *uid, uint32_t *gid)
+{
+	const char *text = kb_opt_get("listener-user");
+
+	if (text && !kb_unix_user_find(text, uid, gid))
+		return kb_usage("--listener-user: unknown user '%s'", text);
+	return KB_OK;
+}
+
+/** kb_listener_check_user() - check --listener-user; KB_OK or KB_USAGE (reported) */
+int kb_listener_check_user(void)
+{
+	uint32_t uid, gid;
+
+	return get_user(&uid, &gid);
+}
+
+/** kb_advertised_check() - check each --advertised-listener; KB_OK or KB_USAGE (reported) */
+int kb_advertised_check(void)
+{
+	char host[KBROKER_HOST_MAX + 1];
+	uint16_t port;
+	size_t n;
+
+	for (n = 0; kb_opt_nth("advertised-listener", n); n++)
+		if (get_advertised(n, host, sizeof(host), &port))
+			return KB_USAGE;
+	return KB_OK;
+}
+
+static bool is_own_option(const char *text)
+{
+	static const char *const paths[] = { "certificate", "key", "client-ca", "principal-rules" };
+	unsigned long port = strtoul(text, NULL, 10);
+	const char *auth = own_value(text, port, "client-auth");
+	size_t i;
+
+	for (i = 0; i < ARRAY_SIZE(paths); i++)
+		if (own_value(text, port, paths[i]))
+			return true;
+	if (auth)
+		return !strcmp(auth, "none") || !strcmp(auth, "requested") || !strcmp(auth, "required");
+	return kb_mechanism_parse(own_value(text, port, "sasl-mechanism") ?: "");
+}
+
+/** kb_listeners_check() - check the options for listeners; KB_OK or KB_USAGE (reported) */
+int kb_listeners_check(void)
+{
+	const char *text;
+	size_t n;
+
+	if (kb_advertised_check())
+		return KB_USAGE;
+	for (n = 0; (text = nth_own(n)); n++)
+		if (!is_own_option(text))
+			return kb_usage("--listener-option: '%s' is not PORT:OPTION=VALUE, or its value is wrong",
+					text);
+	if (!n && !kb_opt_has("certificate") &&
+	    (kb_opt_has("key") || kb_opt_has("client-ca") || kb_opt_has("client-auth")))
+		return kb_usage("--key, --client-ca and --client-auth need --certificate");
+	if (kb_opt_has("principal-rules") && !kb_opt_has("client-ca") && !n)
+		return kb_usage("--principal-rules needs --client-ca FILE");
+	return kb_listener_check_user();
+}
+
+/** kb_listeners_check_ports() - check that each --listener-option is for one of @listeners that can have it */
+int kb_listeners_check_ports(const struct kb_listeners *listeners)
+{
+	const struct kb_endpoint *end, *last = listeners->list + listeners->count;
+	const char *text;
+	unsigned long port;
+	bool sasl;
+	size_t n;
+
+	for (n = 0; (text = nth_own(n)); n++) {
+		port = strtoul(text, NULL, 10);
+		sasl = own_value(text, port, "sasl-mechanism");
+		for (end = listeners->list; end < last && (end->port != port || !(sasl ? end->sasl : end->tls)); end++)
+			;
+		if (end == last)
+			return kb_usage("--listener-option: no listener has the port %lu and %s", port,
+					sasl ? "SASL" : "TLS");
+	}
+	return KB_OK;
+}
+
+static void put_path(struct nl_msg *msg, int type, const char *path)
+{
+	char *full;
+
+	if (!path)
+		return;
+	full = kb_full_path(path);
+	kb_put_text(msg, type, full);
+	free(full);
+}
+
+static void put_tls(struct nl_msg *msg, const struct kb_endpoint *end)
+{
+	const char *auth = tls_option(end, "client-auth"), *rules = tls_option(end, "principal-rules");
+	uint8_t val = KBROKER_CLIENT_AUTH_NONE;
+
+	put_path(msg, KBROKER_A_LISTENER_CERTIFICATE, tls_option(end, "certificate"));
+	put_path(msg, KBROKER_A_LISTENER_KEY, tls_option(end, "key"));
+	put_path(msg, KBROKER_A_LISTENER_CLIENT_CA, tls_option(end, "client-ca"));
+	if (rules)
+		kb_put_text(msg, KBROKER_A_LISTENER_PRINCIPAL_RULES, rules);
+	if (auth && !strcmp(auth, "required"))
+		val = KBROKER_CLIENT_AUTH_REQUIRED;
+	else if (auth && !strcmp(auth, "requested"))
+		val = KBROKER_CLIENT_AUTH_REQUESTED;
+	if (auth)
+		kb_put_u8(msg, KBROKER_A_LISTENER_CLIENT_AUTH, val);
+}
+
+/**
+ * kb_listener_put() - add a listener to a request
+ * @msg: request
+ * @listeners: listeners
+ * @n: number of the listener
+ */
+void kb_listener_put(struct nl_msg *msg, const struct kb_listeners *listeners, size_t n)
+{
+	uint32_t uid, gid;
+
+	kb_put_text(msg, KBROKER_A_LISTENER_ADDRESS, listeners->list[n].address);
+	kb_put_u16(msg, KBROKER_A_LISTENER_PORT, listeners->list[n].port);
+	kb_advertised_put(msg, listeners->advertised[n], KBROKER_A_LISTENER_ADVERTISED_HOST,
+			  KBROKER_A_LISTENER_ADVERTISED_PORT);
+	if (kb_opt_has("listener-user")) {
+		get_user(&uid, &gid);
+		kb_put_u32(msg, KBROKER_A_LISTENER_UID, uid);
+		kb_put_u32(msg, KBROKER_A_LISTENER_GID, gid);
+	}
+	if (listeners->list[n].tls)
+		put_tls(msg, &listeners->list[n]);
+	if (listeners->list[n].sasl)
+		kb_put_u8(msg, KBROKER_A_LISTENER_SASL, mechanisms_of(&listeners->list[n]));
+	if (listeners->list[n].data_only)
+		nla_put_flag(msg, KBROKER_A_LISTENER_DATA_ONLY);
+}
+
+/* a broker or topic whose mode denies access to other users */
+struct closed {
+	uint32_t uid;
+	uint16_t mode;
+	bool known;
+	char topic[KBROKER_TOPIC_NAME_MAX + 1];
+};
+
+static void take_broker(const struct kb_nl_msg *msg, void *arg)
+{
+	struct closed *closed = arg;
+
+	closed->uid = kb_attr_u32(msg->attrs[KBROKER_A_BROKER_UID]);
+	closed->mode = kb_attr_u16(msg->attrs[KBROKER_A_BROKER_MODE]);
+	closed->known = true;
+}
+
+static void take_topic(const struct kb_nl_msg *msg, void *arg)
+{
+	struct closed *closed = arg;
+
+	if ((kb_attr_u16(msg->attrs[KBROKER_A_TOPIC_MODE]) & 06) != 06 &&
+	    !msg->attrs[KBROKER_A_TOPIC_INTERNAL])
+		snprintf(closed->topic, sizeof(closed->topic), "%s", kb_attr_text(msg->attrs[KBROKER_A_TOPIC_NAME]));
+}
+
+static bool is_loopback(const char *address)
+{
+	return !strncmp(address, "127.", 4) || !strcmp(address, "::1");
+}
+
+/* Say which listeners of a cluster's broker are closed to clients. true: all are */
+static bool warn_for_brokers(struct kb_nl *nl, const struct kb_listeners *listeners)
+{
+	char *value = kb_config_value(nl, NULL, "listeners.require.authentication");
+	bool required = value && !strcmp(value, "true");
+	char at[KBROKER_ADDRESS_MAX + 16];
+	size_t i, count = 0;
+
+	free(value);
+	for (i = 0; required && i < listeners->count; i++) {
+		const struct kb_endpoint *end = &listeners->list[i];
+		const char *auth = tls_option(end, "client-auth");
+		bool certificates = auth ? !strcmp(auth, "required") : !!tls_option(end, "client-ca");
+
+		if (end->sasl || (end->tls && certificates) || is_loopback(end->address))
+			continue;
+		kb_host_port(at, sizeof(at), end->address, end->port);
+		kb_warn("the listener on %s serves no Kafka clients that do not authenticate, because listeners.require.authentication is set",
+			at);
+		count++;
+	}
+	return count == listeners->count;
+}
+
+/**
+ * kb_listeners_warn() - warn if listeners serve no clients, or give access that file modes deny
+ * @nl: connection
+ * @listeners: listeners that were added
+ *
+ * Says nothing of modes if --listener-user was given: then the user has thought of it. Nor with ACLs.
+ */
+void kb_listeners_warn(struct kb_nl *nl, const struct kb_listeners *listeners)
+{
+	struct closed closed = { 0 };
+	bool local = true, acls;
+	char *authorizer;
+	char user[32];
+	size_t i;
+
+	if (!listeners->count || warn_for_brokers(nl, listeners) || kb_opt_has("listener-user"))
+		return;
+	if (kb_nl_call(nl, kb_nl_request(nl, KBROKER_CMD_BROKER_GET, NLM_F_DUMP), take_broker, &closed) ||
+	    !closed.known)
+		return;
+	/* with ACLs, modes do not count for these clients */
+	authorizer = kb_config_value(nl, NULL, "authorizer.class.name");
+	acls = authorizer && authorizer[0];
+	free(authorizer);
+	if (acls)
+		return;
+	if ((closed.mode & 06) == 06)
+		kb_nl_call(nl, kb_nl_request(nl, KBROKER_CMD_TOPIC_GET, NLM_F_DUMP), take_topic, &closed);
+	if ((closed.mode & 06) == 06 && !closed.topic[0])
+		return;
+	for (i = 0; i < listeners->count; i++)
+		local = local && is_loopback(listeners->list[i].address);
+	kb_warn("Kafka clients act as the broker's owner, %s: %s now has access to %s%s, which its mode denies to others; --listener-user sets another user",
+		kb_user_name(closed.uid, user),
+		local ? "every user of this machine" : "everybody who can reach this machine",
+		closed.topic[0] ? "topic " : "the broker", closed.topic);
+}
+
+/** kb_listeners_have_tls() - whether a --listener asks for TLS */
+bool kb_listeners_have_tls(void)
+{
+	const char *text;
+	size_t i;
+
+	for (i = 0; (text = kb_opt_nth("listener", i)); i++)
+		if (!strncasecmp(text, "SSL://", 6) || !strncasecmp(text, "SASL_SSL://", 11))
+			return true;
+	return false;
+}

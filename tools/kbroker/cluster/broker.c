@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * The broker of a cluster's node: checks whether a running broker, or one whose
+ * logs exist, can become a member; and starts and stops it.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <spawn.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "cluster/setup.h"
+#include "objects.h"
+#include "records/device.h"
+
+static void take_running(const struct kb_nl_msg *msg, void *arg)
+{
+	const struct nlattr *cluster = msg->attrs[KBROKER_A_CLUSTER_CLUSTER_ID];
+	struct kb_running *running = arg;
+
+	running->found = true;
+	running->id = kb_attr_u32(msg->attrs[KBROKER_A_CLUSTER_ID]);
+	running->state = kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_STATE]);
+	running->knows_tls = msg->attrs[KBROKER_A_CLUSTER_TLS];
+	running->tls = kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_TLS]);
+	running->member = cluster && nla_len((struct nlattr *)cluster) == KB_UUID_SIZE;
+	if (running->member)
+		memcpy(running->cluster, nla_data((struct nlattr *)cluster), KB_UUID_SIZE);
+}
+
+static void take_broker(const struct kb_nl_msg *msg, void *arg)
+{
+	struct kb_running *running = arg;
+
+	running->topics = kb_attr_u32(msg->attrs[KBROKER_A_BROKER_TOPICS]);
+	snprintf(running->dir, sizeof(running->dir), "%s", kb_attr_text(msg->attrs[KBROKER_A_BROKER_DIR]));
+}
+
+/**
+ * kb_running_get() - read the state of a running broker
+ * @name: its name
+ * @running: result; all zero without a broker, or without the module
+ */
+void kb_running_get(const char *name, struct kb_running *running)
+{
+	struct nl_msg *msg;
+	struct kb_nl nl;
+
+	memset(running, 0, sizeof(*running));
+	if (kb_nl_connect(&nl))
+		return;
+	msg = kb_nl_request(&nl, KBROKER_CMD_CLUSTER_GET, 0);
+	kb_put_text(msg, KBROKER_A_CLUSTER_BROKER, name);
+	kb_nl_call(&nl, msg, take_running, running);
+	msg = kb_nl_request(&nl, KBROKER_CMD_BROKER_GET, 0);
+	kb_put_text(msg, KBROKER_A_BROKER_NAME, name);
+	kb_nl_call(&nl, msg, take_broker, running);
+	kb_nl_close(&nl);
+}
+
+/**
+ * kb_running_check_tls() - check that a broker can use TLS as its node is to
+ * @running: the broker, if one is running
+ * @tls: the node's settings
+ *
+ * Return: KB_OK or KB_REFUSED (reported).
+ */
+int kb_running_check_tls(const struct kb_running *running, const struct kb_node_tls *tls)
+{
+	if (!running->found || running->knows_tls || tls->mode == KBROKER_CLUSTER_TLS_OFF)
+		return KB_OK;
+	return kb_fail(EOPNOTSUPP, "run 'kbroker upgrade' first",
+		       "the module that is loaded has no TLS between brokers");
+}
+
+static int check_topics(const struct kb_running *running)
+{
+	if (running->member || !running->topics)
+		return KB_OK;
+	/* Deleting them does not help: the one with the offsets of groups stays. */
+	return kb_fail(EBUSY, "stop it with 'kbroker broker stop', then give an empty directory with --dir",
+		       "broker %s cannot join a cluster, because it already has %u topics", kb_broker_name(),
+		       running->topics);
+}
+
+/**
+ * kb_setup_check_broker() - check that the running broker can be a member of the cluster
+ * @setup: the cluster, and the requested node.id
+ * @running: the broker, if one is running
+ *
+ * A broker that already is a member of this cluster may join again: then only the
+ * daemon's directory was lost.
+ *
+ * Return: KB_OK or KB_REFUSED (reported).
+ */
+int kb_setup_check_broker(const struct kb_setup *setup, const struct kb_running *running)
+{
+	char cluster[24];
+
+	if (!running->found)
+		return KB_OK;
+	if (setup->id >= 0 && setup->id != running->id)
+		return kb_fail(EEXIST, NULL, "--id: broker %s is running with node.id %u", kb_broker_name(),
+			       running->id);
+	if (check_topics(running) != KB_OK || kb_running_check_tls(running, &setup->tls) != KB_OK)
+		return KB_REFUSED;
+	if (running->member && (!setup->member[0] || memcmp(running->cluster, setup->token.cluster, KB_UUID_SIZE))) {
+		kbr_base64_print(running->cluster, KB_UUID_SIZE, cluster);
+		return kb_fail(EEXIST,
+			       "a broker's directory belongs to one cluster for good: give an empty one with --dir",
+			       "broker %s already belongs to cluster %s", kb_broker_name(), cluster);
+	}
+	return KB_OK;
+}
+
+/**
+ * kb_run_self() - run another kbroker command
+ * @argv: its arguments, beginning with argv[0] and ending with NULL
+ *
+ * Its output goes to the user.
+ *
+ * Return: its exit status, or KB_REFUSED if it could not be run (reported) or was
+ * killed.
+ */
+int kb_run_self(const char *const argv[])
+{
+	int status, err;
+	pid_t pid;
+
+	err = posix_spawn(&pid, "/proc/self/exe", NULL, NULL, (char *const *)argv, environ);
+	if (err)
+		return kb_fail(err, NULL, "cannot run kbroker: %s", strerror(err));
+	while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
+		;
+	return WIFEXITED(status) ? WEXITSTATUS(status) : KB_REFUSED;
+}
+
+static const char *logs_dir(void)
+{
+	return kb_opt_get("dir") ? kb_opt_get("dir") : "/var/lib/kbroker";
+}
+
+/** kb_logs_node() - node.id of the broker whose logs are in --dir, -1 if there are none */
+int64_t kb_logs_node(void)
+{
+	char id[32];
+
+	kb_read_key(logs_dir(), "meta.properties", "node.id", id, sizeof(id));
+	return id[0] ? strtoll(id, NULL, 10) : -1;
+}
+
+/**
+ * kb_setup_check_logs() - check that a broker with the logs in --dir can be a member
+ * @setup: the cluster
+ *
+ * Return: KB_OK, or KB_REFUSED if they belong to another cluster (reported).
+ */
+int kb_setup_check_logs(const struct kb_setup *setup)
+{
+	unsigned char cluster[KB_UUID_SIZE];
+	const char *dir = logs_dir();
+	char id[32];
+
+	kb_read_key(dir, "meta.properties", "cluster.id", id, sizeof(id));
+	if (!id[0] || (setup->member[0] && !kb_uuid_parse(id, cluster) &&
+		       !memcmp(cluster, setup->token.cluster, KB_UUID_SIZE)))
+		return KB_OK;
+	return kb_fail(EEXIST, "delete them if nobody needs them, or give another directory with --dir",
+		       "the logs in %s belong to cluster %s", dir, id);
+}
+
+/**
+ * kb_setup_stop_broker() - stop a broker that kb_setup_start_broker() has started
+ *
+ * It stops at once: there is no daemon that could move its leaderships away.
+ */
+void kb_setup_stop_broker(void)
+{
+	const char *const argv[] = { "kbroker", "--quiet", "--broker", kb_broker_name(), "broker", "stop", "--now",
+				     NULL };
+
+	kb_run_self(argv);
+}
+
+/**
+ * kb_setup_start_broker() - start the broker without a listener
+ * @setup: node with a known node.id
+ *
+ * The listener is added once the broker is a member: until then it would create
+ * topics that the cluster's clients ask for. A broker that has topics of its own
+ * is stopped again.
+ *
+ * Return: KB_OK, or the exit status of what failed (reported).
+ */
+int kb_setup_start_broker(const struct kb_setup *setup)
+{
+	const char *dir = logs_dir();
+	struct kb_running running;
+	char id[16];
+	const char *const argv[] = { "kbroker", "broker", "start", "--quiet", "--name", kb_broker_name(), "--dir", dir,
+			       "--id", id, NULL };
+	int ret;
+
+	if (mkdir(dir, 0755) && errno != EEXIST)
+		return kb_fail(errno, NULL, "cannot create directory %s: %s", dir, strerror(errno));
+	snprintf(id, sizeof(id), "%" PRId64, setup->id);
+	ret = kb_run_self(argv);
+	if (ret != KB_OK)
+		return ret;
+	kb_running_get(kb_broker_name(), &running);
+	ret = check_topics(&running) ?: kb_running_check_tls(&running, &setup->tls);
+	if (ret != KB_OK)
+		kb_setup_stop_broker();
+	return ret;
+}

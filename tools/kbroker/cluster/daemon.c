@@ -1,0 +1,315 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* This node's kbrokerd; see daemon.h. */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <spawn.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "cluster/daemon.h"
+#include "kbrokerd/rpc.h"
+#include "records/device.h"
+
+/* What editors leave in the daemon's files, and the daemon ignores */
+#define BLANKS	" \t"
+#define BOM	"\xef\xbb\xbf"
+
+/* How long to wait for an answer; a daemon that can't reach the controller says so after five seconds */
+#define ANSWER_S	90
+#define OUT_MAX		(1 << 20)
+
+char *kb_daemon_dir_of(const char *broker)
+{
+	return kb_asprintf("%s/%s", KBD_DIR, broker);
+}
+
+char *kb_daemon_dir(void)
+{
+	const char *dir = kb_opt_known("daemon-dir") ? kb_opt_get("daemon-dir") : NULL;
+
+	return dir ? kb_strdup(dir) : kb_daemon_dir_of(kb_broker_name());
+}
+
+void kb_read_key(const char *dir, const char *name, const char *key, char *value, size_t size)
+{
+	char *path = kb_asprintf("%s/%s", dir, name), *line = NULL;
+	FILE *file = fopen(path, "re");
+	size_t len = strlen(key), room = 0;
+
+	value[0] = '\0';
+	free(path);
+	while (file && getline(&line, &room, file) >= 0) {
+		const char *at = line + strspn(line, BLANKS BOM);
+		size_t end = strlen(line);
+
+		while (end && strchr(BLANKS "\r\n", line[end - 1]))
+			line[--end] = '\0';
+		if (strncmp(at, key, len))
+			continue;
+		at += len + strspn(at + len, BLANKS);
+		if (*at == '=')
+			snprintf(value, size, "%s", at + 1 + strspn(at + 1, BLANKS));
+	}
+	free(line);
+	if (file)
+		fclose(file);
+}
+
+char *kb_daemon_of(const char *broker)
+{
+	const char *given = kb_opt_get("daemon-dir");
+	char *daemon = given ? kb_strdup(given) : kb_daemon_dir_of(broker), found[KBROKER_BROKER_NAME_MAX + 1];
+
+	kb_read_key(daemon, "daemon.conf", "broker", found, sizeof(found));
+	if (broker[0] && !strcmp(found, broker))
+		return daemon;
+	free(daemon);
+	return NULL;
+}
+
+/* ---- requests ---- */
+
+int kb_daemon_check(const char *dir)
+{
+	char *path = kb_asprintf("%s/daemon.conf", dir);
+	int err = access(path, R_OK) ? errno : 0, ret = KB_OK;
+
+	if (err == ENOENT)
+		ret = kb_fail(err, "'kbroker cluster init' creates a cluster, 'kbroker cluster join' joins one",
+			      "this machine is not a node of a cluster: %s does not exist", path);
+	else if (err)
+		ret = kb_fail(err, err == EACCES ? "run this as root" : NULL, "cannot read %s: %s", path,
+			      strerror(err));
+	free(path);
+	return ret;
+}
+
+static int open_socket(const char *dir)
+{
+	struct sockaddr_un at = { .sun_family = AF_UNIX };
+	struct timeval limit = { .tv_sec = ANSWER_S };
+	int fd, err;
+
+	if ((size_t)snprintf(at.sun_path, sizeof(at.sun_path), "%s/%s", dir, KBD_SOCKET) >=
+	    sizeof(at.sun_path)) {
+		kb_fail(ENAMETOOLONG, NULL, "the path of the daemon's directory is too long: %s", dir);
+		return -1;
+	}
+	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	err = fd < 0 || connect(fd, (struct sockaddr *)&at, sizeof(at)) ? errno : 0;
+	if (!err) {
+		setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
+		return fd;
+	}
+	if (fd >= 0)
+		close(fd);
+	if (err == ENOENT && kb_daemon_check(dir) != KB_OK)
+		return -1;
+	if (err == ENOENT || err == ECONNREFUSED)
+		kb_fail(err, "'kbroker cluster start' starts it", "the daemon of %s is not running", dir);
+	else
+		kb_fail(err, err == EACCES ? "run this as root" : NULL, "cannot connect to the daemon of %s: %s",
+			dir, strerror(err));
+	return -1;
+}
+
+static int send_all(int fd, const unsigned char *data, size_t len)
+{
+	while (len) {
+		ssize_t n = send(fd, data, len, MSG_NOSIGNAL);
+
+		if (n < 0)
+			return -errno;
+		data += n;
+		len -= (size_t)n;
+	}
+	return 0;
+}
+
+static int receive_all(int fd, unsigned char *data, size_t len)
+{
+	while (len) {
+		ssize_t n = recv(fd, data, len, 0);
+
+		if (n <= 0)
+			return n < 0 ? (errno == EAGAIN ? -ETIMEDOUT : -errno) : -ECONNRESET;
+		data += n;
+		len -= (size_t)n;
+	}
+	return 0;
+}
+
+static int malformed(char *why)
+{
+	snprintf(why, KBD_WHY_SIZE,
+		 "the daemon's answer is malformed: kbroker and kbrokerd may have different versions");
+	return -EPROTO;
+}
+
+static int exchange(int fd, const struct kbd_buf *request, struct kb_answer *answer, char *why)
+{
+	unsigned char head[KBD_FRAME_HEADER] = { 0 };
+	size_t len = request->len + KBD_FRAME_HEADER - 4;
+	unsigned int i;
+	int err;
+
+	for (i = 0; i < 4; i++)
+		head[i] = (unsigned char)(len >> (24 - 8 * i));
+	err = send_all(fd, head, sizeof(head));
+	if (!err)
+		err = send_all(fd, request->data, request->len);
+	if (!err)
+		err = receive_all(fd, head, sizeof(head));
+	if (err)
+		return err;
+	len = kbd_get_be32(head);
+	if (len < KBD_FRAME_HEADER - 4 + KBD_HEADER_SIZE || len > KBD_FRAME_MAX ||
+	    kbd_get_be64(head + 4) || head[12] != KBD_FRAME_ANSWER) {
+		return malformed(why);
+	}
+	len -= KBD_FRAME_HEADER - 4;
+	answer->data = kb_alloc(len);
+	err = receive_all(fd, answer->data, len);
+	if (!err)
+		err = kbd_decode(&answer->msg, answer->data, len, why);
+	if (!err && answer->msg.kind != KBD_ANSWER)
+		err = malformed(why);
+	return err;
+}
+
+int kb_daemon_ask(struct kbd_buf *request, struct kb_answer *answer, const char *what)
+{
+	char why[KBD_WHY_SIZE] = "", *dir = kb_daemon_dir();
+	int fd = open_socket(dir), err;
+	uint32_t refused;
+
+	free(dir);
+	answer->data = NULL;
+	if (fd < 0) {
+		kbd_buf_free(request);
+		return KB_REFUSED;
+	}
+	err = exchange(fd, request, answer, why);
+	kbd_buf_free(request);
+	close(fd);
+	if (err) {
+		kb_answer_free(answer);
+		return kb_fail(-err, NULL, "%s: %s", what, *why ? why : strerror(-err));
+	}
+	refused = kbd_u32(&answer->msg.attr[KBD_A_ERROR]);
+	if (!refused)
+		return KB_OK;
+	kb_fail((int)refused,
+		refused == ENOTCONN ? "a majority of the cluster's daemons must be running: check the other nodes" :
+		refused == EPROTO ? "another node, which has the controller, runs an older version: upgrade it first" :
+		NULL, "%s: %s", what, kbd_text(&answer->msg.attr[KBD_A_MESSAGE]));
+	kb_answer_free(answer);
+	return KB_REFUSED;
+}
+
+void kb_answer_free(struct kb_answer *answer)
+{
+	free(answer->data);
+	answer->data = NULL;
+}
+
+/* ---- the program ---- */
+
+/* the program beside this one, as in a build directory, else the one in PATH */
+static char *program(const char *name)
+{
+	char self[PATH_MAX], *path, *slash;
+	ssize_t len = readlink("/proc/self/exe", self, sizeof(self) - 1);
+
+	if (len > 0) {
+		self[len] = '\0';
+		slash = strrchr(self, '/');
+		path = kb_asprintf("%.*s/%s", (int)(slash - self), self, name);
+		if (!access(path, X_OK))
+			return path;
+		free(path);
+	}
+	return kb_strdup(name);
+}
+
+static char *read_out(int fd)
+{
+	size_t len = 0, room = 4096;
+	char *out = kb_alloc(room);
+	ssize_t n;
+
+	while ((n = read(fd, out + len, room - len - 1)) > 0) {
+		len += (size_t)n;
+		if (len + 1 == room && room < OUT_MAX)
+			out = kb_realloc(out, room *= 2);
+	}
+	out[len] = '\0';
+	return out;
+}
+
+int kb_daemon_run(char *const argv[], char **out)
+{
+	posix_spawn_file_actions_t actions;
+	int fds[2], status, err;
+	char *path = program(argv[0]);
+	pid_t pid;
+
+	if (out && pipe2(fds, O_CLOEXEC)) {
+		kb_fail(errno, NULL, "cannot create a pipe: %s", strerror(errno));
+		free(path);
+		return -1;
+	}
+	posix_spawn_file_actions_init(&actions);
+	if (out) {
+		posix_spawn_file_actions_adddup2(&actions, fds[1], STDOUT_FILENO);
+		posix_spawn_file_actions_adddup2(&actions, fds[1], STDERR_FILENO);
+	}
+	err = posix_spawnp(&pid, path, &actions, NULL, argv, environ);
+	posix_spawn_file_actions_destroy(&actions);
+	free(path);
+	if (out) {
+		close(fds[1]);
+		*out = err ? NULL : read_out(fds[0]);
+		close(fds[0]);
+	}
+	if (err) {
+		kb_fail(err,
+			err != ENOENT ? NULL : !strcmp(argv[0], "kbrokerd") ?
+			"install it: building kbrokerd needs libraft 0.22.1" :
+			"install libgnutls28-dev, libpcre2-dev and libseccomp-dev, then run 'make install' again",
+			"cannot run %s: %s", argv[0], strerror(err));
+		return -1;
+	}
+	while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
+		;
+	return WIFEXITED(status) ? WEXITSTATUS(status) : 128;
+}
+
+int kb_locked_pid(const char *path)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC), pid = 0;
+	char text[16] = "";
+
+	if (fd < 0)
+		return 0;
+	/* The daemon holds the lock as long as it runs. */
+	if (flock(fd, LOCK_SH | LOCK_NB) && errno == EWOULDBLOCK && read(fd, text, sizeof(text) - 1) > 0)
+		pid = atoi(text);
+	close(fd);
+	return pid;
+}
+
+int kb_daemon_pid(const char *dir)
+{
+	char *path = kb_asprintf("%s/pid", dir);
+	int pid = kb_locked_pid(path);
+
+	free(path);
+	return pid;
+}

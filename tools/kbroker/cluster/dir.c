@@ -1,0 +1,234 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* Creating, filling and removing the daemon's directory; kbrokerd(8) describes it. */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cluster/setup.h"
+#include "records/device.h"
+
+#define NEW_SECRET	"secret.new"
+
+/* Files of a daemon's directory */
+static const char *const names[] = { "daemon.conf", "secret", "pid", "socket", "log", "joined", "raft",
+				     NEW_SECRET, KBD_TLS_CONF, KBD_TLS_NODE, KBD_TLS_AUTHORITY };
+
+/* Also takes copies that somebody has kept, like "log.1" */
+static bool is_daemons(const char *name)
+{
+	size_t i;
+
+	for (i = 0; i < ARRAY_SIZE(names); i++)
+		if (!strncmp(name, names[i], strlen(names[i])))
+			return true;
+	return !strcmp(name, ".") || !strcmp(name, "..") || !strcmp(name, "lost+found");
+}
+
+/* Protects the files in a directory that was named by mistake. */
+static int check_dir(const char *path)
+{
+	DIR *dir = opendir(path);
+	struct dirent *entry;
+	int ret = KB_OK;
+
+	while (dir && ret == KB_OK && (entry = readdir(dir)))
+		if (!is_daemons(entry->d_name))
+			ret = kb_fail(EEXIST, "give an empty directory with --daemon-dir",
+				      "%s is not a daemon's directory: it contains %s", path, entry->d_name);
+	if (dir)
+		closedir(dir);
+	return ret;
+}
+
+/**
+ * kb_daemon_dir_make() - create a daemon's directory, which only root can open
+ * @path: its path; missing parents are created. An existing directory must be
+ *	empty or a daemon's
+ *
+ * Return: KB_OK, KB_USAGE for an empty path, or KB_REFUSED with nothing changed
+ * (reported).
+ */
+int kb_daemon_dir_make(const char *path)
+{
+	char *copy, *at;
+	int err = 0;
+
+	if (!path[0])
+		return kb_usage("--daemon-dir is empty");
+	if (check_dir(path) != KB_OK)
+		return KB_REFUSED;
+	copy = kb_strdup(path);
+	for (at = strchr(copy + 1, '/'); !err && at; at = strchr(at + 1, '/')) {
+		*at = '\0';
+		if (mkdir(copy, 0755) && errno != EEXIST)
+			err = errno;
+		*at = '/';
+	}
+	if (!err && mkdir(copy, 0700) && errno != EEXIST)
+		err = errno;
+	if (!err && chmod(copy, 0700))
+		err = errno;
+	free(copy);
+	return err ? kb_fail(err, geteuid() ? "run this as root" : NULL, "cannot create directory %s: %s", path,
+			     strerror(err)) : KB_OK;
+}
+
+/**
+ * kb_daemon_address() - where other daemons reach a daemon
+ * @dir: its directory
+ * @address: gets "ADDRESS:PORT", or "" if the directory is none of a daemon
+ */
+void kb_daemon_address(const char *dir, char address[KB_HOST_PORT_SIZE])
+{
+	kb_read_key(dir, "daemon.conf", "advertised", address, KB_HOST_PORT_SIZE);
+	if (!address[0])
+		kb_read_key(dir, "daemon.conf", "listen", address, KB_HOST_PORT_SIZE);
+}
+
+/**
+ * kb_daemon_file_write() - write a file that only root can read, and sync it
+ * @dir: the daemon's directory
+ * @name: name of the file
+ * @text: its contents
+ *
+ * Return: KB_OK or KB_REFUSED (reported).
+ */
+int kb_daemon_file_write(const char *dir, const char *name, const char *text)
+{
+	char *path = kb_asprintf("%s/%s", dir, name);
+	int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600), err = 0;
+	ssize_t len = (ssize_t)strlen(text), done = fd < 0 ? -1 : write(fd, text, (size_t)len);
+
+	if (done < 0 || (done == len && fsync(fd)))
+		err = errno;
+	else if (done < len)
+		err = ENOSPC;
+	if (fd >= 0)
+		close(fd);
+	if (err)
+		kb_fail(err, NULL, "cannot write %s: %s", path, strerror(err));
+	free(path);
+	return err ? KB_REFUSED : KB_OK;
+}
+
+/**
+ * kb_daemon_file_rename() - put a file in the place of another one, durably
+ * @dir: the daemon's directory
+ * @from: name of a file from kb_daemon_file_write()
+ * @to: its new name
+ *
+ * Return: KB_OK or KB_REFUSED (reported).
+ */
+int kb_daemon_file_rename(const char *dir, const char *from, const char *to)
+{
+	int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), ret = KB_OK;
+
+	if (fd < 0 || renameat(fd, from, fd, to) || fsync(fd))
+		ret = kb_fail(errno, NULL, "cannot write %s/%s: %s", dir, to, strerror(errno));
+	if (fd >= 0)
+		close(fd);
+	return ret;
+}
+
+/**
+ * kb_setup_write_secret() - write the cluster's secret to the daemon's directory, or replace it
+ * @setup: has both
+ *
+ * Return: KB_OK or KB_REFUSED (reported).
+ */
+int kb_setup_write_secret(const struct kb_setup *setup)
+{
+	char text[2 * KBD_SECRET_SIZE + 2];
+	unsigned int i;
+	int ret;
+
+	for (i = 0; i < KBD_SECRET_SIZE; i++)
+		snprintf(text + 2 * i, 3, "%02x", setup->token.secret[i]);
+	strcat(text, "\n");
+	ret = kb_daemon_file_write(setup->dir, NEW_SECRET, text) ?:
+	      kb_daemon_file_rename(setup->dir, NEW_SECRET, "secret");
+	explicit_bzero(text, sizeof(text));
+	return ret;
+}
+
+/* The lines about the broker; it is running, so its directory is known. */
+static char *broker_conf(const struct kb_setup *setup)
+{
+	struct kb_running running;
+
+	if (setup->witness)
+		return kb_asprintf("witness=1\n%s%s", setup->sasl ? "broker.sasl=1\n" : "",
+				   setup->listener_tls ? "broker.tls=1\n" : "");
+	kb_running_get(kb_broker_name(), &running);
+	return kb_asprintf("broker=%s\nbroker.dir=%s\nbroker.address=%s\nbroker.port=%" PRId64 "\n%s%s%s%s%s%s",
+			   kb_broker_name(), running.dir, setup->address, setup->port,
+			   setup->user[0] ? "broker.user=" : "", setup->user, setup->user[0] ? "\n" : "",
+			   setup->sasl ? "broker.sasl=1\n" : "", setup->listener_tls ? "broker.tls=1\n" : "",
+			   setup->data_only ? "broker.data.only=1\n" : "");
+}
+
+/**
+ * kb_setup_write_conf() - write daemon.conf to the daemon's directory
+ * @setup: complete setup, with a running broker
+ *
+ * Return: KB_OK or KB_REFUSED (reported).
+ */
+int kb_setup_write_conf(const struct kb_setup *setup)
+{
+	char daemon[KB_HOST_PORT_SIZE], cluster[24], *broker = broker_conf(setup), *host, *text;
+	int ret;
+
+	kb_host_port(daemon, sizeof(daemon), setup->address, setup->daemon_port);
+	kbr_base64_print(setup->token.cluster, KB_UUID_SIZE, cluster);
+	host = setup->host[0] ? kb_asprintf("broker.host=%s\nbroker.host.port=%u\n", setup->host, setup->host_port) :
+	       kb_strdup("");
+	text = kb_asprintf("# written by \"kbroker cluster\"; see kbrokerd(8)\ncluster.id=%s\nnode.id=%" PRId64
+			   "\nlisten=%s\n%s%s%s%s%s%s%s%s", cluster, setup->id, daemon, broker, host,
+			   kb_opt_get("rack") ? "rack=" : "", kb_opt_get("rack") ? kb_opt_get("rack") : "",
+			   kb_opt_get("rack") ? "\n" : "", setup->member[0] ? "join=" : "bootstrap=1",
+			   setup->member, "\n");
+	ret = kb_daemon_file_write(setup->dir, "daemon.conf", text);
+	free(text);
+	free(host);
+	free(broker);
+	return ret;
+}
+
+static void empty_raft(const char *dir)
+{
+	char *path = kb_asprintf("%s/raft", dir);
+	DIR *raft = opendir(path);
+	struct dirent *entry;
+
+	free(path);
+	while (raft && (entry = readdir(raft)))
+		unlinkat(dirfd(raft), entry->d_name, 0);
+	if (raft)
+		closedir(raft);
+}
+
+/**
+ * kb_daemon_dir_remove() - remove a daemon's directory
+ * @dir: directory of a daemon that is not running
+ * @log: remove the replicated log as well; without it the log stays, if there is one
+ */
+void kb_daemon_dir_remove(const char *dir, bool log)
+{
+	char *path;
+	size_t i;
+
+	if (log)
+		empty_raft(dir);
+	for (i = 0; i < ARRAY_SIZE(names); i++) {
+		path = kb_asprintf("%s/%s", dir, names[i]);
+		if (unlink(path))
+			rmdir(path);
+		free(path);
+	}
+	rmdir(dir);
+}

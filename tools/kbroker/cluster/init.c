@@ -1,0 +1,387 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* "kbroker cluster init" and "join": make this machine a node of a cluster. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "broker/config_file.h"
+#include "broker/modprobe.h"
+#include "clients/listener.h"
+#include "cluster/setup.h"
+#include "objects.h"
+#include "records/device.h"
+
+#define BROKER_PORT	9092
+/* How long the broker may take to become an active member */
+#define MEMBER_MS	60000
+
+#define SETUP_OPTS \
+	{ "dir", 'd', "DIR", \
+	  "directory of the broker's logs, unless the broker is running (default: /var/lib/kbroker)" }, \
+	{ "id", 0, "N", "node.id, unless the broker is running" }, \
+	{ "address", 0, "ADDRESS", "IPv4 or IPv6 address at which the other nodes reach this one" }, \
+	{ "port", 0, "N", "port of the broker's listener (default: 9092)" }, \
+	{ "daemon-port", 0, "N", "port of the daemon (default: 9094)" }, \
+	{ "listener-user", 0, "USER", "user that Kafka clients act as (default: the broker's owner)" }, \
+	{ "sasl", 0, NULL, "serve only clients that authenticate as a user (see 'kbroker user')" }, \
+	{ "tls", 0, NULL, "encrypt the connections between the nodes, and those of Kafka clients" }, \
+	{ "plaintext-clients", 0, NULL, "with --tls: encrypt only the connections between the nodes" }, \
+	KB_OPTS_NODE_TLS, \
+	{ "rack", 0, "NAME", "this node's rack" }, \
+	KB_OPT_DAEMON_DIR
+
+const struct kb_opt kb_cluster_init_opts[] = {
+	SETUP_OPTS,
+	{ 0 }
+};
+
+const struct kb_opt kb_cluster_join_opts[] = {
+	{ "token", 't', "TOKEN", "the token that 'kbroker cluster init' printed; -: read it from standard input" },
+	{ "witness", 0, NULL, "run only the daemon, as a third vote beside two nodes with brokers" },
+	SETUP_OPTS,
+	{ 0 }
+};
+
+/* the last message in the daemon's log, without its time */
+static void last_message(const char *dir, char *line, size_t size)
+{
+	char *path = kb_asprintf("%s/log", dir), text[512];
+	FILE *file = fopen(path, "re");
+
+	line[0] = '\0';
+	free(path);
+	if (!file)
+		return;
+	while (fgets(text, sizeof(text), file)) {
+		char *message = strchr(text, ' ');
+
+		if (message) {
+			message[strcspn(message, "\n")] = '\0';
+			snprintf(line, size, "%s", message + 1);
+		}
+	}
+	fclose(file);
+}
+
+static bool done(const struct kb_setup *setup)
+{
+	char *path = kb_asprintf("%s/joined", setup->dir);
+	bool joined = !setup->member[0] || !access(path, F_OK);
+	struct kb_running running;
+
+	free(path);
+	if (!joined || setup->witness)
+		return joined;
+	kb_running_get(kb_broker_name(), &running);
+	return running.state == KBROKER_CLUSTER_STATE_ACTIVE;
+}
+
+/* Wait until the cluster has accepted the daemon, and the broker is an active member. */
+static int wait_member(const struct kb_setup *setup)
+{
+	struct timespec step = { 0, KB_STEP_NS };
+	int64_t end = kb_mono_ms() + MEMBER_MS;
+	char message[512], hint[160];
+
+	while (!done(setup)) {
+		if (kb_daemon_pid(setup->dir) && kb_mono_ms() < end) {
+			nanosleep(&step, NULL);
+			continue;
+		}
+		last_message(setup->dir, message, sizeof(message));
+		snprintf(hint, sizeof(hint),
+			 "the daemon keeps trying; once it has joined, run %s for the other nodes",
+			 setup->listener_tls ? "'kbroker broker stop' and 'kbroker cluster start'" :
+			 setup->sasl ? "'kbroker listener add --sasl'" : "'kbroker listener add'");
+		if (kb_daemon_pid(setup->dir))
+			return kb_fail(ETIMEDOUT, hint, "this node has not joined the cluster yet: %s", message);
+		return kb_fail(ECONNREFUSED, NULL, "cannot join the cluster: %s", message);
+	}
+	return KB_OK;
+}
+
+/* The lowest node.id that is free; @lines begin with "broker ID" or "daemon ID". */
+static int64_t free_id(const char *lines)
+{
+	const char *line = lines;
+	int64_t id = 1;
+	int taken;
+
+	while (line && *line) {
+		if (sscanf(line, "%*s %d", &taken) == 1 && taken == id) {
+			id++;
+			line = lines;
+			continue;
+		}
+		line = strchr(line, '\n');
+		line += !!line;
+	}
+	return id;
+}
+
+static const char *join_hint(const struct kb_setup *setup)
+{
+	if (atoi(strrchr(setup->member, ':') + 1) != KB_DAEMON_PORT)
+		return "give the port of the node's daemon, usually 9094, not that of Kafka clients: 'kbroker cluster token' on that node prints the command";
+	return "run 'kbroker cluster token' on a node whose daemon is running, and repeat the command that it prints";
+}
+
+/* Ask the cluster whether this node could join, before a broker is started for it. */
+static int ask_cluster(struct kb_setup *setup)
+{
+	char *file = kb_asprintf("%s/secret", setup->dir), cluster[24], *out = NULL;
+	char *tls = kb_asprintf("%s/" KBD_TLS_CONF, setup->dir);
+	char *const argv[] = { "kbrokerd", "--ask", setup->member, "--cluster-id", cluster,
+			       "--secret-file", file, setup->tls.mode ? "--tls-conf" : NULL, tls, NULL };
+	int status, ret = KB_OK;
+
+	kbr_base64_print(setup->token.cluster, KB_UUID_SIZE, cluster);
+	status = kb_daemon_run(argv, &out);
+	if (status < 0)
+		ret = KB_REFUSED;
+	else if (status)
+		ret = kb_fail(ECONNREFUSED, join_hint(setup),
+			      "cannot join the cluster: %.*s", (int)strcspn(out, "\n"), out);
+	else if (setup->id < 0)
+		setup->id = free_id(out);
+	free(out);
+	free(tls);
+	free(file);
+	return ret;
+}
+
+static int check_tls(struct kb_setup *setup)
+{
+	if (!kb_opt_has("tls")) {
+		if (kb_opt_has("plaintext-clients") || kb_opt_has("certificate") || kb_opt_has("key") ||
+		    kb_opt_has("ca"))
+			return kb_usage("--plaintext-clients, --certificate, --key and --ca need --tls");
+		return KB_OK;
+	}
+	setup->tls.mode = KBROKER_CLUSTER_TLS_REQUIRED;
+	setup->listener_tls = !kb_opt_has("plaintext-clients");
+	return kb_node_tls_take_options(&setup->tls);
+}
+
+static int check_setup(struct kb_setup *setup)
+{
+	const char *user = kb_opt_get("listener-user");
+	char *path;
+	int ret;
+
+	ret = kb_check_rack();
+	if (ret == KB_OK)
+		ret = kb_listener_check_user();
+	if (ret == KB_OK)
+		ret = check_tls(setup);
+	if (ret != KB_OK)
+		return ret;
+	snprintf(setup->user, sizeof(setup->user), "%s", user ? user : "");
+	setup->id = -1;
+	setup->port = BROKER_PORT;
+	setup->daemon_port = KB_DAEMON_PORT;
+	setup->witness = kb_opt_known("witness") && kb_opt_has("witness");
+	setup->sasl = kb_opt_has("sasl");
+	ret = kb_opt_s64("id", 0, KBROKER_ID_MAX, &setup->id);
+	if (ret == KB_OK)
+		ret = kb_opt_s64("port", 1, 65535, &setup->port);
+	if (ret == KB_OK)
+		ret = kb_opt_s64("daemon-port", 1, 65535, &setup->daemon_port);
+	if (ret != KB_OK)
+		return ret;
+	setup->dir = kb_daemon_dir();
+	path = kb_asprintf("%s/daemon.conf", setup->dir);
+	if (!access(path, F_OK))
+		ret = kb_fail(EEXIST, kb_daemon_pid(setup->dir) ?
+			      "'kbroker cluster status' shows the cluster, 'kbroker cluster leave' leaves it" :
+			      "'kbroker cluster start' starts this node's daemon",
+			      "this node already belongs to a cluster: %s exists", path);
+	free(path);
+	return ret;
+}
+
+/* Check that this machine can be a node. Its node.id is that of its broker, if there was one. */
+static int check_node(struct kb_setup *setup, struct kb_running *running)
+{
+	int ret;
+
+	if (setup->witness)
+		return KB_OK;
+	ret = kb_modprobe();
+	kb_running_get(kb_broker_name(), running);
+	if (ret == KB_OK)
+		ret = kb_setup_check_broker(setup, running);
+	if (ret == KB_OK && !running->found)
+		ret = kb_setup_check_logs(setup);
+	if (running->found)
+		setup->id = running->id;
+	else if (setup->id < 0)
+		setup->id = kb_logs_node();
+	return ret;
+}
+
+/* @started: the broker was not running; @missing: its listener is still to be added */
+static int prepare_broker(struct kb_setup *setup, const struct kb_running *running, bool *started, bool *missing)
+{
+	int ret;
+
+	if (setup->witness)
+		return KB_OK;
+	if (running->found)
+		return kb_setup_find_listener(setup, missing);
+	ret = kb_setup_try_listener(setup);
+	if (ret == KB_OK)
+		ret = kb_setup_start_broker(setup);
+	*started = ret == KB_OK;
+	*missing = true;
+	return ret;
+}
+
+/* Settings that an earlier node has left in the directory do not count. */
+static int write_tls(const struct kb_setup *setup)
+{
+	char *path = kb_asprintf("%s/" KBD_TLS_CONF, setup->dir);
+
+	unlink(path);
+	free(path);
+	return setup->tls.mode ? kb_node_tls_write(setup->dir, KBD_TLS_CONF, &setup->tls) : KB_OK;
+}
+
+/* Can the node use its certificate? And clients speak one protocol with all brokers of a cluster. */
+static int check_certificate(struct kb_setup *setup)
+{
+	char *member = setup->member, *line, clients[16] = "";
+
+	if (kb_node_tls_probe(setup->dir, KBD_TLS_CONF, &member, !!member[0], &line) != KB_OK)
+		return KB_REFUSED;
+	sscanf(line, "%*s %*s %*s %15s", clients);
+	free(line);
+	if (strcmp(clients, setup->listener_tls ? "plaintext" : "tls"))
+		return KB_OK;
+	return kb_fail(EINVAL, setup->listener_tls ? "add --plaintext-clients" : "leave out --plaintext-clients",
+		       "cannot join the cluster: its Kafka clients %s TLS", setup->listener_tls ? "do not use" : "use");
+}
+
+/* kbroker.service and "cluster start" start the broker with a file that these commands do not apply. */
+static void warn_of_file(const struct kb_setup *setup)
+{
+	static const char name[] = "listeners.require.authentication";
+
+	if (!setup->witness && !setup->sasl && !strcmp(kb_broker_name(), "kbroker") &&
+	    kb_server_file_is_true(KB_SERVICE_FILE, name))
+		kb_warn("%s sets %s: once kbroker.service or 'cluster start' starts this broker, it refuses Kafka clients of other machines; set it to false there to serve them",
+			KB_SERVICE_FILE, name);
+}
+
+/* What both commands do once they have the token */
+static int set_up(struct kb_setup *setup)
+{
+	struct kb_running running = { 0 };
+	bool started = false, missing = false;
+	int ret = check_node(setup, &running);
+
+	if (ret == KB_OK)
+		ret = kb_daemon_dir_make(setup->dir);
+	if (ret != KB_OK)
+		return ret;
+	ret = kb_setup_write_secret(setup) ?: write_tls(setup);
+	if (ret == KB_OK && setup->member[0])
+		ret = ask_cluster(setup);
+	else if (setup->id < 0)
+		setup->id = 1;
+	if (ret == KB_OK)
+		ret = prepare_broker(setup, &running, &started, &missing);
+	if (ret == KB_OK)
+		ret = kb_setup_write_conf(setup);
+	if (ret == KB_OK && setup->tls.mode)
+		ret = check_certificate(setup);
+	if (ret == KB_OK)
+		ret = kb_daemon_start(setup->dir);
+	if (ret == KB_OK) {
+		ret = wait_member(setup);
+		if (ret == KB_OK) {
+			warn_of_file(setup);
+			return missing ? kb_setup_add_listener(setup) : KB_OK;
+		}
+		/* The daemon keeps trying. */
+		if (kb_daemon_pid(setup->dir))
+			return ret;
+	}
+	if (started)
+		kb_setup_stop_broker();
+	kb_daemon_dir_remove(setup->dir, false);
+	return ret;
+}
+
+/**
+ * kb_setup_release() - free a setup and erase the secret
+ * @setup: setup
+ */
+void kb_setup_release(struct kb_setup *setup)
+{
+	explicit_bzero(&setup->token, sizeof(setup->token));
+	free(setup->dir);
+}
+
+/** kb_cluster_init() - "cluster init" */
+int kb_cluster_init(int argc, char **argv)
+{
+	struct kb_setup setup = { 0 };
+	int ret;
+
+	(void)argc;
+	(void)argv;
+	ret = check_setup(&setup);
+	if (ret == KB_OK)
+		ret = kb_setup_find_address(&setup);
+	if (ret == KB_OK && getrandom(&setup.token, sizeof(setup.token), 0) != sizeof(setup.token))
+		ret = kb_fail(errno, NULL, "cannot read random numbers: %s", strerror(errno));
+	/* a random UUID (version 4 of RFC 4122), like Kafka's */
+	setup.token.cluster[6] = (setup.token.cluster[6] & 0x0f) | 0x40;
+	setup.token.cluster[8] = (setup.token.cluster[8] & 0x3f) | 0x80;
+	if (ret == KB_OK)
+		ret = set_up(&setup);
+	if (ret == KB_OK && setup.listener_tls) {
+		char *authority = kb_node_tls_authority(setup.dir, &setup.tls);
+
+		kb_remark("Kafka clients need TLS, and a copy of %s to trust the brokers", authority);
+		free(authority);
+	}
+	if (ret == KB_OK) {
+		kb_note("created a cluster with node %" PRId64 "; to add a node, run this on another machine:",
+			setup.id);
+		kb_setup_print_join(&setup);
+		ret = kb_out_check();
+	}
+	kb_setup_release(&setup);
+	return ret;
+}
+
+/** kb_cluster_join() - "cluster join HOST" */
+int kb_cluster_join(int argc, char **argv)
+{
+	struct kb_setup setup = { 0 };
+	int ret;
+
+	(void)argc;
+	ret = check_setup(&setup);
+	if (ret == KB_OK)
+		ret = kb_setup_find_token(&setup);
+	if (ret == KB_OK && kb_opt_get("address"))
+		ret = kb_setup_find_address(&setup);
+	if (ret == KB_OK)
+		ret = kb_setup_find_member(&setup, argv[0]);
+	if (ret == KB_OK && !setup.address[0])
+		ret = kb_no_address();
+	if (ret == KB_OK)
+		ret = set_up(&setup);
+	if (ret == KB_OK)
+		kb_note("node %" PRId64 " has joined the cluster%s; 'kbroker cluster status' shows all nodes", setup.id,
+			setup.witness ? " as a witness" : "");
+	kb_setup_release(&setup);
+	return ret;
+}

@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* The listener through which the cluster reaches a node's broker. */
+#include <errno.h>
+#include <inttypes.h>
+#include <netdb.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "cluster/setup.h"
+#include "objects.h"
+#include "records/device.h"
+
+/**
+ * struct listening - search for a running broker's listener that the other nodes can use
+ * @setup: address and port to look for
+ * @at_address: a listener has the address
+ * @found: it has the port as well
+ * @in_the_way: id of a listener on the port whose TLS is not the node's, or 0
+ * @port: its port
+ * @uid: user that its clients act as
+ * @id: its id
+ * @sasl: it serves only clients that authenticate
+ * @data_only: it serves only producers and consumers
+ * @host: its advertised host
+ * @host_port: its advertised port
+ */
+struct listening {
+	const struct kb_setup *setup;
+	bool at_address;
+	bool found;
+	uint32_t in_the_way;
+	uint16_t port;
+	uint32_t uid;
+	uint32_t id;
+	bool sasl;
+	bool data_only;
+	char host[KBROKER_HOST_MAX + 1];
+	uint16_t host_port;
+};
+
+/* Has it the TLS that it would get at the broker's next start, no more and no less? */
+static bool has_nodes_tls(const struct kb_setup *setup, const struct kb_nl_msg *msg)
+{
+	char *file = setup->listener_tls ? kb_node_tls_file(setup->dir, &setup->tls) : kb_strdup("");
+	bool same = !strcmp(kb_attr_text(msg->attrs[KBROKER_A_LISTENER_CERTIFICATE]), file);
+
+	free(file);
+	return same && !msg->attrs[KBROKER_A_LISTENER_CLIENT_CA];
+}
+
+static void take_listener(const struct kb_nl_msg *msg, void *arg)
+{
+	const char *address = kb_attr_text(msg->attrs[KBROKER_A_LISTENER_ADDRESS]);
+	uint16_t port = kb_attr_u16(msg->attrs[KBROKER_A_LISTENER_PORT]);
+	struct listening *at = arg;
+	/* A listener on all IPv4 addresses does not cover IPv6, nor the other way round. */
+	const char *any = strchr(at->setup->address, ':') ? "::" : "0.0.0.0";
+
+	if (at->found || (strcmp(address, at->setup->address) && strcmp(address, any)))
+		return;
+	if (!has_nodes_tls(at->setup, msg)) {
+		if (port == at->setup->port)
+			at->in_the_way = kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_ID]);
+		return;
+	}
+	at->at_address = true;
+	at->found = port == at->setup->port;
+	at->port = port;
+	at->uid = kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_UID]);
+	at->id = kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_ID]);
+	at->sasl = kb_attr_u8(msg->attrs[KBROKER_A_LISTENER_SASL]);
+	at->data_only = msg->attrs[KBROKER_A_LISTENER_DATA_ONLY];
+	at->host_port = kb_attr_u16(msg->attrs[KBROKER_A_LISTENER_ADVERTISED_PORT]);
+	snprintf(at->host, sizeof(at->host), "%s", kb_attr_text(msg->attrs[KBROKER_A_LISTENER_ADVERTISED_HOST]));
+}
+
+/**
+ * kb_setup_add_listener() - make the broker listen where the other nodes expect it
+ * @setup: address and port
+ *
+ * Return: KB_OK, or the exit status of what failed (reported).
+ */
+int kb_setup_add_listener(const struct kb_setup *setup)
+{
+	const char *user = kb_opt_get("listener-user");
+	char listener[KB_HOST_PORT_SIZE];
+	char *certificate = kb_node_tls_file(setup->dir, &setup->tls);
+	const char *argv[16] = { "kbroker", "--broker", kb_broker_name(), "listener", "add", listener };
+	unsigned int n = 6;
+	int ret;
+
+	kb_host_port(listener, sizeof(listener), setup->address, setup->port);
+	if (setup->sasl)
+		argv[n++] = "--sasl";
+	if (setup->listener_tls) {
+		argv[n++] = "--tls";
+		argv[n++] = "--certificate";
+		argv[n++] = certificate;
+		argv[n++] = "--key";
+		argv[n++] = setup->tls.key[0] ? setup->tls.key : certificate;
+	}
+	if (user) {
+		argv[n++] = "--listener-user";
+		argv[n] = user;
+	}
+	ret = kb_run_self(argv);
+	free(certificate);
+	return ret;
+}
+
+/**
+ * kb_setup_try_listener() - check that the broker will be able to listen
+ * @setup: address and port
+ *
+ * This is found out before the node joins the cluster.
+ *
+ * Return: KB_OK or KB_REFUSED (reported).
+ */
+int kb_setup_try_listener(const struct kb_setup *setup)
+{
+	struct addrinfo hints = { .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM };
+	char port[16], listener[KB_HOST_PORT_SIZE];
+	struct addrinfo *at;
+	int fd, err;
+
+	kb_host_port(listener, sizeof(listener), setup->address, setup->port);
+	snprintf(port, sizeof(port), "%" PRId64, setup->port);
+	err = getaddrinfo(setup->address, port, &hints, &at);
+	if (err)
+		return kb_fail(EINVAL, NULL, "cannot listen on %s: %s", listener, gai_strerror(err));
+	fd = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof(int)) ||
+	    bind(fd, at->ai_addr, at->ai_addrlen) || listen(fd, 1))
+		err = errno;
+	if (fd >= 0)
+		close(fd);
+	freeaddrinfo(at);
+	return err ? kb_fail(err, NULL, "cannot listen on %s: %s", listener, strerror(err)) : KB_OK;
+}
+
+/**
+ * kb_setup_find_listener() - find the running broker's listener for the other nodes
+ * @setup: address to look for; gets port, user, and advertised host and port
+ * @missing: set if the listener is to be added later, when the daemon has made its certificate
+ *
+ * Adds a listener if the broker has none on the address, or none on the --port.
+ *
+ * Return: KB_OK, or the exit status of what failed (reported).
+ */
+int kb_setup_find_listener(struct kb_setup *setup, bool *missing)
+{
+	struct listening at = { .setup = setup };
+	struct kb_nl nl;
+	int ret;
+
+	if (kb_nl_open(&nl))
+		return KB_REFUSED;
+	ret = kb_nl_call(&nl, kb_nl_request(&nl, KBROKER_CMD_LISTENER_GET, NLM_F_DUMP), take_listener, &at);
+	if (ret)
+		ret = kb_nl_refused(&nl, ret, NULL, "cannot list the broker's listeners");
+	kb_nl_close(&nl);
+	if (ret != KB_OK)
+		return ret;
+	if (!at.found && (!at.at_address || kb_opt_has("port"))) {
+		if (at.in_the_way)
+			return kb_fail(EEXIST, "delete it with 'kbroker listener delete', or give another --port",
+				       "listener %" PRIu32 " of the broker on port %" PRId64 " has %s", at.in_the_way,
+				       setup->port, setup->listener_tls ? "no TLS, or not that of this node" : "TLS");
+		*missing = setup->listener_tls;
+		return *missing ? kb_setup_try_listener(setup) : kb_setup_add_listener(setup);
+	}
+	if (setup->sasl && !at.sasl)
+		return kb_fail(EEXIST, "delete that listener first: 'kbroker listener delete'",
+			       "listener %" PRIu32 " of the broker on port %u serves clients that do not authenticate",
+			       at.id, at.port);
+	setup->sasl = at.sasl;
+	setup->data_only = at.data_only;
+	setup->port = at.port;
+	setup->host_port = at.host_port;
+	snprintf(setup->user, sizeof(setup->user), "%" PRIu32, at.uid);
+	snprintf(setup->host, sizeof(setup->host), "%s", at.host);
+	return KB_OK;
+}

@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* "kbroker cluster reassign" and "elect": move partitions to other brokers, and elect leaders. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster/daemon.h"
+#include "cluster/replica.h"
+#include "objects.h"
+
+const struct kb_opt kb_cluster_reassign_opts[] = {
+	{ "replicas", 'r', "LIST", "brokers for the replicas, the preferred leader first (required)" },
+	{ "all-partitions", 0, NULL, "the arguments are topics: move all partitions, with each broker first in turn" },
+	KB_OPT_DAEMON_DIR,
+	{ 0 }
+};
+
+const struct kb_opt kb_cluster_elect_opts[] = {
+	{ "unclean", 0, NULL, "if no eligible replica is left, elect one that may lack records, which are lost then" },
+	KB_OPT_DAEMON_DIR,
+	{ 0 }
+};
+
+static void put_partition(struct kbd_buf *buf, const struct kb_place *place, const struct kbd_set *replicas)
+{
+	size_t nest = kbd_nest(buf, KBD_A_REPLICA);
+
+	kbd_put_text(buf, KBROKER_A_REPLICA_TOPIC, place->topic);
+	kbd_put_u32(buf, KBROKER_A_REPLICA_PARTITION, (uint32_t)place->partition);
+	if (replicas)
+		kbd_put_set(buf, KBROKER_A_REPLICA_REPLICAS, replicas);
+	kbd_nest_end(buf, nest);
+}
+
+static int read_place(const char *text, struct kb_place *place)
+{
+	int ret = kb_place_parse(text, place);
+
+	return ret == KB_OK && place->partition < 0 ? kb_usage("'%s' is not TOPIC/PARTITION", text) : ret;
+}
+
+static int read_replicas(struct kbd_set *set)
+{
+	const char *text = kb_opt_get("replicas");
+	struct kb_ids ids;
+	size_t i;
+
+	set->count = 0;
+	if (!text || !text[0])
+		return kb_usage("--replicas is missing: list the brokers for the replicas, like 1,2,3");
+	if (kb_ids_parse("--replicas", text, &ids))
+		return KB_USAGE;
+	for (i = 0; i < ids.count; i++)
+		kbd_set_add(set, ids.id[i]);
+	return KB_OK;
+}
+
+static int ask(struct kbd_buf *buf, const char *what)
+{
+	struct kb_answer answer;
+	int ret = kb_daemon_ask(buf, &answer, what);
+
+	if (ret == KB_OK)
+		kb_answer_free(&answer);
+	return ret;
+}
+
+static int move(const struct kb_place *place, const struct kbd_set *replicas)
+{
+	char *what = kb_asprintf("cannot reassign %s/%d", place->topic, (int)place->partition);
+	struct kbd_buf buf = { 0 };
+	int ret;
+
+	kbd_begin(&buf, KBD_REASSIGN);
+	put_partition(&buf, place, replicas);
+	ret = ask(&buf, what);
+	free(what);
+	return ret;
+}
+
+static int reassign(const char *arg, void *replicas)
+{
+	struct kb_place place;
+	int ret = read_place(arg, &place);
+
+	return ret == KB_OK ? move(&place, replicas) : ret;
+}
+
+static void take_partitions(const struct kb_nl_msg *msg, void *partitions)
+{
+	*(uint32_t *)partitions = kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_PARTITIONS]);
+}
+
+static int count_partitions(const char *topic, uint32_t *partitions)
+{
+	struct nl_msg *msg;
+	struct kb_nl nl;
+	int ret;
+
+	if (kb_nl_open(&nl))
+		return KB_REFUSED;
+	msg = kb_request(&nl, KBROKER_CMD_TOPIC_GET, 0);
+	kb_put_text(msg, KBROKER_A_TOPIC_NAME, topic);
+	ret = kb_nl_call(&nl, msg, take_partitions, partitions);
+	ret = ret ? kb_nl_refused(&nl, ret, NULL, "cannot reassign topic %s", topic) : KB_OK;
+	kb_nl_close(&nl);
+	return ret;
+}
+
+/* The brokers take turns as the preferred leader. */
+static int reassign_topic(const char *arg, void *context)
+{
+	const struct kbd_set *replicas = context;
+	struct kbd_set turned = *replicas;
+	uint32_t partitions = 0, i;
+	struct kb_place place;
+	int ret = kb_place_parse(arg, &place);
+
+	if (ret == KB_OK && place.partition >= 0)
+		return kb_usage("--all-partitions takes topics, not '%s'", arg);
+	if (ret == KB_OK)
+		ret = count_partitions(place.topic, &partitions);
+	for (place.partition = 0; ret == KB_OK && place.partition < partitions; place.partition++) {
+		for (i = 0; i < replicas->count; i++)
+			turned.id[i] = replicas->id[(place.partition + i) % replicas->count];
+		ret = move(&place, &turned);
+	}
+	return ret;
+}
+
+int kb_cluster_reassign(int argc, char **argv)
+{
+	struct kbd_set replicas;
+	int ret = read_replicas(&replicas);
+
+	if (ret != KB_OK)
+		return ret;
+	return kb_each_arg(argc, argv, kb_opt_has("all-partitions") ? reassign_topic : reassign, &replicas);
+}
+
+/* @arg: TOPIC/PARTITION, NULL for all partitions */
+static int elect(const char *arg, void *context)
+{
+	struct kbd_buf buf = { 0 };
+	struct kb_place place;
+	char *what;
+	int ret;
+
+	(void)context;
+	if (arg && read_place(arg, &place))
+		return KB_USAGE;
+	kbd_begin(&buf, KBD_ELECT);
+	if (kb_opt_has("unclean"))
+		kbd_put_u8(&buf, KBD_A_UNCLEAN, 1);
+	if (arg)
+		put_partition(&buf, &place, NULL);
+	what = arg ? kb_asprintf("cannot elect a leader for %s", arg) : kb_strdup("cannot elect leaders");
+	ret = ask(&buf, what);
+	free(what);
+	return ret;
+}
+
+int kb_cluster_elect(int argc, char **argv)
+{
+	return argc ? kb_each_arg(argc, argv, elect, NULL) : elect(NULL, NULL);
+}

@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * Shared by the commands that make this machine a node of a cluster, restart it
+ * and remove it: the daemon's directory, the broker and the token.
+ */
+#ifndef KBROKER_TOOL_CLUSTER_SETUP_H
+#define KBROKER_TOOL_CLUSTER_SETUP_H
+
+#include <limits.h>
+#include <netinet/in.h>
+
+#include "base/base64.h"
+#include "cluster/daemon.h"
+#include "cluster/node_tls.h"
+#include "kbrokerd/secret.h"
+
+/* The usual port of a daemon */
+#define KB_DAEMON_PORT		9094
+#define KB_UUID_SIZE		16
+/* "[ADDRESS]:PORT" and the NUL */
+#define KB_HOST_PORT_SIZE	(INET6_ADDRSTRLEN + 8)
+#define KB_USER_SIZE		64
+/* Time between two checks while waiting */
+#define KB_STEP_NS		100000000L
+
+/**
+ * struct kb_setup - the node being set up
+ * @dir: the daemon's directory, malloc()ed
+ * @address: this node's address as text, "" until it is known
+ * @port: port of the broker, 1 to 65535
+ * @daemon_port: port of the daemon, 1 to 65535
+ * @id: node.id, -1 until it is known
+ * @witness: the node has no broker
+ * @host: host name advertised to clients, "" for the address
+ * @host_port: port advertised to clients
+ * @user: user that the listener's clients act as, "" for the broker's owner
+ * @sasl: the listener serves only clients that authenticate
+ * @data_only: it serves only producers and consumers
+ * @listener_tls: the listener has TLS
+ * @tls: TLS between the nodes
+ * @member: "ADDRESS:PORT" of the daemon through which it joins, "" for a new cluster
+ * @token: what a node needs to join
+ * @token.cluster: UUID of the cluster
+ * @token.secret: its secret
+ *
+ * Starts as zeros; end it with kb_setup_release().
+ */
+struct kb_setup {
+	char *dir;
+	char address[INET6_ADDRSTRLEN];
+	int64_t port;
+	int64_t daemon_port;
+	int64_t id;
+	bool witness;
+	char host[KBROKER_HOST_MAX + 1];
+	uint16_t host_port;
+	char user[KB_USER_SIZE];
+	bool sasl;
+	bool data_only;
+	bool listener_tls;
+	struct kb_node_tls tls;
+	char member[KB_HOST_PORT_SIZE];
+	struct {
+		unsigned char cluster[KB_UUID_SIZE];
+		unsigned char secret[KBD_SECRET_SIZE];
+	} token;
+};
+
+/**
+ * struct kb_running - the running broker of this network namespace
+ * @found: there is one; otherwise the rest is zero
+ * @id: its node.id
+ * @member: it belongs to a cluster
+ * @cluster: that cluster's UUID
+ * @state: enum kbroker_cluster_state
+ * @knows_tls: its module has TLS between brokers
+ * @tls: enum kbroker_cluster_tls
+ * @topics: number of its topics
+ * @dir: directory of its logs
+ */
+struct kb_running {
+	bool found;
+	uint32_t id;
+	bool member;
+	unsigned char cluster[KB_UUID_SIZE];
+	uint8_t state;
+	bool knows_tls;
+	uint8_t tls;
+	uint32_t topics;
+	char dir[PATH_MAX];
+};
+
+/* init.c */
+void kb_setup_release(struct kb_setup *setup);
+
+/* token.c */
+int kb_setup_find_token(struct kb_setup *setup);
+void kb_setup_print_join(const struct kb_setup *setup);
+
+/* address.c */
+int kb_setup_find_member(struct kb_setup *setup, const char *text);
+int kb_no_address(void);
+int kb_setup_find_address(struct kb_setup *setup);
+
+/* broker.c */
+void kb_running_get(const char *name, struct kb_running *running);
+int kb_running_check_tls(const struct kb_running *running, const struct kb_node_tls *tls);
+int kb_run_self(const char *const argv[]);
+int64_t kb_logs_node(void);
+int kb_setup_check_broker(const struct kb_setup *setup, const struct kb_running *running);
+int kb_setup_check_logs(const struct kb_setup *setup);
+int kb_setup_start_broker(const struct kb_setup *setup);
+void kb_setup_stop_broker(void);
+
+/* listener.c */
+int kb_setup_try_listener(const struct kb_setup *setup);
+int kb_setup_add_listener(const struct kb_setup *setup);
+int kb_setup_find_listener(struct kb_setup *setup, bool *missing);
+
+/* dir.c */
+int kb_daemon_dir_make(const char *path);
+void kb_daemon_dir_remove(const char *dir, bool log);
+int kb_daemon_file_write(const char *dir, const char *name, const char *text);
+int kb_daemon_file_rename(const char *dir, const char *from, const char *to);
+void kb_daemon_address(const char *dir, char address[KB_HOST_PORT_SIZE]);
+int kb_setup_write_secret(const struct kb_setup *setup);
+int kb_setup_write_conf(const struct kb_setup *setup);
+
+/* start.c */
+int kb_daemon_start(const char *dir);
+int kb_daemon_stop(const char *dir);
+int kb_daemon_restart(const char *dir);
+
+#endif /* KBROKER_TOOL_CLUSTER_SETUP_H */

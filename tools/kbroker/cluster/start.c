@@ -1,0 +1,163 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* "kbroker cluster start" and "stop": start this node's daemon and broker, stop its daemon. */
+#include <errno.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "broker/config_file.h"
+#include "cluster/setup.h"
+#include "kbrokerd/rpc.h"
+
+/* The broker of kbroker.service */
+#define SERVICE_BROKER	"kbroker"
+
+const struct kb_opt kb_cluster_start_opts[] = {
+	{ "config", 0, "FILE", "the broker's configuration file (default: that of kbroker.service, for its broker)" },
+	{ "no-broker", 0, NULL, "start only the daemon" },
+	KB_OPT_DAEMON_DIR,
+	{ 0 }
+};
+
+const struct kb_opt kb_cluster_daemon_opts[] = {
+	KB_OPT_DAEMON_DIR,
+	{ 0 }
+};
+
+/**
+ * kb_daemon_start() - start a daemon in the background
+ * @dir: its directory
+ *
+ * Return: KB_OK once it listens or if another one runs, or KB_REFUSED (reported).
+ */
+int kb_daemon_start(const char *dir)
+{
+	char *const argv[] = { "kbrokerd", "--dir", (char *)dir, "--daemon", NULL };
+	int status = kb_daemon_run(argv, NULL);
+
+	if (status > 0 && status != KBD_EXIT_RUNS)
+		return kb_fail(EIO, NULL, "cannot start the daemon of %s", dir);
+	return status < 0 ? KB_REFUSED : KB_OK;
+}
+
+/* Have a daemon exit. @next gets the pid of the one that a supervisor has started in its place, else 0. */
+static int end_daemon(const char *dir, int *next)
+{
+	struct timespec step = { 0, KB_STEP_NS };
+	int pid = kb_daemon_pid(dir), i;
+
+	if (!pid)
+		return kb_fail(ESRCH, NULL, "the daemon of %s is not running", dir);
+	if (kill(pid, SIGTERM))
+		return kb_fail(errno, NULL, "cannot stop the daemon (pid %d): %s", pid, strerror(errno));
+	for (i = 0; i < 100; i++) {
+		*next = kb_daemon_pid(dir);
+		if (*next != pid)
+			return KB_OK;
+		nanosleep(&step, NULL);
+	}
+	return kb_fail(ETIMEDOUT, NULL, "the daemon (pid %d) has not exited within ten seconds", pid);
+}
+
+/**
+ * kb_daemon_stop() - stop a daemon and wait until it has exited
+ * @dir: its directory
+ *
+ * Return: KB_OK, or KB_REFUSED if it is not running, does not exit within ten
+ * seconds, or was started again (reported).
+ */
+int kb_daemon_stop(const char *dir)
+{
+	int next, ret = end_daemon(dir, &next);
+
+	if (ret == KB_OK && next)
+		ret = kb_fail(EBUSY, "stop the service that starts it",
+			      "the daemon of %s was started again (pid %d)", dir, next);
+	return ret;
+}
+
+/**
+ * kb_daemon_restart() - replace a daemon that runs by the installed one
+ * @dir: its directory
+ *
+ * Return: KB_OK, also if a supervisor was the first to start it, or KB_REFUSED (reported).
+ */
+int kb_daemon_restart(const char *dir)
+{
+	int next, ret = end_daemon(dir, &next);
+
+	return ret == KB_OK && !next ? kb_daemon_start(dir) : ret;
+}
+
+/* Without its file a broker may serve clients that the file keeps out. Return: a path to be freed, or NULL. */
+static char *find_config(const char *name)
+{
+	if (kb_opt_has("config"))
+		return kb_full_path(kb_opt_get("config"));
+	if (kb_opt_has("daemon-dir") || strcmp(name, SERVICE_BROKER) ||
+	    (access(KB_SERVICE_FILE, F_OK) && errno == ENOENT))
+		return NULL;
+	return kb_strdup(KB_SERVICE_FILE);
+}
+
+/* Start the broker with the directory that it had when this node joined the cluster; a witness has none. */
+static int start_broker(const char *daemon)
+{
+	char name[KBROKER_BROKER_NAME_MAX + 1], dir[PATH_MAX], *file;
+	struct kb_running running;
+	int ret;
+
+	kb_read_key(daemon, "daemon.conf", "broker", name, sizeof(name));
+	kb_read_key(daemon, "daemon.conf", "broker.dir", dir, sizeof(dir));
+	if (!name[0] || !dir[0])
+		return KB_OK;
+	kb_running_get(name, &running);
+	if (running.found)
+		return KB_OK;
+	file = find_config(name);
+	ret = kb_run_self((const char *const[]){
+		"kbroker", "broker", "start", "--name", name, "--dir", dir, "--daemon-dir", daemon,
+		file ? "--config" : NULL, file, NULL
+	});
+	free(file);
+	return ret;
+}
+
+/** kb_cluster_start() - "cluster start" */
+int kb_cluster_start(int argc, char **argv)
+{
+	char *dir = kb_daemon_dir();
+	int ret = kb_daemon_check(dir), broker;
+
+	(void)argc;
+	(void)argv;
+	if (ret == KB_OK) {
+		/* The daemon can vote even if the broker's disk is lost. */
+		if (kb_daemon_pid(dir))
+			kb_note("the daemon of %s is already running", dir);
+		else
+			ret = kb_daemon_start(dir);
+		broker = kb_opt_has("no-broker") ? KB_OK : start_broker(dir);
+		if (ret == KB_OK)
+			ret = broker;
+	}
+	free(dir);
+	return ret;
+}
+
+/** kb_cluster_stop() - "cluster stop" */
+int kb_cluster_stop(int argc, char **argv)
+{
+	char *dir = kb_daemon_dir();
+	int ret = kb_daemon_check(dir);
+
+	(void)argc;
+	(void)argv;
+	if (ret == KB_OK)
+		ret = kb_daemon_stop(dir);
+	free(dir);
+	return ret;
+}

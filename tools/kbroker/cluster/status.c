@@ -1,0 +1,501 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* "kbroker cluster status": brokers and daemons as the controller knows them. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster/daemon.h"
+#include "cluster/redundancy.h"
+#include "cluster/replica.h"
+#include "json.h"
+#include "objects.h"
+#include "records/device.h"
+
+/**
+ * struct count - partitions and replicas, counted from the kernel's list
+ * @known: the kernel had a list
+ * @partitions: partitions of all topics
+ * @leaderless: partitions without a leader
+ * @behind: partitions with replicas that are not in sync
+ * @replicas: replicas of each broker, in the order of @id
+ * @leads: leaderships of each broker, likewise
+ * @id: brokers
+ * @brokers: how many
+ * @own: replicas of the broker's own topics
+ */
+struct count {
+	bool known;
+	unsigned int partitions;
+	unsigned int leaderless;
+	unsigned int behind;
+	unsigned int replicas[KBD_BROKERS_MAX];
+	unsigned int leads[KBD_BROKERS_MAX];
+	uint32_t id[KBD_BROKERS_MAX];
+	unsigned int brokers;
+	struct kb_redundancy own;
+};
+
+static void take_replica(const struct kb_nl_msg *msg, void *arg)
+{
+	int32_t leader = kb_attr_s32(msg->attrs[KBROKER_A_REPLICA_LEADER]);
+	struct kb_ids replicas, isr;
+	struct count *count = arg;
+	unsigned int broker;
+	size_t i;
+
+	if (!msg->attrs[KBROKER_A_REPLICA_REPLICAS])
+		return;
+	kb_ids_read(msg->attrs[KBROKER_A_REPLICA_REPLICAS], &replicas);
+	kb_ids_read(msg->attrs[KBROKER_A_REPLICA_ISR], &isr);
+	kb_redundancy_note_partition(&count->own, kb_attr_text(msg->attrs[KBROKER_A_REPLICA_TOPIC]), replicas.count,
+				     kb_attr_u32(msg->attrs[KBROKER_A_REPLICA_MIN_INSYNC_REPLICAS]));
+	count->partitions++;
+	count->leaderless += leader < 0;
+	count->behind += msg->attrs[KBROKER_A_REPLICA_ISR] && isr.count < replicas.count;
+	for (broker = 0; broker < count->brokers; broker++) {
+		int32_t id = (int32_t)count->id[broker];
+
+		count->leads[broker] += leader == id;
+		for (i = 0; i < replicas.count; i++)
+			count->replicas[broker] += replicas.id[i] == id;
+	}
+}
+
+static void count_replicas(struct count *count)
+{
+	struct nl_msg *msg;
+	struct kb_nl nl;
+
+	if (kb_nl_connect(&nl))
+		return;
+	msg = kb_nl_request(&nl, KBROKER_CMD_REPLICA_GET, NLM_F_DUMP);
+	kb_put_text(msg, KBROKER_A_REPLICA_BROKER, kb_broker_name());
+	count->known = !kb_nl_call(&nl, msg, take_replica, count);
+	kb_nl_close(&nl);
+}
+
+/**
+ * struct member - a broker, from the controller's answer
+ * @peer: attributes of the set peer
+ * @stopping: it is shutting down
+ */
+struct member {
+	struct kbd_attr peer[KBROKER_A_PEER_MAX + 1];
+	bool stopping;
+};
+
+static void open_member(const struct kbd_attr *nest, struct member *member)
+{
+	struct kbd_attr attrs[KBD_A_END];
+
+	kbd_open(nest, attrs, KBD_A_END);
+	kbd_open(&attrs[KBD_A_PEER], member->peer, KBROKER_A_PEER_MAX + 1);
+	member->stopping = kbd_u8(&attrs[KBD_A_STOPPING]);
+}
+
+static const char *state_of(const struct member *member)
+{
+	return kbd_u8(&member->peer[KBROKER_A_PEER_FENCED]) ? "fenced" : member->stopping ? "stopping" : "alive";
+}
+
+/* @observer: the word for one; programs know the first release's, "spare" */
+static const char *role_of(const struct kbd_attr *daemon, const char *observer)
+{
+	if (kbd_u8(&daemon[KBD_DAEMON_LEADER]))
+		return "controller";
+	return kbd_u8(&daemon[KBD_DAEMON_VOTER]) ? "voter" : observer;
+}
+
+/**
+ * struct partition - a partition that is being reassigned, or of which a log was lost
+ * @replica: attributes of the set replica
+ * @target: the brokers that shall have it
+ * @lost: the broker that lost its log; without data the partition is being reassigned
+ * @state: state of the lost log
+ */
+struct partition {
+	struct kbd_attr replica[KBROKER_A_REPLICA_MAX + 1];
+	struct kbd_attr target;
+	struct kbd_attr lost;
+	const char *state;
+};
+
+static const char *loss_state(const struct partition *part, const struct kbd_attr *last)
+{
+	struct kbd_set isr;
+
+	if (kbd_u8(last))
+		return "waiting";
+	kbd_ids(&part->replica[KBROKER_A_REPLICA_ISR], &isr);
+	return kbd_set_has(&isr, (s32)kbd_u32(&part->lost)) ? "copied" : "copying";
+}
+
+/* The next partition with a lost log, or the next one that is being reassigned */
+static bool next_partition(const struct kbd_message *msg, size_t *pos, bool lost, struct partition *part)
+{
+	struct kbd_attr attr, attrs[KBD_A_END];
+
+	while (kbd_each(msg->body, msg->len, pos, &attr)) {
+		if (attr.type != KBD_A_PARTITION)
+			continue;
+		kbd_open(&attr, attrs, KBD_A_END);
+		if (lost != !!attrs[KBD_A_LOST].data)
+			continue;
+		kbd_open(&attrs[KBD_A_REPLICA], part->replica, KBROKER_A_REPLICA_MAX + 1);
+		part->target = attrs[KBD_A_TARGET];
+		part->lost = attrs[KBD_A_LOST];
+		part->state = lost ? loss_state(part, &attrs[KBD_A_LAST]) : NULL;
+		return true;
+	}
+	return false;
+}
+
+/* ---- text ---- */
+
+static void print_brokers(const struct kbd_message *msg, const struct count *count)
+{
+	static const char *const heads[] = { "BROKER", "ADDRESS", "RACK", "EPOCH", "STATE", "LEADS", "REPLICAS" };
+	struct kb_table *tab = kb_table_new(heads, ARRAY_SIZE(heads));
+	struct member member;
+	struct kbd_attr attr;
+	unsigned int at = 0;
+	size_t pos = 0;
+
+	while (at < count->brokers && kbd_each(msg->body, msg->len, &pos, &attr)) {
+		const char *address;
+		char at_text[KBROKER_ADDRESS_MAX + 16];
+
+		if (attr.type != KBD_A_BROKER)
+			continue;
+		open_member(&attr, &member);
+		address = kbd_text(&member.peer[KBROKER_A_PEER_ADDRESS]);
+		kb_table_cell(tab, "%" PRIu32, kbd_u32(&member.peer[KBROKER_A_PEER_ID]));
+		kb_table_cell(tab, "%s", kb_host_port(at_text, sizeof(at_text), address,
+						      kbd_u16(&member.peer[KBROKER_A_PEER_PORT])));
+		kb_table_cell(tab, "%s", *kbd_text(&member.peer[KBROKER_A_PEER_RACK]) ?
+			      kbd_text(&member.peer[KBROKER_A_PEER_RACK]) : "-");
+		kb_table_cell(tab, "%" PRIu64, (uint64_t)kbd_u64(&member.peer[KBROKER_A_PEER_EPOCH]));
+		kb_table_cell(tab, "%s", state_of(&member));
+		kb_table_cell(tab, count->known ? "%u" : "-", count->leads[at]);
+		kb_table_cell(tab, count->known ? "%u" : "-", count->replicas[at]);
+		at++;
+	}
+	kb_table_print(tab);
+}
+
+static void print_daemons(const struct kbd_message *msg)
+{
+	static const char *const heads[] = { "DAEMON", "ADDRESS", "ROLE" };
+	struct kb_table *tab = kb_table_new(heads, ARRAY_SIZE(heads));
+	struct kbd_attr attr, daemon[KBD_DAEMON_END];
+	size_t pos = 0;
+
+	while (kbd_each(msg->body, msg->len, &pos, &attr)) {
+		if (attr.type != KBD_A_DAEMON)
+			continue;
+		kbd_open(&attr, daemon, KBD_DAEMON_END);
+		kb_table_cell(tab, "%" PRIu32, kbd_u32(&daemon[KBD_DAEMON_ID]));
+		kb_table_cell(tab, "%s", kbd_text(&daemon[KBD_DAEMON_ADDRESS]));
+		kb_table_cell(tab, "%s", role_of(daemon, "observer"));
+	}
+	kb_table_print(tab);
+}
+
+static void print_level(const struct kbd_message *msg)
+{
+	uint64_t level = kbd_u64(&msg->attr[KBD_A_EPOCH]);
+
+	printf("\ncluster level %" PRIu64 "%s\n", level, level < KBD_LEVEL ?
+	       ": when all nodes have this version of kbroker, run 'kbroker cluster upgrade'" : "");
+}
+
+static const char *ids_text(const struct kbd_attr *attr, char buf[KB_IDS_TEXT])
+{
+	struct kb_ids ids;
+
+	kb_ids_decode(attr->data, attr->len, &ids);
+	return kb_ids_text(&ids, buf);
+}
+
+static void print_moves(const struct kbd_message *msg)
+{
+	static const char *const heads[] = { "REASSIGNED", "PARTITION", "TO", "REPLICAS", "ISR" };
+	struct kb_table *tab = NULL;
+	char ids[KB_IDS_TEXT];
+	struct partition part;
+	size_t pos = 0;
+
+	while (next_partition(msg, &pos, false, &part)) {
+		if (!tab)
+			tab = kb_table_new(heads, ARRAY_SIZE(heads));
+		kb_table_cell(tab, "%s", kbd_text(&part.replica[KBROKER_A_REPLICA_TOPIC]));
+		kb_table_cell(tab, "%" PRIu32, kbd_u32(&part.replica[KBROKER_A_REPLICA_PARTITION]));
+		kb_table_cell(tab, "%s", ids_text(&part.target, ids));
+		kb_table_cell(tab, "%s", ids_text(&part.replica[KBROKER_A_REPLICA_REPLICAS], ids));
+		kb_table_cell(tab, "%s", ids_text(&part.replica[KBROKER_A_REPLICA_ISR], ids));
+	}
+	if (tab) {
+		printf("\n");
+		kb_table_print(tab);
+	}
+}
+
+static void print_lost(const struct kbd_message *msg)
+{
+	static const char *const heads[] = { "LOST", "PARTITION", "AT", "STATE", "REPLICAS", "ISR",
+					     "ELIGIBLE" };
+	struct kb_table *tab = NULL;
+	bool waiting = false;
+	char ids[KB_IDS_TEXT];
+	struct partition part;
+	size_t pos = 0;
+
+	while (next_partition(msg, &pos, true, &part)) {
+		if (!tab)
+			tab = kb_table_new(heads, ARRAY_SIZE(heads));
+		kb_table_cell(tab, "%s", kbd_text(&part.replica[KBROKER_A_REPLICA_TOPIC]));
+		kb_table_cell(tab, "%" PRIu32, kbd_u32(&part.replica[KBROKER_A_REPLICA_PARTITION]));
+		kb_table_cell(tab, "%" PRIu32, kbd_u32(&part.lost));
+		kb_table_cell(tab, "%s", part.state);
+		waiting |= !strcmp(part.state, "waiting");
+		kb_table_cell(tab, "%s", ids_text(&part.replica[KBROKER_A_REPLICA_REPLICAS], ids));
+		kb_table_cell(tab, "%s", ids_text(&part.replica[KBROKER_A_REPLICA_ISR], ids));
+		kb_table_cell(tab, "%s", ids_text(&part.replica[KBROKER_A_REPLICA_ELR], ids));
+	}
+	if (!tab)
+		return;
+	printf("\n");
+	kb_table_print(tab);
+	if (waiting)
+		printf("A partition in state 'waiting' has lost a log, and no running broker has all of its committed\n"
+		       "records. Start the other brokers that are in sync or eligible. If there are none, see\n"
+		       "LOST LOGS in kbroker-cluster(8).\n");
+}
+
+static void print_warnings(const struct count *count)
+{
+	char *text, *remedy;
+	size_t i;
+
+	for (i = 0; i < KB_OWN_TOPICS; i++) {
+		text = kb_redundancy_warning(&count->own, i, &remedy);
+		if (!text)
+			continue;
+		printf("\nwarning: %s\n  kbroker %s\n", text, remedy);
+		free(remedy);
+		free(text);
+	}
+}
+
+/* ---- JSON ---- */
+
+static void json_brokers(struct kb_json *js, const struct kbd_message *msg, const struct count *count)
+{
+	struct member member;
+	struct kbd_attr attr;
+	unsigned int at = 0;
+	size_t pos = 0;
+
+	kb_json_array(js, "brokers");
+	while (at < count->brokers && kbd_each(msg->body, msg->len, &pos, &attr)) {
+		if (attr.type != KBD_A_BROKER)
+			continue;
+		open_member(&attr, &member);
+		kb_json_object(js, NULL);
+		kb_json_u64(js, "id", kbd_u32(&member.peer[KBROKER_A_PEER_ID]));
+		kb_json_string(js, "address", kbd_text(&member.peer[KBROKER_A_PEER_ADDRESS]));
+		kb_json_u64(js, "port", kbd_u16(&member.peer[KBROKER_A_PEER_PORT]));
+		kb_json_string(js, "rack", kbd_text(&member.peer[KBROKER_A_PEER_RACK]));
+		kb_json_u64(js, "epoch", kbd_u64(&member.peer[KBROKER_A_PEER_EPOCH]));
+		kb_json_string(js, "state", state_of(&member));
+		if (count->known) {
+			kb_json_u64(js, "leads", count->leads[at]);
+			kb_json_u64(js, "replicas", count->replicas[at]);
+		}
+		kb_json_object_end(js);
+		at++;
+	}
+	kb_json_array_end(js);
+}
+
+static void json_daemons(struct kb_json *js, const struct kbd_message *msg)
+{
+	struct kbd_attr attr, daemon[KBD_DAEMON_END];
+	size_t pos = 0;
+
+	kb_json_array(js, "daemons");
+	while (kbd_each(msg->body, msg->len, &pos, &attr)) {
+		if (attr.type != KBD_A_DAEMON)
+			continue;
+		kbd_open(&attr, daemon, KBD_DAEMON_END);
+		kb_json_object(js, NULL);
+		kb_json_u64(js, "id", kbd_u32(&daemon[KBD_DAEMON_ID]));
+		kb_json_string(js, "address", kbd_text(&daemon[KBD_DAEMON_ADDRESS]));
+		kb_json_string(js, "role", role_of(daemon, "spare"));
+		kb_json_object_end(js);
+	}
+	kb_json_array_end(js);
+}
+
+static void json_ids(struct kb_json *js, const char *key, const struct kbd_attr *attr)
+{
+	struct kb_ids ids;
+	size_t i;
+
+	kb_ids_decode(attr->data, attr->len, &ids);
+	kb_json_array(js, key);
+	for (i = 0; i < ids.count; i++)
+		kb_json_s64(js, NULL, ids.id[i]);
+	kb_json_array_end(js);
+}
+
+static void json_moves(struct kb_json *js, const struct kbd_message *msg)
+{
+	struct partition part;
+	size_t pos = 0;
+
+	kb_json_array(js, "reassigned");
+	while (next_partition(msg, &pos, false, &part)) {
+		kb_json_object(js, NULL);
+		kb_json_string(js, "topic", kbd_text(&part.replica[KBROKER_A_REPLICA_TOPIC]));
+		kb_json_u64(js, "partition", kbd_u32(&part.replica[KBROKER_A_REPLICA_PARTITION]));
+		json_ids(js, "to", &part.target);
+		json_ids(js, "replicas", &part.replica[KBROKER_A_REPLICA_REPLICAS]);
+		json_ids(js, "isr", &part.replica[KBROKER_A_REPLICA_ISR]);
+		kb_json_object_end(js);
+	}
+	kb_json_array_end(js);
+}
+
+static void json_lost(struct kb_json *js, const struct kbd_message *msg)
+{
+	struct partition part;
+	size_t pos = 0;
+
+	kb_json_array(js, "lost");
+	while (next_partition(msg, &pos, true, &part)) {
+		kb_json_object(js, NULL);
+		kb_json_string(js, "topic", kbd_text(&part.replica[KBROKER_A_REPLICA_TOPIC]));
+		kb_json_u64(js, "partition", kbd_u32(&part.replica[KBROKER_A_REPLICA_PARTITION]));
+		kb_json_u64(js, "broker", kbd_u32(&part.lost));
+		kb_json_string(js, "state", part.state);
+		json_ids(js, "replicas", &part.replica[KBROKER_A_REPLICA_REPLICAS]);
+		json_ids(js, "isr", &part.replica[KBROKER_A_REPLICA_ISR]);
+		json_ids(js, "eligible", &part.replica[KBROKER_A_REPLICA_ELR]);
+		kb_json_object_end(js);
+	}
+	kb_json_array_end(js);
+}
+
+static void json_warnings(struct kb_json *js, const struct count *count)
+{
+	char *text, *remedy, *command;
+	size_t i;
+
+	kb_json_array(js, "warnings");
+	for (i = 0; i < KB_OWN_TOPICS; i++) {
+		text = kb_redundancy_warning(&count->own, i, &remedy);
+		if (!text)
+			continue;
+		command = kb_asprintf("kbroker %s", remedy);
+		kb_json_object(js, NULL);
+		kb_json_string(js, "text", text);
+		kb_json_string(js, "command", command);
+		kb_json_object_end(js);
+		free(command);
+		free(remedy);
+		free(text);
+	}
+	kb_json_array_end(js);
+}
+
+static void show_json(const struct kbd_message *msg, const struct count *count)
+{
+	struct kb_json js;
+
+	kb_json_init(&js, stdout, true);
+	kb_json_object(&js, NULL);
+	json_brokers(&js, msg, count);
+	json_daemons(&js, msg);
+	kb_json_u64(&js, "level", kbd_u64(&msg->attr[KBD_A_EPOCH]));
+	json_moves(&js, msg);
+	json_lost(&js, msg);
+	if (msg->attr[KBD_A_MESSAGE].data)
+		kb_json_string(&js, "waiting", kbd_text(&msg->attr[KBD_A_MESSAGE]));
+	if (count->known) {
+		kb_json_object(&js, "partitions");
+		kb_json_u64(&js, "count", count->partitions);
+		kb_json_u64(&js, "leaderless", count->leaderless);
+		kb_json_u64(&js, "under_replicated", count->behind);
+		kb_json_object_end(&js);
+		json_warnings(&js, count);
+	}
+	kb_json_object_end(&js);
+	kb_json_finish(&js);
+}
+
+/* @fenced: those without a session, else the others */
+static void note_brokers(const struct kbd_message *msg, struct kb_redundancy *own, bool fenced)
+{
+	struct member member;
+	struct kbd_attr attr;
+	size_t pos = 0;
+
+	while (kbd_each(msg->body, msg->len, &pos, &attr)) {
+		if (attr.type != KBD_A_BROKER)
+			continue;
+		open_member(&attr, &member);
+		if (!!kbd_u8(&member.peer[KBROKER_A_PEER_FENCED]) == fenced)
+			kb_redundancy_note_broker(own, (int32_t)kbd_u32(&member.peer[KBROKER_A_PEER_ID]));
+	}
+}
+
+int kb_cluster_status(int argc, char **argv)
+{
+	struct count *count = kb_alloc(sizeof(*count));
+	struct kbd_buf buf = { 0 };
+	struct kb_answer answer;
+	struct member member;
+	struct kbd_attr attr;
+	size_t pos = 0;
+	int ret;
+
+	(void)argc;
+	(void)argv;
+	memset(count, 0, sizeof(*count));
+	kbd_begin(&buf, KBD_STATUS);
+	ret = kb_daemon_ask(&buf, &answer, "cannot show the cluster");
+	if (ret != KB_OK) {
+		free(count);
+		return ret;
+	}
+	while (kbd_each(answer.msg.body, answer.msg.len, &pos, &attr)) {
+		if (attr.type != KBD_A_BROKER || count->brokers == KBD_BROKERS_MAX)
+			continue;
+		open_member(&attr, &member);
+		count->id[count->brokers++] = kbd_u32(&member.peer[KBROKER_A_PEER_ID]);
+	}
+	note_brokers(&answer.msg, &count->own, false);
+	note_brokers(&answer.msg, &count->own, true);
+	count_replicas(count);
+	if (kb.json) {
+		show_json(&answer.msg, count);
+	} else {
+		print_brokers(&answer.msg, count);
+		printf("\n");
+		print_daemons(&answer.msg);
+		print_level(&answer.msg);
+		if (count->known)
+			printf("\n%u partition%s, %u without a leader, %u under-replicated\n", count->partitions,
+			       count->partitions == 1 ? "" : "s",
+			       count->leaderless, count->behind);
+		if (answer.msg.attr[KBD_A_MESSAGE].data)
+			printf("%s\n", kbd_text(&answer.msg.attr[KBD_A_MESSAGE]));
+		print_moves(&answer.msg);
+		print_lost(&answer.msg);
+		print_warnings(count);
+	}
+	kb_answer_free(&answer);
+	free(count);
+	return kb_out_check();
+}

@@ -1,0 +1,498 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* "kbroker group": list, describe and delete consumer groups. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "groups/groups.h"
+#include "kbroker.h"
+#include "objects.h"
+#include "records/device.h"
+
+static const struct kb_opt describe_opts[] = {
+	{ "all-groups", 0, NULL, "describe all groups" },
+	{ "offsets", 0, NULL, "show offset, lag and consumer of each partition (the default)" },
+	{ "members", 0, NULL, "show the members" },
+	{ "state", 0, NULL, "show only state, strategy and totals" },
+	{ "verbose", 'v', NULL, "with --members: show the partitions of each member" },
+	{ 0 }
+};
+
+static const struct kb_opt delete_opts[] = {
+	{ "offsets", 0, "TOPIC[:0,2,5-7]", "delete only the committed offsets of this topic; repeatable" },
+	{ "if-exists", 0, NULL, "succeed if a group does not exist" },
+	KB_OPT_NO_WAIT,
+	{ 0 }
+};
+
+/* ---- list ---- */
+
+static void group_row(struct kb_table *tab, const struct kb_nl_msg *msg)
+{
+	const struct nlattr *at = msg->attrs[KBROKER_A_GROUP_COORDINATOR];
+	char size[16];
+
+	kb_table_cell(tab, "%s", kb_attr_text(msg->attrs[KBROKER_A_GROUP_NAME]));
+	kb_table_cell(tab, "%s", kb_attr_word(kb_group_attrs, msg, KBROKER_A_GROUP_STATE));
+	kb_table_cell(tab, "%s", kb_attr_word(kb_group_attrs, msg, KBROKER_A_GROUP_KIND));
+	kb_table_cell(tab, "%" PRIu32, kb_attr_u32(msg->attrs[KBROKER_A_GROUP_MEMBERS]));
+	kb_table_cell(tab, "%" PRIu32, kb_attr_u32(msg->attrs[KBROKER_A_GROUP_OFFSETS]));
+	kb_table_cell(tab, "%s", kb_human_bytes(kb_attr_u64(msg->attrs[KBROKER_A_GROUP_BYTES]), size));
+	if (at)
+		kb_table_cell(tab, "%" PRId32, kb_attr_s32(at));
+	else
+		kb_table_cell(tab, "-");
+}
+
+static int cmd_list(int argc, char **argv)
+{
+	static const char *const heads[] = { "GROUP", "STATE", "TYPE", ">MEMBERS", ">OFFSETS", ">MEMORY",
+		">COORDINATOR" };
+	static const struct kb_list list = { heads, ARRAY_SIZE(heads), group_row, NULL, kb_group_attrs,
+		.of_broker = true, .order = KBROKER_A_GROUP_NAME };
+
+	(void)argc;
+	(void)argv;
+	return kb_list_command(KBROKER_CMD_GROUP_GET, &list, "groups");
+}
+
+/* ---- describe ---- */
+
+static void number_cell(struct kb_table *tab, int64_t number)
+{
+	if (number < 0)
+		kb_table_cell(tab, "-");
+	else
+		kb_table_cell(tab, "%" PRId64, number);
+}
+
+/* Kafka's "current offset": the committed one, or for devices the position they have consumed up to */
+static int64_t current_offset(const struct kb_group *group, const struct kb_group_offset *at)
+{
+	bool device = !strcmp(group->kind, "device") || (at->owner >= 0 && group->members[at->owner].pid);
+
+	return at->committed < 0 || device ? at->position : at->committed;
+}
+
+static const char *or_dash(const char *text)
+{
+	return text && *text ? text : "-";
+}
+
+static void member_cells(struct kb_table *tab, const struct kb_group_member *member)
+{
+	kb_table_cell(tab, "%s", member ? or_dash(member->id) : "-");
+	if (member && member->node >= 0)
+		kb_table_cell(tab, "broker %" PRId32, member->node);
+	else
+		kb_table_cell(tab, "%s", member && !member->pid ? or_dash(member->host) : member ? "local" : "-");
+	kb_table_cell(tab, "%s", member ? or_dash(member->client) : "-");
+	if (member && member->pid)
+		kb_table_cell(tab, "%" PRIu32, member->pid);
+	else
+		kb_table_cell(tab, "-");
+}
+
+static void print_offsets(const struct kb_group *group, bool held)
+{
+	static const char *const heads[] = { "TOPIC", ">PARTITION", ">CURRENT-OFFSET", ">LOG-END-OFFSET",
+		">LAG", ">LAG-BYTES", ">LAG-TIME", "CONSUMER-ID", "HOST", "CLIENT-ID", ">PID", ">HELD" };
+	struct kb_table *tab = kb_table_new(heads, ARRAY_SIZE(heads) - !held);
+	char span[24];
+	size_t i;
+
+	for (i = 0; i < group->count; i++) {
+		const struct kb_group_offset *at = &group->offsets[i];
+
+		kb_table_cell(tab, "%s", at->topic);
+		kb_table_cell(tab, "%" PRId32, at->partition);
+		number_cell(tab, current_offset(group, at));
+		number_cell(tab, at->end);
+		number_cell(tab, at->lag);
+		number_cell(tab, at->lag_bytes);
+		if (kb.out_tty)
+			kb_table_cell(tab, "%s", kb_human_span(at->lag_ms, span));
+		else
+			number_cell(tab, at->lag_ms);
+		member_cells(tab, at->owner < 0 ? NULL : &group->members[at->owner]);
+		if (held)
+			number_cell(tab, at->held);
+	}
+	kb_table_print(tab);
+}
+
+/* "orders(0,1) prices(2)" */
+static char *parts_text(const struct kb_group_member *member)
+{
+	char *text = kb_strdup(""), *more;
+	size_t i;
+
+	for (i = 0; i < member->count; i++) {
+		const struct kb_group_part *part = &member->parts[i];
+		bool same = i && !strcmp(part->topic, part[-1].topic);
+
+		if (same)
+			more = kb_asprintf("%s,%" PRId32, text, part->partition);
+		else
+			more = kb_asprintf("%s%s%s(%" PRId32, text, i ? ") " : "", part->topic, part->partition);
+		free(text);
+		text = more;
+	}
+	more = kb_asprintf("%s%s", text, member->count ? ")" : "-");
+	free(text);
+	return more;
+}
+
+static void print_members(const struct kb_group *group)
+{
+	static const char *const heads[] = { "CONSUMER-ID", "HOST", "CLIENT-ID", ">PID", "GROUP-INSTANCE-ID",
+		">#PARTITIONS", "ASSIGNMENT" };
+	bool verbose = kb_opt_has("verbose");
+	struct kb_table *tab = kb_table_new(heads, ARRAY_SIZE(heads) - !verbose);
+	char *parts;
+	size_t i;
+
+	for (i = 0; i < group->shown; i++) {
+		const struct kb_group_member *member = &group->members[i];
+
+		member_cells(tab, member);
+		kb_table_cell(tab, "%s", or_dash(member->instance));
+		kb_table_cell(tab, "%zu", member->count);
+		if (!verbose)
+			continue;
+		parts = parts_text(member);
+		kb_table_cell(tab, "%s", parts);
+		free(parts);
+	}
+	kb_table_print(tab);
+}
+
+static void print_group(const struct kb_group *group, bool hidden)
+{
+	struct kb_group_lag lag;
+	char text[40];
+
+	kb_section("group %s", group->name);
+	kb_field("state", "%s", group->state);
+	kb_field("type", "%s", group->kind);
+	if (group->coordinator >= 0)
+		kb_field("coordinator", "broker %" PRId32, group->coordinator);
+	kb_field("members", "%" PRIu32, group->members_count);
+	if (*group->protocol)
+		kb_field("strategy", "%s", group->protocol);
+	kb_field("generation", "%" PRId32, group->generation);
+	kb_field("since", "%s", kb_human_time(group->state_ms, text));
+	kb_group_sum(group, &lag);
+	if (lag.unread)
+		kb_field("lag", "%" PRId64 " records, and %zu partition%s not read yet",
+			 lag.records, lag.unread, lag.unread == 1 ? "" : "s");
+	else
+		kb_field("lag", "%" PRId64 " records", lag.records);
+	if (lag.unknown > lag.unread)
+		kb_field("not counted", "%zu partition%s without a replica here: run this at a broker that has one",
+			 lag.unknown - lag.unread, lag.unknown - lag.unread == 1 ? "" : "s");
+	if (lag.held)
+		kb_field("held back", "%" PRId64 " records, by open transactions: see 'kbroker partition describe'",
+			 lag.held);
+	kb_field("lag bytes", "%s", kb_human_bytes((uint64_t)lag.bytes, text));
+	kb_field("lag time", "%s", kb_human_span(lag.ms, text));
+	if (kb_opt_has("members") && group->shown)
+		print_members(group);
+	if (group->count && (kb_opt_has("offsets") || (!kb_opt_has("members") && !kb_opt_has("state"))))
+		print_offsets(group, lag.held);
+	if (hidden && group->members_count && !kb_opt_has("state"))
+		kb_note("only root can see the members");
+}
+
+static void json_offsets(struct kb_json *js, const struct kb_group *group)
+{
+	size_t i;
+
+	kb_json_array(js, "offsets");
+	for (i = 0; i < group->count; i++) {
+		const struct kb_group_offset *at = &group->offsets[i];
+		const struct kb_group_member *owner = at->owner < 0 ? NULL : &group->members[at->owner];
+
+		kb_json_object(js, NULL);
+		kb_json_string(js, "topic", at->topic);
+		kb_json_s64(js, "partition", at->partition);
+		kb_json_known(js, "current_offset", current_offset(group, at));
+		kb_json_known(js, "committed_offset", at->committed);
+		kb_json_known(js, "commit_ms", at->commit_ms);
+		kb_json_known(js, "log_start_offset", at->start);
+		kb_json_known(js, "log_end_offset", at->end);
+		kb_json_known(js, "lag_records", at->lag);
+		kb_json_s64(js, "held_records", at->held);
+		kb_json_known(js, "lag_bytes", at->lag_bytes);
+		kb_json_known(js, "lag_ms", at->lag_ms);
+		kb_json_string(js, "member", owner ? owner->id : NULL);
+		kb_json_string(js, "host", owner ? owner->host : NULL);
+		kb_json_string(js, "client_id", owner ? owner->client : NULL);
+		kb_json_known(js, "pid", owner && owner->pid ? (int64_t)owner->pid : -1);
+		kb_json_known(js, "node", owner ? owner->node : -1);
+		kb_json_object_end(js);
+	}
+	kb_json_array_end(js);
+}
+
+static void json_members(struct kb_json *js, const struct kb_group *group)
+{
+	size_t i, p;
+
+	kb_json_array(js, "members");
+	for (i = 0; i < group->shown; i++) {
+		const struct kb_group_member *member = &group->members[i];
+
+		kb_json_object(js, NULL);
+		kb_json_string(js, "member", member->id);
+		kb_json_string(js, "instance_id", member->instance);
+		kb_json_string(js, "host", member->host);
+		kb_json_string(js, "client_id", member->client);
+		kb_json_known(js, "pid", member->pid ? (int64_t)member->pid : -1);
+		kb_json_known(js, "node", member->node);
+		kb_json_array(js, "partitions");
+		for (p = 0; p < member->count; p++) {
+			kb_json_object(js, NULL);
+			kb_json_string(js, "topic", member->parts[p].topic);
+			kb_json_s64(js, "partition", member->parts[p].partition);
+			kb_json_object_end(js);
+		}
+		kb_json_array_end(js);
+		kb_json_object_end(js);
+	}
+	kb_json_array_end(js);
+}
+
+static void json_group(struct kb_json *js, const struct kb_group *group, bool hidden)
+{
+	struct kb_group_lag lag;
+
+	kb_group_sum(group, &lag);
+	kb_json_object(js, NULL);
+	kb_json_string(js, "group", group->name);
+	kb_json_string(js, "state", group->state);
+	kb_json_string(js, "type", group->kind);
+	kb_json_known(js, "coordinator", group->coordinator);
+	kb_json_u64(js, "members_count", group->members_count);
+	kb_json_string(js, "strategy", *group->protocol ? group->protocol : NULL);
+	kb_json_s64(js, "generation", group->generation);
+	kb_json_s64(js, "state_ms", group->state_ms);
+	kb_json_s64(js, "lag_records", lag.records);
+	kb_json_s64(js, "held_records", lag.held);
+	kb_json_s64(js, "lag_bytes", lag.bytes);
+	kb_json_s64(js, "lag_ms", lag.ms);
+	kb_json_u64(js, "unread_partitions", lag.unread);
+	kb_json_u64(js, "unknown_partitions", lag.unknown);
+	json_offsets(js, group);
+	if (!hidden)
+		json_members(js, group);
+	kb_json_object_end(js);
+}
+
+/**
+ * struct describing - where "describe" reads from and writes to
+ * @nl: connection
+ * @js: document, with --json
+ */
+struct describing {
+	struct kb_nl nl;
+	struct kb_json js;
+};
+
+/* one group, or with @name NULL all */
+static int describe(const char *name, void *context)
+{
+	struct describing *to = context;
+	struct kb_groups groups;
+	size_t i;
+	int ret;
+
+	ret = kb_groups_load(&to->nl, name, true, &groups);
+	for (i = 0; i < groups.count && !ret; i++) {
+		if (kb.json)
+			json_group(&to->js, &groups.list[i], groups.hidden);
+		else
+			print_group(&groups.list[i], groups.hidden);
+	}
+	if (ret)
+		ret = kb_nl_refused(&to->nl, ret, name ? kb_group_hint(ret) : NULL,
+				    name ? "cannot describe group %s" : "cannot describe the groups", name);
+	kb_groups_free(&groups);
+	return ret;
+}
+
+static int cmd_describe(int argc, char **argv)
+{
+	bool all = kb_opt_has("all-groups");
+	struct describing to;
+	int ret;
+
+	if (!argc == !all)
+		return kb_usage(all ? "give either --all-groups or the names of groups, not both" :
+				      "give the name of a GROUP, or --all-groups");
+	if (kb_nl_open(&to.nl))
+		return KB_REFUSED;
+	kb_json_init(&to.js, stdout, true);
+	if (kb.json)
+		kb_json_array(&to.js, NULL);
+	ret = all ? describe(NULL, &to) : kb_each_arg(argc, argv, describe, &to);
+	if (kb.json) {
+		kb_json_array_end(&to.js);
+		kb_json_finish(&to.js);
+	}
+	kb_nl_close(&to.nl);
+	return ret;
+}
+
+/* ---- delete ---- */
+
+/**
+ * struct offsets - what --offsets names
+ * @topics: its topics
+ * @wanted: a byte for each partition of each topic, not 0 where it is named
+ * @count: topics
+ */
+struct offsets {
+	struct kb_group_topic *topics;
+	uint8_t **wanted;
+	size_t count;
+};
+
+/**
+ * struct deleting - what "delete" works with
+ * @nl: connection
+ * @offsets: what to delete of each group; all of the group if it is empty
+ */
+struct deleting {
+	struct kb_nl nl;
+	struct offsets offsets;
+};
+
+static int read_offsets(struct offsets *offsets)
+{
+	const char *text;
+	int ret = KB_OK;
+	size_t n;
+
+	for (n = 0; (text = kb_opt_nth("offsets", n)) && ret == KB_OK; n++) {
+		offsets->topics = kb_realloc(offsets->topics, (n + 1) * sizeof(*offsets->topics));
+		offsets->wanted = kb_realloc(offsets->wanted, (n + 1) * sizeof(*offsets->wanted));
+		offsets->wanted[n] = kb_alloc(KBROKER_TOPIC_PARTITIONS_MAX);
+		offsets->count++;
+		ret = kb_group_topic_parse(text, &offsets->topics[n]);
+		if (ret == KB_OK)
+			ret = kb_parse_partitions("offsets", offsets->topics[n].list, KBROKER_TOPIC_PARTITIONS_MAX,
+						  offsets->wanted[n]);
+	}
+	return ret;
+}
+
+static void free_offsets(struct offsets *offsets)
+{
+	size_t i;
+
+	for (i = 0; i < offsets->count; i++) {
+		free(offsets->topics[i].name);
+		free(offsets->wanted[i]);
+	}
+	free(offsets->topics);
+	free(offsets->wanted);
+}
+
+static bool is_named(const struct kb_group_offset *at, const struct offsets *offsets)
+{
+	size_t i;
+
+	for (i = 0; i < offsets->count; i++)
+		if (!strcmp(at->topic, offsets->topics[i].name) && at->committed >= 0 &&
+		    (!offsets->topics[i].list || offsets->wanted[i][at->partition]))
+			return true;
+	return false;
+}
+
+static int delete_named(struct deleting *d, const struct kb_group *group)
+{
+	char *what = kb_asprintf("cannot delete offsets of group %s", group->name);
+	struct nl_msg *msg = NULL;
+	size_t i, n = 0, total = 0;
+	int ret = KB_OK;
+
+	for (i = 0; i < group->count && ret == KB_OK; i++) {
+		const struct kb_group_offset *at = &group->offsets[i];
+
+		if (at->untouched || !is_named(at, &d->offsets))
+			continue;
+		if (!msg)
+			msg = kb_group_request(&d->nl, KBROKER_CMD_GROUP_OFFSET_DEL, 0, group->name);
+		kb_group_put_offset(msg, at->topic, at->partition, NULL);
+		total++;
+		if (++n < KB_GROUP_OFFSETS_STEP)
+			continue;
+		ret = kb_group_change(&d->nl, msg, what);
+		msg = NULL;
+		n = 0;
+	}
+	if (msg)
+		ret = kb_group_change(&d->nl, msg, what);
+	if (!total && !kb_opt_has("if-exists"))
+		ret = kb_fail(ENOENT, "'kbroker group describe' lists the offsets it has",
+			      "%s: it has no committed offsets for these topics or partitions", what);
+	free(what);
+	return ret;
+}
+
+static int delete_offsets(const char *name, void *context)
+{
+	struct deleting *d = context;
+	struct kb_groups groups;
+	int ret;
+
+	ret = kb_groups_load(&d->nl, name, true, &groups);
+	if (ret == -ENOENT && kb_opt_has("if-exists"))
+		ret = KB_OK;
+	else if (ret)
+		ret = kb_nl_refused(&d->nl, ret, kb_group_hint(ret), "cannot delete offsets of group %s", name);
+	else
+		ret = delete_named(d, &groups.list[0]);
+	kb_groups_free(&groups);
+	return ret;
+}
+
+static int delete_group(const char *name, void *context)
+{
+	struct deleting *d = context;
+	uint32_t op = 0;
+	int ret;
+
+	ret = kb_nl_call(&d->nl, kb_group_request(&d->nl, KBROKER_CMD_GROUP_DEL, 0, name), kb_op_take_id, &op);
+	if (ret == -ENOENT && kb_opt_has("if-exists"))
+		return KB_OK;
+	return kb_op_result(&d->nl, ret, op, kb_group_hint(ret), "cannot delete group %s", name);
+}
+
+static int cmd_delete(int argc, char **argv)
+{
+	struct deleting d = { 0 };
+	int ret = read_offsets(&d.offsets);
+
+	if (ret == KB_OK)
+		ret = kb_nl_open(&d.nl);
+	if (ret == KB_OK)
+		ret = kb_each_arg(argc, argv, d.offsets.count ? delete_offsets : delete_group, &d);
+	kb_nl_close(&d.nl);
+	free_offsets(&d.offsets);
+	return ret;
+}
+
+const struct kb_cmd kb_cmds_group[] = {
+	{ "list", NULL, "list the groups", NULL, cmd_list },
+	{ "describe", "[GROUP...]", "show the offsets, lag and members of groups", describe_opts, cmd_describe },
+	{ "reset-offsets", "GROUP", "set the offsets from which a group without members will continue",
+	  kb_group_reset_opts, kb_group_reset },
+	{ "delete", "GROUP...", "delete groups without members, or some of their offsets", delete_opts,
+	  cmd_delete },
+	{ "top", "[GROUP]", "watch the lag and speed of all groups, or of the partitions of one group",
+	  kb_group_top_opts, kb_group_top },
+	{ 0 }
+};

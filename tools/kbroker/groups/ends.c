@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * The partitions in which a group has no position. The kernel lists none of them with the group, but
+ * a sum without them is too small: all partitions of the group's topics count.
+ *
+ * Devices begin at the log start, so that is where their lag begins, and that of a group without
+ * members. A client decides itself (auto.offset.reset), and its lag is not known until it commits.
+ */
+#include <search.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "groups/groups.h"
+
+/* Partitions that are added to all groups together; one offset of a client can stand for 10,000 */
+#define ADDED_MAX	500000
+
+/**
+ * struct topic - a topic that some group reads
+ * @name: its name
+ * @parts: each partition, as a group finds it that begins at the log start; none if the topic is gone
+ * @count: how many
+ */
+struct topic {
+	char *name;
+	struct kb_group_offset *parts;
+	size_t count;
+};
+
+static void take_partition(const struct kb_nl_msg *msg, void *arg)
+{
+	const struct nlattr *oldest = msg->attrs[KBROKER_A_PARTITION_OLDEST_MS];
+	const struct nlattr *stable = msg->attrs[KBROKER_A_PARTITION_LAST_STABLE_OFFSET];
+	struct kb_group_offset at = {
+		.partition = kb_attr_s32(msg->attrs[KBROKER_A_PARTITION_INDEX]),
+		.committed = -1, .commit_ms = -1, .position = -1, .start = -1, .end = -1,
+		.lag = -1, .lag_bytes = -1, .lag_ms = -1, .owner = -1, .untouched = true,
+		.away = kb_attr_u8(msg->attrs[KBROKER_A_PARTITION_STATE]) == KBROKER_PARTITION_STATE_REMOTE,
+	};
+	struct topic *topic = arg;
+	int64_t age = kb_now_ms() - kb_attr_s64(oldest);
+
+	if (!at.away) {
+		at.start = kb_attr_s64(msg->attrs[KBROKER_A_PARTITION_LOG_START]);
+		at.end = kb_attr_s64(msg->attrs[KBROKER_A_PARTITION_HIGH_WATERMARK]);
+		at.held = stable ? at.end - kb_attr_s64(stable) : 0;
+		at.lag = at.end - at.held - at.start;
+		at.lag_bytes = at.lag > 0 ? kb_attr_s64(msg->attrs[KBROKER_A_PARTITION_BYTES]) : 0;
+		at.lag_ms = at.lag <= 0 ? 0 : !oldest ? -1 : age > 0 ? age : 0;
+	}
+	topic->parts = kb_realloc(topic->parts, (topic->count + 1) * sizeof(*topic->parts));
+	topic->parts[topic->count++] = at;
+}
+
+static int compare_topics(const void *a, const void *b)
+{
+	const struct topic *left = a, *right = b;
+
+	return strcmp(left->name, right->name);
+}
+
+/* @known: the topics that were asked for, for tsearch(3) */
+static const struct topic *topic_of(struct kb_nl *nl, void **known, char *name)
+{
+	struct topic key = { .name = name }, **found = tsearch(&key, known, compare_topics);
+	struct nl_msg *msg;
+
+	if (!found)
+		abort();
+	if (*found != &key)
+		return *found;
+	*found = kb_alloc(sizeof(key));
+	(*found)->name = kb_strdup(name);
+	msg = kb_request(nl, KBROKER_CMD_PARTITION_GET, NLM_F_DUMP);
+	kb_put_text(msg, KBROKER_A_PARTITION_TOPIC, name);
+	kb_nl_call(nl, msg, take_partition, *found);
+	return *found;
+}
+
+static void free_topic(void *arg)
+{
+	struct topic *topic = arg;
+
+	free(topic->name);
+	free(topic->parts);
+	free(topic);
+}
+
+/* @known: the group's first offsets, which are sorted */
+static void add_topic(struct kb_group *group, size_t known, const struct topic *topic, size_t *left)
+{
+	bool clients = group->members_count && strcmp(group->kind, "device");
+	struct kb_group_offset part, *at;
+	size_t i;
+
+	for (i = 0; i < topic->count; i++) {
+		part = topic->parts[i];
+		part.topic = topic->name;
+		at = bsearch(&part, group->offsets, known, sizeof(part), kb_group_compare_offsets);
+		if (at && at->end < 0) {
+			at->away = part.away;
+			if (at->committed < 0) {
+				at->start = part.start;
+				at->end = part.end;
+			}
+		}
+		if (at || !*left || (!part.away && part.end <= part.start))
+			continue;
+		if (clients) {
+			part.lag = -1;
+			part.lag_bytes = -1;
+			part.lag_ms = -1;
+			part.held = 0;
+		}
+		part.topic = kb_strdup(topic->name);
+		group->offsets = kb_realloc(group->offsets, (group->count + 1) * sizeof(part));
+		group->offsets[group->count++] = part;
+		(*left)--;
+	}
+}
+
+/**
+ * kb_groups_find_ends() - complete the offsets of groups
+ * @nl: connection
+ * @groups: their offsets are sorted, and stay so
+ */
+void kb_groups_find_ends(struct kb_nl *nl, struct kb_groups *groups)
+{
+	size_t left = ADDED_MAX, i, n, known;
+	void *topics = NULL;
+
+	for (i = 0; i < groups->count; i++) {
+		struct kb_group *group = &groups->list[i];
+
+		for (n = 0, known = group->count; n < known; n++)
+			if (!n || strcmp(group->offsets[n].topic, group->offsets[n - 1].topic))
+				add_topic(group, known, topic_of(nl, &topics, group->offsets[n].topic), &left);
+		if (group->count > known)
+			qsort(group->offsets, group->count, sizeof(*group->offsets), kb_group_compare_offsets);
+	}
+	tdestroy(topics, free_topic);
+}

@@ -1,0 +1,521 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* "kbroker topic": create, delete, bring back, show and alter topics. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster/replica.h"
+#include "configs.h"
+#include "kbroker.h"
+#include "objects.h"
+#include "records/device.h"
+#include "topics/keyless.h"
+#include "topics/partitions.h"
+#include "topics/undelete_replica.h"
+
+#define KB_OPT_PARTITIONS { "partitions", 'p', "N", "number of partitions" }
+
+#define KB_OPT_ID \
+	{ "id", 0, "UUID", \
+	  "the topic's id: apply a change that the cluster's controller has made, on this broker alone" }
+
+static const struct kb_opt create_opts[] = {
+	KB_OPT_PARTITIONS,
+	{ "replication-factor", 'r', "N", "number of replicas of each partition" },
+	KB_OPT_CONFIG,
+	KB_OPT_OWNER,
+	KB_OPT_GROUP,
+	KB_OPT_MODE,
+	KB_OPT_ID,
+	{ "if-not-exists", 0, NULL, "succeed if the topic already exists" },
+	KB_OPT_NO_WAIT,
+	{ 0 }
+};
+
+static const struct kb_opt delete_opts[] = {
+	KB_OPT_ID,
+	{ "now", 0, NULL, "free the disk space at once: the topic cannot be brought back" },
+	{ "if-exists", 0, NULL, "succeed if a topic does not exist" },
+	KB_OPT_NO_WAIT,
+	{ 0 }
+};
+
+static const struct kb_opt undelete_opts[] = {
+	{ "as", 0, "NAME", "new name of the topic" },
+	{ "id", 0, "UUID", "the topic's id, if several of that name were deleted" },
+	{ "partition", 0, "N", "copy this node's replica of a partition that was moved away into the topic of --as" },
+	KB_OPT_NO_WAIT,
+	{ 0 }
+};
+
+static const struct kb_opt list_opts[] = {
+	{ "deleted", 0, NULL, "list what was deleted and is still on disk" },
+	{ 0 }
+};
+
+static const struct kb_opt describe_opts[] = {
+	{ "configs", 0, NULL, "show all configs, including those left at their defaults" },
+	{ 0 }
+};
+
+static const struct kb_opt alter_opts[] = {
+	KB_OPT_PARTITIONS,
+	KB_OPT_CONFIG,
+	KB_OPT_DELETE_CONFIG,
+	KB_OPT_OWNER,
+	KB_OPT_GROUP,
+	KB_OPT_MODE,
+	KB_OPT_ID,
+	KB_OPT_NO_WAIT,
+	{ 0 }
+};
+
+static const char *topic_hint(const struct kb_nl *nl, int err)
+{
+	switch (-err) {
+	case ENOENT:
+		return "'kbroker topic list' lists the topics";
+	case EEXIST:
+		return "with --if-not-exists, this is not an error";
+	case EINVAL:
+		return !strcmp(nl->attr, "config") ? "'kbroker topic describe TOPIC --configs' lists all configs" :
+			NULL;
+	default:
+		return NULL;
+	}
+}
+
+static void put_id_as(struct nl_msg *msg, int type)
+{
+	const char *text = kb_opt_get("id");
+	unsigned char id[16];
+
+	if (text && !kb_uuid_parse(text, id))
+		kb_put_bytes(msg, type, id, sizeof(id));
+}
+
+static void put_id(struct nl_msg *msg)
+{
+	put_id_as(msg, KBROKER_A_TOPIC_ID);
+}
+
+static struct nl_msg *topic_request(struct kb_nl *nl, uint8_t cmd, const char *topic)
+{
+	struct nl_msg *msg = kb_request(nl, cmd, 0);
+
+	kb_put_text(msg, KBROKER_A_TOPIC_NAME, topic);
+	return msg;
+}
+
+static void take_replicas(const struct kb_nl_msg *msg, void *replicas)
+{
+	*(long *)replicas = kb_attr_u16(msg->attrs[KBROKER_A_TOPIC_REPLICATION_FACTOR]);
+}
+
+/* A reassignment changes the replicas of a partition, but not the replication factor of its topic. */
+static void take_most_replicas(const struct kb_nl_msg *msg, void *replicas)
+{
+	struct kb_ids ids;
+
+	if (!msg->attrs[KBROKER_A_REPLICA_REPLICAS])
+		return;
+	kb_ids_read(msg->attrs[KBROKER_A_REPLICA_REPLICAS], &ids);
+	if ((long)ids.count > *(long *)replicas)
+		*(long *)replicas = (long)ids.count;
+}
+
+/* Brokers never wait for more replicas than there are. */
+static void check_min_insync(struct kb_nl *nl, const char *topic)
+{
+	char *isr = kb_config_value(nl, topic, "min.insync.replicas");
+	long wanted = isr ? strtol(isr, NULL, 10) : 0, replicas = 0;
+	struct nl_msg *msg;
+
+	if (wanted > 1) {
+		msg = kb_request(nl, KBROKER_CMD_REPLICA_GET, NLM_F_DUMP);
+		kb_put_text(msg, KBROKER_A_REPLICA_TOPIC, topic);
+		kb_nl_call(nl, msg, take_most_replicas, &replicas);
+	}
+	if (wanted > 1 && !replicas)
+		kb_nl_call(nl, topic_request(nl, KBROKER_CMD_TOPIC_GET, topic), take_replicas, &replicas);
+	if (replicas && replicas < wanted)
+		kb_warn("min.insync.replicas=%ld counts as %ld: topic %s has only %ld replica%s",
+			wanted, replicas, topic, replicas, replicas == 1 ? "" : "s");
+	free(isr);
+}
+
+/* how safe an acknowledged record is, for a user who may not know */
+static void explain_durability(struct kb_nl *nl, const char *topic)
+{
+	char *isr = kb_config_value(nl, topic, "min.insync.replicas");
+	char *flush = kb_config_value(nl, topic, "flush.policy");
+
+	if (flush && !strcmp(flush, "async"))
+		kb_note("flush.policy=async: records are acknowledged before they are on disk");
+	else if (isr && !strcmp(isr, "1"))
+		kb_note("min.insync.replicas=1: a record is acknowledged once it is on one broker's disk");
+	free(isr);
+	free(flush);
+	check_min_insync(nl, topic);
+}
+
+/**
+ * struct options - what "create" and "alter" read from the command line
+ * @partitions: --partitions, 0 not given
+ * @factor: --replication-factor, 0 not given
+ */
+struct options {
+	int64_t partitions;
+	int64_t factor;
+};
+
+/* checks all options; KB_OK or KB_USAGE (reported) */
+static int read_options(const char *topic, bool create, struct options *options)
+{
+	unsigned char id[16];
+	int ret = kb_check_topic(topic);
+
+	if (ret == KB_OK)
+		ret = kb_opt_uuid("id", id);
+	if (ret == KB_OK)
+		ret = kb_opt_s64("partitions", 1, KBROKER_TOPIC_PARTITIONS_MAX, &options->partitions);
+	if (ret == KB_OK && create)
+		ret = kb_opt_s64("replication-factor", 1, KBROKER_REPLICATION_FACTOR_MAX, &options->factor);
+	if (ret == KB_OK)
+		ret = kb_check_access();
+	return ret == KB_OK ? kb_check_configs() : ret;
+}
+
+static struct nl_msg *change_request(struct kb_nl *nl, uint8_t cmd, const char *topic, const struct options *options)
+{
+	struct nl_msg *msg = topic_request(nl, cmd, topic);
+
+	put_id(msg);
+	if (options->partitions)
+		kb_put_u32(msg, KBROKER_A_TOPIC_PARTITIONS, (uint32_t)options->partitions);
+	if (options->factor)
+		kb_put_u16(msg, KBROKER_A_TOPIC_REPLICATION_FACTOR, (uint16_t)options->factor);
+	kb_put_access(msg, KBROKER_A_TOPIC_UID, KBROKER_A_TOPIC_GID, KBROKER_A_TOPIC_MODE);
+	kb_put_configs(msg, KBROKER_A_TOPIC_CONFIG);
+	return msg;
+}
+
+static int cmd_create(int argc, char **argv)
+{
+	struct options options = { 0 };
+	const char *topic = argv[0];
+	uint32_t op = 0;
+	struct kb_nl nl;
+	int ret;
+
+	(void)argc;
+	ret = read_options(topic, true, &options);
+	if (ret != KB_OK)
+		return ret;
+	if (kb_nl_open(&nl))
+		return KB_REFUSED;
+	ret = kb_nl_call(&nl, change_request(&nl, KBROKER_CMD_TOPIC_NEW, topic, &options), kb_op_take_id, &op);
+	if (ret == -EEXIST && kb_opt_has("if-not-exists")) {
+		kb_note("topic %s already exists", topic);
+		ret = KB_OK;
+	} else {
+		ret = kb_op_result(&nl, ret, op, topic_hint(&nl, ret), "cannot create topic %s", topic);
+		if (ret == KB_OK && !kb_opt_has("no-wait"))
+			explain_durability(&nl, topic);
+		if (ret == KB_OK)
+			kb_configs_warn_compression();
+	}
+	kb_nl_close(&nl);
+	return ret;
+}
+
+/* 0 and the id of the operation, or the kernel's negative errno */
+static int begin_delete(struct kb_nl *nl, const char *topic, bool now, uint32_t *op)
+{
+	struct nl_msg *msg = topic_request(nl, KBROKER_CMD_TOPIC_DEL, topic);
+
+	put_id(msg);
+	if (now)
+		nla_put_flag(msg, KBROKER_A_TOPIC_NOW);
+	return kb_nl_call(nl, msg, kb_op_take_id, op);
+}
+
+/* what was deleted before; 0 and the id of the operation, or the kernel's negative errno */
+static int begin_purge(struct kb_nl *nl, const char *topic, uint32_t *op)
+{
+	struct nl_msg *msg = kb_request(nl, KBROKER_CMD_DELETED_DEL, 0);
+
+	kb_put_text(msg, KBROKER_A_DELETED_NAME, topic);
+	put_id_as(msg, KBROKER_A_DELETED_ID);
+	return kb_nl_call(nl, msg, kb_op_take_id, op);
+}
+
+static int delete_topic(const char *topic, void *context)
+{
+	bool now = kb_opt_has("now");
+	struct kb_nl *nl = context;
+	uint32_t op = 0;
+	int ret;
+
+	if (kb_check_topic(topic))
+		return KB_USAGE;
+	ret = begin_delete(nl, topic, now, &op);
+	if (now && ret == -ENOENT)
+		ret = begin_purge(nl, topic, &op);
+	if (ret == -ENOENT && kb_opt_has("if-exists"))
+		return KB_OK;
+	return kb_op_result(nl, ret, op, topic_hint(nl, ret), "cannot delete topic %s", topic);
+}
+
+static int cmd_delete(int argc, char **argv)
+{
+	unsigned char id[16];
+	struct kb_nl nl;
+	int ret;
+
+	if (kb_opt_uuid("id", id))
+		return KB_USAGE;
+	if (kb_nl_open(&nl))
+		return KB_REFUSED;
+	ret = kb_each_arg(argc, argv, delete_topic, &nl);
+	kb_nl_close(&nl);
+	return ret;
+}
+
+static const char *undelete_hint(int err)
+{
+	switch (-err) {
+	case ENOENT:
+		return "'kbroker topic list --deleted' lists what can be brought back; a replica needs --partition";
+	case EEXIST:
+		return "--as gives the topic another name";
+	default:
+		return NULL;
+	}
+}
+
+static int undelete_topic(struct kb_nl *nl, const char *topic, const char *as)
+{
+	struct nl_msg *msg = kb_request(nl, KBROKER_CMD_TOPIC_UNDEL, 0);
+	uint32_t op = 0;
+	int err;
+
+	kb_put_text(msg, KBROKER_A_DELETED_NAME, topic);
+	put_id_as(msg, KBROKER_A_DELETED_ID);
+	if (as)
+		kb_put_text(msg, KBROKER_A_DELETED_AS, as);
+	err = kb_nl_call(nl, msg, kb_op_take_id, &op);
+	return kb_op_result(nl, err, op, undelete_hint(err), "cannot bring back topic %s", topic);
+}
+
+static int cmd_undelete(int argc, char **argv)
+{
+	const char *topic = argv[0], *as = kb_opt_get("as");
+	int64_t partition = -1;
+	unsigned char id[16];
+	struct kb_nl nl;
+	int ret;
+
+	(void)argc;
+	if (kb_check_topic(topic) || (as && kb_check_topic(as)) || kb_opt_uuid("id", id) ||
+	    kb_opt_s64("partition", 0, KBROKER_TOPIC_PARTITIONS_MAX - 1, &partition))
+		return KB_USAGE;
+	if (partition >= 0 && !as)
+		return kb_usage("--partition needs --as, the name of a new topic for the replica's records");
+	if (partition >= 0 && kb_opt_has("no-wait"))
+		return kb_usage("--no-wait cannot be used with --partition: the command itself copies the records");
+	if (kb_nl_open(&nl))
+		return KB_REFUSED;
+	ret = partition < 0 ? undelete_topic(&nl, topic, as) :
+			      kb_undelete_replica(&nl, topic, (uint32_t)partition, kb_opt_has("id") ? id : NULL, as);
+	kb_nl_close(&nl);
+	return ret;
+}
+
+static void topic_row(struct kb_table *tab, const struct kb_nl_msg *msg)
+{
+	char user[32], group[32];
+
+	kb_table_cell(tab, "%s", kb_attr_text(msg->attrs[KBROKER_A_TOPIC_NAME]));
+	kb_table_cell(tab, "%" PRIu32, kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_PARTITIONS]));
+	kb_table_cell(tab, "%u", kb_attr_u16(msg->attrs[KBROKER_A_TOPIC_REPLICATION_FACTOR]));
+	kb_table_cell(tab, "%s", kb_attr_word(kb_topic_attrs, msg, KBROKER_A_TOPIC_STATE));
+	kb_table_cell(tab, "%s", kb_user_name(kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_UID]), user));
+	kb_table_cell(tab, "%s", kb_group_name(kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_GID]), group));
+	kb_table_cell(tab, "%04o", kb_attr_u16(msg->attrs[KBROKER_A_TOPIC_MODE]));
+	kb_table_cell(tab, "%" PRIu32, kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_HANDLES]));
+}
+
+static void deleted_row(struct kb_table *tab, const struct kb_nl_msg *msg)
+{
+	const struct nlattr *partition = msg->attrs[KBROKER_A_DELETED_PARTITION];
+	const struct nlattr *bytes = msg->attrs[KBROKER_A_DELETED_BYTES];
+	const struct nlattr *until = msg->attrs[KBROKER_A_DELETED_UNTIL_MS];
+	char size[16], time[40], id[24];
+
+	kb_table_cell(tab, "%s", kb_attr_text(msg->attrs[KBROKER_A_DELETED_NAME]));
+	if (partition)
+		kb_table_cell(tab, "%s %" PRIu32, msg->attrs[KBROKER_A_DELETED_DIVERGED] ? "end of" : "only",
+			      kb_attr_u32(partition));
+	else
+		kb_table_cell(tab, "%" PRIu32, kb_attr_u32(msg->attrs[KBROKER_A_DELETED_PARTITIONS]));
+	kb_table_cell(tab, "%s", bytes ? kb_human_bytes(kb_attr_u64(bytes), size) : "?");
+	kb_table_cell(tab, "%s", kb_human_time(kb_attr_s64(msg->attrs[KBROKER_A_DELETED_DELETED_MS]), time));
+	kb_table_cell(tab, "%s", until ? kb_human_time(kb_attr_s64(until), time) : "-");
+	kb_table_cell(tab, "%s", kb_uuid_text(msg->attrs[KBROKER_A_DELETED_ID], id));
+}
+
+static int cmd_list(int argc, char **argv)
+{
+	static const char *const heads[] = { "TOPIC", ">PARTITIONS", ">REPLICAS", "STATE", "OWNER", "GROUP",
+		"MODE", ">OPEN" };
+	static const struct kb_list topics = { heads, ARRAY_SIZE(heads), topic_row, NULL, kb_topic_attrs,
+		.of_broker = true };
+	static const char *const deleted_heads[] = { "TOPIC", ">PARTITIONS", ">SIZE", "DELETED", "KEPT UNTIL", "ID" };
+	static const struct kb_list deleted = { deleted_heads, ARRAY_SIZE(deleted_heads), deleted_row, NULL,
+		kb_deleted_attrs, .of_broker = true };
+
+	(void)argc;
+	(void)argv;
+	if (kb_opt_has("deleted"))
+		return kb_list_command(KBROKER_CMD_DELETED_GET, &deleted, "deleted topics");
+	return kb_list_command(KBROKER_CMD_TOPIC_GET, &topics, "topics");
+}
+
+static void topic_text(const struct kb_nl_msg *msg, void *arg)
+{
+	struct nlattr *conf[KBROKER_A_CONFIG_MAX + 1], *attr;
+	char user[32], group[32], id[24];
+	int rem;
+
+	(void)arg;
+	kb_section("topic %s", kb_attr_text(msg->attrs[KBROKER_A_TOPIC_NAME]));
+	kb_field("id", "%s", kb_uuid_text(msg->attrs[KBROKER_A_TOPIC_ID], id));
+	kb_field("state", "%s%s", kb_attr_word(kb_topic_attrs, msg, KBROKER_A_TOPIC_STATE),
+		 msg->attrs[KBROKER_A_TOPIC_INTERNAL] ? ", internal" : "");
+	kb_field("partitions", "%" PRIu32, kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_PARTITIONS]));
+	kb_field("replicas", "%u", kb_attr_u16(msg->attrs[KBROKER_A_TOPIC_REPLICATION_FACTOR]));
+	kb_field("access", "%s:%s %04o", kb_user_name(kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_UID]), user),
+		 kb_group_name(kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_GID]), group),
+		 kb_attr_u16(msg->attrs[KBROKER_A_TOPIC_MODE]));
+	kb_field("open devices", "%" PRIu32, kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_HANDLES]));
+	nla_for_each_attr(attr, msg->head, msg->len, rem) {
+		if (nla_type(attr) != KBROKER_A_TOPIC_CONFIG || kb_opt_has("configs"))
+			continue;
+		kb_attrs_parse(conf, KBROKER_A_CONFIG_MAX, attr);
+		kb_field("config", "%s=%s", kb_attr_text(conf[KBROKER_A_CONFIG_NAME]),
+			 kb_attr_text(conf[KBROKER_A_CONFIG_VALUE]));
+	}
+}
+
+/* opens the topic's JSON object, which is left out if the kernel refuses the request */
+static void describe_json(const struct kb_nl_msg *msg, void *arg)
+{
+	kb_json_object(arg, NULL);
+	kb_attrs_json(arg, kb_topic_attrs, msg);
+}
+
+/**
+ * struct describing - where "describe" reads from and writes to
+ * @nl: connection
+ * @js: document, with --json
+ */
+struct describing {
+	struct kb_nl nl;
+	struct kb_json js;
+};
+
+static int describe_topic(const char *topic, void *context)
+{
+	struct describing *to = context;
+	struct kb_json *js = &to->js;
+	struct kb_nl *nl = &to->nl;
+	int ret;
+
+	if (kb_check_topic(topic))
+		return KB_USAGE;
+	ret = kb_nl_call(nl, topic_request(nl, KBROKER_CMD_TOPIC_GET, topic), kb.json ? describe_json : topic_text, js);
+	if (ret)
+		return kb_nl_refused(nl, ret, topic_hint(nl, ret), "cannot describe topic %s", topic);
+	if (kb.json)
+		ret = kb_partitions_json(nl, js, topic);
+	else
+		ret = kb_partitions_print(nl, topic);
+	if (ret == KB_OK && kb_opt_has("configs"))
+		ret = kb.json ? kb_configs_json(nl, js, topic) : kb_configs_print(nl, topic);
+	if (kb.json)
+		kb_json_object_end(js);
+	else if (ret == KB_OK)
+		explain_durability(nl, topic);
+	return ret;
+}
+
+static int cmd_describe(int argc, char **argv)
+{
+	struct describing to;
+	int ret;
+
+	if (kb_nl_open(&to.nl))
+		return KB_REFUSED;
+	kb_json_init(&to.js, stdout, true);
+	if (kb.json)
+		kb_json_array(&to.js, NULL);
+	ret = kb_each_arg(argc, argv, describe_topic, &to);
+	if (kb.json) {
+		kb_json_array_end(&to.js);
+		kb_json_finish(&to.js);
+	}
+	kb_nl_close(&to.nl);
+	return ret;
+}
+
+static int check_changes(void)
+{
+	const struct kb_opt *opt;
+
+	for (opt = alter_opts; opt->name; opt++)
+		if (strcmp(opt->name, "no-wait") && strcmp(opt->name, "id") && kb_opt_has(opt->name))
+			return KB_OK;
+	return kb_usage("nothing to change: give --partitions, --config, --delete-config, --owner, --group or --mode");
+}
+
+static int cmd_alter(int argc, char **argv)
+{
+	struct options options = { 0 };
+	const char *topic = argv[0];
+	uint32_t op = 0;
+	struct kb_nl nl;
+	int ret;
+
+	(void)argc;
+	ret = read_options(topic, false, &options);
+	if (ret != KB_OK)
+		return ret;
+	ret = check_changes();
+	if (ret != KB_OK)
+		return ret;
+	if (kb_nl_open(&nl))
+		return KB_REFUSED;
+	ret = kb_nl_call(&nl, change_request(&nl, KBROKER_CMD_TOPIC_SET, topic, &options), kb_op_take_id, &op);
+	ret = kb_op_result(&nl, ret, op, topic_hint(&nl, ret), "cannot alter topic %s", topic);
+	if (ret == KB_OK && kb_opt_has("config") && !kb_opt_has("no-wait"))
+		check_min_insync(&nl, topic);
+	if (ret == KB_OK)
+		kb_keyless_warn(&nl, topic);
+	if (ret == KB_OK)
+		kb_configs_warn_compression();
+	kb_nl_close(&nl);
+	return ret;
+}
+
+const struct kb_cmd kb_cmds_topic[] = {
+	{ "create", "TOPIC", "create a topic", create_opts, cmd_create },
+	{ "delete", "TOPIC...", "delete topics and their records", delete_opts, cmd_delete },
+	{ "undelete", "TOPIC", "bring a deleted topic back with its records", undelete_opts, cmd_undelete },
+	{ "list", NULL, "list the topics", list_opts, cmd_list },
+	{ "describe", "TOPIC...", "show topics with their partitions", describe_opts, cmd_describe },
+	{ "alter", "TOPIC", "change a topic's configs, owner, group or mode, or add partitions", alter_opts,
+	  cmd_alter },
+	{ 0 }
+};

@@ -1,0 +1,265 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * "kbroker report": one file with what a maintainer needs to look into a problem.
+ *
+ * It is the output of the commands below. None of them prints records. The broker's configuration file is
+ * not copied, since one from Kafka may have passwords and keys anywhere: it is shown as the options that it
+ * stands for. In logs, what looks like a secret is masked. A command that hangs, as all may on a broken
+ * kernel, is left behind.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "broker/config_file.h"
+#include "cluster/daemon.h"
+#include "json.h"
+#include "kbroker.h"
+#include "records/device.h"
+
+/* Bytes of one command's output, and how long it may take */
+#define OUT_MAX		(1 << 20)
+#define COMMAND_MS	20000
+
+/* For the shell. $conf is the broker's configuration file, $dir the directory in it, $daemon its daemon's. */
+static const char *const commands[] = {
+	"kbroker version",
+	"uname -srvm; . /etc/os-release && echo \"$PRETTY_NAME\"; uptime; nproc",
+	"cat /proc/sys/kernel/tainted /proc/meminfo",
+	"grep -s . /proc/pressure/*",
+	"dpkg-query -W 'kbroker*' 'libkbroker*' 'linux-image-*' 'linux-headers-*'",
+	"dkms status kbroker; modinfo kbroker",
+	"find /var/lib/dkms/kbroker -path '*/build/make.log' -exec tail -v -n 50 {} +",
+	"kbroker module",
+	"grep -s . /sys/module/kbroker/parameters/*",
+	"kbroker broker describe",
+	"kbroker listener list",
+	"kbroker connection list",
+	"kbroker topic list",
+	"kbroker topic list --deleted",
+	"kbroker partition list",
+	"kbroker group list",
+	"kbroker transaction list",
+	"kbroker user list",
+	"kbroker acl list",
+	"kbroker quota list",
+	"kbroker op list",
+	"kbroker cluster status",
+	"kbroker cluster show",
+	"kbroker peer list",
+	"kbroker replica list",
+	"kbroker request list",
+	"kbroker broker start --config \"$conf\" --dry-run",
+	"cat \"$daemon/daemon.conf\"",
+	"used=$(kbroker broker describe 2>/dev/null | sed -n 's/^ *directory[[:space:]]\\{1,\\}//p'); "
+	"cd \"${used:-$dir}\" && pwd && df -hT . && df -hi . && ls -la",
+	"systemctl --no-pager status kbroker kbrokerd kbroker-tlsd",
+	"journalctl --no-hostname -q -n 1000 -u kbroker -u kbrokerd -u kbroker-tlsd",
+	"tail -n 1000 \"$daemon/log\"",
+	"journalctl --no-hostname -q -n 3000 -k || dmesg | tail -n 3000",
+	"journalctl --no-hostname -q -n 500 -k -b -1",
+};
+
+/* The end of a setting's name that has a secret, as in "ssl.keystore.password" */
+static const char *const secrets[] = { "password", "passwd", "secret", "token", "jaas.config", "credentials" };
+
+/* where the value of a secret begins in a line: "password=X", "password: X", "--password X"; NULL: nowhere */
+static char *secret_in(char *line)
+{
+	char *found;
+	size_t i;
+
+	for (i = 0; i < ARRAY_SIZE(secrets); i++) {
+		for (found = line; (found = strcasestr(found, secrets[i]));) {
+			found += strlen(secrets[i]);
+			if (strchr("=: \t", *found) && *found) {
+				found += strspn(found, "=: \t");
+				if (*found)
+					return found;
+			}
+		}
+	}
+	return NULL;
+}
+
+static void print_masked(FILE *out, char *text)
+{
+	char *line, *next, *secret;
+
+	for (line = text; *line; line = next) {
+		next = strchrnul(line, '\n');
+		if (*next)
+			*next++ = '\0';
+		secret = secret_in(line);
+		if (secret)
+			fprintf(out, "%.*s***\n", (int)(secret - line), line);
+		else
+			fprintf(out, "%s\n", line);
+	}
+}
+
+/* read what a command prints until it ends or its time is over; returns the reason to stop early, or NULL */
+static const char *read_all(int fd, char *text)
+{
+	struct pollfd pfd = { .fd = fd, .events = POLLIN };
+	int64_t end = kb_mono_ms() + COMMAND_MS, left;
+	const char *why = NULL;
+	size_t len = 0;
+	ssize_t n = 1;
+
+	while (n > 0 && !why) {
+		left = end - kb_mono_ms();
+		if (kb_interrupted())
+			why = "interrupted";
+		else if (left <= 0 || !kb_poll(&pfd, 1, (int)left))
+			why = "no answer in 20 seconds";
+		else if (len == OUT_MAX)
+			why = "the rest is left out";
+		else if (pfd.revents)
+			n = read(fd, text + len, OUT_MAX - len);
+		if (!why && pfd.revents && n > 0)
+			len += (size_t)n;
+		pfd.revents = 0;
+	}
+	text[len] = '\0';
+	return why;
+}
+
+static void run_command(FILE *out, const char *command, char *text)
+{
+	/* the commands are shown as users type them, but mean this program and its broker */
+	char *script = kb_asprintf("kbroker() { \"$exe\" --color never --broker \"$broker\" \"$@\"; }\n%s", command);
+	char *const argv[] = { "sh", "-c", script, NULL };
+	posix_spawn_file_actions_t files;
+	posix_spawnattr_t attr;
+	extern char **environ;
+	const char *why;
+	int fds[2], err;
+	pid_t pid;
+
+	fprintf(out, "\n# %s\n", command);
+	err = pipe2(fds, O_CLOEXEC) ? errno : 0;
+	if (err)
+		goto out;
+	posix_spawn_file_actions_init(&files);
+	posix_spawn_file_actions_addopen(&files, 0, "/dev/null", O_RDONLY, 0);
+	posix_spawn_file_actions_adddup2(&files, fds[1], 1);
+	posix_spawn_file_actions_adddup2(&files, fds[1], 2);
+	posix_spawnattr_init(&attr);
+	/* a group of its own, so that all of it can be ended */
+	posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETPGROUP);
+	err = posix_spawn(&pid, "/bin/sh", &files, &attr, argv, environ);
+	posix_spawnattr_destroy(&attr);
+	posix_spawn_file_actions_destroy(&files);
+	close(fds[1]);
+	if (!err) {
+		why = read_all(fds[0], text);
+		print_masked(out, text);
+		if (why)
+			fprintf(out, "[%s]\n", why);
+		if (why)
+			kill(-pid, SIGKILL);
+		/* one that hangs in the kernel does not end */
+		waitpid(pid, NULL, why ? WNOHANG : 0);
+	}
+	close(fds[0]);
+out:
+	if (err)
+		fprintf(out, "[cannot run it: %s]\n", strerror(err));
+	free(script);
+}
+
+/* what the commands need to know, in the environment */
+static void set_variables(void)
+{
+	char *daemon = kb_daemon_dir(), *conf = kb_asprintf("/run/kbroker/%s.conf", kb_broker_name());
+	char dir[PATH_MAX], exe[PATH_MAX];
+	ssize_t n = readlink("/proc/self/exe", exe, sizeof(exe) - 1);
+
+	exe[n < 0 ? 0 : n] = '\0';
+	kb_read_key("", access(conf, R_OK) ? KB_SERVICE_FILE : conf, "log.dirs", dir, sizeof(dir));
+	setenv("exe", exe, 1);
+	setenv("broker", kb_broker_name(), 1);
+	setenv("daemon", daemon, 1);
+	setenv("conf", access(conf, R_OK) ? KB_SERVICE_FILE : conf, 1);
+	setenv("dir", dir[0] ? dir : "/var/lib/kbroker", 1);
+	setenv("LC_ALL", "C", 1);
+	free(conf);
+	free(daemon);
+}
+
+static char *default_name(void)
+{
+	time_t now = time(NULL);
+	char when[32];
+
+	strftime(when, sizeof(when), "%Y%m%d-%H%M%S", localtime(&now));
+	return kb_asprintf("kbroker-report-%s.txt", when);
+}
+
+static int cmd_report(int argc, char **argv)
+{
+	char *path = argc ? kb_strdup(argv[0]) : default_name(), *text;
+	struct kb_progress progress;
+	struct kb_json js;
+	int fd, err;
+	FILE *out;
+	size_t i;
+
+	/* names of clients and topics are not for everybody on this machine */
+	fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	out = fd < 0 ? NULL : fdopen(fd, "w");
+	if (!out) {
+		err = errno;
+		kb_fail(err, err == EEXIST ? "give another name" : NULL, "cannot create %s: %s", path, strerror(err));
+		free(path);
+		return KB_REFUSED;
+	}
+	kb_signals_catch();
+	set_variables();
+	text = kb_alloc(OUT_MAX + 1);
+	kb_progress_start(&progress, "collecting");
+	for (i = 0; i < ARRAY_SIZE(commands) && !kb_interrupted(); i++) {
+		kb_progress_update(&progress, i, ARRAY_SIZE(commands), "%.40s", commands[i]);
+		run_command(out, commands[i], text);
+	}
+	kb_progress_end(&progress);
+	free(text);
+	err = ferror(out) ? EIO : 0;
+	if (fclose(out))
+		err = errno;
+	if (err || kb_interrupted()) {
+		unlink(path);
+		kb_fail(err, NULL, "cannot write %s: %s", path, err ? strerror(err) : "interrupted");
+		free(path);
+		return KB_REFUSED;
+	}
+	if (kb.json) {
+		kb_json_init(&js, stdout, true);
+		kb_json_object(&js, NULL);
+		kb_json_string(&js, "file", path);
+		kb_json_object_end(&js);
+		kb_json_finish(&js);
+	} else {
+		printf("%s\n", path);
+	}
+	if (geteuid())
+		kb_remark("much is missing from the report, since it was not made by root");
+	kb_note("It has names of topics, groups and users, and addresses: look through it before you send it.");
+	free(path);
+	return kb_out_check();
+}
+
+const struct kb_cmd kb_cmds_report[] = {
+	{ NULL, "[FILE]", "write a file with what a maintainer needs to look into a problem; it has no records",
+	  NULL, cmd_report },
+	{ 0 }
+};

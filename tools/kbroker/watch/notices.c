@@ -1,0 +1,446 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * What needs attention, each with a command: it mends the trouble if there is only one way
+ * to do so, and shows more if there is a choice.
+ *
+ * People paste these commands into a root shell, so no name may add words to them: group
+ * names are whatever a client has sent.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster/redundancy.h"
+#include "kbroker.h"
+#include "watch/watch.h"
+
+/* Topics and groups that are named; the others are counted */
+#define NAMED_MAX	10
+/* A group that is behind by less than this is only busy */
+#define LAG_MS		60000
+/* A group without members for longer than this was given up */
+#define GROUP_AGE_MS	(24 * 3600 * 1000LL)
+/* A transaction that is open for longer was not ended by its time-out, which is at most 15 minutes by default */
+#define TXN_MS		(16 * 60000LL)
+/* Free space of a disk, in per cent */
+#define FREE_WARNING	10
+#define FREE_ERROR	3
+
+#define KERNEL_LOG	"journalctl -k -g kbroker:"
+
+static void add(struct kb_watch *watch, enum kb_notice_level level, char *command, const char *fmt, ...)
+	kb_printf(4, 5);
+
+/* takes @command, which is malloc()ed */
+static void add(struct kb_watch *watch, enum kb_notice_level level, char *command, const char *fmt, ...)
+{
+	struct kb_notices *all = &watch->notices;
+	struct kb_notice notice = { .level = level, .command = command };
+	size_t at = all->count;
+	va_list ap;
+
+	va_start(ap, fmt);
+	if (vasprintf(&notice.text, fmt, ap) < 0)
+		abort();
+	va_end(ap);
+	all->list = kb_realloc(all->list, (all->count + 1) * sizeof(*all->list));
+	/* errors first */
+	for (; at && all->list[at - 1].level < level; at--)
+		all->list[at] = all->list[at - 1];
+	all->list[at] = notice;
+	all->count++;
+}
+
+/* @text as one word of a shell; NULL if it has characters that a terminal or a shell may take amiss */
+static char *shell_word(const char *text)
+{
+	static const char plain[] =
+		"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._/:@%+=,-";
+	const unsigned char *p;
+
+	for (p = (const unsigned char *)text; *p; p++)
+		if (*p < 0x20 || *p == '\'' || *p >= 0x7f)
+			return NULL;
+	/* an option, not a name */
+	if (!*text || *text == '-')
+		return NULL;
+	return kb_asprintf(text[strspn(text, plain)] ? "'%s'" : "%s", text);
+}
+
+static char *kbroker(const char *fmt, ...) kb_printf(1, 2);
+
+/* "kbroker ..." for the broker that is watched */
+static char *kbroker(const char *fmt, ...)
+{
+	char *rest, *netns = kb.netns ? shell_word(kb.netns) : NULL, *whole;
+	char *broker = kb.broker ? shell_word(kb.broker) : NULL;
+	va_list ap;
+
+	va_start(ap, fmt);
+	if (vasprintf(&rest, fmt, ap) < 0)
+		abort();
+	va_end(ap);
+	whole = kb_asprintf("kbroker%s%s%s%s %s", netns ? " --netns " : "", netns ? netns : "",
+			    broker ? " --broker " : "", broker ? broker : "", rest);
+	free(rest);
+	free(netns);
+	free(broker);
+	return whole;
+}
+
+/* @fmt has one %s for @name; @instead is for a name that can't be on a command line */
+static char *kbroker_about(const char *fmt, const char *name, const char *instead)
+{
+	char *word = shell_word(name), *rest, *command;
+
+	if (!word)
+		return kbroker("%s", instead);
+	rest = kb_asprintf(fmt, word);
+	command = kbroker("%s", rest);
+	free(rest);
+	free(word);
+	return command;
+}
+
+static const char *plural(size_t n)
+{
+	return n == 1 ? "" : "s";
+}
+
+/* ---- the broker ---- */
+
+static char *start_command(const struct kb_watch *watch)
+{
+	if (watch->last_member)
+		return kbroker("cluster start");
+	return kbroker_about("broker start --dir %s", watch->last_dir ? watch->last_dir : "/var/lib/kbroker",
+			     "broker start --help");
+}
+
+/* false: there is nothing more to look at */
+static bool check_broker(struct kb_watch *watch)
+{
+	const struct kb_snap *now = &watch->now;
+
+	if (now->error == -ENOENT)
+		add(watch, KB_NOTICE_ERROR, start_command(watch), "The kbroker module is not loaded.");
+	else if (now->error)
+		add(watch, KB_NOTICE_ERROR, kbroker("broker list"), "Cannot read the broker's state: %s.", now->reason);
+	else if (!now->broker.name)
+		add(watch, KB_NOTICE_ERROR, start_command(watch), "No broker is running.");
+	else if (now->broker.state == KBROKER_BROKER_STATE_STARTING)
+		add(watch, KB_NOTICE_WARNING, kbroker("op list"), "Broker %s is starting.", now->broker.name);
+	else if (now->broker.state == KBROKER_BROKER_STATE_STOPPING)
+		add(watch, KB_NOTICE_WARNING, kbroker("op list"), "Broker %s is stopping.", now->broker.name);
+	else if (now->broker.state != KBROKER_BROKER_STATE_RUNNING)
+		add(watch, KB_NOTICE_ERROR, kb_strdup(KERNEL_LOG), "Broker %s does not run.", now->broker.name);
+	else
+		return true;
+	return false;
+}
+
+/* ---- the disk ---- */
+
+static const struct kb_snap_topic *largest_topic(const struct kb_snap *now)
+{
+	const struct kb_snap_topic *largest = NULL;
+	size_t i;
+
+	for (i = 0; i < now->topics_count; i++)
+		if (!now->topics[i].internal && (!largest || now->topics[i].bytes > largest->bytes))
+			largest = &now->topics[i];
+	return largest;
+}
+
+static void check_space(struct kb_watch *watch)
+{
+	const struct kb_snap_disk *disk = &watch->now.disk;
+	const struct kb_snap_topic *largest = largest_topic(&watch->now);
+	bool full = watch->now.cluster.disk_full;
+	char free_text[16], size[16];
+	enum kb_notice_level level;
+
+	if (!full && (!disk->sized || disk->free >= disk->size / 100 * FREE_WARNING))
+		return;
+	level = full || disk->free < disk->size / 100 * FREE_ERROR ? KB_NOTICE_ERROR : KB_NOTICE_WARNING;
+	kb_human_bytes(disk->free, free_text);
+	if (largest && largest->bytes > disk->size / 10)
+		add(watch, level, kbroker_about("topic describe %s --configs", largest->name, "topic list"),
+		    "%s has %s left, and topic %s takes %s. Lower its retention.ms or retention.bytes.",
+		    disk->device, free_text, largest->name, kb_human_bytes(largest->bytes, size));
+	else
+		add(watch, level, kbroker("topic list --deleted"),
+		    "%s has %s left. This command shows what deleted topics still take.", disk->device, free_text);
+}
+
+static void check_syncs(struct kb_watch *watch, const struct kb_snap *before)
+{
+	const struct kb_snap_broker *broker = &watch->now.broker;
+	bool new = before->broker.name && broker->sync_errors > before->broker.sync_errors;
+
+	if (broker->sync_errors)
+		add(watch, new ? KB_NOTICE_ERROR : KB_NOTICE_WARNING, kb_strdup(KERNEL_LOG),
+		    "%" PRIu64 " sync%s of %s failed since the broker was started: the disk may be failing.",
+		    broker->sync_errors, plural(broker->sync_errors), watch->now.disk.device);
+}
+
+/* ---- partitions ---- */
+
+static void say_broken(struct kb_watch *watch, const struct kb_snap_topic *topic)
+{
+	const struct kb_snap_part *part = &watch->now.parts[topic->first];
+	char *path, *command, more[64] = "";
+
+	while (!kb_snap_is_broken(part))
+		part++;
+	if (topic->broken > 1)
+		snprintf(more, sizeof(more), ", and so are %zu more of its partitions", topic->broken - 1);
+	if (part->state == KBROKER_PARTITION_STATE_REPAIRING) {
+		add(watch, KB_NOTICE_ERROR, kb_strdup(KERNEL_LOG),
+		    "%s/%" PRId32 " is being repaired after a failed sync of the disk%s.", topic->name, part->index,
+		    more);
+		return;
+	}
+	path = kb_asprintf("%s/%s-%" PRId32, watch->now.broker.dir, topic->name, part->index);
+	command = kbroker_about("log check %s", path, "partition list");
+	free(path);
+	if (part->damaged >= 0)
+		add(watch, KB_NOTICE_ERROR, command, "%s/%" PRId32 " is damaged from offset %" PRId64 " on%s.",
+		    topic->name, part->index, part->damaged, more);
+	else
+		add(watch, KB_NOTICE_ERROR, command, "%s/%" PRId32 " is offline%s%s%s.", topic->name, part->index,
+		    part->error ? ": " : "", part->error ? strerror((int)part->error) : "", more);
+}
+
+static void check_broken(struct kb_watch *watch)
+{
+	const struct kb_snap *now = &watch->now;
+	size_t i, topics = 0;
+
+	for (i = 0; i < now->topics_count; i++)
+		if (now->topics[i].broken && topics++ < NAMED_MAX)
+			say_broken(watch, &now->topics[i]);
+	if (topics > NAMED_MAX)
+		add(watch, KB_NOTICE_ERROR, kbroker("partition list"),
+		    "%zu more topics have partitions that cannot be used.", topics - NAMED_MAX);
+}
+
+/* ---- the cluster ---- */
+
+static void check_membership(struct kb_watch *watch)
+{
+	const struct kb_snap_cluster *cluster = &watch->now.cluster;
+
+	if (!cluster->daemon)
+		add(watch, KB_NOTICE_ERROR, kbroker("cluster start"),
+		    "The daemon of this node, kbrokerd, does not run: its broker cannot lead partitions.");
+	else if (cluster->state != KBROKER_CLUSTER_STATE_ACTIVE)
+		add(watch, KB_NOTICE_ERROR, kbroker("cluster status"),
+		    "This broker has no session with the controller: it cannot lead partitions.");
+	else if (cluster->controller_lost)
+		add(watch, KB_NOTICE_ERROR, kbroker("cluster status"),
+		    "The daemon of this node finds no controller: the node is cut off, or most of the cluster's daemons are missing.");
+}
+
+static void check_peers(struct kb_watch *watch)
+{
+	const struct kb_snap *now = &watch->now;
+	size_t i;
+
+	for (i = 0; i < now->peers_count; i++) {
+		const struct kb_snap_peer *peer = &now->peers[i];
+
+		if (peer->id == now->broker.id)
+			continue;
+		/* the command is for another machine, where the broker may have another name */
+		if (peer->fenced)
+			add(watch, KB_NOTICE_ERROR, kb_strdup("kbroker cluster start"),
+			    "Broker %" PRId32 " (%s) does not respond; %zu of %zu replicas %s behind. Run this there.",
+			    peer->id, peer->address, peer->behind, peer->replicas, peer->behind == 1 ? "is" : "are");
+		else if (peer->behind)
+			add(watch, KB_NOTICE_WARNING, kbroker("cluster status"),
+			    "Broker %" PRId32 " (%s) is behind: %zu of its %zu replicas %s not in sync.", peer->id,
+			    peer->address, peer->behind, peer->replicas, peer->behind == 1 ? "is" : "are");
+	}
+}
+
+static void check_replicas(struct kb_watch *watch)
+{
+	const struct kb_snap_part *leaderless = NULL, *refusing = NULL;
+	size_t without = 0, refuse = 0, i;
+	const struct kb_snap *now = &watch->now;
+
+	for (i = 0; i < now->parts_count; i++) {
+		const struct kb_snap_part *part = &now->parts[i];
+
+		if (part->leader < 0)
+			leaderless = without++ ? leaderless : part;
+		else if (kb_snap_in_sync(part) < part->min_isr)
+			refusing = refuse++ ? refusing : part;
+	}
+	if (leaderless)
+		add(watch, KB_NOTICE_ERROR, kbroker("cluster status"),
+		    "%zu partition%s no leader, for example %s/%" PRId32 ": nobody can write to or read from it.",
+		    without, without == 1 ? " has" : "s have", now->topics[leaderless->topic].name, leaderless->index);
+	if (refusing)
+		add(watch, KB_NOTICE_ERROR, kbroker("cluster status"),
+		    "%zu partition%s writes with acks=all, for example %s/%" PRId32
+		    ": fewer replicas are in sync than min.insync.replicas requires.",
+		    refuse, refuse == 1 ? " refuses" : "s refuse", now->topics[refusing->topic].name, refusing->index);
+}
+
+static void check_asides(struct kb_watch *watch)
+{
+	const struct kb_snap *now = &watch->now;
+	size_t i;
+
+	for (i = 0; i < now->asides_count && i < NAMED_MAX; i++) {
+		const struct kb_snap_aside *aside = &now->asides[i];
+		char *word = shell_word(aside->topic);
+
+		add(watch, KB_NOTICE_WARNING,
+		    word ? kbroker("topic undelete %s --partition %" PRIu32 " --as %.200s-%" PRIu32 "-rescued", word,
+				   aside->partition, word, aside->partition) : kbroker("topic list --deleted"),
+		    "The leader of %s/%" PRIu32
+		    " lacks records that may have been acknowledged. This broker has set aside its copy for a time.",
+		    aside->topic, aside->partition);
+		free(word);
+	}
+	if (now->asides_count > NAMED_MAX)
+		add(watch, KB_NOTICE_WARNING, kbroker("topic list --deleted"),
+		    "This broker has set aside such records %zu more times.", now->asides_count - NAMED_MAX);
+}
+
+static void check_redundancy(struct kb_watch *watch)
+{
+	const struct kb_snap *now = &watch->now;
+	struct kb_redundancy found = { 0 };
+	char *text, *remedy;
+	size_t i;
+	int fenced;
+
+	for (fenced = 0; fenced < 2; fenced++)
+		for (i = 0; i < now->peers_count; i++)
+			if (now->peers[i].fenced == fenced)
+				kb_redundancy_note_broker(&found, now->peers[i].id);
+	for (i = 0; i < now->parts_count; i++)
+		kb_redundancy_note_partition(&found, now->topics[now->parts[i].topic].name, now->parts[i].replicas,
+					     now->parts[i].min_isr);
+	for (i = 0; i < KB_OWN_TOPICS; i++) {
+		text = kb_redundancy_warning(&found, i, &remedy);
+		if (!text)
+			continue;
+		add(watch, KB_NOTICE_WARNING, kbroker("%s", remedy), "%s", text);
+		free(remedy);
+		free(text);
+	}
+}
+
+/* ---- consumers ---- */
+
+static bool is_behind(const struct kb_snap *now, size_t i)
+{
+	const struct kb_group *group = &now->groups.list[i];
+
+	return now->lags[i].ms >= LAG_MS &&
+	       (group->members_count || now->at_ms - group->state_ms < GROUP_AGE_MS);
+}
+
+static void check_groups(struct kb_watch *watch)
+{
+	const struct kb_snap *now = &watch->now;
+	size_t i, behind = 0;
+	char span[24];
+
+	for (i = 0; i < now->groups.count; i++) {
+		const struct kb_group *group = &now->groups.list[i];
+
+		if (!is_behind(now, i) || behind++ >= NAMED_MAX)
+			continue;
+		kb_human_span(now->lags[i].ms, span);
+		add(watch, KB_NOTICE_WARNING, kbroker_about("group describe %s", group->name, "group list"),
+		    group->members_count ? "Group %s is %s behind: %" PRId64 " records." :
+		    "Group %s has no members and is %s behind: %" PRId64 " records. Start its consumers.",
+		    group->name, span, now->lags[i].records);
+	}
+	if (behind > NAMED_MAX)
+		add(watch, KB_NOTICE_WARNING, kbroker("group top"), "%zu more groups are behind.", behind - NAMED_MAX);
+}
+
+/* Readers of committed records wait behind an open transaction. */
+static void check_transactions(struct kb_watch *watch)
+{
+	const struct kb_snap_part *oldest = NULL;
+	const struct kb_snap *now = &watch->now;
+	char span[24], more[64] = "", *place;
+	size_t i, late = 0;
+
+	for (i = 0; i < now->parts_count; i++) {
+		const struct kb_snap_part *part = &now->parts[i];
+
+		if (!part->txn_ms || now->at_ms - part->txn_ms < TXN_MS || part->leader != now->broker.id)
+			continue;
+		late++;
+		if (!oldest || part->txn_ms < oldest->txn_ms)
+			oldest = part;
+	}
+	if (!late)
+		return;
+	if (late > 1)
+		snprintf(more, sizeof(more), ", and others in %zu more partitions", late - 1);
+	place = kb_asprintf("partition describe %s %" PRId32, now->topics[oldest->topic].name, oldest->index);
+	add(watch, KB_NOTICE_WARNING, kbroker("%s", place),
+	    "A transaction in %s/%" PRId32 " has been open for %s%s: readers wait for its end.",
+	    now->topics[oldest->topic].name, oldest->index,
+	    kb_human_span(now->at_ms - oldest->txn_ms, span), more);
+	free(place);
+}
+
+static void check_processes(struct kb_watch *watch)
+{
+	const struct kb_snap *now = &watch->now;
+	size_t i, named = 0;
+
+	for (i = 0; i < now->processes_count; i++) {
+		const struct kb_snap_process *process = &now->processes[i];
+
+		if (process->lost && named++ < NAMED_MAX)
+			add(watch, KB_NOTICE_WARNING,
+			    kbroker_about("topic describe %s --configs", process->topic, "topic list"),
+			    "%s (process %" PRIu32 ") missed %" PRIu64 " record%s of topic %s that retention deleted.",
+			    process->name, process->pid, process->lost, plural(process->lost), process->topic);
+	}
+}
+
+void kb_notices_find(struct kb_watch *watch, const struct kb_snap *before)
+{
+	if (!check_broker(watch))
+		return;
+	if (watch->now.cluster.member) {
+		check_membership(watch);
+		check_replicas(watch);
+		check_peers(watch);
+		check_asides(watch);
+		check_redundancy(watch);
+	}
+	check_broken(watch);
+	check_space(watch);
+	check_syncs(watch, before);
+	check_groups(watch);
+	check_transactions(watch);
+	check_processes(watch);
+}
+
+void kb_notices_free(struct kb_notices *notices)
+{
+	size_t i;
+
+	for (i = 0; i < notices->count; i++) {
+		free(notices->list[i].text);
+		free(notices->list[i].command);
+	}
+	free(notices->list);
+	*notices = (struct kb_notices){ 0 };
+}

@@ -1,0 +1,71 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* The disk of the broker's directory: its space, and the counters of the block device. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <sys/sysmacros.h>
+
+#include "broker/mounts.h"
+#include "kbroker.h"
+#include "watch/snapshot.h"
+
+#define SECTOR 512
+
+/* The broker's directory is a path of the mount namespace in which it was started. */
+static bool is_there(const char *dir, unsigned int major, unsigned int minor)
+{
+	struct stat st;
+
+	/* Btrfs gives its subvolumes numbers of their own, which the kernel's mount table does not have. */
+	return !stat(dir, &st) && (!major || st.st_dev == makedev(major, minor));
+}
+
+static void read_space(struct kb_snap_disk *disk, const char *dir)
+{
+	struct statvfs fs;
+
+	if (statvfs(dir, &fs) || !fs.f_blocks)
+		return;
+	disk->sized = true;
+	disk->size = (uint64_t)fs.f_blocks * fs.f_frsize;
+	disk->free = (uint64_t)fs.f_bavail * fs.f_frsize;
+}
+
+/* Documentation/ABI/stable/sysfs-block of the kernel: reads, merged, sectors, ms, the same for writes, ... */
+static void read_counters(struct kb_snap_disk *disk, unsigned int major, unsigned int minor)
+{
+	uint64_t read, written, busy;
+	char path[64];
+	FILE *file;
+
+	snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/stat", major, minor);
+	file = fopen(path, "re");
+	if (!file)
+		return;
+	if (fscanf(file, "%*u %*u %" SCNu64 " %*u %*u %*u %" SCNu64 " %*u %*u %" SCNu64, &read, &written,
+		   &busy) == 3) {
+		disk->counted = true;
+		disk->read = read * SECTOR;
+		disk->written = written * SECTOR;
+		disk->busy_ms = busy;
+	}
+	fclose(file);
+}
+
+void kb_snap_disk(struct kb_snap_disk *disk, const char *device, const char *type, const char *dir)
+{
+	unsigned int major = 0, minor = 0;
+	char name[64];
+
+	*disk = (struct kb_snap_disk){
+		.device = kb_strdup(kb_device_name(device, name)),
+		.type = kb_strdup(type),
+		.read_rate = KB_NO_RATE, .write_rate = KB_NO_RATE, .busy = KB_NO_RATE,
+	};
+	if (sscanf(device, "%u:%u", &major, &minor) != 2)
+		return;
+	if (is_there(dir, major, minor))
+		read_space(disk, dir);
+	read_counters(disk, major, minor);
+}

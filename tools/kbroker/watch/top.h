@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* "kbroker top": the watched broker as text. */
+#ifndef KBROKER_TOOL_TOP_H
+#define KBROKER_TOOL_TOP_H
+
+#include "watch/watch.h"
+
+/** enum kb_top_part - parts of the screen, and the keys that show one of them alone */
+enum kb_top_part {
+	KB_TOP_TOPICS,
+	KB_TOP_GROUPS,
+	KB_TOP_PROCESSES,
+	KB_TOP_BROKERS,
+	KB_TOP_ALL,
+};
+
+/**
+ * kb_top_print() - print the state of the broker
+ * @watch: the broker
+ * @part: what to show below the figures
+ * @rows: lines that fit, SIZE_MAX for all
+ * @columns: characters that fit into a line, SIZE_MAX for all
+ */
+void kb_top_print(const struct kb_watch *watch, enum kb_top_part part, size_t rows, size_t columns);
+
+#endif /* KBROKER_TOOL_TOP_H */

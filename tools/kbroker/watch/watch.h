@@ -1,0 +1,112 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * Watching the broker: snapshots one after the other, the rates between them, and what
+ * needs attention. "top", the web page and the metrics are three views of this.
+ */
+#ifndef KBROKER_TOOL_WATCH_H
+#define KBROKER_TOOL_WATCH_H
+
+#include "json.h"
+#include "watch/snapshot.h"
+
+/* Moments that are remembered, for a line that shows the last minutes */
+#define KB_MOMENTS 150
+
+/**
+ * struct kb_moment - sums over all topics and groups
+ * @at_ms: when, since the epoch
+ * @in: records produced per second
+ * @in_bytes: bytes produced per second
+ * @out: records consumed per second by groups
+ * @lag: records that groups are behind
+ */
+struct kb_moment {
+	int64_t at_ms;
+	double in;
+	double in_bytes;
+	double out;
+	int64_t lag;
+};
+
+enum kb_notice_level {
+	KB_NOTICE_WARNING,
+	KB_NOTICE_ERROR,
+};
+
+/**
+ * struct kb_notice - something that needs attention
+ * @level: how urgent it is
+ * @text: what it is, in one sentence
+ * @command: the command that mends it, or shows more if there is a choice
+ */
+struct kb_notice {
+	enum kb_notice_level level;
+	char *text;
+	char *command;
+};
+
+/**
+ * struct kb_notices - notices, errors first
+ * @list: notices
+ * @count: how many
+ */
+struct kb_notices {
+	struct kb_notice *list;
+	size_t count;
+};
+
+/**
+ * struct kb_watch - a broker being watched; all zeros before the first look
+ * @nl: connection
+ * @now: the last snapshot, with rates
+ * @seconds: time that its rates are about, 0 without rates
+ * @notices: what needs attention
+ * @moments: a ring of the last sums
+ * @moments_count: sums so far
+ * @last_dir: directory of the broker that ran last, NULL none
+ * @last_member: it was in a cluster
+ * @job: groups being read, NULL none
+ */
+struct kb_watch {
+	struct kb_nl nl;
+	struct kb_snap now;
+	double seconds;
+	struct kb_notices notices;
+	struct kb_moment moments[KB_MOMENTS];
+	size_t moments_count;
+	char *last_dir;
+	bool last_member;
+	struct kb_groups_job *job;
+};
+
+/** kb_watch_look() - take a new snapshot; rates are those since the one before */
+void kb_watch_look(struct kb_watch *watch);
+void kb_watch_free(struct kb_watch *watch);
+/* the newest sums; zeros before there are any */
+struct kb_moment kb_watch_last(const struct kb_watch *watch);
+
+/* groups.c */
+void kb_watch_groups(struct kb_watch *watch, struct kb_snap *before);
+void kb_watch_leave_groups(struct kb_watch *watch);
+
+/* notices.c: @before is the snapshot before, empty at first */
+void kb_notices_find(struct kb_watch *watch, const struct kb_snap *before);
+void kb_notices_free(struct kb_notices *notices);
+
+/**
+ * struct kb_view - what the JSON document has of long lists
+ * @find: only topics, groups and processes with this in their name, in any case; "" all
+ * @max: entries of each list; the busiest ones stay
+ */
+struct kb_view {
+	const char *find;
+	size_t max;
+};
+
+/* json.c: @max partitions of a topic or a group, those with trouble or the largest lag */
+void kb_watch_json(struct kb_json *js, const struct kb_watch *watch, const struct kb_view *view);
+void kb_watch_json_topic(struct kb_json *js, const struct kb_watch *watch, const struct kb_snap_topic *topic,
+			 size_t max);
+void kb_watch_json_group(struct kb_json *js, const struct kb_snap *snap, const struct kb_group *group, size_t max);
+
+#endif /* KBROKER_TOOL_WATCH_H */

@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* Who may read what of the web server; see web.h. */
+#include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/base64.h"
+#include "kbroker.h"
+#include "tlsd/text.h"
+#include "web/web.h"
+
+/* Bytes of a token that is made here */
+#define TOKEN_BYTES 18
+
+/* ---- the token ---- */
+
+static int make_token(char *token)
+{
+	unsigned char raw[TOKEN_BYTES];
+
+	if (getrandom(raw, sizeof(raw), 0) != sizeof(raw))
+		return kb_fail(errno, NULL, "cannot create a token: %s", strerror(errno));
+	kbr_base64_print(raw, sizeof(raw), token);
+	return KB_OK;
+}
+
+/* what cookies and headers can have */
+static int check_token(const char *token, const char *path)
+{
+	static const char allowed[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._~+/=";
+	size_t len = strlen(token);
+
+	if (len >= KB_WEB_TOKEN_MIN && len <= KB_WEB_TOKEN_MAX && !token[strspn(token, allowed)])
+		return KB_OK;
+	return kb_fail(EINVAL, "delete the file to get a new token",
+		       "%s has no token: it must be one line of %d to %d letters, digits and '-._~+/='", path,
+		       KB_WEB_TOKEN_MIN, KB_WEB_TOKEN_MAX);
+}
+
+static int store_token(const char *token, const char *path)
+{
+	int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600), err = 0;
+
+	if (fd < 0 || dprintf(fd, "%s\n", token) < 0 || fsync(fd))
+		err = errno;
+	if (fd >= 0 && close(fd) && !err)
+		err = errno;
+	return err ? kb_fail(err, NULL, "cannot write the token to %s: %s", path, strerror(err)) : KB_OK;
+}
+
+static int read_token(char token[KB_WEB_TOKEN_MAX + 1], const char *path, FILE *file)
+{
+	char text[2 * KB_WEB_TOKEN_MAX + 64], *from;
+	struct stat st;
+	size_t len;
+
+	if (!fstat(fileno(file), &st) && st.st_mode & 0004)
+		kb_warn("every user of this machine can read the token in %s: change its mode with 'chmod 600'", path);
+	/* a longer line stays too long */
+	len = fread(text, 1, sizeof(text) - 2, file);
+	if (ferror(file))
+		return kb_fail(errno, NULL, "cannot read %s: %s", path, strerror(errno));
+	from = kt_text_trim(text, len, sizeof(text));
+	from[strcspn(from, " \t\r\n")] = '\0';
+	if (check_token(from, path) != KB_OK)
+		return KB_REFUSED;
+	memcpy(token, from, strlen(from));
+	return KB_OK;
+}
+
+/**
+ * kb_web_token() - the token that clients must know
+ * @access: gets it
+ * @path: file that has it, or will have it if it does not exist; NULL: a new one each time
+ *
+ * Return: KB_OK or KB_REFUSED (reported).
+ */
+int kb_web_token(struct kb_web_access *access, const char *path)
+{
+	FILE *file;
+	int ret;
+
+	memset(access->token, 0, sizeof(access->token));
+	if (!path)
+		return make_token(access->token);
+	file = fopen(path, "re");
+	if (file) {
+		ret = read_token(access->token, path, file);
+		fclose(file);
+		return ret;
+	}
+	if (errno != ENOENT)
+		return kb_fail(errno, NULL, "cannot read %s: %s", path, strerror(errno));
+	ret = make_token(access->token);
+	return ret == KB_OK ? store_token(access->token, path) : ret;
+}
+
+/* Takes the same time for every wrong token, so that nobody can guess it piece by piece. */
+static bool is_token(const struct kb_web_access *access, const char *given)
+{
+	char padded[KB_WEB_TOKEN_MAX + 1] = "";
+	volatile unsigned char differs = 0;
+	size_t len = given ? strnlen(given, sizeof(padded)) : 0, i;
+
+	if (!len || len >= sizeof(padded))
+		return false;
+	memcpy(padded, given, len);
+	for (i = 0; i < sizeof(padded); i++)
+		differs |= (unsigned char)(padded[i] ^ access->token[i]);
+	return !differs;
+}
+
+bool kb_web_has_token(const struct kb_web_access *access, const struct kb_web_client *client)
+{
+	const char *bearer = client->authorization;
+
+	if (bearer && !strncasecmp(bearer, "Bearer ", 7)) {
+		bearer += 7;
+		return is_token(access, bearer + strspn(bearer, " "));
+	}
+	return is_token(access, client->cookie);
+}
+
+/* ---- where a request comes from ---- */
+
+bool kb_web_is_loopback(const struct sockaddr *address)
+{
+	const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)address;
+	const struct sockaddr_in *v4 = (const struct sockaddr_in *)address;
+
+	if (address->sa_family == AF_INET)
+		return ntohl(v4->sin_addr.s_addr) >> 24 == 127;
+	if (address->sa_family != AF_INET6)
+		return false;
+	if (IN6_IS_ADDR_V4MAPPED(&v6->sin6_addr))
+		return v6->sin6_addr.s6_addr[12] == 127;
+	return IN6_IS_ADDR_LOOPBACK(&v6->sin6_addr);
+}
+
+/* whether @host, from a Host header, can only mean this machine */
+static bool names_loopback(const char *host)
+{
+	char name[64], *end;
+	struct in_addr v4;
+	struct in6_addr v6;
+	size_t len;
+
+	if (!host || strlen(host) >= sizeof(name))
+		return false;
+	strcpy(name, host);
+	if (name[0] == '[') {
+		end = strchr(name, ']');
+		if (!end)
+			return false;
+		*end = '\0';
+		return inet_pton(AF_INET6, name + 1, &v6) == 1 && IN6_IS_ADDR_LOOPBACK(&v6);
+	}
+	name[strcspn(name, ":")] = '\0';
+	if (inet_pton(AF_INET, name, &v4) == 1)
+		return ntohl(v4.s_addr) >> 24 == 127;
+	len = strlen(name);
+	/* RFC 6761: names below localhost are no others */
+	return !strcasecmp(name, "localhost") || (len > 10 && !strcasecmp(name + len - 10, ".localhost"));
+}
+
+/*
+ * A page from elsewhere can give its own name the address 127.0.0.1, and then read what this
+ * server sends (DNS rebinding). The browser still says that name.
+ */
+bool kb_web_host_allowed(const struct kb_web_access *access, const struct kb_web_client *client)
+{
+	return !access->loopback || names_loopback(client->host);
+}
+
+bool kb_web_may_scrape(const struct kb_web_access *access, const struct kb_web_client *client)
+{
+	switch (access->metrics) {
+	case KB_WEB_SCRAPERS_OPEN:
+		return true;
+	case KB_WEB_SCRAPERS_LOCAL:
+		if (client->local && !client->forwarded && names_loopback(client->host))
+			return true;
+		break;
+	case KB_WEB_SCRAPERS_TOKEN:
+		break;
+	}
+	return kb_web_has_token(access, client);
+}

@@ -1,0 +1,490 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * A watched broker as Prometheus reads it. Names and labels are those of the exporters that
+ * people use with Kafka, so that their dashboards and alerts work; what only kbroker has
+ * begins with "kbroker_".
+ *
+ * In a cluster each series comes from one broker: about a partition, and about a group's
+ * progress in it, from the partition's leader, about a group's members from its coordinator,
+ * and about the cluster from the first broker that is alive. So sums over all brokers are
+ * right, as are those of histograms, which all brokers have. Only kbroker_controller_known
+ * and kbroker_leaderless_partitions come from all, for alerts that work while any broker is left.
+ */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "kbroker.h"
+#include "objects.h"
+#include "web/web.h"
+
+/**
+ * struct metrics - a document being written
+ * @out: output
+ * @open: in OpenMetrics rather than the classic format
+ * @now: the state
+ * @speaks: this broker reports what concerns the whole cluster
+ */
+struct metrics {
+	FILE *out;
+	bool open;
+	const struct kb_snap *now;
+	bool speaks;
+};
+
+/* begin a metric; OpenMetrics names the family of a counter without "_total" */
+static void family(const struct metrics *m, const char *name, const char *type, const char *help)
+{
+	size_t len = strlen(name);
+
+	if (m->open && !strcmp(type, "counter"))
+		len -= strlen("_total");
+	fprintf(m->out, "# HELP %.*s %s\n# TYPE %.*s %s\n", (int)len, name, help, (int)len, name, type);
+}
+
+/* the value of a label, which any client may have chosen */
+static void label(const struct metrics *m, const char *text)
+{
+	bool valid = kb_utf8_valid(text, strlen(text));
+
+	for (; *text; text++) {
+		if (*text == '\\' || *text == '"')
+			fprintf(m->out, "\\%c", *text);
+		else if (*text == '\n')
+			fputs("\\n", m->out);
+		else if (!valid && *text & 0x80)
+			fprintf(m->out, "\\\\x%02x", (unsigned char)*text);
+		else
+			putc(*text, m->out);
+	}
+}
+
+static void one(const struct metrics *m, const char *name, const char *type, const char *help, double value)
+{
+	family(m, name, type, help);
+	fprintf(m->out, "%s %.17g\n", name, value);
+}
+
+/* ---- the broker ---- */
+
+static void broker_metrics(const struct metrics *m, const struct kb_watch *watch)
+{
+	const struct kb_snap_broker *broker = &m->now->broker;
+	size_t errors = 0, i;
+
+	one(m, "kbroker_up", "gauge", "1 if the broker is running.", broker->name && !m->now->error &&
+	    broker->state == KBROKER_BROKER_STATE_RUNNING);
+	for (i = 0; i < watch->notices.count; i++)
+		errors += watch->notices.list[i].level == KB_NOTICE_ERROR;
+	family(m, "kbroker_attention", "gauge", "Number of things that need attention: see kbroker top.");
+	fprintf(m->out, "kbroker_attention{level=\"error\"} %zu\nkbroker_attention{level=\"warning\"} %zu\n", errors,
+		watch->notices.count - errors);
+	if (!broker->name)
+		return;
+	family(m, "kbroker_info", "gauge", "The broker.");
+	fprintf(m->out, "kbroker_info{name=\"%s\",id=\"%" PRId32 "\",version=\"" KB_VERSION "\"} 1\n", broker->name,
+		broker->id);
+	one(m, "kbroker_start_time_seconds", "gauge", "When the broker was started, since the epoch.",
+	    (double)broker->started_ms / 1000);
+	one(m, "kbroker_open_devices", "gauge", "Open devices of topics.", broker->open);
+	one(m, "kbroker_unsynced_bytes", "gauge", "Bytes that may not be on stable storage yet.",
+	    (double)broker->unsynced);
+	one(m, "kbroker_syncs_total", "counter", "Syncs of the disk.", (double)broker->syncs);
+	one(m, "kbroker_sync_seconds_total", "counter", "Time that these syncs took.", (double)broker->sync_us / 1e6);
+	one(m, "kbroker_sync_writers_total", "counter", "Writers that waited for these syncs.",
+	    (double)broker->sync_writers);
+	one(m, "kbroker_sync_errors_total", "counter", "Logs whose sync failed.", (double)broker->sync_errors);
+}
+
+static void disk_metrics(const struct metrics *m)
+{
+	const struct kb_snap_disk *disk = &m->now->disk;
+
+	if (!disk->device || !disk->sized)
+		return;
+	family(m, "kbroker_disk_size_bytes", "gauge", "Size of the file system with the logs.");
+	fprintf(m->out, "kbroker_disk_size_bytes{device=\"%s\"} %" PRIu64 "\n", disk->device, disk->size);
+	family(m, "kbroker_disk_free_bytes", "gauge", "Space that is left on it.");
+	fprintf(m->out, "kbroker_disk_free_bytes{device=\"%s\"} %" PRIu64 "\n", disk->device, disk->free);
+}
+
+/* one metric of all listeners, whose value is at @offset of struct kb_snap_listener */
+static void listener_metric(const struct metrics *m, const char *name, const char *help, size_t offset)
+{
+	size_t i;
+
+	family(m, name, "counter", help);
+	for (i = 0; i < m->now->listeners_count; i++) {
+		const struct kb_snap_listener *listener = &m->now->listeners[i];
+
+		fprintf(m->out, "%s{listener=\"%s\"} %" PRIu64 "\n", name, listener->address,
+			*(const uint64_t *)((const char *)listener + offset));
+	}
+}
+
+static void listener_metrics(const struct metrics *m)
+{
+	size_t i;
+
+	if (!m->now->listeners_count)
+		return;
+	family(m, "kbroker_listener_connections", "gauge", "Open connections of Kafka clients.");
+	for (i = 0; i < m->now->listeners_count; i++)
+		fprintf(m->out, "kbroker_listener_connections{listener=\"%s\"} %" PRIu32 "\n",
+			m->now->listeners[i].address, m->now->listeners[i].connections);
+	listener_metric(m, "kbroker_listener_accepted_total", "Connections accepted.",
+			offsetof(struct kb_snap_listener, accepted));
+	listener_metric(m, "kbroker_listener_refused_total", "Connections closed because there were too many.",
+			offsetof(struct kb_snap_listener, refused));
+	listener_metric(m, "kbroker_listener_malformed_total", "Connections closed because of a malformed request.",
+			offsetof(struct kb_snap_listener, malformed));
+}
+
+/* ---- the cluster ---- */
+
+/* Without its daemon or the controller a broker does not know what has become of the others. */
+static bool is_informed(const struct kb_snap *now)
+{
+	return !now->cluster.member || (now->cluster.daemon && !now->cluster.controller_lost &&
+					now->cluster.state == KBROKER_CLUSTER_STATE_ACTIVE);
+}
+
+/* the first broker that is alive */
+static bool speaks(const struct kb_snap *now)
+{
+	size_t i;
+
+	if (!is_informed(now))
+		return false;
+	for (i = 0; i < now->peers_count; i++)
+		if (!now->peers[i].fenced)
+			return now->peers[i].id >= now->broker.id;
+	return true;
+}
+
+static void peer_metrics(const struct metrics *m)
+{
+	const struct kb_snap *now = m->now;
+	size_t alive = 0, i;
+
+	for (i = 0; i < now->peers_count; i++)
+		alive += !now->peers[i].fenced;
+	one(m, "kafka_brokers", "gauge", "Brokers of the cluster that are alive.",
+	    now->peers_count ? (double)alive : 1);
+	if (!now->peers_count)
+		return;
+	family(m, "kafka_broker_info", "gauge", "A broker of the cluster: 1 if it is alive.");
+	for (i = 0; i < now->peers_count; i++)
+		fprintf(m->out, "kafka_broker_info{id=\"%" PRId32 "\",address=\"%s\"} %d\n", now->peers[i].id,
+			now->peers[i].address, !now->peers[i].fenced);
+}
+
+static void replica_metrics(const struct metrics *m)
+{
+	size_t i, held = 0, leads = 0, behind = 0, refuse = 0, offline = 0, leaderless = 0;
+
+	for (i = 0; i < m->now->parts_count; i++) {
+		const struct kb_snap_part *part = &m->now->parts[i];
+
+		leaderless += part->leader < 0;
+		if (part->state == KBROKER_PARTITION_STATE_REMOTE)
+			continue;
+		held++;
+		offline += kb_snap_is_broken(part);
+		if (part->leader != m->now->broker.id)
+			continue;
+		leads++;
+		behind += kb_snap_in_sync(part) < part->replicas;
+		refuse += kb_snap_in_sync(part) < part->min_isr;
+	}
+	one(m, "kafka_server_replicamanager_partitioncount", "gauge", "Replicas on this broker.", (double)held);
+	one(m, "kafka_server_replicamanager_leadercount", "gauge", "Partitions that this broker leads.", (double)leads);
+	one(m, "kafka_server_replicamanager_underreplicatedpartitions", "gauge",
+	    "Partitions led by this broker with replicas that are not in sync.", (double)behind);
+	one(m, "kafka_server_replicamanager_underminisrpartitioncount", "gauge",
+	    "Partitions led by this broker that refuse writes with acks=all: too few replicas are in sync.",
+	    (double)refuse);
+	one(m, "kafka_server_replicamanager_offlinereplicacount", "gauge",
+	    "Replicas on this broker that are offline, damaged or being repaired.", (double)offline);
+	one(m, "kafka_controller_kafkacontroller_offlinepartitionscount", "gauge",
+	    "Partitions without a leader; 0 from all brokers but one.", m->speaks ? (double)leaderless : 0);
+	one(m, "kafka_controller_kafkacontroller_activecontrollercount", "gauge",
+	    "1 from one broker while the cluster has a controller, as far as it knows.", m->speaks);
+	one(m, "kbroker_controller_known", "gauge",
+	    "1 if this broker has a session with a controller, or is in no cluster.",
+	    is_informed(m->now));
+	one(m, "kbroker_leaderless_partitions", "gauge", "Partitions without a leader, as far as this broker knows.",
+	    (double)leaderless);
+}
+
+/* ---- partitions ---- */
+
+enum part_value {
+	CURRENT_OFFSET,
+	OLDEST_OFFSET,
+	LEADER,
+	PREFERRED,
+	REPLICAS,
+	IN_SYNC,
+	BEHIND,
+	SIZE,
+};
+
+static const struct {
+	const char *name;
+	const char *help;
+} part_metrics[] = {
+	[CURRENT_OFFSET] = { "kafka_topic_partition_current_offset",
+			     "Offset after the last record that consumers can read." },
+	[OLDEST_OFFSET] = { "kafka_topic_partition_oldest_offset", "Offset of the oldest record." },
+	[LEADER] = { "kafka_topic_partition_leader", "Id of the leader; -1 without one." },
+	[PREFERRED] = { "kafka_topic_partition_leader_is_preferred", "1 if the preferred broker leads the partition." },
+	[REPLICAS] = { "kafka_topic_partition_replicas", "Replicas of the partition." },
+	[IN_SYNC] = { "kafka_topic_partition_in_sync_replica", "Replicas that are in sync." },
+	[BEHIND] = { "kafka_topic_partition_under_replicated_partition", "1 if a replica is not in sync." },
+	[SIZE] = { "kafka_log_log_size", "Size of this broker's replica in bytes." },
+};
+
+static bool part_value(const struct metrics *m, const struct kb_snap_part *part, enum part_value which, int64_t *value)
+{
+	if (which == SIZE) {
+		*value = (int64_t)part->bytes;
+		return part->state != KBROKER_PARTITION_STATE_REMOTE;
+	}
+	if (part->leader < 0 ? !m->speaks || which <= OLDEST_OFFSET : part->leader != m->now->broker.id)
+		return false;
+	switch (which) {
+	case CURRENT_OFFSET:
+		*value = part->high;
+		break;
+	case OLDEST_OFFSET:
+		*value = part->start;
+		break;
+	case LEADER:
+		*value = part->leader;
+		break;
+	case PREFERRED:
+		*value = part->replicas && part->leader == part->replica[0];
+		break;
+	case REPLICAS:
+		*value = part->replicas;
+		break;
+	case IN_SYNC:
+		*value = kb_snap_in_sync(part);
+		break;
+	default:
+		*value = kb_snap_in_sync(part) < part->replicas;
+		break;
+	}
+	return true;
+}
+
+static void topic_metrics(const struct metrics *m)
+{
+	const struct kb_snap *now = m->now;
+	int64_t value;
+	size_t i, n;
+
+	if (m->speaks && now->topics_count) {
+		family(m, "kafka_topic_partitions", "gauge", "Partitions of the topic.");
+		for (i = 0; i < now->topics_count; i++)
+			fprintf(m->out, "kafka_topic_partitions{topic=\"%s\"} %zu\n", now->topics[i].name,
+				now->topics[i].count);
+	}
+	for (n = 0; n < ARRAY_SIZE(part_metrics) && now->parts_count; n++) {
+		family(m, part_metrics[n].name, "gauge", part_metrics[n].help);
+		for (i = 0; i < now->parts_count; i++)
+			if (part_value(m, &now->parts[i], (enum part_value)n, &value))
+				fprintf(m->out, "%s{topic=\"%s\",partition=\"%" PRId32 "\"} %" PRId64 "\n",
+					part_metrics[n].name, now->topics[now->parts[i].topic].name,
+					now->parts[i].index, value);
+	}
+}
+
+/* Only those that have one: usually there is none. */
+static void transaction_metrics(const struct metrics *m)
+{
+	const struct kb_snap *now = m->now;
+	size_t i;
+
+	if (!now->parts_count)
+		return;
+	family(m, "kbroker_open_transaction_seconds", "gauge",
+	       "How long the oldest open transaction of the partition has lasted.");
+	for (i = 0; i < now->parts_count; i++) {
+		const struct kb_snap_part *part = &now->parts[i];
+		int64_t ms = now->at_ms - part->txn_ms;
+
+		if (part->txn_ms && part->leader == now->broker.id)
+			fprintf(m->out,
+				"kbroker_open_transaction_seconds{topic=\"%s\",partition=\"%" PRId32 "\"} %.3f\n",
+				now->topics[part->topic].name, part->index, ms > 0 ? (double)ms / 1000 : 0);
+	}
+}
+
+/* ---- how long requests took ---- */
+
+/* Some of the kernel's limits. Each costs a series for every topic. */
+static const struct {
+	uint64_t us;
+	const char *seconds;
+} limits[] = {
+	{ 100, "0.0001" }, { 500, "0.0005" }, { 1000, "0.001" }, { 2500, "0.0025" }, { 5000, "0.005" },
+	{ 10000, "0.01" }, { 25000, "0.025" }, { 50000, "0.05" }, { 100000, "0.1" }, { 250000, "0.25" },
+	{ 500000, "0.5" }, { 1000000, "1.0" }, { 2500000, "2.5" }, { 10000000, "10.0" }, { KB_LATENCY_ABOVE, "+Inf" },
+};
+
+/* @topic: NULL for requests that concern no single one */
+static void histogram(const struct metrics *m, uint16_t api, const char *topic, const struct kb_latency *latency)
+{
+	char labels[KBROKER_TOPIC_NAME_MAX + 64];
+	size_t i;
+
+	/* Those of a newer module would all have the same name. */
+	if (!latency->total || !strcmp(kb_api_name(api), "?"))
+		return;
+	snprintf(labels, sizeof(labels), "request=\"%s\"%s%s%s", kb_api_name(api), topic ? ",topic=\"" : "",
+		 topic ? topic : "", topic ? "\"" : "");
+	for (i = 0; i < ARRAY_SIZE(limits); i++)
+		fprintf(m->out, "kbroker_request_duration_seconds_bucket{%s,le=\"%s\"} %" PRIu64 "\n", labels,
+			limits[i].seconds, kb_latency_within(latency, limits[i].us));
+	fprintf(m->out, "kbroker_request_duration_seconds_sum{%s} %.17g\n"
+		"kbroker_request_duration_seconds_count{%s} %" PRIu64 "\n",
+		labels, (double)latency->sum_us / 1e6, labels, latency->total);
+}
+
+static void latency_metrics(const struct metrics *m)
+{
+	const struct kb_snap *now = m->now;
+	size_t i;
+
+	family(m, "kbroker_request_duration_seconds", "histogram",
+	       "Time from a request to its answer, without the wait of a fetch for new records.");
+	for (i = 0; i < now->requests_count; i++)
+		histogram(m, now->requests[i].api, NULL, &now->requests[i].latency);
+	for (i = 0; i < now->topics_count; i++) {
+		histogram(m, KB_PRODUCE, now->topics[i].name, &now->topics[i].latency[KB_PRODUCE]);
+		histogram(m, KB_FETCH, now->topics[i].name, &now->topics[i].latency[KB_FETCH]);
+	}
+}
+
+/* ---- groups ---- */
+
+enum offset_value {
+	GROUP_OFFSET,
+	GROUP_LAG,
+	GROUP_LAG_MS,
+};
+
+static int64_t offset_value(const struct kb_group_offset *at, enum offset_value which)
+{
+	if (which == GROUP_OFFSET)
+		return at->position < 0 ? at->committed : at->position;
+	return which == GROUP_LAG ? at->lag : at->lag_ms;
+}
+
+/* The leader always has the log, which the lag is told from; the group's coordinator may have no replica. */
+static bool is_led_here(const struct metrics *m, const struct kb_group_offset *at)
+{
+	const struct kb_snap_topic *topic = kb_snap_topic(m->now, at->topic);
+	const struct kb_snap_part *part = NULL;
+
+	if (topic && at->partition >= 0 && (size_t)at->partition < topic->count)
+		part = &m->now->parts[topic->first + (size_t)at->partition];
+	return part && part->leader >= 0 ? part->leader == m->now->broker.id : m->speaks;
+}
+
+static void offset_metric(const struct metrics *m, const char *name, const char *help, enum offset_value which)
+{
+	size_t i, n;
+
+	family(m, name, "gauge", help);
+	for (i = 0; i < m->now->groups.count; i++) {
+		const struct kb_group *group = &m->now->groups.list[i];
+
+		for (n = 0; n < group->count; n++) {
+			int64_t value = offset_value(&group->offsets[n], which);
+
+			if (value < 0 || !is_led_here(m, &group->offsets[n]))
+				continue;
+			fprintf(m->out, "%s{consumergroup=\"", name);
+			label(m, group->name);
+			fputs("\",topic=\"", m->out);
+			label(m, group->offsets[n].topic);
+			fprintf(m->out, "\",partition=\"%" PRId32 "\"} %.17g\n", group->offsets[n].partition,
+				which == GROUP_LAG_MS ? (double)value / 1000 : (double)value);
+		}
+	}
+}
+
+/* of the groups that this broker coordinates: their members, or their partitions that are not read yet */
+static void count_metric(const struct metrics *m, const char *name, const char *help, bool members)
+{
+	size_t i;
+
+	family(m, name, "gauge", help);
+	for (i = 0; i < m->now->groups.count; i++) {
+		const struct kb_group *group = &m->now->groups.list[i];
+
+		if (group->coordinator >= 0 && group->coordinator != m->now->broker.id)
+			continue;
+		fprintf(m->out, "%s{consumergroup=\"", name);
+		label(m, group->name);
+		fprintf(m->out, "\"} %zu\n", members ? group->members_count : m->now->lags[i].unread);
+	}
+}
+
+static void group_metrics(const struct metrics *m)
+{
+	if (!m->now->groups.count)
+		return;
+	count_metric(m, "kafka_consumergroup_members", "Members of the consumer group.", true);
+	count_metric(m, "kbroker_consumergroup_unread_partitions",
+		     "Partitions with records whose lag is not known, because no client has committed there.", false);
+	offset_metric(m, "kafka_consumergroup_current_offset", "Offset of the next record that the group will consume.",
+		      GROUP_OFFSET);
+	offset_metric(m, "kafka_consumergroup_lag", "Records that the group is behind.", GROUP_LAG);
+	offset_metric(m, "kafka_consumergroup_lag_seconds", "Age of the next record that the group will consume.",
+		      GROUP_LAG_MS);
+}
+
+void kb_web_metrics(FILE *out, const struct kb_watch *watch, bool open)
+{
+	struct metrics m = { .out = out, .open = open, .now = &watch->now, .speaks = speaks(&watch->now) };
+
+	broker_metrics(&m, watch);
+	if (watch->now.broker.name && watch->now.broker.state == KBROKER_BROKER_STATE_RUNNING) {
+		disk_metrics(&m);
+		listener_metrics(&m);
+		if (m.speaks)
+			peer_metrics(&m);
+		replica_metrics(&m);
+		topic_metrics(&m);
+		transaction_metrics(&m);
+		latency_metrics(&m);
+		group_metrics(&m);
+	}
+	if (open)
+		fputs("# EOF\n", out);
+}
+
+/* ---- which format ---- */
+
+/* the q value of @type in an Accept header; -1 if it isn't there */
+static double quality(const char *accept, const char *type)
+{
+	const char *at = strcasestr(accept, type), *end, *q;
+
+	if (!at)
+		return -1;
+	end = at + strcspn(at, ",");
+	q = strcasestr(at, "q=");
+	return q && q < end ? strtod(q + 2, NULL) : 1;
+}
+
+bool kb_web_wants_open_metrics(const char *accept)
+{
+	double open = accept ? quality(accept, "application/openmetrics-text") : -1;
+
+	return open > 0 && open >= quality(accept, "text/plain");
+}

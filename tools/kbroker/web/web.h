@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * "kbroker web": a page that shows what the broker does, and its metrics for Prometheus.
+ *
+ * Who may read what:
+ *	the page's own files	everybody: they are part of the program
+ *	/metrics		programs on this machine, as --metrics says; others with the token.
+ *				It has only what the kernel shows to every user of the machine.
+ *	all the rest		whoever has the token: records are read with this process's
+ *				rights, whatever the modes of their topics say to others
+ */
+#ifndef KBROKER_TOOL_WEB_H
+#define KBROKER_TOOL_WEB_H
+
+#include <netinet/in.h>
+#include <stdbool.h>
+#include <stdio.h>
+
+#include "watch/watch.h"
+
+struct kb_web_library;
+
+/* 9308 is where Kafka's exporters listen, so that scrapers find this one */
+#define KB_WEB_PORT	9308
+
+/* Characters of a token */
+#define KB_WEB_TOKEN_MIN	16
+#define KB_WEB_TOKEN_MAX	128
+
+/** enum kb_web_scrapers - who may read /metrics without the token */
+enum kb_web_scrapers {
+	KB_WEB_SCRAPERS_LOCAL,
+	KB_WEB_SCRAPERS_TOKEN,
+	KB_WEB_SCRAPERS_OPEN,
+};
+
+/**
+ * struct kb_web_access - who may read what
+ * @token: the token, padded with NULs
+ * @cookie: name of the cookie that has it
+ * @loopback: the server listens on loopback only
+ * @metrics: who may read /metrics without the token
+ */
+struct kb_web_access {
+	char token[KB_WEB_TOKEN_MAX + 1];
+	char cookie[32];
+	bool loopback;
+	enum kb_web_scrapers metrics;
+};
+
+/**
+ * struct kb_web_client - what a request says of its sender
+ * @local: the connection comes from this machine
+ * @forwarded: a proxy has passed the request on
+ * @host: Host header, NULL none
+ * @authorization: Authorization header, NULL none
+ * @cookie: value of the cookie, NULL none
+ */
+struct kb_web_client {
+	bool local;
+	bool forwarded;
+	const char *host;
+	const char *authorization;
+	const char *cookie;
+};
+
+/* access.c */
+int kb_web_token(struct kb_web_access *access, const char *path);
+bool kb_web_is_loopback(const struct sockaddr *address);
+bool kb_web_host_allowed(const struct kb_web_access *access, const struct kb_web_client *client);
+bool kb_web_has_token(const struct kb_web_access *access, const struct kb_web_client *client);
+bool kb_web_may_scrape(const struct kb_web_access *access, const struct kb_web_client *client);
+
+/* metrics.c: @open in OpenMetrics rather than the classic format */
+void kb_web_metrics(FILE *out, const struct kb_watch *watch, bool open);
+bool kb_web_wants_open_metrics(const char *accept);
+
+/**
+ * struct kb_web_want - partitions whose last records are wanted
+ * @topic: name of the topic
+ * @count: entries of @parts
+ * @parts: partitions, where to start in each, and how busy each is
+ */
+struct kb_web_want {
+	char *topic;
+	size_t count;
+	struct {
+		int32_t partition;
+		int64_t offset;
+		double rate;
+	} parts[16];
+};
+
+/* records.c */
+void kb_web_want_records(struct kb_web_want *want, const struct kb_snap *now, const struct kb_snap_topic *topic,
+			 long partition);
+int kb_web_records(FILE *out, const struct kb_web_want *want);
+
+/* server.c: serve until a signal arrives; @fd is a listening socket, which is closed */
+int kb_web_serve(int fd, const struct kb_web_access *access, const struct kb_web_library *lib);
+
+#endif /* KBROKER_TOOL_WEB_H */
