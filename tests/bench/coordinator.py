@@ -9,14 +9,12 @@
 A second argument divides these numbers. Prints JSON.
 """
 import json
-import os
 import struct
 import sys
 import time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../selftests"))
-from device_lib import kbroker  # noqa: E402
-from listener_client import Connection, array, blob, string  # noqa: E402
+from device_lib import kbroker
+from listener_client import Connection, array, blob, string
 
 OFFSET_COMMIT, OFFSET_FETCH, JOIN_GROUP, SYNC_GROUP = 8, 9, 11, 14
 GROUPS, LARGE, PARTITIONS = (count // int(sys.argv[2]) for count in (10000, 1000, 1000))

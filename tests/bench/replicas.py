@@ -15,9 +15,8 @@ import shutil
 import subprocess
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../selftests"))
-from cluster_lib import BROKERS, ROOT, Broker, ip, join  # noqa: E402
-from device_lib import wait_for  # noqa: E402
+from cluster_lib import BROKERS, ROOT, Broker, ip, join
+from device_lib import wait_for
 
 UUID = bytes(range(64, 80))
 

@@ -7,7 +7,7 @@ import sys
 import time
 import traceback
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "selftests"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "lib", "python"))
 from device_lib import DIR, equal, kbroker, results, say, wait_for  # noqa: E402,F401
 
 HERE = not os.environ.get("KBROKER_INTEROP_BOOTSTRAP")

@@ -11,8 +11,7 @@ import struct
 import subprocess
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "selftests"))
-from device_lib import BATCH, DIR, kbroker, open_, records_of, topic, txn_abort, txn_begin, txn_commit, txn_join, wait_for  # noqa: E402
+from device_lib import BATCH, DIR, kbroker, open_, records_of, topic, txn_abort, txn_begin, txn_commit, txn_join, wait_for
 
 
 def written(path):

@@ -10,10 +10,9 @@ import subprocess
 import sys
 import types
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "selftests"))
-from device_lib import DIR, batch, kbroker, topic, txn_abort, txn_begin  # noqa: E402
-from listener_client import Connection  # noqa: E402
-from txn_client import Producer  # noqa: E402
+from device_lib import DIR, batch, kbroker, topic, txn_abort, txn_begin
+from listener_client import Connection
+from txn_client import Producer
 
 
 def succeed(error: int) -> None:

@@ -14,6 +14,8 @@ KB_JOBS=${KBROKER_JOBS:-$(nproc)}
 # The compiler lists the headers that it reads: ccache needs no preprocessor to find them,
 # which is a fifth of the work when a file is compiled for the first time.
 export CCACHE_DEPEND=1
+# The tests' Python modules; the machines get this, too.
+export PYTHONPATH=$KB_TOP/tests/lib/python
 
 # What a kernel's log says when something is wrong with it.
 KB_COMPLAINTS='BUG:|WARNING:|Oops|general protection|[Kk]ernel panic|blocked for more than|stall(ed)? on CPU|detected (expedited )?stalls|turning off the locking|refcount_t:|list_(add|del) corruption|INFO: possible|INFO: task|possible (circular|recursive|irq lock)|UBSAN|KASAN|unreferenced object|still has objects|EXT4-fs error|scheduling while atomic|sleeping function called|kbroker-vm: lost'

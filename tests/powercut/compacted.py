@@ -2,12 +2,10 @@
 """The compacted topic of the power-cut test, through its devices."""
 import contextlib
 import os
-import sys
 
 import history
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "selftests"))
-import device_lib as device  # noqa: E402
+import device_lib as device
 
 # Compaction begins as soon as a segment is closed, and removes tombstones in its next pass.
 BROKER = ("log.cleaner.backoff.ms=20", "log.flush.offset.checkpoint.interval.ms=200", "transaction.state.log.num.partitions=1")

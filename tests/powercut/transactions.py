@@ -4,10 +4,8 @@ import collections
 import dataclasses
 import os
 import random
-import sys
 from collections.abc import Iterable
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "selftests"))
 import device_lib as device
 
 PHASE = "transactions"

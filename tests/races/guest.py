@@ -11,11 +11,9 @@ import sys
 import time
 from collections import defaultdict
 
-sys.path.append(os.path.join(os.path.dirname(os.path.abspath(__file__)), "../selftests"))
-
-import ledger  # noqa: E402
-import rounds  # noqa: E402
-from device_lib import results, say  # noqa: E402
+import ledger
+import rounds
+from device_lib import results, say
 
 KERNEL, MODULE, PROGRAMS, SECONDS, SEED, KINDS, JITTER = sys.argv[1:]
 # Seconds of load in a round, and those that it may take in all before it counts as hung

@@ -8,7 +8,6 @@ import os
 import shutil
 import subprocess
 
-import content  # noqa: F401 finds the modules of the selftests
 from device_lib import DIR, equal, results, run, say, topic
 import nlclient
 

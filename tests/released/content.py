@@ -4,15 +4,12 @@ upgrade. Written beside a directory of a released version, and compared with wha
 the current version finds in it.
 """
 import json
-import os
-import sys
 import time
 import types
 import zlib
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "selftests"))
-from group_client import Groups  # noqa: E402
-from listener_client import Connection  # noqa: E402
+from group_client import Groups
+from listener_client import Connection
 
 # A write that nobody waited for before a power cut: it may be there or not.
 LATE = "not waited for"

@@ -9,7 +9,6 @@ instead of 0.2.0.
 import os
 import signal
 
-import content  # noqa: F401 finds the modules of the selftests
 import cluster_nodes
 from device_lib import say, wait_for
 

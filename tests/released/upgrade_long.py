@@ -17,7 +17,6 @@ import sys
 import threading
 import time
 
-import content  # noqa: F401 finds the modules of the selftests
 from device_lib import DEV, DIR, equal, kbroker, run, say, wait_for
 
 RELEASED = os.environ["KBROKER_RELEASED"]

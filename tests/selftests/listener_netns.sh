@@ -35,7 +35,6 @@ import os
 import sys
 import threading
 
-sys.path.insert(0, sys.argv[1])
 import listener_client
 from device_lib import batch, batch_records
 from listener_client import Connection
@@ -73,7 +72,7 @@ os._exit(0)
 END
 for round in 1 2; do
 	mkfifo "$T_TMP/go$round"
-	python3 "$T_TMP/clients.py" "$(dirname "$0")" <"$T_TMP/go$round" >"$T_TMP/clients$round" 2>&1 &
+	python3 "$T_TMP/clients.py" <"$T_TMP/go$round" >"$T_TMP/clients$round" 2>&1 &
 	clients=$!
 	exec 7>"$T_TMP/go$round"
 	wait_for 120 grep -q connected "$T_TMP/clients$round" || { sed 's/^/# /' "$T_TMP/clients$round"; bail "the clients are not served"; }

@@ -16,7 +16,6 @@ import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 import nlclient
 from nlclient import K, NLM_F_ACK, NLM_F_DUMP, Client, Refused, attr, be, config, s64, text, u16, u32
 

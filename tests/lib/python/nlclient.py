@@ -12,7 +12,7 @@ import socket
 import struct
 import time
 
-TOP = os.environ.get("KBROKER_TOP") or os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+TOP = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../.."))
 
 NETLINK_GENERIC = 16
 SOL_NETLINK = 270
