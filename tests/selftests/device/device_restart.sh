@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
 # P12: programs that have a device open for writing continue after a restart of the broker.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../lib.sh"
 
 node=/dev/kbroker/t/0 wait=/sys/module/kbroker/parameters/writers_wait
 lines() { kbroker consume t --exit | tr '\n' ' '; }

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
 # The file system of nodes, and who may open them: N1 to N10 of the ABI text.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../lib.sh"
 
 D=/dev/kbroker
 user() { setpriv --reuid 12345 --regid 12345 --clear-groups "$@"; }

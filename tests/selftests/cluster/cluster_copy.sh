@@ -4,7 +4,7 @@
 # A daemon's log that was restored from an old copy lacks topics that were created later. A daemon
 # without others to join does not start with it before its notes are deleted. The kernel must not
 # lose these topics, and the steps of kbrokerd(8) bring the cluster back with them.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../lib.sh"
 
 command -v kbrokerd >/dev/null || skip_all "kbrokerd is not built: libraft could not be fetched"
 daemon=$T_TMP/daemon

@@ -3,7 +3,7 @@
 #
 # "kbroker cluster start" gives the broker its configuration file: without it, a listener would serve
 # clients that the file keeps out.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../lib.sh"
 
 command -v kbrokerd >/dev/null || skip_all "kbrokerd is not built: libraft could not be fetched"
 command -v kbroker-tlsd >/dev/null || skip_all "kbroker-tlsd is not built"

@@ -30,7 +30,7 @@ INTERESTING = (0, 1, -1, 2, 7, 0x7f, 0x80, 0xff, 0x7fff, 0x8000, 0xffff, 0x7ffff
 
 def vectors():
     """(key, version, body) of requests, from the vectors of the codec's tests."""
-    path = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "kmod", "tests", "lib", "proto_vectors.h")
+    path = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "kmod", "tests", "lib", "proto_vectors.h")
     with open(path, encoding="ascii") as stream:
         text = stream.read()
     found = re.findall(r"\{ (\d+), (\d+), false,\s*((?:\"[^\"]*\"\s*)+)", text)

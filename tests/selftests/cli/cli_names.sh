@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
 # Addresses and names in ACLs, users, mappings and quotas that cannot match what was meant.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../lib.sh"
 
 # warns REGEX WORD...: the command succeeds with that warning
 warns()

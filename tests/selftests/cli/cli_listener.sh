@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 # Listeners with the command: added at a start and later, shown as text and as JSON, closed;
 # refusals, with their messages and exit statuses.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../lib.sh"
 
 json_begin
 # fields KEY... <JSON array: the values of each object, a line each

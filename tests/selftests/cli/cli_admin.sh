@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 # Administration with the command: brokers, topics, partitions, operations and events; refusals,
 # with their messages and exit statuses.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../lib.sh"
 
 json_begin
 

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
 # The tests of the devices that are written in C: see device_calls.c.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../lib.sh"
 
 broker_start
 topic_create t --partitions 1 --config segment.bytes=262144 --config max.message.bytes=200000

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 # Markers, aborted records and open transactions in exports and in the lag of groups; partitions that a
 # group has not touched.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../lib.sh"
 
 json_begin
 end_is() { [ "$(json 'd["partitions"][0]["high_watermark"]' kbroker partition describe "$1" 0 --json)" = "$2" ]; }

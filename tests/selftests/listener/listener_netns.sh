@@ -3,7 +3,7 @@
 # timeout: 400
 # A network namespace ends while clients outside are connected to its broker, in every state:
 # nothing waits for them, nothing is left of them, and the next broker has all acknowledged records.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../lib.sh"
 
 T=/var/lib/kbroker/blue
 rm -rf $T

@@ -3,7 +3,7 @@
 # timeout: 600
 # What the command says about internal topics that are older than most brokers, about partitions of
 # other brokers, and about missing leaders.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../lib.sh"
 
 command -v kbrokerd >/dev/null || skip_all "kbrokerd is not built: libraft could not be fetched"
 top=/var/lib/kbroker/notices

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 # A broker in a cluster whose controller is this test: it joins, gets its epoch and its peers,
 # requests topics, and asks before it stops.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../lib.sh"
 
 ID=AAECAwQFBgcICQoLDA0ODw OTHER=EAECAwQFBgcICQoLDA0ODw TOPIC=IAECAwQFBgcICQoLDA0ODw
 

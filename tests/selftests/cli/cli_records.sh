@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 # "produce" and "consume": records come out as they went in, split and printed as requested. After
 # Ctrl-C and errors the command reports how many records are stored.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../lib.sh"
 
 json_begin
 

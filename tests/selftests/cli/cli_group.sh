@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 # Consumer groups with the command: where a group begins, reading as a member, lag, resetting and
 # deleting offsets; refusals, with their messages and exit statuses.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../lib.sh"
 
 json_begin
 

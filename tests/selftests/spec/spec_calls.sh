@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
 # System calls that a script cannot make: see spec_calls.c.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../lib.sh"
 
 # try NAME ARGUMENT...: status 4 of the program is a skip
 try()

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 # kernels: 6.1
 # 32-bit programs at the devices: see device_ioctl32.c.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../lib.sh"
 
 [ -z "${KBROKER_SELFTEST_UML:-}" ] || skip_all "the user-mode kernel runs no 32-bit programs"
 broker_start

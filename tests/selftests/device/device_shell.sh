@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
 # Shells and everyday commands on the devices: P5, L1, L3, L5 of the ABI text.
-. "$(dirname "$0")/lib.sh"
+. "$(dirname "$0")/../lib.sh"
 
 D=/dev/kbroker
 broker_start
