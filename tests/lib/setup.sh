@@ -64,7 +64,7 @@ packages_for()
 		    command -v node >/dev/null || echo nodejs
 		    command -v npm >/dev/null || echo npm ;;
 	web)        command -v chromium >/dev/null || echo chromium
-		    echo curl
+		    echo curl poppler-utils
 		    command -v node >/dev/null || echo nodejs
 		    command -v npm >/dev/null || echo npm ;;
 	kafka)      # whoever has Java and Maven from elsewhere keeps them

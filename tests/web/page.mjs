@@ -71,6 +71,11 @@ async function desktop() {
   say(true, "the latency of a topic is shown");
   await page.screenshot({ path: `${dir}/desktop.png`, fullPage: true });
   await wide(page, "overview");
+  // For the documentation: the page down to the groups, one of which has HTML for a name
+  const { y } = await page.locator("#groups-part").boundingBox();
+  await page.emulateMedia({ media: "screen" });
+  await page.pdf({ path: `${dir}/desktop.pdf`, width: page.viewportSize().width, height: Math.floor(y), pageRanges: "1",
+    printBackground: true });
 
   await page.getByRole("button", { name: "Size", exact: true }).click();
   say(await page.locator("#topics th[aria-sort=descending]").innerText().then(text => text.startsWith("Size")), "a click sorts by a column");
