@@ -237,8 +237,8 @@ static s16 kbr_alter_quotas_get_limits(struct kbr_wire_reader *r, struct kbr_quo
 			if (kbr_str_equal(&key, kbr_quota_kind_name(kind)))
 				break;
 		if (kind == KBR_QUOTA_KINDS || (change->given & BIT(kind))) {
-			kbr_refuse(why, -EINVAL, 0, "the quota \"%.*s\" is not supported, or is there twice",
-				   min(key.len, 40), key.at);
+			kbr_refuse(why, -EINVAL, 0, "the quota \"%.*s\" %s", min(key.len, 40), key.at,
+				   kind == KBR_QUOTA_KINDS ? "is not supported" : "is given twice");
 			code = KBR_KAFKA_INVALID_REQUEST;
 			continue;
 		}

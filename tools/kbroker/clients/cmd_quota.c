@@ -21,7 +21,7 @@
 
 #define ENTITY_OPTS \
 	{ "user", 0, "NAME", "for this user; ANONYMOUS: who does not authenticate" }, \
-	{ "default-user", 0, NULL, "for each user without a quota of his own" }, \
+	{ "default-user", 0, NULL, "for each user without a quota of their own" }, \
 	{ "client-id", 0, "ID", "for clients with this client.id" }, \
 	{ "default-client-id", 0, NULL, "for each client.id without a quota of its own" }, \
 	{ "ip", 0, "ADDRESS", "for this IP address" }, \
@@ -148,7 +148,7 @@ static void note_missing_cgroup(void)
 	char path[sizeof(CGROUP_DIR) + KBROKER_QUOTA_NAME_MAX] = CGROUP_DIR, *name = path + strlen(CGROUP_DIR);
 
 	if (get_cgroup(name) == KB_OK && !access(CGROUP_DIR "/cgroup.controllers", F_OK) && access(path, F_OK))
-		kb_note("There is no cgroup %s now; the quota holds once there is one. 'systemd-cgls' lists them.",
+		kb_note("There is no cgroup %s now; the quota applies once it exists. 'systemd-cgls' lists them.",
 			kb_disarm(name));
 }
 
