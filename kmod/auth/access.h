@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
  * What a client of the network or a process may do. All handlers of requests and the devices ask here,
- * and here alone ACLs and the owner, group and mode of topics meet: Documentation/security.rst has the table.
+ * and here alone ACLs and the owner, group and mode of topics meet (Documentation/security-reference.rst).
  *
  * Connections remember what they were allowed to do with topics: server/permit.c.
  */

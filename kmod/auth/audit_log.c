@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Records of the kernel's audit log; see audit_log.h. Documentation/security.rst has their form.
+ * Records of the kernel's audit log; see audit_log.h. Documentation/security-reference.rst has their form.
  * Without CONFIG_AUDIT, auditing is never on.
  */
 #include <linux/audit.h>

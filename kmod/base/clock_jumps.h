@@ -42,7 +42,7 @@ struct kbr_clock_jumps {
 void kbr_clock_jumps_init(struct kbr_clock_jumps *jumps);
 /** kbr_clock_jumps_note() - the clock has jumped by @jump_ms within the last minute, and shows @now_ms */
 void kbr_clock_jumps_note(struct kbr_clock_jumps *jumps, s64 now_ms, s64 jump_ms);
-/** kbr_clock_jumps_correct() - the latest time, by today's clock, at which it may have shown @ms */
+/** kbr_clock_jumps_correct() - adjust the timestamp @ms for later jumps of the clock; in doubt, the later time */
 s64 kbr_clock_jumps_correct(struct kbr_clock_jumps *jumps, s64 ms);
 /** kbr_clock_jumps_print() - as lines of text; returns their length */
 size_t kbr_clock_jumps_print(const struct kbr_clock_jumps *jumps, char text[KBR_CLOCK_JUMPS_TEXT]);

@@ -151,7 +151,7 @@ static long kbr_ioctl_get_position(struct kbr_open *open, void __user *arg)
 	struct kbroker_position pos;
 	struct kbr_partition *part;
 	int index, err;
-	bool far;
+	bool remote;
 
 	if (copy_from_user(&pos, arg, sizeof(pos)))
 		return -EFAULT;
@@ -159,8 +159,8 @@ static long kbr_ioctl_get_position(struct kbr_open *open, void __user *arg)
 	if (index < 0)
 		return index;
 	part = kbr_open_partition(open, index);
-	far = !kbr_replica_knows_bounds(part);
-	if (far) {
+	remote = !kbr_replica_knows_bounds(part);
+	if (remote) {
 		err = kbr_reader_get_bounds(part, &bounds);
 		if (err)
 			return err;
@@ -176,7 +176,7 @@ static long kbr_ioctl_get_position(struct kbr_open *open, void __user *arg)
 	if (!err)
 		pos.position = group ? kbr_devgroup_counted(group->member.dg, index) :
 				       kbr_reader_position(open, index);
-	if (far && !err && !group)
+	if (remote && !err && !group)
 		pos.position = kbr_ioctl_remote_position(open, index, &bounds);
 	mutex_unlock(&open->reader.lock);
 	if (err)
@@ -185,7 +185,7 @@ static long kbr_ioctl_get_position(struct kbr_open *open, void __user *arg)
 		return -ERESTARTSYS;
 	pos.written_end = kbr_writer_end(open, index);
 	mutex_unlock(&open->writer.lock);
-	if (far) {
+	if (remote) {
 		/* What lies above is the leader's secret. */
 		pos.log_start = bounds.start;
 		pos.high_watermark = bounds.stable;

@@ -442,7 +442,7 @@ static struct kbr_remote_want *kbr_reader_want(struct kbr_open *open, struct kbr
 }
 
 /**
- * kbr_reader_look_remote() - what has come from the leader of a partition that is far
+ * kbr_reader_look_remote() - what has come from the leader of a remote partition
  * @open: the open
  * @index: entry of the cursors
  * @chunk: out: for 1: a reference; has what comes next
@@ -495,7 +495,7 @@ void kbr_reader_took_remote(struct kbr_open *open, unsigned int index, struct kb
 	kbr_remote_ahead(kbr_reader_want(open, kbr_reader_partition(open, index)), end);
 }
 
-/** kbr_reader_look() - for poll(): ask for what is far, unless somebody reads */
+/** kbr_reader_look() - for poll(): ask the leader for remote records, unless somebody reads */
 void kbr_reader_look(struct kbr_open *open)
 {
 	struct kbr_remote_chunk *chunk;

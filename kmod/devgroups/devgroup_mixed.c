@@ -57,7 +57,7 @@ static void kbr_mixed_devices_begin(struct kbr_devgroup *dg, bool linked)
 	for (i = 0; i < dg->count; i++) {
 		struct kbr_devgroup_part *sp = dg->parts[i];
 
-		/* What an earlier coordinator gave the devices they may still read. */
+		/* Devices may keep reading the partitions that an earlier coordinator assigned. */
 		if (linked)
 			sp->share = kbr_devset_share_locked(&dg->devset, i);
 		if (kbr_group_txn_unstable_locked(dg->group, &topic, i))

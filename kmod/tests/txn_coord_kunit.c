@@ -1174,7 +1174,7 @@ static void kbr_tc_test_v2_last_epoch(struct kunit *test)
 	kbr_test_server_end(ts);
 }
 
-/* What Documentation/kafka.rst says a transaction costs: one Produce adds all its partitions together. */
+/* What kmod/server/README.rst says a transaction costs: one Produce adds all its partitions together. */
 static void kbr_tc_test_v2_appends(struct kunit *test)
 {
 	struct kbr_test_server *ts = kbr_tc_begin(test);
@@ -1469,7 +1469,8 @@ static void kbr_tc_test_abort_late(struct kunit *test)
 	KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 4, 60000, false), 0);
 	KUNIT_ASSERT_EQ(test, kbr_tc_add(&tc, 3, 0), 0);
 	KUNIT_ASSERT_EQ(test, kbr_tc_end(&tc, 3, true), 0);
-	KUNIT_EXPECT_EQ(test, kbr_tc_answer(&progress, kbr_txn_init(ts->server.broker, &progress, &who, 60000, &next)), 48);
+	KUNIT_EXPECT_EQ(test, kbr_tc_answer(&progress, kbr_txn_init(ts->server.broker, &progress, &who, 60000, &next)),
+			48);
 	KUNIT_EXPECT_EQ(test, kbr_tc_add(&tc, 3, 0), 0);
 	kbr_test_server_end(ts);
 }

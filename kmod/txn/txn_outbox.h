@@ -76,7 +76,7 @@ struct kbr_txn_msg {
 struct kbr_txn_msg *kbr_txn_outbox_markers(struct kbr_txn *txn, s32 to,
 					   const struct kbr_txn_marker *marker,
 					   struct kbr_txn_set *set);
-/** kbr_txn_outbox_question() - ask broker @to whether @set belongs to the transaction of @who, or to @add it; likewise */
+/** kbr_txn_outbox_question() - ask broker @to whether @set belongs to the transaction of @who, or to @add it */
 struct kbr_txn_msg *kbr_txn_outbox_question(struct kbr_broker *broker, s32 to,
 					    const struct kbr_txn_who *who, struct kbr_txn_set *set,
 					    bool add);

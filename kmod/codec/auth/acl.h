@@ -162,7 +162,7 @@ struct kbr_acl_query {
 /** kbr_acl_table_allows() - Kafka's rule: super users may, else a denial decides, else a permission */
 bool kbr_acl_table_allows(const struct kbr_acl_table *table, const struct kbr_acl_policy *policy,
 			  const struct kbr_acl_query *query);
-/** kbr_acl_table_allows_some() - is that allowed with any resource of the type? @query->name and granted are not used */
+/** kbr_acl_table_allows_some() - is that allowed with any resource of the type? Ignores @query->name and granted */
 bool kbr_acl_table_allows_some(const struct kbr_acl_table *table, const struct kbr_acl_policy *policy,
 			       const struct kbr_acl_query *query);
 
