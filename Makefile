@@ -90,7 +90,7 @@ clean:
 demo:
 	@tests/demo/run
 
-shell: setup-demo modules tools
+shell: setup-demo setup-kcat modules tools
 	@tests/vm/run --interactive --timeout 86400 -- tests/demo/shell
 
 # --- testing ----------------------------------------------------------------

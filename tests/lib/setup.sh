@@ -59,6 +59,7 @@ packages_for()
 	coverage)   echo lcov ;;
 	model)      echo spin gcc libc6-dev ;;
 	litmus)     echo debian-archive-keyring linux-source-6.12 xz-utils ;;
+	kcat)       echo kcat ;;
 	interop)    echo kcat python3-kafka python3-lz4 python3-snappy python3-zstandard python3-confluent-kafka ;;
 	kafkajs)    # keep a Node.js that was installed another way
 		    command -v node >/dev/null || echo nodejs

@@ -1,12 +1,11 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # timeout: 2400
-"""The commands of README.md, the quick start and the Korean page, run as a reader types them.
+"""The commands of README.md, the quick start and the pages of concepts, run as a reader types them.
 
 A command whose comment says "until Ctrl-C" must run until it is interrupted, and must print records
-that are written meanwhile. "one# COMMAND" runs on the first of three nodes (tests/demo/nodes), and
-TOKEN is the token that "cluster init" printed. The Korean page has the prompt "$ " before its
-commands, and shows their output. Other tests cover the commands that build, install or unload.
+that are written meanwhile. The pages of concepts have the prompt "$ " before their commands, and show
+their output. Other tests cover the commands that build, install or unload.
 """
 import contextlib
 import os
@@ -22,7 +21,7 @@ from device_lib import results, say
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 DIR = "/var/lib/kbroker"
-ELSEWHERE = ("make ", "apt ", "systemctl ", "rmmod ")
+ELSEWHERE = ("make ", "rmmod ")
 
 
 def fenced(text):
@@ -40,15 +39,6 @@ def literal(text):
             inside = line.endswith("::")
     return lines
 
-
-def on_node(command):
-    """A command for one of several machines, as those of one kernel are told it."""
-    node, command = re.fullmatch(r"(\w+)# +(.*)", command).groups()
-    command = command.replace("/dev/kbroker/", f"/dev/{node}/").replace("TOKEN", "$(cat /run/token)")
-    command = re.sub(r"^kbroker ", f"{node} ", command)
-    if "cluster init" in command:
-        command = re.sub(r" *#.*", "", command) + " | sed -n 's/.*--token //p' >/run/token; test -s /run/token"
-    return f". {TOP}/tests/demo/nodes; {command}"
 
 
 def run(command):
@@ -88,15 +78,13 @@ def try_all(page, lines):
     say(len(lines) > 5, f"{page} has commands")
     for line in lines:
         shown = re.sub(r" +#.*", "", line)
-        command = on_node(line) if re.match(r"\w+# ", line) else line
-        if "kcat" in command and not shutil.which("kcat"):
+        if "kcat" in line and not shutil.which("kcat"):
             print(f"# there is no kcat: {shown}")
             continue
         if "until Ctrl-C" in line:
-            device = re.search(r"/dev/\w+/orders/", command)
-            good, output = follow(command, (device[0] if device else "/dev/kbroker/orders/") + "0")
+            good, output = follow(line, "/dev/kbroker/orders/0")
         else:
-            good, output = run(command)
+            good, output = run(line)
         say(good, f"{page}: {shown}", output)
 
 
@@ -144,20 +132,16 @@ def clean():
 
 
 def main():
-    pages = {}
-    for page, blocks in (("README.md", fenced), ("Documentation/quickstart.rst", literal)):
+    def read(page):
         with open(os.path.join(TOP, page), encoding="utf-8") as text:
-            pages[page] = [line for line in blocks(text.read()) if line and not line.startswith(ELSEWHERE)]
+            return text.read()
+
     clean()
-    for page, lines in pages.items():
-        try_all(page, [line for line in lines if not re.match(r"\w+# ", line)])
+    for page, blocks in (("README.md", fenced), ("Documentation/quickstart.rst", literal)):
+        try_all(page, [line for line in blocks(read(page)) if line and not line.startswith(ELSEWHERE)])
         clean()
-    if shutil.which("kbrokerd"):
-        run(f". {TOP}/tests/demo/nodes; make_nodes")
-        try_all("README.md, a cluster", [line for line in pages["README.md"] if re.match(r"\w+# ", line)])
-        clean()
-        with open(os.path.join(TOP, "Documentation/ko/index.rst"), encoding="utf-8") as text:
-            try_session("Documentation/ko/index.rst", literal(text.read()))
+    for page in ("Documentation/concepts.rst", "Documentation/ko/index.rst") if shutil.which("kbrokerd") else ():
+        try_session(page, literal(read(page)))
         clean()
     print(f"1..{len(results)}", flush=True)
     return 0 if all(results) else 1

@@ -2,9 +2,9 @@
 # SPDX-License-Identifier: GPL-2.0-only
 # long
 # timeout: 2400
-"""The commands of security.rst, run as a reader types them: first on a single broker in the order of the page, then on
-clusters of three nodes (tests/demo/nodes). Its configuration file starts a broker. The test fails if the page has a
-command that it has not run. Commands within sentences must exist with their options; those that only show something are
+"""The commands of security.rst and cluster.rst, run as a reader types them: first on a single broker in the order of the page,
+then on clusters of three nodes (tests/demo/nodes). The configuration file starts a broker. The test fails if a literal block
+has a command that it has not run. Commands within sentences must exist with their options; those that only show something are
 run. systemctl and ausearch are not: the machine has neither systemd nor auditd.
 """
 import os
@@ -23,15 +23,17 @@ from documents import DIR, TOP, clean, expression, plain, run
 NODES = ("one", "two", "three")
 HOME, CONFIG = "/run/reader", "/etc/kbroker/kbroker.conf"
 PASSWORD = "secret"
-FIRST_OF_CLUSTERS = "A cluster with TLS"
+FIRST_OF_CLUSTERS = "Add TLS to a running cluster"
 
 
 class Page:
-    """Its sections by title, and which of their commands were not run yet."""
+    """Their sections by title, and which of their commands were not run yet."""
 
     def __init__(self):
-        with open(f"{TOP}/Documentation/security.rst", encoding="utf-8") as file:
-            self.text = file.read()
+        self.text = ""
+        for name in "security", "cluster":
+            with open(f"{TOP}/Documentation/{name}.rst", encoding="utf-8") as file:
+                self.text += file.read()
         parts = re.split(r"^(\S.*)\n[=-]{4,}\n", self.text, flags=re.MULTILINE)
         self.sections = dict(zip(parts[1::2], parts[2::2]))
         self.left = {(title, line) for title in self.sections for lines, _ in self.blocks(title) for line in lines}
@@ -82,6 +84,7 @@ def with_password(command):
 def at(node, command):
     """A command for one of several machines, each of which has a working directory of its own"""
     command = re.sub(r"^kbroker ", f"{node} ", command).replace("TOKEN", f"$(cat {HOME}/token)")
+    command = command.replace(f"{DIR} /var/lib/kbrokerd/kbroker", f"{DIR}/{node} /var/lib/kbrokerd/{node}")
     return f". {TOP}/tests/demo/nodes; cd {HOME}/{node}; {command}"
 
 
@@ -144,7 +147,7 @@ def within_sentences():
 
 
 def configuration_file():
-    settings = page.settings("At each start") + page.settings("No listener without authentication")
+    settings = page.settings("Listeners at each start") + page.settings("Require authentication")
     write(CONFIG, f"log.dirs={DIR}/single\n{settings}")
     good, output = run(f"kbroker broker stop && kbroker broker start --config {CONFIG}")
     say(good and "does not listen" not in output, "a broker starts with the page's configuration file", output)
@@ -195,17 +198,28 @@ def client_writes(name, authority):
 def with_its_authority():
     new_nodes()
     os.chdir(HOME)
-    commands, *others = page.blocks(FIRST_OF_CLUSTERS)
-    for line in commands[0]:
-        type_line(FIRST_OF_CLUSTERS, line)
+    type_section("Build a cluster")
     shutil.copy("/var/lib/kbrokerd/one/tls-ca.pem", HOME)
-    for (line,), shown in others:
-        type_line(FIRST_OF_CLUSTERS, line, "one" if shown else None, shown)
-    type_section("Clients of a cluster", ("two",))
+    type_section("Add a topic and a user")
+    all_in_sync("all replicas are in sync")
+    ((line,), shown), = page.blocks("Check the cluster")
+    # Which daemon is the controller may differ.
+    type_line("Check the cluster", line, "one", [re.sub(r"controller$|voter$", "...", text) for text in shown])
+
+
+def all_in_sync(name):
+    soon(name, at("one", "kbroker cluster status | grep -F ' 0 without a leader, 0 under-replicated'"))
+
+
+def new_disk():
+    type_section("Replace a disk")
+    all_in_sync("the node with the new disk is in sync")
+    soon("it has the record", f"kbroker log dump --format '%s\\n' {DIR}/three/orders-0 | grep -x hello")
+
 
 
 def new_token():
-    type_section("After a leak of the token", NODES)
+    type_section("Replace a leaked token", NODES)
     for node in NODES:
         prepare(at(node, "kbroker cluster start"))
     all_require_tls("the nodes reach each other with the new token")
@@ -213,7 +227,7 @@ def new_token():
 
 
 def own_certificates():
-    title = "Certificates of your own"
+    title = "Your own certificates for nodes"
     ((init,), _), (rounds, _) = page.blocks(title)
     for node in NODES:
         prepare(at(node, "cat ca.pem /var/lib/kbrokerd/one/tls-ca.pem >both.pem"))
@@ -233,8 +247,12 @@ def runs_already():
     write(f"{HOME}/token", re.search(r"--token (\S+)", prepare(at("one", "kbroker cluster init")))[1])
     for node in NODES[1:]:
         prepare(at(node, "kbroker cluster join 10.0.0.1 --token TOKEN"))
-    type_section("A cluster that runs already", NODES)
+    (rounds, _), ((line,), shown) = page.blocks(FIRST_OF_CLUSTERS)
+    for each in rounds:
+        for node in NODES:
+            type_line(FIRST_OF_CLUSTERS, each, node)
     all_require_tls("the cluster has TLS now")
+    type_line(FIRST_OF_CLUSTERS, line, "one", shown)
 
 
 def main():
@@ -246,6 +264,7 @@ def main():
         clean()
         single()
         with_its_authority()
+        new_disk()
         new_token()
         own_certificates()
         runs_already()
