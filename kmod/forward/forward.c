@@ -24,8 +24,9 @@
 /* On their way to one leader */
 #define KBR_FORWARD_REQUESTS_MAX	32
 #define KBR_FORWARD_ROUTE_BYTES	(8u << 20)
-/* How soon what was refused is sent again, ms */
-#define KBR_FORWARD_RETRY_MS	50
+/* How soon what was refused is sent again: at first, and at last, ms */
+#define KBR_FORWARD_RETRY_MS	50U
+#define KBR_FORWARD_RETRY_MAX_MS	1000U
 /* How long a leader may take to commit a batch before it says that it has not, ms */
 #define KBR_FORWARD_COMMIT_MS	5000
 /* A leader may have forgotten the producer of a stream that rested so long, ms */
@@ -212,12 +213,14 @@ static void kbr_forward_end_all_locked(struct kbr_forwards *fw, struct kbr_forwa
 static void kbr_forward_again_locked(struct kbr_forwards *fw, struct kbr_forward_stream *stream,
 				     bool at_once)
 {
+	/* The pause grows slowly, since a new leader refuses only for a moment. */
+	if (!at_once && !stream->again)
+		stream->pause_ms = clamp(stream->pause_ms * 5 / 4, KBR_FORWARD_RETRY_MS, KBR_FORWARD_RETRY_MAX_MS);
 	fw->counters.retries++;
 	stream->again = true;
 	stream->proven = false;
-	if (at_once)
-		return;
-	kbr_backoff_wait(&stream->backoff, KBR_FORWARD_RETRY_MS);
+	if (!at_once)
+		kbr_backoff_wait(&stream->backoff, max(stream->pause_ms, KBR_FORWARD_RETRY_MS));
 }
 
 /* ---- what a leader says ---- */
@@ -296,6 +299,7 @@ static void kbr_forward_answer_locked(struct kbr_forwards *fw, struct kbr_forwar
 		/* Others behind a failed one must not make it seem well. */
 		stream->proven = !stream->again;
 		stream->acked = ktime_get();
+		stream->pause_ms = 0;
 		kbr_forward_end_locked(fw, batch, 0, dead);
 		break;
 	case KBR_FORWARD_SEQUENCE:
@@ -647,6 +651,7 @@ void kbr_forward_moved(struct kbr_partition *part)
 			fw->counters.retries++;
 		}
 		stream->proven = false;
+		stream->pause_ms = 0;
 		kbr_backoff_reset(&stream->backoff);
 	}
 	spin_unlock(&fw->lock);

@@ -59,6 +59,7 @@ struct kbr_forward_batch {
  * @again: something failed: all that is on its way comes back first, then it begins at the head
  * @renumber: and then in a new producer epoch
  * @backoff: when something refused may be sent again
+ * @pause_ms: the last such wait; 0 after an acknowledgement, and with a new leader
  * @retired: the topic or the broker ends
  * @local: appends here while this broker leads
  * @route: of @local, at most one at a time
@@ -80,6 +81,7 @@ struct kbr_forward_stream {
 	bool again;
 	bool renumber;
 	struct kbr_backoff backoff;
+	unsigned int pause_ms;
 	bool retired;
 	struct delayed_work local;
 	struct kbr_forward_route route;
