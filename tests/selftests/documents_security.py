@@ -40,7 +40,7 @@ class Page:
 
     def indented(self, title, opener):
         """The blocks below the lines that end with @opener"""
-        found = re.finditer(rf"^( *)(\d\. )?.*{opener}\n\n", self.sections[title], re.MULTILINE)
+        found = re.finditer(rf"^(?!\.\. warning)( *)(\d\. )?.*{opener}\n\n", self.sections[title], re.MULTILINE)
         for match in found:
             depth = len(match[1] + (match[2] or "")) + 1
             yield textwrap.dedent(re.match(rf"( {{{depth}}}.*\n|\n)*", match.string[match.end():])[0]).strip()
