@@ -60,7 +60,7 @@ static const char *words(int status)
 	case -EBUSY:
 		return "another daemon is being added or removed; try again";
 	case -EEXIST:
-		return "another daemon has the same id or address";
+		return "another daemon has the same id or address; to replace that node, join with its --id";
 	case -ENOENT:
 		return "the cluster has no daemon with this id";
 	case -EHOSTUNREACH:

@@ -32,6 +32,8 @@ def user_is_served(port):
 def standalone():
     status, out = outcome("listener", "add", f"{PUBLIC}:9095")
     say(status == 0 and "everybody who can reach this machine" in out, "by default a listener without authentication is a warning", out)
+    status, out = outcome("listener", "add", "--sasl", f"{PUBLIC}:9098")
+    say(status == 0 and "every user who logs in" in out, "with SASL the warning is about those who log in", out)
     status, out = outcome("broker", "alter", "--config", f"{SETTING}=true")
     say(status == 1 and f"on {PUBLIC}:9095: delete it first" in out, "the config is refused beside such a listener", out)
     kbroker("broker", "stop")

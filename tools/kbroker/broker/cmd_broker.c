@@ -159,7 +159,7 @@ static int find_listeners(struct kb_listeners *listeners)
 }
 
 #define DISK_HINT \
-	"mount the right disk; if it was lost, run 'kbroker cluster stop', remove %s and run 'kbroker cluster join --id %s'"
+	"mount the right disk; if it was lost, run 'kbroker cluster stop', remove %s, and add --id %s to the command that 'kbroker cluster token' prints on another node"
 
 /*
  * If this machine is a node of a cluster, but the broker's directory does not say

@@ -582,7 +582,7 @@ static bool warn_for_brokers(struct kb_nl *nl, const struct kb_listeners *listen
 void kb_listeners_warn(struct kb_nl *nl, const struct kb_listeners *listeners)
 {
 	struct closed closed = { 0 };
-	bool local = true, acls;
+	bool local = true, sasl = true, acls;
 	char *authorizer;
 	char user[32];
 	size_t i;
@@ -602,10 +602,13 @@ void kb_listeners_warn(struct kb_nl *nl, const struct kb_listeners *listeners)
 		kb_nl_call(nl, kb_nl_request(nl, KBROKER_CMD_TOPIC_GET, NLM_F_DUMP), take_topic, &closed);
 	if ((closed.mode & 06) == 06 && !closed.topic[0])
 		return;
-	for (i = 0; i < listeners->count; i++)
+	for (i = 0; i < listeners->count; i++) {
 		local = local && is_loopback(listeners->list[i].address);
+		sasl = sasl && listeners->list[i].sasl;
+	}
 	kb_warn("Kafka clients act as the broker's owner, %s: %s now has access to %s%s, which its mode denies to others; --listener-user sets another user",
 		kb_user_name(closed.uid, user),
+		sasl ? "until ACLs are switched on, every user who logs in" :
 		local ? "every user of this machine" : "everybody who can reach this machine",
 		closed.topic[0] ? "topic " : "the broker", closed.topic);
 }

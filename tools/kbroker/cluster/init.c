@@ -198,7 +198,7 @@ static int check_setup(struct kb_setup *setup)
 	if (!access(path, F_OK))
 		ret = kb_fail(EEXIST, kb_daemon_pid(setup->dir) ?
 			      "'kbroker cluster status' shows the cluster, 'kbroker cluster leave' leaves it" :
-			      "'kbroker cluster start' starts this node's daemon",
+			      "'kbroker cluster start' starts this node's daemon; if its disk was lost, remove this file's directory and join again",
 			      "this node already belongs to a cluster: %s exists", path);
 	free(path);
 	return ret;
