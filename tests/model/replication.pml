@@ -219,7 +219,7 @@ inline stop(b) {
 	forget_known(b)
 }
 
-/* ---- what the controller decides (tools/kbrokerd/decide.c) ---- */
+/* ---- what the controller decides (tools/kbrokerd/election.c) ---- */
 
 /* The in-sync set becomes @to; who leaves it may still be eligible. */
 inline set_isr(to) {

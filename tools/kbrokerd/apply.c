@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /*
  * The commands that change the replicated state. They use no clock, no random
- * numbers and no I/O, so that every daemon gets the same result. decide.c chooses
+ * numbers and no I/O, so that every daemon gets the same result. election.c chooses
  * leaders and replicas.
  */
 #include <errno.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
  * The controller's elections after an outage. If all active replicas that may lead a partition have
- * stopped uncleanly, their brokers report how far their logs go, and decide.c compares these.
+ * stopped uncleanly, their brokers report how far their logs go, and election.c compares these.
  *
  * Reports and times are not part of the replicated state: brokers repeat their reports, and a new
  * controller waits anew.

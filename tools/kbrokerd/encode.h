@@ -21,7 +21,7 @@
 #include <linux/kbroker_netlink.h>
 #include <linux/types.h>
 
-#include "decide.h"
+#include "election.h"
 
 #define KBD_VERSION	1
 /* The highest level that this version supports; new clusters begin with it */

@@ -16,7 +16,7 @@
 #include <linux/kbroker_netlink.h>
 #include <linux/types.h>
 
-#include "decide.h"
+#include "election.h"
 #include "encode.h"
 #include "entries.h"
 
@@ -257,7 +257,7 @@ void kbd_state_index(struct kbd_state *state, struct kbd_topic *topic, u32 parti
 /* Set a config, or delete it if @value is NULL; false if there would be too many */
 bool kbd_topic_set_config(struct kbd_topic *topic, const char *name, const char *value);
 const char *kbd_topic_config(const struct kbd_topic *topic, const char *name);
-/* Copy the configs that matter to decide.c into the partitions from @first on */
+/* Copy the configs that matter to election.c into the partitions from @first on */
 void kbd_topic_derive(struct kbd_topic *topic, u32 first);
 void kbd_refs_add(struct kbd_refs *refs, struct kbd_topic *topic, u32 partition);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
  * A deterministic simulation of a cluster: real brokers on RAM disks that lose what was not
- * synced, the daemon's real decisions (tools/kbrokerd/decide.c), and a simulated network,
+ * synced, the daemon's real decisions (tools/kbrokerd/election.c), and a simulated network,
  * clock and metadata log. One seed determines everything that happens.
  *
  * Real are all parts of a broker except its sockets: logs, recovery, checkpoints,
@@ -34,7 +34,7 @@
 
 #include <linux/prandom.h>
 
-#include "../../../tools/kbrokerd/decide.h"
+#include "../../../tools/kbrokerd/election.h"
 #include "../../../tools/kbrokerd/promise.h"
 #include "broker/cluster.h"
 #include "broker/controller_request.h"

@@ -22,8 +22,8 @@
  *
  * "M5" to "M9" below refer to the assumptions that tests/model/replication.pml lists.
  */
-#ifndef _KBROKERD_DECIDE_H
-#define _KBROKERD_DECIDE_H
+#ifndef _KBROKERD_ELECTION_H
+#define _KBROKERD_ELECTION_H
 
 #include <linux/types.h>
 
@@ -359,4 +359,4 @@ enum kbd_refusal kbd_place(const struct kbd_brokers *brokers, const struct kbd_o
 const char *kbd_partition_check(const struct kbd_partition *part,
 				const struct kbd_brokers *brokers);
 
-#endif /* _KBROKERD_DECIDE_H */
+#endif /* _KBROKERD_ELECTION_H */

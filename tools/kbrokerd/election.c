@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-/* The controller's decisions; see decide.h. */
+/* The controller's decisions; see election.h. */
 #include <linux/string.h>
 
-#include "decide.h"
+#include "election.h"
 
 /* ---- sets ---- */
 
