@@ -39,7 +39,7 @@ static s16 kbr_init_producer_id_ask(struct kbr_request *req, struct kbr_txn_requ
 }
 
 static const struct kbr_txn_request_calls kbr_init_producer_id_calls = {
-	.progress = kbr_init_producer_id_ask,
+	.ask = kbr_init_producer_id_ask,
 	.answer = kbr_init_producer_id_put,
 	.late = KBR_KAFKA_TIMED_OUT,
 };
@@ -53,7 +53,7 @@ static s16 kbr_init_txn_ask(struct kbr_request *req, struct kbr_txn_request *tr)
 }
 
 static const struct kbr_txn_request_calls kbr_init_txn_calls = {
-	.progress = kbr_init_txn_ask,
+	.ask = kbr_init_txn_ask,
 	.answer = kbr_init_producer_id_put,
 };
 

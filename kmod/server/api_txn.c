@@ -141,7 +141,7 @@ static bool kbr_add_take(struct kbr_request *req, struct kbr_txn_request *tr)
 }
 
 static const struct kbr_txn_request_calls kbr_add_calls = {
-	.progress = kbr_add_ask,
+	.ask = kbr_add_ask,
 	.answer = kbr_add_answer,
 };
 
@@ -232,7 +232,7 @@ static s16 kbr_add_offsets_ask(struct kbr_request *req, struct kbr_txn_request *
 }
 
 static const struct kbr_txn_request_calls kbr_add_offsets_calls = {
-	.progress = kbr_add_offsets_ask,
+	.ask = kbr_add_offsets_ask,
 	.answer = kbr_add_offsets_answer,
 };
 
@@ -295,7 +295,7 @@ static void kbr_end_txn_answer(struct kbr_request *req, struct kbr_txn_request *
 }
 
 static const struct kbr_txn_request_calls kbr_end_txn_calls = {
-	.progress = kbr_end_txn_ask,
+	.ask = kbr_end_txn_ask,
 	.answer = kbr_end_txn_answer,
 };
 

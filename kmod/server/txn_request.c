@@ -45,7 +45,7 @@ enum kbr_request_state kbr_txn_request_run(struct kbr_request *req, bool expired
 	s16 code;
 
 	kbr_waiter_drop(&req->waiter);
-	while ((code = tr->calls->progress(req, tr)) == KBR_TXN_WAIT && !expired) {
+	while ((code = tr->calls->ask(req, tr)) == KBR_TXN_WAIT && !expired) {
 		/* It was asked once more after it began to wait for this. */
 		if (head == tr->progress.head)
 			return KBR_REQUEST_PARKED;

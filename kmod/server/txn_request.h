@@ -15,13 +15,13 @@ struct kbr_txn_request;
 
 /**
  * struct kbr_txn_request_calls - what differs between APIs
- * @progress: ask the coordinator: one of Kafka's errors, or KBR_TXN_WAIT and @tr->progress.head; may be
+ * @ask: ask the coordinator: one of Kafka's errors, or KBR_TXN_WAIT and @tr->progress.head; may be
  *	called again and again
  * @answer: write the response
  * @late: error if the coordinator has no answer in time, 0: depends on what it does
  */
 struct kbr_txn_request_calls {
-	s16 (*progress)(struct kbr_request *req, struct kbr_txn_request *tr);
+	s16 (*ask)(struct kbr_request *req, struct kbr_txn_request *tr);
 	void (*answer)(struct kbr_request *req, struct kbr_txn_request *tr, s16 code);
 	s16 late;
 };
