@@ -158,14 +158,16 @@ static int kbr_txn_mark_write(struct kbr_txn *txn, u32 i, const struct kbr_txn_m
 						   kbr_topic_lookup(broker, item->topic.at));
 	part = topic ? kbr_topic_partition(topic, item->partition) : NULL;
 	/* Only a deleted topic gets no marker now. A stop takes the topics away, too. */
-	if (!part && READ_ONCE(broker->dead))
+	if (part)
+		err = kbr_partition_end_txn(part, marker, &p);
+	else if (READ_ONCE(broker->dead))
 		err = -ENODEV;
-	else if (!part && lacks_topics)
+	else if (lacks_topics)
 		err = -EAGAIN;
-	else if (!topic && by_id)
-		return kbr_txn_mark_owe(txn, i);
+	else if (topic || !by_id)
+		err = 0;
 	else
-		err = part ? kbr_partition_end_txn(part, marker, &p) : 0;
+		return kbr_txn_mark_owe(txn, i);
 	/* A newer epoch of the producer is there only if this transaction had been ended. */
 	if (err == -EKEYEXPIRED) {
 		part = NULL;

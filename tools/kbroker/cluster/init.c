@@ -123,10 +123,13 @@ static int64_t free_id(const char *lines)
 	return id;
 }
 
+#define KB_HINT_PORT \
+	"give the port of the node's daemon, usually 9094, not that of Kafka clients: 'kbroker cluster token' on that node prints the command"
+
 static const char *join_hint(const struct kb_setup *setup)
 {
 	if (atoi(strrchr(setup->member, ':') + 1) != KB_DAEMON_PORT)
-		return "give the port of the node's daemon, usually 9094, not that of Kafka clients: 'kbroker cluster token' on that node prints the command";
+		return KB_HINT_PORT;
 	return "run 'kbroker cluster token' on a node whose daemon is running, and repeat the command that it prints";
 }
 
