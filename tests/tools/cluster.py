@@ -322,7 +322,7 @@ def directory():
         conf.write("broker=x\n")
     os.mkdir(f"{where}/lost")
     expect("a node without its disk is to come back as itself",
-           run("broker", "start", "--name", "x", "--dir", f"{where}/lost", *there), 1, "join --id 3")
+           run("broker", "start", "--name", "x", "--dir", f"{where}/lost", *there), 1, "add --id 3 to the command")
     expect("no secret, no token", run("cluster", "token", *there), 1, "cannot read")
     with open(f"{where}/secret", "w", encoding="ascii") as secret:
         secret.write("5a" * 32 + "\n")
