@@ -131,8 +131,10 @@ int main(int argc, char **argv)
 		}
 		wait(&status);
 		skipped = WIFEXITED(status) && WEXITSTATUS(status) == SKIPPED;
-		printf("%sok %u - %s%s\n", status && !skipped ? "not " : "", i + 1, cases[i].name,
-		       skipped ? " # SKIP this kernel lacks seccomp or Landlock" : "");
+		printf("%sok %u - %s", status && !skipped ? "not " : "", i + 1, cases[i].name);
+		if (skipped)
+			printf(" # SKIP this kernel lacks seccomp or Landlock");
+		printf("\n");
 		failed |= status && !skipped;
 	}
 	return failed;

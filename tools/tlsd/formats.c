@@ -42,6 +42,9 @@ static const char *explain_text(const char *text, bool key)
 	return has_certificate ? ": it has only certificates; name the key's file, too" : "";
 }
 
+#define JKS_HINT \
+	": it is a Java keystore (JKS), which 'keytool -importkeystore -srckeystore FILE -destkeystore new.p12 -deststoretype PKCS12' and 'openssl pkcs12 -nodes -in new.p12' convert"
+
 const char *kt_format_explain(const unsigned char *data, size_t size, bool key)
 {
 	if (!size)
@@ -49,7 +52,7 @@ const char *kt_format_explain(const unsigned char *data, size_t size, bool key)
 	if (size < 4)
 		return "";
 	if (!memcmp(data, "\xfe\xed\xfe\xed", 4) || !memcmp(data, "\xce\xce\xce\xce", 4))
-		return ": it is a Java keystore (JKS), which 'keytool -importkeystore -srckeystore FILE -destkeystore new.p12 -deststoretype PKCS12' and 'openssl pkcs12 -nodes -in new.p12' convert";
+		return JKS_HINT;
 	if (data[0] == 0x30 && (data[1] & 0x80 || data[1] == size - 2))
 		return explain_der(data, size, key);
 	if (!data[0] != !data[1] && !data[2] != !data[3])

@@ -62,8 +62,10 @@ static struct probe_status status(void)
 	if (probe >= 0 && ioctl(probe, PROBE_IOC_STATUS, &now))
 		finding("the probe: %m");
 	/* The probe begins these anew at each look, and a step may look several times. */
-	step_peak = now.peak = now.peak > step_peak ? now.peak : step_peak;
-	step_written = now.written = now.written > step_written ? now.written : step_written;
+	step_peak = now.peak > step_peak ? now.peak : step_peak;
+	now.peak = step_peak;
+	step_written = now.written > step_written ? now.written : step_written;
+	now.written = step_written;
 	return now;
 }
 
@@ -116,7 +118,8 @@ void rules_begin(void)
 		ioctl(probe, PROBE_IOC_RESEED);
 	began = status();
 	last = began;
-	step_peak = step_written = 0;
+	step_peak = 0;
+	step_written = 0;
 	last_second = second();
 	bytes = 0;
 	most_partitions = 0;
@@ -213,7 +216,8 @@ bool rules_check_step(void)
 	for (unsigned int i = PROBE_OTHER + 1; i < PROBE_ACCOUNTS; i++)
 		check_charge(&now, i);
 	last = now;
-	step_peak = step_written = 0;
+	step_peak = 0;
+	step_written = 0;
 	last_second += seconds;
 	return now.blocks - began.blocks < WORK_INPUT && bytes < BYTES_INPUT;
 }
