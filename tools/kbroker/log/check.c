@@ -545,9 +545,14 @@ static int check_segment(struct check *c, size_t i)
 	return ret;
 }
 
-static void check_snapshot(struct check *c, int64_t offset)
+/*
+ * A loss of power can tear one snapshot and keep the next. The broker starts from the @newest;
+ * it reads an older one only after a truncation, and deletes it then if it is damaged.
+ */
+static void check_snapshot(struct check *c, int64_t offset, bool newest)
 {
 	char *path = kb_logdir_file(&c->dir, offset, ".snapshot"), *buf;
+	const char *note = newest ? "" : " (the broker starts from a newer snapshot)";
 	size_t len;
 	int64_t count;
 
@@ -555,9 +560,9 @@ static void check_snapshot(struct check *c, int64_t offset)
 	if (!buf) {
 		problem(c, true, path, -1, "%s", strerror(errno));
 	} else if (len < KB_SNAPSHOT_HEADER || kb_be(buf, 2) != 1) {
-		problem(c, true, path, 0, "not a producer snapshot of version 1");
+		problem(c, newest, path, 0, "not a producer snapshot of version 1%s", note);
 	} else if (kbr_crc32c(0, buf + 6, len - 6) != (uint32_t)kb_be(buf + 2, 4)) {
-		problem(c, true, path, 2, "wrong checksum");
+		problem(c, newest, path, 2, "wrong checksum%s", note);
 	} else {
 		count = kb_be(buf + 6, 4);
 		if (count < 0 || (uint64_t)count != (len - KB_SNAPSHOT_HEADER) / KB_SNAPSHOT_ENTRY ||
@@ -733,7 +738,7 @@ static int check_partition(const char *path, struct kb_json *js)
 		problem(&c, true, c.dir.path, -1, "%zu segments after the damage were not checked",
 			c.dir.segments_count - i);
 	for (i = 0; i < c.dir.snapshots_count; i++)
-		check_snapshot(&c, c.dir.snapshots[i]);
+		check_snapshot(&c, c.dir.snapshots[i], i + 1 == c.dir.snapshots_count);
 	check_metadata(&c);
 	check_strays(&c);
 	if (kb.json)
