@@ -17,10 +17,10 @@
 #include "devgroups/devgroup_outbox.h"
 #include "groups/group_lead.h"
 
-/* How soon a coordinator that would not hear is told again: at first, at last, ms */
+/* The first and the longest pause before a state that the coordinator refused is sent again, ms */
 #define KBR_DEVGROUP_AGAIN_MIN_MS	20U
 #define KBR_DEVGROUP_AGAIN_MAX_MS	500U
-/* How long a broker that stops waits for coordinators to hear what was consumed, ms */
+/* How long a broker that stops waits for the coordinators to take its last positions, ms */
 #define KBR_DEVGROUP_FAREWELL_MS	1000
 
 /* A local group outlives its devices until the coordinator has answered, so their limit is not enough. */
@@ -36,13 +36,13 @@ static struct kbr_str kbr_local_group(const struct kbr_devgroup_local *local)
 	return (struct kbr_str) { .at = local->group, .len = strlen(local->group) };
 }
 
-/* There is something to be told, soon. */
+/* Queue the node's state for the coordinator. */
 static void kbr_local_tell(struct kbr_devgroup_local *local)
 {
 	kbr_devgroup_send(kbr_local_broker(local), &local->update, READ_ONCE(local->leader));
 }
 
-/* Have the coordinator looked for, or told again, in @ms. */
+/* In @ms, look up the coordinator and send it the node's state. */
 static void kbr_local_look(struct kbr_devgroup_local *local, unsigned int ms)
 {
 	kref_get(&local->dg->ref);
@@ -61,7 +61,7 @@ static void kbr_local_work(struct work_struct *work)
 
 	if (!kbr_groups_leadership(kbr_local_broker(local), &name, &leader, &epoch)) {
 		mutex_lock(&dg->lock);
-		/* One that is newer may have told so itself. */
+		/* A GRANT may have named a newer coordinator meanwhile. */
 		if (epoch >= local->leader_epoch) {
 			WRITE_ONCE(local->leader, leader);
 			WRITE_ONCE(local->leader_epoch, epoch);
@@ -74,7 +74,7 @@ static void kbr_local_work(struct work_struct *work)
 	kbr_devgroup_put(dg);
 }
 
-/* ---- what the coordinator is told ---- */
+/* ---- messages to the coordinator ---- */
 
 static struct kbr_devgroup_local *kbr_local_by(struct kbr_devgroup_update *update)
 {
@@ -176,7 +176,7 @@ static bool kbr_local_write(struct kbr_devgroup_update *update, struct kbr_wire_
 	return true;
 }
 
-/* The coordinator knows that there are no members any more: forget it, unless members or grants came since. */
+/* The coordinator has taken a state without members: forget the group, unless members or grants came since. */
 static void kbr_local_forget(struct kbr_devgroup_local *local)
 {
 	struct kbr_devgroup_outbox *outbox = kbr_local_broker(local)->devgroup_outbox;
@@ -187,7 +187,7 @@ static void kbr_local_forget(struct kbr_devgroup_local *local)
 	mutex_lock(&outbox->locals_lock);
 	mutex_lock(&dg->lock);
 	gone = local->gone && !dg->members_count && !list_empty(&local->node);
-	/* No GRANT follows that. These positions must not be told again, after somebody has reset them. */
+	/* No GRANT answers such a state. Its positions must not be sent again: somebody may reset them. */
 	for (i = 0; local->gone && i < dg->count; i++) {
 		struct kbr_devgroup_part *sp = dg->parts[i];
 
@@ -198,7 +198,7 @@ static void kbr_local_forget(struct kbr_devgroup_local *local)
 	if (gone) {
 		list_del_init(&local->node);
 		local->forgotten = true;
-		/* Nobody finds it to end it when the broker stops: no coordinator is looked for any more. */
+		/* A broker that stops cannot find the group any more, so its lookups must end here. */
 		WRITE_ONCE(dg->ended, true);
 	}
 	mutex_unlock(&dg->lock);
@@ -231,7 +231,7 @@ static void kbr_local_answered(struct kbr_devgroup_update *update, s16 code)
 		break;
 	}
 	wake_up_all(&local->wait);
-	/* Its topic is gone there: it has nothing of this any more. */
+	/* The topic was deleted, so the coordinator has dropped this node's state. */
 	if (code == KBR_KAFKA_UNKNOWN_TOPIC && kbr_topic_gone(local->dg->topic))
 		kbr_local_forget(local);
 	kbr_local_look(local, local->retry_ms);
@@ -255,7 +255,7 @@ static const struct kbr_devgroup_update_ops kbr_local_update_ops = {
 	.put = kbr_local_update_put,
 };
 
-/* Partitions may have moved: what nobody has, and nobody is to have, is let go of. */
+/* After a rebalance, give back the partitions without an owner that no member here will get. */
 static void kbr_local_settled(struct kbr_devgroup *dg)
 {
 	struct kbr_devgroup_local *local = dg->local;
@@ -263,7 +263,7 @@ static void kbr_local_settled(struct kbr_devgroup *dg)
 	bool tell = weight != local->weight;
 	struct kbr_devgroup_member *member;
 
-	/* Who reads what is told, too. */
+	/* The state also says which member reads which partition. */
 	list_for_each_entry(member, &dg->members, node)
 		tell |= member->notify;
 	for (i = 0; i < dg->count; i++) {
@@ -278,7 +278,7 @@ static void kbr_local_settled(struct kbr_devgroup *dg)
 		kbr_local_tell(local);
 }
 
-/* What is counted from now on is told of again. */
+/* Mark all partitions clean, so that the next record consumed leads to another commit. */
 static void kbr_local_clean(struct kbr_devgroup *dg)
 {
 	struct llist_node *first = llist_del_all(&dg->dirty), *node, *next;
@@ -301,9 +301,9 @@ static void kbr_local_commit_work(struct work_struct *work)
 	kbr_devgroup_put(dg);
 }
 
-/* ---- what the coordinator tells ---- */
+/* ---- messages from the coordinator ---- */
 
-/* It is not the node's any more, or not in this way: it goes once its owner can spare it. */
+/* The coordinator no longer grants @sp to this node. It is given back when its owner can spare it. */
 static void kbr_local_revoke(struct kbr_devgroup_part *sp)
 {
 	sp->wanted = true;
@@ -318,7 +318,7 @@ static void kbr_local_grant(struct kbr_devgroup_part *sp, const struct kbr_devgr
 		return;
 	}
 	if (sp->grant && !sp->let_go) {
-		/* When that is over this word is heard again. */
+		/* The older grant must end first. The coordinator then sends the new one again. */
 		sp->wanted = true;
 		return;
 	}
@@ -330,7 +330,7 @@ static void kbr_local_grant(struct kbr_devgroup_part *sp, const struct kbr_devgr
 	WRITE_ONCE(sp->counted, item->offset);
 }
 
-/* All that the node has is in @r. */
+/* @r lists all grants of this node; a partition that it leaves out is revoked. */
 static void kbr_local_take(struct kbr_devgroup *dg, struct kbr_wire_reader *r)
 {
 	struct kbr_devgroup_item item = { };
@@ -358,7 +358,7 @@ static bool kbr_local_is_news(const struct kbr_devgroup_local *local,
 	return message->sequence > local->heard;
 }
 
-/* Kafka's error */
+/* Apply a GRANT or answer an ASK. Returns Kafka's error code. */
 static s16 kbr_local_hear(struct kbr_devgroup_local *local, s32 from,
 			  const struct kbr_devgroup_message *message, struct kbr_wire_reader *r)
 {
@@ -526,7 +526,7 @@ void kbr_devgroup_local_leave(struct kbr_devgroup_member *member)
 {
 	struct kbr_devgroup *dg = member->dg;
 
-	/* First of all the successors go on, here and elsewhere: kbr_local_settled(). */
+	/* The member's partitions pass on first, here or to other nodes: see kbr_local_settled(). */
 	kbr_devgroup_remove(member);
 	kbr_local_tell(dg->local);
 	kbr_devgroup_put(dg);
@@ -542,7 +542,7 @@ int kbr_devgroup_local_commit(struct kbr_devgroup *dg)
 	u64 sync;
 
 	mutex_lock(&dg->lock);
-	/* Whatever is said from now on has it. */
+	/* Each state that is sent from now on has the positions to be committed. */
 	sync = local->said + 1;
 	nothing = READ_ONCE(dg->ended);
 	local->sync = max(local->sync, sync);
@@ -579,7 +579,7 @@ void kbr_devgroup_locals_moved(struct kbr_broker *broker)
 	mutex_unlock(&outbox->locals_lock);
 }
 
-/* All that it has is let go of, whatever its members do: nothing counts any more. */
+/* The broker stops: give back all partitions at once. Later reads are not committed. */
 static void kbr_local_end(struct kbr_devgroup *dg)
 {
 	struct kbr_devgroup_member *member;
@@ -604,7 +604,7 @@ void kbr_devgroup_locals_stop(struct kbr_broker *broker)
 	bool idle;
 
 	mutex_lock(&outbox->locals_lock);
-	/* Who joined later would wait for a coordinator that is asked no more. */
+	/* A device that joined from now on would wait in vain for its coordinator. */
 	outbox->closed = true;
 	list_for_each_entry(local, &outbox->locals, node)
 		kbr_local_end(local->dg);
