@@ -81,7 +81,7 @@ def dumps(stage):
 
 def last_requests(stage):
     """Begins dumps and leaves them unread, while the brokers, their namespaces and the module go."""
-    while os.path.exists("/sys/module/kbroker"):
+    while not stage.unloaded[0]:
         net = stage.node().net
         with contextlib.suppress(OSError, nlclient.Refused):
             client = in_namespace(net, nlclient.Client) if os.path.exists(f"/run/netns/{net}") else nlclient.Client()

@@ -59,7 +59,7 @@ class Stage:
         self.nodes, self.seed, self.patience, self.cast = nodes, seed, patience, cast
         self.servers = ",".join(f"{node.address}:{PORT}" for node in nodes)
         self.steps = memoryview(mmap.mmap(-1, 8 * len(cast))).cast("q")
-        self.over = mmap.mmap(-1, 1)
+        self.over, self.unloaded = mmap.mmap(-1, 1), mmap.mmap(-1, 1)
         self.running, self.index, self.name, self.rng = {}, None, "last", random.Random(seed)
 
     def going(self):
@@ -189,6 +189,10 @@ def check(stage, found):
         raise RuntimeError("\n".join([f"{len(wrong)} faults"] + wrong[:30]))
 
 
+def unload(stage):
+    stage.wait(lambda: subprocess.run(("rmmod", "kbroker"), capture_output=True).stderr, "the module stays")
+
+
 def play(kind, seed, seconds, patience, module, jitter):
     os.setpgid(0, 0)
     times = [time.monotonic()]
@@ -218,9 +222,14 @@ def play(kind, seed, seconds, patience, module, jitter):
         for node in nodes:
             node.end()
         ip("link", "del", "kbbr")
-        stage.wait(lambda: subprocess.run(("rmmod", "kbroker"), capture_output=True).stderr, "the module stays")
+        unload(stage)
+        stage.unloaded[0] = 1
         if os.waitpid(asker, 0)[1]:
             raise RuntimeError("the last requests failed")
+        # The kernel loads the module when somebody asks for its family, if modprobe finds it.
+        if os.path.exists("/sys/module/kbroker"):
+            print("# a request has loaded the module again")
+            unload(stage)
     except Stuck as error:
         print(f"# {error}; the last commands that were refused:", flush=True)
         subprocess.run("tail -n 30 /run/races.refusals | sed 's/^/#   /'", shell=True)
