@@ -133,6 +133,7 @@ def insist(call):
             return True
         except KafkaException as error:
             if error.args[0].txn_requires_abort():
+                print(f"# a transaction must be aborted: {error.args[0].str()}", flush=True)
                 return False
             if not error.args[0].retriable():
                 raise
@@ -147,7 +148,8 @@ def client_transactions(stage):
         producer.begin_transaction()
         for partition, value in records:
             producer.produce("txn", value, partition=partition)
-        producer.flush()
+        # Once the transaction has failed, librdkafka keeps the records that it would have sent again until the abort.
+        producer.flush(60)
         if stage.rng.randrange(3) and insist(producer.commit_transaction):
             account.append((ACKED, records))
             stage.step()
