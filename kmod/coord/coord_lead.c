@@ -38,6 +38,8 @@ bool kbr_coord_is_here(struct kbr_coord *coord, u32 index)
 
 s16 kbr_coord_check_here(struct kbr_coord *coord, u32 index)
 {
+	if (kbr_coord_stopped(coord))
+		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	/* pairs with the release in kbr_coord_take() */
 	switch (smp_load_acquire(&coord->parts[index].where)) {
 	case KBR_COORD_HERE:

@@ -20,7 +20,12 @@ void kbr_coord_moved(struct kbr_coord *coord, const struct kbr_partition *part);
 int kbr_coord_leadership(struct kbr_coord *coord, u32 index, s32 *id, s32 *epoch);
 /** kbr_coord_is_here() - does this broker coordinate partition @index? Acquire */
 bool kbr_coord_is_here(struct kbr_coord *coord, u32 index);
-/** kbr_coord_check_here() - Kafka's error unless this broker coordinates partition @index */
+/**
+ * kbr_coord_check_here() - Kafka's error unless this broker coordinates partition @index
+ *
+ * A stop or a move empties the coordinator's table after it has changed this answer. So a lookup asks while it
+ * holds @coord->lock; otherwise it may take an object that was just dropped for one that never existed.
+ */
 s16 kbr_coord_check_here(struct kbr_coord *coord, u32 index);
 /** kbr_coord_is_taking_over() - is a partition being loaded that this broker leads? Once the coordinator is READY */
 bool kbr_coord_is_taking_over(struct kbr_coord *coord);

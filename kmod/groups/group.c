@@ -258,16 +258,19 @@ static void kbr_group_adopt(struct kbr_group *group, u16 holder)
 }
 
 struct kbr_group *kbr_group_get_in(struct kbr_groups *groups, const struct kbr_str *name,
-				   bool create, u16 holder, s16 *code)
+				   enum kbr_group_lookup how, u16 holder, s16 *code)
 {
+	bool create = how != KBR_GROUP_FIND;
 	struct kbr_group *group, *new;
 
-	*code = 0;
 	down_read(&groups->coord.lock);
-	group = kbr_groups_search(groups, name);
+	*code = how == KBR_GROUP_LOAD ? 0 : kbr_groups_check_here(groups, name);
+	group = *code ? NULL : kbr_groups_search(groups, name);
 	if (group)
 		kbr_group_get(group);
 	up_read(&groups->coord.lock);
+	if (*code)
+		return NULL;
 	if (group || !create) {
 		if (group && !create && kbr_group_vacant(group, false)) {
 			kbr_group_put(group);
@@ -291,11 +294,10 @@ struct kbr_group *kbr_group_get_in(struct kbr_groups *groups, const struct kbr_s
 	}
 	down_write(&groups->coord.lock);
 	/* A group of a partition that is led no more would not be forgotten with the others. */
-	if (kbr_groups_stopped(groups) ||
-	    groups->coord.parts[new->partition].where == KBR_COORD_AWAY) {
-		*code = KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
-		group = NULL;
-	} else {
+	*code = kbr_coord_check_here(&groups->coord, new->partition);
+	if (how == KBR_GROUP_LOAD && *code == KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS)
+		*code = 0;
+	if (!*code) {
 		group = kbr_groups_insert(groups, new);
 		kbr_group_get(group);
 	}
@@ -325,12 +327,7 @@ struct kbr_group *kbr_group_find_for(struct kbr_broker *broker, const struct kbr
 	}
 	switch (kbr_coord_state(&groups->coord)) {
 	case KBR_COORD_READY:
-		*code = 0;
-		if (unlikely(kbr_cluster_is_member(broker)))
-			*code = kbr_groups_check_here(groups, name);
-		if (*code)
-			return NULL;
-		break;
+		return kbr_group_get_in(groups, name, create ? KBR_GROUP_CREATE : KBR_GROUP_FIND, holder, code);
 	case KBR_COORD_MAKING:
 	case KBR_COORD_LOADING:
 		*code = KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
@@ -342,7 +339,6 @@ struct kbr_group *kbr_group_find_for(struct kbr_broker *broker, const struct kbr
 	default:
 		return NULL;
 	}
-	return kbr_group_get_in(groups, name, create, holder, code);
 }
 KBR_EXPORT_IF_KUNIT(kbr_group_find_for);
 

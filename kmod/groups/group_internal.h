@@ -354,9 +354,16 @@ static inline bool kbr_group_str_same(const struct kbr_str *a, const struct kbr_
 	return !kbr_str_cmp(a, b);
 }
 
-/** kbr_group_get_in() - find or make @name, with @groups in any state (load) */
+/** enum kbr_group_lookup - what a caller wants of the table of groups */
+enum kbr_group_lookup {
+	KBR_GROUP_FIND,		/* a group that this broker coordinates */
+	KBR_GROUP_CREATE,	/* the same, and create it if there is none */
+	KBR_GROUP_LOAD,		/* find or create one of a partition that is being loaded */
+};
+
+/** kbr_group_get_in() - the group @name with a reference, or NULL and Kafka's error in @code */
 struct kbr_group *kbr_group_get_in(struct kbr_groups *groups, const struct kbr_str *name,
-				   bool create, u16 holder, s16 *code);
+				   enum kbr_group_lookup how, u16 holder, s16 *code);
 /** kbr_group_next_any() - kbr_group_next() that finds hidden groups, too */
 struct kbr_group *kbr_group_next_any(struct kbr_groups *groups, const struct kbr_str *after);
 /**

@@ -27,7 +27,7 @@ s32 kbr_groups_partition(struct kbr_broker *broker, const struct kbr_str *name);
 /** kbr_groups_leadership() - a member: who coordinates group @name, and in which epoch; 0 or -EAGAIN nobody now */
 int kbr_groups_leadership(struct kbr_broker *broker, const struct kbr_str *name, s32 *id,
 			  s32 *epoch);
-/** kbr_groups_check_here() - a member: Kafka's error unless this broker coordinates group @name */
+/** kbr_groups_check_here() - Kafka's error unless this broker coordinates group @name */
 s16 kbr_groups_check_here(struct kbr_groups *groups, const struct kbr_str *name);
 /** kbr_groups_forget() - this broker no longer coordinates the groups of partition @index */
 void kbr_groups_forget(struct kbr_coord *coord, u32 index);

@@ -541,7 +541,7 @@ static int kbr_groups_load_record(struct kbr_coord *coord, u32 index, const stru
 	    key.kind == KBR_GROUP_RECORD_UNKNOWN || key.group.len > KBR_GROUP_NAME_MAX ||
 	    kbr_group_partition(&key.group, coord->partitions) != index)
 		return -EBADMSG;
-	group = kbr_group_get_in(groups, &key.group, true, KBR_HOLDER_NONE, &code);
+	group = kbr_group_get_in(groups, &key.group, KBR_GROUP_LOAD, KBR_HOLDER_NONE, &code);
 	if (!group)
 		return -ENOMEM;
 	mutex_lock(&group->lock);

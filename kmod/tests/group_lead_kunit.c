@@ -111,7 +111,7 @@ static void kbr_gle_test_moves(struct kunit *test)
 	KUNIT_ASSERT_TRUE(test, kbr_gle_becomes(&lt, KBR_KAFKA_NOT_COORDINATOR));
 	KUNIT_EXPECT_TRUE(test, kbr_gt_until(kbr_gt_beat(&member) ==
 					     KBR_KAFKA_COORDINATOR_NOT_AVAILABLE));
-	KUNIT_EXPECT_EQ(test, kbr_gle_find(&lt, true), KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
+	KUNIT_EXPECT_EQ(test, kbr_gle_find(&lt, true), KBR_KAFKA_NOT_COORDINATOR);
 	KUNIT_EXPECT_NULL(test, lt.gt->group);
 	KUNIT_EXPECT_EQ(test, lt.gt->broker->groups->count, 0U);
 
@@ -166,7 +166,7 @@ static void kbr_gle_test_resigns(struct kunit *test)
 	KUNIT_ASSERT_TRUE(test, kbr_gle_becomes(&lt, 0));
 	kbr_replica_resign(lt.part);
 	KUNIT_EXPECT_TRUE(test, kbr_gle_becomes(&lt, KBR_KAFKA_NOT_COORDINATOR));
-	KUNIT_EXPECT_EQ(test, kbr_gle_find(&lt, true), KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
+	KUNIT_EXPECT_EQ(test, kbr_gle_find(&lt, true), KBR_KAFKA_NOT_COORDINATOR);
 	kbr_gt_end(lt.gt);
 }
 

@@ -11,6 +11,7 @@
 #include "broker/trash.h"
 #include "control/config_set.h"
 #include "coord/coord_load.h"
+#include "groups/group_internal.h"
 #include "ops/undelete.h"
 #include "tests/lib/server_test.h"
 #include "storage/checkpoint.h"
@@ -1668,6 +1669,110 @@ static void kbr_tc_test_msgs(struct kunit *test)
 	kbr_test_exit(tb);
 }
 
+/**
+ * struct kbr_tc_lookup - a lookup in a coordinator's table, on a worker
+ * @work: runs it
+ * @broker: where
+ * @ask: the request; Kafka's error
+ * @code: its result
+ */
+struct kbr_tc_lookup {
+	struct work_struct work;
+	struct kbr_broker *broker;
+	s16 (*ask)(struct kbr_broker *broker, const struct kbr_txn_who *who);
+	s16 code;
+};
+
+static s16 kbr_tc_ask_verify(struct kbr_broker *broker, const struct kbr_txn_who *who)
+{
+	const struct kbr_txn_item item = { .topic = { .at = "t", .len = 1 } };
+
+	return kbr_txn_verify_here(broker, who, &item);
+}
+
+static s16 kbr_tc_ask_end(struct kbr_broker *broker, const struct kbr_txn_who *who)
+{
+	struct kbr_txn_progress progress = {};
+	s16 code = kbr_txn_end(broker, &progress, who, true);
+
+	kbr_txn_progress_drop(&progress);
+	return code;
+}
+
+static s16 kbr_tc_ask_group(struct kbr_broker *broker, const struct kbr_txn_who *who)
+{
+	s16 code;
+	struct kbr_group *group = kbr_group_find(broker, &who->id, false, &code);
+
+	if (group)
+		kbr_group_put(group);
+	return code;
+}
+
+static void kbr_tc_lookup_work(struct work_struct *work)
+{
+	struct kbr_tc_lookup *lookup = container_of(work, struct kbr_tc_lookup, work);
+	const struct kbr_txn_who who = { .id = { .at = "dropped", .len = 7 } };
+
+	lookup->code = lookup->ask(lookup->broker, &who);
+}
+
+/* The answer to @lookup, if @coord changes to @state and @where while it waits for the table */
+static s16 kbr_tc_overtake(struct kunit *test, struct kbr_tc_lookup *lookup, struct kbr_coord *coord,
+			   enum kbr_coord_state state, enum kbr_coord_where where)
+{
+	u32 i;
+
+	INIT_WORK_ONSTACK(&lookup->work, kbr_tc_lookup_work);
+	down_write(&coord->lock);
+	queue_work(system_unbound_wq, &lookup->work);
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(rwsem_is_contended(&coord->lock)));
+	WRITE_ONCE(coord->state, state);
+	for (i = 0; i < coord->partitions; i++)
+		WRITE_ONCE(coord->parts[i].where, where);
+	up_write(&coord->lock);
+	flush_work(&lookup->work);
+	destroy_work_on_stack(&lookup->work);
+	for (i = 0; i < coord->partitions; i++)
+		WRITE_ONCE(coord->parts[i].where, KBR_COORD_HERE);
+	WRITE_ONCE(coord->state, KBR_COORD_READY);
+	return lookup->code;
+}
+
+/*
+ * A coordinator that stops, or loses a partition, empties its table. A request that was already on its way must
+ * not hear that its id or group is unknown: a producer would give up, and a consumer would reset its offsets.
+ */
+static void kbr_tc_test_lookup_overtaken(struct kunit *test)
+{
+	struct kbr_tc tc = { .ts = kbr_tc_begin(test), .id = "id" };
+	struct kbr_broker *broker = kbr_test_get(tc.ts->tb);
+	struct kbr_tc_lookup lookups[] = {
+		{ .broker = broker, .ask = kbr_tc_ask_verify },
+		{ .broker = broker, .ask = kbr_tc_ask_end },
+		{ .broker = broker, .ask = kbr_tc_ask_group },
+	};
+	struct kbr_tc_lookup *each;
+	struct kbr_coord *coord;
+
+	KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 4, 60000, false), 0);
+	KUNIT_ASSERT_EQ(test, kbr_tc_add_offsets(&tc, "g"), 0);
+	for (each = lookups; each < lookups + ARRAY_SIZE(lookups); each++) {
+		coord = each->ask == kbr_tc_ask_group ? &broker->groups->coord : &broker->txns->coord;
+		KUNIT_EXPECT_EQ(test, kbr_tc_overtake(test, each, coord, KBR_COORD_READY, KBR_COORD_HERE),
+				each->ask == kbr_tc_ask_group ? KBR_KAFKA_GROUP_ID_NOT_FOUND :
+								KBR_KAFKA_INVALID_PRODUCER_ID_MAPPING);
+		KUNIT_EXPECT_EQ(test, kbr_tc_overtake(test, each, coord, KBR_COORD_STOPPED, KBR_COORD_HERE),
+				KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
+		KUNIT_EXPECT_EQ(test, kbr_tc_overtake(test, each, coord, KBR_COORD_READY, KBR_COORD_AWAY),
+				KBR_KAFKA_NOT_COORDINATOR);
+		KUNIT_EXPECT_EQ(test, kbr_tc_overtake(test, each, coord, KBR_COORD_READY, KBR_COORD_COMING),
+				KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
+	}
+	kbr_broker_put(broker);
+	kbr_test_server_end(tc.ts);
+}
+
 static struct kunit_case kbr_tc_cases[] = {
 	KUNIT_CASE(kbr_tc_test_commit),
 	KUNIT_CASE(kbr_tc_test_refused),
@@ -1700,6 +1805,7 @@ static struct kunit_case kbr_tc_cases[] = {
 	KUNIT_CASE(kbr_tc_test_abort_overtaken),
 	KUNIT_CASE(kbr_tc_test_power),
 	KUNIT_CASE(kbr_tc_test_msgs),
+	KUNIT_CASE(kbr_tc_test_lookup_overtaken),
 	{}
 };
 

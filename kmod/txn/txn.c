@@ -157,7 +157,23 @@ static struct kbr_txn *kbr_txns_search(struct kbr_txns *txns, const struct kbr_s
 	return NULL;
 }
 
-struct kbr_txn *kbr_txn_get_in(struct kbr_txns *txns, const struct kbr_str *id, bool create)
+struct kbr_txn *kbr_txn_get_here(struct kbr_txns *txns, const struct kbr_str *id, s16 *code)
+{
+	struct rb_node **link, *parent;
+	struct kbr_txn *txn;
+
+	down_read(&txns->coord.lock);
+	*code = kbr_coord_check_here(&txns->coord, kbr_group_partition(id, txns->coord.partitions));
+	txn = *code ? NULL : kbr_txns_search(txns, id, &link, &parent);
+	if (txn)
+		kref_get(&txn->ref);
+	else if (!*code)
+		*code = KBR_KAFKA_TRANSACTIONAL_ID_NOT_FOUND;
+	up_read(&txns->coord.lock);
+	return txn;
+}
+
+struct kbr_txn *kbr_txn_get_or_create(struct kbr_txns *txns, const struct kbr_str *id)
 {
 	struct rb_node **link, *parent;
 	struct kbr_txn *txn, *new;
@@ -167,7 +183,7 @@ struct kbr_txn *kbr_txn_get_in(struct kbr_txns *txns, const struct kbr_str *id, 
 	if (txn)
 		kref_get(&txn->ref);
 	up_read(&txns->coord.lock);
-	if (txn || !create)
+	if (txn)
 		return txn;
 	new = kbr_txn_alloc(txns, id);
 	if (!new)
@@ -192,21 +208,15 @@ struct kbr_txn *kbr_txn_get_in(struct kbr_txns *txns, const struct kbr_str *id, 
 struct kbr_txn *kbr_txn_find(struct kbr_broker *broker, const struct kbr_str *id, s16 *code)
 {
 	struct kbr_txns *txns = kbr_txns_of(broker);
-	struct kbr_txn *txn;
 	int err;
 
 	/* A broker that is starting may get its coordinator at this moment. */
 	err = txns ? kbr_txns_ready(broker, false) : -ENODEV;
+	if (!err)
+		return kbr_txn_get_here(txns, id, code);
 	*code = err == -EAGAIN ? KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS :
-		err == -ENOENT ? KBR_KAFKA_TRANSACTIONAL_ID_NOT_FOUND :
-		err ? KBR_KAFKA_COORDINATOR_NOT_AVAILABLE :
-		kbr_coord_check_here(&txns->coord, kbr_group_partition(id, txns->coord.partitions));
-	if (*code)
-		return NULL;
-	txn = kbr_txn_get_in(txns, id, false);
-	if (!txn)
-		*code = KBR_KAFKA_TRANSACTIONAL_ID_NOT_FOUND;
-	return txn;
+		err == -ENOENT ? KBR_KAFKA_TRANSACTIONAL_ID_NOT_FOUND : KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+	return NULL;
 }
 KBR_EXPORT_IF_KUNIT(kbr_txn_find);
 

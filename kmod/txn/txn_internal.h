@@ -232,8 +232,10 @@ bool kbr_txn_own_finish_name(const struct kbr_coord *coord, char *name, size_t s
 void kbr_txn_own_free(struct kbr_txns *txns);
 
 /* txn.c */
-/** kbr_txn_get_in() - find or create @id, in any state of @txns (load); a reference or NULL */
-struct kbr_txn *kbr_txn_get_in(struct kbr_txns *txns, const struct kbr_str *id, bool create);
+/** kbr_txn_get_here() - kbr_txn_find(), once @txns has been READY */
+struct kbr_txn *kbr_txn_get_here(struct kbr_txns *txns, const struct kbr_str *id, s16 *code);
+/** kbr_txn_get_or_create() - find or create @id, in any state of @txns (load); a reference or NULL */
+struct kbr_txn *kbr_txn_get_or_create(struct kbr_txns *txns, const struct kbr_str *id);
 /** kbr_txn_account_locked() - the id's partitions have changed: so has its memory */
 void kbr_txn_account_locked(struct kbr_txn *txn);
 /** kbr_txn_set_holder_locked() - the id's memory counts for @holder from now on */

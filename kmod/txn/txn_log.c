@@ -357,7 +357,7 @@ static int kbr_txn_load_record(struct kbr_coord *coord, u32 index, const struct 
 		if (value.version >= KBR_TXN_VERSION_2)
 			kbr_txn_load_v2(&status, &value);
 	}
-	txn = kbr_txn_get_in(txns, &id, true);
+	txn = kbr_txn_get_or_create(txns, &id);
 	if (!txn) {
 		kbr_txn_set_put(status.set);
 		return -ENOMEM;

@@ -92,7 +92,7 @@ static struct kbr_txn *kbr_txn_get_stand_in(const struct kbr_txn *txn, const u8 
 	if (!kbr_txn_own_finish_name(&txn->txns->coord, name, sizeof(name), txn->partition))
 		return NULL;
 	str.len = strlen(name);
-	return kbr_txn_get_in(txn->txns, &str, true);
+	return kbr_txn_get_or_create(txn->txns, &str);
 }
 
 /* The partitions of @set that belong to topic @id, under whichever name; NULL on -ENOMEM */

@@ -8,7 +8,6 @@
 
 #include "base/clock.h"
 #include "base/kunit.h"
-#include "codec/proto/group_record.h"
 #include "coord/coord_lead.h"
 #include "metadata/producer_id.h"
 #include "txn/txn_log.h"
@@ -58,19 +57,15 @@ static s16 kbr_txn_progress_find(struct kbr_broker *broker, struct kbr_txn_progr
 	if (err)
 		return err == -ENOENT ? KBR_KAFKA_INVALID_PRODUCER_ID_MAPPING :
 					KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
-	code = kbr_coord_check_here(&txns->coord, kbr_group_partition(id, txns->coord.partitions));
-	if (code)
+	progress->txn = kbr_txn_get_here(txns, id, &code);
+	if (code != KBR_KAFKA_TRANSACTIONAL_ID_NOT_FOUND)
 		return code;
-	progress->txn = kbr_txn_get_in(txns, id, false);
-	if (!progress->txn && create) {
-		if (!kbr_txns_have_memory_for_id(txns, progress->holder, id->len))
-			return kbr_txn_code(progress, -ENOBUFS);
-		progress->txn = kbr_txn_get_in(txns, id, true);
-	}
-	if (!progress->txn)
-		return create ? KBR_KAFKA_COORDINATOR_NOT_AVAILABLE :
-				KBR_KAFKA_INVALID_PRODUCER_ID_MAPPING;
-	return 0;
+	if (!create)
+		return KBR_KAFKA_INVALID_PRODUCER_ID_MAPPING;
+	if (!kbr_txns_have_memory_for_id(txns, progress->holder, id->len))
+		return kbr_txn_code(progress, -ENOBUFS);
+	progress->txn = kbr_txn_get_or_create(txns, id);
+	return progress->txn ? 0 : KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 }
 
 /*
