@@ -9,6 +9,7 @@
 #include "base/kunit.h"
 #include "base/limits.h"
 #include "chardev/open.h"
+#include "devgroups/devgroup_progress.h"
 
 /* Bytes that one read takes from the log where aborted data has to be removed */
 #define KBR_BATCH_KEPT_BYTES	(256u << 10)
@@ -82,13 +83,24 @@ static ssize_t kbr_batch_copy(const struct kbr_batches *from, s64 *offset, struc
 	return at - start;
 }
 
+/* The user got the batches from the position up to @next. */
+static void kbr_batch_given(struct kbr_open *open, unsigned int index, s64 next)
+{
+	struct kbr_open_group *group = kbr_open_group(open);
+
+	if (group && group->progress)	/* G23 */
+		kbr_devgroup_lend(&group->member, page_address(group->progress), kbr_cursor_share(open, index),
+				  kbr_reader_position(open, index), next);
+	kbr_reader_given(open, index, next);
+}
+
 /* Note what kbr_batch_copy() did: the user got the batches below @next, or there are none (@ret <= 0). */
 static void kbr_batch_copied(struct kbr_open *open, unsigned int index, ssize_t ret, s64 next)
 {
 	struct kbr_log_pos *pos = kbr_cursor_pos(open, index);
 
 	if (ret > 0)
-		kbr_reader_given(open, index, next);
+		kbr_batch_given(open, index, next);
 	else if (next > kbr_reader_position(open, index))
 		kbr_reader_skip(open, index, next);
 	if (pos->offset != next)
@@ -188,7 +200,7 @@ static ssize_t kbr_batch_read_from(struct kbr_open *open, unsigned int index,
 	if (unlikely(ret == -EUCLEAN))
 		ret = kbr_batch_read_kept(open, index, to, room);
 	else if (ret > 0)
-		kbr_reader_given(open, index, pos->offset);
+		kbr_batch_given(open, index, pos->offset);
 	if (unlikely(committed.aborted.txn))
 		kvfree(committed.aborted.txn);
 	if (ret > 0)

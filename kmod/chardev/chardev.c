@@ -502,6 +502,9 @@ static __poll_t kbr_chardev_poll(struct file *file, poll_table *wait)
 	}
 	if (kbr_open_has_quotas(open))
 		mask = kbr_open_limit_poll(open, mask);
+	/* G24: the member may have records of its last read left, whatever its quota is */
+	if (kbr_open_group(open) && READ_ONCE(kbr_open_group(open)->member.lent))
+		mask |= EPOLLIN | EPOLLRDNORM;
 	if (kbr_topic_gone(kbr_open_topic(open))) {
 		mask |= EPOLLHUP;
 		if (file->f_mode & FMODE_WRITE)

@@ -439,6 +439,8 @@ static long kbr_ioctl_group(struct kbr_open *open, unsigned int cmd, void __user
 		return kbr_member_commit(open);
 	case KBROKER_IOC_SET_MAX_POLL:
 		return kbr_ioctl_set_max_poll(group, arg);
+	case KBROKER_IOC_OPEN_PROGRESS:
+		return kbr_member_open_progress(open);
 	default:
 		return kbr_ioctl_get_share(group, arg);
 	}
@@ -532,6 +534,7 @@ long kbr_open_ioctl(struct file *file, unsigned int cmd, unsigned long arg)
 	case KBROKER_IOC_COMMIT:
 	case KBROKER_IOC_SET_MAX_POLL:
 	case KBROKER_IOC_GET_SHARE:
+	case KBROKER_IOC_OPEN_PROGRESS:
 		return kbr_ioctl_group(open, cmd, user);
 	default:
 		return -ENOTTY;

@@ -5,6 +5,7 @@
  * group has assigned to it; this file applies the assignment to the reader.
  * The group's code decides who gets which partition (devgroups/devgroup.h).
  */
+#include <linux/mm.h>
 #include <linux/slab.h>
 
 #include "base/kunit.h"
@@ -59,6 +60,8 @@ void kbr_member_leave(struct kbr_open *open)
 	struct kbr_open_group *group = kbr_open_group(open);
 
 	kbr_devgroup_leave(&group->member);
+	if (group->progress)
+		put_page(group->progress);
 	if (group->node)
 		kbr_devnode_put_group(group->node);
 	kfree(group);

@@ -178,10 +178,12 @@ struct kbr_writer {
  * struct kbr_open_group - what an open that is a member of a group has
  * @member: it, as the device group knows it
  * @node: the node that it was opened through, a reference; NULL: it was "all"
+ * @progress: the page with its &struct kbroker_progress, a reference, or NULL (reader lock)
  */
 struct kbr_open_group {
 	struct kbr_devgroup_member member;
 	struct kbr_devnode_group *node;
+	struct page *progress;
 };
 
 /**
@@ -470,6 +472,9 @@ int kbr_member_enter(struct kbr_open *open, enum kbr_devgroup_entry how);
 void kbr_member_exit(struct kbr_open *open);
 void kbr_member_look(struct kbr_open *open);
 int kbr_member_commit(struct kbr_open *open);
+
+/* progress.c */
+int kbr_member_open_progress(struct kbr_open *open);
 
 /* reopen.c */
 bool kbr_file_is_patient(const struct file *file);

@@ -9,6 +9,7 @@
 #include "base/kunit.h"
 #include "devgroups/devgroup.h"
 #include "devgroups/devgroup_lead.h"
+#include "devgroups/devgroup_progress.h"
 #include "groups/group_offsets.h"
 #include "kbr_workqueue.h"
 
@@ -370,6 +371,7 @@ static void kbr_devgroup_move(struct kbr_devgroup_part *sp)
 		spin_lock(&owner->lock);
 		if (!kbr_devgroup_is_spare(sp)) {
 			owner->wanted = true;
+			kbr_devgroup_recall_locked(owner);
 			spin_unlock(&owner->lock);
 			return;
 		}
@@ -425,6 +427,21 @@ void kbr_devgroup_balance(struct kbr_devgroup *dg)
 	kbr_devgroup_settle(dg);
 }
 
+void kbr_devgroup_end_locked(struct kbr_devgroup *dg)
+{
+	struct kbr_devgroup_member *member;
+
+	WRITE_ONCE(dg->ended, true);
+	list_for_each_entry(member, &dg->members, node) {
+		spin_lock(&member->lock);
+		/* The last look at its page */
+		kbr_devgroup_recall_locked(member);
+		WRITE_ONCE(member->lent, NULL);
+		spin_unlock(&member->lock);
+		wake_up_all(&member->wait);
+	}
+}
+
 /* Members */
 
 /* Forget what was given and not counted. With the member's lock. */
@@ -432,6 +449,7 @@ static void kbr_devgroup_forget(struct kbr_devgroup_member *member)
 {
 	struct kbr_devgroup_part *sp, *next;
 
+	kbr_devgroup_take_back_locked(member);
 	list_for_each_entry_safe(sp, next, &member->given, given)
 		list_del_init(&sp->given);
 	member->begun = NULL;
@@ -447,6 +465,7 @@ static void kbr_devgroup_poll_work(struct work_struct *work)
 
 	mutex_lock(&dg->lock);
 	spin_lock(&member->lock);
+	kbr_devgroup_recall_locked(member);
 	limit = msecs_to_jiffies(READ_ONCE(member->poll_ms));
 	end = member->read_at + limit;
 	if (!limit || member->stale || (list_empty(&member->given) && !member->begun)) {
@@ -561,6 +580,8 @@ unsigned int kbr_devgroup_enter(struct kbr_devgroup_member *member, enum kbr_dev
 		spin_unlock(&member->lock);
 		return KBR_DEVGROUP_ENDED;
 	}
+	if (unlikely(member->lent) && how != KBR_DEVGROUP_LOOK)
+		kbr_devgroup_take_back_locked(member);
 	if (how == KBR_DEVGROUP_READ)
 		kbr_devgroup_count(member);
 	if (likely(!member->wanted && !member->changed && !member->stale && !grown)) {

@@ -45,6 +45,7 @@
 #include "codec/wire.h"
 #include "groups/group_devices.h"
 
+struct kbroker_progress;
 struct kbr_group;
 struct kbr_devgroup;
 struct kbr_devgroup_lead;
@@ -60,7 +61,8 @@ struct kbr_devgroup_local;
  *	owner's lock and @part's wait queue's lock
  * @target: who it is meant for, NULL nobody; it moves there when it can
  *	(kbr_devgroup.lock)
- * @moves: how often it got an owner (kbr_devgroup.lock; stable inside its owner's read)
+ * @moves: how often it got an owner (kbr_devgroup.lock), or was taken back from a loan (owner's
+ *	lock); stable inside its owner's read
  * @given: in the owner's @given while something is given and not counted
  * @next: offset of the next record to be given (the owner, inside a read)
  * @counted: offset up to which it was consumed, -1 not begun (owner's lock;
@@ -102,13 +104,29 @@ struct kbr_devgroup_part {
 #define KBR_DEVGROUP_PART_DIRTY	0	/* it is in kbr_devgroup.dirty */
 
 /**
+ * struct kbr_devgroup_loan - a read whose records count one by one; see devgroup_progress.h
+ * @page: where the member says how far it is
+ * @counted: offset up to which that was counted; at first where the read began
+ * @end: where the read ended
+ * @recalled: the member was told to read again
+ */
+struct kbr_devgroup_loan {
+	struct kbroker_progress *page;
+	s64 counted;
+	s64 end;
+	bool recalled;
+};
+
+/**
  * struct kbr_devgroup_member - one open device of a group
  * @dg: its device group; a reference
  * @node: in kbr_devgroup.members
  * @wait: where it sleeps until there are records, or its device group changes
- * @lock: guards @given, @begun, @busy, @wanted, @changed and @stale
+ * @lock: guards @given, @begun, @lent, @loan, @busy, @wanted, @changed and @stale
  * @given: parts of which something is given and not counted
  * @begun: the part that a record was read of in part, or NULL
+ * @lent: the part in @given that @loan is of, or NULL (READ_ONCE)
+ * @loan: valid with @lent
  * @busy: it is inside a read: none of its partitions moves, and @given is the
  *	reader's alone
  * @wanted: some partition of it is to move as soon as it can
@@ -127,7 +145,7 @@ struct kbr_devgroup_part {
  * @generation: how often these changed (READ_ONCE)
  * @poll_ms: how long it may sit on what is given, 0 for ever (READ_ONCE)
  * @read_at: jiffies when it last read
- * @poll_work: looks whether that was too long ago
+ * @poll_work: recalls what is lent, and looks whether that read was too long ago
  * @pid: thread group id of the opener, in the initial pid namespace
  * @comm: its name
  */
@@ -138,6 +156,8 @@ struct kbr_devgroup_member {
 	spinlock_t lock;
 	struct list_head given;
 	struct kbr_devgroup_part *begun;
+	struct kbr_devgroup_part *lent;
+	struct kbr_devgroup_loan loan;
 	bool busy;
 	bool wanted;
 	bool changed;
@@ -323,6 +343,8 @@ struct kbr_devgroup_place {
 int kbr_devgroup_grow(struct kbr_devgroup *dg);
 /** kbr_devgroup_balance() - give each member its part of the partitions; kbr_devgroup.lock held */
 void kbr_devgroup_balance(struct kbr_devgroup *dg);
+/** kbr_devgroup_end_locked() - nothing counts from now on: tell the members; kbr_devgroup.lock held */
+void kbr_devgroup_end_locked(struct kbr_devgroup *dg);
 /** kbr_devgroup_part_load_locked() - its position is what the group has committed; with all three locks */
 void kbr_devgroup_part_load_locked(struct kbr_devgroup_part *sp);
 /** kbr_devgroup_part_release() - the node that has @sp has let go of it, or has left */

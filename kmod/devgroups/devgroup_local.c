@@ -582,15 +582,12 @@ void kbr_devgroup_locals_moved(struct kbr_broker *broker)
 /* The broker stops: give back all partitions at once. Later reads are not committed. */
 static void kbr_local_end(struct kbr_devgroup *dg)
 {
-	struct kbr_devgroup_member *member;
 	unsigned int i;
 
 	mutex_lock(&dg->lock);
-	WRITE_ONCE(dg->ended, true);
+	kbr_devgroup_end_locked(dg);
 	for (i = 0; i < dg->count; i++)
 		dg->parts[i]->let_go = dg->parts[i]->grant;
-	list_for_each_entry(member, &dg->members, node)
-		wake_up_all(&member->wait);
 	wake_up_all(&dg->local->wait);
 	mutex_unlock(&dg->lock);
 	kbr_local_tell(dg->local);

@@ -668,12 +668,8 @@ static struct kbr_devgroup *kbr_devgroup_find_live(struct kbr_group *group)
 
 static void kbr_devgroup_end(struct kbr_devgroup *dg)
 {
-	struct kbr_devgroup_member *member;
-
 	mutex_lock(&dg->lock);
-	WRITE_ONCE(dg->ended, true);
-	list_for_each_entry(member, &dg->members, node)
-		wake_up_all(&member->wait);
+	kbr_devgroup_end_locked(dg);
 	mutex_unlock(&dg->lock);
 	if (dg->lead)
 		kbr_devgroup_lead_end(dg);

@@ -7,6 +7,7 @@
  *						through libkbroker; with a KEY, records
  *						have a header, too
  *	client consume TOPIC RECORDS ROUNDS
+ *	client member TOPIC RECORDS ROUNDS	the same as a member of a group
  *	client append PATH RECORDS ROUNDS	one write() a record (device or file)
  *	client read PATH RECORDS ROUNDS		the same read from a device, one line a read()
  *	client open PATH TIMES ROUNDS		open() and close()
@@ -151,6 +152,31 @@ static int consume(const char *topic, long records, int rounds)
 		icount_mark(2);
 	}
 	kbroker_consumer_close(consumer);
+	return sum == (unsigned long)records * rounds * RECORD_BYTES ? 0 : 1;
+}
+
+static int consume_as_member(const char *topic, long records, int rounds)
+{
+	struct kbroker_message message;
+	struct kbroker_member *member;
+	unsigned long sum = 0;
+	int err, round;
+	long i;
+
+	err = kbroker_member_open(&member, topic, "bench", NULL);
+	if (err)
+		die(topic, -err);
+	for (round = 0; round < rounds; round++) {
+		icount_mark(1);
+		for (i = 0; i < records; i++) {
+			err = kbroker_member_poll(member, &message, 5000);
+			if (err != 1)
+				die("poll", err ? -err : ETIMEDOUT);
+			sum += message.value_len;
+		}
+		icount_mark(2);
+	}
+	kbroker_member_close(member);
 	return sum == (unsigned long)records * rounds * RECORD_BYTES ? 0 : 1;
 }
 
@@ -752,6 +778,8 @@ int main(int argc, char **argv)
 		return produce(argv[2], atol(argv[3]), atoi(argv[4]), argv[5]);
 	if (argc == 5 && !strcmp(argv[1], "consume"))
 		return consume(argv[2], atol(argv[3]), atoi(argv[4]));
+	if (argc == 5 && !strcmp(argv[1], "member"))
+		return consume_as_member(argv[2], atol(argv[3]), atoi(argv[4]));
 	if (argc == 5 && !strcmp(argv[1], "append"))
 		return append(argv[2], atol(argv[3]), atoi(argv[4]));
 	if (argc == 5 && !strcmp(argv[1], "read"))

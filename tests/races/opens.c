@@ -39,7 +39,7 @@ enum call {
 	JOIN_GROUP, SET_FORMAT, SEEK, SEEK_TIME, SET_ISOLATION, TXN_BEGIN, TXN_JOIN, REOPEN,
 	CHANGES,
 	READ = CHANGES, WRITE, SYNC, POLL, SPLICE, AIO, URING, SET_ACKS, GET_INFO, GET_POSITION,
-	NEXT, LAST_WRITE, SET_TARGET, COMMIT, SET_MAX_POLL, GET_SHARE, TXN_COMMIT, TXN_ABORT,
+	NEXT, LAST_WRITE, SET_TARGET, COMMIT, SET_MAX_POLL, GET_SHARE, OPEN_PROGRESS, TXN_COMMIT, TXN_ABORT,
 	CALLS
 };
 
@@ -166,6 +166,21 @@ static long watch(void)
 	return poll((struct pollfd[]) { { device, POLLIN | POLLOUT, 0 }, { txn, POLLIN, 0 } }, 2, 0);
 }
 
+static long note_progress(struct thread *t)
+{
+	int fd = ioctl(device, KBROKER_IOC_OPEN_PROGRESS);
+	struct kbroker_progress *page;
+
+	if (fd < 0)
+		return -1;
+	page = mmap(NULL, sizeof(*page), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+	close(fd);
+	if (page == MAP_FAILED)
+		return -1;
+	page->consumed += dice(t, 4);
+	return munmap(page, sizeof(*page));
+}
+
 #define IOCTL(name, type, ...) ioctl(device, KBROKER_IOC_##name, &(type) { __VA_ARGS__ })
 
 static long perform(struct thread *t, enum call call)
@@ -213,6 +228,8 @@ static long perform(struct thread *t, enum call call)
 	case GET_SHARE:
 		return IOCTL(GET_SHARE, struct kbroker_share, .partitions = (uintptr_t)t->buf,
 			     .room = dice(t, PARTITIONS));
+	case OPEN_PROGRESS:
+		return note_progress(t);
 	case TXN_COMMIT:
 		return ioctl(txn, KBROKER_IOC_TXN_COMMIT);
 	case TXN_ABORT:

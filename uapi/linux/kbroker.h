@@ -225,6 +225,18 @@ struct kbroker_share {
 };
 
 /**
+ * struct kbroker_progress - in the page of KBROKER_IOC_OPEN_PROGRESS: what a member's last read() of batches gave it
+ * @consumed: offset below which its records count; read() sets it, and the member raises it
+ * @partition: their partition
+ * @recalled: not 0: the member should read again before it begins another record
+ */
+struct kbroker_progress {
+	__s64 consumed;
+	__s32 partition;
+	__u32 recalled;
+};
+
+/**
  * struct kbroker_txn - KBROKER_IOC_TXN_BEGIN: begin a transaction, which this open joins
  * @timeout_ms: it is aborted if it is not committed so long after its first write; 0: 60 seconds
  * @flags: must be 0
@@ -256,5 +268,6 @@ struct kbroker_txn {
 #define KBROKER_IOC_TXN_JOIN		_IOW(KBROKER_IOC_MAGIC, 15, __s32)
 #define KBROKER_IOC_TXN_COMMIT		_IO(KBROKER_IOC_MAGIC, 16)
 #define KBROKER_IOC_TXN_ABORT		_IO(KBROKER_IOC_MAGIC, 17)
+#define KBROKER_IOC_OPEN_PROGRESS	_IO(KBROKER_IOC_MAGIC, 18)
 
 #endif /* _UAPI_LINUX_KBROKER_H */

@@ -318,6 +318,23 @@ static void run_TXN_BEGIN(const void *unused)
 	opens[step->slot].txn = txn;
 }
 
+/* Also maps the page, and notes there how far the last read is consumed */
+static void run_OPEN_PROGRESS(const void *unused)
+{
+	int fd = call(fd_of_step(), KBROKER_IOC_OPEN_PROGRESS, NULL);
+	size_t len = ask_range("pages", "1", 1, 2) * getpagesize();
+	struct kbroker_progress *page;
+
+	if (fd <= 0)
+		return;
+	page = mmap(NULL, len, PROT_READ | PROT_WRITE, ask_number("private", "0") ? MAP_PRIVATE : MAP_SHARED, fd, 0);
+	close(fd);
+	if (page == MAP_FAILED)
+		return;
+	page->consumed = ask_number("consumed", "1");
+	munmap(page, len);
+}
+
 static void run_TXN_COMMIT(const void *unused)
 {
 	call(opens[step->slot].txn ?: fd_of_step(), KBROKER_IOC_TXN_COMMIT, NULL);

@@ -171,6 +171,7 @@ TXN_BEGIN = _ioc(1, 14, 8)
 TXN_JOIN = _ioc(1, 15, 4)
 TXN_COMMIT = _ioc(0, 16, 0)
 TXN_ABORT = _ioc(0, 17, 0)
+OPEN_PROGRESS = _ioc(0, 18, 0)
 NULL_KEY, NULL_VALUE = 1, 2
 
 

@@ -6,9 +6,13 @@ sees them.
 import ctypes
 import errno
 import os
+import random
+import select
 import shutil
+import signal
 
-from device_lib import RECORD, Thread, equal, kbroker, open_, record, run, say, share, topic, wait_for
+from device_lib import (BATCH, RECORD, Thread, batch, batch_records, equal, gzip_, info, kbroker, open_, position, record, run, say,
+                        share, topic, txn_abort, txn_begin, txn_commit, wait_for)
 
 LIBRARY = os.path.join(os.path.dirname(shutil.which("kbroker")), "libkbroker.so.0")
 lib = ctypes.CDLL(LIBRARY)
@@ -50,8 +54,92 @@ class Member:
     def close(self):
         lib.kbroker_member_close(self.member)
 
+    def take(self, count):
+        """(partition, offset, value) of up to so many records"""
+        got = []
+        while len(got) < count and not isinstance(message := self.poll(), int):
+            got.append((message.partition, message.offset, text(message.value, message.value_len)))
+        return got
+
+    def reads_batches(self):
+        return info(lib.kbroker_member_fd(self.member))["format"] == BATCH
+
+
+def fill(path, partition, first, count):
+    """Batches of 50 records, every other one compressed; what take() returns for them"""
+    fd, values = open_(path, os.O_WRONLY, BATCH), [b"%d" % offset for offset in range(first, first + count)]
+    for at in range(0, count, 50):
+        some = values[at:at + 50]
+        os.write(fd, batch(some, gzip_(batch_records(some)), attributes=1) if at % 100 else batch(some))
+    os.close(fd)
+    return [(partition, int(value), value) for value in values]
+
+
+def behind():
+    """A member that is behind reads batches, and the program sees no difference."""
+    records = fill(topic("b"), 0, 0, 1000)
+    member = Member(b"b", b"g")
+    equal("a member that is behind", (member.take(70), member.reads_batches()), (records[:70], True))
+    fd = lib.kbroker_member_fd(member.member)
+    say(select.select([fd], [], [], 0)[0], "its descriptor is readable while the library has records")
+    message = member.poll()
+    equal("a commit counts the last record and no more", (member.commit(), position(fd, 0)["position"]), (0, 71))
+    equal("and leaves its message whole", text(message.value, message.value_len), b"70")
+    equal("it goes on", member.take(199), records[71:270])
+    member.close()
+    if not (pid := os.fork()):
+        member = Member(b"b", b"g")
+        member.take(100)
+        os.kill(os.getpid(), signal.SIGKILL)
+    os.waitpid(pid, 0)
+    member = Member(b"b", b"g")
+    equal("one that closes and one that is killed each leave one record", member.take(2000), records[368:])
+    equal("all is counted", position(lib.kbroker_member_fd(member.member), 0)["position"], 1000)
+    member.close()
+
+
+def transactions():
+    path, wanted = topic("t"), []
+    fd = os.open(path, os.O_WRONLY)
+    for number in range(6):
+        txn, values = txn_begin(fd), [b"%d.%d" % (number, n) for n in range(70)]
+        os.write(fd, b"\n".join(values) + b"\n")
+        (txn_abort if number % 2 else txn_commit)(txn)
+        os.close(txn)
+        wanted += [] if number % 2 else values
+    os.close(fd)
+    member = Member(b"t", b"g")
+    fd = lib.kbroker_member_fd(member.member)
+    wait_for(lambda: position(fd, 0)["high_watermark"] == 6 * 71)
+    equal("aborted records and markers are left out", [value for _, _, value in member.take(1000)], wanted)
+    equal("and counted", position(fd, 0)["position"], 6 * 71)
+    member.close()
+
+
+def coming_and_going(seed):
+    """Members that commit before they go: each record once, and in the order of its partition"""
+    rng, name = random.Random(seed), f"m{seed}"
+    records = [each for partition, path in enumerate(topic(name, 3)) for each in fill(path, partition, 0, 1500)]
+    members, got, batches = [Member(name.encode(), b"g")], [], 0
+    while len(got) < len(records) and (len(members) > 1 or select.select([lib.kbroker_member_fd(members[0].member)], [], [], 0)[0]):
+        member, step = rng.choice(members), rng.randrange(10)
+        got += member.take(rng.choice((1, 30, 200)))
+        batches += member.reads_batches()
+        if step == 0 and len(members) < 4:
+            members.append(Member(name.encode(), b"g"))
+        elif step <= 2 and not member.commit() and step == 1 and len(members) > 1:
+            members.remove(member)
+            member.close()
+    equal(f"members come and go, seed {seed}", (sorted(got, key=lambda each: each[0]), batches > 0), (records, True))
+    for member in members:
+        member.close()
+
 
 def main():
+    behind()
+    transactions()
+    for seed in 1, 2:
+        coming_and_going(seed)
     nodes = topic("l", 2)
     fd = open_(nodes[0], os.O_WRONLY, RECORD)
     os.write(fd, record(b"value", b"key", [(b"name", b"header"), (b"none", None)], timestamp=1234))

@@ -3,8 +3,8 @@
  * "kbroker consume --group": read a topic as a member of a consumer group,
  * through the device /dev/kbroker/TOPIC/@GROUP.
  *
- * A read tells the kernel that the records before it were consumed. So the command
- * writes out each record before it reads the next one: a record that could not be
+ * Asking for a record tells the kernel that the one before it was consumed. So the command
+ * writes out each record before it asks for the next one: a record that could not be
  * written is given to the group again.
  */
 #include <errno.h>
@@ -12,22 +12,21 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
-#include <unistd.h>
 
 #include "groups/groups.h"
 #include "kbroker.h"
+#include "lib/member.h"
 #include "objects.h"
 #include "records/device.h"
 #include "records/held.h"
 #include "records/printer.h"
 
-#define READ_BYTES	(64u << 10)
-
 /**
  * struct group_consume - the state of the command
  * @dev: the topic
  * @group: name of the group
- * @fd: device
+ * @member: the command as a member of the group
+ * @fd: its device
  * @start: where a group without committed offsets starts, NULL for the device's default
  * @printer: prints the records
  * @stop: with --exit the ends of the partitions when the command started, else NULL
@@ -36,12 +35,11 @@
  * @append_time: timestamps are the broker's
  * @headers: headers of the current record
  * @headers_room: allocated entries
- * @buf: one record
- * @buf_size: its size
  */
 struct group_consume {
 	struct kb_topic_dev dev;
 	const char *group;
+	struct kbroker_member *member;
 	int fd;
 	const char *start;
 	struct kb_printer printer;
@@ -51,21 +49,18 @@ struct group_consume {
 	bool append_time;
 	struct kb_bytes *headers;
 	size_t headers_room;
-	char *buf;
-	size_t buf_size;
 };
 
 /* ---- becoming a member ---- */
 
 static int join(struct group_consume *g)
 {
-	__u32 format = KBROKER_FORMAT_RECORD;
-	int ret;
+	int ret = kb_group_open(&g->dev, g->group, &g->fd);
 
-	ret = kb_group_open(&g->dev, g->group, &g->fd);
-	if (ret == KB_OK && ioctl(g->fd, KBROKER_IOC_SET_FORMAT, &format))
-		ret = kb_fail_errno(errno, "cannot read single records of topic %s", g->dev.topic);
-	return ret;
+	if (ret != KB_OK)
+		return ret;
+	ret = kbl_member_adopt(&g->member, g->fd);
+	return ret ? kb_fail_errno(-ret, "cannot read single records of topic %s", g->dev.topic) : KB_OK;
 }
 
 /*
@@ -136,73 +131,52 @@ static int note_ends(struct group_consume *g)
 
 /* ---- records ---- */
 
-static int bad_record(const struct group_consume *g)
+/* decode the headers into names and values in turn */
+static int decode_headers(struct group_consume *g, const struct kbroker_message *message)
 {
-	return kb_fail(EBADMSG, NULL, "topic %s: the device returned a malformed record", g->dev.topic);
-}
+	struct kbroker_message_header header;
+	size_t i, pos = 0;
 
-/* decode the headers, which follow key and value, into names and values in turn */
-static int decode_headers(struct group_consume *g, const struct kbroker_record *rec, const char *at,
-			  const char *end)
-{
-	size_t i;
-
-	if ((size_t)rec->headers_count * 2 > g->headers_room) {
-		g->headers_room = (size_t)rec->headers_count * 2;
+	if ((size_t)message->headers_count * 2 > g->headers_room) {
+		g->headers_room = (size_t)message->headers_count * 2;
 		g->headers = kb_realloc(g->headers, g->headers_room * sizeof(*g->headers));
 	}
-	for (i = 0; i < rec->headers_count; i++) {
-		struct kbroker_header header;
-		size_t len;
-
-		if ((size_t)(end - at) < sizeof(header))
-			return bad_record(g);
-		memcpy(&header, at, sizeof(header));
-		at += sizeof(header);
-		len = header.value_len > 0 ? (size_t)header.value_len : 0;
-		if (header.key_len > (size_t)(end - at) || len > (size_t)(end - at) - header.key_len)
-			return bad_record(g);
-		g->headers[2 * i] = (struct kb_bytes){ at, header.key_len };
-		at += header.key_len;
-		g->headers[2 * i + 1] = (struct kb_bytes){ header.value_len < 0 ? NULL : at, len };
-		at += len;
+	for (i = 0; i < message->headers_count; i++) {
+		if (kbroker_header_next(message, &pos, &header) != 1)
+			return kb_fail(EBADMSG, NULL, "topic %s: the device returned a malformed record", g->dev.topic);
+		g->headers[2 * i] = (struct kb_bytes){ header.key, header.key_len };
+		g->headers[2 * i + 1] = (struct kb_bytes){ header.value, header.value_len };
 	}
 	return KB_OK;
 }
 
-/* print the record in the buffer; *@more becomes false after the last one wanted */
-static int print_record(struct group_consume *g, size_t len, struct kbroker_record *rec, bool *more)
+/* *@more becomes false after the last record that is wanted */
+static int print_record(struct group_consume *g, const struct kbroker_message *message, bool *more)
 {
-	const char *key = g->buf + sizeof(*rec), *end = g->buf + len;
 	struct kb_rec out;
 	int ret;
 
-	if (len < sizeof(*rec))
-		return bad_record(g);
-	memcpy(rec, g->buf, sizeof(*rec));
-	if (rec->size != len || (uint64_t)rec->key_len + rec->value_len + rec->headers_len != len - sizeof(*rec))
-		return bad_record(g);
-	ret = decode_headers(g, rec, key + rec->key_len + rec->value_len, end);
+	ret = decode_headers(g, message);
 	if (ret != KB_OK)
 		return ret;
 	out = (struct kb_rec){
 		.topic = g->dev.topic,
-		.partition = rec->partition,
-		.leader_epoch = rec->leader_epoch,
+		.partition = message->partition,
+		.leader_epoch = message->leader_epoch,
 		.append_time = g->append_time,
-		.offset = rec->offset,
-		.timestamp = rec->timestamp,
-		.key = { rec->flags & KBROKER_RECORD_NULL_KEY ? NULL : key, rec->key_len },
-		.value = { rec->flags & KBROKER_RECORD_NULL_VALUE ? NULL : key + rec->key_len, rec->value_len },
+		.offset = message->offset,
+		.timestamp = message->timestamp,
+		.key = { message->key, message->key_len },
+		.value = { message->value, message->value_len },
 		.headers = g->headers,
-		.headers_count = rec->headers_count,
+		.headers_count = message->headers_count,
 	};
 	*more = kb_printer_print(&g->printer, &out);
 	return KB_OK;
 }
 
 /* for --exit: has this member read all of its partitions up to the remembered ends? */
-static bool reached_ends(const struct group_consume *g, const struct kbroker_record *last)
+static bool reached_ends(const struct group_consume *g, const struct kbroker_message *last)
 {
 	struct kbroker_share share = { 0 };
 	uint32_t *list, i;
@@ -227,32 +201,18 @@ static bool reached_ends(const struct group_consume *g, const struct kbroker_rec
 	return done;
 }
 
-static int grow_buffer(struct group_consume *g)
-{
-	struct kbroker_next next;
-
-	if (ioctl(g->fd, KBROKER_IOC_NEXT, &next))
-		return kb_fail_errno(errno, "cannot read topic %s", g->dev.topic);
-	if (next.size > INT32_MAX)
-		return bad_record(g);
-	if (next.size > g->buf_size) {
-		g->buf_size = next.size;
-		g->buf = kb_realloc(g->buf, g->buf_size);
-	}
-	return KB_OK;
-}
-
 enum step { STEP_RECORD, STEP_WAIT, STEP_END, STEP_FAILED };
 
 static enum step read_failed(struct group_consume *g, int err)
 {
 	switch (err) {
-	case EAGAIN:
+	case 0:
 		return STEP_WAIT;
 	case EINTR:
 		return STEP_RECORD;
-	case EMSGSIZE:
-		return grow_buffer(g) == KB_OK ? STEP_RECORD : STEP_FAILED;
+	case ENODEV:
+		kb_topic_ended(&g->dev);
+		return STEP_FAILED;
 	case EPIPE:
 		kb_warn("topic %s: retention removed records before they were read", g->dev.topic);
 		return STEP_RECORD;
@@ -266,26 +226,21 @@ static enum step read_failed(struct group_consume *g, int err)
 	}
 }
 
-/* one read */
 static enum step read_one(struct group_consume *g)
 {
-	struct kbroker_record rec;
+	struct kbroker_message message;
 	bool more = true;
-	ssize_t n;
+	int ret;
 
-	/* the next read tells the kernel that this record was consumed */
+	/* the poll tells the kernel that the last record was consumed */
 	if (fflush(stdout))
 		return STEP_END;
-	n = read(g->fd, g->buf, g->buf_size);
-	if (n < 0)
-		return read_failed(g, errno);
-	if (!n) {
-		kb_topic_ended(&g->dev);
+	ret = kbroker_member_poll(g->member, &message, 0);
+	if (ret <= 0)
+		return read_failed(g, -ret);
+	if (print_record(g, &message, &more) != KB_OK)
 		return STEP_FAILED;
-	}
-	if (print_record(g, (size_t)n, &rec, &more) != KB_OK)
-		return STEP_FAILED;
-	return more && !reached_ends(g, &rec) ? STEP_RECORD : STEP_END;
+	return more && !reached_ends(g, &message) ? STEP_RECORD : STEP_END;
 }
 
 /* A read is also EAGAIN while the process waits for a quota. */
@@ -321,12 +276,15 @@ static int consume(struct group_consume *g, int64_t timeout_ms)
 /* commit what was printed, so that it stays consumed even if the machine crashes */
 static int commit(struct group_consume *g)
 {
+	int err;
+
 	if (kb_out_check() != KB_OK)
 		return KB_REFUSED;
-	if (!ioctl(g->fd, KBROKER_IOC_COMMIT) || errno == ENODEV)
+	err = -kbroker_member_commit(g->member);
+	if (!err || err == ENODEV)
 		return KB_OK;
-	return kb_fail(errno, "the group may get the last printed records again",
-		       "cannot commit the offsets of group %s: %s", g->group, kb_errno_cause(errno));
+	return kb_fail(err, "the group may get the last printed records again",
+		       "cannot commit the offsets of group %s: %s", g->group, kb_errno_cause(err));
 }
 
 /* The command has ended by --exit or --timeout-ms: its output looks complete. */
@@ -367,7 +325,7 @@ static int read_options(struct group_consume *g)
  */
 int kb_consume_group(const char *topic, int64_t timeout_ms)
 {
-	struct group_consume g = { .fd = -1, .buf_size = READ_BYTES, .group = kb_opt_get("group") };
+	struct group_consume g = { .group = kb_opt_get("group") };
 	int64_t began = kb_mono_ms();
 	int ret;
 
@@ -378,7 +336,6 @@ int kb_consume_group(const char *topic, int64_t timeout_ms)
 		ret = prepare(&g);
 	if (ret == KB_OK) {
 		kb_signals_catch();
-		g.buf = kb_alloc(g.buf_size);
 		ret = join(&g);
 	}
 	if (ret == KB_OK && kb_opt_has("exit"))
@@ -391,11 +348,9 @@ int kb_consume_group(const char *topic, int64_t timeout_ms)
 			warn_held(&g);
 		kb_printer_summary(&g.printer, kb_mono_ms() - began);
 	}
-	if (g.fd >= 0)
-		close(g.fd);
+	kbroker_member_close(g.member);
 	free(g.stop);
 	free(g.headers);
-	free(g.buf);
 	kb_printer_release(&g.printer);
 	kb_topic_dev_release(&g.dev);
 	return ret;

@@ -4,7 +4,7 @@
  *
  * The kernel divides the partitions among the members. When a member is closed or its
  * process exits, the others continue with its partitions at once. Only one thread may
- * use a member at a time.
+ * use a member at a time, and after fork() only one of the two processes.
  *
  *	struct kbroker_member *member;
  *	struct kbroker_message message;

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* Counts the records of a read by a shared page; see devgroup_progress.h. */
+#include <linux/jiffies.h>
+#include <linux/kbroker.h>
+#include <linux/minmax.h>
+
+#include "broker/partition.h"
+#include "devgroups/devgroup_progress.h"
+#include "kbr_workqueue.h"
+
+/* What is lent is recalled after so many ms */
+#define KBR_DEVGROUP_LEND_MS	100U
+
+void kbr_devgroup_lend(struct kbr_devgroup_member *member, struct kbroker_progress *page,
+		       struct kbr_devgroup_part *sp, s64 offset, s64 end)
+{
+	u32 ms = min_not_zero(READ_ONCE(member->poll_ms), KBR_DEVGROUP_LEND_MS);
+	bool ended;
+
+	spin_lock(&member->lock);
+	ended = READ_ONCE(member->dg->ended);
+	member->loan = (struct kbr_devgroup_loan) { .page = page, .counted = offset, .end = end };
+	WRITE_ONCE(member->lent, ended ? NULL : sp);
+	WRITE_ONCE(page->consumed, offset);
+	WRITE_ONCE(page->partition, sp->part->index);
+	/* It may have been asked for since this read began. */
+	WRITE_ONCE(page->recalled, member->wanted || ended);
+	mod_delayed_work(system_percpu_wq, &member->poll_work, msecs_to_jiffies(ms));
+	spin_unlock(&member->lock);
+}
+
+void kbr_devgroup_recall_locked(struct kbr_devgroup_member *member)
+{
+	struct kbr_devgroup_loan *loan = &member->loan;
+	struct kbr_devgroup_part *sp = member->lent;
+
+	lockdep_assert_held(&member->lock);
+	if (!sp)
+		return;
+	/* Until now it may have gone from record to record without a read. */
+	if (!loan->recalled)
+		member->read_at = jiffies;
+	loan->recalled = true;
+	WRITE_ONCE(loan->page->recalled, 1);
+	loan->counted = min(max(READ_ONCE(loan->page->consumed), loan->counted), loan->end);
+	if (loan->counted == sp->counted)
+		return;
+	WRITE_ONCE(sp->counted, loan->counted);
+	kbr_devgroup_part_dirty(sp);
+}
+
+void kbr_devgroup_take_back_locked(struct kbr_devgroup_member *member)
+{
+	struct kbr_devgroup_part *sp = member->lent;
+
+	if (!sp)
+		return;
+	kbr_devgroup_recall_locked(member);
+	WRITE_ONCE(member->lent, NULL);
+	if (member->loan.counted == member->loan.end)
+		return;
+	/* For the reader it is as if the partition had gone and come back. */
+	sp->next = sp->counted;
+	sp->moves++;
+	WRITE_ONCE(member->changed, true);
+}
