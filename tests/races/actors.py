@@ -8,6 +8,7 @@ import errno
 import itertools
 import os
 import select
+import threading
 import time
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
@@ -219,6 +220,17 @@ def poll(consumer):
     return message
 
 
+def close(stage, consumer):
+    """librdkafka 2.0 has been seen to wait for ever here, without a connection to the coordinator. The check at the end of
+    the round finds out whether the group still works.
+    """
+    closing = threading.Thread(target=consumer.close, daemon=True)
+    closing.start()
+    closing.join(stage.patience / 3)
+    if closing.is_alive():
+        print(f"# {stage.name}: a consumer does not close, and is left behind", flush=True)
+
+
 def client_reader(stage, topic, needed=None):
     """With @needed it reads for as long as needed(what it has seen)."""
     seen = {partition: [] for partition in range(PARTITIONS)}
@@ -241,7 +253,7 @@ def client_reader(stage, topic, needed=None):
             places[message.partition()].offset = message.offset() + 1
             if not needed:
                 stage.step()
-    consumer.close()
+    close(stage, consumer)
     return seen
 
 
@@ -278,7 +290,7 @@ def client_member(stage, group, got=None, needed=None):
                 got.add(message.value())
         if leave and not needed:
             stage.step()
-        consumer.close()
+        close(stage, consumer)
     return got
 
 
