@@ -106,6 +106,17 @@ void kbr_coord_topic_told(struct kbr_coord *coord, const char *name, int err)
 		kbr_coord_set_state(coord, KBR_COORD_ABSENT, err);
 }
 
+bool kbr_coord_is_unused(const struct kbr_coord *coord)
+{
+	struct kbr_topic *topic;
+
+	if (kbr_cluster_lacks_topics(coord->broker))
+		return false;
+	topic = kbr_topic_lookup(coord->broker, coord->ops->topic);
+	kbr_topic_put(topic);
+	return !topic;
+}
+
 int kbr_coord_ready(struct kbr_coord *coord, bool create)
 {
 	bool make = false;

@@ -142,6 +142,12 @@ void kbr_coord_free(struct kbr_coord *coord);
  */
 int kbr_coord_ready(struct kbr_coord *coord, bool create);
 /**
+ * kbr_coord_is_unused() - is it known that nothing was ever stored in the topic?
+ *
+ * ABSENT alone does not say so: a load may have failed, or a member may not have heard of the topic yet.
+ */
+bool kbr_coord_is_unused(const struct kbr_coord *coord);
+/**
  * kbr_coord_topic_told() - what has become of topic @name
  * @err: why it was not created; for a member also 0: it exists
  *

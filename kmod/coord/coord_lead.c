@@ -92,9 +92,10 @@ static bool kbr_coord_move(struct kbr_coord *coord, u32 index)
 	if (part->epoch == epoch && part->where != KBR_COORD_COMING)
 		return true;
 	WRITE_ONCE(part->where, epoch < 0 ? KBR_COORD_AWAY : KBR_COORD_COMING);
-	WRITE_ONCE(part->epoch, epoch);
 	/* of the leadership before, or of a load that did not come to its end */
 	coord->ops->forget(coord, index);
+	/* Only now: a transaction of that leadership must not write a marker with this epoch. */
+	WRITE_ONCE(part->epoch, epoch);
 	return epoch < 0 || kbr_coord_take(coord, index, epoch);
 }
 

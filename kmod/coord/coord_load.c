@@ -115,7 +115,8 @@ static ssize_t kbr_coord_load_read(struct kbr_coord_load *load)
 	}
 }
 
-static void kbr_coord_load_partition(struct kbr_coord_load *load)
+/* False: the broker stops, so only a part may have been read. */
+static bool kbr_coord_load_partition(struct kbr_coord_load *load)
 {
 	struct kbr_batch batch;
 	ssize_t len = 0;
@@ -142,11 +143,12 @@ static void kbr_coord_load_partition(struct kbr_coord_load *load)
 			kbr_coord_load_batch(load, &batch, load->buf + at);
 		}
 	}
-	if (len < 0 && len != -ENODATA)
+	if (len < 0)
 		load->err = len;
+	return len != -ENODATA && !kbr_coord_stopped(load->coord);
 }
 
-/* Partitions @first to @end */
+/* Partitions @first to @end. -ENODEV: the broker stops, and nothing that was read may be acted on. */
 static int kbr_coord_load_some(struct kbr_coord *coord, u32 first, u32 end)
 {
 	struct kbr_coord_load load = { .coord = coord };
@@ -162,7 +164,10 @@ static int kbr_coord_load_some(struct kbr_coord *coord, u32 first, u32 end)
 		load.part = kbr_topic_partition(coord->topic, i);
 		load.err = 0;
 		before = load.skipped;
-		kbr_coord_load_partition(&load);
+		if (!kbr_coord_load_partition(&load)) {
+			kvfree(load.buf);
+			return -ENODEV;
+		}
 		WRITE_ONCE(coord->parts[i].err, coord->ops->whole ? load.err : 0);
 		/* What was passed over may mean something to a newer version. */
 		coord->parts[i].partial = load.err || load.skipped > before;
@@ -178,8 +183,7 @@ static int kbr_coord_load_some(struct kbr_coord *coord, u32 first, u32 end)
 	if (load.skipped)
 		pr_warn_ratelimited("%s: skipped %llu malformed records of %s\n",
 				    coord->broker->name, load.skipped, coord->ops->topic);
-	/* A stop ends the load early. */
-	if (err && !kbr_coord_stopped(coord))
+	if (err)
 		coord->ops->partial(coord, err);
 	return 0;
 }
@@ -247,6 +251,9 @@ void kbr_coord_load_work(struct work_struct *work)
 	}
 	coord->topic = topic;
 	err = kbr_coord_load_all(coord);
+	/* The stop drops what was loaded. */
+	if (err == -ENODEV)
+		return;
 	if (err) {
 		coord->topic = NULL;
 		kvfree(coord->parts);

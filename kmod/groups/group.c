@@ -333,7 +333,7 @@ struct kbr_group *kbr_group_find_for(struct kbr_broker *broker, const struct kbr
 		*code = KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 		return NULL;
 	case KBR_COORD_ABSENT:
-		if (!create)
+		if (!create && kbr_coord_is_unused(&groups->coord))
 			*code = KBR_KAFKA_GROUP_ID_NOT_FOUND;
 		return NULL;
 	default:

@@ -333,12 +333,13 @@ static bool kbr_list_begin(struct kbr_request *req, struct kbr_group_request *gr
 	struct kbr_wire_writer *w = &req->reply;
 	struct kbr_str name = { .len = -1 };
 	struct kbr_list_filter filter;
-	size_t count_at;
+	size_t code_at, count_at;
 	s32 count = 0;
 
 	req->quiet = true;
 	kbr_list_get_filter(req, &filter);
 	kbr_group_request_throttle(req, 1);
+	code_at = w->len;
 	kbr_put_s16(w, loaded ? KBR_KAFKA_NONE : KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS);
 	count_at = kbr_put_open_count(w);
 	while (!kbr_request_is_futile(req)) {
@@ -354,6 +355,9 @@ static bool kbr_list_begin(struct kbr_request *req, struct kbr_group_request *gr
 	}
 	if (last)
 		kbr_group_put(last);
+	/* A stop may have cut the list short. */
+	if (kbr_groups_ready(broker, false) == -ENODEV)
+		kbr_wire_writer_patch_s16(w, code_at, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
 	kbr_wire_writer_patch_count(w, count_at, count);
 	kbr_put_tags(w);
 	return true;

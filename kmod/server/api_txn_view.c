@@ -185,17 +185,15 @@ static enum kbr_request_state kbr_list_transactions_start(struct kbr_request *re
 	struct kbr_str id = { .len = -1 };
 	struct kbr_list_txns filter;
 	struct kbr_txn_info info;
-	size_t at;
+	size_t code_at, at;
 	s32 count = 0;
 	s16 code;
 
 	req->quiet = true;
 	kbr_put_s32(w, 0);	/* throttle_time_ms */
-	at = w->len;
+	code_at = w->len;
 	kbr_put_s16(w, kbr_txns_loading(broker) ? KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS : KBR_KAFKA_NONE);
 	code = kbr_list_txns_filter(req, &filter);
-	if (code)
-		kbr_wire_writer_patch_s16(w, at, code);
 	at = kbr_put_open_count(w);
 	while (!code && !kbr_request_is_futile(req)) {
 		txn = kbr_txn_next(broker, &id);
@@ -217,6 +215,11 @@ static enum kbr_request_state kbr_list_transactions_start(struct kbr_request *re
 	}
 	kbr_txn_put(last);
 	kbr_regex_free(filter.pattern);
+	/* A stop may have cut the list short. */
+	if (!code && kbr_txns_loading(broker))
+		code = KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+	if (code)
+		kbr_wire_writer_patch_s16(w, code_at, code);
 	kbr_wire_writer_patch_count(w, at, count);
 	kbr_put_tags(w);
 	return KBR_REQUEST_DONE;

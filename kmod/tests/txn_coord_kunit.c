@@ -503,6 +503,49 @@ static void kbr_tc_test_unreadable(struct kunit *test)
 	kbr_test_server_end(ts);
 }
 
+/* Nor is what a stop has cut short: an old decision in it would end the producer's present transaction. */
+static void kbr_tc_test_load_stopped(struct kunit *test)
+{
+	struct kbr_test_server *ts = kbr_tc_begin(test);
+	struct kbr_broker *broker = ts->server.broker;
+	struct kbr_coord *coord = &broker->txns->coord;
+	struct kbr_tc tc = { .ts = ts, .id = "id" };
+
+	KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 4, 60000, false), 0);
+	WRITE_ONCE(coord->state, KBR_COORD_STOPPED);
+	KUNIT_EXPECT_EQ(test, kbr_coord_load_one(coord, 0), -ENODEV);
+	KUNIT_EXPECT_TRUE(test, kbr_txns_loading(broker));
+	WRITE_ONCE(coord->state, KBR_COORD_READY);
+	/* The end of its namespace ends the reads before the coordinator stops. */
+	WRITE_ONCE(broker->dead, true);
+	KUNIT_EXPECT_EQ(test, kbr_coord_load_one(coord, 0), -ENODEV);
+	WRITE_ONCE(broker->dead, false);
+	kbr_test_server_end(ts);
+}
+
+/* A topic that could not be loaded does not say that an id or a group is unknown. */
+static void kbr_tc_test_not_loaded(struct kunit *test)
+{
+	struct kbr_test_server *ts = kbr_tc_begin(test);
+	const struct kbr_str group = { .at = "g", .len = 1 };
+	struct kbr_broker *broker = ts->server.broker;
+	struct kbr_tc tc = { .ts = ts, .id = "id" };
+	s16 code;
+
+	KUNIT_EXPECT_NULL(test, kbr_group_find(broker, &group, false, &code));
+	KUNIT_EXPECT_EQ(test, code, KBR_KAFKA_GROUP_ID_NOT_FOUND);
+	KUNIT_ASSERT_EQ(test, kbr_tc_init(&tc, 4, 60000, false), 0);
+	KUNIT_ASSERT_EQ(test, kbr_tc_add_offsets(&tc, "g"), 0);
+	WRITE_ONCE(broker->txns->coord.state, KBR_COORD_ABSENT);
+	WRITE_ONCE(broker->groups->coord.state, KBR_COORD_ABSENT);
+	KUNIT_EXPECT_EQ(test, kbr_tc_end(&tc, 3, true), KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
+	KUNIT_EXPECT_NULL(test, kbr_group_find(broker, &group, false, &code));
+	KUNIT_EXPECT_EQ(test, code, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
+	WRITE_ONCE(broker->txns->coord.state, KBR_COORD_READY);
+	WRITE_ONCE(broker->groups->coord.state, KBR_COORD_READY);
+	kbr_test_server_end(ts);
+}
+
 /* A topic that is deleted meanwhile does not hold up the end of a transaction. */
 static void kbr_tc_test_deleted(struct kunit *test)
 {
@@ -1781,6 +1824,8 @@ static struct kunit_case kbr_tc_cases[] = {
 	KUNIT_CASE(kbr_tc_test_restart),
 	KUNIT_CASE(kbr_tc_test_syncs),
 	KUNIT_CASE(kbr_tc_test_unreadable),
+	KUNIT_CASE(kbr_tc_test_load_stopped),
+	KUNIT_CASE(kbr_tc_test_not_loaded),
 	KUNIT_CASE(kbr_tc_test_deleted),
 	KUNIT_CASE(kbr_tc_test_undeleted),
 	KUNIT_CASE(kbr_tc_test_ended_meanwhile),

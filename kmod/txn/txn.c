@@ -215,7 +215,8 @@ struct kbr_txn *kbr_txn_find(struct kbr_broker *broker, const struct kbr_str *id
 	if (!err)
 		return kbr_txn_get_here(txns, id, code);
 	*code = err == -EAGAIN ? KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS :
-		err == -ENOENT ? KBR_KAFKA_TRANSACTIONAL_ID_NOT_FOUND : KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+		err == -ENOENT && kbr_coord_is_unused(&txns->coord) ? KBR_KAFKA_TRANSACTIONAL_ID_NOT_FOUND :
+		KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	return NULL;
 }
 KBR_EXPORT_IF_KUNIT(kbr_txn_find);
@@ -492,7 +493,7 @@ bool kbr_txns_loading(struct kbr_broker *broker)
 {
 	int err = kbr_txns_ready(broker, false);
 
-	return err ? err == -EAGAIN : kbr_coord_is_taking_over(&broker->txns->coord);
+	return err ? err != -ENOENT : kbr_coord_is_taking_over(&broker->txns->coord);
 }
 KBR_EXPORT_IF_KUNIT(kbr_txns_loading);
 

@@ -74,7 +74,7 @@ bool kbr_txns_offer_v2(const struct kbr_broker *broker);
 bool kbr_txns_keep_markers(const struct kbr_broker *broker);
 /** kbr_txns_ready() - as kbr_coord_ready(), with kbr_txns_wait_head() */
 int kbr_txns_ready(struct kbr_broker *broker, bool create);
-/** kbr_txns_loading() - would a list of the ids that this broker coordinates lack some that are being loaded? */
+/** kbr_txns_loading() - would a list of the ids that this broker coordinates lack some, as it loads or stops? */
 bool kbr_txns_loading(struct kbr_broker *broker);
 wait_queue_head_t *kbr_txns_wait_head(struct kbr_broker *broker);
 /**

@@ -54,9 +54,10 @@ static s16 kbr_txn_progress_find(struct kbr_broker *broker, struct kbr_txn_progr
 
 	if (err == -EAGAIN)
 		return kbr_txn_wait_for(progress, &txns->coord.wait);
+	if (err == -ENOENT && kbr_coord_is_unused(&txns->coord))
+		return KBR_KAFKA_INVALID_PRODUCER_ID_MAPPING;
 	if (err)
-		return err == -ENOENT ? KBR_KAFKA_INVALID_PRODUCER_ID_MAPPING :
-					KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	progress->txn = kbr_txn_get_here(txns, id, &code);
 	if (code != KBR_KAFKA_TRANSACTIONAL_ID_NOT_FOUND)
 		return code;
