@@ -77,7 +77,8 @@ def main(nodes):
     say(all(refused(nodes[1], *argv) for argv in new), "and nodes of the first release would refuse newer configs")
     nodes[0].run("topic", "create", "gone", "--replication-factor", "3")
     nodes[0].run("topic", "delete", "gone")
-    say(refused(nodes[1], "topic", "undelete", "gone"), "and deleted topics do not come back")
+    # The other node may not have heard of the deletion yet.
+    say(wait_for(lambda: refused(nodes[1], "topic", "undelete", "gone")), "and deleted topics do not come back")
     say(refused(nodes[1], "user", "remove", "alice"), "and there are no users")
     say(refused(nodes[1], "quota", "set", "--cgroup", "/a", "--producer-byte-rate", "1M"), "and no quotas")
     say(not transaction_version((nodes[1].address, PORT)), "nor is transaction.version announced")
