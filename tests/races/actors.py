@@ -107,10 +107,21 @@ def device_transactions(stage):
     return account
 
 
+@contextlib.contextmanager
+def until_misled(stage):
+    """Before 2.1 librdkafka believes a node that was cut off and still calls itself the leader. That node lacks the producer's
+    last batches, and refuses the next one. The ledger finds out whether any of them was lost.
+    """
+    try:
+        yield
+    except KafkaException as error:
+        if len(stage.nodes) == 1 or "sequence desynchronization" not in error.args[0].str():
+            raise
+        print(f"# {stage.name} begins anew: {error.args[0].str()}", flush=True)
+
+
 def client_writer(stage):
     fates, fresh = {}, values(stage)
-    producer = Producer(settings(stage, enable_idempotence=True, linger_ms=0, message_timeout_ms=0,
-                                 compression_type=stage.rng.choice(("none", "gzip", "snappy", "lz4", "zstd"))))
 
     def told(error, message):
         if not error:
@@ -118,11 +129,15 @@ def client_writer(stage):
             stage.step()
 
     while stage.going():
-        for value in itertools.islice(fresh, stage.rng.choice((1, 3, 10))):
-            partition = stage.rng.randrange(PARTITIONS)
-            fates[partition, value] = DOUBT
-            producer.produce("log", value, partition=partition, on_delivery=told)
-        producer.flush()
+        producer = Producer(settings(stage, enable_idempotence=True, linger_ms=0, message_timeout_ms=0,
+                                     compression_type=stage.rng.choice(("none", "gzip", "snappy", "lz4", "zstd"))))
+        with until_misled(stage):
+            while stage.going():
+                for value in itertools.islice(fresh, stage.rng.choice((1, 3, 10))):
+                    partition = stage.rng.randrange(PARTITIONS)
+                    fates[partition, value] = DOUBT
+                    producer.produce("log", value, partition=partition, on_delivery=told)
+                producer.flush()
     return [(fate, [written]) for written, fate in fates.items()]
 
 
@@ -140,23 +155,32 @@ def insist(call):
                 raise
 
 
-def client_transactions(stage):
-    account, fresh = [], values(stage)
+def transact(stage, account, fresh):
     producer = Producer(settings(stage, transactional_id=stage.name, linger_ms=0, transaction_timeout_ms=900000))
     insist(producer.init_transactions)
     while stage.going():
         records = [(stage.rng.randrange(PARTITIONS), value) for value in itertools.islice(fresh, stage.rng.randint(1, 6))]
+        account.append((DOUBT, records))
         producer.begin_transaction()
         for partition, value in records:
             producer.produce("txn", value, partition=partition)
         # Once the transaction has failed, librdkafka keeps the records that it would have sent again until the abort.
         producer.flush(60)
         if stage.rng.randrange(3) and insist(producer.commit_transaction):
-            account.append((ACKED, records))
+            account[-1] = (ACKED, records)
             stage.step()
         else:
             insist(producer.abort_transaction)
-            account.append((REFUSED, records))
+            account[-1] = (REFUSED, records)
+
+
+def client_transactions(stage):
+    account, fresh, misled = [], values(stage), True
+    # Also when the time is over: the next producer's start aborts what the last one has left open.
+    while misled:
+        with until_misled(stage):
+            transact(stage, account, fresh)
+            misled = False
     return account
 
 
