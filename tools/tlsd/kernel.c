@@ -75,8 +75,6 @@ static int connect_all(void)
 		err = kb_nl_connect(&events.nl);
 	if (!err)
 		err = kb_nl_subscribe(&events.nl, KBROKER_MCGRP_EVENTS);
-	if (!err)
-		err = kb_nl_connect(&presence) ?: kb_nl_be_present(&presence, KBROKER_MCGRP_TLS);
 	if (!err) {
 		events.source.fd = kb_nl_fd(&events.nl);
 		events.source.ready = hear;
@@ -185,6 +183,33 @@ static void drop_unseen(struct kt_listener **at)
 	}
 }
 
+static struct nl_msg *state_request(const struct kt_listener *listener, uint8_t state)
+{
+	struct nl_msg *msg = kb_nl_request_sized(&requests, KBROKER_CMD_LISTENER_SET, 0, REQUEST_SIZE);
+
+	kb_put_u32(msg, KBROKER_A_LISTENER_ID, listener->id);
+	kb_put_u8(msg, KBROKER_A_LISTENER_STATE, state);
+	return msg;
+}
+
+/* While any daemon is present, the kernel shows the last reports. So those of a former daemon are withdrawn first. */
+static int become_present(struct kt_listener *listeners)
+{
+	struct kt_listener *listener;
+	struct nl_msg *msg;
+	int err;
+
+	for (listener = listeners; listener; listener = listener->next) {
+		msg = state_request(listener, KBROKER_LISTENER_STATE_WAITING);
+		err = kb_nl_exchange(&requests, msg, NULL, NULL);
+		nlmsg_free(msg);
+		if (err)
+			return err;
+		listener->told = false;
+	}
+	return kb_nl_connect(&presence) ?: kb_nl_be_present(&presence, KBROKER_MCGRP_TLS);
+}
+
 int kt_kernel_look(struct kt_listener **listeners)
 {
 	struct nl_msg *msg;
@@ -203,8 +228,10 @@ int kt_kernel_look(struct kt_listener **listeners)
 		nlmsg_free(msg);
 		if (!err) {
 			drop_unseen(listeners);
-			return 0;
+			err = presence.sock ? 0 : become_present(*listeners);
 		}
+		if (!err)
+			return 0;
 		disconnect();
 	}
 	return err == -ENOENT ? -EIO : err;
@@ -226,12 +253,10 @@ void kt_kernel_report(struct kt_listener *listener)
 		return;
 	if (!is_open)
 		kt_log("%s: not open: %s", listener->name, listener->why);
-	msg = kb_nl_request_sized(&requests, KBROKER_CMD_LISTENER_SET, 0, REQUEST_SIZE);
+	msg = state_request(listener, is_open ? KBROKER_LISTENER_STATE_OPEN : KBROKER_LISTENER_STATE_FAILED);
 	port = listener->address.ss_family == AF_INET ? ((struct sockaddr_in *)&listener->address)->sin_port :
 	       ((struct sockaddr_in6 *)&listener->address)->sin6_port;
-	kb_put_u32(msg, KBROKER_A_LISTENER_ID, listener->id);
 	kb_put_u16(msg, KBROKER_A_LISTENER_PORT, ntohs(port));
-	kb_put_u8(msg, KBROKER_A_LISTENER_STATE, is_open ? KBROKER_LISTENER_STATE_OPEN : KBROKER_LISTENER_STATE_FAILED);
 	if (!is_open)
 		kb_put_text(msg, KBROKER_A_LISTENER_MESSAGE, listener->why);
 	if (listener->creds)

@@ -84,11 +84,11 @@ def pid_file():
 
 
 class Daemon:
-    """kbroker-tlsd in the foreground."""
+    """kbroker-tlsd in the foreground. A wrapper is a command that becomes the daemon's process."""
 
-    def __init__(self):
+    def __init__(self, *wrapper):
         with open(LOG, "a", encoding="utf-8") as log:
-            self.process = subprocess.Popen(("kbroker-tlsd",), stderr=log, stdout=log)
+            self.process = subprocess.Popen((*wrapper, "kbroker-tlsd"), stderr=log, stdout=log)
         # "listener add" would start another one
         wait_for(self.is_running)
 

@@ -125,6 +125,15 @@ def renewal(daemon):
     return old
 
 
+def slow_successor():
+    """strace stops a new daemon when it opens the certificate."""
+    daemon = Daemon("strace", "-D", "-P", path("server.pem"), "-e", "trace=openat", "-e", "inject=openat:signal=STOP")
+    say(logged("stopped by SIGSTOP"), "a new daemon has not opened the listener yet", log_text())
+    listed = kbroker("listener", "list")
+    say("until 20" not in listed, "the report of the former daemon no longer counts", listed)
+    daemon.kill()
+
+
 def away(daemon, old):
     daemon.kill()
     say(ask(old), "connections go on without the daemon")
@@ -134,6 +143,7 @@ def away(daemon, old):
     except ConnectionRefusedError:
         say(True, "new ones are refused")
     say("closed: kbroker-tlsd is not running" in kbroker("listener", "list"), "the list of listeners says why")
+    slow_successor()
     daemon = Daemon()
     say(wait_for(lambda: "until 20" in kbroker("listener", "list")), "a new daemon opens the listener again")
     say(ask(Client(PORT)) and ask(old), "old and new connections work")
