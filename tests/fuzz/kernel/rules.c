@@ -66,6 +66,7 @@ static struct probe_status status(void)
 	now.peak = step_peak;
 	step_written = now.written > step_written ? now.written : step_written;
 	now.written = step_written;
+	most_partitions = now.most_partitions > most_partitions ? now.most_partitions : most_partitions;
 	return now;
 }
 
@@ -193,7 +194,6 @@ bool rules_check_step(void)
 
 	if (probe < 0)
 		return true;
-	most_partitions = now.partitions > most_partitions ? now.partitions : most_partitions;
 	/* A large reply counts even if it does not arrive: it has outgrown its limit, or nobody reads it. */
 	if (now.written > (1 << 20))
 		bytes += now.written;

@@ -57,6 +57,7 @@ static struct probe_status probe_status;
 static u64 probe_blocks_end = U64_MAX, probe_next_sample = PROBE_SAMPLE;
 static unsigned long probe_samples[16];
 static s64 probe_total;
+static u32 probe_partitions;
 static struct probe_fault probe_faults[PROBE_FAULTS];
 /* By address, with linear probing */
 static struct probe_allocation *probe_table;
@@ -275,9 +276,20 @@ PROBE_WRAP(void *, __kvmalloc_node_noprof, size_t size, unsigned long align, gfp
 	return PROBE_ALLOCATE(__kvmalloc_node_noprof(size, align, flags, node), size, flags);
 }
 
+static void probe_count_partition(struct kmem_cache *cache, const void *address, int change)
+{
+	if (!address || kmem_cache_size(cache) != sizeof(struct kbr_partition))
+		return;
+	probe_partitions += change;
+	probe_status.most_partitions = max(probe_status.most_partitions, probe_partitions);
+}
+
 PROBE_WRAP(void *, kmem_cache_alloc_noprof, struct kmem_cache *cache, gfp_t flags)
 {
-	return PROBE_ALLOCATE(kmem_cache_alloc_noprof(cache, flags), kmem_cache_size(cache), flags);
+	void *address = PROBE_ALLOCATE(kmem_cache_alloc_noprof(cache, flags), kmem_cache_size(cache), flags);
+
+	probe_count_partition(cache, address, 1);
+	return address;
 }
 
 PROBE_WRAP(void *, bitmap_zalloc, unsigned int bits, gfp_t flags)
@@ -372,6 +384,7 @@ PROBE_WRAP(void, kvfree_call_rcu, void *head, void *address)
 PROBE_WRAP(void, kmem_cache_free, struct kmem_cache *cache, void *address)
 {
 	probe_forget(address);
+	probe_count_partition(cache, address, -1);
 	__real_kmem_cache_free(cache, address);
 }
 
@@ -496,6 +509,7 @@ static long probe_ioctl(struct file *file, unsigned int command, unsigned long a
 		status.references = module_refcount(THIS_MODULE);
 		probe_status.peak = probe_total;
 		probe_status.written = 0;
+		probe_status.most_partitions = probe_partitions;
 		probe_blocks_end = probe_status.blocks + PROBE_BLOCKS_MAX;
 		return copy_to_user((void __user *)arg, &status, sizeof(status)) ? -EFAULT : 0;
 	case PROBE_IOC_FAULT:

@@ -29,6 +29,7 @@ enum probe_account { PROBE_OTHER, PROBE_GROUPS, PROBE_TXN, PROBE_SERVER, PROBE_A
  * @written: the largest buffer for a reply or a request since the last call
  * @running: brokers that run
  * @partitions: of the brokers
+ * @most_partitions: since the last call, with those that a request is still making or has given up
  * @connections: of the brokers
  * @references: to the module
  * @napping: tasks that the probe keeps asleep
@@ -43,6 +44,7 @@ struct probe_status {
 	__s64 written;
 	__u32 running;
 	__u32 partitions;
+	__u32 most_partitions;
 	__u32 connections;
 	__s32 references;
 	__u32 napping;
