@@ -260,8 +260,8 @@ static unsigned int kbr_devgroup_cost(const struct kbr_devgroup_part *sp)
 {
 	if (sp->target != sp->owner)
 		return KBR_DEVGROUP_ON_ITS_WAY;
-	/* A guess: by the time it moves it may be otherwise. */
-	return list_empty(&sp->given) ? KBR_DEVGROUP_IDLE : KBR_DEVGROUP_IN_USE;
+	/* The owner's reads change this at any time. It only orders the choice: kbr_devgroup_move() checks again. */
+	return data_race(list_empty(&sp->given)) ? KBR_DEVGROUP_IDLE : KBR_DEVGROUP_IN_USE;
 }
 
 /*
@@ -327,7 +327,8 @@ static void kbr_devgroup_plan(struct kbr_devgroup *dg)
 			struct kbr_devgroup_part *sp = dg->parts[i];
 
 			member = sp->target;
-			if (!member || member->has <= member->quota || kbr_devgroup_cost(sp) != cost)
+			/* A cost can fall between two passes, so each pass also takes the cheaper ones. */
+			if (!member || member->has <= member->quota || kbr_devgroup_cost(sp) > cost)
 				continue;
 			member->has--;
 			sp->target = NULL;
