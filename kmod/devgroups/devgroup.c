@@ -377,7 +377,7 @@ static void kbr_devgroup_move(struct kbr_devgroup_part *sp)
 			return;
 		}
 		kbr_devgroup_part_set_owner(sp, NULL);
-		owner->changed = true;
+		WRITE_ONCE(owner->changed, true);
 		spin_unlock(&owner->lock);
 		owner->owned--;
 		owner->generation++;
@@ -394,7 +394,7 @@ static void kbr_devgroup_move(struct kbr_devgroup_part *sp)
 	sp->moves++;
 	kbr_devgroup_part_set_owner(sp, target);
 	spin_lock(&target->lock);
-	target->changed = true;
+	WRITE_ONCE(target->changed, true);
 	spin_unlock(&target->lock);
 	target->owned++;
 	target->generation++;
@@ -469,7 +469,7 @@ static void kbr_devgroup_poll_work(struct work_struct *work)
 	kbr_devgroup_recall_locked(member);
 	limit = msecs_to_jiffies(READ_ONCE(member->poll_ms));
 	end = member->read_at + limit;
-	if (!limit || member->stale || (list_empty(&member->given) && !member->begun)) {
+	if (!limit || member->stale || (!member->busy && list_empty(&member->given) && !member->begun)) {
 		/* Its next read begins anew. */
 		spin_unlock(&member->lock);
 	} else if (member->busy || time_before(jiffies, end)) {
