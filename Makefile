@@ -46,7 +46,8 @@ help:
 	@echo "make fuzz            libFuzzer over every parser, FUZZ_SECONDS=60 each"
 	@echo "make fuzz-kernel     conversations with the module, guided by coverage, for FUZZ_SECONDS=600"
 	@echo "make coverage        line coverage of kmod/ by the KUnit suites"
-	@echo "make bench           measurements, as JSON and a table"
+	@echo "make bench           speed in seconds beside Apache Kafka and NATS: tables and plots"
+	@echo "make bench-counts    instructions, flushes and memory, in an emulated machine"
 	@echo "make clean           remove build/ (kernels and sources stay in ~/.cache/kbroker)"
 
 # --- building ---------------------------------------------------------------
@@ -148,11 +149,14 @@ fuzz-kernel: setup-fuzz-kernel
 coverage: setup-uml setup-coverage
 	@tests/kunit/coverage
 
-bench: setup-bench tools
+bench: setup-bench
+	@tests/bench/seconds/run
+
+bench-counts: setup-bench-counts tools
 	@tests/bench/run
 	@tests/bench/listener
 	@tests/bench/access
 	@tests/bench/transactions
 
 .PHONY: all help modules tools install uninstall deb docs clean demo shell check check-release check-long check-install check-chaos check-races check-debug check-static check-one \
-	kunit selftest interop interop-apps soak fuzz fuzz-kernel coverage bench
+	kunit selftest interop interop-apps soak fuzz fuzz-kernel coverage bench bench-counts

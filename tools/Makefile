@@ -89,6 +89,11 @@ $(BUILD)/tests/%: $(TOP)/tests/tools/%.c $(BUILD)/command.a $(ARCHIVES)
 	@mkdir -p $(dir $@)
 	@$(CC) $(TOOL_CFLAGS) $(LDFLAGS) -o $@ $^ $(KB_LIBS)
 
+# The command with more targets for "bench compare", for tests/bench/seconds
+$(BUILD)/tests/kbroker-peers: $(TOP)/tests/bench/seconds/targets.c $(TOOL_OBJ) $(MSG_OBJ) $(NETLINK_OBJ) $(ARCHIVES)
+	@mkdir -p $(dir $@)
+	@$(CC) $(TOOL_CFLAGS) $(LDFLAGS) -Wl,--wrap=kb_target_kafka -o $@ $^ $(KB_LIBS)
+
 $(BUILD)/kbrokerd: $(DAEMON_OBJ) $(NETLINK_OBJ) $(ARCHIVES)
 	@echo "  LD      $(notdir $@)"
 	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(DAEMON_LIBS)

@@ -8,6 +8,7 @@ import os
 import shutil
 import subprocess
 import sys
+from collections.abc import Sequence
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.environ.get("KBROKER_BUILD", os.path.join(TOP, "build"))
@@ -23,6 +24,12 @@ def call(argv: list[str], **options: object) -> str:
         sys.stdout.write(done.stdout)
         raise SystemExit(f"failed ({done.returncode}): {' '.join(argv)}")
     return str(done.stdout)
+
+
+def print_table(rows: Sequence[Sequence[str]]) -> None:
+    widths = [max(map(len, column)) for column in zip(*rows)]
+    for row in rows:
+        print("  ".join(cell.ljust(width) for cell, width in zip(row, widths)).rstrip())
 
 
 def build(kernel: str, share: str) -> str:

@@ -22,7 +22,7 @@
 #	apps		run programs beside Kafka, such as Kafka Connect
 #	web		click through the page of "kbroker web" in a browser
 #	docs, coverage, model, litmus, conversations, selftests, interop, kafkajs, librdkafka
-#	demo, selftest, bench	what these targets of make need, for one kernel
+#	demo, selftest, bench, bench-counts	what these targets of make need, for one kernel
 #	check, release	what "make check" and "make check-release" need
 #	all		everything
 #
@@ -55,7 +55,8 @@ packages_for()
 	checks)     echo sparse perl shellcheck flake8 mypy python3-typeshed python3 python3-yaml python3-jsonschema linux-source-6.12 xz-utils ;;
 	selftests)  echo dmsetup python3 python3-prometheus-client logrotate util-linux strace xfsprogs btrfs-progs ;;
 	docs)       echo python3-sphinx python3-docutils man-db ;;
-	bench)      echo redis-server redis-tools nats-server gcc libc6-dev python3 python3-confluent-kafka ;;
+	nats)       echo debian-archive-keyring util-linux ;;
+	bench-counts) echo redis-server redis-tools nats-server gcc libc6-dev python3 python3-confluent-kafka ;;
 	coverage)   echo lcov ;;
 	model)      echo spin gcc libc6-dev ;;
 	litmus)     echo debian-archive-keyring linux-source-6.12 xz-utils ;;
@@ -88,12 +89,13 @@ expand()
 	deb)   echo tools daemon deb ;;
 	demo)  echo "build-$kernel tools vm-$kernel" ;;
 	selftest) echo "build-$kernel tools vm-$kernel selftests" ;;
-	bench) echo "build-$kernel tools vm-$kernel uml bench" ;;
+	bench) echo "build-$kernel tools daemon vm-$kernel source-7.3 kafka nats" ;;
+	bench-counts) echo "build-$kernel tools vm-$kernel uml bench-counts" ;;
 	races) echo source-7.3 tools daemon vm-6.12 selftests interop ;;
 	fuzz-kernel) echo source-7.3 tools fuzz conversations ;;
 	check) echo build-6.1 build-6.12 tools vm-6.1 vm-6.12 uml unit instructions daemon checks litmus selftests docs interop ;;
 	release) echo "$(expand check) build-7.3 vm-7.3 source-7.3 debootstrap fuzz kafkajs kafka model" ;;
-	all)   echo "$(expand release) apps librdkafka bench web" ;;
+	all)   echo "$(expand release) apps librdkafka bench-counts nats web" ;;
 	*)     echo "$1" ;;
 	esac
 }
@@ -324,6 +326,24 @@ fetch_herd()
 	mv "$dir.new" "$dir"
 }
 
+# The NATS of Debian 12 cannot sync before it acknowledges; that of Debian 13 can.
+fetch_nats()
+{
+	local dir=$KB_CACHE/nats
+
+	[ ! -x "$dir/usr/sbin/nats-server" ] || return 0
+	kb_say "setup: unpacking nats-server into the cache"
+	(
+		backports trixie-main trixie
+		unpack "$dir" nats-server
+	) || {
+		kb_say "setup: nats-server can't be fetched: see $apt_log"
+		return 0
+	}
+	rm -rf "$dir"
+	mv "$dir.new" "$dir"
+}
+
 # fetch_npm NAME PACKAGE VERSION: a package without what it depends on; the tests that need it are
 # skipped where npm can't fetch it.
 fetch_npm()
@@ -474,6 +494,7 @@ main()
 		apps) fetch_apps ;;
 		daemon) fetch_libraft ;;
 		litmus) fetch_herd ;;
+		nats) fetch_nats ;;
 		librdkafka) build_librdkafka ;;
 		esac
 	done

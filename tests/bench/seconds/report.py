@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: GPL-2.0-only
+"""The tables and plots of what seconds.json holds."""
+import os
+import statistics
+import textwrap
+from typing import Any
+
+import bars
+from bench_lib import print_table
+
+TITLES = {"broker": "One broker", "cluster": "Three replicas", "processors": "One broker in a machine with one processor"}
+MACHINES = {"uml": "a user-mode Linux", "kvm": "a virtual machine", "tcg": "an emulated machine, whose times mean nothing"}
+UNFAIR = (
+    "Unfair to kbroker: it runs in {machine}, and the peers run on the host. Its requests pass two TCP stacks and its "
+    "writes two file systems, and its processor time includes both. The floor shows what that costs.",
+    "Unfair to Kafka: its many threads share the processors with the client, and in a cluster with two more JVMs. The flushes of "
+    "a single partition cannot overlap, and few run it with flush.messages=1.",
+    "Unfair to NATS: its protocol has no batches, so it acknowledges each record of one.",
+    "Unfair to both: the machine's memory has huge pages, and its disk is a file that the host has allocated already. The memory "
+    "of a peer is that of its process, with Kafka's heap of 1 GiB; kbroker's leaves out the kernel that it runs in.",
+)
+
+
+def medians(row: dict[str, Any], figure: str, unit: float = 1) -> dict[str, float]:
+    return {name: statistics.median(each[figure] for each in rounds) / unit for name, rounds in row["servers"].items()}
+
+
+def print_loads(rows: list[dict[str, Any]]) -> None:
+    lines = [("load", "server", "records/s", "spread", "CPU µs", "median ms", "99 % ms", "99.9 % ms")]
+    for row in rows:
+        for name, rate in medians(row, "records_per_second").items():
+            rates = [each["records_per_second"] for each in row["servers"][name]]
+            p50, p99, p999 = (bars.number(medians(row, figure, 1000)[name]) for figure in ("p50_us", "p99_us", "p999_us"))
+            lines.append((row["name"] if name == "kbroker" else "", name, bars.number(rate), f"{(max(rates) - min(rates)) / rate:.0%}",
+                          "" if row["rate"] else bars.number(medians(row, "cpu_us")[name]), p50, p99, p999))
+    print_table(lines)
+
+
+def tails(row: dict[str, Any]) -> dict[str, float]:
+    """A server that falls behind the rate has a backlog rather than a latency, and is marked."""
+    rates = medians(row, "records_per_second")
+    return {name + " (behind)" * (rates[name] < 0.95 * row["rate"]): ms for name, ms in medians(row, "p99_us", 1000).items()}
+
+
+def draw(path: str, title: str, note: str, groups: dict[str, dict[str, float]]) -> None:
+    if groups:
+        with open(path, "w", encoding="utf-8") as out:
+            out.write(bars.draw(title, note, groups, columns=2))
+
+
+def show(results: dict[str, Any], folder: str) -> None:
+    machine = MACHINES[results["machine"]]
+    where = f"One partition. kbroker runs in {machine}, the peers on its host with {results['host']}."
+    for part, title in TITLES.items():
+        rows = [row for row in results["loads"] if row["part"] == part]
+        if not rows:
+            continue
+        print(f"\n{title}\n")
+        print_loads(rows)
+        draw(f"{folder}/{part}-rates.svg", f"{title}: records of 100 bytes a second (more is better)", where,
+             {row["name"]: medians(row, "records_per_second") for row in rows if not row["rate"]})
+        draw(f"{folder}/{part}-latency.svg", f"{title}: ms until 99 % are acknowledged (less is better)", where,
+             {row["name"]: tails(row) for row in rows if row["rate"]})
+    if results["facts"]:
+        names = ["kbroker", *results["peers"], "floor"]
+        print()
+        print_table([("what", *names)] + [(what, *(bars.number(of[name]) if name in of else "" for name in names))
+                                          for what, of in results["facts"].items()])
+    print()
+    for kind, rates in results["writers"].items():
+        one, two = (statistics.median(rates[count]) for count in "12")
+        print(f"Two writers to two {kind} have {two / one:.2f} times the speed of one, which writes {one / 1e6:,.0f} MB a second.")
+    versions = "".join(f" {name} is {version}." for name, version in results["peers"].items())
+    for words in (f"The host has {results['host']}.{versions} Each figure is the median of its rounds. CPU is the host's processor "
+                  "time for a record, without that of the client.", *(each.format(machine=machine) for each in UNFAIR if versions),
+                  *results["warnings"], f"{os.path.relpath(folder)} has the plots, and all rounds in seconds.json."):
+        print("\n" + textwrap.fill(words, 110))
