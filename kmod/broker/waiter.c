@@ -73,7 +73,8 @@ static void kbr_waiter_join(struct kbr_waiter *waiter, struct kbr_waiter_entry *
 	entry->waiter = waiter;
 	entry->head = head;
 	waiter->count++;
-	add_wait_queue(head, &entry->wait);
+	/* This adds it at the tail, so the oldest is woken first. All are woken, since kbr_waiter_wake() returns 0. */
+	add_wait_queue_exclusive(head, &entry->wait);
 	/* Pairs with wq_has_sleeper() where the high watermark moves: the caller looks after it. */
 	smp_mb();
 }

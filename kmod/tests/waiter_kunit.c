@@ -214,6 +214,27 @@ static void kbr_waiter_test_head(struct kunit *test)
 	kbr_waiter_test_end(wt);
 }
 
+/* A wake-up goes through the queue from the oldest waiter on, and stops at none of them. */
+static void kbr_waiter_test_order(struct kunit *test)
+{
+	struct kbr_waiter_test *wt = kbr_waiter_test_begin(test, "sync");
+	struct kbr_waiter_entry entry;
+	struct kbr_waiter younger;
+	wait_queue_head_t head;
+
+	init_waitqueue_head(&head);
+	kbr_waiter_init(&younger, wt->waiter.wq, &wt->work, &entry);
+	kbr_waiter_add_head(&wt->waiter, &head);
+	kbr_waiter_add_head(&younger, &head);
+	KUNIT_EXPECT_TRUE(test, list_is_last(&entry.wait.entry, &head.head));
+	wake_up(&head);
+	KUNIT_EXPECT_TRUE(test, kbr_waiter_test_heard(wt));
+	KUNIT_EXPECT_TRUE(test, kbr_waiter_take_news(&younger));
+	kbr_waiter_drop(&younger);
+	kbr_waiter_drop(&wt->waiter);
+	kbr_waiter_test_end(wt);
+}
+
 #define KBR_WAITER_TEST_ROUNDS	2000
 
 static int kbr_waiter_test_producer(void *arg)
@@ -270,6 +291,7 @@ static struct kunit_case kbr_waiter_cases[] = {
 	KUNIT_CASE(kbr_waiter_test_bytes),
 	KUNIT_CASE(kbr_waiter_test_uncommitted),
 	KUNIT_CASE(kbr_waiter_test_head),
+	KUNIT_CASE(kbr_waiter_test_order),
 	KUNIT_CASE(kbr_waiter_test_race),
 	{}
 };
