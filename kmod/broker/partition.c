@@ -322,8 +322,7 @@ static bool kbr_partition_sync_can_wait(const struct kbr_partition *part)
 	       kbr_broker_unsynced_bytes(broker) < READ_ONCE(broker->config.unsynced_bytes_max) / 4;
 }
 
-/* Have it synced: at once if somebody waits, soon if nobody does. */
-static void kbr_partition_want_sync(struct kbr_partition *part, int acks, bool async)
+void kbr_partition_want_sync(struct kbr_partition *part, int acks, bool async)
 {
 	if (async && kbr_partition_sync_can_wait(part))
 		return;
@@ -385,9 +384,24 @@ static int kbr_partition_append_fn(void *arg)
 	return kbr_partition_append(call->part, call->p, call->append);
 }
 
-/* The same for a caller that may be a process whose cgroup is stopped now and then. */
+static int kbr_partition_append_in_turn(struct kbr_partition *part, struct kbr_produce *p, struct kbr_append *append)
+{
+	int err;
+
+	if (!kbr_turnstile_enter(&part->turnstile)) {
+		p->turn = &part->turnstile.wait;
+		return -EAGAIN;
+	}
+	err = kbr_partition_append(part, p, append);
+	kbr_turnstile_leave(&part->turnstile);
+	return err;
+}
+
+/* The same for any caller: one of many workers, or a process whose cgroup is stopped now and then. */
 static int kbr_partition_append_any(struct kbr_partition *part, struct kbr_produce *p, struct kbr_append *append)
 {
+	if (p->takes_turn)
+		return kbr_partition_append_in_turn(part, p, append);
 	if (current->flags & PF_KTHREAD)
 		return kbr_partition_append(part, p, append);
 	return kbr_offload_throttled(kbr_partition_append_fn, &(struct kbr_partition_call) { part, p, append });
@@ -459,6 +473,7 @@ int kbr_partition_produce(struct kbr_partition *part, struct kbr_produce *p)
 	int err;
 
 	p->fault = KBR_FAULT_NONE;
+	p->turn = NULL;
 	if (unlikely(topic->internal && !p->internal))
 		return -EROFS;
 	if (unlikely(p->transactional && READ_ONCE(part->returned))) {

@@ -14,6 +14,7 @@
 #include <linux/uio.h>
 #include <linux/wait.h>
 
+#include "base/turnstile.h"
 #include "broker/topic.h"
 #include "codec/batch.h"
 #include "storage/log.h"
@@ -51,6 +52,7 @@ enum kbr_partition_state {
  *	that began below; 0 there are none; negative: they are being aborted (READ_ONCE)
  * @hw_noted: the last one for its checkpoint file (kbr_broker.checkpoint_lock)
  * @wait: readers at the end and writers that wait for their acks
+ * @turnstile: for appends with &kbr_produce.takes_turn
  * @repair: work item
  * @scrub: where the scrub goes on
  * @cleaner_pause_ms: it is not compacted before (monotonic, READ_ONCE; compaction)
@@ -75,6 +77,7 @@ struct kbr_partition {
 	s64 returned;
 	s64 hw_noted;
 	wait_queue_head_t wait;
+	struct kbr_turnstile turnstile;
 	struct work_struct repair;
 	struct kbr_log_pos scrub;
 	s64 cleaner_pause_ms;
@@ -134,6 +137,7 @@ struct kbr_produce_txn {
  * @internal: the broker's own code writes to an internal topic
  * @nowait: -EAGAIN instead of waiting for unsynced bytes to fall; who parks on
  *	kbr_broker.unsynced_wait then tries again
+ * @takes_turn: -EAGAIN also if kbr_partition.turnstile does not admit it; for workers
  * @defer_sync: kbr_partition_request_sync() follows, so that what one caller
  *	appends to several partitions shares a sync
  * @final: the last close() of a device: no signal may end it, nor does it wait
@@ -152,6 +156,7 @@ struct kbr_produce_txn {
  * @log_append_time: out: ms or -1
  * @failures: out: what kbr_partition_wait_acks() compares
  * @fault: out: why a batch was refused
+ * @turn: out: if the turnstile has not admitted it, where to wait for another try; else NULL
  */
 struct kbr_produce {
 	void *buf;
@@ -160,6 +165,7 @@ struct kbr_produce {
 	bool trusted;
 	bool internal;
 	bool nowait;
+	bool takes_turn;
 	bool defer_sync;
 	bool final;
 	bool transactional;
@@ -176,6 +182,7 @@ struct kbr_produce {
 	s64 log_append_time;
 	u32 failures;
 	enum kbr_batch_fault fault;
+	wait_queue_head_t *turn;
 };
 
 /**
@@ -209,6 +216,13 @@ int kbr_partition_check(struct kbr_partition *part, struct kbr_produce *p);
  * Only without other replicas is that known to be the log end. Context: any.
  */
 s64 kbr_partition_synced_hw(const struct kbr_partition *part);
+/**
+ * kbr_partition_want_sync() - have what was appended synced: at once if somebody waits, soon if nobody does
+ * @async: the topic's flush.policy; upkeep then syncs it, unless the configs or the memory cannot wait so long
+ *
+ * Context: inside an I/O section.
+ */
+void kbr_partition_want_sync(struct kbr_partition *part, int acks, bool async);
 /** kbr_partition_request_sync() - the sync that @p->defer_sync left out, if @p->acks needs it */
 void kbr_partition_request_sync(struct kbr_partition *part, const struct kbr_produce *p);
 /** kbr_partition_sync_markers() - likewise, of markers: see kbr_partition_marked() */

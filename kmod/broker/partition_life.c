@@ -47,6 +47,7 @@ struct kbr_partition *kbr_partition_alloc(struct kbr_topic *topic, u32 index)
 	part->state = KBR_PARTITION_OFFLINE;
 	part->damaged = -1;
 	init_waitqueue_head(&part->wait);
+	kbr_turnstile_init(&part->turnstile);
 	INIT_WORK(&part->repair, kbr_partition_repair_work);
 	if (kbr_cluster_is_member(topic->broker)) {
 		part->state = KBR_PARTITION_REMOTE;

@@ -5,11 +5,11 @@
  * batch does not reach the disk later, its entry in the response is corrected.
  *
  * A request waits for two things. Before it appends a batch, it waits until
- * the broker has room below log.unsynced.bytes.max; the requests behind it
- * wait, too, or batches would change places. Afterwards it waits for its acks,
- * one partition after the other, since the response is sent after the last of
- * them anyway; meanwhile the requests behind it continue, and share the next
- * sync.
+ * the broker has room below log.unsynced.bytes.max, and for its turn at the
+ * partition; the requests behind it wait, too, or batches would change places.
+ * Afterwards it waits for its acks, one partition after the other, since the
+ * response is sent after the last of them anyway; meanwhile the requests behind
+ * it continue, and share the next sync.
  *
  * The first batch of a transaction in a partition also waits for the transaction's
  * coordinator. From version 12 on that adds the partition to the transaction, together
@@ -99,7 +99,7 @@ struct kbr_produce_added {
  * @index: partition that is being written
  * @index_err: why it can't be
  * @produce: what is written to it
- * @again: @produce was validated and waits for room, or for @progress
+ * @again: @produce was validated and waits for room, for its turn, or for @progress
  * @asking: the transaction's coordinator must know of the partition first
  * @asked: how often it was asked
  * @progress: the question
@@ -534,7 +534,7 @@ static int kbr_produce_append_batch(struct kbr_request *req, struct kbr_partitio
 	}
 }
 
-/* Validate and append. -EAGAIN: no room, try again; else the partition is answered. */
+/* Validate and append. -EAGAIN: it has to wait, try again; else the partition is answered. */
 static int kbr_produce_partition(struct kbr_request *req, bool expired)
 {
 	struct kbr_produce_state *state = req->priv;
@@ -554,6 +554,8 @@ static int kbr_produce_partition(struct kbr_request *req, bool expired)
 		result.why = NULL;
 		result.err = kbr_produce_reserve(req, state);
 	}
+	/* Other writers are no reason to refuse it: when its time is up, its worker waits for them. */
+	p->takes_turn = !expired;
 	if (!result.err)
 		result.err = kbr_produce_append_batch(req, part);
 	/* Another broker forwards what its device has written: only what is final must look so. */
@@ -694,10 +696,12 @@ static wait_queue_head_t *kbr_produce_head(struct kbr_request *req)
 {
 	const struct kbr_produce_state *state = req->priv;
 
-	return state->asking ? state->progress.head : &kbr_request_broker(req)->unsynced_wait;
+	if (state->asking)
+		return state->progress.head;
+	return state->produce.turn ?: &kbr_request_broker(req)->unsynced_wait;
 }
 
-/* Append all that is left. True when through; false: parked until there is room. */
+/* Append all that is left. True when through; false: parked. */
 static bool kbr_produce_append(struct kbr_request *req)
 {
 	struct kbr_produce_state *state = req->priv;
@@ -720,6 +724,7 @@ static bool kbr_produce_append(struct kbr_request *req)
 			kbr_produce_sync(state);
 			kbr_produce_park(req);
 			head = kbr_produce_head(req);
+			req->in_line = head == state->produce.turn;
 			kbr_waiter_add_head(&req->waiter, head);
 			err = kbr_produce_partition(req, kbr_produce_expired(state));
 			if (err && head == kbr_produce_head(req))

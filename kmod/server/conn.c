@@ -527,7 +527,7 @@ static bool kbr_conn_peer_speaks(struct kbr_conn *conn)
  */
 static bool kbr_conn_cuts_short(struct kbr_conn *conn, const struct kbr_request *req, ktime_t now)
 {
-	if (req->settled)
+	if (req->settled || req->in_line)
 		return false;
 	if (conn->state != KBR_CONN_OPEN)
 		return true;

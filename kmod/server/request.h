@@ -81,6 +81,8 @@ struct kbr_handler {
  *	appended). A request that is parked without it holds back all later ones
  * @ordered: with @settled: later ones begin only when it is answered, since they
  *	may ask for what it changes (an OffsetCommit)
+ * @in_line: while parked and not @settled: it only waits for its turn among other requests, which
+ *	a stop of the broker does not cut short
  * @charged: what its connection's account says that it holds (conn.c)
  * @pinned: bytes of memory beside @frame and @reply that it holds (@priv, what
  *	hangs on it), for the accounts of its connection; kept by the handler
@@ -114,6 +116,7 @@ struct kbr_request {
 	struct kbr_wire_writer reply;
 	bool settled;
 	bool ordered;
+	bool in_line;
 	size_t charged;
 	size_t pinned;
 	struct kbr_reply_slice *slices;

@@ -17,6 +17,7 @@
 #include "broker/server_ops.h"
 #include "control/config_set.h"
 #include "control/net.h"
+#include "kbr_unaligned.h"
 #include "tests/lib/server_test.h"
 
 /* Clients of one test */
@@ -543,6 +544,28 @@ static void kbr_conn_test_stop(struct kunit *test)
 		kbr_conn_test_expect_end(ct, n);
 }
 
+/* A Produce that waits for its turn when the stop begins is acknowledged: its client would send it twice. */
+static void kbr_conn_test_stop_in_line(struct kunit *test)
+{
+	struct kbr_conn_test *ct = kbr_conn_test_begin(test, NULL, NULL);
+	struct kbr_server *server = ct->broker->server;
+	/* The response up to its error code: one topic, "t", one partition, its index */
+	u8 body[4 + 3 + 4 + 4 + 2];
+
+	while (kbr_turnstile_enter(&ct->part->turnstile))
+		;
+	kbr_ram_set_sync_delay(ct->tb->dir, 20000);
+	kbr_conn_test_send_produce(ct, 0, 1);
+	kbr_conn_test_wait(ct, 0, 1, 1);
+	flush_workqueue(server->wq);
+	KUNIT_EXPECT_EQ(test, kbr_log_end(&ct->part->log), 0);
+	WRITE_ONCE(server->draining, true);
+	kbr_turnstile_leave(&ct->part->turnstile);
+	kbr_conn_test_expect(ct, 0, 1, body, sizeof(body));
+	KUNIT_EXPECT_EQ(test, get_unaligned_be16(body + sizeof(body) - 2), 0);
+	kbr_conn_test_expect_end(ct, 0);
+}
+
 /* When the namespace ends nobody is answered, and the stop that follows finds them gone. */
 static void kbr_conn_test_abort(struct kunit *test)
 {
@@ -600,6 +623,7 @@ static struct kunit_case kbr_conn_test_cases[] = {
 	KUNIT_CASE(kbr_conn_test_gone),
 	KUNIT_CASE(kbr_conn_test_listener_del),
 	KUNIT_CASE(kbr_conn_test_stop),
+	KUNIT_CASE(kbr_conn_test_stop_in_line),
 	KUNIT_CASE(kbr_conn_test_abort),
 	KUNIT_CASE(kbr_conn_test_fin_timeout),
 	{}

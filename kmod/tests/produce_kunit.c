@@ -549,6 +549,37 @@ static void kbr_prod_test_room(struct kunit *test)
 	kbr_test_server_end(ts);
 }
 
+/* While others fill the partition's turnstile, a request is parked. Its timeout does not refuse it. */
+static void kbr_prod_test_turn(struct kunit *test)
+{
+	struct kbr_test_server *ts = kbr_prod_test_begin(test, "flush.policy", "async");
+	struct kbr_topic *topic = kbr_test_topic(ts->tb, "t");
+	struct kbr_partition *part = kbr_topic_partition(topic, 0);
+	struct kbr_test_request *dropped, *patient;
+	struct kbr_test_produced got;
+
+	while (kbr_turnstile_enter(&part->turnstile))
+		;
+	dropped = kbr_prod_test_send_one(ts, 8, KBR_TEST_LONG_MS);
+	patient = kbr_prod_test_send_one(ts, 8, KBR_TEST_LONG_MS);
+	KUNIT_EXPECT_EQ(test, patient->req.state, KBR_REQUEST_PARKED);
+	KUNIT_EXPECT_FALSE(test, patient->req.settled);
+	KUNIT_EXPECT_EQ(test, kbr_prod_test_result(kbr_prod_test_send_one(ts, 8, 10), &got), 0);
+	KUNIT_EXPECT_EQ(test, got.base_offset, 0);
+
+	/* The first in line never takes its turn. */
+	KUNIT_EXPECT_FALSE(test, patient->req.waiter.news);
+	kbr_turnstile_leave(&part->turnstile);
+	kbr_test_release(dropped);
+	KUNIT_EXPECT_TRUE(test, patient->req.waiter.news);
+	KUNIT_EXPECT_EQ(test, kbr_prod_test_result(patient, &got), 0);
+	KUNIT_EXPECT_EQ(test, got.base_offset, 1);
+	KUNIT_EXPECT_EQ(test, kbr_log_end(&part->log), 2);
+	KUNIT_EXPECT_EQ(test, part->turnstile.inside, num_online_cpus() - 1);
+	kbr_topic_put(topic);
+	kbr_test_server_end(ts);
+}
+
 /* One request to several partitions: each has its answer, and a sync serves them all. */
 static void kbr_prod_test_many(struct kunit *test)
 {
@@ -597,6 +628,7 @@ static struct kunit_case kbr_prod_test_cases[] = {
 	KUNIT_CASE(kbr_prod_test_late_many),
 	KUNIT_CASE(kbr_prod_test_drop),
 	KUNIT_CASE(kbr_prod_test_room),
+	KUNIT_CASE(kbr_prod_test_turn),
 	KUNIT_CASE(kbr_prod_test_many),
 	{}
 };
