@@ -233,6 +233,7 @@ static int kbr_replica_append_some(struct kbr_partition *part, void *buf, size_t
 		.follows = *end,
 		.now_ms = kbr_clock_now_ms(),
 	};
+	bool markers = false;
 	int size, err;
 
 	part->replicas->inherited = min(part->replicas->inherited, *end);
@@ -256,6 +257,7 @@ static int kbr_replica_append_some(struct kbr_partition *part, void *buf, size_t
 				break;
 			return kbr_replica_rewind(part) ?: -EAGAIN;
 		}
+		markers |= verdict->batch.attributes & KBR_BATCH_CONTROL;
 		append.len += size;
 		append.batches++;
 		*end = kbr_batch_last_offset(&verdict->batch) + 1;
@@ -264,6 +266,9 @@ static int kbr_replica_append_some(struct kbr_partition *part, void *buf, size_t
 	if (!append.batches)
 		return 0;
 	err = kbr_log_append(&part->log, &append, false);
+	/* Its coordinator forgets a transaction that has ended, so nobody would write a lost marker again. */
+	if (unlikely(markers) && !err)
+		kbr_log_request_sync(&part->log, 0);
 	if (unlikely(err == -ENOSPC))
 		WRITE_ONCE(part->replicas->no_room_for, append.len);
 	return err;
@@ -275,7 +280,7 @@ int kbr_replica_append(struct kbr_partition *part, void *buf, size_t len, s32 le
 	struct kbr_broker *broker = part->topic->broker;
 	struct kbr_batch_verdict *verdicts = NULL;
 	size_t used = 0, at = 0;
-	s64 deleted, end = 0;
+	s64 deleted, before, end = 0;
 	int idx, err = 0;
 
 	if (len) {
@@ -286,6 +291,7 @@ int kbr_replica_append(struct kbr_partition *part, void *buf, size_t len, s32 le
 	idx = srcu_read_lock(&broker->io);
 	/* what was deleted was committed, also if the log has to begin before that */
 	deleted = kbr_log_start(&part->log);
+	before = kbr_log_end(&part->log);
 	do {
 		/* looked at for each part: a change of the role stops the rest (M1) */
 		err = kbr_replica_check_follower(part, leader_epoch);
@@ -299,7 +305,10 @@ int kbr_replica_append(struct kbr_partition *part, void *buf, size_t len, s32 le
 		at += used;
 	} while (!err && used && at < len);
 	if (at)
-		kbr_log_request_sync(&part->log, !READ_ONCE(part->topic->config.flush_async));
+		kbr_partition_want_sync(part, KBR_ACKS_ALL, READ_ONCE(part->topic->config.flush_async));
+	/* A follower that catches up may replace a replica that has had these records on disk for long. */
+	if (at && before < hw)
+		kbr_log_request_sync(&part->log, 0);
 	/* What the leader has deleted may be what makes room here. */
 	if (!err || err == -ENOSPC) {
 		kbr_replica_follow_hw(part, max(hw, deleted));

@@ -956,6 +956,7 @@ static void kbr_topic_publish_change(struct kbr_topic *topic, const struct kbr_t
 	const struct kbr_owner *owner = &change->owner;
 	struct kbr_partition_array *old = kbr_topic_array(topic);
 	struct kbr_broker *broker = topic->broker;
+	bool was_async = topic->config.flush_async;
 	unsigned int i;
 
 	down_write(&broker->topics_sem);
@@ -982,6 +983,9 @@ static void kbr_topic_publish_change(struct kbr_topic *topic, const struct kbr_t
 	/* flush.policy may have become async: what is there may be read at once. */
 	for (i = 0; i < kbr_topic_array(topic)->count; i++)
 		kbr_partition_advance(kbr_topic_array(topic)->part[i], 0);
+	/* If it has become sync, writers may now wait for records whose sync was left to upkeep. */
+	if (was_async && !config->flush_async)
+		mod_delayed_work(broker->work_wq, &broker->upkeep, 0);
 	/* Readers of "all" look for new partitions. */
 	kbr_topic_wake(topic);
 }

@@ -19,6 +19,7 @@
 #include "tests/lib/broker_test.h"
 #include "codec/record.h"
 #include "codec/txn_marker.h"
+#include "control/config_set.h"
 #include "control/fetcher_ops.h"
 #include "ops/topic_ops.h"
 #include "storage/log_internal.h"
@@ -30,12 +31,14 @@ struct kbr_rep_test {
 	struct kbr_replica_state state;
 	struct kbr_refusal why;
 	u8 *buf;
+	s64 hw;		/* what kbr_rep_send() gives as the leader's high watermark */
 };
 
 static void kbr_rep_begin(struct kunit *test, struct kbr_rep_test *rt, const char *config,
 			  const char *value)
 {
 	memset(rt, 0, sizeof(*rt));
+	rt->hw = 1000;
 	rt->tb = kbr_test_init(test);
 	rt->buf = kunit_kzalloc(test, 1024, GFP_KERNEL);
 	KUNIT_ASSERT_NOT_NULL(test, rt->buf);
@@ -777,7 +780,7 @@ static int kbr_rep_send(struct kunit *test, struct kbr_rep_test *rt, s64 offset,
 		kbr_batch_stamp(rt->buf + len, offset, 1);
 		len += batch.size;
 	}
-	return kbr_replica_append(rt->part, rt->buf, len, rt->state.leader_epoch, 1000, 0);
+	return kbr_replica_append(rt->part, rt->buf, len, rt->state.leader_epoch, rt->hw, 0);
 }
 
 /* A copy that is begun with one leader and finished with another has the marker of each transaction. */
@@ -1288,6 +1291,43 @@ static void kbr_replica_test_no_files(struct kunit *test)
 	}
 }
 
+/* The synced end, once the syncs that were requested are over */
+static s64 kbr_rep_synced(struct kbr_rep_test *rt)
+{
+	kbr_syncer_flush(rt->part->log.env->syncer, &rt->part->log.sync);
+	return kbr_log_synced(&rt->part->log);
+}
+
+/* A follower of an async topic leaves the sync of new records to upkeep, and of no others. */
+static void kbr_replica_test_async(struct kunit *test)
+{
+	struct kbr_topic_change change = { .partitions = -1 };
+	struct kbr_rep_test rt;
+
+	kbr_rep_begin(test, &rt, "flush.policy", "async");
+	KUNIT_ASSERT_EQ(test, kbr_rep_elect(&rt, 2), 0);
+	cancel_delayed_work_sync(&rt.topic->broker->upkeep);
+	rt.hw = 2;
+	KUNIT_EXPECT_EQ(test, kbr_rep_send(test, &rt, 0, ".."), 0);
+	KUNIT_EXPECT_EQ_MSG(test, kbr_rep_synced(&rt), 2, "it catches up");
+	KUNIT_EXPECT_EQ(test, kbr_rep_send(test, &rt, 2, ".a"), 0);
+	KUNIT_EXPECT_EQ_MSG(test, kbr_rep_synced(&rt), 2, "new records");
+	KUNIT_EXPECT_EQ(test, kbr_rep_send(test, &rt, 4, "A."), 0);
+	KUNIT_EXPECT_EQ_MSG(test, kbr_rep_synced(&rt), 6, "a marker");
+	KUNIT_EXPECT_EQ(test, kbr_rep_send(test, &rt, 6, "."), 0);
+	kbr_rep_upkeep(&rt);
+	KUNIT_EXPECT_EQ_MSG(test, kbr_rep_synced(&rt), 7, "upkeep");
+
+	cancel_delayed_work_sync(&rt.topic->broker->upkeep);
+	KUNIT_EXPECT_EQ(test, kbr_rep_send(test, &rt, 7, "."), 0);
+	KUNIT_ASSERT_EQ(test, kbr_config_set_put(&change.set, "flush.policy", "sync"), 0);
+	KUNIT_EXPECT_EQ(test, kbr_test_alter(rt.tb, "t", &change), 0);
+	flush_work(&rt.topic->broker->upkeep.work);
+	KUNIT_EXPECT_EQ_MSG(test, kbr_rep_synced(&rt), 8, "the policy has changed");
+	kbr_config_set_free(&change.set);
+	kbr_rep_end(&rt);
+}
+
 static struct kunit_case kbr_replica_cases[] = {
 	KUNIT_CASE(kbr_replica_test_watermark),
 	KUNIT_CASE(kbr_replica_test_readers_end),
@@ -1325,6 +1365,7 @@ static struct kunit_case kbr_replica_cases[] = {
 	KUNIT_CASE(kbr_replica_test_full_disk),
 	KUNIT_CASE(kbr_replica_test_full_for_line),
 	KUNIT_CASE(kbr_replica_test_no_files),
+	KUNIT_CASE(kbr_replica_test_async),
 	{}
 };
 
