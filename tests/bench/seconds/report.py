@@ -22,7 +22,7 @@ UNFAIR = (
 
 
 def medians(row: dict[str, Any], figure: str, unit: float = 1) -> dict[str, float]:
-    return {name: statistics.median(each[figure] for each in rounds) / unit for name, rounds in row["servers"].items()}
+    return {name: statistics.median(each[figure] for each in rounds) / unit for name, rounds in row["servers"].items() if rounds}
 
 
 def print_loads(rows: list[dict[str, Any]]) -> None:
