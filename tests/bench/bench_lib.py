@@ -98,3 +98,11 @@ def by_function(share: str, name: str) -> collections.Counter[str]:
             at = int(address, 16)
             total[symbols[bisect.bisect(starts, at) - 1][1] if at >> 63 else "user space"] += int(count)
     return total
+
+
+def print_profile(share: str, name: str, units: float) -> None:
+    """Where the last round of a section spent its instructions, by functions, for each of its units."""
+    total = by_function(share, name)
+    print(f"{sum(total.values()) / units:12.3f} {name}, all")
+    for function, count in total.most_common(70):
+        print(f"{count / units:12.3f} {function}")
