@@ -3,13 +3,13 @@
 # kbroker: "make help" lists the targets. The module is built for one kernel at
 # a time (KERNEL=), out of the sources, into build/.
 
-KERNEL	?= 6.1
+KERNEL	?= $(shell bash -c '. tests/lib/common.sh && kb_default_kernel')
 BUILD	?= $(CURDIR)/build
 DESTDIR	?=
 KVER	?=
 V	?=
 
-export KBROKER_KERNEL	:= $(filter 6.1 6.12 7.3,$(KERNEL))
+export KBROKER_KERNEL	:= $(filter-out running uml% kcsan,$(KERNEL))
 export KBROKER_BUILD	:= $(abspath $(BUILD))
 
 ifeq ($(KBROKER_KERNEL),)
@@ -20,10 +20,10 @@ all: modules tools
 
 help:
 	@echo "make demo            see it work: builds, boots a throw-away machine, cuts its power"
-	@echo "make check           test it: builds the module for both kernels, boots virtual machines"
+	@echo "make check           test it: builds the module, boots virtual machines"
 	@echo "make shell           a shell in a machine with the module loaded"
 	@echo ""
-	@echo "make modules         kbroker.ko for KERNEL: 6.1 (default), 6.12, 7.3, running, uml"
+	@echo "make modules         kbroker.ko for KERNEL: native, running, uml, or one of tests/lib/kernels"
 	@echo "make tools           the kbroker command, its library, man pages"
 	@echo "make install         both, for the running and the newest kernel, or KVER=RELEASE (DESTDIR, PREFIX)"
 	@echo "make uninstall       remove what install has installed, for all kernels"
@@ -56,7 +56,7 @@ setup-%:
 	@tests/lib/setup.sh $*
 
 modules:
-	@case $(KERNEL) in 6.1|6.12|7.3) tests/lib/setup.sh build-$(KERNEL) ;; uml*) tests/lib/setup.sh uml ;; esac
+	@case $(KERNEL) in running|kcsan) ;; uml*) tests/lib/setup.sh uml ;; *) tests/lib/setup.sh build-$(KERNEL) ;; esac
 	@tools/build/module $(KERNEL)
 
 tools: setup-tools setup-daemon

@@ -6,9 +6,12 @@
 # deb_base RELEASE: a Debian with a kernel, its headers and dkms, in $KB_CACHE/debian/RELEASE. Prints
 # a plan without tests if it can't be fetched.
 deb_base()
-{
+(
 	local release=$1 base=$KB_CACHE/debian/$1 log=$KB_CACHE/debootstrap-$1.log
 
+	# Two suites may want it at once.
+	exec 6>"$KB_CACHE/.debootstrap-$release.lock"
+	flock 6
 	[ ! -d "$base" ] || return 0
 	kb_say "fetching Debian $release into the cache"
 	# a debootstrap that was killed may have left mounts there
@@ -22,16 +25,18 @@ deb_base()
 		mv "$base.new" "$base"
 	else
 		echo "1..0 # SKIP Debian $release cannot be fetched: see $log"
-		return 1
+		return 4
 	fi
-}
+)
 
 # deb_builder RELEASE: the same with all that "make deb" installs, in $KB_CACHE/debian/RELEASE-build. To
 # be called in a mount namespace of its own, as all that mounts something.
 deb_builder()
-{
+(
 	local base=$KB_CACHE/debian/$1 dir=$KB_CACHE/debian/$1-build log=$KB_CACHE/debootstrap-$1-build.log
 
+	exec 6>"$KB_CACHE/.debootstrap-$1.lock"
+	flock 6
 	[ ! -d "$dir" ] || return 0
 	kb_say "installing what builds packages in Debian $1, into the cache"
 	rm -rf --one-file-system "$dir.new"
@@ -41,7 +46,7 @@ deb_builder()
 	umount "$dir.new/proc"
 	rm -rf "$dir.new/checkout"
 	mv "$dir.new" "$dir"
-}
+)
 
 # deb_kver RELEASE: the release of its kernel
 deb_kver()

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 # shellcheck shell=bash
 #
-# Sourced by the scripts that build and test kbroker: directories, messages and the list of kernels.
+# Sourced by the scripts that build and test kbroker: directories, messages, architectures and kernels.
 # setup.sh installs packages, not this file.
 
 KB_TOP=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
@@ -23,54 +23,31 @@ export KB_COMPLAINTS
 
 kb_say() { printf '%s\n' "$*" >&2; }
 kb_die() { printf '%s: %s\n' "${0##*/}" "$*" >&2; exit 1; }
+# kb_skip REASON: this machine cannot do it. tests/run skips what ends so, and prints the reason.
+kb_skip() { printf '%s: %s\n' "${0##*/}" "$*" >&2; exit 4; }
 
-# kb_headers 6.1|6.12: the directory that modules for Debian's stock kernel of that
-# series are built in: the newest of those installed and of those that setup.sh has
-# unpacked. Fails if there is none. "trixie" is the kernel of the Debian 13 in the cache.
-kb_headers()
+# kb_needs COMMAND...
+kb_needs()
 {
-	local dir
+	local name
 
-	dir=$(for dir in {,"$KB_CACHE"/headers/*}/usr/src/linux-headers-"$1".[0-9]*-amd64 \
-		"$KB_CACHE/debian/$1"/usr/src/linux-headers-*-amd64; do
-		[ ! -d "$dir" ] || printf '%s %s\n' "${dir##*/}" "$dir"
-	done | sort -V | tail -n 1)
-	[ -n "$dir" ] && printf '%s\n' "${dir#* }"
+	for name; do
+		command -v "$name" >/dev/null || kb_skip "it needs $name, which this machine does not have"
+	done
 }
 
-# kb_kver 6.1|6.12: the release of the kernel that those headers belong to
-kb_kver()
-{
-	local dir
-
-	dir=$(kb_headers "$1") && printf '%s\n' "${dir##*/linux-headers-}"
-}
-
-# kb_kernel_root KVER: a directory with boot/vmlinuz-KVER and
-# usr/lib/modules/KVER in it: / when that kernel is installed, otherwise where
-# setup.sh has unpacked its package.
-kb_kernel_root()
-{
-	if [ -e "/boot/vmlinuz-$1" ] && [ -d "/usr/lib/modules/$1/kernel" ]; then
-		printf '/\n'
-	elif [ -e "$KB_CACHE/kernel/$1/boot/vmlinuz-$1" ]; then
-		printf '%s\n' "$KB_CACHE/kernel/$1"
-	elif [ -e "$KB_CACHE/debian/trixie/boot/vmlinuz-$1" ]; then
-		printf '%s\n' "$KB_CACHE/debian/trixie"
-	else
-		return 1
-	fi
-}
+. "$KB_TOP/tests/lib/arch.sh"
+. "$KB_TOP/tests/lib/stock.sh"
 
 # kb_source: the kernel source that the user-mode kernel, checkpatch and the netlink
 # generator come from; unpacked on first use, and when the package changes. Three
 # quarters of it, drivers and processors that none of them has, are left out.
 kb_source()
 {
-	local tar=/usr/src/linux-source-6.12.tar.xz dir=$KB_CACHE/src/linux-source-6.12 version
+	local package=$KB_CACHE/linux-source-6.12 dir=$KB_CACHE/src/linux-source-6.12 tar version
 
-	version=$(dpkg-query -W -f '${Version}' linux-source-6.12 2>/dev/null) ||
-		kb_die "linux-source-6.12 is not installed: run tests/lib/setup.sh uml"
+	[ -e "$package/version" ] || "$KB_TOP/tests/lib/setup.sh" source-6.12 >&2 || exit
+	tar=$package/usr/src/linux-source-6.12.tar.xz version=$(<"$package/version")
 	mkdir -p "$KB_CACHE/src"
 	(
 		flock 9

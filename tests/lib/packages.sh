@@ -10,7 +10,7 @@ packages_for()
 	build-*)    echo make gcc libc6-dev libelf1 kmod pahole perl xz-utils ;;	# and headers
 	tools)      echo make gcc libc6-dev pkg-config libnl-3-dev libnl-genl-3-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libmicrohttpd-dev libgnutls28-dev libpcre2-dev libseccomp-dev nettle-dev ;;
 	vm-*)       echo qemu-system-x86 busybox-static e2fsprogs kmod cpio xz-utils iproute2 ;;
-	uml)        echo make gcc libc6-dev flex bison bc libelf-dev libssl-dev xz-utils linux-source-6.12 ccache e2fsprogs python3 kmod ;;
+	uml)        echo make gcc libc6-dev flex bison bc libelf-dev libssl-dev xz-utils debian-archive-keyring ccache e2fsprogs python3 kmod ;;
 	source-7.3) echo patch lz4 debian-archive-keyring "$(packages_for uml)" ;;
 	conversations) echo python3-yaml iproute2 busybox-static ;;
 	unit)       echo make gcc libc6-dev pkg-config libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libpcre2-dev ;;
@@ -24,14 +24,14 @@ packages_for()
 	deb)        echo build-essential debhelper dh-dkms dpkg-dev lintian python3-docutils ;;
 	fuzz)       echo clang libclang-rt-14-dev llvm make libc6-dev pkg-config libzstd-dev liblz4-dev zlib1g-dev libpcre2-dev
 		    echo libuv1-dev libgnutls28-dev ;;
-	checks)     echo sparse perl shellcheck flake8 mypy python3-typeshed python3 python3-yaml python3-jsonschema linux-source-6.12 xz-utils ;;
+	checks)     echo sparse perl shellcheck flake8 mypy python3-typeshed python3 python3-yaml python3-jsonschema xz-utils ;;
 	selftests)  echo dmsetup python3 python3-prometheus-client logrotate util-linux strace xfsprogs btrfs-progs ;;
 	docs)       echo python3-sphinx python3-docutils man-db ;;
 	nats)       echo debian-archive-keyring util-linux ;;
 	bench-counts) echo redis-server redis-tools nats-server gcc libc6-dev python3 python3-confluent-kafka ;;
 	coverage)   echo lcov ;;
 	model)      echo spin gcc libc6-dev ;;
-	litmus)     echo debian-archive-keyring linux-source-6.12 xz-utils ;;
+	litmus)     echo debian-archive-keyring xz-utils ;;
 	kcat)       echo kcat ;;
 	interop)    echo kcat python3-kafka python3-lz4 python3-snappy python3-zstandard python3-confluent-kafka ;;
 	kafkajs)    # keep a Node.js that was installed another way

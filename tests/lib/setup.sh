@@ -4,13 +4,12 @@
 # tests/lib/setup.sh PURPOSE...: install what a purpose needs and the machine
 # lacks, with apt and without questions, and say what is done. Purposes:
 #
-#	build-6.1, build-6.12	compile the module for that stock kernel
+#	build-KERNEL	compile the module for a kernel of tests/lib/kernels, or for "native"
+#	vm-KERNEL	boot that kernel in a virtual machine
 #	tools		compile the command and the library
-#	vm-6.1, vm-6.12		boot that stock kernel in a virtual machine
-#	build-7.3, vm-7.3	the same for the kernel of Debian 13's backports, which an older
-#			release builds modules for in a Debian 13 in the cache
+#	cross-ARCH	compile and run them for arm64, ppc64el or s390x
 #	uml		build and run the user-mode kernel
-#	source-7.3	build kernels from the source in Debian 13's backports
+#	source-6.12, source-7.3	the source of that kernel
 #	races, fuzz-kernel	what "make check-races" and "make fuzz-kernel" need
 #	daemon		compile kbrokerd, and libraft for it
 #	install		build the module for this machine's own kernels, and manual pages
@@ -26,155 +25,80 @@
 #	check, release	what "make check" and "make check-release" need
 #	all		everything
 #
-# Kernel images, and headers that depend on one, are unpacked into the cache rather
-# than installed: a test must not add a boot entry. The machine's apt sources are
-# never touched.
+# Kernels and their headers are unpacked into the cache rather than installed: a test must
+# not add a boot entry. The machine's apt sources are never touched. The exit status is 4
+# if this machine cannot have a kernel; check, release and all go on without it.
 set -euo pipefail
 . "$(dirname "$0")/common.sh"
 . "$KB_TOP/tests/lib/packages.sh"
+. "$KB_TOP/tests/lib/archive.sh"
 
 expand()
 {
-	local kernel=${KBROKER_KERNEL:-6.1}
+	local kernel
 
+	kernel=$(kb_default_kernel)
 	case $1 in
 	deb)   echo tools daemon deb ;;
-	demo)  echo "build-$kernel tools vm-$kernel" ;;
+	demo)  echo "build-$kernel tools daemon vm-$kernel" ;;
 	selftest) echo "build-$kernel tools vm-$kernel selftests" ;;
 	bench) echo "build-$kernel tools daemon vm-$kernel source-7.3 kafka nats" ;;
 	bench-counts) echo "build-$kernel tools vm-$kernel uml bench-counts" ;;
 	races) echo source-7.3 tools daemon vm-6.12 selftests interop ;;
 	fuzz-kernel) echo source-7.3 tools fuzz conversations ;;
-	check) echo build-6.1 build-6.12 tools vm-6.1 vm-6.12 uml unit instructions daemon checks litmus selftests docs interop ;;
+	check)
+		for kernel in $(kb_check_kernels); do
+			echo "build-$kernel vm-$kernel"
+		done
+		echo tools uml unit instructions daemon checks litmus selftests docs interop
+		;;
 	release) echo "$(expand check) build-7.3 vm-7.3 source-7.3 debootstrap fuzz kafkajs kafka model" ;;
 	all)   echo "$(expand release) apps librdkafka bench-counts nats web" ;;
 	*)     echo "$1" ;;
 	esac
 }
 
-# The package with headers of a stock kernel, unless there are some.
-headers_of()
-{
-	local series=$1 package=linux-headers-amd64
+# Libraries that the tools are built with, and programs that the tests run in a machine
+cross_libraries=(libc6-dev libnl-genl-3-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libmicrohttpd-dev libgnutls28-dev libpcre2-dev
+		 libseccomp-dev nettle-dev libuv1-dev libraft-dev/bookworm-backports libraft0/bookworm-backports)
+cross_programs=(bash busybox-static coreutils dash debianutils diffutils findutils grep gzip hostname libc-bin mawk mount procps sed tar
+		util-linux util-linux-extra xz-utils kmod iproute2 e2fsprogs xfsprogs btrfs-progs dmsetup openssl strace python3 kcat
+		python3-yaml python3-lz4 python3-snappy python3-zstandard python3-confluent-kafka)
 
-	! kb_kver "$series" >/dev/null || return 0
-	# A security update comes in two steps: until the new kernel is signed this package
-	# asks for headers that have been replaced.
-	if [ "$series" != 6.1 ] || ! apt-get -s install "$package" >/dev/null 2>&1; then
-		package=$(apt-cache search --names-only "^linux-headers-${series/./\\.}\\.[^-]*(-[0-9]+)?-amd64\$" |
-			  cut -d ' ' -f 1 | sort -V | tail -n 1)
+fetch_cross()
+{
+	fetch_root "$1" "${cross_libraries[@]}" "${cross_programs[@]}"
+	install_missing "gcc-$(kb_triplet "$1")" "libc6-dev-$1-cross"
+}
+
+# fetch_build KERNEL: its headers, and the compiler that it was built with
+fetch_build()
+{
+	local arch compiler
+
+	fetch_headers "$1"
+	arch=$(kb_kernel_arch "$1") compiler=$(kb_kernel_compiler "$(kb_headers "$1")")
+	if [ "$arch" != "$(kb_host_arch)" ]; then
+		install_missing "gcc-$(kb_triplet "$arch")"
+	elif [ -z "$(kb_kernel_release "$1")" ] && kb_has_apt && [[ $compiler =~ gcc-[0-9]+$ ]] && ! command -v "$compiler" >/dev/null; then
+		install_missing "${BASH_REMATCH[0]}"
 	fi
-	[ -n "$package" ] || kb_die "there is no package with headers of Linux $series"
-	echo "$package"
 }
 
-# backports RELEASE [SUITE]: from now on the functions below read that release's backports, or SUITE, with
-# an apt that has sources, lists and archives of its own.
-apt_options=()
-backports()
+# fetch_vm KERNEL: its image, and for another architecture the emulator and the programs
+fetch_vm()
 {
-	local own=$KB_CACHE/apt/$1 mirror
+	local arch
 
-	# shellcheck disable=SC2016 # apt's own variable
-	mirror=$(apt-get indextargets --format '$(REPO_URI)' "Codename: bookworm" "Origin: Debian" 2>/dev/null | head -n 1)
-	mkdir -p "$own/lists/partial" "$own/archives/partial"
-	echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg]" \
-		"${mirror:-http://deb.debian.org/debian/} ${2:-$1-backports} main" >"$own/sources.list"
-	apt_options=(-o Dir::Etc::SourceList="$own/sources.list" -o Dir::Etc::SourceParts=/dev/null
-		     -o Dir::State::Lists="$own/lists" -o Dir::Cache="$own" -o Dir::Cache::Archives="$own/archives")
-	quietly apt-get "${apt_options[@]}" -q -o Acquire::Retries=3 -o APT::Sandbox::User=root update
-}
-
-# unpack DIR PACKAGE...: download packages and unpack them into DIR.new
-unpack()
-{
-	local dir=$1.new deb
-	shift
-
-	rm -rf "$dir"
-	mkdir -p "$dir/deb"
-	(cd "$dir/deb" && quietly apt-get "${apt_options[@]}" -q -o Acquire::Retries=3 -o APT::Sandbox::User=root download "$@")
-	for deb in "$dir"/deb/*.deb; do
-		quietly dpkg-deb -x "$deb" "$dir"
-	done
-	rm -rf "$dir/deb"
-}
-
-# needs_image PACKAGE: since 6.12 the headers depend on the kernel's image
-needs_image() { apt-cache depends "$1" | grep -q 'Depends: <*linux-image-'; }
-
-fetch_headers()
-{
-	local package=$1 kver=${1#linux-headers-} dir packages
-
-	dir=$KB_CACHE/headers/$kver
-	kb_say "setup: unpacking $package into the cache"
-	mapfile -t packages < <(apt-cache "${apt_options[@]}" depends "$package" | sed -nE 's/.*Depends: (linux-(headers|kbuild)-.*)/\1/p')
-	unpack "$dir" "$package" "${packages[@]}"
-	# its Makefile names the other package's by the path it would be installed at
-	sed -i "s|/usr/src/|$dir/usr/src/|" "$dir.new/usr/src/$package/Makefile"
-	rm -rf "$dir"
-	mv "$dir.new" "$dir"
-}
-
-# The image of the kernel whose headers the module is built for.
-fetch_kernel()
-{
-	local series=$1 kver dir package
-
-	kver=$(kb_kver "$series") || kb_die "no headers of Linux $series"
-	kb_kernel_root "$kver" >/dev/null && return 0
-	apt_update
-	package=linux-image-$kver
-	[ -n "$(apt-cache madison "$package" 2>/dev/null)" ] || package+=-unsigned
-	kb_say "setup: unpacking $package into the cache"
-	dir=$KB_CACHE/kernel/$kver
-	unpack "$dir" "$package"
-	if [ ! -d "$dir.new/usr/lib/modules" ]; then
-		mkdir -p "$dir.new/usr"
-		mv "$dir.new/lib" "$dir.new/usr/lib"
-	fi
-	ln -sfn usr/lib "$dir.new/lib"
-	quietly /sbin/depmod -b "$dir.new" "$kver"
-	rm -rf "$dir"
-	mv "$dir.new" "$dir"
-}
-
-# Linux 7.3 comes in other packages: its image is beside its modules.
-fetch_newest()
-{
-	local package kver dir
-
-	! { kver=$(kb_kver 7.3) && kb_kernel_root "$kver" >/dev/null; } || return 0
-	backports trixie
-	package=$(apt-cache "${apt_options[@]}" search --names-only '^linux-headers-7\.3\.[^-]*-amd64$' | cut -d ' ' -f 1 | sort -V | tail -n 1)
-	[ -n "$package" ] || kb_die "there is no package with headers of Linux 7.3"
-	kver=${package#linux-headers-}
-	dir=$KB_CACHE/kernel/$kver
-	kb_say "setup: unpacking Linux $kver into the cache"
-	unpack "$dir" "linux-base-$kver" "linux-binary-unsigned-$kver" "linux-modules-$kver"
-	mkdir "$dir.new/boot"
-	ln -s "../usr/lib/modules/$kver/vmlinuz.unsigned" "$dir.new/boot/vmlinuz-$kver"
-	ln -sfn usr/lib "$dir.new/lib"
-	quietly /sbin/depmod -b "$dir.new" "$kver"
-	rm -rf "$dir"
-	mv "$dir.new" "$dir"
-	fetch_headers "$package"
-	apt_options=()
-}
-
-fetch_source()
-{
-	local dir=$KB_CACHE/linux-source-7.3
-
-	[ ! -e "$dir/version" ] || return 0
-	backports trixie
-	kb_say "setup: fetching the source of Linux 7.3 into the cache"
-	unpack "$dir" linux-source-7.3
-	apt-cache "${apt_options[@]}" show --no-all-versions linux-source-7.3 | sed -n 's/^Version: //p' >"$dir.new/version"
-	rm -rf "$dir"
-	mv "$dir.new" "$dir"
-	apt_options=()
+	fetch_image "$1"
+	arch=$(kb_kernel_arch "$1")
+	[ "$arch" != "$(kb_host_arch)" ] || return 0
+	fetch_cross "$arch"
+	case $arch in
+	arm64) install_missing qemu-system-arm ;;
+	s390x) install_missing qemu-system-misc ;;
+	*) kb_skip "no virtual machine boots $arch" ;;
+	esac
 }
 
 # Bookworm's own libraft lacks two years of fixes; the tests that need it are skipped where that of its
@@ -203,7 +127,7 @@ fetch_herd()
 {
 	local dir=$KB_CACHE/herdtools7
 
-	[ ! -x "$dir/usr/bin/herd7" ] || return 0
+	[ ! -x "$dir/usr/bin/herd7" ] && kb_has_apt || return 0
 	kb_say "setup: unpacking herd7 into the cache"
 	(
 		backports forky forky
@@ -327,67 +251,81 @@ build_librdkafka()
 	}
 }
 
+fetch()
+{
+	case $1 in
+	build-*) fetch_build "${1#build-}" ;;
+	vm-*) fetch_vm "${1#vm-}" ;;
+	cross-*) fetch_cross "${1#cross-}" ;;
+	uml|source-6.12) fetch_source 6.12 bookworm ;;
+	source-7.3) fetch_source 7.3 trixie-backports ;;
+	kafkajs) fetch_npm kafkajs kafkajs 2.2.4 ;;
+	web)
+		fetch_npm playwright playwright-core 1.60.0
+		fetch_promtool
+		;;
+	kafka) fetch_jars "$KB_CACHE/kafka" "$KB_TOP/tests/kafka/pom.xml" ;;
+	apps) fetch_apps ;;
+	daemon) fetch_libraft ;;
+	litmus) fetch_herd ;;
+	nats) fetch_nats ;;
+	librdkafka) build_librdkafka ;;
+	esac
+}
+
+# try_fetch PURPOSE: in a shell of its own, so that the next one begins with this machine's apt again
+try_fetch()
+{
+	local status
+
+	set +e
+	(set -e; fetch "$1")
+	status=$?
+	set -e
+	[ $status = 0 ] || { [ $status = 4 ] && [ -n "$suites" ]; } || exit $status
+}
+
+# known PURPOSE
+known()
+{
+	case $1 in
+	build-*|vm-*) grep -qxF -- "${1#*-}" < <(kb_kernel_names) || kb_die "no such kernel: ${1#*-} ($(kb_kernel_names | xargs))" ;;
+	cross-*) kb_triplet "${1#cross-}" >/dev/null ;;
+	source-6.12) ;;
+	*) packages_for "$1" >/dev/null || kb_die "no such purpose: $1" ;;
+	esac
+}
+
 main()
 {
-	local purpose part series headers packages=() purposes=()
+	local purpose part suites='' packages=() purposes=()
 
-	[ $# -gt 0 ] || { sed -n '3,29s/^# \{0,1\}//p' "$0" >&2; exit 2; }
+	[ $# -gt 0 ] || { sed -n '4,/^[^#]/s/^# \{0,1\}//p' "$0" >&2; exit 2; }
 	mkdir -p "$KB_CACHE"
 	# Two checkouts may set up at once.
 	exec 8>"$KB_CACHE/.setup.lock"
 	flock 8
 	for purpose; do
+		case $purpose in check|release|all) suites=1 ;; esac
 		for part in $(expand "$purpose"); do
-			packages_for "$part" >/dev/null || kb_die "no such purpose: $part"
+			known "$part"
 			purposes+=("$part")
 			# shellcheck disable=SC2207 # package names have no blanks
-			packages+=($(packages_for "$part"))
+			packages+=($(packages_for "$part" || true))
 		done
 	done
-	for series in 6.1 6.12; do
-		case " ${purposes[*]} " in
-		*" build-$series "* | *" vm-$series "*)
-			kb_kver "$series" >/dev/null || apt_update
-			headers=$(headers_of "$series")
-			if [ -n "$headers" ] && needs_image "$headers"; then
-				unpacked+=("$headers")
-			else
-				packages+=(${headers:+"$headers"})
-			fi
-			;;
-		esac
-	done
-	case " $* " in
-	*" check "*|*" release "*|*" all "*)
+	if [ -n "$suites" ] && kb_has_apt; then
 		# Start the longest build while other packages are installed. A suite that needs
 		# this kernel waits for it, and builds it again if this build fails.
 		# shellcheck disable=SC2046 # package names have no blanks
 		install_missing $(packages_for uml)
-		"$KB_TOP/tests/uml/build" >/dev/null 8>&- &
-		;;
-	esac
+		try_fetch uml
+		[ ! -e "$KB_CACHE/linux-source-6.12" ] || { "$KB_TOP/tests/uml/build" >/dev/null 8>&- & }
+	fi
 	mapfile -t packages < <(printf '%s\n' "${packages[@]}" | sed '/^$/d' | sort -u)
 	install_missing "${packages[@]}"
-	for headers in "${unpacked[@]}"; do
-		fetch_headers "$headers"
-	done
 	for part in "${purposes[@]}"; do
-		case $part in
-		build-7.3|vm-7.3) fetch_newest ;;
-		source-7.3) fetch_source ;;
-		vm-*) fetch_kernel "${part#vm-}" ;;
-		kafkajs) fetch_npm kafkajs kafkajs 2.2.4 ;;
-		web)
-			fetch_npm playwright playwright-core 1.60.0
-			fetch_promtool
-			;;
-		kafka) fetch_jars "$KB_CACHE/kafka" "$KB_TOP/tests/kafka/pom.xml" ;;
-		apps) fetch_apps ;;
-		daemon) fetch_libraft ;;
-		litmus) fetch_herd ;;
-		nats) fetch_nats ;;
-		librdkafka) build_librdkafka ;;
-		esac
+		try_fetch "$part"
 	done
 }
 

@@ -5,6 +5,7 @@
 . "$(dirname "$0")/../lib.sh"
 
 [ -z "${KBROKER_SELFTEST_UML:-}" ] || skip_all "the user-mode kernel runs no 32-bit programs"
+[ "$HOSTTYPE" = x86_64 ] || skip_all "the 32-bit program is one for x86"
 broker_start
 topic_create t --partitions 1 --config max.message.bytes=200000
 topic_create u --partitions 3
