@@ -1,21 +1,14 @@
 /* SPDX-License-Identifier: GPL-2.0-only OR LGPL-2.1-or-later */
 /*
  * Exports symbols of kbroker.ko to its KUnit module (kbroker_kunit.ko).
- * Kernels without KUnit and user-space builds export nothing.
+ * Builds without that module, such as those of user space, export nothing.
  */
 #ifndef _KBR_BASE_KUNIT_H
 #define _KBR_BASE_KUNIT_H
 
-/* without __KERNEL__ there is no IS_ENABLED() to ask */
-#ifdef __KERNEL__
-#if IS_ENABLED(CONFIG_KUNIT)
-#define KBR_HAVE_KUNIT
-#endif
-#endif
-
-#ifdef KBR_HAVE_KUNIT
-#include <linux/export.h>
-#define KBR_EXPORT_IF_KUNIT(sym)	EXPORT_SYMBOL_NS_GPL(sym, KBROKER_KUNIT)
+#ifdef KBR_WITH_KUNIT
+#include "kbr_export.h"
+#define KBR_EXPORT_IF_KUNIT(sym)	EXPORT_SYMBOL_NS_GPL(sym, KBR_NAMESPACE(KBROKER_KUNIT))
 #define KBR_VISIBLE_IF_KUNIT
 #else
 #define KBR_EXPORT_IF_KUNIT(sym)	struct kbr_kunit_unused_##sym

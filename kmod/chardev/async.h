@@ -41,7 +41,7 @@ static inline bool kbr_async_claim(struct kbr_async *async)
 	return !test_and_set_bit(KBR_ASYNC_DONE, &async->flags);
 }
 
-#ifdef KBR_HAVE_KUNIT
+#ifdef KBR_WITH_KUNIT
 void kbr_async_acked(struct kbr_async *async);
 #endif
 

@@ -3,10 +3,15 @@
  * No code: the module's srcversion, by which "kbroker upgrade" tells builds apart, includes only
  * headers beside a source file.
  */
+#include "kbr_cgroup.h"
 #include "kbr_compat.h"
 #include "kbr_crc32c.h"
+#include "kbr_export.h"
 #include "kbr_genetlink.h"
 #include "kbr_hex.h"
 #include "kbr_socket.h"
+#include "kbr_timer.h"
+#include "kbr_uio.h"
 #include "kbr_unaligned.h"
+#include "kbr_workqueue.h"
 #include "kbr_namei.h"	/* last: it renames functions */

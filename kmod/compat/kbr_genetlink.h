@@ -1,35 +1,41 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* Generic netlink as the newest supported kernel has it. */
+/* Generic netlink as the newest kernel has it. */
 #ifndef _KBR_COMPAT_GENETLINK_H
 #define _KBR_COMPAT_GENETLINK_H
 
 #include <linux/fs.h>
-#include <linux/version.h>
 #include <net/genetlink.h>
 #include <net/sock.h>
 
-/* Attributes of a dump's request; they moved into struct genl_info in 6.7. */
+#include "kbr_features.h"
+
+/* Early releases of 6.1 mark a multicast group with the flag of operations. */
+#ifndef GENL_MCAST_CAP_NET_ADMIN
+#define GENL_MCAST_CAP_NET_ADMIN	GENL_UNS_ADMIN_PERM
+#endif
+
+/* Attributes of a dump's request. */
 static inline struct nlattr **kbr_compat_dump_attrs(struct netlink_callback *cb)
 {
-#if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 7, 0)
+#if KBR_HAVE_GENL_DUMP_INFO
 	return genl_dumpit_info(cb)->info.attrs;
 #else
 	return genl_dumpit_info(cb)->attrs;
 #endif
 }
 
-/* pre_doit and post_doit of a family get split operations from 6.2 on. */
-#if LINUX_VERSION_CODE < KERNEL_VERSION(6, 2, 0)
+/* pre_doit and post_doit of a family get split operations. */
+#if !KBR_HAVE_GENL_SPLIT_OPS
 #define genl_split_ops genl_ops
 #endif
 
-/* Multicast to those members of @group for which @skips returns 0. -EOPNOTSUPP: 6.1 has no such filter. */
+/* Multicast to those members of @group for which @skips returns 0. -EOPNOTSUPP: the kernel has no such filter. */
 static inline int kbr_compat_multicast_filtered(const struct genl_family *family, struct net *net,
 						struct sk_buff *skb, unsigned int group,
 						int (*skips)(struct sock *, struct sk_buff *, void *),
 						void *arg)
 {
-#if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 8, 0)
+#if KBR_HAVE_GENL_MULTICAST_FILTER
 	return genlmsg_multicast_netns_filtered(family, net, skb, 0, group, GFP_KERNEL, skips, arg);
 #else
 	nlmsg_free(skb);
@@ -40,21 +46,17 @@ static inline int kbr_compat_multicast_filtered(const struct genl_family *family
 /* A reference to @file, whose memory is there; false: it is being closed. */
 static inline bool kbr_compat_get_file(struct file *file)
 {
-#if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 7, 0)
+#if KBR_HAVE_GET_FILE_ACTIVE
 	return get_file_active(&file);
 #else
 	return get_file_rcu(file);
 #endif
 }
 
-/* The user who has opened a socket. 7.3: it is in the socket itself. */
-static inline kuid_t kbr_compat_sock_uid(struct sock *sk)
+/* The user who has opened a socket. Every kernel has the field; sock_i_uid() and sk_uid() come and go. */
+static inline kuid_t kbr_compat_sock_uid(const struct sock *sk)
 {
-#if LINUX_VERSION_CODE >= KERNEL_VERSION(7, 3, 0)
-	return sk_uid(sk);
-#else
-	return sock_i_uid(sk);
-#endif
+	return READ_ONCE(sk->sk_uid);
 }
 
 #endif /* _KBR_COMPAT_GENETLINK_H */

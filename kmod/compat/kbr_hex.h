@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* 6.12: bin2hex() and the like moved. */
+/* bin2hex() and the like. */
 #ifndef _KBR_COMPAT_HEX_H
 #define _KBR_COMPAT_HEX_H
 
-#include <linux/version.h>
+#include "kbr_features.h"
 
-#if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 12, 0)
+#if KBR_HAVE_HEX_H
 #include <linux/hex.h>
 #else
 #include <linux/kernel.h>

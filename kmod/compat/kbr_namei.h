@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Changes of the names in a directory, as the newest supported kernel makes them: one step locks
+ * Changes of the names in a directory, as the newest kernel makes them: one step locks
  * the directory and finds the name, another one unlocks it.
  */
 #ifndef _KBR_COMPAT_NAMEI_H
@@ -10,78 +10,89 @@
 
 #include "kbr_compat.h"
 
-#if LINUX_VERSION_CODE < KERNEL_VERSION(7, 3, 0)
+/* ---- looking up ---- */
 
-/* Names have a length of their own. */
-static inline struct dentry *kbr_compat_lookup_positive(struct mnt_idmap *idmap,
-							const struct qstr *last,
-							struct dentry *parent)
+#if !KBR_HAVE_LOOKUP_QSTR
+#define lookup_one(idmap, last, parent) \
+	kbr_compat_lookup(lookup_one, idmap, last, parent)
+#define lookup_one_positive_unlocked(idmap, last, parent) \
+	kbr_compat_lookup(lookup_one_positive_unlocked, idmap, last, parent)
+
+static inline struct dentry *kbr_compat_lookup(typeof(lookup_one) *lookup, struct mnt_idmap *idmap,
+					       const struct qstr *last, struct dentry *parent)
 {
-	return lookup_one_positive_unlocked(idmap, (const char *)last->name, parent, last->len);
+	return lookup(idmap, (const char *)last->name, parent, last->len);
 }
+#endif
 
-#define lookup_one_positive_unlocked	kbr_compat_lookup_positive
+/* ---- creating and removing ---- */
 
-static inline struct dentry *kbr_compat_lookup(struct mnt_idmap *idmap, const struct qstr *last,
-					       struct dentry *parent)
-{
-	return lookup_one(idmap, (const char *)last->name, parent, last->len);
-}
-
+#if !KBR_HAVE_START_CREATING
 static inline void end_creating(struct dentry *child)
 {
-	struct inode *dir = d_inode(child->d_parent);
-
+	inode_unlock(d_inode(child->d_parent));
 	dput(child);
-	inode_unlock(dir);
 }
 
 #define end_removing(child)	end_creating(child)
 
-/* A name that exists (@exists) or does not; its parent is locked then. */
-static inline struct dentry *kbr_compat_start(struct mnt_idmap *idmap, struct dentry *parent,
-					      const struct qstr *last, bool exists)
+/* The name, with its parent locked. If it exists, it is vfs_mkdir() that returns -EEXIST. */
+static inline struct dentry *start_creating(struct mnt_idmap *idmap, struct dentry *parent, struct qstr *last)
 {
 	struct dentry *child;
 
 	inode_lock_nested(d_inode(parent), I_MUTEX_PARENT);
-	child = kbr_compat_lookup(idmap, last, parent);
-	if (!IS_ERR(child) && d_is_positive(child) == exists)
-		return child;
-	if (!IS_ERR(child)) {
-		dput(child);
-		child = ERR_PTR(exists ? -ENOENT : -EEXIST);
-	}
-	inode_unlock(d_inode(parent));
+	child = lookup_one(idmap, last, parent);
+	if (IS_ERR(child))
+		inode_unlock(d_inode(parent));
 	return child;
 }
 
-#define start_creating(idmap, parent, last)	kbr_compat_start(idmap, parent, last, false)
-#define start_removing(idmap, parent, last)	kbr_compat_start(idmap, parent, last, true)
-
-/* It returns the directory. After an error nothing is locked. */
-static inline struct dentry *kbr_compat_mkdir(struct mnt_idmap *idmap, struct inode *dir,
-					      struct dentry *child, umode_t mode,
-					      const void *delegated)
+static inline struct dentry *start_removing(struct mnt_idmap *idmap, struct dentry *parent, struct qstr *last)
 {
-	int err = vfs_mkdir(idmap, dir, child, mode);
+	struct dentry *child = start_creating(idmap, parent, last);
 
+	if (IS_ERR(child) || d_is_positive(child))
+		return child;
+	end_removing(child);
+	return ERR_PTR(-ENOENT);
+}
+#endif
+
+#if !KBR_HAVE_DIR_DELEGATION
+#define vfs_mkdir(idmap, dir, child, mode, delegated)	vfs_mkdir(idmap, dir, child, mode)
+#define vfs_rmdir(idmap, dir, child, delegated)		vfs_rmdir(idmap, dir, child)
+#endif
+
+#if !KBR_HAVE_START_CREATING
+/* The directory, which may be another dentry than @child. After an error @child is dropped and @dir unlocked. */
+static inline struct dentry *kbr_compat_mkdir(struct mnt_idmap *idmap, struct inode *dir,
+					      struct dentry *child, umode_t mode, void *delegated)
+{
+#if KBR_HAVE_MKDIR_DENTRY
+	child = vfs_mkdir(idmap, dir, child, mode, delegated);
+	if (IS_ERR(child))
+		inode_unlock(dir);
+	return child;
+#else
+	int err = vfs_mkdir(idmap, dir, child, mode, delegated);
+
+	/* A pointer in place of that number would only be a warning. */
+	BUILD_BUG_ON(!__same_type(vfs_mkdir(idmap, dir, child, mode, delegated), err));
 	if (!err)
 		return child;
 	end_creating(child);
 	return ERR_PTR(err);
+#endif
 }
 
-static inline int kbr_compat_rmdir(struct mnt_idmap *idmap, struct inode *dir, struct dentry *child,
-				   const void *delegated)
-{
-	return vfs_rmdir(idmap, dir, child);
-}
-
+#undef vfs_mkdir
 #define vfs_mkdir	kbr_compat_mkdir
-#define vfs_rmdir	kbr_compat_rmdir
+#endif
 
-/* It has the dentries of the directories. */
+/* ---- renaming ---- */
+
+#if !KBR_HAVE_RENAME_PARENTS || !KBR_HAVE_RENAME_ONE_IDMAP
 struct kbr_renamedata {
 	struct mnt_idmap *mnt_idmap;
 	struct dentry *old_parent;
@@ -90,10 +101,41 @@ struct kbr_renamedata {
 	struct dentry *new_dentry;
 };
 
-static inline int kbr_compat_find_renamed(struct kbr_renamedata *rd, const struct dentry *trap,
-					  const struct qstr *old_last, const struct qstr *new_last)
+static inline int kbr_compat_rename(const struct kbr_renamedata *rd)
 {
-	rd->old_dentry = kbr_compat_lookup(rd->mnt_idmap, old_last, rd->old_parent);
+	struct renamedata theirs = {
+		.old_dentry = rd->old_dentry,
+		.new_dentry = rd->new_dentry,
+#if KBR_HAVE_RENAME_PARENTS
+		.old_parent = rd->old_parent,
+		.new_parent = rd->new_parent,
+#else
+		.old_dir = d_inode(rd->old_parent),
+		.new_dir = d_inode(rd->new_parent),
+#endif
+#if KBR_HAVE_RENAME_ONE_IDMAP
+		.mnt_idmap = rd->mnt_idmap,
+#elif KBR_HAVE_MNT_IDMAP
+		.old_mnt_idmap = rd->mnt_idmap,
+		.new_mnt_idmap = rd->mnt_idmap,
+#else
+		.old_mnt_userns = rd->mnt_idmap,
+		.new_mnt_userns = rd->mnt_idmap,
+#endif
+	};
+
+	return vfs_rename(&theirs);
+}
+
+#define renamedata	kbr_renamedata
+#define vfs_rename	kbr_compat_rename
+#endif
+
+#if !KBR_HAVE_START_RENAMING
+static inline int kbr_compat_find_renamed(struct renamedata *rd, const struct dentry *trap,
+					  struct qstr *old_last, struct qstr *new_last)
+{
+	rd->old_dentry = lookup_one(rd->mnt_idmap, old_last, rd->old_parent);
 	if (IS_ERR(rd->old_dentry))
 		return PTR_ERR(rd->old_dentry);
 	if (d_is_negative(rd->old_dentry))
@@ -101,13 +143,13 @@ static inline int kbr_compat_find_renamed(struct kbr_renamedata *rd, const struc
 	/* A directory can't go below itself, nor replace what is above it. */
 	if (rd->old_dentry == trap)
 		return -EINVAL;
-	rd->new_dentry = kbr_compat_lookup(rd->mnt_idmap, new_last, rd->new_parent);
+	rd->new_dentry = lookup_one(rd->mnt_idmap, new_last, rd->new_parent);
 	if (IS_ERR(rd->new_dentry))
 		return PTR_ERR(rd->new_dentry);
 	return rd->new_dentry == trap ? -ENOTEMPTY : 0;
 }
 
-static inline void end_renaming(struct kbr_renamedata *rd)
+static inline void end_renaming(struct renamedata *rd)
 {
 	if (!IS_ERR(rd->new_dentry))
 		dput(rd->new_dentry);
@@ -116,8 +158,8 @@ static inline void end_renaming(struct kbr_renamedata *rd)
 	unlock_rename(rd->old_parent, rd->new_parent);
 }
 
-static inline int start_renaming(struct kbr_renamedata *rd, int lookup_flags,
-				 const struct qstr *old_last, const struct qstr *new_last)
+static inline int start_renaming(struct renamedata *rd, int lookup_flags,
+				 struct qstr *old_last, struct qstr *new_last)
 {
 	struct dentry *trap = lock_rename(rd->old_parent, rd->new_parent);
 	int err;
@@ -129,29 +171,6 @@ static inline int start_renaming(struct kbr_renamedata *rd, int lookup_flags,
 		end_renaming(rd);
 	return err;
 }
-
-static inline int kbr_compat_rename(const struct kbr_renamedata *rd)
-{
-	struct renamedata old = {
-		.old_dir = d_inode(rd->old_parent),
-		.old_dentry = rd->old_dentry,
-		.new_dir = d_inode(rd->new_parent),
-		.new_dentry = rd->new_dentry,
-#if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 3, 0)
-		.old_mnt_idmap = rd->mnt_idmap,
-		.new_mnt_idmap = rd->mnt_idmap,
-#else
-		.old_mnt_userns = rd->mnt_idmap,
-		.new_mnt_userns = rd->mnt_idmap,
-#endif
-	};
-
-	return vfs_rename(&old);
-}
-
-#define renamedata	kbr_renamedata
-#define vfs_rename	kbr_compat_rename
-
 #endif
 
 #endif /* _KBR_COMPAT_NAMEI_H */

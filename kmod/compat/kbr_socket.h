@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* Sockets as the newest supported kernel has them. */
+/* Sockets as the newest kernel has them. */
 #ifndef _KBR_COMPAT_SOCKET_H
 #define _KBR_COMPAT_SOCKET_H
 
@@ -7,12 +7,13 @@
 #include <linux/minmax.h>
 #include <linux/net.h>
 #include <linux/socket.h>
-#include <linux/uio.h>
-#include <linux/version.h>
 #include <net/inet_connection_sock.h>
 
-/* 7.3: the kernel's own calls take addresses of any size. */
-#if LINUX_VERSION_CODE < KERNEL_VERSION(7, 3, 0)
+#include "kbr_features.h"
+#include "kbr_uio.h"
+
+/* The kernel's own calls take addresses of any size. */
+#if !KBR_HAVE_SOCKADDR_UNSIZED
 #define sockaddr_unsized	sockaddr
 #endif
 
@@ -20,7 +21,7 @@
 static inline int kbr_send_pages(struct socket *sock, struct bio_vec *vecs, unsigned int count,
 				 size_t len, int flags)
 {
-#if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 5, 0)
+#if !KBR_HAVE_KERNEL_SENDPAGE
 	struct msghdr msg = { .msg_flags = flags | MSG_SPLICE_PAGES };
 
 	iov_iter_bvec(&msg.msg_iter, ITER_SOURCE, vecs, count, len);

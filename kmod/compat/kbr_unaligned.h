@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* 6.12: get_unaligned_be16() and the like moved. */
+/* get_unaligned_be16() and the like. */
 #ifndef _KBR_COMPAT_UNALIGNED_H
 #define _KBR_COMPAT_UNALIGNED_H
 
-#include <linux/version.h>
+#include "kbr_features.h"
 
-#if LINUX_VERSION_CODE >= KERNEL_VERSION(6, 12, 0)
+#if KBR_HAVE_UNALIGNED_H
 #include <linux/unaligned.h>
 #else
 #include <asm/unaligned.h>

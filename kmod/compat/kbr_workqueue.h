@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* 7.3: the names of the system's workqueues say whether work stays on its processor. */
+/* The names of the system's workqueues say whether work stays on its processor. */
 #ifndef _KBR_COMPAT_WORKQUEUE_H
 #define _KBR_COMPAT_WORKQUEUE_H
 
-#include <linux/version.h>
 #include <linux/workqueue.h>
 
-#if LINUX_VERSION_CODE < KERNEL_VERSION(7, 3, 0)
+#include "kbr_features.h"
+
+#if !KBR_HAVE_SYSTEM_PERCPU_WQ
 #define system_percpu_wq	system_wq
 #define system_dfl_wq		system_unbound_wq
 #endif

@@ -33,6 +33,7 @@
 #include <net/tcp_states.h>
 
 #include "base/kunit.h"
+#include "kbr_timer.h"
 #include "server/server.h"
 
 #define CREATE_TRACE_POINTS

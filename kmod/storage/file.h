@@ -15,7 +15,8 @@
 #define _KBR_STORAGE_FILE_H
 
 #include <linux/types.h>
-#include <linux/uio.h>
+
+#include "kbr_uio.h"
 
 struct bio_vec;
 struct kbr_dir;

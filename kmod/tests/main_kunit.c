@@ -5,6 +5,8 @@
  */
 #include <linux/module.h>
 
+#include "kbr_export.h"
+
 MODULE_LICENSE("GPL");
 MODULE_DESCRIPTION("KUnit suites of kbroker");
-MODULE_IMPORT_NS(KBROKER_KUNIT);
+MODULE_IMPORT_NS(KBR_NAMESPACE(KBROKER_KUNIT));

@@ -24,6 +24,7 @@
 #include "base/clock.h"
 #include "codec/batch.h"
 #include "codec/record.h"
+#include "kbr_export.h"
 #include "storage/file.h"
 #include "storage/log.h"
 #include "storage/syncer.h"
@@ -400,4 +401,4 @@ module_init(kbr_bench_init);
 module_exit(kbr_bench_exit);
 MODULE_LICENSE("GPL");
 MODULE_DESCRIPTION("Append and read of kbroker against their floors");
-MODULE_IMPORT_NS(KBROKER_KUNIT);
+MODULE_IMPORT_NS(KBR_NAMESPACE(KBROKER_KUNIT));

@@ -1,0 +1,8 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* d_revalidate() also gets the directory and the name. */
+#include <linux/dcache.h>
+
+struct dentry_operations kbr_ops;
+
+static_assert(__same_type(*kbr_ops.d_revalidate,
+			  int (struct inode *, const struct qstr *, struct dentry *, unsigned int)));
