@@ -65,8 +65,8 @@ tools: setup-tools setup-daemon
 # systemd notices new units by itself, but not changed ones.
 reload_units = @[ -n "$(DESTDIR)" ] || [ ! -d /run/systemd/system ] || systemctl daemon-reload
 
-# Tools first: without a kernel that the module supports, they explain what is missing.
-install: tools setup-install
+# Tools first: without a module, they explain what is missing.
+install: setup-install tools
 	$(MAKE) --no-print-directory -C tools BUILD=$(KBROKER_BUILD)/tools install
 	[ -n "$(DESTDIR)" ] || ldconfig
 	$(reload_units)

@@ -33,6 +33,9 @@ KB_CFLAGS = $(CFLAGS) $(WARN) -std=gnu11 -D_GNU_SOURCE -D_FORTIFY_SOURCE=2 -fsta
 # libnl comes first: kmod/ has a netlink/netlink.h as well
 TOOL_CFLAGS = $(NL_CFLAGS) $(KB_CFLAGS) -I$(TOP)/tools/kbroker -I$(TOP)/tools -I$(BUILD)/gen
 NL_CFLAGS := $(shell $(PKG_CONFIG) --cflags libnl-3.0 libnl-genl-3.0)
+# SUSE has its header in a directory of its own
+KB_CFLAGS += $(SECCOMP_CFLAGS)
+SECCOMP_CFLAGS := $(shell $(PKG_CONFIG) --silence-errors --cflags libseccomp)
 LIB_LIBS := $(shell $(PKG_CONFIG) --libs zlib liblz4 libzstd) -lpthread
 KB_LIBS	:= $(shell $(PKG_CONFIG) --libs $(PACKAGES)) -lpthread -lm
 
@@ -58,17 +61,16 @@ ifeq ($(shell command -v $(RST2MAN)),)
 MAN	:=
 endif
 
-# kbrokerd needs libraft 0.22.1, which setup.sh unpacks into the cache; the rest does not
-# unset in services of systemd
-HOME ?= $(shell bash -c 'echo ~')
-KB_CACHE ?= $(or $(KBROKER_CACHE),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/kbroker)
-RAFT	?= $(KB_CACHE)/libraft/usr
+# kbrokerd needs libraft, which the rest does not: the directory of its header, and its archive
+LIBRAFT	:= $(shell RAFT='$(RAFT)' PKG_CONFIG='$(PKG_CONFIG)' $(TOP)/tools/build/libraft)
+# Naming /usr/include would put it before the compiler's own headers.
+RAFT_CFLAGS := $(addprefix -isystem ,$(filter-out /usr/include,$(firstword $(LIBRAFT))))
 DAEMON_SRC := $(wildcard $(TOP)/tools/kbrokerd/*.c) $(TOP)/kmod/base/base64.c \
 	   $(addprefix $(TOP)/tools/tlsd/,creds.c formats.c ktls.c sandbox.c text.c)
 DAEMON_OBJ := $(patsubst $(TOP)/%.c,$(BUILD)/daemon/%.o,$(DAEMON_SRC))
-DAEMON_LIBS := $(wildcard $(RAFT)/lib/*/libraft.a) $(shell $(PKG_CONFIG) --libs libnl-3.0 libnl-genl-3.0) \
+DAEMON_LIBS := $(word 2,$(LIBRAFT)) $(shell $(PKG_CONFIG) --libs libnl-3.0 libnl-genl-3.0) \
 	   -luv -llz4 -lgnutls -lhogweed -lgmp -lseccomp -lpthread -Wl,--wrap=UvWriterSubmit,--wrap=uvSegmentTruncate
-DAEMON	:= $(if $(wildcard $(RAFT)/include/raft.h),$(BUILD)/kbrokerd)
+DAEMON	:= $(if $(LIBRAFT),$(BUILD)/kbrokerd)
 
 # kbroker-tlsd needs GnuTLS, PCRE2 and libseccomp
 TLSD_OBJ := $(patsubst $(TOP)/tools/%.c,$(BUILD)/%.o,$(wildcard $(TOP)/tools/tlsd/*.c))
@@ -110,7 +112,7 @@ $(BUILD)/tlsd/%.o: $(TOP)/tools/tlsd/%.c | packages
 $(BUILD)/daemon/%.o: $(TOP)/%.c | packages
 	@mkdir -p $(dir $@)
 	@echo "  CC      $(notdir $@)"
-	@$(CCACHE) $(CC) $(NL_CFLAGS) $(KB_CFLAGS) -I$(TOP)/tools/kbrokerd -I$(TOP)/tools -isystem $(RAFT)/include -c -o $@ $<
+	@$(CCACHE) $(CC) $(NL_CFLAGS) $(KB_CFLAGS) -I$(TOP)/tools/kbrokerd -I$(TOP)/tools $(RAFT_CFLAGS) -c -o $@ $<
 
 $(BUILD)/libkbroker.a: $(LIB_OBJ)
 $(BUILD)/codec.a: $(CODEC_OBJ)
@@ -186,7 +188,7 @@ $(BUILD)/man/%: $(TOP)/tools/man/%.rst
 
 packages:
 	@$(PKG_CONFIG) --exists $(PACKAGES) || { \
-		echo "The tools need: apt install libnl-genl-3-dev zlib1g-dev liblz4-dev libzstd-dev nettle-dev pkg-config" >&2; \
+		echo "The tools need pkg-config and $(PACKAGES): 'make tools' in $(TOP) installs or names their packages" >&2; \
 		exit 1; }
 
 install: all

@@ -2,28 +2,34 @@
 # shellcheck shell=bash
 #
 # The packages that each purpose of tests/lib/setup.sh needs, and their installation.
-# Source it after common.sh.
+# Source it after common.sh. Packages have Debian's names; "A|B" is the first one that the release has.
+# With apt they are installed. Without it, packages.table says how to find them and what they are called.
+. "$KB_TOP/tools/dkms/kernels.sh"
 
 packages_for()
 {
 	case $1 in
-	build-*)    echo make gcc libc6-dev libelf1 kmod pahole perl xz-utils ;;	# and headers
-	tools)      echo make gcc libc6-dev pkg-config libnl-3-dev libnl-genl-3-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libmicrohttpd-dev libgnutls28-dev libpcre2-dev libseccomp-dev nettle-dev ;;
-	vm-*)       echo qemu-system-x86 busybox-static e2fsprogs kmod cpio xz-utils iproute2 ;;
+	build-native) packages_for build-
+		    # With apt, headers are unpacked into the cache.
+		    kb_has_apt || kb_installed_kernel >/dev/null || running_headers ;;
+	build-*)    echo make gcc libc6-dev 'libelf1t64|libelf1' kmod pahole perl xz-utils ;;	# and headers
+	tools)      echo make gcc libc6-dev 'pkgconf|pkg-config' libnl-3-dev libnl-genl-3-dev libzstd-dev liblz4-dev zlib1g-dev
+		    echo libmicrohttpd-dev libpcre2-dev "$(packages_for daemon)" ;;
+	vm-*)       echo busybox-static e2fsprogs kmod cpio xz-utils zstd iproute2
+		    if [ "$(kb_host_arch)" = arm64 ]; then echo qemu-system-arm; else echo qemu-system-x86; fi ;;
 	uml)        echo make gcc libc6-dev flex bison bc libelf-dev libssl-dev xz-utils debian-archive-keyring ccache e2fsprogs python3 kmod ;;
 	source-7.3) echo patch lz4 debian-archive-keyring "$(packages_for uml)" ;;
 	conversations) echo python3-yaml iproute2 busybox-static ;;
-	unit)       echo make gcc libc6-dev pkg-config libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libpcre2-dev ;;
+	unit)       echo make gcc libc6-dev 'pkgconf|pkg-config' libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libpcre2-dev ;;
 	instructions) echo gcc libc6-dev valgrind python3 ;;
-	daemon)     echo gcc libc6-dev libuv1-dev liblz4-dev libgnutls28-dev libseccomp-dev nettle-dev debian-archive-keyring ;;
-	install)    echo make gcc libc6-dev kmod python3-docutils
-		    # whoever runs a kernel of another origin has its headers from there
-		    [ -e "/lib/modules/$(uname -r)/build" ] || [ -z "$(apt-cache search --names-only "^linux-headers-$(uname -r)\$")" ] ||
-			    echo "linux-headers-$(uname -r)" ;;
+	daemon)     echo gcc libc6-dev libuv1-dev liblz4-dev libgnutls28-dev libseccomp-dev nettle-dev libgmp-dev debian-archive-keyring ;;
+	install)    echo kmod python3-docutils "$(packages_for tools)"
+		    # Without apt they are named when the module is built: it may be meant for another kernel.
+		    ! kb_has_apt || running_headers ;;
 	debootstrap) echo debootstrap debian-archive-keyring util-linux ;;
 	deb)        echo build-essential debhelper dh-dkms dpkg-dev lintian python3-docutils ;;
-	fuzz)       echo clang libclang-rt-14-dev llvm make libc6-dev pkg-config libzstd-dev liblz4-dev zlib1g-dev libpcre2-dev
-		    echo libuv1-dev libgnutls28-dev ;;
+	fuzz)       echo clang libclang-rt-dev llvm make libc6-dev 'pkgconf|pkg-config' libzstd-dev liblz4-dev zlib1g-dev libpcre2-dev
+		    echo libuv1-dev libgnutls28-dev libsnappy-dev ;;
 	checks)     echo sparse perl shellcheck flake8 mypy python3-typeshed python3 python3-yaml python3-jsonschema xz-utils ;;
 	selftests)  echo dmsetup python3 python3-prometheus-client logrotate util-linux strace xfsprogs btrfs-progs ;;
 	docs)       echo python3-sphinx python3-docutils man-db ;;
@@ -53,6 +59,37 @@ packages_for()
 	esac
 }
 
+# The headers of the running kernel, if they are missing and can be had. In a container that kernel is not
+# installed, and its headers would bring it.
+running_headers()
+{
+	local kver
+
+	kver=$(uname -r)
+	[ -d "/lib/modules/$kver" ] && kb_recent "$kver" && ! kb_has_headers "$kver" || return 0
+	kb_has_apt && [ -z "$(apt-cache madison "linux-headers-$kver")" ] || echo "linux-headers-$kver"
+}
+
+# required PACKAGE: more than a test needs it
+required()
+{
+	local purpose
+
+	for purpose in install deb build- vm-; do
+		[[ " $(packages_for "$purpose" | xargs) " != *" $1 "* ]] || return 0
+	done
+	return 1
+}
+
+package_manager()
+{
+	local name
+
+	for name in dnf pacman zypper; do
+		! command -v "$name" >/dev/null || { echo "$name"; return 0; }
+	done
+}
+
 as_root()
 {
 	if [ "$(id -u)" = 0 ]; then
@@ -64,7 +101,15 @@ as_root()
 	fi
 }
 
-installed() { [ "$(dpkg-query -W -f '${db:Status-Status}' "$1" 2>/dev/null)" = installed ]; }
+installed()
+{
+	local name
+
+	for name in ${1//|/ }; do
+		[[ $'\n'$(dpkg-query -W -f '${db:Status-Status}\n' "$name" 2>/dev/null) != *$'\ninstalled'* ]] || return 0
+	done
+	return 1
+}
 
 apt_log=$KB_CACHE/setup.log
 failed() { tail -15 "$apt_log" >&2; kb_die "failed: $* (all of it: $apt_log)"; }
@@ -101,15 +146,101 @@ apt_update()
 	apt_updated=1
 }
 
-install_missing()
+# installable PACKAGE...: apt can install them, and would add no kernel to the machine for that
+installable()
 {
-	local p missing=()
+	local plan
+
+	plan=$(LC_ALL=C apt-get -s --no-install-recommends install "$@" 2>>"$apt_log") || return 1
+	# an upgrade has the old version in brackets instead
+	! grep -E '^Inst linux-(image|binary)-[^ ]* \(' <<<"$plan" >>"$apt_log"
+}
+
+# choose A|B: the first one that is installable
+choose()
+{
+	local name
+
+	for name in ${1//|/ }; do
+		! installable "$name" || { echo "$name"; return 0; }
+	done
+	return 1
+}
+
+apt_install()
+{
+	local p name missing=() names=()
 
 	for p; do
 		installed "$p" || missing+=("$p")
 	done
 	[ ${#missing[@]} -gt 0 ] || return 0
 	apt_update
-	kb_say "setup: installing ${missing[*]}"
-	apt_get install --no-install-recommends "${missing[@]}" || failed "installing ${missing[*]}"
+	for p in "${missing[@]}"; do
+		[[ $p != *'|'* ]] || ! name=$(choose "$p") || p=$name
+		names+=("${p%%|*}")
+	done
+	# apt refuses all of them because of one.
+	if ! installable "${names[@]}"; then
+		names=()
+		for p in "${missing[@]}"; do
+			if name=$(choose "$p"); then
+				names+=("$name")
+			elif required "$p"; then
+				failed "apt cannot install ${p//|/ or }, or only together with a kernel"
+			else
+				kb_say "setup: apt cannot install ${p//|/ or }; tests that need it will be skipped or fail"
+			fi
+		done
+	fi
+	[ ${#names[@]} -gt 0 ] || return 0
+	kb_say "setup: installing ${names[*]}"
+	apt_get install --no-install-recommends "${names[@]}" || failed "installing ${names[*]}"
+}
+
+# present KIND:NAME: the second column of packages.table
+present()
+{
+	local name=${1#*:} PATH=$PATH:/usr/sbin:/sbin file
+
+	case ${1%%:*} in
+	command) command -v "$name" ;;
+	library) pkg-config --exists "$name" ;;
+	header) gcc -E -include "$name" -x c /dev/null ;;
+	static)
+		for file in $(type -ap "$name"{-static,.static,}); do
+			ldd "$file" || return 0
+		done
+		return 1
+		;;
+	esac >/dev/null 2>&1
+}
+
+# name_missing PACKAGE...: ends the script with the command that installs those which are missing
+name_missing()
+{
+	local manager p row proof dnf pacman zypper name command names=() unknown=()
+
+	manager=$(package_manager)
+	for p; do
+		[[ $p != linux-headers-* ]] || { names+=("$(kb_headers_package "${p#linux-headers-}")"); continue; }
+		row=$(grep "^${p%%|*}[[:space:]]" "$KB_TOP/tests/lib/packages.table") || { unknown+=("${p%%|*}"); continue; }
+		read -r _ proof dnf pacman zypper <<<"$row"
+		! present "$proof" || continue
+		if [ -n "$manager" ]; then name=${!manager}; else name="${proof#*:} (${proof%%:*})"; fi
+		[[ " ${names[*]} " = *" $name "* ]] || names+=("$name")
+	done
+	[ ${#unknown[@]} = 0 ] || kb_say "setup: tests may also need what Debian calls ${unknown[*]}"
+	[ ${#names[@]} -gt 0 ] || return 0
+	case $manager in
+	pacman) command="pacman -S --needed" ;;
+	?*) command="$manager install" ;;
+	*) kb_die "install these, then run this again: ${names[*]}" ;;
+	esac
+	kb_die "packages are missing. Install them as root, then run this again:"$'\n'"  $command ${names[*]}"
+}
+
+install_missing()
+{
+	if kb_has_apt; then apt_install "$@"; else name_missing "$@"; fi
 }

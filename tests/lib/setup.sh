@@ -101,24 +101,24 @@ fetch_vm()
 	esac
 }
 
-# Bookworm's own libraft lacks two years of fixes; the tests that need it are skipped where that of its
-# backports can't be had.
+# Debian 12 and Ubuntu 24.04 have an older libraft: that of Debian 12's backports serves both.
 fetch_libraft()
 {
 	local dir=$KB_CACHE/libraft
 
-	[ ! -e "$dir/usr/include/raft.h" ] || return 0
-	kb_say "setup: unpacking libraft into the cache"
-	(
+	! "$KB_TOP/tools/build/libraft" >/dev/null || return 0
+	if kb_has_apt && (
+		kb_say "setup: unpacking libraft into the cache"
 		[[ $(apt-cache show --no-all-versions libraft-dev 2>/dev/null | sed -n 's/^Version: //p') = 0.22.1-* ]] ||
 			backports bookworm
 		unpack "$dir" libraft0 libraft-dev
-	) || {
-		kb_say "setup: libraft can't be fetched: see $apt_log"
-		return 0
-	}
-	rm -rf "$dir"
-	mv "$dir.new" "$dir"
+	); then
+		rm -rf "$dir"
+		mv "$dir.new" "$dir"
+	else
+		kb_say "setup: going on without kbrokerd, which clusters need. It is built with libraft.a of libraft 0.22.1:" \
+			"see Documentation/install.rst"
+	fi
 }
 
 # Debian has herd7 from release 14 on, so it comes with that release's libraries. The litmus tests are

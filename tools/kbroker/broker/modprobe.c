@@ -2,7 +2,7 @@
 /* Loading the module, and what to do if that fails; see modprobe.h. */
 #include <errno.h>
 #include <fcntl.h>
-#include <glob.h>
+#include <limits.h>
 #include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
@@ -54,38 +54,69 @@ static bool secure_boot(void)
 	return n == sizeof(state) && state[4] == 1;
 }
 
-/* a module for this kernel, from dkms or from "make install" */
-static bool have_module(const char *release)
+/* The first line that a shell command prints. Returns false if it is empty. */
+static bool first_line(const char *command, char *line, size_t size)
 {
-	char *path = kb_asprintf("/lib/modules/%s/updates/{,dkms/}kbroker.ko*", release);
-	glob_t found;
-	bool have = !glob(path, GLOB_BRACE, NULL, &found);
+	char *script = kb_asprintf("PATH=$PATH:/usr/sbin:/sbin; exec 2>/dev/null; %s", command);
+	FILE *out = popen(script, "re");
 
-	if (have)
-		globfree(&found);
-	free(path);
-	return have;
+	if (!out || !fgets(line, (int)size, out))
+		line[0] = '\0';
+	if (out)
+		pclose(out);
+	free(script);
+	line[strcspn(line, "\n")] = '\0';
+	return line[0];
+}
+
+/* The remedy for a module that is installed and was not loaded */
+static char *refused_hint(void)
+{
+	char key[PATH_MAX];
+
+	if (!secure_boot())
+		return kb_strdup("the kernel log may say why: 'journalctl -k'");
+	/* tools/dkms/signing-key lies beside the sources that dkms has. */
+	if (first_line("for key in /usr/src/kbroker-[0-9]*/signing-key; do \"$key\"; done",
+		       key, sizeof(key)))
+		return kb_asprintf("Secure Boot needs its key: 'mokutil --import %s', then reboot", key);
+	return kb_strdup("Secure Boot needs a signed module: install dkms, which signs it, then install kbroker again");
+}
+
+/* The remedy for a kernel that has no module */
+static char *missing_hint(const char *release)
+{
+	char *headers = kb_asprintf("/lib/modules/%s/build/include", release);
+	bool have_headers = !access(headers, F_OK);
+
+	free(headers);
+	if (strverscmp(release, "6.1") < 0)
+		return kb_strdup("boot a 64-bit kernel from Linux 6.1 on");
+	if (have_headers)
+		return kb_strdup("build it with 'dpkg-reconfigure kbroker-dkms' or, without packages, 'make install'");
+	if (!access("/etc/debian_version", F_OK))
+		return kb_asprintf("install linux-headers-%s; without dkms, also run 'make install' again",
+				   release);
+	return kb_strdup("run 'make install' again, which names the package with this kernel's headers");
 }
 
 /* after modprobe has failed: what is missing, and what to do about it */
 static int refuse_module(void)
 {
 	struct utsname kernel;
+	char path[PATH_MAX];
 	char *hint;
 
 	uname(&kernel);
-	if (have_module(kernel.release))
-		return kb_fail(0, secure_boot() ?
-			       "Secure Boot needs its key: 'mokutil --import /var/lib/dkms/mok.pub', then reboot" :
-			       "the kernel log may say why: 'journalctl -k'",
-			       "cannot load the kbroker module");
-	if (!strncmp(kernel.release, "6.1.", 4) || !strncmp(kernel.release, "6.12.", 5) ||
-	    !strncmp(kernel.release, "7.3.", 4))
-		hint = kb_asprintf("install linux-headers-%s; without dkms, also run 'make install' again",
-				   kernel.release);
-	else
-		hint = kb_strdup("boot a kernel of the series 6.1, 6.12 or 7.3, the only ones that kbroker supports");
-	kb_fail(ENOENT, hint, "there is no kbroker module for the running kernel, Linux %s", kernel.release);
+	/* Distributions differ in the module's directory and compression. */
+	if (first_line("modinfo -n kbroker", path, sizeof(path))) {
+		hint = refused_hint();
+		kb_fail(0, hint, "cannot load the kbroker module %s", path);
+	} else {
+		hint = missing_hint(kernel.release);
+		kb_fail(ENOENT, hint, "there is no kbroker module for the running kernel, Linux %s",
+			kernel.release);
+	}
 	free(hint);
 	return KB_REFUSED;
 }
@@ -99,15 +130,7 @@ static int refuse_module(void)
  */
 int kb_module_installed(char *source, size_t size)
 {
-	FILE *out = popen("PATH=$PATH:/usr/sbin:/sbin exec modinfo -F srcversion kbroker 2>/dev/null", "re");
-
-	source[0] = '\0';
-	if (out && !fgets(source, (int)size, out))
-		source[0] = '\0';
-	if (out)
-		pclose(out);
-	source[strcspn(source, "\n")] = '\0';
-	return source[0] ? KB_OK : refuse_module();
+	return first_line("modinfo -F srcversion kbroker", source, size) ? KB_OK : refuse_module();
 }
 
 /**
@@ -119,13 +142,9 @@ int kb_module_installed(char *source, size_t size)
  */
 int kb_module_accepted(void)
 {
-	FILE *out = popen("PATH=$PATH:/usr/sbin:/sbin; LC_ALL=C insmod \"$(modinfo -n kbroker)\" 2>&1", "re");
-	char line[512] = "";
+	char line[512];
 
-	if (out && !fgets(line, sizeof(line), out))
-		line[0] = '\0';
-	if (out)
-		pclose(out);
+	first_line("LC_ALL=C insmod \"$(modinfo -n kbroker)\" 2>&1", line, sizeof(line));
 	return strstr(line, "File exists") ? KB_OK : refuse_module();
 }
 

@@ -282,7 +282,7 @@ int kb_daemon_run(char *const argv[], char **out)
 		kb_fail(err,
 			err != ENOENT ? NULL : !strcmp(argv[0], "kbrokerd") ?
 			"install it: building kbrokerd needs libraft 0.22.1" :
-			"install libgnutls28-dev, libpcre2-dev and libseccomp-dev, then run 'make install' again",
+			"run 'make install' again: it needs GnuTLS, PCRE2 and libseccomp with their headers",
 			"cannot run %s: %s", argv[0], strerror(err));
 		return -1;
 	}
