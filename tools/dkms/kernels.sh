@@ -60,7 +60,10 @@ kb_build()
 (
 	log=/var/lib/dkms/kbroker/${1##*/kbroker-}/build/make.log
 	dkms install "kbroker/${1##*/kbroker-}" -k "$2" </dev/null && return 0
-	! grep -qsF "for kernel $2 " "$log" || grep -m 3 -E '\*\*\* [^[]|error:|ERROR:' "$log" >&2 || true
+	if grep -qsF "for kernel $2 " "$log"; then
+		# Kbuild's own sentence, or else the first errors
+		grep -v warning: "$log" | grep -oE '(^kbroker:|kbroker needs) .*' || grep -m 3 -E '\*\*\* |error:|ERROR:' "$log" || true
+	fi >&2
 	kb_no_module "$2" "its build has failed"
 )
 
