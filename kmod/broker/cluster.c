@@ -201,7 +201,7 @@ void kbr_cluster_listen(struct kbr_broker *broker, s64 now_ms)
 	if (kbr_event_has_daemon(broker->knet, KBR_DAEMON_CONTROLLER))
 		WRITE_ONCE(cluster->unheard_ms, 0);
 	else if (!cluster->unheard_ms)
-		WRITE_ONCE(cluster->unheard_ms, max(now_ms, 1));
+		WRITE_ONCE(cluster->unheard_ms, max(now_ms, 1LL));
 }
 KBR_EXPORT_IF_KUNIT(kbr_cluster_listen);
 

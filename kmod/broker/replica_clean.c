@@ -26,7 +26,7 @@ static s64 kbr_replica_min_cleaned(const struct kbr_partition *part, s64 cleaned
 		if (reps->state.replicas.id[i] == me)
 			continue;
 		progress = kbr_replica_find(reps, reps->state.replicas.id[i]);
-		cleaned = min(cleaned, progress ? max(progress->cleaned, 0) : 0);
+		cleaned = min(cleaned, progress ? max(progress->cleaned, 0LL) : 0);
 	}
 	return cleaned;
 }
@@ -56,7 +56,7 @@ void kbr_replica_note_cleaned(struct kbr_partition *part, s32 leader_epoch, s64 
 
 	spin_lock(&reps->lock);
 	if (reps->role == KBROKER_REPLICA_ROLE_FOLLOWER && reps->state.leader_epoch == leader_epoch)
-		reps->cleaned = max(offset, 0);
+		reps->cleaned = max(offset, 0LL);
 	spin_unlock(&reps->lock);
 }
 KBR_EXPORT_IF_KUNIT(kbr_replica_note_cleaned);

@@ -346,7 +346,7 @@ static s64 kbr_replica_own_end(struct kbr_partition *part, s32 epoch)
 static struct kbr_replica_cut kbr_replica_find_cut(struct kbr_partition *part,
 						   const struct kbr_replica_diverging *diverging)
 {
-	s64 to = min(kbr_replica_own_end(part, diverging->epoch), max(diverging->end, 0));
+	s64 to = min(kbr_replica_own_end(part, diverging->epoch), max(diverging->end, 0LL));
 	s64 start = kbr_log_start(&part->log);
 
 	/*
@@ -357,7 +357,7 @@ static struct kbr_replica_cut kbr_replica_find_cut(struct kbr_partition *part,
 		return (struct kbr_replica_cut) { .anew = true, .to = diverging->start };
 	/* It ends before this one begins, which has nothing of it then: all is copied. */
 	if (to < start)
-		return (struct kbr_replica_cut) { .anew = true, .to = max(diverging->start, 0) };
+		return (struct kbr_replica_cut) { .anew = true, .to = max(diverging->start, 0LL) };
 	return (struct kbr_replica_cut) { .to = to };
 }
 

@@ -16,7 +16,7 @@
 #include "server/server.h"
 
 /* Longest wait for having taken too much time, or come too early, as in Kafka, ms */
-#define KBR_QUOTA_WAIT_MS	1000
+#define KBR_QUOTA_WAIT_MS	1000u
 /* How often one that waits looks whether the quotas are still the same, ms */
 #define KBR_QUOTA_LOOK_MS	1000
 
@@ -227,6 +227,6 @@ void kbr_request_charge(struct kbr_request *req, bool answered)
 	if (!kbr_conn_is_muted(conn))
 		return;
 	left = ktime_ms_delta(conn->muted_until, ktime_get()) + 1;
-	kbr_response_set_throttle(&req->reply, &req->header, clamp(left, 1, S32_MAX));
+	kbr_response_set_throttle(&req->reply, &req->header, clamp_t(s64, left, 1, S32_MAX));
 }
 KBR_EXPORT_IF_KUNIT(kbr_request_charge);
