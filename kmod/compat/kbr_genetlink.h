@@ -14,6 +14,13 @@
 #define GENL_MCAST_CAP_NET_ADMIN	GENL_UNS_ADMIN_PERM
 #endif
 
+/* Such a kernel checks these ranges as all others do; only its macro refuses the type. */
+#if !KBR_HAVE_NLA_BIG_ENDIAN_RANGE
+#undef NLA_POLICY_FULL_RANGE
+#define NLA_POLICY_FULL_RANGE(tp, limits) \
+	{ .type = (tp), .validation_type = NLA_VALIDATE_RANGE_PTR, .range = (limits) }
+#endif
+
 /* Attributes of a dump's request. */
 static inline struct nlattr **kbr_compat_dump_attrs(struct netlink_callback *cb)
 {

@@ -60,8 +60,8 @@ static inline struct dentry *start_removing(struct mnt_idmap *idmap, struct dent
 #endif
 
 #if !KBR_HAVE_DIR_DELEGATION
-#define vfs_mkdir(idmap, dir, child, mode, delegated)	vfs_mkdir(idmap, dir, child, mode)
-#define vfs_rmdir(idmap, dir, child, delegated)		vfs_rmdir(idmap, dir, child)
+#define vfs_mkdir(idmap, dir, child, mode, delegated)	((void)(delegated), vfs_mkdir(idmap, dir, child, mode))
+#define vfs_rmdir(idmap, dir, child, delegated)		((void)(delegated), vfs_rmdir(idmap, dir, child))
 #endif
 
 #if !KBR_HAVE_START_CREATING

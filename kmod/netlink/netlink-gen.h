@@ -6,8 +6,8 @@
 #ifndef _KBR_NETLINK_GEN_H
 #define _KBR_NETLINK_GEN_H
 
-#include <net/genetlink.h>
 #include "base/policy-gen.h"
+#include "kbr_genetlink.h"
 
 extern const struct genl_ops kbroker_nl_ops[57];
 

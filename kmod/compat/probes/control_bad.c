@@ -2,4 +2,4 @@
 /* Control: no kernel compiles this. */
 #include <linux/types.h>
 
-typeof(&kbr_in_no_kernel) kbr_missing;
+typeof(kbr_in_no_kernel) *kbr_missing;

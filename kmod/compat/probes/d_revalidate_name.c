@@ -2,7 +2,7 @@
 /* d_revalidate() also gets the directory and the name. */
 #include <linux/dcache.h>
 
-struct dentry_operations kbr_ops;
+const struct dentry_operations kbr_ops;
 
 static_assert(__same_type(*kbr_ops.d_revalidate,
 			  int (struct inode *, const struct qstr *, struct dentry *, unsigned int)));

@@ -2,4 +2,4 @@
 /* A multicast can skip members of its group. */
 #include <net/genetlink.h>
 
-typeof(&genlmsg_multicast_netns_filtered) kbr_genlmsg_multicast_netns_filtered;
+typeof(genlmsg_multicast_netns_filtered) *kbr_genlmsg_multicast_netns_filtered;

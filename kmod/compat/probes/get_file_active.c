@@ -2,4 +2,4 @@
 /* get_file_active() takes a reference to a file that may be closing. */
 #include <linux/fs.h>
 
-typeof(&get_file_active) kbr_get_file_active;
+typeof(get_file_active) *kbr_get_file_active;

@@ -2,4 +2,4 @@
 /* generic_delete_inode() is named inode_just_drop(). */
 #include <linux/fs.h>
 
-typeof(&inode_just_drop) kbr_inode_just_drop;
+typeof(inode_just_drop) *kbr_inode_just_drop;

@@ -2,4 +2,4 @@
 /* One step locks two directories and finds both names. */
 #include <linux/namei.h>
 
-typeof(&start_renaming) kbr_start_renaming;
+typeof(start_renaming) *kbr_start_renaming;

@@ -2,5 +2,5 @@
 /* The names of the system's workqueues say whether work stays on its processor. */
 #include <linux/workqueue.h>
 
-typeof(&system_percpu_wq) kbr_system_percpu_wq;
-typeof(&system_dfl_wq) kbr_system_dfl_wq;
+typeof(system_percpu_wq) *kbr_system_percpu_wq;
+typeof(system_dfl_wq) *kbr_system_dfl_wq;

@@ -2,4 +2,4 @@
 /* A timer can be stopped for good. */
 #include <linux/timer.h>
 
-typeof(&timer_shutdown_sync) kbr_timer_shutdown_sync;
+typeof(timer_shutdown_sync) *kbr_timer_shutdown_sync;
