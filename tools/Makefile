@@ -15,6 +15,7 @@ INCDIR	?= $(PREFIX)/include
 MANDIR	?= $(PREFIX)/share/man
 COMPDIR	?= $(PREFIX)/share/bash-completion/completions
 UNITDIR	?= $(PREFIX)/lib/systemd/system
+MODPROBEDIR ?= $(PREFIX)/lib/modprobe.d
 CONFDIR	?= $(if $(filter /usr /usr/local,$(PREFIX)),,$(PREFIX))/etc/kbroker
 
 PKG_CONFIG ?= pkg-config
@@ -204,6 +205,7 @@ install: all
 	install -D -m 0644 -t $(DESTDIR)$(INCDIR)/kbroker $(wildcard $(TOP)/tools/lib/kbroker/*.h)
 	install -D -m 0644 -t $(DESTDIR)$(INCDIR)/linux $(wildcard $(TOP)/uapi/linux/*.h)
 	install -D -m 0644 $(BUILD)/completion/kbroker $(DESTDIR)$(COMPDIR)/kbroker
+	install -D -m 0644 $(TOP)/tools/systemd/modprobe.conf $(DESTDIR)$(MODPROBEDIR)/kbroker.conf
 	install -d $(DESTDIR)$(UNITDIR)
 	for unit in kbroker.service kbrokerd.service kbroker-tlsd.service; do \
 		sed -e 's|@SBINDIR@|$(SBINDIR)|' -e 's|@CONFDIR@|$(CONFDIR)|' $(TOP)/tools/systemd/$$unit >$(DESTDIR)$(UNITDIR)/$$unit || exit 1; \
@@ -224,6 +226,8 @@ uninstall:
 	rm -f $(patsubst %,$(DESTDIR)$(INCDIR)/kbroker/%,$(notdir $(wildcard $(TOP)/tools/lib/kbroker/*.h)))
 	rm -f $(patsubst %,$(DESTDIR)$(INCDIR)/linux/%,$(notdir $(wildcard $(TOP)/uapi/linux/*.h)))
 	rm -f $(DESTDIR)$(UNITDIR)/kbroker.service $(DESTDIR)$(UNITDIR)/kbrokerd.service $(DESTDIR)$(UNITDIR)/kbroker-tlsd.service
+	rm -f $(DESTDIR)$(MODPROBEDIR)/kbroker.conf
+	[ -e $(DESTDIR)/usr/share/kbroker/kbroker.conf ] || [ ! -w $(DESTDIR)/var/lib ] || rm -f $(DESTDIR)/var/lib/kbroker-minors
 	@conf=$(DESTDIR)$(CONFDIR)/kbroker.conf root=$(DESTDIR) sh $(TOP)/tools/systemd/data-left
 	[ -e $(DESTDIR)/usr/share/kbroker/kbroker.conf ] || \
 		! cmp -s $(TOP)/tools/systemd/kbroker.conf $(DESTDIR)$(CONFDIR)/kbroker.conf || rm $(DESTDIR)$(CONFDIR)/kbroker.conf

@@ -255,6 +255,14 @@ void kbr_broker_unlist(struct kbr_broker *broker)
 	wake_up_all(&kbr_brokers_wait);
 }
 
+void kbr_broker_put_dirs(struct kbr_broker *broker)
+{
+	kbr_dir_put(broker->minors_dir);
+	broker->minors_dir = NULL;
+	kbr_dir_put(broker->dir);
+	broker->dir = NULL;
+}
+
 void kbr_broker_unpublish(struct kbr_broker *broker)
 {
 	struct kbr_net *knet = broker->knet;

@@ -85,6 +85,7 @@ enum kbr_broker_state {
  * @name: "kbroker", also the directory below /dev and the mount's source
  * @dir_path: directory as given by whoever started it
  * @dir: that directory; NULL once it stopped (operations only)
+ * @minors_dir: for kbr_minors_next(); released with @dir
  * @device: of its file system
  * @fstype: type of its file system
  * @inherit_uid: the start did not name an owner: what was kept applies
@@ -200,6 +201,7 @@ struct kbr_broker {
 	char name[KBR_BROKER_NAME_MAX + 1];
 	char *dir_path;
 	struct kbr_dir *dir;
+	struct kbr_dir *minors_dir;
 	dev_t device;
 	char fstype[32];
 	bool inherit_uid;
@@ -304,6 +306,7 @@ struct kbr_broker {
  * struct kbr_broker_params - what "broker start" gives
  * @name: "kbroker" or another
  * @dir: absolute path
+ * @minors_dir: set by kbr_broker_start(); taken over on success
  * @id: node.id, -1: what meta.properties says, or 1
  * @uid: owner
  * @gid: group
@@ -319,6 +322,7 @@ struct kbr_broker {
 struct kbr_broker_params {
 	const char *name;
 	const char *dir;
+	struct kbr_dir *minors_dir;
 	s32 id;
 	kuid_t uid;
 	kgid_t gid;
@@ -391,6 +395,8 @@ int kbr_broker_publish(struct kbr_broker *broker, struct kbr_refusal *why);
 void kbr_broker_unlist(struct kbr_broker *broker);
 /** kbr_broker_unpublish() - take it off its namespace and the list of names, and drop their references */
 void kbr_broker_unpublish(struct kbr_broker *broker);
+/** kbr_broker_put_dirs() - release its directories, when it has stopped or failed to start */
+void kbr_broker_put_dirs(struct kbr_broker *broker);
 /** kbr_broker_wait_queue() - woken when a broker starts or ends */
 wait_queue_head_t *kbr_broker_wait_queue(void);
 /** kbr_broker_wake_waiters() - wake them; any context */

@@ -7,6 +7,7 @@
 #include <linux/err.h>
 #include <linux/kdev_t.h>
 #include <linux/overflow.h>
+#include <linux/sched.h>
 #include <linux/slab.h>
 #include <linux/types.h>
 #include <linux/xarray.h>
@@ -15,6 +16,7 @@
 #include "base/user_limit.h"
 #include "broker/broker.h"
 #include "broker/devnode.h"
+#include "broker/minors.h"
 #include "broker/partition.h"
 #include "broker/topic.h"
 
@@ -30,28 +32,31 @@ dev_t kbr_devnode_devt;
  * the xarray's lock the struct that an entry points at still exists.
  */
 static DEFINE_XARRAY_ALLOC(kbr_devnodes);
-static u32 kbr_devnode_last;
 static struct kbr_user_limit kbr_devnodes_groups = KBR_USER_LIMIT_INIT(kbr_devnodes_groups);
 
-static int kbr_devnode_alloc(void *object, unsigned int tag, u32 *minor)
+static int kbr_devnode_alloc(const struct kbr_broker *broker, void *entry, u32 *minor)
 {
-	/* In turn, so that a stale device file does not soon mean another topic. */
-	int err = xa_alloc_cyclic(&kbr_devnodes, minor, xa_tag_pointer(object, tag),
-				  XA_LIMIT(0, MINORMASK), &kbr_devnode_last, GFP_KERNEL);
+	unsigned int tries;
+	int err;
 
-	if (err == -EBUSY)
-		return -ENOSPC;
-	return min(err, 0);
+	for (tries = 0; tries < KBR_MINORS_END; tries++) {
+		*minor = kbr_minors_next(broker->minors_dir);
+		err = xa_insert(&kbr_devnodes, *minor, entry, GFP_KERNEL);
+		if (err != -EBUSY)
+			return err;
+		cond_resched();
+	}
+	return -ENOSPC;
 }
 
 int kbr_devnode_alloc_all(struct kbr_topic *topic)
 {
-	return kbr_devnode_alloc(topic, KBR_DEVNODE_ALL, &topic->all_minor);
+	return kbr_devnode_alloc(topic->broker, xa_tag_pointer(topic, KBR_DEVNODE_ALL), &topic->all_minor);
 }
 
 int kbr_devnode_alloc_partition(struct kbr_partition *part)
 {
-	return kbr_devnode_alloc(part, KBR_DEVNODE_PARTITION, &part->minor);
+	return kbr_devnode_alloc(part->topic->broker, xa_tag_pointer(part, KBR_DEVNODE_PARTITION), &part->minor);
 }
 
 void kbr_devnode_free(u32 minor)
@@ -78,7 +83,9 @@ struct kbr_devnode_group *kbr_devnode_create_group(struct kbr_topic *topic, cons
 	group->uid = uid;
 	group->len = len;
 	memcpy(group->name, name, len);
-	err = kbr_devnode_alloc(group, KBR_DEVNODE_GROUP, &group->minor);
+	/* The limit above leaves a number for each. */
+	err = xa_alloc(&kbr_devnodes, &group->minor, xa_tag_pointer(group, KBR_DEVNODE_GROUP),
+		       XA_LIMIT(KBR_MINORS_END, MINORMASK), GFP_KERNEL);
 	if (!err)
 		return group;
 	kbr_topic_put(topic);

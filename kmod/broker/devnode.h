@@ -44,7 +44,7 @@ struct kbr_devnode_group {
  * @name: 1 to KBR_GROUP_NAME_MAX bytes
  *
  * Return: it, or ERR_PTR: -ENOSPC there are KBR_GROUP_NODES_MAX, or as many of this
- * user as one may have, or no number is left; -ENOMEM.
+ * user as one may have; -ENOMEM.
  */
 struct kbr_devnode_group *kbr_devnode_create_group(struct kbr_topic *topic, const char *name, size_t len);
 void kbr_devnode_put_group(struct kbr_devnode_group *group);

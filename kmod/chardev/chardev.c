@@ -30,6 +30,10 @@
 
 static struct cdev kbr_chardev;
 
+static unsigned int kbr_chardev_major;
+module_param_named(major, kbr_chardev_major, uint, 0444);
+MODULE_PARM_DESC(major, "major number of the devices; 0, the default, takes any free one");
+
 /* Where a file has its open; see reopen.c. */
 static struct kbr_open **kbr_chardev_slot(struct file *file)
 {
@@ -80,6 +84,8 @@ static int kbr_chardev_open(struct inode *inode, struct file *file)
 	err = -ENXIO;
 	if (kbr_topic_gone(node.topic))
 		goto out_put;
+	if (node.group && inode->i_sb->s_type->owner != THIS_MODULE)
+		goto out_put;	/* N9b */
 	err = -EROFS;
 	if (node.group && (file->f_mode & FMODE_WRITE))
 		goto out_put;	/* G1 */
@@ -615,6 +621,23 @@ struct kbr_open *kbr_open_of(struct file *file)
 	return file->f_op == &kbr_chardev_fops ? READ_ONCE(*kbr_chardev_slot(file)) : NULL;
 }
 
+/* N9 */
+static int kbr_chardev_take_major(dev_t *devt)
+{
+	int refused = -EINVAL, err;
+
+	*devt = MKDEV(kbr_chardev_major, 0);
+	if (kbr_chardev_major && kbr_chardev_major < CHRDEV_MAJOR_MAX)
+		refused = register_chrdev_region(*devt, KBR_CHARDEV_MINORS, "kbroker");
+	if (!refused)
+		return 0;
+	err = alloc_chrdev_region(devt, 0, KBR_CHARDEV_MINORS, "kbroker");
+	if (!err && kbr_chardev_major)
+		pr_warn("cannot use major number %u (%d); using %u, which the device rules of containers must name\n",
+			kbr_chardev_major, refused, MAJOR(*devt));
+	return err;
+}
+
 int kbr_chardev_init(void)
 {
 	dev_t devt;
@@ -626,7 +649,7 @@ int kbr_chardev_init(void)
 	err = kbr_devtxns_init();
 	if (err)
 		goto out_async;
-	err = alloc_chrdev_region(&devt, 0, KBR_CHARDEV_MINORS, "kbroker");
+	err = kbr_chardev_take_major(&devt);
 	if (err)
 		goto out_txns;
 	kbr_devnode_devt = devt;

@@ -18,6 +18,7 @@
 #include "base/kunit.h"
 #include "broker/cluster.h"
 #include "broker/controller_request.h"
+#include "broker/minors.h"
 #include "broker/mode.h"
 #include "broker/server_ops.h"
 #include "broker/topic.h"
@@ -73,8 +74,7 @@ static int kbr_broker_start_run(struct kbr_task *task)
 	kbr_broker_set_state(broker, KBR_BROKER_FAILED);
 	/* Before the operation ends: its end means that one may try again. */
 	kbr_broker_unpublish(broker);
-	kbr_dir_put(broker->dir);
-	broker->dir = NULL;
+	kbr_broker_put_dirs(broker);
 	module_put(THIS_MODULE);
 	return err;
 }
@@ -166,6 +166,7 @@ static int kbr_broker_start_locked(struct kbr_net *knet, struct kbr_broker_param
 	if (!try_module_get(THIS_MODULE))
 		goto put;
 	broker->dir = dir;
+	broker->minors_dir = params->minors_dir;
 	broker->device = kbr_dir_device(dir, &fstype);
 	strscpy(broker->fstype, fstype, sizeof(broker->fstype));
 	err = kbr_broker_publish(broker, why);
@@ -223,9 +224,12 @@ int kbr_broker_start(struct kbr_net *knet, struct kbr_broker_params *params, u32
 				  err == -EACCES ? "permission denied" :
 				  err == -EROFS ? "its file system is read-only" :
 						  "it cannot be opened");
+	params->minors_dir = kbr_minors_open_dir();
 	err = kbr_broker_start_dir(knet, params, dir, op_id, why);
-	if (err)
+	if (err) {
+		kbr_dir_put(params->minors_dir);
 		kbr_dir_put(dir);
+	}
 	return err;
 }
 

@@ -213,8 +213,7 @@ void kbr_broker_stop_work(struct work_struct *work)
 		kbr_broker_set_state(broker, KBR_BROKER_STOPPED);
 		pr_info("%s: %s\n", broker->name, clean ? "stopped" : "stopped without a final sync");
 		kbr_broker_unpublish(broker);
-		kbr_dir_put(broker->dir);
-		broker->dir = NULL;
+		kbr_broker_put_dirs(broker);
 		module_put(THIS_MODULE);
 	}
 	if (op)
