@@ -790,6 +790,14 @@ static void test_consume_errors(void)
 	expect_eq(fake_counts.open, 0);
 }
 
+static void test_error_texts(void)
+{
+	expect_eq(!!strstr(kbroker_strerror(-EPERM), ":* rw', and a service DeviceAllow=char-kbroker rw"), true);
+	expect_eq(strcmp(kbroker_strerror(-ENOSPC), "the disk is full"), 0);
+	expect_eq(strcmp(kbroker_strerror(ENOSPC), "the disk is full"), 0);
+	expect_eq(strcmp(kbroker_strerror(-EACCES), "Permission denied"), 0);
+}
+
 const struct tap_case library_cases[] = {
 	{ "library: record headers", test_headers },
 	{ "library: batches of every codec", test_batches },
@@ -804,5 +812,6 @@ const struct tap_case library_cases[] = {
 	{ "library: consumer positions", test_consume_positions },
 	{ "library: consumer waits", test_consume_wait },
 	{ "library: consumer errors", test_consume_errors },
+	{ "library: texts of errors", test_error_texts },
 	{ NULL, NULL }
 };

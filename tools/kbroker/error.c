@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <kbroker/error.h>
+
 #include "json.h"
 #include "kbroker.h"
 
@@ -159,41 +161,29 @@ const char *kb_errno_name(int err)
 
 #define SEE_CLUSTER "'kbroker cluster status' shows which nodes are missing; without a majority no leader is elected"
 
-/* What the broker means by errnos whose usual words say something else */
-static const struct meaning {
-	int err;
-	const char *cause;
-	const char *hint;
-} meanings[] = {
-	{ EREMOTE, "the partition has no leader that this node can reach, or its leader has changed", SEE_CLUSTER },
-	{ EHOSTDOWN, "no leader or coordinator is available", SEE_CLUSTER },
-	{ EHOSTUNREACH, "the leader or coordinator cannot be reached", SEE_CLUSTER },
-	{ ETIMEDOUT, "no leader or coordinator has answered in time", SEE_CLUSTER },
-	{ ENOLINK, "fewer replicas are in sync than the topic requires", SEE_CLUSTER },
-	{ EAGAIN, "the partition has had no leader, too few replicas in sync, or no room for too long", SEE_CLUSTER },
-	{ ENOSPC, "the disk is full", "free space on the broker's disk" },
-};
-
-static const struct meaning *meaning_of(int err)
-{
-	size_t i;
-
-	for (i = 0; i < ARRAY_SIZE(meanings); i++)
-		if (meanings[i].err == abs(err))
-			return &meanings[i];
-	return NULL;
-}
-
 /** kb_errno_cause() - strerror() for an error of a device or an operation, of either sign */
 const char *kb_errno_cause(int err)
 {
-	return meaning_of(err) ? meaning_of(err)->cause : strerror(abs(err));
+	/* That of an operation does not come from device rules. */
+	return abs(err) == EPERM ? strerror(EPERM) : kbroker_strerror(err);
 }
 
 /** kb_errno_hint() - what to do about it, or NULL */
 const char *kb_errno_hint(int err)
 {
-	return meaning_of(err) ? meaning_of(err)->hint : NULL;
+	switch (abs(err)) {
+	case EREMOTE:
+	case EHOSTDOWN:
+	case EHOSTUNREACH:
+	case ETIMEDOUT:
+	case ENOLINK:
+	case EAGAIN:
+		return SEE_CLUSTER;
+	case ENOSPC:
+		return "free space on the broker's disk";
+	default:
+		return NULL;
+	}
 }
 
 /**
@@ -212,7 +202,7 @@ int kb_fail_errno(int err, const char *fmt, ...)
 	if (vasprintf(&what, fmt, ap) < 0)
 		abort();
 	va_end(ap);
-	kb_fail(err, kb_errno_hint(err), "%s: %s", what, kb_errno_cause(err));
+	kb_fail(err, kb_errno_hint(err), "%s: %s", what, kbroker_strerror(err));
 	free(what);
 	return KB_REFUSED;
 }

@@ -10,9 +10,25 @@
 #include <unistd.h>
 
 #include "base/limits.h"
+#include "device_major.h"
 #include "lib.h"
 
 #define KBL_MOUNT_DEFAULT	"/dev/kbroker"
+
+unsigned int kbl_device_major(void)
+{
+	unsigned int major, found = 0;
+	char line[128], name[64];
+	FILE *file = fopen("/proc/devices", "re");
+
+	if (!file)
+		return 0;
+	while (fgets(line, sizeof(line), file) && strncmp(line, "Block", 5))
+		if (sscanf(line, "%u %63s", &major, name) == 2 && !strcmp(name, "kbroker"))
+			found = major;
+	fclose(file);
+	return found;
+}
 
 int kbl_device_open(const char *mount, const char *topic, int partition, int flags)
 {

@@ -278,8 +278,10 @@ static enum MHD_Result refuse_records(const struct request *req, int err)
 {
 	switch (-err) {
 	case EACCES:
-	case EPERM:
 		return refuse(req, MHD_HTTP_FORBIDDEN, "the user who runs this server may not read the topic\n");
+	case EPERM:
+		return refuse(req, MHD_HTTP_FORBIDDEN,
+			      "the device rules of this server's container or service forbid reading topics\n");
 	case EBADMSG:
 		return refuse(req, MHD_HTTP_INTERNAL_SERVER_ERROR,
 			      "the last records are damaged: 'kbroker log check' says more\n");

@@ -3,13 +3,14 @@
  * libkbroker: producing to and consuming from kbroker's topics.
  *
  * The library uses the devices of a broker on this machine and needs no other process.
- * Functions return a negative errno after an error, and print nothing.
+ * Functions return a negative errno after an error, and print nothing; kbroker_strerror() has a text for it.
  */
 #ifndef _KBROKER_KBROKER_H
 #define _KBROKER_KBROKER_H
 
 #include <kbroker/batch.h>
 #include <kbroker/consumer.h>
+#include <kbroker/error.h>
 #include <kbroker/member.h>
 #include <kbroker/message.h>
 #include <kbroker/partitioner.h>

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: LGPL-2.1-or-later */
+/* Messages for the errors of the library and the devices. */
+#ifndef _KBROKER_ERROR_H
+#define _KBROKER_ERROR_H
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/**
+ * kbroker_strerror() - strerror() for an error of the library or of a device
+ * @error: errno, of either sign
+ *
+ * Where the usual words would mislead, the text says what the broker means. For EPERM it has the rule that a
+ * container or a service lacks.
+ *
+ * Return: a text that is valid until the thread calls this function or strerror() again.
+ */
+const char *kbroker_strerror(int error);
+
+#ifdef __cplusplus
+}
+#endif
+
+#endif /* _KBROKER_ERROR_H */
