@@ -34,6 +34,33 @@ check_equal "which it says" $? 0
 new_build
 check_equal "a new build is installed" "$([ "$(cat $loaded)" != "$(modinfo -F srcversion kbroker)" ] && echo yes)" yes
 
+# contain PROPAGATION COMMAND: $contained is a process with a mount namespace of its own, where it has run the command
+contain()
+{
+	unshare --mount --propagation "$1" sh -c "$2 && exec sleep 600" &
+	contained=$!
+	wait_for 60 grep -qx sleep /proc/$contained/comm || bail "no mount namespace"
+}
+mount --make-shared /run
+at_end "mount --make-private /run"
+id=$(printf '3f1c%060d' 0)
+mkdir "$T_TMP/bound" "/sys/fs/cgroup/docker-$id.scope"
+at_end "rmdir /sys/fs/cgroup/docker-$id.scope"
+contain slave "mount --bind /run/devices $T_TMP/bound && echo 0 >/sys/fs/cgroup/docker-$id.scope/cgroup.procs"
+bound=$contained
+contain private true
+copied=$contained
+# It stays during the upgrades below: an unmount here reaches it.
+contain slave true
+minor=$(stat -c %Lr $node)
+check_fails "a container that has the devices mounted" \
+	"sleep \(pid $bound\) in Docker container ${id:0:12} has the devices mounted on $T_TMP/bound" kbroker upgrade --force
+check_equal "and a private copy of the mounts are named" "$(grep -oP 'pid \K\d+' "$T_TMP/out" | xargs)" "$bound $copied"
+check_equal "the broker was not stopped" "$(stat -c %Lr $node)" "$minor"
+check_equal "'kbroker module' shows them, too" "$(kbroker module | grep -cP "^mount\t.*\t($bound|$copied)\tsleep")" 2
+kill $bound $copied
+wait $bound $copied
+
 exec 3>$node
 check_fails "a program that has a device open for writing" "\(pid $$\) has $node open for writing" kbroker upgrade
 check "goes on" bash -c 'echo two >&3'

@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "broker/all_brokers.h"
+#include "broker/container.h"
 #include "broker/modprobe.h"
 #include "broker/module_users.h"
 #include "broker/restart.h"
@@ -66,6 +67,40 @@ static int check_brokers(const struct kb_restart *restart)
 				      "cannot replace the module: broker %s uses it, too", pins.list[i].name);
 	kb_pins_release(&pins);
 	kb_nl_close(&nl);
+	return ret;
+}
+
+static bool is_foreign_mount(const struct kb_user *user)
+{
+	return !strcmp(user->kind, "mount") && user->pid;
+}
+
+static int refuse_mount(const struct kb_user *user, bool last)
+{
+	char *cgroup = kb_cgroup_of(user->pid), *name = kb_container_name(cgroup);
+
+	kb_fail(EBUSY, last ? "nothing was changed; stop what is named here for the time of the upgrade" : NULL,
+		"cannot replace the module: %s (pid %d) in %s has the devices mounted on %s", user->command, user->pid,
+		name, user->what);
+	free(name);
+	free(cgroup);
+	return KB_REFUSED;
+}
+
+/* The stop of a broker does not unmount its devices in containers, and each mount holds the module. */
+static int check_mounts(void)
+{
+	struct kb_users users;
+	size_t i, left = 0;
+	int ret = KB_OK;
+
+	kb_users_find(&users);
+	for (i = 0; i < users.count; i++)
+		left += is_foreign_mount(&users.list[i]);
+	for (i = 0; i < users.count; i++)
+		if (is_foreign_mount(&users.list[i]))
+			ret = refuse_mount(&users.list[i], !--left);
+	kb_users_free(&users);
 	return ret;
 }
 
@@ -240,16 +275,10 @@ static bool is_outdated(int pid)
 /* whether systemd has started a process as kbrokerd.service */
 static bool is_unit(int pid)
 {
-	char path[32], line[512];
-	bool found = false;
-	FILE *file;
+	char *cgroup = kb_cgroup_of(pid);
+	bool found = strstr(cgroup, "/kbrokerd.service");
 
-	snprintf(path, sizeof(path), "/proc/%d/cgroup", pid);
-	file = fopen(path, "re");
-	while (file && !found && fgets(line, sizeof(line), file))
-		found = strstr(line, "/kbrokerd.service");
-	if (file)
-		fclose(file);
+	free(cgroup);
 	return found;
 }
 
@@ -335,6 +364,8 @@ static int check(const struct kb_restart *restart)
 {
 	int ret = check_brokers(restart);
 
+	if (ret == KB_OK)
+		ret = check_mounts();
 	if (ret == KB_OK)
 		ret = kb_module_accepted();
 	if (ret == KB_OK && !kb_opt_has("force") && restart->name[0])

@@ -13,22 +13,24 @@
 
 #include "broker/all_brokers.h"
 #include "broker/module_users.h"
+#include "broker/mount_table.h"
 #include "broker/mounts.h"
+#include "device_major.h"
 #include "kbroker.h"
 
 /**
  * struct search - a search for users
  * @users: result
  * @major: the module's character device number, 0 if it has none
- * @pid: process whose mounts are being read, 0 for this one
- * @seen: file systems that were found
+ * @own: the mounts of this process
+ * @seen: ids of the mounts that were found
  * @seen_count: how many
  */
 struct search {
 	struct kb_users *users;
 	unsigned int major;
-	int pid;
-	dev_t *seen;
+	struct kb_mount_table own;
+	int *seen;
 	size_t seen_count;
 };
 
@@ -55,38 +57,31 @@ static struct kb_user *add_user(struct kb_users *us, const char *kind, int pid, 
 	return u;
 }
 
-/* the module's character device number; 0 if it has none */
-static unsigned int device_major(void)
+/* All processes of a namespace see the same mounts. */
+static bool is_new(struct search *search, int id)
 {
-	unsigned int major, found = 0;
-	char line[128], name[64];
-	FILE *file = fopen("/proc/devices", "re");
-
-	if (!file)
-		return 0;
-	while (fgets(line, sizeof(line), file)) {
-		if (!strncmp(line, "Block", 5))
-			break;
-		if (sscanf(line, "%u %63s", &major, name) == 2 && !strcmp(name, "kbroker"))
-			found = major;
-	}
-	fclose(file);
-	return found;
-}
-
-static int take_mount(const char *source, const char *target, dev_t dev, void *arg)
-{
-	struct search *search = arg;
 	size_t i;
 
-	/* the same file system is seen by every process of a mount namespace */
 	for (i = 0; i < search->seen_count; i++)
-		if (search->seen[i] == dev)
-			return 0;
+		if (search->seen[i] == id)
+			return false;
 	search->seen = kb_realloc(search->seen, (search->seen_count + 1) * sizeof(*search->seen));
-	search->seen[search->seen_count++] = dev;
-	add_user(search->users, "mount", search->pid, target, source);
-	return 0;
+	search->seen[search->seen_count++] = id;
+	return true;
+}
+
+/* Of another process, only those that would stay after an unmount here. */
+static void take_mounts(struct search *search, int pid, const struct kb_mount_table *table)
+{
+	const struct kb_mount_entry *mount;
+	size_t i;
+
+	for (i = 0; i < table->count; i++) {
+		mount = &table->list[i];
+		if (!strcmp(mount->type, KB_FSTYPE) && is_new(search, mount->id) &&
+		    (!pid || !kb_mount_follows(table, mount, &search->own)))
+			add_user(search->users, "mount", pid, mount->target, mount->source);
+	}
 }
 
 /* whether this is the descriptor of a transaction, which nothing but its name tells */
@@ -172,24 +167,30 @@ static void take_brokers(struct kb_users *us)
  */
 void kb_users_find(struct kb_users *users)
 {
-	struct search search = { .users = users, .major = device_major() };
+	struct search search = { .users = users, .major = kbl_device_major() };
+	struct kb_mount_table table;
 	struct dirent *ent;
 	DIR *d;
+	int pid;
 
 	memset(users, 0, sizeof(*users));
 	take_brokers(users);
-	kb_mounts_each(0, take_mount, &search);
+	kb_mount_table_read(0, &search.own);
+	take_mounts(&search, 0, &search.own);
 	d = opendir("/proc");
 	while (d && (ent = readdir(d))) {
-		search.pid = atoi(ent->d_name);
-		if (search.pid <= 0)
+		pid = atoi(ent->d_name);
+		if (pid <= 0)
 			continue;
-		kb_mounts_each(search.pid, take_mount, &search);
+		kb_mount_table_read(pid, &table);
+		take_mounts(&search, pid, &table);
+		kb_mount_table_free(&table);
 		if (search.major)
-			take_devices(&search, search.pid);
+			take_devices(&search, pid);
 	}
 	if (d)
 		closedir(d);
+	kb_mount_table_free(&search.own);
 	free(search.seen);
 }
 

@@ -10,7 +10,7 @@
 /**
  * struct kb_user - something that uses the module
  * @kind: "broker", "mount" or "device"
- * @pid: process, 0 if it belongs to none
+ * @pid: process, 0 if it belongs to none; a mount has one if it is in another mount namespace
  * @command: the process's name
  * @what: path
  * @broker: the broker's name, may be empty

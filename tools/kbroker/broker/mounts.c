@@ -7,74 +7,30 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
-#include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "broker/mount_table.h"
 #include "broker/mounts.h"
 #include "kbroker.h"
 
-#define KB_FSTYPE "kbroker"
-
-/* "\040" of mountinfo back to a blank, in place */
-static void unescape(char *s)
-{
-	char *to = s;
-
-	while (*s) {
-		if (s[0] == '\\' && s[1] >= '0' && s[1] <= '3' && s[2] && s[3]) {
-			*to++ = (char)((s[1] - '0') << 6 | (s[2] - '0') << 3 | (s[3] - '0'));
-			s += 4;
-		} else {
-			*to++ = *s++;
-		}
-	}
-	*to = '\0';
-}
-
 /**
- * kb_mounts_each() - visit the kbroker mounts of a process
- * @pid: process, 0 for this one
+ * kb_mounts_each() - visit the kbroker mounts of this process
  * @visit: called for each
  * @arg: for @visit
  *
- * Return: 0; what @visit returned if not 0; -1 if the mounts can't be read.
+ * Return: 0, or what @visit returned if not 0.
  */
-int kb_mounts_each(pid_t pid, kb_mount_visit visit, void *arg)
+int kb_mounts_each(kb_mount_visit visit, void *arg)
 {
-	char path[64], *line = NULL, *dash, *save;
-	size_t room = 0;
-	FILE *file;
+	struct kb_mount_table table;
 	int ret = 0;
+	size_t i;
 
-	if (pid)
-		snprintf(path, sizeof(path), "/proc/%d/mountinfo", (int)pid);
-	else
-		snprintf(path, sizeof(path), "/proc/self/mountinfo");
-	file = fopen(path, "re");
-	if (!file)
-		return -1;
-	while (!ret && getline(&line, &room, file) > 0) {
-		unsigned int major, minor;
-		char *field[5];
-		int i;
-
-		/* id parent major:minor root target options... - type source ... */
-		dash = strstr(line, " - " KB_FSTYPE " ");
-		if (!dash)
-			continue;
-		*dash = '\0';
-		for (i = 0; i < 5; i++)
-			field[i] = strtok_r(i ? NULL : line, " ", &save);
-		if (!field[4] || sscanf(field[2], "%u:%u", &major, &minor) != 2)
-			continue;
-		dash += strlen(" - " KB_FSTYPE " ");
-		dash[strcspn(dash, "\n ")] = '\0';
-		unescape(dash);
-		unescape(field[4]);
-		ret = visit(dash, field[4], makedev(major, minor), arg);
-	}
-	free(line);
-	fclose(file);
+	kb_mount_table_read(0, &table);
+	for (i = 0; i < table.count && !ret; i++)
+		if (!strcmp(table.list[i].type, KB_FSTYPE))
+			ret = visit(table.list[i].source, table.list[i].target, arg);
+	kb_mount_table_free(&table);
 	return ret;
 }
 
@@ -83,11 +39,10 @@ struct wanted {
 	const char *target;
 };
 
-static int is_wanted(const char *source, const char *target, dev_t dev, void *arg)
+static int is_wanted(const char *source, const char *target, void *arg)
 {
 	const struct wanted *want = arg;
 
-	(void)dev;
 	return !strcmp(source, want->broker) && (!want->target || !strcmp(target, want->target));
 }
 
@@ -100,7 +55,7 @@ bool kb_mounted(const char *broker, const char *target)
 {
 	struct wanted want = { broker, target };
 
-	return kb_mounts_each(0, is_wanted, &want) > 0;
+	return kb_mounts_each(is_wanted, &want) > 0;
 }
 
 /* the first file that nftw() has found; it has no argument for its callback */
@@ -174,11 +129,10 @@ struct found {
 	char target[4096];
 };
 
-static int first_of(const char *source, const char *target, dev_t dev, void *arg)
+static int first_of(const char *source, const char *target, void *arg)
 {
 	struct found *found = arg;
 
-	(void)dev;
 	if (strcmp(source, found->broker))
 		return 0;
 	snprintf(found->target, sizeof(found->target), "%s", target);
@@ -197,7 +151,7 @@ int kb_unmount_all(const char *broker)
 	struct found found = { .broker = broker };
 	int err;
 
-	while (kb_mounts_each(0, first_of, &found) > 0) {
+	while (kb_mounts_each(first_of, &found) > 0) {
 		if (!umount2(found.target, UMOUNT_NOFOLLOW))
 			continue;
 		if (errno == EBUSY && !umount2(found.target, MNT_DETACH | UMOUNT_NOFOLLOW))
@@ -216,21 +170,14 @@ int kb_unmount_all(const char *broker)
  */
 char *kb_mount_of(const char *path)
 {
-	char *line = NULL, *best = NULL, *target, *save;
-	size_t room = 0, best_len = 0;
-	FILE *file;
-	int i;
+	struct kb_mount_table table;
+	size_t i, len, best_len = 0;
+	const char *target;
+	char *best = NULL;
 
-	file = fopen("/proc/self/mountinfo", "re");
-	while (file && getline(&line, &room, file) > 0) {
-		size_t len;
-
-		target = strtok_r(line, " ", &save);
-		for (i = 0; target && i < 4; i++)
-			target = strtok_r(NULL, " ", &save);
-		if (!target)
-			continue;
-		unescape(target);
+	kb_mount_table_read(0, &table);
+	for (i = 0; i < table.count; i++) {
+		target = table.list[i].target;
 		len = strlen(target);
 		/* "/" has its slash already; a later mount hides an earlier one */
 		if (strncmp(path, target, len) || (len > 1 && path[len] && path[len] != '/') || len < best_len)
@@ -239,9 +186,7 @@ char *kb_mount_of(const char *path)
 		best = kb_strdup(target);
 		best_len = len;
 	}
-	free(line);
-	if (file)
-		fclose(file);
+	kb_mount_table_free(&table);
 	return best;
 }
 

@@ -4,12 +4,13 @@
 #define KBROKER_TOOL_MOUNTS_H
 
 #include <stdbool.h>
-#include <sys/types.h>
+
+#define KB_FSTYPE "kbroker"
 
 /* called for each kbroker mount; returns 0 to continue */
-typedef int (*kb_mount_visit)(const char *source, const char *target, dev_t dev, void *arg);
+typedef int (*kb_mount_visit)(const char *source, const char *target, void *arg);
 
-int kb_mounts_each(pid_t pid, kb_mount_visit visit, void *arg);
+int kb_mounts_each(kb_mount_visit visit, void *arg);
 bool kb_mounted(const char *broker, const char *target);
 int kb_mount(const char *broker, const char *target);
 int kb_unmount_all(const char *broker);

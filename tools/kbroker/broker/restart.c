@@ -53,12 +53,11 @@ static void take_listener(const struct kb_nl_msg *msg, void *arg)
 	restart->listeners[restart->listener_count++].len = len;
 }
 
-static int take_mount(const char *source, const char *target, dev_t dev, void *arg)
+static int take_mount(const char *source, const char *target, void *arg)
 {
 	struct kb_restart *restart = arg;
 	struct stat st;
 
-	(void)dev;
 	/* inode 1 is the root: a bind mount of less must not become one of all topics */
 	if (!strcmp(source, restart->name) && !stat(target, &st) && st.st_ino == 1) {
 		restart->mounts = kb_realloc(restart->mounts, (restart->mount_count + 1) * sizeof(*restart->mounts));
@@ -88,7 +87,7 @@ int kb_restart_prepare(struct kb_restart *restart)
 		ret = kb_nl_refused(&nl, ret, NULL, "cannot read the state of the broker");
 	kb_nl_close(&nl);
 	if (ret == KB_OK)
-		kb_mounts_each(0, take_mount, restart);
+		kb_mounts_each(take_mount, restart);
 	return ret;
 }
 

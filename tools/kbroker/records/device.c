@@ -50,11 +50,10 @@ struct search {
 	char *target;
 };
 
-static int take_target(const char *source, const char *target, dev_t dev, void *arg)
+static int take_target(const char *source, const char *target, void *arg)
 {
 	struct search *search = arg;
 
-	(void)dev;
 	if (strcmp(source, search->broker))
 		return 0;
 	search->target = kb_strdup(target);
@@ -70,7 +69,7 @@ char *kb_device_root(void)
 {
 	struct search search = { .broker = kb_broker_name() };
 
-	kb_mounts_each(0, take_target, &search);
+	kb_mounts_each(take_target, &search);
 	return search.target ? search.target : kb_asprintf("/dev/%s", kb_broker_name());
 }
 
@@ -152,7 +151,7 @@ static int open_node(const struct kb_topic_dev *dev, const char *path, int32_t p
 
 	*fd = open(path, flags | O_CLOEXEC);
 	err = *fd < 0 ? errno : 0;
-	if (err == EACCES || err == EPERM)
+	if (err == EACCES)
 		no_access(path, dev->topic, (flags & O_ACCMODE) != O_RDONLY);
 	else if (err == EROFS)
 		kb_fail(err, NULL, "cannot produce to topic %s: only the broker writes to it", dev->topic);
