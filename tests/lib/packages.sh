@@ -35,6 +35,7 @@ packages_for()
 	docs)       echo python3-sphinx python3-docutils man-db ;;
 	nats)       echo debian-archive-keyring util-linux ;;
 	bench-counts) echo redis-server redis-tools nats-server gcc libc6-dev python3 python3-confluent-kafka ;;
+	containers) echo busybox-static ;;
 	coverage)   echo lcov ;;
 	model)      echo spin gcc libc6-dev ;;
 	litmus)     echo debian-archive-keyring xz-utils ;;

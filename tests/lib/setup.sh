@@ -20,6 +20,7 @@
 #	kafka		run classes of Apache Kafka
 #	apps		run programs beside Kafka, such as Kafka Connect
 #	web		click through the page of "kbroker web" in a browser
+#	containers	run Podman and Docker in a virtual machine
 #	docs, coverage, model, litmus, conversations, selftests, interop, kafkajs, librdkafka
 #	demo, selftest, bench, bench-counts	what these targets of make need, for one kernel
 #	check, release	what "make check" and "make check-release" need
@@ -53,7 +54,7 @@ expand()
 		echo tools uml unit instructions daemon checks litmus selftests docs interop
 		;;
 	release) echo "$(expand check) build-7.3 vm-7.3 source-7.3 debootstrap fuzz kafkajs kafka model" ;;
-	all)   echo "$(expand release) apps librdkafka bench-counts nats web" ;;
+	all)   echo "$(expand release) apps librdkafka bench-counts nats web containers" ;;
 	*)     echo "$1" ;;
 	esac
 }
@@ -191,6 +192,20 @@ fetch_promtool()
 	mv "$dir.new" "$dir"
 }
 
+# Podman and Docker, with what they need and this machine lacks. Installing them would start services.
+fetch_containers()
+{
+	local dir=$KB_CACHE/containers wanted=(podman crun docker.io) missing
+
+	[ ! -d "$dir" ] || return 0
+	apt_update
+	kb_say "setup: unpacking Podman and Docker into the cache"
+	! available docker-cli || wanted+=(docker-cli)
+	mapfile -t missing < <(apt-get -s install --no-install-recommends "${wanted[@]}" | awk '$1 == "Inst" && $3 !~ /^\[/ { print $2 }')
+	unpack "$dir" "${wanted[@]}" "${missing[@]}"
+	publish "$dir"
+}
+
 # fetch_jars DIR POM: what a POM names with all that it needs; the tests are skipped where Maven
 # can't fetch it.
 fetch_jars()
@@ -269,6 +284,7 @@ fetch()
 	daemon) fetch_libraft ;;
 	litmus) fetch_herd ;;
 	nats) fetch_nats ;;
+	containers) fetch_containers ;;
 	librdkafka) build_librdkafka ;;
 	esac
 }

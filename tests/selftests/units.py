@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # kernels: 6.1
-"""The units of tools/systemd, and what Documentation/programs.rst says for services that are hardened,
+"""The units of tools/systemd, and what programs.rst and containers.rst in Documentation say for services that are hardened,
 with systemd as process 1 of a namespace.
 """
 import os
@@ -42,8 +42,8 @@ def step(name, command):
 
 
 def block(word):
-    """The literal block of the page that has this word"""
-    blocks = re.findall(r"::\n\n((?:  .*\n)+)", read(f"{TOP}/Documentation/programs.rst"))
+    """The literal block of the pages that has this word"""
+    blocks = re.findall(r"::\n\n((?:  .*\n)+)", "".join(read(f"{TOP}/Documentation/{page}.rst") for page in ("programs", "containers")))
     return textwrap.dedent(next((each for each in blocks if word in each), ""))
 
 
@@ -84,8 +84,20 @@ def node():
 
 def hardened():
     unit("app", "[Service]\nType=oneshot\nPrivateDevices=yes\nExecStart=/bin/echo from a service\n" +
-         block("StandardError=inherit") + block("DeviceAllow"))
+         block("StandardError=inherit") + re.sub("BindPaths.*", "", block("DeviceAllow")))
     step("a service with PrivateDevices writes its output", "systemctl start app && kbroker consume logs --exit | grep 'from a service'")
+    unit("reader", f"[Service]\nType=oneshot\nPrivateDevices=yes\nExecStart={HOME}/kbroker consume logs --exit\n" +
+         re.sub("DeviceAllow.*", "", block("BindPaths")))
+    step("without the device rule, the command names it",
+         f"! systemctl start reader && grep 'device rules .* DeviceAllow=char-kbroker rw' {HOME}/log")
+    unit("stays", "[Service]\nType=exec\nPrivateDevices=yes\n" + block("BindPaths") +
+         f"ExecStart=/bin/sh -c 'read line <{HOME}/go; echo still there >/dev/kbroker/logs/0; exec sleep 600'\n")
+    step("a service with the page's lines goes on after a restart of the broker",
+         f"mkfifo {HOME}/go && systemctl start stays && systemctl restart kbroker && timeout 60 sh -c 'echo >{HOME}/go' && "
+         "timeout 60 grep -m 1 'still there' /dev/kbroker/logs/0")
+    step("an upgrade names it, and not the daemons", f"! kbroker upgrade --reload 2>{HOME}/said && cat {HOME}/said && "
+         f"grep 'in service stays.service has the devices' {HOME}/said && [ $(grep -c 'has the devices' {HOME}/said) = 1 ] && "
+         "systemctl stop stays")
     if not os.path.exists("/lib/systemd/system/logrotate.service"):
         return
     write(f"{HOME}/app.log", "from logrotate\n")
