@@ -241,6 +241,7 @@ extern const struct kb_cmd kb_cmds_op[];
 extern const struct kb_cmd kb_cmds_module[];
 extern const struct kb_cmd kb_cmds_upgrade[];
 extern const struct kb_cmd kb_cmds_report[];
+extern const struct kb_cmd kb_cmds_selftest[];
 extern const struct kb_cmd kb_cmds_produce[];
 extern const struct kb_cmd kb_cmds_consume[];
 extern const struct kb_cmd kb_cmds_top[];

@@ -27,6 +27,7 @@ const struct kb_object kb_objects[] = {
 	{ "module", "show whether the kernel module is loaded, and what uses it", kb_cmds_module },
 	{ "upgrade", "replace the loaded module by the installed one", kb_cmds_upgrade },
 	{ "report", "write a file that helps others to look into a problem", kb_cmds_report },
+	{ "selftest", "test whether this kernel and a file system are fit for a broker", kb_cmds_selftest },
 	{ "produce", "write records to a topic", kb_cmds_produce },
 	{ "consume", "read records from a topic", kb_cmds_consume },
 	{ "top", "show what the broker does, and what needs attention", kb_cmds_top },

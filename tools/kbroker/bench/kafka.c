@@ -114,48 +114,6 @@ static int ask_metadata(struct kb_target *target, const struct kb_load *load, bo
 	return r.bad ? malformed(target) : KB_OK;
 }
 
-/* A consumer never waits: at the end of the log it begins again. */
-static void put_fetch(struct kbr_wire_writer *w, const char *topic, int32_t partition)
-{
-	kb_kafka_begin(w, KBR_API_FETCH, 4);
-	kbr_put_s32(w, -1);
-	kbr_put_s32(w, 0);
-	kbr_put_s32(w, 0);
-	kbr_put_s32(w, KB_BENCH_READ_BYTES);
-	kbr_put_s8(w, 0);
-	kbr_put_count(w, 1);
-	kbr_put_string(w, topic);
-	kbr_put_count(w, 1);
-	kbr_put_s32(w, partition);
-	kbr_put_s64(w, 0);
-	kbr_put_s32(w, KB_BENCH_READ_BYTES);
-}
-
-static void put_produce(struct kbr_wire_writer *w, const struct kb_load *load, int32_t partition)
-{
-	kb_kafka_begin(w, KBR_API_PRODUCE, 7);
-	kbr_put_string(w, NULL);
-	kbr_put_s16(w, -1);
-	kbr_put_s32(w, KB_KAFKA_TIMEOUT_MS);
-	kbr_put_count(w, 1);
-	kbr_put_string(w, load->topic);
-	kbr_put_count(w, 1);
-	kbr_put_s32(w, partition);
-	kbr_put_bytes(w, load->batch, load->batch_len);
-}
-
-/* The error code of the only partition in the reply to a Produce or a Fetch */
-static int16_t get_code(struct kbr_wire_reader *r, bool fetch)
-{
-	if (fetch)
-		kbr_get_s32(r);
-	r->bad |= kbr_get_count(r) != 1;
-	kbr_get_string(r);
-	r->bad |= kbr_get_count(r) != 1;
-	kbr_get_s32(r);
-	return kbr_get_s16(r);
-}
-
 /* A leader may hear of its partition later than the broker that names it. */
 static int wait_for_leaders(struct kb_target *target, const struct kb_load *load)
 {
@@ -173,10 +131,10 @@ static int wait_for_leaders(struct kb_target *target, const struct kb_load *load
 		if (!known && ask_metadata(target, load, &known))
 			return KB_REFUSED;
 		if (known) {
-			put_fetch(&w, load->topic, partition);
+			kb_kafka_put_fetch(&w, load->topic, partition, 0, KB_BENCH_READ_BYTES);
 			if (kb_kafka_ask(&cluster->leaders[partition], &w, &reply, &r))
 				return KB_REFUSED;
-			code = get_code(&r, true);
+			code = kb_kafka_get_code(&r, true);
 			free(reply);
 			if (r.bad)
 				return malformed(target);
@@ -300,12 +258,13 @@ static int kafka_create(struct kb_target *target, const struct kb_load *load)
 static int kafka_open(struct kb_target *target, struct kb_client *client)
 {
 	struct cluster *cluster = target->data;
+	const struct kb_load *load = client->load;
 	struct kbr_wire_writer w;
 
-	if (client->load->consume)
-		put_fetch(&w, client->load->topic, client->partition);
+	if (load->consume)
+		kb_kafka_put_fetch(&w, load->topic, client->partition, 0, KB_BENCH_READ_BYTES);
 	else
-		put_produce(&w, client->load, client->partition);
+		kb_kafka_put_produce(&w, load->topic, client->partition, load->batch, load->batch_len);
 	kb_kafka_end(&w);
 	client->request = memcpy(kb_alloc(w.len), w.buf, w.len);
 	client->request_len = w.len;
@@ -313,15 +272,13 @@ static int kafka_open(struct kb_target *target, struct kb_client *client)
 	return kb_kafka_connect(&cluster->leaders[client->partition], &client->fd);
 }
 
+/* A consumer never waits: at the end of the log it begins again. */
 static void take_records(struct kb_client *client, struct kbr_wire_reader *r)
 {
 	struct kbr_wire_writer request = { client->request, client->request_len };
-	int64_t end = kbr_get_s64(r);
-	struct kbr_str records;
+	int64_t end;
+	struct kbr_str records = kb_kafka_get_records(r, &end);
 
-	kbr_get_s64(r);
-	r->bad |= kbr_get_nullable_count(r) > 0;
-	records = kbr_get_nullable_bytes(r);
 	if (records.len > 0)
 		kb_client_count(client, (const uint8_t *)records.at, (size_t)records.len);
 	if (client->offset >= end)
@@ -339,7 +296,7 @@ static ssize_t kafka_take(struct kb_client *client, const uint8_t *bytes, size_t
 	len = kb_kafka_frame(bytes, len, &r);
 	if (!len)
 		return 0;
-	code = get_code(&r, load->consume);
+	code = kb_kafka_get_code(&r, load->consume);
 	if (code)
 		return kb_client_fail(client, "cannot %s: %s", load->consume ? "consume" : "produce",
 				      kb_kafka_error(code, text));

@@ -139,6 +139,55 @@ int kb_kafka_ask(const struct kb_address *address, struct kbr_wire_writer *reque
 	return err > 0 ? KB_REFUSED : kb_fail(err, NULL, "%s does not answer: %s", text, strerror(-err));
 }
 
+void kb_kafka_put_fetch(struct kbr_wire_writer *w, const char *topic, int32_t partition, int64_t offset, int32_t bytes)
+{
+	kb_kafka_begin(w, KBR_API_FETCH, 4);
+	kbr_put_s32(w, -1);
+	kbr_put_s32(w, 0);
+	kbr_put_s32(w, 0);
+	kbr_put_s32(w, bytes);
+	kbr_put_s8(w, 0);
+	kbr_put_count(w, 1);
+	kbr_put_string(w, topic);
+	kbr_put_count(w, 1);
+	kbr_put_s32(w, partition);
+	kbr_put_s64(w, offset);
+	kbr_put_s32(w, bytes);
+}
+
+void kb_kafka_put_produce(struct kbr_wire_writer *w, const char *topic, int32_t partition, const void *batch,
+			  size_t len)
+{
+	kb_kafka_begin(w, KBR_API_PRODUCE, 7);
+	kbr_put_string(w, NULL);
+	kbr_put_s16(w, -1);
+	kbr_put_s32(w, KB_KAFKA_TIMEOUT_MS);
+	kbr_put_count(w, 1);
+	kbr_put_string(w, topic);
+	kbr_put_count(w, 1);
+	kbr_put_s32(w, partition);
+	kbr_put_bytes(w, batch, len);
+}
+
+int16_t kb_kafka_get_code(struct kbr_wire_reader *r, bool fetch)
+{
+	if (fetch)
+		kbr_get_s32(r);
+	r->bad |= kbr_get_count(r) != 1;
+	kbr_get_string(r);
+	r->bad |= kbr_get_count(r) != 1;
+	kbr_get_s32(r);
+	return kbr_get_s16(r);
+}
+
+struct kbr_str kb_kafka_get_records(struct kbr_wire_reader *r, int64_t *end)
+{
+	*end = kbr_get_s64(r);
+	kbr_get_s64(r);
+	r->bad |= kbr_get_nullable_count(r) > 0;
+	return kbr_get_nullable_bytes(r);
+}
+
 const char *kb_kafka_error(int16_t code, char buf[32])
 {
 	int err = kbr_error_from_kafka(code);

@@ -48,6 +48,16 @@ size_t kb_kafka_frame(const uint8_t *bytes, size_t len, struct kbr_wire_reader *
 int kb_kafka_ask(const struct kb_address *address, struct kbr_wire_writer *request, uint8_t **reply,
 		 struct kbr_wire_reader *body);
 
+/* Initialize @w with a Fetch of at most @bytes that does not wait. */
+void kb_kafka_put_fetch(struct kbr_wire_writer *w, const char *topic, int32_t partition, int64_t offset, int32_t bytes);
+/* Initialize @w with a Produce that waits for all replicas in sync. */
+void kb_kafka_put_produce(struct kbr_wire_writer *w, const char *topic, int32_t partition, const void *batch,
+			  size_t len);
+/* The error code of the only partition in the reply to one of these */
+int16_t kb_kafka_get_code(struct kbr_wire_reader *r, bool fetch);
+/* The records behind that code in the reply to a Fetch; @end gets the high watermark. */
+struct kbr_str kb_kafka_get_records(struct kbr_wire_reader *r, int64_t *end);
+
 /* Kafka's name of an error code, or its number */
 const char *kb_kafka_error(int16_t code, char buf[32]);
 

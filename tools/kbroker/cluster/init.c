@@ -46,8 +46,8 @@ const struct kb_opt kb_cluster_join_opts[] = {
 	{ 0 }
 };
 
-/* the last message in the daemon's log, without its time */
-static void last_message(const char *dir, char *line, size_t size)
+/** kb_daemon_last_message() - the last message in the log of the daemon of @dir, without its time */
+void kb_daemon_last_message(const char *dir, char *line, size_t size)
 {
 	char *path = kb_asprintf("%s/log", dir), text[512];
 	FILE *file = fopen(path, "re");
@@ -92,7 +92,7 @@ static int wait_member(const struct kb_setup *setup)
 			nanosleep(&step, NULL);
 			continue;
 		}
-		last_message(setup->dir, message, sizeof(message));
+		kb_daemon_last_message(setup->dir, message, sizeof(message));
 		snprintf(hint, sizeof(hint),
 			 "the daemon keeps trying; once it has joined, run %s for the other nodes",
 			 setup->listener_tls ? "'kbroker broker stop' and 'kbroker cluster start'" :

@@ -91,6 +91,7 @@ struct kb_running {
 };
 
 /* init.c */
+void kb_daemon_last_message(const char *dir, char *line, size_t size);
 void kb_setup_release(struct kb_setup *setup);
 
 /* token.c */
