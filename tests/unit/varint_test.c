@@ -105,25 +105,36 @@ static void test_varints_round(void)
 	}
 }
 
+/* The definition, a bit at a time */
+static u32 crc32c_add(u32 crc, u8 byte)
+{
+	unsigned int bit;
+
+	for (crc ^= byte, bit = 0; bit < 8; bit++)
+		crc = crc >> 1 ^ (crc & 1 ? 0x82f63b78 : 0);
+	return crc;
+}
+
 static void test_crc32c(void)
 {
 	static const char digits[] = "123456789";
-	u8 bytes[300];
 	size_t i, len, start;
+	u8 bytes[16 + 800];
+	u32 want;
 
 	expect_eq(kbr_crc32c(0, digits, 9), 0xe3069283);
 	expect_eq(kbr_crc32c(0, digits, 0), 0);
 	expect_eq(kbr_crc32c(kbr_crc32c(0, digits, 4), digits + 4, 5), 0xe3069283);
 	expect_eq((u32)~kbr_user_crc32c_table(~0u, digits, 9), 0xe3069283);
 
-	/* both ways agree whatever the length and the alignment */
+	/* The tables and the instruction, whose longest step has 256 bytes, at each length and alignment */
 	for (i = 0; i < sizeof(bytes); i++)
 		bytes[i] = (u8)tap_random();
-	for (start = 0; start < 9; start++) {
-		for (len = 0; len < 280; len++) {
+	for (start = 0; start < 16; start++) {
+		for (want = 7, len = 0; len < 800; want = crc32c_add(want, bytes[start + len++])) {
 			tap_context("%zu+%zu", start, len);
-			expect_eq(kbr_user_crc32c(7, bytes + start, len),
-				  kbr_user_crc32c_table(7, bytes + start, len));
+			expect_eq(kbr_user_crc32c_table(7, bytes + start, len), want);
+			expect_eq(kbr_user_crc32c(7, bytes + start, len), want);
 		}
 	}
 }

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 /* CRC-32C for user space: with the processor's instruction if it has one, else with eight tables. */
+#include <endian.h>
 #include <linux/crc32c.h>
 #include <linux/types.h>
 #include <string.h>
 
 #if defined(__x86_64__)
 #include <nmmintrin.h>
+#elif defined(__aarch64__)
+#include <sys/auxv.h>
 #endif
 
 #define KBR_CRC32C_POLY	0x82f63b78u	/* reflected */
@@ -50,33 +53,65 @@ u32 kbr_user_crc32c_table(u32 crc, const void *data, size_t len)
 }
 
 #if defined(__x86_64__)
+#define KBR_CRC32C_TARGET		__attribute__((target("sse4.2")))
+#define kbr_crc32c_word(crc, word)	_mm_crc32_u64(crc, word)
+#define kbr_crc32c_byte(crc, byte)	_mm_crc32_u8(crc, byte)
+
+static bool kbr_crc32c_find_instruction(void)
+{
+	__builtin_cpu_init();
+	return __builtin_cpu_supports("sse4.2");
+}
+#elif defined(__aarch64__)
+/* Assembly, because gcc and clang switch on the intrinsics of <arm_acle.h> in different ways */
+#define KBR_CRC32C_TARGET
+
+static inline u64 kbr_crc32c_word(u64 crc, u64 word)
+{
+	__asm__(".arch_extension crc\n\tcrc32cx %w0, %w0, %x1" : "+r" (crc) : "r" (word));
+	return crc;
+}
+
+static inline u32 kbr_crc32c_byte(u32 crc, u32 byte)
+{
+	__asm__(".arch_extension crc\n\tcrc32cb %w0, %w0, %w1" : "+r" (crc) : "r" (byte));
+	return crc;
+}
+
+static bool kbr_crc32c_find_instruction(void)
+{
+	return getauxval(AT_HWCAP) & HWCAP_CRC32;
+}
+#endif
+
+#ifdef KBR_CRC32C_TARGET
 static bool kbr_crc32c_has_instruction;
 
-static inline unsigned long long kbr_load64(const u8 *p)
+static inline u64 kbr_load64(const u8 *p)
 {
-	unsigned long long word;
+	u64 word;
 
 	memcpy(&word, p, sizeof(word));
-	return word;
+	return le64toh(word);
 }
 
-__attribute__((target("sse4.2"), always_inline))
-static inline unsigned long long kbr_crc32c_64(unsigned long long wide, const u8 *p)
+KBR_CRC32C_TARGET __attribute__((always_inline))
+static inline u64 kbr_crc32c_64(u64 wide, const u8 *p)
 {
-	wide = _mm_crc32_u64(wide, kbr_load64(p));
-	wide = _mm_crc32_u64(wide, kbr_load64(p + 8));
-	wide = _mm_crc32_u64(wide, kbr_load64(p + 16));
-	wide = _mm_crc32_u64(wide, kbr_load64(p + 24));
-	wide = _mm_crc32_u64(wide, kbr_load64(p + 32));
-	wide = _mm_crc32_u64(wide, kbr_load64(p + 40));
-	wide = _mm_crc32_u64(wide, kbr_load64(p + 48));
-	return _mm_crc32_u64(wide, kbr_load64(p + 56));
+	wide = kbr_crc32c_word(wide, kbr_load64(p));
+	wide = kbr_crc32c_word(wide, kbr_load64(p + 8));
+	wide = kbr_crc32c_word(wide, kbr_load64(p + 16));
+	wide = kbr_crc32c_word(wide, kbr_load64(p + 24));
+	wide = kbr_crc32c_word(wide, kbr_load64(p + 32));
+	wide = kbr_crc32c_word(wide, kbr_load64(p + 40));
+	wide = kbr_crc32c_word(wide, kbr_load64(p + 48));
+	return kbr_crc32c_word(wide, kbr_load64(p + 56));
 }
 
-__attribute__((target("sse4.2")))
-static u32 kbr_user_crc32c_sse42(u32 crc, const u8 *p, size_t len)
+KBR_CRC32C_TARGET
+static u32 kbr_user_crc32c_instruction(u32 crc, const u8 *p, size_t len)
 {
-	unsigned long long wide = crc;
+	u64 wide = crc;
 
 	for (; len >= 256; len -= 256, p += 256) {
 		wide = kbr_crc32c_64(wide, p);
@@ -85,32 +120,28 @@ static u32 kbr_user_crc32c_sse42(u32 crc, const u8 *p, size_t len)
 		wide = kbr_crc32c_64(wide, p + 192);
 	}
 	for (; len >= 8; len -= 8, p += 8)
-		wide = _mm_crc32_u64(wide, kbr_load64(p));
+		wide = kbr_crc32c_word(wide, kbr_load64(p));
 	crc = (u32)wide;
 	while (len--)
-		crc = _mm_crc32_u8(crc, *p++);
+		crc = kbr_crc32c_byte(crc, *p++);
 	return crc;
 }
+#endif
 
 u32 kbr_user_crc32c(u32 crc, const void *data, size_t len)
 {
+#ifdef KBR_CRC32C_TARGET
 	if (likely(kbr_crc32c_has_instruction))
-		return kbr_user_crc32c_sse42(crc, data, len);
-	return kbr_user_crc32c_table(crc, data, len);
-}
-#else
-u32 kbr_user_crc32c(u32 crc, const void *data, size_t len)
-{
-	return kbr_user_crc32c_table(crc, data, len);
-}
+		return kbr_user_crc32c_instruction(crc, data, len);
 #endif
+	return kbr_user_crc32c_table(crc, data, len);
+}
 
 __attribute__((constructor))
 static void kbr_crc32c_init(void)
 {
 	kbr_crc32c_fill_tables();
-#if defined(__x86_64__)
-	__builtin_cpu_init();
-	kbr_crc32c_has_instruction = __builtin_cpu_supports("sse4.2");
+#ifdef KBR_CRC32C_TARGET
+	kbr_crc32c_has_instruction = kbr_crc32c_find_instruction();
 #endif
 }
