@@ -7,6 +7,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <ftw.h>
+#include <glob.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -412,12 +413,39 @@ static struct node *follower(void)
 	return node;
 }
 
+/* Is the entry of @value, which is below 11, in a segment, with its length in eight little-endian bytes? */
+static bool is_stored(const struct node *node, u64 value)
+{
+	u8 entry[2 * sizeof(value)] = { sizeof(value) + value }, bytes[4096];
+	char pattern[300];
+	bool found = false;
+	size_t i, len;
+	glob_t names;
+	FILE *file;
+
+	memcpy(entry + sizeof(value), &value, sizeof(value));
+	snprintf(pattern, sizeof(pattern), "%s/open-*", node->dir);
+	if (glob(pattern, 0, NULL, &names))
+		return false;
+	for (i = 0; i < names.gl_pathc && !found; i++) {
+		file = fopen(names.gl_pathv[i], "r");
+		if (!file)
+			continue;
+		len = fread(bytes, 1, sizeof(bytes), file);
+		found = memmem(bytes, len, entry, sizeof(entry));
+		fclose(file);
+	}
+	globfree(&names);
+	return found;
+}
+
 static void begins(void)
 {
 	start(&nodes[0], true);
 	until(nodes[0].leads);
 	propose(5);
 	expect(nodes[0].tokens == 5);
+	expect(is_stored(&nodes[0], 3));
 	/* and those that are committed together */
 	while (proposed < 105 && propose_to(&nodes[0], proposed))
 		proposed++;

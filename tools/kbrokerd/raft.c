@@ -3,8 +3,10 @@
  * The replicated log; see raft.h. It uses libraft with its libuv backend.
  *
  * libraft needs entries whose size is a multiple of eight bytes: an entry is stored
- * as its length and its bytes, padded with zeros.
+ * as its length and its bytes, padded with zeros. The length has eight bytes and is
+ * little-endian on every machine, like all numbers that libraft stores and sends.
  */
+#include <endian.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -147,6 +149,7 @@ static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void *
 	if (buf->len < sizeof(len))
 		return RAFT_MALFORMED;
 	memcpy(&len, buf->base, sizeof(len));
+	len = le64toh(len);
 	if (len > buf->len - sizeof(len))
 		return RAFT_MALFORMED;
 	if (log->ops->apply(log->arg, index, (const char *)buf->base + sizeof(len), len,
@@ -700,7 +703,7 @@ int kbd_raft_propose(struct kbd_raft *log, const void *entry, size_t len, u64 to
 {
 	struct waiting *waiting;
 	struct raft_buffer buf;
-	u64 length = len;
+	u64 length = htole64(len);
 	int rv;
 
 	if (len > KBD_RAFT_ENTRY_MAX)
