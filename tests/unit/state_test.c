@@ -3,6 +3,7 @@
  * The state that daemons replicate: random commands on two daemons, one of which is saved
  * in a snapshot and restored again and again.
  */
+#include <endian.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -98,6 +99,7 @@ static void make_register(struct kbd_buf *buf, s32 id, u8 disk, u64 incarnation,
 	inner = kbd_nest(buf, KBD_A_CLUSTER);
 	kbd_put(buf, KBROKER_A_CLUSTER_CLUSTER_ID, cluster_id, sizeof(cluster_id));
 	kbd_put(buf, KBROKER_A_CLUSTER_DIRECTORY_ID, uuid, sizeof(uuid));
+	incarnation = htole64(incarnation);
 	memcpy(uuid, &incarnation, sizeof(incarnation));
 	kbd_put(buf, KBROKER_A_CLUSTER_INCARNATION, uuid, sizeof(uuid));
 	kbd_put_u8(buf, KBROKER_A_CLUSTER_CLEAN, previous >= 0);
@@ -149,8 +151,8 @@ static void make_topic(struct kbd_buf *buf, u8 kind, const char *name, u32 parti
 {
 	u64 id[2];
 
-	id[0] = tap_random();
-	id[1] = tap_random();
+	id[0] = htole64(tap_random());
+	id[1] = htole64(tap_random());
 	kbd_begin(buf, KBD_REQUEST);
 	kbd_put_u8(buf, KBROKER_A_REQUEST_KIND, kind);
 	kbd_put_text(buf, KBROKER_A_REQUEST_TOPIC, name);
@@ -568,8 +570,8 @@ static void test_released(void)
 		for (step = 0; step < 60; step++) {
 			random_command(&world, &buf);
 			run(&world, &buf);
-			hash = tap_hash(hash, &world.result.err, sizeof(world.result.err));
-			hash = tap_hash(hash, &world.result.epoch, sizeof(world.result.epoch));
+			hash = tap_hash(hash, &(u32){ htole32(world.result.err) }, sizeof(u32));
+			hash = tap_hash(hash, &(u64){ htole64(world.result.epoch) }, sizeof(u64));
 			kbd_state_save(world.state, &saved);
 			hash = tap_hash(hash, saved.data, saved.len);
 		}

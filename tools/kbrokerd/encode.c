@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* Encoding and decoding messages, log entries and snapshots; see encode.h. */
+#include <endian.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -162,6 +163,44 @@ void kbd_buf_free(struct kbd_buf *buf)
 		explicit_bzero(buf->data, buf->room);
 	free(buf->data);
 	memset(buf, 0, sizeof(*buf));
+}
+
+/* ---- the kernel's attributes ---- */
+
+/*
+ * Turn the headers of attributes from the machine's byte order to little-endian, or back: it is
+ * the same step. @native: they are in the machine's order now. The attributes of a nest follow its header.
+ */
+static void turn_headers(u8 *attrs, size_t len, bool native)
+{
+	u16 head[2], turned[2], size, type;
+	size_t pos = 0;
+
+	while (pos + ATTR_HEADER <= len) {
+		memcpy(head, attrs + pos, ATTR_HEADER);
+		turned[0] = htole16(head[0]);
+		turned[1] = htole16(head[1]);
+		memcpy(attrs + pos, turned, ATTR_HEADER);
+		size = native ? head[0] : turned[0];
+		type = native ? head[1] : turned[1];
+		if (size < ATTR_HEADER)
+			return;
+		pos += type & ATTR_NESTED ? ATTR_HEADER : ATTR_ALIGN(size);
+	}
+}
+
+void kbd_put_netlink(struct kbd_buf *buf, u16 type, const void *attrs, size_t len)
+{
+	size_t at = buf->len;
+
+	kbd_put(buf, type, attrs, len);
+	if (buf->len > at)
+		turn_headers(buf->data + at + ATTR_HEADER, len, true);
+}
+
+void kbd_to_netlink(void *attrs, size_t len)
+{
+	turn_headers(attrs, len, false);
 }
 
 /* ---- rules for attributes ---- */

@@ -167,6 +167,13 @@ size_t kbd_nest(struct kbd_buf *buf, u16 type);
 void kbd_nest_end(struct kbd_buf *buf, size_t nest);
 void kbd_buf_free(struct kbd_buf *buf);
 
+/* Netlink has the headers of attributes in the machine's byte order. */
+
+/** kbd_put_netlink() - append an attribute whose value is attributes that the kernel has sent */
+void kbd_put_netlink(struct kbd_buf *buf, u16 type, const void *attrs, size_t len);
+/** kbd_to_netlink() - make attributes of a message fit for the kernel, in place */
+void kbd_to_netlink(void *attrs, size_t len);
+
 /**
  * struct kbd_attr - an attribute of a decoded message
  * @data: its value; NULL if the message does not have it

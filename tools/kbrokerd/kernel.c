@@ -625,7 +625,7 @@ static void find_kept(struct kbd_kernel_io *io, unsigned int asked)
 
 static void take_found(const struct kb_nl_msg *msg, void *arg)
 {
-	kbd_put(arg, KBD_A_TOPIC, msg->head, msg->len);
+	kbd_put_netlink(arg, KBD_A_TOPIC, msg->head, msg->len);
 }
 
 static void find_found(struct kbd_kernel_io *io)
@@ -707,8 +707,10 @@ static void take_open(const struct kb_nl_msg *msg, void *arg)
 	nla_for_each_attr(attr, msg->head, msg->len, rem) {
 		int type = nla_type(attr);
 
-		if (type != KBROKER_A_REQUEST_ID && type != KBROKER_A_REQUEST_AGE_MS &&
-		    type != KBROKER_A_REQUEST_BROKER)
+		if (attr->nla_type & NLA_F_NESTED)
+			kbd_put_netlink(&open->attrs, type, nla_data(attr), nla_len(attr));
+		else if (type != KBROKER_A_REQUEST_ID && type != KBROKER_A_REQUEST_AGE_MS &&
+			 type != KBROKER_A_REQUEST_BROKER)
 			kbd_put(&open->attrs, type, nla_data(attr), nla_len(attr));
 	}
 	*list->last = open;
@@ -814,6 +816,7 @@ static void tell_queued(struct kbd_kernel_io *io)
 			continue;
 		}
 		msg = broker_request(io, tells[told->what].cmd, 0, tells[told->what].broker, told->len);
+		kbd_to_netlink(told->attrs, told->len);
 		kb_put_attrs(msg, told->attrs, told->len);
 		err = carry_out(io, msg, tells[told->what].op, why);
 		/* The kernel may have given up the request: a refused answer does no harm. */
