@@ -9,6 +9,7 @@
 #include <linux/minmax.h>
 #include <linux/string.h>
 #include <linux/types.h>
+#include <asm/byteorder.h>
 
 #include "base/kunit.h"
 #include "codec/compress/pack.h"
@@ -24,12 +25,13 @@ size_t kbr_snappy_bound(size_t len)
 }
 KBR_EXPORT_IF_KUNIT(kbr_snappy_bound);
 
+/* Little-endian: the hash of this word chooses the matches, and all machines are to write the same bytes. */
 static u32 kbr_snappy_load32(const u8 *p)
 {
-	u32 word;
+	__le32 word;
 
 	memcpy(&word, p, sizeof(word));
-	return word;
+	return le32_to_cpu(word);
 }
 
 static u64 kbr_snappy_load64(const u8 *p)

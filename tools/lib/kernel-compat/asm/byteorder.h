@@ -14,6 +14,7 @@
 #define cpu_to_le16(x)	__cpu_to_le16(x)
 #define cpu_to_le64(x)	__cpu_to_le64(x)
 #define le16_to_cpu(x)	__le16_to_cpu(x)
+#define le32_to_cpu(x)	__le32_to_cpu(x)
 #define le64_to_cpu(x)	__le64_to_cpu(x)
 
 #endif /* _KBR_COMPAT_BYTEORDER_H */
