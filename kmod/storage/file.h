@@ -114,7 +114,7 @@ bool kbr_dir_prealloc_helps(struct kbr_dir *dir);
 /**
  * kbr_dir_overwrite_helps() - is a small write cheaper if the file has these bytes already?
  *
- * On ext4 of kernels before 7.3.
+ * On ext4 of kernels before 7.3, if a block is as large as a page.
  */
 bool kbr_dir_overwrite_helps(struct kbr_dir *dir);
 /** kbr_dir_same() - are these one directory of one file system, whatever paths led there? */

@@ -679,7 +679,8 @@ bool kbr_dir_prealloc_helps(struct kbr_dir *dir)
 bool kbr_dir_overwrite_helps(struct kbr_dir *dir)
 {
 	return KBR_EXT4_HAS_SMALL_FOLIOS && dir->ops == &kbr_vfs_ops &&
-	       kbr_vfs_dir(dir)->group == KBR_VFS_GROUP_EXT4;
+	       kbr_vfs_dir(dir)->group == KBR_VFS_GROUP_EXT4 &&
+	       kbr_vfs_dir(dir)->path.dentry->d_sb->s_blocksize == PAGE_SIZE;
 }
 
 dev_t kbr_dir_device(struct kbr_dir *d, const char **fstype)

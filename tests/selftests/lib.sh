@@ -171,7 +171,7 @@ skip_all()
 	exit 0
 }
 
-# small_disk DIR SIZE: an empty ext4 file system of that size there, in memory, removed at the end
+# small_disk DIR SIZE [OPTION OF MKFS]...: an empty ext4 file system of that size there, in memory, removed at the end
 small_disk()
 {
 	local loop
@@ -179,7 +179,7 @@ small_disk()
 	# built into the user-mode kernel, where "mount -o loop" does not work
 	[ -e /dev/loop0 ] || modprobe loop
 	truncate -s "$2" "$1.img"
-	mkfs.ext4 -q -F "$1.img"
+	mkfs.ext4 -q -F "${@:3}" "$1.img"
 	mkdir -p "$1"
 	at_end "rm -f $1.img"
 	loop=$(losetup --show -f "$1.img") || bail "no loop device"
