@@ -14,7 +14,8 @@ import time
 import zlib
 
 PARTITIONS = 3
-IOC_LAST_WRITE = (2 << 30) | (24 << 16) | (0xB6 << 8) | 7
+# PowerPC has three bits for the direction.
+IOC_LAST_WRITE = 2 << (29 if os.uname().machine.startswith("ppc") else 30) | 24 << 16 | 0xB6 << 8 | 7
 
 
 def line(phase, writer, seq, at, number, size):

@@ -16,12 +16,10 @@ import struct
 import subprocess
 import sys
 
+from device_lib import COMMIT, NEXT, SEEK_TIME, SET_FORMAT
+
 DIR = "/var/lib/kbroker/test"
 DECENT = {errno.ENOMEM, errno.EAGAIN, errno.ENOBUFS, errno.EINTR, errno.ENFILE, errno.EMFILE, errno.EFAULT}
-IOC_SET_FORMAT = (1 << 30) | (4 << 16) | (0xB6 << 8) | 1
-IOC_SEEK_TIME = (3 << 30) | (32 << 16) | (0xB6 << 8) | 5
-IOC_NEXT = (2 << 30) | (24 << 16) | (0xB6 << 8) | 6
-IOC_COMMIT = (0xB6 << 8) | 10
 results = []
 
 
@@ -123,12 +121,12 @@ def main():
 
     every_allocation_fails("seek and read", read)
     every_allocation_fails("seek to the end", lambda: os.lseek(reader, 0, os.SEEK_END))
-    every_allocation_fails("seek by time", lambda: fcntl.ioctl(reader, IOC_SEEK_TIME, struct.pack("=qiIqq", 0, -1, 0, 0, 0)))
-    every_allocation_fails("what is next", lambda: fcntl.ioctl(reader, IOC_NEXT, bytes(24)))
+    every_allocation_fails("seek by time", lambda: fcntl.ioctl(reader, SEEK_TIME, struct.pack("=qiIqq", 0, -1, 0, 0, 0)))
+    every_allocation_fails("what is next", lambda: fcntl.ioctl(reader, NEXT, bytes(24)))
     every_allocation_fails("poll", lambda: select.select([reader], [], [], 0))
     for number, name in ((1, "records"), (2, "batches")):
         other = os.open(node, os.O_RDONLY | os.O_NONBLOCK)
-        fcntl.ioctl(other, IOC_SET_FORMAT, struct.pack("=I", number))
+        fcntl.ioctl(other, SET_FORMAT, struct.pack("=I", number))
 
         def read_other(other=other):
             os.lseek(other, 0, os.SEEK_SET)
@@ -161,7 +159,7 @@ def main():
 
     def read_and_commit():
         os.read(member, 100)
-        fcntl.ioctl(member, IOC_COMMIT)
+        fcntl.ioctl(member, COMMIT)
 
     every_allocation_fails("another member comes and goes", come_and_go)
     every_allocation_fails("read and commit", read_and_commit)

@@ -150,28 +150,31 @@ class Thread(threading.Thread):
 
 # --- ioctls -----------------------------------------------------------------
 
-def _ioc(direction, number, size):
+def ioc(direction, number, size):
+    """The number of an ioctl. DIRECTION: 1 if the kernel reads, 2 if it writes, 3 both."""
+    if os.uname().machine.startswith("ppc"):
+        return (1, 4, 2, 6)[direction] << 29 | (size & 0x1fff) << 16 | 0xB6 << 8 | number
     return direction << 30 | size << 16 | 0xB6 << 8 | number
 
 
-SET_FORMAT = _ioc(1, 1, 4)
-SET_ACKS = _ioc(1, 2, 4)
-SET_ISOLATION = _ioc(1, 13, 4)
-GET_INFO = _ioc(3, 3, 64)
-GET_POSITION = _ioc(3, 4, 56)
-SEEK_TIME = _ioc(3, 5, 32)
-NEXT = _ioc(2, 6, 24)
-LAST_WRITE = _ioc(2, 7, 24)
-SET_TARGET = _ioc(1, 8, 8)
-JOIN_GROUP = _ioc(1, 9, 16)
-COMMIT = _ioc(0, 10, 0)
-SET_MAX_POLL = _ioc(1, 11, 8)
-GET_SHARE = _ioc(3, 12, 32)
-TXN_BEGIN = _ioc(1, 14, 8)
-TXN_JOIN = _ioc(1, 15, 4)
-TXN_COMMIT = _ioc(0, 16, 0)
-TXN_ABORT = _ioc(0, 17, 0)
-OPEN_PROGRESS = _ioc(0, 18, 0)
+SET_FORMAT = ioc(1, 1, 4)
+SET_ACKS = ioc(1, 2, 4)
+SET_ISOLATION = ioc(1, 13, 4)
+GET_INFO = ioc(3, 3, 64)
+GET_POSITION = ioc(3, 4, 56)
+SEEK_TIME = ioc(3, 5, 32)
+NEXT = ioc(2, 6, 24)
+LAST_WRITE = ioc(2, 7, 24)
+SET_TARGET = ioc(1, 8, 8)
+JOIN_GROUP = ioc(1, 9, 16)
+COMMIT = ioc(0, 10, 0)
+SET_MAX_POLL = ioc(1, 11, 8)
+GET_SHARE = ioc(3, 12, 32)
+TXN_BEGIN = ioc(1, 14, 8)
+TXN_JOIN = ioc(1, 15, 4)
+TXN_COMMIT = ioc(0, 16, 0)
+TXN_ABORT = ioc(0, 17, 0)
+OPEN_PROGRESS = ioc(0, 18, 0)
 NULL_KEY, NULL_VALUE = 1, 2
 
 

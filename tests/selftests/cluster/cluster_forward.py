@@ -268,8 +268,9 @@ def ends(one, two):
     equal("and nothing twice", len(set(found)), len(found))
 
 
-IO_SETUP, IO_DESTROY, IO_GETEVENTS, IO_SUBMIT = {"x86_64": (206, 207, 208, 209),
-                                                 "aarch64": (0, 1, 4, 2)}[os.uname().machine]
+IO_SETUP, IO_DESTROY, IO_GETEVENTS, IO_SUBMIT = {"x86_64": (206, 207, 208, 209), "aarch64": (0, 1, 4, 2),
+                                                 "ppc64le": (227, 228, 229, 230),
+                                                 "s390x": (243, 244, 245, 246)}[os.uname().machine]
 
 
 def asynchronous(one, two):

@@ -22,7 +22,8 @@ SECONDS = int(os.environ.get("KBROKER_FUZZ_SECONDS", "2"))
 rng = random.Random(int(os.environ.get("KBROKER_FUZZ_SEED", "1")))
 libc = ctypes.CDLL(None, use_errno=True)
 PAGE = mmap.PAGESIZE
-MAP_PRIVATE, MAP_ANONYMOUS, MAP_NORESERVE, MAP_FIXED = 2, 0x20, 0x4000, 0x10
+MAP_PRIVATE, MAP_ANONYMOUS, MAP_FIXED = 2, 0x20, 0x10
+MAP_NORESERVE = 0x40 if os.uname().machine.startswith("ppc") else 0x4000
 libc.mmap.restype = ctypes.c_void_p
 libc.mmap.argtypes = (ctypes.c_void_p, ctypes.c_size_t, ctypes.c_int, ctypes.c_int, ctypes.c_int, ctypes.c_long)
 libc.munmap.argtypes = (ctypes.c_void_p, ctypes.c_size_t)
@@ -165,7 +166,7 @@ def ioctls():
                     for direction in range(4):
                         for size in (0, 4, 8, 24, 32, 56, 64, 16383):
                             ctypes.memset(page, rng.choice([0, 0xFF, 1, rng.randrange(256)]), PAGE)
-                            command = direction << 30 | size << 16 | 0xB6 << 8 | number
+                            command = lib.ioc(direction, number, size)
                             pointer = rng.choice(pointers)
                             _, error = attempt(raw, libc.ioctl, fd, command, pointer)
                             done += 1

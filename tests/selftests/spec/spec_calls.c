@@ -28,7 +28,7 @@
 #include <linux/userfaultfd.h>
 
 #define SKIP 4
-#define PAGE 4096ul
+#define PAGE sysconf(_SC_PAGESIZE)
 
 static void __attribute__((noreturn, format(printf, 1, 2))) bad(const char *fmt, ...)
 {
@@ -193,7 +193,10 @@ static int late_write(char **argv)
 
 static int late_read(char **argv)
 {
-	char page[PAGE] = "";
+	static const char twice[] = "0123456789\n0123456789\n";
+	/* more than two pages, in 256 writes */
+	const int lines = PAGE / 4;
+	char page[PAGE];
 	struct late late;
 	struct call call;
 	pthread_t thread;
@@ -201,8 +204,11 @@ static int late_read(char **argv)
 
 	if (late_begin(&late))
 		return SKIP;
-	for (i = 0; i < 1000; i++)
-		put(argv[0], "0123456789\n");
+	memset(page, 0, PAGE);
+	for (i = 0; i < lines / 256; i++)
+		strcat(page, "0123456789\n");
+	for (i = 0; i < 256; i++)
+		put(argv[0], page);
 	for (i = 0; i < 2; i++) {
 		call = (struct call){ .fd = open_node(argv[0], O_RDONLY), .at = late.area, .len = 2 * PAGE };
 		pthread_create(&thread, NULL, late_reader, &call);
@@ -210,14 +216,14 @@ static int late_read(char **argv)
 		reader = open_node(argv[0], O_RDONLY);
 		expect(reader, "0123456789\n");
 		put(argv[0], "others write\n");
-		lseek(reader, 1000 + i, SEEK_SET);
+		lseek(reader, lines + i, SEEK_SET);
 		expect(reader, "others write\n");
 		close(reader);
 		if (i)
 			delete_topic(argv[1]);
 		late_end(&late, page);
 		pthread_join(thread, NULL);
-		if (call.ret != 2 * PAGE || memcmp(late.area + PAGE, "456789\n0", 8))
+		if (call.ret != 2 * PAGE || memcmp(late.area + PAGE, twice + PAGE % 11, 8))
 			bad("the read returned %zd, errno %d, and %.8s", call.ret, call.error, late.area + PAGE);
 		close(call.fd);
 		madvise(late.area + PAGE, PAGE, MADV_DONTNEED);

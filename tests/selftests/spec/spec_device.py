@@ -22,7 +22,7 @@ import time
 import zlib
 
 from device_lib import (BATCH, DEV, DIR, GET_INFO, LINES, NULL_KEY, NULL_VALUE, RECORD, RECORD_STRUCT, Thread, batch,
-                        crc32c, drain, equal, fails, gzip_, info, kbroker, last_write, lines_of, lz4, next_, open_,
+                        crc32c, drain, equal, fails, gzip_, info, ioc, kbroker, last_write, lines_of, lz4, next_, open_,
                         parse_batches, parse_record, position, record, records_of, run, say, seek_time, set_acks,
                         set_format, set_target, snappy, topic, txn_begin, txn_join, varint, wait_for, zstd)
 
@@ -1295,8 +1295,8 @@ def ioctls():
     node = topic("x", 1)
     reader, writer = os.open(node, os.O_RDONLY), os.open(node, os.O_WRONLY)
     for number in (0, 9, 255):
-        fails(f"I1 an unknown ioctl is ENOTTY: {number}", errno.ENOTTY, fcntl.ioctl, reader, 0xB600 | number, 0)
-    fails("I1 another size of a known number, too", errno.ENOTTY, fcntl.ioctl, reader, 1 << 30 | 8 << 16 | 0xB6 << 8 | 1, bytes(8))
+        fails(f"I1 an unknown ioctl is ENOTTY: {number}", errno.ENOTTY, fcntl.ioctl, reader, ioc(0, number, 0), 0)
+    fails("I1 another size of a known number, too", errno.ENOTTY, fcntl.ioctl, reader, ioc(1, 1, 8), bytes(8))
     fails("I1 a terminal's", errno.ENOTTY, fcntl.ioctl, reader, 0x5401, bytes(64))
     fails("I1 memory that is not there", errno.EFAULT, lambda: libc_ioctl(reader, GET_INFO, 1))
     for size in range(0, 80, 1 if LONG else 8):
