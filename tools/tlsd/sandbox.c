@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* Confining a daemon; see sandbox.h. */
+#include <asm/termbits.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/landlock.h>
+#include <linux/net.h>
 #include <linux/netlink.h>
 #include <netinet/in.h>
 #include <sched.h>
@@ -139,8 +141,18 @@ static const struct rule common_rules[] = {
 	{ "ioctl", { IS(1, FIONBIO) } },
 	{ "ioctl", { IS(1, FIOCLEX) } },
 	{ "ioctl", { IS(1, TCGETS) } },
+#ifdef TCGETS2
+	{ "ioctl", { IS(1, TCGETS2) } },
+#endif
 	{ "openat", { HAS(2, O_ACCMODE | O_CREAT | O_TRUNC, O_RDONLY) } },
+#ifdef __s390__
+	/* The flags of clone() come second, and the C library passes these calls' arguments in memory. */
+	{ "clone", { HAS(1, CLONE_THREAD, CLONE_THREAD) } },
+	{ "socketcall", { IS(0, SYS_SOCKET) } },
+	{ "socketcall", { IS(0, SYS_SETSOCKOPT) } },
+#else
 	{ "clone", { HAS(0, CLONE_THREAD, CLONE_THREAD) } },
+#endif
 	{ "prctl", { IS(0, PR_SET_NAME) } },
 	{ "prlimit64", { IS(0, 0) } },
 };

@@ -2,7 +2,7 @@
 /*
  * Confines a daemon before it reads what strangers send: it keeps few capabilities, writes only to its own
  * directories (Landlock), and makes only the system calls of a list (seccomp). Any other call fails with
- * ENOSYS and is reported. Nothing of this can be undone.
+ * ENOSYS and is reported; on other processors than x86-64 and arm64 it ends the daemon. Nothing of this can be undone.
  */
 #ifndef KBROKER_TLSD_SANDBOX_H
 #define KBROKER_TLSD_SANDBOX_H
