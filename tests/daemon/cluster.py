@@ -4,7 +4,9 @@
 with their secret, and survive deaths, lost directories and messages from strangers. They have no
 broker and need no kernel module.
 
-	cluster.py KBROKERD DIRECTORY
+	cluster.py KBROKERD DIRECTORY [FOREIGN]
+
+With FOREIGN, a kbrokerd of another architecture, the only test is a cluster of both.
 """
 import contextlib
 import glob
@@ -19,7 +21,7 @@ import subprocess
 import sys
 import time
 
-PROGRAM, TOP = sys.argv[1:]
+PROGRAM, TOP, *FOREIGN = sys.argv[1:]
 CLUSTER, OTHER = "AAECAwQFBgcICQoLDA0ODw", "BBECAwQFBgcICQoLDA0ODw"
 SECRET, WRONG = "5a" * 32, "a5" * 32
 DEADLINE = 60
@@ -67,6 +69,7 @@ class Daemon:
         self.dir = f"{TOP}/{number}"
         self.address = f"127.0.0.1:{port or BASE + number}"
         self.process = None
+        self.program = PROGRAM
 
     def write(self, **extra):
         os.makedirs(self.dir, mode=0o700)
@@ -78,7 +81,7 @@ class Daemon:
 
     def start(self):
         with open(f"{self.dir}/out", "ab") as out:
-            self.process = subprocess.Popen((PROGRAM, "--dir", self.dir), stderr=out)
+            self.process = subprocess.Popen((self.program, "--dir", self.dir), stderr=out)
         return self
 
     def log(self):
@@ -350,6 +353,32 @@ def snapshots():
             ok(False, f"sanitizers or the filter: {daemon.log()}")
 
 
+def mixed(number, first, second, name):
+    """Two programs send each other a snapshot, entries and requests, and then open each other's directory."""
+    one = Daemon(number).write(bootstrap=1, level=0)
+    two = Daemon(number + 1).write(join=one.address)
+    one.program, two.program = first, second
+    both, upgrade = {one.id, two.id}, message(KIND_UPGRADE)
+    one.start()
+    wait_for(lambda: members(one)[1])
+    for _ in range(1100):
+        one.request(upgrade)
+    two.start()
+    ok(wait_for(lambda: members(two)[0] == both and glob.glob(f"{two.dir}/raft/snapshot-*.meta")) and
+       wait_for(lambda: "the cluster is now at level 5" in two.log()), f"{name}: the other installs its snapshot")
+    ok(wait_for(lambda: two.request(upgrade) == 0) and two.request(leave_request(99)) == 2,
+       f"{name}: the other's requests are committed, or refused with the right errno")
+    one.end(signal.SIGKILL)
+    two.end(signal.SIGTERM)
+    one.program, two.program = second, first
+    one.start()
+    two.start()
+    ok(wait_for(lambda: members(one)[1] and members(one)[0] == both) and
+       all(wait_for(lambda d=daemon: d.request(upgrade) == 0) for daemon in (one, two)),
+       f"{name}: each goes on in the other's directory")
+    ok([daemon.end(signal.SIGTERM) for daemon in (one, two)] == [0, 0], f"{name}: both end when told to")
+
+
 def run():
     one = Daemon(1).write(bootstrap=1).start()
     two, three = (Daemon(n).write(join=one.address) for n in (2, 3))
@@ -421,11 +450,15 @@ def run():
 
 
 try:
-    run()
-    levels()
-    observers()
-    old_copies()
-    snapshots()
+    if FOREIGN:
+        mixed(1, PROGRAM, FOREIGN[0], "a native daemon begins")
+        mixed(3, FOREIGN[0], PROGRAM, "a foreign daemon begins")
+    else:
+        run()
+        levels()
+        observers()
+        old_copies()
+        snapshots()
 finally:
     print(f"1..{len(results)}", flush=True)
     # whoever reads the results waits for the daemons, which have the same output

@@ -21,6 +21,7 @@ packages_for()
 	source-7.3) echo patch lz4 debian-archive-keyring "$(packages_for uml)" ;;
 	conversations) echo python3-yaml iproute2 busybox-static ;;
 	unit)       echo make gcc libc6-dev 'pkgconf|pkg-config' libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libpcre2-dev ;;
+	foreign)    echo qemu-user python3 xz-utils ;;
 	instructions) echo gcc libc6-dev valgrind python3 ;;
 	daemon)     echo gcc libc6-dev libuv1-dev liblz4-dev libgnutls28-dev libseccomp-dev nettle-dev libgmp-dev debian-archive-keyring ;;
 	install)    echo kmod python3-docutils "$(packages_for tools)"

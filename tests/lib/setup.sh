@@ -8,6 +8,7 @@
 #	vm-KERNEL	boot that kernel in a virtual machine
 #	tools		compile the command and the library
 #	cross-ARCH	compile and run them for arm64, ppc64el or s390x
+#	foreign		run such programs under QEMU's emulator of programs
 #	uml		build and run the user-mode kernel
 #	source-6.12, source-7.3	the source of that kernel
 #	races, fuzz-kernel	what "make check-races" and "make fuzz-kernel" need
@@ -54,7 +55,7 @@ expand()
 		echo tools uml unit instructions daemon checks litmus selftests docs interop
 		;;
 	release) echo "$(expand check) build-7.3 vm-7.3 source-7.3 debootstrap fuzz kafkajs kafka model" ;;
-	all)   echo "$(expand release) apps librdkafka bench-counts nats web containers" ;;
+	all)   echo "$(expand release) apps foreign librdkafka bench-counts nats web containers" ;;
 	*)     echo "$1" ;;
 	esac
 }

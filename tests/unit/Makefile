@@ -3,6 +3,7 @@
 # The codec and libkbroker in user space, under sanitizers.
 #	make check		built by gcc; and the fuzz targets over their corpora
 #	make check COMPILERS=clang
+#	make plain CC=...	only build the tests, without sanitizers: for tests/foreign
 # $KBROKER_SEED repeats the random part of a run.
 
 TOP	:= $(abspath $(dir $(lastword $(MAKEFILE_LIST)))/../..)
@@ -14,9 +15,10 @@ CCACHE	?= $(shell command -v ccache)
 PKG_CONFIG ?= pkg-config
 PACKAGES := zlib liblz4 libzstd libpcre2-8
 
+SANITIZERS := -fsanitize=address,undefined
 UNIT_CFLAGS := -O1 -g -std=gnu11 -D_GNU_SOURCE -Wall -Wextra -Wshadow -Wmissing-prototypes \
 	-Wstrict-prototypes -Wno-sign-compare -Wno-missing-field-initializers -Werror \
-	-fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer -MMD -MP \
+	-fno-sanitize-recover=all -fno-omit-frame-pointer -MMD -MP \
 	-I$(TOP)/tools/lib/kernel-compat -I$(TOP)/kmod -I$(TOP)/uapi -I$(TOP)/tools/lib \
 	-I$(TOP)/tools/kbrokerd -I$(TOP)/tools/kbroker -I$(TOP)/tests/unit
 # devices in memory, in the place of the kernel's
@@ -54,15 +56,18 @@ check: all
 $(COMPILERS:%=check-%): check-%: $(BUILD)/%/unit
 	$<
 
+# A directory, and the command that compiles into it
 define for_compiler
 $(BUILD)/$(1)/unit: $(SOURCES:$(TOP)/%.c=$(BUILD)/$(1)/%.o)
-	@$(1) -fsanitize=address,undefined $(UNIT_LDFLAGS) -o $$@ $$^ $(UNIT_LIBS)
+	@$(2) $(UNIT_LDFLAGS) -o $$@ $$^ $(UNIT_LIBS)
 $(BUILD)/$(1)/%.o: $(TOP)/%.c
 	@mkdir -p $$(dir $$@)
-	@$(CCACHE) $(1) $(UNIT_CFLAGS) $$(MORE_CFLAGS) -c -o $$@ $$<
+	@$(CCACHE) $(2) $(UNIT_CFLAGS) $$(MORE_CFLAGS) -c -o $$@ $$<
 -include $(SOURCES:$(TOP)/%.c=$(BUILD)/$(1)/%.d)
 endef
-$(foreach compiler,$(COMPILERS),$(eval $(call for_compiler,$(compiler))))
+$(foreach compiler,$(COMPILERS),$(eval $(call for_compiler,$(compiler),$(compiler) $(SANITIZERS))))
+$(eval $(call for_compiler,plain,$(CC)))
+plain: $(BUILD)/plain/unit
 
 # The fuzz targets in one program, without libFuzzer
 FUZZED	:= $(filter-out replay,$(patsubst $(TOP)/tests/fuzz/%.c,%,$(wildcard $(TOP)/tests/fuzz/*.c)))
@@ -108,4 +113,4 @@ $(BUILD)/gcc/gen-cleaned: $(patsubst $(TOP)/%.c,$(BUILD)/gcc/%.o,$(TOP)/tests/un
 clean:
 	rm -rf $(BUILD)
 
-.PHONY: all check packed cleaned schemas acls clean $(COMPILERS:%=check-%)
+.PHONY: all check plain packed cleaned schemas acls clean $(COMPILERS:%=check-%)
