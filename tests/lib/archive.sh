@@ -40,7 +40,7 @@ archive()
 		     -o Dir::Cache::Archives="$own/archives" -o Dir::Cache::pkgcache=pkgcache.bin -o Acquire::Languages=none
 		     -o APT::Architecture="$arch" -o APT::Architectures="$arch")
 	# Another distribution's copy of the keyring may be too old.
-	(archive_get update) || if [ -n "$(kb_debian_release)" ]; then exit 1; else kb_skip "Debian's $1 cannot be read here"; fi
+	(archive_get --error-on=any update) || if [ -n "$(kb_debian_release)" ]; then exit 1; else kb_skip "Debian's $1 cannot be read here"; fi
 }
 
 # archive_of ARCH SUITE: the same for one suite, with its security updates if it is a release
@@ -51,9 +51,6 @@ archive_of()
 	*) archive "$1" "$2" "$2-security" ;;
 	esac
 }
-
-# backports RELEASE [SUITE]: the same for that release's backports, or SUITE, and this machine's architecture
-backports() { archive "$(kb_host_arch)" "${2:-$1-backports}"; }
 
 # extract DIR DEB...: their files. /bin, /lib and /sbin are links into /usr, whatever the packages think.
 extract()
@@ -117,7 +114,7 @@ find_kernel()
 		apt_update
 		kver=$(newest_kernel "[0-9][^-]*(-[0-9]+)?-($(kb_host_arch)|generic)")
 	fi
-	[ -z "$kver" ] || ! kb_is_recent "$kver" || return 0
+	[ -z "$kver" ] || ! kb_recent "$kver" || return 0
 	for other in $(kb_installed_kernels); do
 		kb_say "setup: Linux $other cannot be booted in a virtual machine: $(kb_unfit "$other")"
 	done
@@ -130,7 +127,7 @@ unpack_headers()
 	local dir=$KB_CACHE/stock/$1/headers package=linux-headers-$2 depends options=("${apt_options[@]}") series suite
 
 	kb_say "setup: unpacking $package into the cache"
-	depends=$(archive_cache depends "$package" | sed -nE 's/.*Depends: (linux-(headers|kbuild)-.*)/\1/p')
+	depends=$(archive_cache depends "$package" | sed -nE 's/.*Depends: (linux-([^ ]*-)?(headers|kbuild)-.*)/\1/p')
 	# shellcheck disable=SC2046 # package names have no blanks
 	unpack "$dir" "$package" $(grep headers <<<"$depends")
 	if grep -q kbuild <<<"$depends"; then
@@ -142,6 +139,7 @@ unpack_headers()
 		unpack_more "$dir" "$(grep kbuild <<<"$depends")"
 		apt_options=("${options[@]}")
 	fi
+	[ -e "$dir.new/usr/src/$package/Makefile" ] || kb_die "$package is not complete without more of its packages: install it"
 	# Debian's Makefile names the other package's by the path it would be installed at.
 	[ -L "$dir.new/usr/src/$package/Makefile" ] || sed -i "s|/usr/src/|$dir/usr/src/|" "$dir.new/usr/src/$package/Makefile"
 	printf '%s\n' "$2" >"$dir.new/release"

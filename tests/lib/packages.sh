@@ -4,7 +4,6 @@
 # The packages that each purpose of tests/lib/setup.sh needs, and their installation.
 # Source it after common.sh. Packages have Debian's names; "A|B" is the first one that the release has.
 # With apt they are installed. Without it, packages.table says how to find them and what they are called.
-. "$KB_TOP/tools/dkms/kernels.sh"
 
 packages_for()
 {
@@ -69,6 +68,7 @@ running_headers()
 
 	kver=$(uname -r)
 	[ -d "/lib/modules/$kver" ] && kb_recent "$kver" && ! kb_has_headers "$kver" || return 0
+	! kb_has_apt || [ -n "$(apt-cache madison "linux-headers-$kver")" ] || apt_update
 	kb_has_apt && [ -z "$(apt-cache madison "linux-headers-$kver")" ] || echo "linux-headers-$kver"
 }
 

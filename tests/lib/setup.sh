@@ -112,11 +112,10 @@ fetch_libraft()
 	if kb_has_apt && (
 		kb_say "setup: unpacking libraft into the cache"
 		[[ $(apt-cache show --no-all-versions libraft-dev 2>/dev/null | sed -n 's/^Version: //p') = 0.22.1-* ]] ||
-			backports bookworm
+			archive "$(kb_host_arch)" bookworm-backports
 		unpack "$dir" libraft0 libraft-dev
 	); then
-		rm -rf "$dir"
-		mv "$dir.new" "$dir"
+		publish "$dir"
 	else
 		kb_say "setup: going on without kbrokerd, which clusters need. It is built with libraft.a of libraft 0.22.1:" \
 			"see Documentation/install.rst"
@@ -132,15 +131,14 @@ fetch_herd()
 	[ ! -x "$dir/usr/bin/herd7" ] && kb_has_apt || return 0
 	kb_say "setup: unpacking herd7 into the cache"
 	(
-		backports forky forky
+		archive "$(kb_host_arch)" forky
 		unpack "$dir" herdtools7 libc6 libgmp10
 	) || {
 		kb_say "setup: herd7 can't be fetched: see $apt_log"
 		return 0
 	}
 	find "$dir.new/usr/bin" ! -type d ! -name herd7 -delete
-	rm -rf "$dir"
-	mv "$dir.new" "$dir"
+	publish "$dir"
 }
 
 # The NATS of Debian 12 cannot sync before it acknowledges; that of Debian 13 can.
@@ -151,14 +149,13 @@ fetch_nats()
 	[ ! -x "$dir/usr/sbin/nats-server" ] || return 0
 	kb_say "setup: unpacking nats-server into the cache"
 	(
-		backports trixie-main trixie
+		archive "$(kb_host_arch)" trixie
 		unpack "$dir" nats-server
 	) || {
 		kb_say "setup: nats-server can't be fetched: see $apt_log"
 		return 0
 	}
-	rm -rf "$dir"
-	mv "$dir.new" "$dir"
+	publish "$dir"
 }
 
 # fetch_npm NAME PACKAGE VERSION: a package without what it depends on; the tests that need it are
@@ -176,8 +173,7 @@ fetch_npm()
 		kb_say "setup: npm can't fetch $package: see $apt_log"
 		return 0
 	}
-	rm -rf "$dir"
-	mv "$dir.new" "$dir"
+	publish "$dir"
 }
 
 # promtool, which checks metrics and alert rules, comes with a server that nobody needs to have running.
@@ -189,8 +185,7 @@ fetch_promtool()
 	apt_update
 	kb_say "setup: unpacking prometheus into the cache"
 	unpack "$dir" prometheus
-	rm -rf "$dir"
-	mv "$dir.new" "$dir"
+	publish "$dir"
 }
 
 # Podman and Docker, with what they need and this machine lacks. Installing them would start services.

@@ -4,6 +4,7 @@
 # Sourced by common.sh: where the stock kernels are. A kernel is named by a row of tests/lib/kernels, or is
 # "native": one that is installed on this machine, or else the newest one of its distribution.
 # archive.sh fetches them.
+. "$KB_TOP/tools/dkms/kernels.sh"
 
 # kb_kernel_names: all of them
 kb_kernel_names()
@@ -69,9 +70,6 @@ kb_require_kernel()
 	[ "$(id -u)" = 0 ] || kb_skip "modules for Linux $series are built in a Debian ${suite%-backports}, which only root can enter"
 }
 
-# kb_is_recent KVER: the module can be built for that release
-kb_is_recent() { printf '%s\n' 6.1 "$1" | sort -C -V; }
-
 # kb_image ROOT KVER: the image of that kernel, wherever its distribution puts it below ROOT
 kb_image()
 {
@@ -88,7 +86,7 @@ kb_unfit()
 {
 	local modules=/lib/modules/$1
 
-	if ! kb_is_recent "$1"; then
+	if ! kb_recent "$1"; then
 		echo "it is older than Linux 6.1"
 	elif [ ! -e "$modules/build/Makefile" ]; then
 		echo "its headers are not installed"
