@@ -30,7 +30,7 @@ own()
 }
 
 before=$(own; traces "$T_DIR")
-kbroker selftest --json --timeout 10m >"$T_TMP/result" 2>"$T_TMP/errors"
+"${unwatched[@]}" kbroker selftest --json --timeout 10m >"$T_TMP/result" 2>"$T_TMP/errors"
 check_equal "it passes, and warns of nothing" "$? $(cat "$T_TMP/errors")" "0 "
 result() { json "$1" <"$T_TMP/result"; }
 diag "$(result '*["%s %d ms," % (s["step"], s["ms"]) for s in d["steps"]], d["kernel_log"]')"

@@ -147,6 +147,7 @@ if [ -z "$daemon" ]; then
 	skip "the cluster" "kbrokerd is not built"
 	done_testing
 fi
+selftest=("${unwatched[@]}" "${selftest[@]}")
 hook 3 "touch $bin/third; sleep 1000"
 begin
 wait_for 300 test -e "$bin/third"

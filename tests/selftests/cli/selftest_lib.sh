@@ -13,7 +13,7 @@ traces()
 	find /dev /run/kbroker /run/netns /var/lib/kbrokerd "$1" -maxdepth 1 \( -name '*selftest*' -o -name 'devices?' \) 2>/dev/null
 }
 
-# The user-mode kernel complains once when a ring of Linux AIO is freed, which each daemon has. That is
-# to happen before the command watches.
-[ -z "${KBROKER_SELFTEST_UML:-}" ] ||
-	python3 -c 'import ctypes; ctypes.CDLL(None).syscall(206, 1, ctypes.byref(ctypes.c_ulong()))'
+# Goes before a command that starts daemons. The user-mode kernel may complain when the ring of Linux AIO of one is
+# freed while it exits, so the command must not see that kernel's log. tests/selftests/guest reads it instead.
+unwatched=()
+[ -z "${KBROKER_SELFTEST_UML:-}" ] || unwatched=(unshare -m sh -c 'mount --bind /dev/null /dev/kmsg && exec "$@"' sh)
