@@ -125,8 +125,9 @@ if command -v kbrokerd >/dev/null; then
 	check_equal "the old one has exited" "$(kill -0 "$old" 2>&1 | grep -o 'No such process')" "No such process"
 	check "a new daemon runs" wait_for 60 witness
 	touch "$T_TMP/end"
-	check "it stops" wait_for 60 kbroker cluster stop --daemon-dir "$daemon"
-	wait $supervisor
+	# If the command was first, the supervisor's last attempt may take the place of the daemon that stops.
+	stop_daemons() { kbroker cluster stop --daemon-dir "$daemon"; ! kill -0 $supervisor && flock -n "$daemon/pid" true; }
+	check "it stops" wait_for 60 stop_daemons
 fi
 kbroker broker start --dir "$T_DIR" >/dev/null 2>&1
 done_testing
