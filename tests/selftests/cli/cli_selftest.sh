@@ -30,6 +30,7 @@ own()
 }
 
 before=$(own; traces "$T_DIR")
+# shellcheck disable=SC2154 # selftest_lib.sh sets it
 "${unwatched[@]}" kbroker selftest --json --timeout 10m >"$T_TMP/result" 2>"$T_TMP/errors"
 check_equal "it passes, and warns of nothing" "$? $(cat "$T_TMP/errors")" "0 "
 result() { json "$1" <"$T_TMP/result"; }
