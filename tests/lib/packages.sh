@@ -16,7 +16,7 @@ packages_for()
 		    echo libmicrohttpd-dev libpcre2-dev "$(packages_for daemon)" ;;
 	vm-*)       echo busybox-static e2fsprogs kmod cpio xz-utils zstd iproute2
 		    if [ "$(kb_host_arch)" = arm64 ]; then echo qemu-system-arm; else echo qemu-system-x86; fi ;;
-	uml)        echo make gcc libc6-dev flex bison bc libelf-dev libssl-dev xz-utils debian-archive-keyring ccache e2fsprogs python3 kmod ;;
+	uml)        echo make gcc libc6-dev flex bison bc libelf-dev libssl-dev xz-utils debian-archive-keyring ccache e2fsprogs python3 kmod procps ;;
 	source-7.3) echo patch lz4 debian-archive-keyring "$(packages_for uml)" ;;
 	conversations) echo python3-yaml iproute2 busybox-static ;;
 	unit)       echo make gcc libc6-dev 'pkgconf|pkg-config' libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libpcre2-dev ;;
@@ -31,7 +31,7 @@ packages_for()
 	fuzz)       echo clang libclang-rt-dev llvm make libc6-dev 'pkgconf|pkg-config' libzstd-dev liblz4-dev zlib1g-dev libpcre2-dev
 		    echo libuv1-dev libgnutls28-dev libsnappy-dev ;;
 	checks)     echo sparse perl shellcheck flake8 mypy python3-typeshed python3 python3-yaml python3-jsonschema xz-utils ;;
-	selftests)  echo dmsetup python3 python3-prometheus-client logrotate util-linux strace xfsprogs btrfs-progs ;;
+	selftests)  echo dmsetup python3 python3-prometheus-client logrotate procps util-linux strace xfsprogs btrfs-progs ;;
 	docs)       echo python3-sphinx python3-docutils man-db ;;
 	nats)       echo debian-archive-keyring util-linux ;;
 	bench-counts) echo redis-server redis-tools nats-server gcc libc6-dev python3 python3-confluent-kafka ;;
