@@ -96,10 +96,11 @@ deb_checkout()
 		tar -c --null --ignore-failed-read --files-from=- 2>/dev/null) | tar -x --no-same-owner -C "$1"
 }
 
-# deb_clone DIR: a clone of this repository, with changes that are not committed
+# deb_clone DIR: a clone of this repository, with changes that are not committed. tests/checks/style looks at
+# the newest three commits, and the oldest commit of a shallow clone changes every file.
 deb_clone()
 {
-	git -c advice.detachedHead=false clone -q --depth 1 "file://$KB_TOP" "$1" && deb_checkout "$1"
+	git -c advice.detachedHead=false clone -q --depth 4 "file://$KB_TOP" "$1" && deb_checkout "$1"
 }
 
 # deb_boot DIR LOG KVER...: boot the Debian in DIR in a virtual machine, from a copy on a disk of its own,
