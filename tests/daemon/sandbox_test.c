@@ -59,7 +59,8 @@ static bool has_only_threads(void)
 
 	if (pthread_create(&thread, NULL, idle, NULL) || pthread_join(thread, NULL) || reports)
 		return false;
-	child = fork();
+	/* The fork() of a newer glibc blocks the signal that reports a refusal, so the kernel would kill the process. */
+	child = syscall(SYS_clone, SIGCHLD, 0, 0, 0, 0);
 	if (!child)
 		_exit(0);
 	return refused(child) && refused(kill(getpid(), 0));

@@ -147,6 +147,7 @@ if [ -z "$daemon" ]; then
 	skip "the cluster" "kbrokerd is not built"
 	done_testing
 fi
+# shellcheck disable=SC2154 # selftest_lib.sh sets it
 selftest=("${unwatched[@]}" "${selftest[@]}")
 hook 3 "touch $bin/third; sleep 1000"
 begin
