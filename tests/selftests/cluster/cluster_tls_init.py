@@ -139,12 +139,12 @@ def main(nodes):
                    input="secret", text=True, timeout=100, check=True)
     one.run("acl", "add", "alice", "write", "topic:t")
     one.run("broker", "alter", "--all-brokers", "--config", "authorizer.class.name=StandardAuthorizer")
-    kcat = ("kcat", "-b", f"{one.address}:{PORT}", "-X", "security.protocol=sasl_ssl", "-X", f"ssl.ca.location={trusted}",
+    kcat = ("kcat", "-b", f"{one.address}:{PORT}", "-m", "60", "-X", "security.protocol=sasl_ssl", "-X", f"ssl.ca.location={trusted}",
             "-X", "ssl.endpoint.identification.algorithm=https", "-X", "sasl.mechanism=SCRAM-SHA-512",
             "-X", "sasl.username=alice", "-X", "sasl.password=secret")
     say(not subprocess.run(kcat + ("-P", "-t", "t"), input=b"hello\n", timeout=100, check=False).returncode, "a user with the right writes")
     one.run("acl", "add", "alice", "read", "topic:t")
-    listed = subprocess.run(kcat + ("-L", "-m", "60"), stdout=subprocess.PIPE, text=True, timeout=100, check=False).stdout
+    listed = subprocess.run(kcat + ("-L",), stdout=subprocess.PIPE, text=True, timeout=100, check=False).stdout
     say(f"{one.address}:{PORT}" in listed and f"{two.address}:9099" in listed, "kcat learns the port of each broker", listed)
     got = subprocess.run(kcat + ("-C", "-t", "t", "-e", "-q"), stdout=subprocess.PIPE, text=True, timeout=100, check=False).stdout
     equal("and reads with the cluster's authority", got, "device\ndevice\nhello\n")
