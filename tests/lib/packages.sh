@@ -32,7 +32,7 @@ packages_for()
 		    echo libuv1-dev libgnutls28-dev libsnappy-dev ;;
 	checks)     echo sparse perl shellcheck flake8 mypy python3-typeshed python3 python3-yaml python3-jsonschema xz-utils ;;
 	selftests)  echo dmsetup python3 python3-prometheus-client logrotate procps util-linux strace xfsprogs btrfs-progs ;;
-	docs)       echo python3-sphinx python3-docutils man-db ;;
+	docs)       echo python3-sphinx man-db ;;	# with docutils
 	nats)       echo debian-archive-keyring util-linux ;;
 	bench-counts) echo redis-server redis-tools nats-server gcc libc6-dev python3 python3-confluent-kafka ;;
 	containers) echo busybox-static ;;
