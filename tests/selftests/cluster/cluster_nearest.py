@@ -48,7 +48,7 @@ class Consumer:
 
 
 def sent(broker, consumer):
-    """Bytes that @broker has sent to it."""
+    """Bytes that @broker has sent to it. A newer librdkafka asks any broker for metadata."""
     listed = json.loads(broker.run("connection", "list", "--json"))
     return sum(one["sent_bytes"] for one in listed if one["client_id"] == consumer.name)
 
@@ -75,7 +75,7 @@ def main(one, two, three):
     near, home, nowhere = Consumer(one, "b"), Consumer(one, "a"), Consumer(one, "d")
     say(near.has(wanted), "a consumer in the rack of a follower reads all, in order")
     say(sent(two, near) > 200000 > 100000 > sent(one, near), "from that follower")
-    say(home.has(wanted) and sent(one, home) > 200000 and not sent(two, home), "one in the leader's rack from the leader")
+    say(home.has(wanted) and sent(one, home) > 200000 > 100000 > sent(two, home), "one in the leader's rack from the leader")
     say(nowhere.has(wanted) and sent(one, nowhere) > 200000, "and one in a rack without a broker, too")
     home.end()
     nowhere.end()
@@ -90,7 +90,8 @@ def main(one, two, three):
     equal("while that broker has no replica any more", one.produce([value] * 500)[0], 0)
     wanted += [f"{offset} {value}" for offset in range(2500, 3000)]
     late = Consumer(one, "b-late", rack="b")
-    say(late.has(wanted) and sent(one, late) > 300000 and not sent(two, late), "a consumer of its rack stays at the leader")
+    say(late.has(wanted) and sent(one, late) > 300000 > 100000 > sent(two, late), "a consumer of its rack stays at the leader",
+        (sent(one, late), sent(two, late)))
     late.end()
     for broker in everybody:
         broker.replica("t", UUID, 1, 0, 2, (1, 3))
