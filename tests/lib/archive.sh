@@ -25,7 +25,7 @@ archive()
 	local arch=$1 keyring=/usr/share/keyrings/debian-archive-keyring.gpg own suite mirror
 	shift
 
-	kb_has_apt || kb_skip "Debian's $1 cannot be read, since this machine has no apt"
+	kb_has_apt || kb_skip "it needs a package of Debian's $1, and this machine has no apt"
 	own=$KB_CACHE/apt/$arch$(printf -- '-%s' "$@")
 	mkdir -p "$own/lists/partial" "$own/archives/partial"
 	for suite; do
