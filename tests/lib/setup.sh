@@ -65,7 +65,7 @@ cross_libraries=(libc6-dev libnl-genl-3-dev libzstd-dev liblz4-dev libsnappy-dev
 		 libseccomp-dev nettle-dev libuv1-dev libraft-dev/bookworm-backports libraft0/bookworm-backports)
 cross_programs=(bash busybox-static coreutils dash debianutils diffutils findutils grep gzip hostname libc-bin mawk mount procps sed tar
 		util-linux util-linux-extra xz-utils kmod iproute2 e2fsprogs xfsprogs btrfs-progs dmsetup openssl strace python3 kcat
-		python3-yaml python3-lz4 python3-snappy python3-zstandard python3-confluent-kafka)
+		systemd logrotate python3-yaml python3-lz4 python3-snappy python3-zstandard python3-confluent-kafka)
 
 fetch_cross()
 {
