@@ -59,7 +59,7 @@ static bool has_only_threads(void)
 
 	if (pthread_create(&thread, NULL, idle, NULL) || pthread_join(thread, NULL) || reports)
 		return false;
-	/* The fork() of a newer glibc blocks the signal that reports a refusal, so the kernel would kill the process. */
+	/* The fork() of a newer glibc blocks the signal that reports a refusal, which would kill the process. */
 	child = syscall(SYS_clone, SIGCHLD, 0, 0, 0, 0);
 	if (!child)
 		_exit(0);

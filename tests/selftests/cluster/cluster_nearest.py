@@ -91,7 +91,7 @@ def main(one, two, three):
     wanted += [f"{offset} {value}" for offset in range(2500, 3000)]
     late = Consumer(one, "b-late", rack="b")
     say(late.has(wanted) and sent(one, late) > 300000 > 100000 > sent(two, late), "a consumer of its rack stays at the leader",
-        (sent(one, late), sent(two, late)))
+        f"bytes from the leader and the follower: {sent(one, late)}, {sent(two, late)}")
     late.end()
     for broker in everybody:
         broker.replica("t", UUID, 1, 0, 2, (1, 3))
