@@ -54,12 +54,16 @@ def send(to, topic, *values):
 def copy_batch(source, sink, size, commit):
     """Move up to size records and the group's offsets in one transaction; how many there were."""
     sink.begin_transaction()
-    moved = 0
+    moved, ends = 0, {}
     for message in source.consume(size, 2):
         if not message.error():
             sink.produce(OUT, message.value(), partition=message.partition())
             moved += 1
-    sink.send_offsets_to_transaction(source.position(source.assignment()), source.consumer_group_metadata(), 60)
+            ends[message.partition()] = message.offset() + 1
+    # The position() of librdkafka 2.8 counts the event for a partition's end as a record.
+    if ends:
+        sink.send_offsets_to_transaction([TopicPartition(IN, *end) for end in ends.items()],
+                                         source.consumer_group_metadata(), 60)
     if commit:
         sink.commit_transaction(60)
     else:
