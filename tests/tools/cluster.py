@@ -25,7 +25,7 @@ A_EPOCH = 74
 A_STOPPING, A_UNCLEAN, A_ERROR, A_MESSAGE, A_DAEMON, A_LOST, A_LAST = 72, 73, 76, 77, 78, 79, 80
 PEER_ID, PEER_EPOCH, PEER_FENCED, PEER_ADDRESS, PEER_PORT, PEER_RACK = 2, 3, 4, 5, 6, 9
 REPLICA_TOPIC, REPLICA_PARTITION, REPLICA_REPLICAS, REPLICA_ISR, REPLICA_ELR = 2, 4, 9, 10, 11
-EBUSY, ENOENT, ENOTCONN, EPROTO = 16, 2, 107, 71
+EAGAIN, EBUSY, ENOENT, ENOTCONN, EPROTO = 11, 16, 2, 107, 71
 results = []
 
 
@@ -245,6 +245,10 @@ def partitions():
              ["cluster", "reassign", "orders/4", "more/0", "--replicas", "9"], 1,
              "cannot reassign orders/4: broker 9 is not registered",
              [message(REASSIGN, replica("orders", 4, 9)), message(REASSIGN, replica("more", 0, 9))])
+    changed = refusal(EAGAIN, "the controller has changed")
+    exchange("a new controller is asked again", [changed, changed, DONE], ["cluster", "reassign", "orders/4", "-r", "1"],
+             asked=[message(REASSIGN, replica("orders", 4, 1))] * 3)
+    exchange("but not for ever", [changed] * 5, ["cluster", "elect"], 1, "the controller has changed", [message(ELECT)] * 5)
     exchange("elect everywhere", [DONE], ["cluster", "elect"], asked=[message(ELECT)])
     exchange("elect one, uncleanly", [DONE], ["cluster", "elect", "--unclean", "orders/0"],
              asked=[message(ELECT, attr(A_UNCLEAN, b"\1"), replica("orders", 0))])

@@ -22,6 +22,9 @@
 
 /* How long to wait for an answer; a daemon that can't reach the controller says so after five seconds */
 #define ANSWER_S	90
+/* Requests that a change of the controller may interrupt; the daemon holds each until there is a new one */
+#define TRIES		5
+#define PAUSE_US	100000
 #define OUT_MAX		(1 << 20)
 
 char *kb_daemon_dir_of(const char *broker)
@@ -183,26 +186,38 @@ static int exchange(int fd, const struct kbd_buf *request, struct kb_answer *ans
 	return err;
 }
 
+/* Does a second request change nothing if the first one was carried out? */
+static bool repeatable(const struct kbd_buf *request)
+{
+	enum kbd_kind kind = request->data[1];
+
+	return kind == KBD_STATUS || kind == KBD_REASSIGN || kind == KBD_ELECT || kind == KBD_UPGRADE;
+}
+
 int kb_daemon_ask(struct kbd_buf *request, struct kb_answer *answer, const char *what)
 {
 	char why[KBD_WHY_SIZE] = "", *dir = kb_daemon_dir();
-	int fd = open_socket(dir), err;
-	uint32_t refused;
+	int tries = repeatable(request) ? TRIES : 1, fd, err = 0;
+	uint32_t refused = 0;
 
-	free(dir);
 	answer->data = NULL;
-	if (fd < 0) {
-		kbd_buf_free(request);
-		return KB_REFUSED;
+	while ((fd = open_socket(dir)) >= 0) {
+		err = exchange(fd, request, answer, why);
+		close(fd);
+		refused = err ? 0 : kbd_u32(&answer->msg.attr[KBD_A_ERROR]);
+		if (refused != EAGAIN || !--tries)
+			break;
+		kb_answer_free(answer);
+		usleep(PAUSE_US);
 	}
-	err = exchange(fd, request, answer, why);
+	free(dir);
 	kbd_buf_free(request);
-	close(fd);
+	if (fd < 0)
+		return KB_REFUSED;
 	if (err) {
 		kb_answer_free(answer);
 		return kb_fail(-err, NULL, "%s: %s", what, *why ? why : strerror(-err));
 	}
-	refused = kbd_u32(&answer->msg.attr[KBD_A_ERROR]);
 	if (!refused)
 		return KB_OK;
 	kb_fail((int)refused,
