@@ -67,6 +67,8 @@ def transactions(admin, topic):
         if number % 3:
             first.commit_transaction(60)
         else:
+            # An abort with unsent records can make librdkafka send one of them with an old sequence number.
+            first.flush(60)
             first.abort_transaction(60)
     write(first, "lost")
     first.flush(60)

@@ -67,6 +67,7 @@ def copy_batch(source, sink, size, commit):
     if commit:
         sink.commit_transaction(60)
     else:
+        sink.flush(60)
         sink.abort_transaction(60)
     return moved
 
