@@ -80,11 +80,16 @@
 /* Assignments in one SyncGroup, and offsets in one OffsetCommit or OffsetDelete */
 #define KBR_GROUP_ASSIGNMENTS_MAX	65536
 #define KBR_GROUP_OFFSETS_MAX		65536
+/* Unfinished jobs of a share group in one partition, and the bytes of their stored state */
+#define KBR_SHARE_JOBS_MAX		10000
+#define KBR_SHARE_STATE_BYTES_MAX	(256u << 10)
+/* Partitions in one share session */
+#define KBR_SHARE_SESSION_PARTITIONS_MAX	50000
 /* Ended operations remembered by one broker, for "op get" */
 #define KBR_OPS_MAX		256
 
 /* Kafka's API keys that the module serves are below this; those between brokers are far above */
-#define KBR_API_KEYS		80
+#define KBR_API_KEYS		93
 
 /* What max.connections may be set to */
 #define KBR_CONNECTIONS_MAX	(1 << 20)

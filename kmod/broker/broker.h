@@ -55,6 +55,8 @@ struct kbr_op;
 struct kbr_producer_ids;
 struct kbr_remotes;
 struct kbr_server;
+struct kbr_share_configs;
+struct kbr_shares;
 struct kbr_devgroup_outbox;
 struct kbr_start;
 struct kbr_topic;
@@ -171,6 +173,8 @@ enum kbr_broker_state {
  * @remotes: what device readers want from leaders on other brokers
  * @devgroup_outbox: messages about device groups to other brokers
  * @calls: requests to other brokers that somebody here waits for
+ * @shares: the queues of share groups that are in use here (share/queue.h)
+ * @share_configs: the configs of share groups (groups/share_config.h)
  * @users: whom clients can authenticate as
  * @mappings: principals that act as Unix users (auth/mapping.h)
  * @entries: entries of the metadata (ops/entry_ops.h)
@@ -279,6 +283,8 @@ struct kbr_broker {
 	struct kbr_remotes *remotes;
 	struct kbr_devgroup_outbox *devgroup_outbox;
 	struct kbr_calls *calls;
+	struct kbr_shares *shares;
+	struct kbr_share_configs *share_configs;
 	struct kbr_users *users;
 	struct kbr_mappings *mappings;
 	struct kbr_entries *entries;

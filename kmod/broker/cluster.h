@@ -43,6 +43,8 @@
 #define KBR_CLUSTER_CGROUPS	4
 /* From this level on all brokers serve transaction.version 2 */
 #define KBR_CLUSTER_TXNS_V2	4
+/* From this level on all brokers serve share groups, and know their records and configs */
+#define KBR_CLUSTER_SHARE_GROUPS	6
 /* From this level on all coordinators keep the markers of deleted topics */
 #define KBR_CLUSTER_OWED	5
 /* Bytes of what kbr_cluster_prove() makes */

@@ -68,6 +68,7 @@ struct kbr_handle_counts {
  * @config_set: those set explicitly
  * @partitions: RCU array
  * @wait: readers of "all"; woken when any partition's high watermark moves
+ * @moves: counts changes of its partitions' leaders; @wait is woken after each
  * @all_minor: minor of the "all" node
  * @handles: struct kbr_handle: open devices of the topic, by id (removed under @handles_lock)
  * @handle_last: last id given
@@ -96,6 +97,7 @@ struct kbr_topic {
 	struct kbr_config_set config_set;
 	struct kbr_partition_array __rcu *partitions;
 	wait_queue_head_t wait;
+	atomic_t moves;
 	u32 all_minor;
 	struct xarray handles;
 	u32 handle_last;

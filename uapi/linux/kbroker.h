@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-only WITH Linux-syscall-note */
 /*
  * The device interface of kbroker: /dev/kbroker/<topic>/<partition>,
- * /dev/kbroker/<topic>/all and /dev/kbroker/<topic>/@<group>. The contract is Documentation/ABI/testing/dev-kbroker.
+ * /dev/kbroker/<topic>/all, /dev/kbroker/<topic>/@<group> and /dev/kbroker/<topic>/+<group>.
+ * The contract is Documentation/ABI/testing/dev-kbroker.
  *
  * Integers of the device interface are in the byte order of the machine;
  * batches are Kafka's and big-endian.
@@ -37,6 +38,9 @@ enum kbroker_isolation {
 #define KBROKER_RECORD_NULL_KEY		(1u << 0)
 #define KBROKER_RECORD_NULL_VALUE	(1u << 1)
 #define KBROKER_RECORD_FLAGS		(KBROKER_RECORD_NULL_KEY | KBROKER_RECORD_NULL_VALUE)
+/* In the flags of a job that a worker has read: the number of this delivery, from 1 on */
+#define KBROKER_RECORD_ATTEMPT_SHIFT	16
+#define KBROKER_RECORD_ATTEMPT(flags)	((flags) >> KBROKER_RECORD_ATTEMPT_SHIFT)
 
 /**
  * struct kbroker_record - one record in record format
@@ -115,6 +119,7 @@ struct kbroker_info {
 #define KBROKER_FEATURE_ZSTD	(1ull << 6)
 #define KBROKER_FEATURE_GROUP	(1ull << 7)
 #define KBROKER_FEATURE_TXN	(1ull << 8)
+#define KBROKER_FEATURE_QUEUE	(1ull << 9)
 
 /**
  * struct kbroker_position - KBROKER_IOC_GET_POSITION: offsets of one partition
@@ -250,6 +255,58 @@ struct kbroker_txn {
 	__u32 flags;
 };
 
+#define KBROKER_WORKER_EXPLICIT		(1u << 0)
+#define KBROKER_WORKER_JOBS_MAX		1024
+/* The jobs of one read() begin at multiples of so many bytes */
+#define KBROKER_JOB_ALIGN		8
+
+/**
+ * struct kbroker_worker_mode - KBROKER_IOC_SET_WORKER: how a worker of a queue takes its jobs
+ * @jobs: how many it may hold, 1 (the default) to KBROKER_WORKER_JOBS_MAX
+ * @flags: KBROKER_WORKER_EXPLICIT: only KBROKER_IOC_ACK accepts a job
+ */
+struct kbroker_worker_mode {
+	__u32 jobs;
+	__u32 flags;
+};
+
+/**
+ * enum kbroker_ack_type - what becomes of a job; the first four have Kafka's numbers
+ * @KBROKER_ACK_ACCEPT: it is done
+ * @KBROKER_ACK_RELEASE: it has failed, and is retried
+ * @KBROKER_ACK_REJECT: it can never succeed, and becomes a dead letter
+ * @KBROKER_ACK_RENEW: the time of KBROKER_IOC_SET_MAX_POLL begins again
+ * @KBROKER_ACK_RETURN: the worker has not begun it, so this delivery does not count
+ * @KBROKER_ACK_REDRIVE: it was finished, and is to be delivered again
+ */
+enum kbroker_ack_type {
+	KBROKER_ACK_ACCEPT = 1,
+	KBROKER_ACK_RELEASE = 2,
+	KBROKER_ACK_REJECT = 3,
+	KBROKER_ACK_RENEW = 4,
+	KBROKER_ACK_RETURN = 5,
+	KBROKER_ACK_REDRIVE = 6,
+};
+
+#define KBROKER_ACK_DELAY_MS_MAX	(7 * 24 * 3600 * 1000)
+
+/**
+ * struct kbroker_ack - KBROKER_IOC_ACK: acknowledge one job
+ * @offset: its offset; ignored if @partition is -1
+ * @partition: its partition; -1: the last read of the jobs that the worker holds
+ * @type: enum kbroker_ack_type
+ * @delay_ms: a release: the pause before the retry, up to KBROKER_ACK_DELAY_MS_MAX, or 0 for
+ *	that of the group; must be 0 for other types
+ * @flags: must be 0
+ */
+struct kbroker_ack {
+	__s64 offset;
+	__s32 partition;
+	__u32 type;
+	__u32 delay_ms;
+	__u32 flags;
+};
+
 #define KBROKER_IOC_MAGIC		0xB6
 #define KBROKER_IOC_SET_FORMAT		_IOW(KBROKER_IOC_MAGIC, 1, __u32)
 #define KBROKER_IOC_SET_ACKS		_IOW(KBROKER_IOC_MAGIC, 2, __s32)
@@ -269,5 +326,7 @@ struct kbroker_txn {
 #define KBROKER_IOC_TXN_COMMIT		_IO(KBROKER_IOC_MAGIC, 16)
 #define KBROKER_IOC_TXN_ABORT		_IO(KBROKER_IOC_MAGIC, 17)
 #define KBROKER_IOC_OPEN_PROGRESS	_IO(KBROKER_IOC_MAGIC, 18)
+#define KBROKER_IOC_SET_WORKER		_IOW(KBROKER_IOC_MAGIC, 19, struct kbroker_worker_mode)
+#define KBROKER_IOC_ACK			_IOW(KBROKER_IOC_MAGIC, 20, struct kbroker_ack)
 
 #endif /* _UAPI_LINUX_KBROKER_H */
