@@ -69,7 +69,7 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	 */
 	{ "delivery.timeout.ms", "delivery.timeout.ms", KBR_CONFIG_S64, TOPIC(delivery_timeout_ms),
 	  1, INT_MAX, 120000 },
-	/* Unused: for share groups */
+	/* Unused: only an administrator can choose the dead-letter topic of a share group */
 	{ "errors.deadletterqueue.group.enable", "errors.deadletterqueue.group.enable",
 	  KBR_CONFIG_BOOL, UNUSED(errors_deadletterqueue_group_enable) },
 	/*
@@ -378,6 +378,63 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	/* The shortest ``session.timeout.ms`` that a member of a consumer group may ask for. */
 	{ "group.min.session.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(group_session_ms_min),
 	  1, INT_MAX, 6000 },
+	/* The ``share.delivery.count.limit`` of share groups that do not set it. */
+	{ "group.share.delivery.count.limit", NULL, KBR_CONFIG_U32, BROKER(share_deliveries.value),
+	  1, 1000, 5, .level = 6 },
+	/* The ``share.heartbeat.interval.ms`` of share groups that do not set it. */
+	{ "group.share.heartbeat.interval.ms", NULL, KBR_CONFIG_U32, BROKER(share_heartbeat_ms.value),
+	  1, INT_MAX, 5000, .level = 6 },
+	/* The highest ``share.delivery.count.limit`` that a share group can set. */
+	{ "group.share.max.delivery.count.limit", NULL, KBR_CONFIG_U32, BROKER(share_deliveries.max),
+	  1, 1000, 1000, .level = 6 },
+	/* The highest ``share.heartbeat.interval.ms`` that a share group can set. */
+	{ "group.share.max.heartbeat.interval.ms", NULL, KBR_CONFIG_U32, BROKER(share_heartbeat_ms.max),
+	  1, INT_MAX, KBR_HOUR_MS, .level = 6 },
+	/* The highest ``share.partition.max.record.locks`` that a share group can set. */
+	{ "group.share.max.partition.max.record.locks", NULL, KBR_CONFIG_U32, BROKER(share_jobs.max),
+	  1, KBR_SHARE_JOBS_MAX, KBR_SHARE_JOBS_MAX, .level = 6 },
+	/* The highest ``share.record.lock.duration.ms`` that a share group can set. */
+	{ "group.share.max.record.lock.duration.ms", NULL, KBR_CONFIG_U32, BROKER(share_lock_ms.max),
+	  1, KBR_HOUR_MS, KBR_HOUR_MS, .level = 6 },
+	/* The highest ``share.session.timeout.ms`` that a share group can set. */
+	{ "group.share.max.session.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(share_session_ms.max),
+	  1, INT_MAX, KBR_HOUR_MS, .level = 6 },
+	/*
+	 * How many of Kafka's share consumers can fetch from this broker at a time.
+	 * Unit: sessions
+	 */
+	{ "group.share.max.share.sessions", NULL, KBR_CONFIG_U32, BROKER(share_sessions_max),
+	  1, INT_MAX, 2000, .memory = 4096, .level = 6 },
+	/*
+	 * How many of Kafka's share consumers a share group can have.
+	 * Unit: members
+	 */
+	{ "group.share.max.size", NULL, KBR_CONFIG_U32, BROKER(share_max_size),
+	  1, 1000, 200, .level = 6 },
+	/* The lowest ``share.delivery.count.limit`` that a share group can set. */
+	{ "group.share.min.delivery.count.limit", NULL, KBR_CONFIG_U32, BROKER(share_deliveries.min),
+	  1, 1000, 1, .level = 6 },
+	/* The lowest ``share.heartbeat.interval.ms`` that a share group can set. */
+	{ "group.share.min.heartbeat.interval.ms", NULL, KBR_CONFIG_U32, BROKER(share_heartbeat_ms.min),
+	  1, INT_MAX, 10, .level = 6 },
+	/* The lowest ``share.partition.max.record.locks`` that a share group can set. */
+	{ "group.share.min.partition.max.record.locks", NULL, KBR_CONFIG_U32, BROKER(share_jobs.min),
+	  1, KBR_SHARE_JOBS_MAX, 1, .level = 6 },
+	/* The lowest ``share.record.lock.duration.ms`` that a share group can set. */
+	{ "group.share.min.record.lock.duration.ms", NULL, KBR_CONFIG_U32, BROKER(share_lock_ms.min),
+	  1, KBR_HOUR_MS, 1000, .level = 6 },
+	/* The lowest ``share.session.timeout.ms`` that a share group can set. */
+	{ "group.share.min.session.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(share_session_ms.min),
+	  1, INT_MAX, 100, .level = 6 },
+	/* The ``share.partition.max.record.locks`` of share groups that do not set it. */
+	{ "group.share.partition.max.record.locks", NULL, KBR_CONFIG_U32, BROKER(share_jobs.value),
+	  1, KBR_SHARE_JOBS_MAX, 2000, .level = 6 },
+	/* The ``share.record.lock.duration.ms`` of share groups that do not set it. */
+	{ "group.share.record.lock.duration.ms", NULL, KBR_CONFIG_U32, BROKER(share_lock_ms.value),
+	  1, KBR_HOUR_MS, 30000, .level = 6 },
+	/* The ``share.session.timeout.ms`` of share groups that do not set it. */
+	{ "group.share.session.timeout.ms", NULL, KBR_CONFIG_U32, BROKER(share_session_ms.value),
+	  1, INT_MAX, 45000, .level = 6 },
 	/*
 	 * How fast this broker sends records to followers that are not in sync, all of them
 	 * together. Those in sync are never slowed down.
@@ -755,6 +812,10 @@ KBR_EXPORT_IF_KUNIT(kbr_broker_config_apply);
 
 int kbr_broker_config_check_together(const struct kbr_broker_config *config, struct kbr_refusal *why)
 {
+	if (config->share_heartbeat_ms.value >= config->share_session_ms.value)
+		return kbr_refuse(why, -EINVAL, 0,
+				  "config group.share.heartbeat.interval.ms (%u) must be below group.share.session.timeout.ms (%u)",
+				  config->share_heartbeat_ms.value, config->share_session_ms.value);
 	if (config->consumer_heartbeat_ms < config->consumer_session_ms)
 		return 0;
 	return kbr_refuse(why, -EINVAL, 0,
@@ -818,6 +879,7 @@ void kbr_broker_config_publish(struct kbr_broker_config *to, const struct kbr_br
 		kbr_config_load(&kbr_broker_configs[i], from, &value);
 		kbr_config_store(&kbr_broker_configs[i], to, &value);
 	}
+	smp_store_release(&to->version, to->version + 1);	/* pairs with kbr_share_configs_version() */
 }
 
 int kbr_topic_config_known(const char *name, struct kbr_refusal *why)

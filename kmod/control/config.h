@@ -89,6 +89,18 @@ struct kbr_topic_config {
 };
 
 /**
+ * struct kbr_group_default - a config that each share group can set for itself
+ * @value: for groups that do not
+ * @min: the least that a group can set
+ * @max: the most
+ */
+struct kbr_group_default {
+	u32 value;
+	u32 min;
+	u32 max;
+};
+
+/**
  * struct kbr_broker_config - every config of a broker, effective values
  * @topic: defaults for topics (log.* names)
  * @num_partitions: num.partitions
@@ -136,6 +148,13 @@ struct kbr_topic_config {
  * @consumer_heartbeat_ms: group.consumer.heartbeat.interval.ms
  * @consumer_session_ms: group.consumer.session.timeout.ms
  * @consumer_size_max: group.consumer.max.size
+ * @share_deliveries: group.share.delivery.count.limit; kbr_share_config_get() applies this and the next four
+ * @share_heartbeat_ms: group.share.heartbeat.interval.ms
+ * @share_jobs: group.share.partition.max.record.locks
+ * @share_lock_ms: group.share.record.lock.duration.ms
+ * @share_session_ms: group.share.session.timeout.ms
+ * @share_max_size: group.share.max.size
+ * @share_sessions_max: group.share.max.share.sessions
  * @offset_metadata_max: offset.metadata.max.bytes
  * @offsets_check_ms: offsets.retention.check.interval.ms
  * @offsets_retention_minutes: offsets.retention.minutes
@@ -148,6 +167,7 @@ struct kbr_topic_config {
  * @request_timeout_ms: request.timeout.ms: how long a cluster's controller may take
  * @controlled_shutdown_ms: controlled.shutdown.timeout.ms: likewise, to move
  *	leaderships away before a stop; 0: it is not asked
+ * @version: counts the calls of kbr_broker_config_publish()
  */
 struct kbr_broker_config {
 	struct kbr_topic_config topic;
@@ -195,6 +215,13 @@ struct kbr_broker_config {
 	u32 consumer_heartbeat_ms;
 	u32 consumer_session_ms;
 	u32 consumer_size_max;
+	struct kbr_group_default share_deliveries;
+	struct kbr_group_default share_heartbeat_ms;
+	struct kbr_group_default share_jobs;
+	struct kbr_group_default share_lock_ms;
+	struct kbr_group_default share_session_ms;
+	u32 share_max_size;
+	u32 share_sessions_max;
 	u32 offset_metadata_max;
 	s64 offsets_check_ms;
 	u32 offsets_retention_minutes;
@@ -206,6 +233,7 @@ struct kbr_broker_config {
 	u32 auto_commit_ms;
 	u32 request_timeout_ms;
 	u32 controlled_shutdown_ms;
+	u32 version;
 };
 
 /**

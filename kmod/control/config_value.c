@@ -280,6 +280,7 @@ void kbr_config_store(const struct kbr_config_def *def, void *config,
 			WRITE_ONCE(list->pair[i], from->throttled.pair[i]);
 		break;
 	case KBR_CONFIG_PRINCIPALS:
+	case KBR_CONFIG_TEXT:
 		break;
 	}
 }
@@ -295,6 +296,7 @@ void kbr_config_load(const struct kbr_config_def *def, const void *config,
 	to->number = 0;
 	switch (def->type) {
 	case KBR_CONFIG_PRINCIPALS:
+	case KBR_CONFIG_TEXT:
 		break;
 	case KBR_CONFIG_U32:
 	case KBR_CONFIG_CHOICE:

@@ -22,6 +22,7 @@ enum kbr_config_type {
 	KBR_CONFIG_POLICY,	/* a list of delete and compact; a mask of the bits below */
 	KBR_CONFIG_THROTTLED,	/* *, none or PARTITION:BROKER,... */
 	KBR_CONFIG_PRINCIPALS,	/* like User:a;User:b; it has no field, see kbr_config_set_get() */
+	KBR_CONFIG_TEXT,	/* the owner of its table parses it; @words has the default */
 };
 
 /* kbr_log_config.retain and .compact */
@@ -31,9 +32,9 @@ enum kbr_config_type {
 /**
  * struct kbr_config_def - one config
  * @name: a topic's name, or a broker's in the broker table
- * @broker: name of the broker-wide default of a topic's config, NULL none
+ * @broker: name of the broker-wide default of a topic's or a group's config, NULL none
  * @type: how it is stored
- * @offset: where, in struct kbr_topic_config or kbr_broker_config
+ * @offset: where, in struct kbr_topic_config, kbr_broker_config or kbr_share_config
  * @min: smallest value
  * @max: largest value
  * @initial: default

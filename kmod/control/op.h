@@ -40,6 +40,7 @@ enum kbr_op_kind {
 	KBR_OP_ACL_SET,
 	KBR_OP_ACL_DELETE,
 	KBR_OP_MAPPING_ALTER,
+	KBR_OP_GROUP_ALTER,
 };
 
 /**

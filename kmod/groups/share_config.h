@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
  * The configs of share groups. They are entries of the metadata (broker/entry.h), so every broker
- * knows them, and they can be set before their group exists.
+ * knows them, and they can be set before their group exists. An entry looks like this:
+ *
+ *	group thumbnails	share.delivery.count.limit=3 share.retry.backoff.ms=500
  */
 #ifndef _KBR_GROUPS_SHARE_CONFIG_H
 #define _KBR_GROUPS_SHARE_CONFIG_H
 
 #include <linux/bits.h>
+#include <linux/mutex.h>
+#include <linux/rbtree.h>
 #include <linux/types.h>
 
 #include "base/limits.h"
@@ -14,6 +18,9 @@
 #include "codec/wire.h"
 
 struct kbr_broker;
+struct kbr_config_set;
+
+#define KBR_GROUP_ENTRY		"group"
 
 /* The stored flags of a share group, which choose its defaults. A device has created it: */
 #define KBR_SHARE_QUEUE		BIT(0)
@@ -56,11 +63,38 @@ struct kbr_share_config {
  * kbr_share_config_get() - the configs of the group @name, which has the KBR_SHARE_* @flags
  *
  * Context: process; any mutex of groups/ or share/ may be held.
- * Return: false if this broker does not know the cluster's entries yet; @config then has the defaults.
+ * Return: false if this broker does not know the cluster's entries yet; @config may then lack them.
  */
 bool kbr_share_config_get(struct kbr_broker *broker, const struct kbr_str *name, u8 flags,
 			  struct kbr_share_config *config);
-/** kbr_share_configs_version() - a number that changes after the configs of any group have; takes no lock */
+/** kbr_share_configs_version() - a number that changes whenever that function's results may have; takes no lock */
 u32 kbr_share_configs_version(const struct kbr_broker *broker);
+
+/**
+ * struct kbr_share_configs - the groups that have configs of their own
+ * @lock: guards the others; @count and @version are also read without it
+ * @groups: by name
+ * @count: entries of @groups
+ * @version: counts changes
+ * @complete: the cluster's controller has sent all
+ */
+struct kbr_share_configs {
+	struct mutex lock;
+	struct rb_root groups;
+	unsigned int count;
+	u32 version;
+	bool complete;
+};
+
+void kbr_share_configs_init(struct kbr_broker *broker);
+void kbr_share_configs_free(struct kbr_broker *broker);
+/** kbr_share_config_set_entry() - the entry of group @name has @value, or NULL; 0, -EBADMSG, -ENOMEM */
+int kbr_share_config_set_entry(struct kbr_broker *broker, char *name, char *value);
+/** kbr_share_configs_complete() - @broker has all entries of its cluster */
+void kbr_share_configs_complete(struct kbr_broker *broker);
+/** kbr_share_config_copy() - overwrite @set with the configs that are set for group @name; 0, -ENOMEM */
+int kbr_share_config_copy(struct kbr_broker *broker, const struct kbr_str *name, struct kbr_config_set *set);
+/** kbr_share_config_next() - replace @name, at first "", with the next group that has configs, if there is one */
+bool kbr_share_config_next(struct kbr_broker *broker, char name[KBR_GROUP_NAME_MAX + 1]);
 
 #endif /* _KBR_GROUPS_SHARE_CONFIG_H */

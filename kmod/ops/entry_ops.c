@@ -12,6 +12,7 @@
 #include "broker/cluster.h"
 #include "broker/controller_request.h"
 #include "codec/crc32c.h"
+#include "groups/share_config.h"
 #include "ops/acl_ops.h"
 #include "ops/entry_ops.h"
 #include "ops/topic_ops.h"
@@ -57,6 +58,7 @@ static const struct {
 	{ KBR_MAPPING_ENTRY, kbr_mapping_set_entry },
 	{ KBR_QUOTA_ENTRY, kbr_quota_set_entry },
 	{ KBR_ACL_ENTRY, kbr_acl_set_entry, kbr_acl_take_entries },
+	{ KBR_GROUP_ENTRY, kbr_share_config_set_entry },
 };
 
 void kbr_entries_init(struct kbr_broker *broker)
@@ -267,6 +269,7 @@ static int kbr_entries_set_locked(struct kbr_broker *broker, const struct kbr_en
 		entries->sending = false;
 		entries->index = change->index;
 		smp_store_release(&entries->complete, true);	/* pairs with kbr_entries_known() */
+		kbr_share_configs_complete(broker);
 		kbr_audit_loaded(broker);
 	}
 	return err;
@@ -530,7 +533,7 @@ int kbr_entries_store(struct kbr_broker *broker, const struct kbr_entry_list *li
 	for (i = 0; i < list->count; i++)
 		more += list->entry[i].value && !kbr_entries_find(broker->entries, list->entry[i].name);
 	if (more && kbr_entries_count(broker) + more > KBR_ENTRIES_MAX)
-		return kbr_refuse(why, -E2BIG, 0, "a broker can have at most %d quotas and mappings",
+		return kbr_refuse(why, -E2BIG, 0, "a broker can have at most %d quotas, mappings and groups with configs",
 				  KBR_ENTRIES_MAX);
 	err = kbr_entries_save(broker, list);
 	if (err)

@@ -444,6 +444,8 @@ u8 kbd_config_level(const char *name, const char *value)
 	const char *only;
 	unsigned int i;
 
+	if (!strncmp(name, "group.share.", 12))
+		return 6;
 	if (!strncmp(name, "group.consumer.", 15) || (value && !*value && strstr(name, "cleanup.policy")))
 		return 5;
 	for (i = 0; i < sizeof(first_configs) / sizeof(first_configs[0]); i++) {
