@@ -3,7 +3,7 @@
  * I1: a 32-bit program uses the ioctls and structs of <linux/kbroker.h> as a
  * 64-bit one does. Without a C library, so that no 32-bit one is needed.
  * Prints TAP.
- * Usage: device_ioctl32 NODE ALL, on new topics; ALL has three partitions
+ * Usage: device_ioctl32 NODE ALL QUEUE, on new topics; that of ALL and QUEUE has three partitions
  *
  * gcc: -m32 -nostdlib -static -ffreestanding -fno-stack-protector -fno-pic -idirafter /usr/include/x86_64-linux-gnu
  */
@@ -191,15 +191,30 @@ static void test_group(const char *path)
 	call(__NR_close, fd, 0, 0);
 }
 
+/* A worker of a queue that has the line of test_all() */
+static void test_worker(const char *path)
+{
+	struct kbroker_worker_mode mode = { .jobs = 2, .flags = KBROKER_WORKER_EXPLICIT };
+	struct kbroker_ack ack = { .partition = 2, .type = KBROKER_ACK_ACCEPT };
+	long fd = call(__NR_open, (long)path, O_RDONLY, 0);
+	char buf[64];
+
+	say_equal(ioctl(fd, KBROKER_IOC_SET_WORKER, &mode), 0, "SET_WORKER");
+	say_equal(call(__NR_read, fd, (long)buf, sizeof(buf)), 6, "a job comes");
+	say_equal(ioctl(fd, KBROKER_IOC_ACK, &ack), 0, "ACK");
+	call(__NR_close, fd, 0, 0);
+}
+
 __attribute__((used)) static void run(long *stack)
 {
 	char **argv = (char **)(stack + 1);
 
-	if (stack[0] != 3)
+	if (stack[0] != 4)
 		call(__NR_exit, 2, 0, 0);
 	test_node(argv[1]);
 	test_all(argv[2]);
 	test_group(argv[2]);
+	test_worker(argv[3]);
 	print("1..");
 	print_number(tests);
 	print("\n");

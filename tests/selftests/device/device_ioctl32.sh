@@ -10,6 +10,6 @@ broker_start
 topic_create t --partitions 1 --config max.message.bytes=200000
 topic_create u --partitions 3
 status=0
-device_ioctl32 /dev/kbroker/t/0 /dev/kbroker/u/all || status=$?
+device_ioctl32 /dev/kbroker/t/0 /dev/kbroker/u/all /dev/kbroker/u/+workers || status=$?
 [ $status -gt 1 ] || t_done=1		# else it did not print its plan
 exit $status
