@@ -169,16 +169,18 @@ static const struct nla_policy kbroker_group_offset_get_nl_policy[KBROKER_A_GROU
 	[KBROKER_A_GROUP_OFFSET_GROUP] = { .type = NLA_NUL_STRING, .len = KBROKER_GROUP_NAME_MAX, },
 };
 
-static const struct nla_policy kbroker_group_offset_set_nl_policy[KBROKER_A_GROUP_OFFSET_ENTRY + 1] = {
+static const struct nla_policy kbroker_group_offset_set_nl_policy[KBROKER_A_GROUP_OFFSET_SHARE + 1] = {
 	[KBROKER_A_GROUP_OFFSET_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 	[KBROKER_A_GROUP_OFFSET_GROUP] = { .type = NLA_NUL_STRING, .len = KBROKER_GROUP_NAME_MAX, },
 	[KBROKER_A_GROUP_OFFSET_ENTRY] = NLA_POLICY_NESTED(kbroker_group_offset_params_nl_policy),
+	[KBROKER_A_GROUP_OFFSET_SHARE] = { .type = NLA_FLAG, },
 };
 
-static const struct nla_policy kbroker_group_offset_del_nl_policy[KBROKER_A_GROUP_OFFSET_ENTRY + 1] = {
+static const struct nla_policy kbroker_group_offset_del_nl_policy[KBROKER_A_GROUP_OFFSET_SHARE + 1] = {
 	[KBROKER_A_GROUP_OFFSET_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 	[KBROKER_A_GROUP_OFFSET_GROUP] = { .type = NLA_NUL_STRING, .len = KBROKER_GROUP_NAME_MAX, },
 	[KBROKER_A_GROUP_OFFSET_ENTRY] = NLA_POLICY_NESTED(kbroker_group_offset_params_nl_policy),
+	[KBROKER_A_GROUP_OFFSET_SHARE] = { .type = NLA_FLAG, },
 };
 
 static const struct nla_policy kbroker_cluster_get_nl_policy[KBROKER_A_CLUSTER_BROKER + 1] = {
@@ -395,7 +397,17 @@ static const struct nla_policy kbroker_found_get_nl_policy[KBROKER_A_TOPIC_BROKE
 	[KBROKER_A_TOPIC_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 };
 
-const struct genl_ops kbroker_nl_ops[57] = {
+static const struct nla_policy kbroker_queue_get_nl_policy[KBROKER_A_QUEUE_GROUP + 1] = {
+	[KBROKER_A_QUEUE_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
+	[KBROKER_A_QUEUE_GROUP] = { .type = NLA_NUL_STRING, .len = KBROKER_GROUP_NAME_MAX, },
+};
+
+static const struct nla_policy kbroker_job_get_nl_policy[KBROKER_A_JOB_GROUP + 1] = {
+	[KBROKER_A_JOB_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
+	[KBROKER_A_JOB_GROUP] = { .type = NLA_NUL_STRING, .len = KBROKER_GROUP_NAME_MAX, },
+};
+
+const struct genl_ops kbroker_nl_ops[59] = {
 	{
 		.cmd = KBROKER_CMD_MODULE_GET,
 		.doit = kbroker_nl_module_get_doit,
@@ -579,14 +591,14 @@ const struct genl_ops kbroker_nl_ops[57] = {
 		.cmd = KBROKER_CMD_GROUP_OFFSET_SET,
 		.doit = kbroker_nl_group_offset_set_doit,
 		.policy = kbroker_group_offset_set_nl_policy,
-		.maxattr = KBROKER_A_GROUP_OFFSET_ENTRY,
+		.maxattr = KBROKER_A_GROUP_OFFSET_SHARE,
 		.flags = GENL_ADMIN_PERM,
 	},
 	{
 		.cmd = KBROKER_CMD_GROUP_OFFSET_DEL,
 		.doit = kbroker_nl_group_offset_del_doit,
 		.policy = kbroker_group_offset_del_nl_policy,
-		.maxattr = KBROKER_A_GROUP_OFFSET_ENTRY,
+		.maxattr = KBROKER_A_GROUP_OFFSET_SHARE,
 		.flags = GENL_ADMIN_PERM,
 	},
 	{
@@ -834,6 +846,23 @@ const struct genl_ops kbroker_nl_ops[57] = {
 		.done = kbroker_nl_dump_done,
 		.policy = kbroker_found_get_nl_policy,
 		.maxattr = KBROKER_A_TOPIC_BROKER,
+		.flags = GENL_ADMIN_PERM,
+	},
+	{
+		.cmd = KBROKER_CMD_QUEUE_GET,
+		.dumpit = kbroker_nl_queue_get_dumpit,
+		.start = kbroker_nl_queue_dump_start,
+		.done = kbroker_nl_dump_done,
+		.policy = kbroker_queue_get_nl_policy,
+		.maxattr = KBROKER_A_QUEUE_GROUP,
+	},
+	{
+		.cmd = KBROKER_CMD_JOB_GET,
+		.dumpit = kbroker_nl_job_get_dumpit,
+		.start = kbroker_nl_queue_dump_start,
+		.done = kbroker_nl_dump_done,
+		.policy = kbroker_job_get_nl_policy,
+		.maxattr = KBROKER_A_JOB_GROUP,
 		.flags = GENL_ADMIN_PERM,
 	},
 };

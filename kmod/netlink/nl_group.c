@@ -463,3 +463,19 @@ int kbroker_nl_group_offset_get_dumpit(struct sk_buff *skb, struct netlink_callb
 {
 	return kbr_nl_view_dump(skb, cb, kbr_nl_view_get_offset, kbr_nl_group_fill_offset);
 }
+
+/** kbroker_nl_queue_dump_start() - begin a dump of the partitions or the jobs of share groups */
+int kbroker_nl_queue_dump_start(struct netlink_callback *cb)
+{
+	return -EOPNOTSUPP;
+}
+
+int kbroker_nl_queue_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
+{
+	return -EOPNOTSUPP;
+}
+
+int kbroker_nl_job_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
+{
+	return -EOPNOTSUPP;
+}

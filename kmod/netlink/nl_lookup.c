@@ -171,6 +171,8 @@ static const struct kbr_nl_target kbr_nl_targets[KBROKER_CMD_MAX + 1] = {
 		.needed = KBROKER_A_GROUP_OFFSET_ENTRY,
 		.missing = "the request needs at least one topic and partition (entry)",
 	},
+	[KBROKER_CMD_QUEUE_GET] = { .broker = KBROKER_A_QUEUE_BROKER, .group = KBROKER_A_QUEUE_GROUP },
+	[KBROKER_CMD_JOB_GET] = { .broker = KBROKER_A_JOB_BROKER, .group = KBROKER_A_JOB_GROUP },
 	[KBROKER_CMD_CLUSTER_GET] = { .broker = KBROKER_A_CLUSTER_BROKER },
 	[KBROKER_CMD_CLUSTER_SET] = { .broker = KBROKER_A_CLUSTER_BROKER },
 	[KBROKER_CMD_LINK_SET] = {

@@ -30,7 +30,7 @@ static const char *const op_kinds[] = {
 
 static const char *const op_states[] = { "pending", "running", "done", "failed" };
 
-static const char *const group_kinds[] = { "none", "classic", "device", "consumer" };
+static const char *const group_kinds[] = { "none", "classic", "device", "consumer", "share" };
 
 static const char *const group_states[] = {
 	"empty", "preparing-rebalance", "completing-rebalance", "stable", "dead",

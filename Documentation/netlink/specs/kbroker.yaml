@@ -371,6 +371,9 @@ definitions:
       -
         name: consumer
         doc: clients that use Kafka's consumer group protocol, with or without open devices; the group may be empty
+      -
+        name: share
+        doc: workers of a queue, and Kafka's share consumers; the group may be empty
   -
     type: enum
     name: group-state
@@ -2086,6 +2089,13 @@ attribute-sets:
         doc: |
           Number of further records that an open transaction keeps from the
           group; absent if there are none.
+      -
+        name: share
+        type: flag
+        doc: |
+          The group is a share group. Setting an offset forgets the partition's
+          unfinished jobs and its counts, and a missing group is created as a queue.
+          Deleting one deletes the state of its whole topic.
   -
     name: group-offset-params
     subset-of: group-offset
@@ -2097,6 +2107,214 @@ attribute-sets:
         name: partition
       -
         name: offset
+  -
+    name: queue
+    doc: The jobs of a share group in a partition.
+    attributes:
+      -
+        name: broker
+        type: string
+        doc: Name of the broker; requests may omit it.
+        checks:
+          max-len: broker-name-max
+      -
+        name: group
+        type: string
+        doc: Name of the group. A request without it shows all share groups.
+        checks:
+          max-len: group-name-max
+      -
+        name: topic
+        type: string
+        doc: Name of the topic.
+      -
+        name: partition
+        type: u32
+        byte-order: big-endian
+        doc: Number of the partition.
+      -
+        name: dead-topic
+        type: string
+        doc: Topic of the dead letters; absent if the group has none.
+      -
+        name: start-offset
+        type: u64
+        byte-order: big-endian
+        doc: All jobs before this offset are finished. Absent until the group has a start.
+      -
+        name: next-offset
+        type: u64
+        byte-order: big-endian
+        doc: First offset that was never delivered. Absent until the group has a start.
+      -
+        name: log-start
+        type: u64
+        byte-order: big-endian
+        doc: First offset of the log; absent if neither the leader nor this broker can tell.
+      -
+        name: high-watermark
+        type: u64
+        byte-order: big-endian
+        doc: High watermark; absent if log-start is.
+      -
+        name: waiting
+        type: u64
+        byte-order: big-endian
+        doc: |
+          Number of jobs that wait for a worker; absent if log-start is. Markers,
+          aborted records and offsets that compaction has emptied count while they lie
+          behind a job that was never delivered.
+      -
+        name: waiting-bytes
+        type: u64
+        byte-order: big-endian
+        doc: Estimated number of bytes that were never delivered.
+      -
+        name: held-records
+        type: u64
+        byte-order: big-endian
+        doc: Number of further records that an open transaction keeps from the group.
+      -
+        name: working
+        type: u64
+        byte-order: big-endian
+        doc: Number of jobs that workers and clients hold.
+      -
+        name: delayed
+        type: u64
+        byte-order: big-endian
+        doc: Number of jobs that pause before a retry.
+      -
+        name: failed
+        type: u64
+        byte-order: big-endian
+        doc: Number of jobs that wait for their dead letter to be written.
+      -
+        name: oldest-ms
+        type: u64
+        byte-order: big-endian
+        doc: |
+          Age of the batch with the first unfinished job, in milliseconds; 0 without
+          jobs, absent if unknown.
+      -
+        name: accepted
+        type: u64
+        byte-order: big-endian
+        doc: |
+          Number of jobs that were done. This and the next five count from the last
+          reset.
+      -
+        name: retries
+        type: u64
+        byte-order: big-endian
+        doc: Number of deliveries after a job's first.
+      -
+        name: dead
+        type: u64
+        byte-order: big-endian
+        doc: Number of dead letters that were written.
+      -
+        name: dropped
+        type: u64
+        byte-order: big-endian
+        doc: Number of jobs that were given up without a dead letter.
+      -
+        name: redriven
+        type: u64
+        byte-order: big-endian
+        doc: Number of finished jobs that were made available again.
+      -
+        name: lost
+        type: u64
+        byte-order: big-endian
+        doc: Number of offsets that retention removed before they were finished.
+      -
+        name: room
+        type: u64
+        byte-order: big-endian
+        doc: |
+          Number of further jobs that share.partition.max.record.locks allows to be
+          delivered.
+      -
+        name: leader-error
+        type: u64
+        byte-order: big-endian
+        doc: |
+          Errno with which the question to the partition's leader failed, or 0. The
+          other figures are then those that the coordinator has stored.
+      -
+        name: state-error
+        type: u64
+        byte-order: big-endian
+        doc: Errno with which the leader last failed to load or store the state, or 0.
+      -
+        name: dead-error
+        type: u64
+        byte-order: big-endian
+        doc: Errno with which the leader last failed to write a dead letter, or 0.
+      -
+        name: log-error
+        type: u64
+        byte-order: big-endian
+        doc: Errno with which the leader last failed to read a job, or 0.
+  -
+    name: job
+    doc: Jobs with consecutive offsets that one worker or client holds.
+    attributes:
+      -
+        name: broker
+        type: string
+        doc: Name of the broker; requests may omit it.
+        checks:
+          max-len: broker-name-max
+      -
+        name: group
+        type: string
+        doc: Name of the group. A request without it shows all share groups.
+        checks:
+          max-len: group-name-max
+      -
+        name: topic
+        type: string
+        doc: Name of the topic.
+      -
+        name: partition
+        type: u32
+        byte-order: big-endian
+        doc: Number of the partition.
+      -
+        name: offset
+        type: u64
+        byte-order: big-endian
+        doc: Offset of the first job.
+      -
+        name: count
+        type: u32
+        byte-order: big-endian
+        doc: Number of jobs.
+      -
+        name: deliveries
+        type: u32
+        byte-order: big-endian
+        doc: Number of deliveries of each, including this one.
+      -
+        name: name
+        type: string
+        doc: Name of the worker's process, or the member id of a client.
+      -
+        name: pid
+        type: u32
+        byte-order: big-endian
+        doc: |
+          Process that has opened the device, in the initial pid namespace; absent for
+          a client.
+      -
+        name: node
+        type: u32
+        byte-order: big-endian
+        doc: |
+          node.id of the broker whose device it is; absent for a client, and if the
+          broker is in no cluster.
   -
     name: cluster
     doc: A broker's membership in a cluster.
@@ -4037,7 +4255,7 @@ operations:
       flags: [ admin-perm ]
       do:
         request:
-          attributes: [ broker, group, entry ]
+          attributes: [ broker, group, entry, share ]
         reply:
           attributes: [ group, op-id ]
     -
@@ -4047,7 +4265,7 @@ operations:
       flags: [ admin-perm ]
       do:
         request:
-          attributes: [ broker, group, entry ]
+          attributes: [ broker, group, entry, share ]
         reply:
           attributes: [ group, op-id ]
     -
@@ -4690,6 +4908,71 @@ operations:
           attributes: [ broker ]
         reply:
           attributes: [ name, id, partitions, replication-factor, uid, gid, mode, config, deleted, logs ]
+    -
+      name: queue-get
+      doc: |
+        Show the partitions of one or all share groups. In a cluster the broker asks
+        the coordinators, as for group-get, and then the leaders.
+      attribute-set: queue
+      dump:
+        pre: kbroker-nl-queue-dump-start
+        post: kbroker-nl-dump-done
+        request:
+          attributes: [ broker, group ]
+        reply:
+          attributes:
+            - broker
+            - group
+            - topic
+            - partition
+            - dead-topic
+            - start-offset
+            - next-offset
+            - log-start
+            - high-watermark
+            - waiting
+            - waiting-bytes
+            - held-records
+            - working
+            - delayed
+            - failed
+            - oldest-ms
+            - accepted
+            - retries
+            - dead
+            - dropped
+            - redriven
+            - lost
+            - room
+            - leader-error
+            - state-error
+            - dead-error
+            - log-error
+    -
+      name: job-get
+      doc: |
+        Show the jobs that are being worked on, in one or all share groups: the
+        first 256 ranges of each partition. Needs CAP_NET_ADMIN, since it shows what
+        clients and processes do.
+      attribute-set: job
+      flags: [ admin-perm ]
+      dump:
+        pre: kbroker-nl-queue-dump-start
+        post: kbroker-nl-dump-done
+        request:
+          attributes: [ broker, group ]
+        reply:
+          attributes:
+            - broker
+            - group
+            - topic
+            - partition
+            - offset
+            - count
+            - deliveries
+            - name
+            - pid
+            - node
 
 mcast-groups:
   list:
