@@ -22,6 +22,7 @@
 #include "groups/group_memory.h"
 #include "groups/group_mixed.h"
 #include "groups/group_offsets.h"
+#include "groups/share_log.h"
 
 /* ---- texts ---- */
 
@@ -59,6 +60,7 @@ static void kbr_group_release(struct kref *ref)
 	kbr_group_drop_members_locked(group, KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
 	kbr_group_forget_offsets_locked(group);
 	kbr_consumer_free(group);
+	kbr_share_log_free_locked(group);
 	mutex_unlock(&group->lock);
 	kbr_group_mem_free(group->protocol_type.at);
 	kbr_group_mem_free(group->protocol.at);
@@ -224,16 +226,21 @@ static struct kbr_group *kbr_groups_insert(struct kbr_groups *groups, struct kbr
 	return new;
 }
 
+bool kbr_group_vacant_locked(struct kbr_group *group, bool kept)
+{
+	return group->kind == KBR_GROUP_NONE && !group->consumer && !group->share && !group->members_count &&
+	       !group->promised_count && !group->offsets_count && group->record < 0 &&
+	       list_empty(&group->pending) && list_empty(&group->txns) &&
+	       (kept ? RB_EMPTY_ROOT(&group->kept) : !kbr_group_any_back_locked(group));
+}
+
 bool kbr_group_vacant(struct kbr_group *group, bool kept)
 {
 	bool vacant;
 
 	mutex_lock(&group->lock);
 	kbr_group_settle_locked(group);
-	vacant = group->kind == KBR_GROUP_NONE && !group->consumer && !group->members_count &&
-		 !group->promised_count && !group->offsets_count && group->record < 0 &&
-		 list_empty(&group->pending) && list_empty(&group->txns) &&
-		 (kept ? RB_EMPTY_ROOT(&group->kept) : !kbr_group_any_back_locked(group));
+	vacant = kbr_group_vacant_locked(group, kept);
 	mutex_unlock(&group->lock);
 	return vacant;
 }
@@ -472,6 +479,12 @@ void kbr_group_info_locked(struct kbr_group *group, struct kbr_group_info *info)
 	if (group->kind == KBR_GROUP_CONSUMER) {
 		info->protocol.at = group->consumer->assignor->name;
 		info->protocol.len = strlen(info->protocol.at);
+	} else if (group->kind == KBR_GROUP_SHARE) {
+		info->members = group->share->members_count + group->share->workers;
+		info->offsets = group->share->entries_count;
+		info->devices = group->share->workers;
+		info->protocol_type = (struct kbr_str) { .at = "share", .len = 5 };
+		info->protocol = (struct kbr_str) { .at = "simple", .len = 6 };
 	}
 }
 KBR_EXPORT_IF_KUNIT(kbr_group_info_locked);
@@ -513,8 +526,33 @@ static bool kbr_group_member_after(struct kbr_group *group, struct kbr_group_mem
 	return false;
 }
 
+/* The @n-th share consumer after the node @at */
+static bool kbr_group_share_member_after(struct kbr_group *group, struct list_head *at, unsigned int n,
+					 struct kbr_group_member_info *info)
+{
+	struct kbr_share_member *member = list_entry(at, struct kbr_share_member, node);
+
+	list_for_each_entry_continue(member, &group->share->members, node) {
+		if (n--)
+			continue;
+		*info = (struct kbr_group_member_info) {
+			.id = member->id,
+			.instance_id.len = -1,
+			.client_id = kbr_group_text_or_empty(&member->client_id),
+			.client_host = member->client_host,
+			.metadata.at = "",
+			.assignment.at = "",
+			.share = member,
+		};
+		return true;
+	}
+	return false;
+}
+
 bool kbr_group_member_next_locked(struct kbr_group *group, struct kbr_group_member_info *info)
 {
+	if (info->share)
+		return kbr_group_share_member_after(group, &info->share->node, 0, info);
 	return kbr_group_member_after(group, info->at, 0, info);
 }
 KBR_EXPORT_IF_KUNIT(kbr_group_member_next_locked);
@@ -522,6 +560,8 @@ KBR_EXPORT_IF_KUNIT(kbr_group_member_next_locked);
 bool kbr_group_member_locked(struct kbr_group *group, unsigned int n,
 			     struct kbr_group_member_info *info)
 {
+	if (group->kind == KBR_GROUP_SHARE)
+		return kbr_group_share_member_after(group, &group->share->members, n, info);
 	return kbr_group_member_after(group, list_entry(&group->members, struct kbr_group_member, node),
 				      n, info);
 }
@@ -534,6 +574,8 @@ int kbr_group_set_kind_locked(struct kbr_group *group, enum kbr_group_kind kind)
 		return kind == KBR_GROUP_NONE ? 0 : -ENODEV;
 	if (kind == group->kind)
 		return 0;
+	if (group->kind == KBR_GROUP_SHARE)
+		return kind == KBR_GROUP_NONE ? 0 : -EBUSY;
 	if (kind == KBR_GROUP_DEVICE && (group->members_count || group->promised_count))
 		return -EBUSY;
 	if (group->kind == KBR_GROUP_CONSUMER) {
@@ -648,6 +690,8 @@ void kbr_group_end(struct kbr_group *group, s16 code)
 	mutex_lock(&group->lock);
 	WRITE_ONCE(group->state, KBR_GROUP_DEAD);
 	kbr_group_drop_members_locked(group, code);
+	if (group->share)
+		kbr_share_group_tick_locked(group, KBR_GROUP_NEVER);
 	kbr_group_changed_locked(group);
 	kbr_group_wake_locked(group);
 	mutex_unlock(&group->lock);

@@ -8,7 +8,7 @@
  * together (group_devices.h). All use the same offsets. Groups and offsets are
  * stored in the topic __consumer_offsets, in the partition that the group's
  * name hashes to, in Kafka's record formats; the current state is also in
- * memory.
+ * memory. Share groups (share_group.h) are in the same table and the same topic.
  *
  * Functions that may have to wait take a struct kbr_group_wait. They return
  * false if the caller must wait: it then parks on kbr_group_wait_add() and
@@ -37,9 +37,10 @@
 
 struct kbr_group;
 struct kbr_group_member;
+struct kbr_share_member;
 
-/** enum kbr_group_kind - what kind of members a group has; CONSUMER: it may be empty, or have devices, too */
-enum kbr_group_kind { KBR_GROUP_NONE, KBR_GROUP_CLASSIC, KBR_GROUP_DEVICE, KBR_GROUP_CONSUMER };
+/** enum kbr_group_kind - what kind of members a group has; CONSUMER, SHARE: it may be empty, or have devices, too */
+enum kbr_group_kind { KBR_GROUP_NONE, KBR_GROUP_CLASSIC, KBR_GROUP_DEVICE, KBR_GROUP_CONSUMER, KBR_GROUP_SHARE };
 
 /**
  * enum kbr_group_state - Kafka's states
@@ -161,6 +162,7 @@ struct kbr_group_member_info {
 	s32 session_timeout_ms;
 	s32 rebalance_timeout_ms;
 	struct kbr_group_member *at;	/* for kbr_group_member_next_locked() */
+	struct kbr_share_member *share;	/* instead, in a share group, whose members have no metadata or assignment here */
 };
 
 /** kbr_group_member_locked() - the @n-th member that is a client; false past the end */
@@ -300,7 +302,7 @@ struct kbr_group_offset {
 /**
  * kbr_group_set_kind_locked() - claim it for devices, or give it back (NONE)
  *
- * Return: 0; -EBUSY it has members of the other kind; -ENODEV it is dead.
+ * Return: 0; -EBUSY it has members of the other kind, or is a share group; -ENODEV it is dead.
  */
 int kbr_group_set_kind_locked(struct kbr_group *group, enum kbr_group_kind kind);
 

@@ -29,6 +29,7 @@
 #include "groups/group_mixed.h"
 #include "groups/group_offsets.h"
 #include "groups/group_topics.h"
+#include "groups/share_group.h"
 
 /* A new member whose join phase does not end is given up after, ms */
 #define KBR_GROUP_FRESH_MS	(5 * 60 * 1000)
@@ -105,7 +106,7 @@ static bool kbr_group_agrees(const struct kbr_group *group, const struct kbr_gro
 {
 	unsigned int i;
 
-	if (group->kind == KBR_GROUP_DEVICE || !join->protocols_count ||
+	if (group->kind == KBR_GROUP_DEVICE || group->kind == KBR_GROUP_SHARE || !join->protocols_count ||
 	    join->protocol_type.len <= 0)
 		return false;
 	if (!group->members_count)
@@ -399,6 +400,8 @@ s64 kbr_group_tick_locked(struct kbr_group *group, s64 now)
 {
 	s64 next;
 
+	if (group->kind == KBR_GROUP_SHARE)
+		return kbr_share_group_tick_locked(group, now);
 	if (group->kind == KBR_GROUP_CONSUMER) {
 		next = kbr_consumer_tick_locked(group, now);
 		/* It may have changed its protocol. */
@@ -1081,6 +1084,8 @@ s16 kbr_group_check_commit_locked(struct kbr_group *group, const struct kbr_grou
 	kbr_group_tick_locked(group, now);
 	if (group->state == KBR_GROUP_DEAD)
 		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+	if (group->kind == KBR_GROUP_SHARE)
+		return KBR_KAFKA_GROUP_ID_NOT_FOUND;
 	/*
 	 * A client that assigns its partitions itself. Some send an instance id, which belongs to
 	 * no member.

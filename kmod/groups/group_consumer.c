@@ -554,6 +554,9 @@ static s16 kbr_consumer_enter(struct kbr_group *group, const struct kbr_consumer
 		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	if (group->kind == KBR_GROUP_CONSUMER)
 		return 0;
+	*why = "the group is a share group";
+	if (group->kind == KBR_GROUP_SHARE)
+		return KBR_KAFKA_GROUP_ID_NOT_FOUND;
 	/* It did when the member was in it: it joins again. */
 	*why = "the group has no such member";
 	if (beat->epoch != KBR_CONSUMER_JOIN)

@@ -23,6 +23,7 @@
 #include "groups/group_internal.h"
 #include "groups/group_log.h"
 #include "groups/group_offsets.h"
+#include "groups/share_group.h"
 
 #define KBR_GROUP_KEPT_LEN	(1 + KBR_UUID_TEXT_LEN)
 
@@ -298,6 +299,8 @@ bool kbr_group_expire_locked(struct kbr_group *group, s64 now_ms)
 	};
 	bool record, done = false;
 
+	if (group->kind == KBR_GROUP_SHARE)
+		kbr_share_group_expire_locked(group, now_ms);
 	if (group->state == KBR_GROUP_DEAD || !list_empty(&group->pending) ||
 	    !list_empty(&group->txns))
 		return false;
@@ -347,6 +350,8 @@ static void kbr_group_topics_changed(struct kbr_group *group, const struct kbr_t
 
 	mutex_lock(&group->lock);
 	kbr_group_settle_locked(group);
+	if (deleted)
+		kbr_share_group_topic_deleted_locked(group, topic, keep);
 	/* What fails, or is being committed, expiry finds later. */
 	kbr_group_end_named(&ending, (struct kbr_str) { .at = topic->name, .len = strlen(topic->name) });
 	if (!deleted)

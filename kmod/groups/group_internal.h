@@ -13,6 +13,7 @@
  * group_log.c		__consumer_offsets: what a load finds there, appends, rewriting
  * group_lead.c		who coordinates a group
  * group_event.c	events about groups
+ * share_group.c	share groups; share_group.h lists their files
  */
 #ifndef _KBR_GROUPS_GROUP_INTERNAL_H
 #define _KBR_GROUPS_GROUP_INTERNAL_H
@@ -35,6 +36,7 @@
 
 struct kbr_consumer;
 struct kbr_consumer_member;
+struct kbr_share_group;
 
 /* No deadline */
 #define KBR_GROUP_NEVER		S64_MAX
@@ -126,6 +128,7 @@ struct kbr_groups {
  * @member_bytes: of that, what its members hold
  * @holder: the client for whom that counts (READ_ONCE without @lock)
  * @consumer: what it has as a group of the consumer group protocol, or what that left; or NULL
+ * @share: what it has as a share group, or NULL
  * @devsets: struct kbr_devset: topics that devices of the group read
  * @devices: such devices
  * @news: in kbr_groups.news (its news_lock)
@@ -173,6 +176,7 @@ struct kbr_group {
 	size_t member_bytes;
 	u16 holder;
 	struct kbr_consumer *consumer;
+	struct kbr_share_group *share;
 	struct list_head devsets;
 	unsigned int devices;
 	struct list_head news;
@@ -371,6 +375,7 @@ struct kbr_group *kbr_group_next_any(struct kbr_groups *groups, const struct kbr
  * @kept: the offsets of a deleted topic do; otherwise only if the topic has come back
  */
 bool kbr_group_vacant(struct kbr_group *group, bool kept);
+bool kbr_group_vacant_locked(struct kbr_group *group, bool kept);
 /** kbr_group_show_locked() - it is no longer hidden */
 void kbr_group_show_locked(struct kbr_group *group);
 /** kbr_group_arm_locked() - have the timer run at the group's next deadline */

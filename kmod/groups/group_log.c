@@ -34,6 +34,7 @@
 #include "groups/group_log.h"
 #include "groups/group_offsets.h"
 #include "groups/group_txn.h"
+#include "groups/share_log.h"
 
 /* Offsets are appended in batches of about so many bytes */
 #define KBR_GROUP_BATCH_BYTES	(256u << 10)
@@ -140,7 +141,7 @@ static int kbr_group_batch_flush(struct kbr_group_batch *batch)
 	if (!pending || !batch->bld.count)
 		return 0;
 	/* A device that leaves must not forget how far it came. */
-	if (list_empty(&group->devsets) && !kbr_broker_has_room(broker))
+	if (list_empty(&group->devsets) && !(group->share && group->share->workers) && !kbr_broker_has_room(broker))
 		return -EAGAIN;
 	produce.len = kbr_batch_builder_close(&batch->bld, &produce.verdict.batch);
 	if (batch->producer)
@@ -314,23 +315,33 @@ struct kbr_wire_writer *kbr_group_batch_value(struct kbr_group_batch *batch)
 	return &batch->value;
 }
 
-int kbr_group_batch_put_slot(struct kbr_group_batch *batch, const struct kbr_group_key *key,
-			     struct kbr_consumer_slot *slot, bool tombstone)
+int kbr_group_batch_put_key(struct kbr_group_batch *batch, const struct kbr_group_key *key, bool tombstone)
 {
-	struct kbr_group *group = batch->group;
 	u32 bytes;
 	int at;
 
-	if (tombstone && !slot->stored) {
-		slot->dirty = false;
-		return 0;
-	}
 	batch->key.len = 0;
 	kbr_group_key_encode(&batch->key, key);
 	at = kbr_group_batch_put(batch, tombstone, NULL, &bytes);
 	if (at < 0)
 		return at;
-	kbr_consumer_live(group, slot, tombstone ? 0 : bytes);
+	return tombstone ? 0 : bytes;
+}
+
+int kbr_group_batch_put_slot(struct kbr_group_batch *batch, const struct kbr_group_key *key,
+			     struct kbr_consumer_slot *slot, bool tombstone)
+{
+	struct kbr_group *group = batch->group;
+	int bytes;
+
+	if (tombstone && !slot->stored) {
+		slot->dirty = false;
+		return 0;
+	}
+	bytes = kbr_group_batch_put_key(batch, key, tombstone);
+	if (bytes < 0)
+		return bytes;
+	kbr_consumer_live(group, slot, bytes);
 	slot->stored = true;
 	slot->dirty = false;
 	/* the number that the batch gets when it is appended */
@@ -396,6 +407,8 @@ static int kbr_group_batch_append(struct kbr_group_batch *batch, struct list_hea
 		return -ENODEV;
 	/* The members' assignment is no part of a transaction. */
 	more = batch->producer ? 0 : kbr_consumer_estimate_locked(group);
+	if (group->share)
+		more = kbr_share_log_estimate_locked(group, KBR_GROUP_BATCH_BYTES);
 	kbr_wire_writer_init(&batch->key, KBR_GROUP_BATCH_BYTES, false);
 	kbr_wire_writer_init(&batch->value, KBR_GROUP_RECORD_MAX, false);
 	err = kbr_group_batch_begin(batch, kbr_group_batch_estimate(group, entries, more));
@@ -409,10 +422,12 @@ static int kbr_group_batch_append(struct kbr_group_batch *batch, struct list_hea
 	if (put != KBR_GROUP_PUT_NONE)
 		err = kbr_group_batch_put_group(batch, put);
 	if (!err && more)
-		err = kbr_consumer_write_locked(group, batch);
+		err = group->share ? kbr_share_log_write_locked(group, batch) : kbr_consumer_write_locked(group, batch);
 	if (!err)
 		err = kbr_group_batch_flush(batch);
-	if (err && more)
+	if (err && group->share)
+		kbr_share_log_settled_locked(group, 0, false);
+	else if (err && more)
 		kbr_consumer_unwritten_locked(group);
 	if (err || !wait)
 		goto out;
@@ -550,6 +565,8 @@ static int kbr_groups_load_record(struct kbr_coord *coord, u32 index, const stru
 		err = kbr_group_load_offset(group, &key, batch, rec);
 	else if (key.kind == KBR_GROUP_RECORD_GROUP)
 		err = kbr_group_load_group(group, rec);
+	else if (key.kind == KBR_GROUP_RECORD_SHARE || key.kind == KBR_GROUP_RECORD_SHARE_STATE)
+		err = kbr_share_log_load_locked(group, &key, rec);
 	else
 		err = kbr_consumer_load_locked(group, &key, rec);
 	group->loading = false;
@@ -576,6 +593,7 @@ static void kbr_groups_loaded(struct kbr_coord *coord, u32 first, u32 end)
 		group->over = group->hidden;
 		mutex_lock(&group->lock);
 		kbr_consumer_loaded_locked(group, now);
+		kbr_share_log_loaded_locked(group);
 		if (group->members_count)
 			kbr_group_arm_locked(group, now);
 		mutex_unlock(&group->lock);
@@ -660,8 +678,8 @@ static int kbr_group_rewritten(struct kbr_group *group, s64 to)
 	if ((pending && pending->last < to) || kbr_group_record_old(group->record, to) ||
 	    kbr_group_any_old_locked(group, to))
 		err = -EAGAIN;
-	/* Records of this kind are only written where the topic is about to be compacted. */
-	if (group->consumer)
+	/* Records of these kinds are only written where the topic is about to be compacted. */
+	if (group->consumer || group->share)
 		err = -EAGAIN;
 	mutex_unlock(&group->lock);
 	return err;

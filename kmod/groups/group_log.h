@@ -36,6 +36,8 @@ bool kbr_group_wait_for_append_locked(struct kbr_group *group, u32 seq,
 				      struct kbr_group_wait *wait);
 /** kbr_group_batch_value() - where the value of the next record is written */
 struct kbr_wire_writer *kbr_group_batch_value(struct kbr_group_batch *batch);
+/** kbr_group_batch_put_key() - add a record, whose value was written, or a tombstone; its live bytes or an error */
+int kbr_group_batch_put_key(struct kbr_group_batch *batch, const struct kbr_group_key *key, bool tombstone);
 /** kbr_group_batch_put_slot() - add the record of @slot, whose value was written, or a tombstone */
 int kbr_group_batch_put_slot(struct kbr_group_batch *batch, const struct kbr_group_key *key,
 			     struct kbr_consumer_slot *slot, bool tombstone);

@@ -461,10 +461,10 @@ s16 kbr_consumer_check_fetch(struct kbr_group *group, const struct kbr_str *memb
 	const struct kbr_group_member *member;
 	s16 code = 0;
 
-	if (member_id->len < 0 && epoch < 0)
-		return 0;
 	mutex_lock(&group->lock);
-	if (group->kind == KBR_GROUP_CONSUMER) {
+	if (group->kind == KBR_GROUP_SHARE) {
+		code = KBR_KAFKA_GROUP_ID_NOT_FOUND;
+	} else if (group->kind == KBR_GROUP_CONSUMER && (member_id->len >= 0 || epoch >= 0)) {
 		member = kbr_group_member_find(&group->members, member_id);
 		if (!member)
 			code = KBR_KAFKA_UNKNOWN_MEMBER_ID;

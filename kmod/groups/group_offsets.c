@@ -23,6 +23,7 @@
 #include "groups/group_mixed.h"
 #include "groups/group_offsets.h"
 #include "groups/group_txn.h"
+#include "groups/share_log.h"
 
 /* ---- entries ---- */
 
@@ -340,6 +341,8 @@ static void kbr_group_pending_free(struct kbr_group *group, struct kbr_group_pen
 		kbr_group_apply_record_locked(group, pending->group_record, pending->group_bytes);
 	if (pending->has_consumer)
 		kbr_consumer_settled_locked(group, pending->seq, apply);
+	if (group->share)
+		kbr_share_log_settled_locked(group, pending->seq, apply);
 	kfree(pending);
 }
 
@@ -432,8 +435,7 @@ void kbr_group_free_entries_locked(struct kbr_group *group, struct list_head *en
 	INIT_LIST_HEAD(entries);
 }
 
-/* May it be one of @topic? Then it is from now on. */
-static bool kbr_group_offset_claim(struct kbr_group_offset *offset, const struct kbr_topic *topic)
+bool kbr_group_offset_claim(struct kbr_group_offset *offset, const struct kbr_topic *topic)
 {
 	if (memchr_inv(offset->topic_id, 0, sizeof(offset->topic_id)))
 		return !memcmp(offset->topic_id, topic->id, sizeof(offset->topic_id));
@@ -701,8 +703,10 @@ bool kbr_group_delete_offsets(struct kbr_group *group, struct kbr_group_offset *
 
 		if (offset->code)
 			continue;
-		if (group->kind == KBR_GROUP_DEVICE ||
-		    (group->members_count && !kbr_str_equal(&group->protocol_type, "consumer")))
+		if (group->kind == KBR_GROUP_SHARE)
+			offset->code = KBR_KAFKA_GROUP_ID_NOT_FOUND;
+		else if (group->kind == KBR_GROUP_DEVICE ||
+			 (group->members_count && !kbr_str_equal(&group->protocol_type, "consumer")))
 			offset->code = KBR_KAFKA_NON_EMPTY_GROUP;
 		else if (!kbr_group_offset_locked(group, &offset->topic, offset->partition, &found))
 			/* that nothing was committed is no error */
@@ -760,6 +764,8 @@ bool kbr_group_delete(struct kbr_group *group, s64 now_ms, struct kbr_group_wait
 	if (group->kind == KBR_GROUP_CONSUMER && group->state == KBR_GROUP_EMPTY &&
 	    list_empty(&group->txns))
 		kbr_consumer_end_locked(group);
+	if (group->kind == KBR_GROUP_SHARE && group->state == KBR_GROUP_EMPTY)
+		kbr_share_log_bury_locked(group);
 	if (group->state == KBR_GROUP_DEAD)
 		*code = KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 	else if (group->state != KBR_GROUP_EMPTY || group->kind == KBR_GROUP_DEVICE ||

@@ -124,5 +124,7 @@ int kbr_group_entry_check_topic(struct kbr_group *group, const struct kbr_group_
 /** kbr_group_entry_bury() - add its tombstone to @entries; false on -ENOMEM */
 bool kbr_group_entry_bury(struct kbr_group *group, struct list_head *entries,
 			  const struct kbr_group_entry *entry);
+/** kbr_group_offset_claim() - may @offset be one of @topic, by its id? Then it is from now on */
+bool kbr_group_offset_claim(struct kbr_group_offset *offset, const struct kbr_topic *topic);
 
 #endif /* _KBR_GROUPS_GROUP_OFFSETS_H */

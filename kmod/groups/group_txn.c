@@ -309,7 +309,7 @@ s16 kbr_group_txn_check_locked(struct kbr_group *group, const struct kbr_group_i
 	s16 code;
 
 	if (id->generation >= 0 || id->member_id.len > 0 || id->instance_id.len >= 0 ||
-	    group->kind == KBR_GROUP_DEVICE) {
+	    group->kind == KBR_GROUP_DEVICE || group->kind == KBR_GROUP_SHARE) {
 		code = kbr_group_check_commit_locked(group, id, now);
 		/* A rebalance waits for members that finish their transactions. */
 		return code == KBR_KAFKA_REBALANCE_IN_PROGRESS ? 0 : code;

@@ -16,9 +16,6 @@
 /* First versions of ListGroups with the state, and with the type of groups */
 #define KBR_LIST_STATES		4
 #define KBR_LIST_TYPES		5
-/* Kafka's names for types of groups. Groups of devices are listed as classic ones. */
-#define KBR_TYPE_CLASSIC	"classic"
-#define KBR_TYPE_CONSUMER	"consumer"
 /* Most bytes in which a device's topic and partitions are told */
 #define KBR_DEVICE_SHARE_MAX	(KBR_TOPIC_PARTITIONS_MAX * sizeof(s32) + KBR_TOPIC_NAME_MAX + 64)
 
@@ -130,7 +127,7 @@ static void kbr_describe_put_nothing(struct kbr_request *req, const char *state)
 
 /*
  * Groups of the consumer protocol are none here, as in Kafka: ConsumerGroupDescribe shows them to those who
- * may know of the topics that the members read.
+ * may know of the topics that the members read. ShareGroupDescribe does so for share groups.
  */
 static bool kbr_describe_is_classic(struct kbr_group *group)
 {
@@ -139,7 +136,7 @@ static bool kbr_describe_is_classic(struct kbr_group *group)
 	kbr_group_lock(group);
 	kbr_group_info_locked(group, &info);
 	kbr_group_unlock(group);
-	return info.kind != KBR_GROUP_CONSUMER;
+	return info.kind != KBR_GROUP_CONSUMER && info.kind != KBR_GROUP_SHARE;
 }
 
 /* Behind the group's name. Between two generations nothing of the last one is told, as in Kafka. */
@@ -157,7 +154,7 @@ static void kbr_describe_put_group(struct kbr_request *req, struct kbr_group *gr
 		kbr_describe_put_devices(req, group);
 		return;
 	}
-	if (info.kind == KBR_GROUP_CONSUMER) {
+	if (info.kind == KBR_GROUP_CONSUMER || info.kind == KBR_GROUP_SHARE) {
 		/* since a moment ago */
 		kbr_group_unlock(group);
 		kbr_describe_put_nothing(req, kbr_group_state_name(KBR_GROUP_DEAD));
@@ -249,26 +246,32 @@ const struct kbr_handler kbr_handle_describe_groups = {
 
 /* ---- ListGroups ---- */
 
+/* Kafka's name for the type of a group. Groups of devices are listed as classic ones. */
+static const char *kbr_list_type(enum kbr_group_kind kind)
+{
+	return kind == KBR_GROUP_SHARE ? "share" : kind == KBR_GROUP_CONSUMER ? "consumer" : "classic";
+}
+
 static bool kbr_list_names(const struct kbr_str *word, const char *name)
 {
 	return word->len == strlen(name) && !strncasecmp(word->at, name, word->len);
 }
 
-/** struct kbr_list_filter - which groups a client wants to see; @states as bits */
+/** struct kbr_list_filter - which groups a client wants to see; @states and @kinds as bits */
 struct kbr_list_filter {
 	unsigned long states;
-	bool classic;
-	bool consumer;
+	unsigned long kinds;
 };
 
 /* Without a filter: all */
 static void kbr_list_get_filter(struct kbr_request *req, struct kbr_list_filter *filter)
 {
 	enum kbr_group_state state;
+	enum kbr_group_kind kind;
 	struct kbr_str word;
 	s32 count;
 
-	*filter = (struct kbr_list_filter) { ~0UL, true, true };
+	*filter = (struct kbr_list_filter) { ~0UL, ~0UL };
 	if (req->header.version < KBR_LIST_STATES)
 		return;
 	count = kbr_get_count(&req->body);
@@ -283,14 +286,13 @@ static void kbr_list_get_filter(struct kbr_request *req, struct kbr_list_filter 
 	if (req->header.version < KBR_LIST_TYPES)
 		return;
 	count = kbr_get_count(&req->body);
-	if (count) {
-		filter->classic = false;
-		filter->consumer = false;
-	}
+	if (count)
+		filter->kinds = 0;
 	for (; count > 0; count--) {
 		word = kbr_get_string(&req->body);
-		filter->classic |= kbr_list_names(&word, KBR_TYPE_CLASSIC);
-		filter->consumer |= kbr_list_names(&word, KBR_TYPE_CONSUMER);
+		for (kind = KBR_GROUP_NONE; kind <= KBR_GROUP_SHARE; kind++)
+			if (kbr_list_names(&word, kbr_list_type(kind)))
+				filter->kinds |= BIT(kind);
 	}
 }
 
@@ -301,16 +303,14 @@ static bool kbr_list_put_group(struct kbr_request *req, struct kbr_group *group,
 	struct kbr_str name = kbr_group_name(group);
 	struct kbr_wire_writer *w = &req->reply;
 	struct kbr_group_info info;
-	bool listed, consumer;
+	bool listed;
 
 	if (!kbr_group_request_may(req, &name, KBR_ACL_DESCRIBE) &&
 	    !kbr_request_may_admin(req, KBR_ACL_DESCRIBE))
 		return false;
 	kbr_group_lock(group);
 	kbr_group_info_locked(group, &info);
-	consumer = info.kind == KBR_GROUP_CONSUMER;
-	listed = info.state != KBR_GROUP_DEAD && filter->states & BIT(info.state) &&
-		 (consumer ? filter->consumer : filter->classic);
+	listed = info.state != KBR_GROUP_DEAD && filter->states & BIT(info.state) && filter->kinds & BIT(info.kind);
 	if (listed) {
 		kbr_put_str(w, &name);
 		kbr_put_str(w, info.kind == KBR_GROUP_DEVICE ? &kbr_group_consumer :
@@ -318,7 +318,7 @@ static bool kbr_list_put_group(struct kbr_request *req, struct kbr_group *group,
 		if (req->header.version >= KBR_LIST_STATES)
 			kbr_put_string(w, kbr_group_state_name(info.state));
 		if (req->header.version >= KBR_LIST_TYPES)
-			kbr_put_string(w, consumer ? KBR_TYPE_CONSUMER : KBR_TYPE_CLASSIC);
+			kbr_put_string(w, kbr_list_type(info.kind));
 		kbr_put_tags(w);
 	}
 	kbr_group_unlock(group);

@@ -415,8 +415,9 @@ static void kbr_offset_delete_answer(struct kbr_request *req, struct kbr_group_r
 
 	/* This concerns the group, not one partition. */
 	for (i = 0; i < greq->offsets_count && !code; i++)
-		if (greq->offsets[i].code == KBR_KAFKA_NON_EMPTY_GROUP)
-			code = KBR_KAFKA_NON_EMPTY_GROUP;
+		if (greq->offsets[i].code == KBR_KAFKA_NON_EMPTY_GROUP ||
+		    greq->offsets[i].code == KBR_KAFKA_GROUP_ID_NOT_FOUND)
+			code = greq->offsets[i].code;
 	kbr_put_s16(&req->reply, code);
 	kbr_put_s32(&req->reply, 0);	/* throttle */
 	if (code)

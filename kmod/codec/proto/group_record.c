@@ -9,6 +9,8 @@
 /* Versions of keys */
 #define KBR_KEY_OFFSET		1	/* 0 looks the same */
 #define KBR_KEY_REGEX		16
+#define KBR_KEY_SHARE		10000
+#define KBR_KEY_SHARE_STATE	10001
 
 /* What the key versions mean */
 static const u8 kbr_key_kinds[KBR_KEY_REGEX + 1] = {
@@ -35,6 +37,7 @@ static bool kbr_key_has_name(enum kbr_group_record_kind kind)
 #define KBR_OFFSET_VALUE	3
 #define KBR_OFFSET_VALUE_EXPIRY	1
 #define KBR_GROUP_VALUE		3
+#define KBR_SHARE_VALUE		0
 
 int kbr_group_key_decode(struct kbr_group_key *key, const void *buf, size_t len)
 {
@@ -46,18 +49,26 @@ int kbr_group_key_decode(struct kbr_group_key *key, const void *buf, size_t len)
 	version = kbr_get_s16(&r);
 	if (r.bad || version < 0)
 		return -EBADMSG;
-	if (version > KBR_KEY_REGEX || !kbr_key_kinds[version])
+	if (version <= KBR_KEY_REGEX)
+		key->kind = kbr_key_kinds[version];
+	else if (version == KBR_KEY_SHARE)
+		key->kind = KBR_GROUP_RECORD_SHARE;
+	else if (version == KBR_KEY_SHARE_STATE)
+		key->kind = KBR_GROUP_RECORD_SHARE_STATE;
+	if (key->kind == KBR_GROUP_RECORD_UNKNOWN)
 		return 0;
-	key->kind = kbr_key_kinds[version];
 	key->group = kbr_get_string(&r);
 	if (key->kind == KBR_GROUP_RECORD_OFFSET) {
 		key->topic = kbr_get_string(&r);
+		key->partition = kbr_get_s32(&r);
+	} else if (key->kind == KBR_GROUP_RECORD_SHARE_STATE) {
+		kbr_get_uuid(&r, key->topic_id);
 		key->partition = kbr_get_s32(&r);
 	} else if (kbr_key_has_name(key->kind)) {
 		key->name = kbr_get_string(&r);
 	}
 	if (r.bad || kbr_wire_reader_left(&r) ||
-	    (key->kind == KBR_GROUP_RECORD_OFFSET && key->partition < 0))
+	    ((key->kind == KBR_GROUP_RECORD_OFFSET || key->kind == KBR_GROUP_RECORD_SHARE_STATE) && key->partition < 0))
 		return -EBADMSG;
 	return 0;
 }
@@ -69,16 +80,57 @@ void kbr_group_key_encode(struct kbr_wire_writer *w, const struct kbr_group_key 
 
 	while (version > 0 && kbr_key_kinds[version] != key->kind)
 		version--;
+	if (key->kind == KBR_GROUP_RECORD_SHARE)
+		version = KBR_KEY_SHARE;
+	else if (key->kind == KBR_GROUP_RECORD_SHARE_STATE)
+		version = KBR_KEY_SHARE_STATE;
 	kbr_put_s16(w, version);
 	kbr_put_str(w, &key->group);
 	if (key->kind == KBR_GROUP_RECORD_OFFSET) {
 		kbr_put_str(w, &key->topic);
+		kbr_put_s32(w, key->partition);
+	} else if (key->kind == KBR_GROUP_RECORD_SHARE_STATE) {
+		kbr_put_uuid(w, key->topic_id);
 		kbr_put_s32(w, key->partition);
 	} else if (kbr_key_has_name(key->kind)) {
 		kbr_put_str(w, &key->name);
 	}
 }
 KBR_EXPORT_IF_KUNIT(kbr_group_key_encode);
+
+int kbr_share_value_decode(struct kbr_share_value *value, enum kbr_group_record_kind kind, const void *buf, size_t len)
+{
+	struct kbr_wire_reader r;
+	s16 version;
+
+	kbr_wire_reader_init(&r, buf, len, false);
+	version = kbr_get_s16(&r);
+	if (version > KBR_SHARE_VALUE)
+		return -EOPNOTSUPP;
+	*value = (struct kbr_share_value) { .flags = kbr_get_s8(&r) };
+	if (kind == KBR_GROUP_RECORD_SHARE_STATE) {
+		value->leader_epoch = kbr_get_s32(&r);
+		value->token = kbr_get_s64(&r);
+		value->seq = kbr_get_s64(&r);
+		value->deleted_ms = kbr_get_s64(&r);
+		value->state = kbr_get_bytes(&r);
+	}
+	return r.bad || version < 0 || kbr_wire_reader_left(&r) ? -EBADMSG : 0;
+}
+
+void kbr_share_value_encode(struct kbr_wire_writer *w, enum kbr_group_record_kind kind,
+			    const struct kbr_share_value *value)
+{
+	kbr_put_s16(w, KBR_SHARE_VALUE);
+	kbr_put_s8(w, value->flags);
+	if (kind != KBR_GROUP_RECORD_SHARE_STATE)
+		return;
+	kbr_put_s32(w, value->leader_epoch);
+	kbr_put_s64(w, value->token);
+	kbr_put_s64(w, value->seq);
+	kbr_put_s64(w, value->deleted_ms);
+	kbr_put_bytes(w, value->state.len ? value->state.at : "", value->state.len);
+}
 
 int kbr_offset_value_decode(struct kbr_offset_value *value, const void *buf, size_t len)
 {

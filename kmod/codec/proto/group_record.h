@@ -5,7 +5,8 @@
  * A key begins with a version that also determines the type of the record: 0
  * and 1 are committed offsets, 2 is a group of the classic protocol, 3 to 8 and
  * 16 belong to groups of the consumer protocol, whose values are in
- * consumer_record.h; other versions belong to protocols that are not supported.
+ * consumer_record.h. 10000 and 10001 are kbroker's own, for share groups. Other
+ * versions belong to protocols that are not supported.
  * A null value is a tombstone.
  */
 #ifndef _KBR_CODEC_PROTO_GROUP_RECORD_H
@@ -25,6 +26,8 @@ enum kbr_group_record_kind {
 	KBR_GROUP_RECORD_TARGET,	/* of a member: what it is to have */
 	KBR_GROUP_RECORD_CURRENT,	/* of a member: what it has */
 	KBR_GROUP_RECORD_REGEX,		/* of a group: topics that an expression matches */
+	KBR_GROUP_RECORD_SHARE,		/* a share group */
+	KBR_GROUP_RECORD_SHARE_STATE,	/* of a share group: one partition */
 };
 
 /**
@@ -32,13 +35,15 @@ enum kbr_group_record_kind {
  * @kind: what its record is
  * @group: name of the group
  * @topic: offset: its topic
- * @partition: offset: its partition
+ * @topic_id: share state: UUID of its topic
+ * @partition: offset, share state: its partition
  * @name: id of the member, or the regular expression
  */
 struct kbr_group_key {
 	enum kbr_group_record_kind kind;
 	struct kbr_str group;
 	struct kbr_str topic;
+	u8 topic_id[16];
 	s32 partition;
 	struct kbr_str name;
 };
@@ -91,6 +96,24 @@ struct kbr_group_value_member {
 	struct kbr_str assignment;
 };
 
+/**
+ * struct kbr_share_value - value of a share group's partition; that of the group has only @flags
+ * @flags: KBR_SHARE_QUEUE of a group, KBR_SHARE_MAY_CREATE of a partition
+ * @leader_epoch: of the leader that has claimed it, -1 none
+ * @token: of that claim, 0 none
+ * @seq: of the last write under @token
+ * @deleted_ms: when its topic was deleted, -1 it was not
+ * @state: see codec/share_state.h; never null
+ */
+struct kbr_share_value {
+	u8 flags;
+	s32 leader_epoch;
+	u64 token;
+	u64 seq;
+	s64 deleted_ms;
+	struct kbr_str state;
+};
+
 /** kbr_group_key_decode() - 0 (also for kinds that are not known), or -EBADMSG */
 int kbr_group_key_decode(struct kbr_group_key *key, const void *buf, size_t len);
 /** kbr_group_key_encode() - append @key, of a known kind; @w's error tells whether it fitted */
@@ -115,6 +138,11 @@ int kbr_group_value_member_decode(struct kbr_group_value_member *member,
 void kbr_group_value_encode(struct kbr_wire_writer *w, const struct kbr_group_value *value);
 void kbr_group_value_member_encode(struct kbr_wire_writer *w,
 				   const struct kbr_group_value_member *member);
+
+/** kbr_share_value_decode() - as kbr_offset_value_decode(); the state is not checked */
+int kbr_share_value_decode(struct kbr_share_value *value, enum kbr_group_record_kind kind, const void *buf, size_t len);
+void kbr_share_value_encode(struct kbr_wire_writer *w, enum kbr_group_record_kind kind,
+			    const struct kbr_share_value *value);
 
 /** kbr_group_partition() - which of @count partitions keeps the group @name (UTF-8): by Java's String.hashCode() */
 u32 kbr_group_partition(const struct kbr_str *name, u32 count);

@@ -1,0 +1,256 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* The life of a share group and of its topics' states; see share_group.h. */
+#include <linux/string.h>
+
+#include "base/clock.h"
+#include "broker/cluster.h"
+#include "codec/share_state.h"
+#include "groups/group_event.h"
+#include "groups/group_memory.h"
+#include "groups/group_offsets.h"
+#include "groups/share_log.h"
+#include "groups/share_store.h"
+
+s16 kbr_share_group_check_locked(struct kbr_group *group)
+{
+	lockdep_assert_held(&group->lock);
+	kbr_group_settle_locked(group);
+	if (group->state == KBR_GROUP_DEAD)
+		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+	return group->kind == KBR_GROUP_SHARE && !group->share->self.dead ? 0 : KBR_KAFKA_GROUP_ID_NOT_FOUND;
+}
+
+s16 kbr_share_group_open_locked(struct kbr_group *group, u8 flags)
+{
+	s16 code = kbr_share_group_check_locked(group);
+
+	if (code != KBR_KAFKA_GROUP_ID_NOT_FOUND || (!group->share && !kbr_group_vacant_locked(group, false)))
+		return code;
+	/* Callers check the level, but another broker may hear of a new one first. */
+	if (!kbr_share_groups_enabled(group->groups->broker))
+		return KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
+	if (!group->share && !kbr_share_log_alloc_locked(group))
+		return KBR_KAFKA_GROUP_MAX_SIZE_REACHED;
+	group->kind = KBR_GROUP_SHARE;
+	group->share->self.dead = false;
+	group->share->self.value.flags = flags;
+	kbr_share_entry_mark(group, &group->share->self);
+	kbr_group_set_state_locked(group, KBR_GROUP_EMPTY);
+	return 0;
+}
+
+/* ---- members and workers ---- */
+
+void kbr_share_group_changed_locked(struct kbr_group *group)
+{
+	bool empty = !group->share->members_count && list_empty(&group->share->leases);
+	enum kbr_group_state state = empty ? KBR_GROUP_EMPTY : KBR_GROUP_STABLE;
+
+	if (group->state == state)
+		kbr_group_changed_locked(group);
+	else if (group->state != KBR_GROUP_DEAD)
+		kbr_group_set_state_locked(group, state);
+}
+
+void kbr_share_group_bump_locked(struct kbr_group *group)
+{
+	group->generation = group->generation % S32_MAX + 1;
+	kbr_share_group_changed_locked(group);
+}
+
+void kbr_share_group_dismiss_locked(struct kbr_group *group, struct kbr_share_member *member)
+{
+	list_del(&member->node);
+	group->share->members_count--;
+	kbr_group_mem_free(member->id.at);
+	kbr_group_mem_free(member->rack.at);
+	kbr_group_mem_free(member->client_id.at);
+	kbr_group_mem_free(member->client_host.at);
+	kbr_group_mem_free(member->names);
+	kbr_group_parts_free(&member->assigned);
+	kbr_group_mem_free(member);
+	kbr_share_group_bump_locked(group);
+}
+
+s64 kbr_share_group_tick_locked(struct kbr_group *group, s64 now)
+{
+	struct kbr_share_member *member, *next_member;
+	struct kbr_share_lease *lease, *next_lease;
+	s64 next = KBR_GROUP_NEVER;
+
+	list_for_each_entry_safe(member, next_member, &group->share->members, node) {
+		if (member->deadline > now)
+			next = min(next, member->deadline);
+		else
+			kbr_share_group_dismiss_locked(group, member);
+	}
+	list_for_each_entry_safe(lease, next_lease, &group->share->leases, node) {
+		if (lease->count && lease->deadline > now) {
+			next = min(next, lease->deadline);
+			continue;
+		}
+		group->share->workers -= lease->count;
+		list_del(&lease->node);
+		kbr_group_mem_free(lease);
+		kbr_share_group_changed_locked(group);
+	}
+	return group->state == KBR_GROUP_DEAD ? KBR_GROUP_NEVER : next;
+}
+
+/* ---- topics ---- */
+
+/* The partition begins at @offset, or with -1 where its leader chooses. No leader has a claim on it. */
+static s16 kbr_share_group_start_at(struct kbr_group *group, const u8 topic_id[16], s32 partition, s64 offset)
+{
+	const struct kbr_share_entry *first = kbr_share_entry_find(group, topic_id, 0);
+	struct kbr_share_value value = { .flags = first ? first->value.flags : 0, .leader_epoch = -1, .deleted_ms = -1 };
+	struct kbr_wire_writer w;
+	s16 code;
+
+	kbr_wire_writer_init(&w, KBR_SHARE_STATE_BYTES_MAX, false);
+	if (offset >= 0)
+		kbr_share_state_put_start(&w, offset);
+	value.state = (struct kbr_str) { .at = w.buf, .len = w.len };
+	code = w.err ? KBR_KAFKA_COORDINATOR_NOT_AVAILABLE : kbr_share_entry_set(group, topic_id, partition, &value);
+	kbr_wire_writer_free(&w);
+	return code;
+}
+
+static void kbr_share_group_drop_topic(struct kbr_group *group, const u8 topic_id[16])
+{
+	struct kbr_share_entry *entry;
+	s32 at = -1;
+
+	while ((entry = kbr_share_entry_step(group, topic_id, &at)))
+		kbr_share_entry_bury(group, entry);
+}
+
+s16 kbr_share_group_add_locked(struct kbr_group *group, const u8 topic_id[16], u32 partitions)
+{
+	bool known = kbr_share_entry_find(group, topic_id, 0);
+	/* A state that could not be loaded must not make the group skip records. */
+	s64 offset = known || group->groups->coord.parts[group->partition].partial ? 0 : -1;
+	s16 code = 0;
+	u32 i;
+
+	if (known && kbr_share_entry_find(group, topic_id, partitions - 1))
+		return 0;
+	for (i = 0; i < partitions && !code; i++) {
+		if (!kbr_share_entry_find(group, topic_id, i))
+			code = kbr_share_group_start_at(group, topic_id, i, offset);
+		cond_resched();
+	}
+	if (code && !known)
+		kbr_share_group_drop_topic(group, topic_id);
+	return code;
+}
+
+/* A topic that comes back may count its leader epochs anew. */
+static void kbr_share_group_set_deleted(struct kbr_group *group, const u8 topic_id[16], s64 deleted_ms)
+{
+	struct kbr_share_entry *entry;
+	s32 at = -1;
+
+	while ((entry = kbr_share_entry_step(group, topic_id, &at))) {
+		entry->value.deleted_ms = deleted_ms;
+		if (deleted_ms >= 0)
+			entry->value.leader_epoch = -1;
+		kbr_share_entry_mark(group, entry);
+	}
+}
+
+void kbr_share_group_topic_deleted_locked(struct kbr_group *group, const struct kbr_topic *topic, bool keep)
+{
+	if (kbr_share_group_check_locked(group))
+		return;
+	if (keep && READ_ONCE(topic->broker->config.deleted_retention_ms))
+		kbr_share_group_set_deleted(group, topic->id, kbr_clock_now_ms());
+	else
+		kbr_share_group_drop_topic(group, topic->id);
+	kbr_share_log_finish_locked(group, 0, NULL);
+}
+
+void kbr_share_group_expire_locked(struct kbr_group *group, s64 now_ms)
+{
+	struct kbr_broker *broker = group->groups->broker;
+	s64 keep_ms = READ_ONCE(broker->config.deleted_retention_ms), deleted_ms;
+	struct kbr_share_entry *entry = kbr_share_entry_after(group, NULL, 0);
+	struct kbr_topic *topic;
+	u8 id[16];
+
+	for (; entry && !kbr_cluster_lacks_topics(broker); entry = kbr_share_entry_after(group, id, S32_MAX)) {
+		memcpy(id, entry->part.topic, sizeof(id));
+		deleted_ms = entry->value.deleted_ms;
+		topic = kbr_topic_unless_condemned(kbr_topic_lookup_id(broker, id));
+		if (!topic != (deleted_ms >= 0))
+			kbr_share_group_set_deleted(group, id, topic ? -1 : now_ms);
+		else if (!topic && keep_ms >= 0 && now_ms - deleted_ms >= keep_ms)
+			kbr_share_group_drop_topic(group, id);
+		kbr_topic_put(topic);
+		cond_resched();
+	}
+	kbr_share_log_finish_locked(group, 0, NULL);
+}
+
+/* ---- administration ---- */
+
+static s16 kbr_share_group_change_one(struct kbr_group *group, struct kbr_group_offset *offset, bool forget)
+{
+	char name[KBR_TOPIC_NAME_MAX + 1];
+	const u8 *id = offset->topic_id;
+	struct kbr_topic *topic = NULL;
+	u32 partitions;
+
+	if (!kbr_str_copy(&offset->topic, name, sizeof(name)))
+		topic = kbr_topic_unless_condemned(kbr_topic_lookup(group->groups->broker, name));
+	partitions = topic && kbr_group_offset_claim(offset, topic) ? kbr_topic_partitions(topic) : 0;
+	kbr_topic_put(topic);
+	if (!partitions || (forget ? !kbr_share_entry_find(group, id, 0) : (u32)offset->partition >= partitions))
+		return KBR_KAFKA_UNKNOWN_TOPIC;
+	if (forget) {
+		kbr_share_group_drop_topic(group, id);
+		return 0;
+	}
+	if (offset->offset < -1)
+		return KBR_KAFKA_INVALID_REQUEST;
+	return kbr_share_group_add_locked(group, id, partitions) ?:
+	       kbr_share_group_start_at(group, id, offset->partition, offset->offset);
+}
+
+static s16 kbr_share_group_change(struct kbr_group *group, struct kbr_group_offset *offsets, unsigned int count,
+				  bool forget, u8 flags, struct kbr_group_wait *wait)
+{
+	unsigned int i;
+	s16 code;
+
+	mutex_lock(&group->lock);
+	code = forget ? kbr_share_group_check_locked(group) : kbr_share_group_open_locked(group, flags);
+	if (!code && group->state != KBR_GROUP_EMPTY)
+		code = KBR_KAFKA_NON_EMPTY_GROUP;
+	if (!code)
+		kbr_share_group_bump_locked(group);
+	for (i = 0; i < count && !code; i++) {
+		if (offsets[i].code)
+			continue;
+		offsets[i].code = kbr_share_group_change_one(group, &offsets[i], forget);
+		/* Each further attempt would cost as much as its topic has partitions. */
+		if (offsets[i].code == KBR_KAFKA_GROUP_MAX_SIZE_REACHED)
+			kbr_group_set_codes(offsets + i, count - i, offsets[i].code);
+		cond_resched();
+	}
+	code = kbr_share_log_finish_locked(group, code, wait);
+	mutex_unlock(&group->lock);
+	return code;
+}
+
+s16 kbr_share_group_alter(struct kbr_group *group, struct kbr_group_offset *offsets, unsigned int count,
+			  u8 flags, struct kbr_group_wait *wait)
+{
+	return kbr_share_group_change(group, offsets, count, false, flags, wait);
+}
+
+s16 kbr_share_group_forget(struct kbr_group *group, struct kbr_group_offset *offsets, unsigned int count,
+			   struct kbr_group_wait *wait)
+{
+	return kbr_share_group_change(group, offsets, count, true, 0, wait);
+}
