@@ -28,7 +28,7 @@
 #include "broker/server_ops.h"
 
 /* Highest level of a cluster (tools/kbrokerd/state.h) whose netlink attributes this module knows */
-#define KBR_CLUSTER_LEVEL	5
+#define KBR_CLUSTER_LEVEL	6
 /* From this level on all brokers of a cluster compact their replicas */
 #define KBR_CLUSTER_COMPACTS	2
 /* From this level on all of them support transactions */

@@ -182,12 +182,12 @@ def status():
     lines = done.stdout.splitlines()
     for line in ("1\t192.0.2.1:9092\tnorth\t11\talive\t-\t-", "2\t[2001:db8::2]:9092\t-\t12\tfenced\t-\t-",
                  "3\t192.0.2.3:9092\t-\t13\tstopping\t-\t-", "1\t192.0.2.1:9094\tcontroller",
-                 "2\t[2001:db8::2]:9094\tvoter", "3\t192.0.2.3:9094\tobserver", "cluster level 5", "orders\t4\t2,3\t1,2,3\t1,2"):
+                 "2\t[2001:db8::2]:9094\tvoter", "3\t192.0.2.3:9094\tobserver", "cluster level 6", "orders\t4\t2,3\t1,2,3\t1,2"):
         ok(line in lines, f"a line {' '.join(line.split())}", *lines)
     done, _ = exchange("status --json", [STATE], ["cluster", "status", "--json"])
     state = json.loads(done.stdout)
     ok([b["state"] for b in state["brokers"]] == ["alive", "fenced", "stopping"] and
-       [d["role"] for d in state["daemons"]] == ["controller", "voter", "spare"] and state["level"] == 5 and
+       [d["role"] for d in state["daemons"]] == ["controller", "voter", "spare"] and state["level"] == 6 and
        state["reassigned"] == [{"topic": "orders", "partition": 4, "to": [2, 3], "replicas": [1, 2, 3], "isr": [1, 2]}],
        "tells the same", done.stdout)
     done, _ = exchange("lost logs", [losses(lost(1, 1, [1], [2]), lost(2, 0, [1]), lost(3, 0, [1, 3]))], ["cluster", "status"],

@@ -25,7 +25,7 @@
 
 #define KBD_VERSION	1
 /* The highest level that this version supports; new clusters begin with it */
-#define KBD_LEVEL	5
+#define KBD_LEVEL	6
 #define KBD_RECOVER_LEVEL 4
 #define KBD_COMPARE_LEVEL 5
 #define KBD_HEADER_SIZE	4

@@ -16,7 +16,7 @@
 #define REQUESTS_MAX	8
 #define ENTRIES_MAX	32
 #define TEXT_MAX	1500
-#define LEVEL		5
+#define LEVEL		6
 
 struct partition {
 	int leader, leader_epoch, epoch;
@@ -405,7 +405,7 @@ static void run_controller(const void *unused)
 {
 	away = ask_number("away", "1");
 	/* A broker learns it when it starts. */
-	level = ask_range("level", "5", 1, LEVEL);
+	level = ask_range("level", "6", 1, LEVEL);
 	behind = true;
 	step->op->served = true;
 }
