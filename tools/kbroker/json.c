@@ -2,6 +2,7 @@
 /* Writing JSON; see json.h. Write errors stay in the FILE. */
 #include <inttypes.h>
 #include <math.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "json.h"
@@ -256,4 +257,16 @@ void kb_json_known(struct kb_json *js, const char *key, int64_t val)
 void kb_json_finish(struct kb_json *js)
 {
 	putc_unlocked('\n', js->out);
+}
+
+/* what a client has sent may be no UTF-8, which JSON can't have */
+void kb_json_name(struct kb_json *js, const char *key, const char *name)
+{
+	char *text = name ? strdup(name) : NULL, *p;
+
+	for (p = text; p && !kb_utf8_valid(text, strlen(text)) && *p; p++)
+		if (*p & 0x80)
+			*p = '?';
+	kb_json_string(js, key, text);
+	free(text);
 }

@@ -36,6 +36,7 @@ void kb_json_object_end(struct kb_json *js);
 void kb_json_array(struct kb_json *js, const char *key);
 void kb_json_array_end(struct kb_json *js);
 void kb_json_string(struct kb_json *js, const char *key, const char *val);
+void kb_json_name(struct kb_json *js, const char *key, const char *name);
 void kb_json_bytes(struct kb_json *js, const char *key, const void *val, size_t len);
 void kb_json_s64(struct kb_json *js, const char *key, int64_t val);
 void kb_json_u64(struct kb_json *js, const char *key, uint64_t val);

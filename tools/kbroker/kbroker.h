@@ -182,6 +182,8 @@ char *kb_asprintf(const char *fmt, ...) kb_printf(1, 2);
 struct kb_table;
 struct kb_table *kb_table_new(const char *const *heads, size_t columns);
 void kb_table_cell(struct kb_table *tab, const char *fmt, ...) kb_printf(2, 3);
+void kb_table_known(struct kb_table *tab, int64_t number);
+void kb_table_span(struct kb_table *tab, int64_t ms);
 void kb_table_fit(struct kb_table *tab, size_t width, const char *const *spare);
 int kb_table_print(struct kb_table *tab);
 void kb_table_free(struct kb_table *tab);

@@ -102,6 +102,26 @@ void kb_table_cell(struct kb_table *tab, const char *fmt, ...)
 	kb_disarm(tab->cells[tab->count++]);
 }
 
+/* a dash if @number is negative: not known */
+void kb_table_known(struct kb_table *tab, int64_t number)
+{
+	if (number < 0)
+		kb_table_cell(tab, "-");
+	else
+		kb_table_cell(tab, "%" PRId64, number);
+}
+
+/* A terminal gets a time as people read it, a pipe in milliseconds. */
+void kb_table_span(struct kb_table *tab, int64_t ms)
+{
+	char text[24];
+
+	if (kb.out_tty || ms < 0)
+		kb_table_cell(tab, "%s", kb_human_span(ms, text));
+	else
+		kb_table_cell(tab, "%" PRId64, ms);
+}
+
 static size_t text_width(const char *s)
 {
 	size_t n = mbstowcs(NULL, s, 0);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "groups/groups.h"
+#include "groups/queue.h"
 #include "kbroker.h"
 #include "objects.h"
 #include "records/device.h"
@@ -59,14 +60,6 @@ static int cmd_list(int argc, char **argv)
 
 /* ---- describe ---- */
 
-static void number_cell(struct kb_table *tab, int64_t number)
-{
-	if (number < 0)
-		kb_table_cell(tab, "-");
-	else
-		kb_table_cell(tab, "%" PRId64, number);
-}
-
 /* Kafka's "current offset": the committed one, or for devices the position they have consumed up to */
 static int64_t current_offset(const struct kb_group *group, const struct kb_group_offset *at)
 {
@@ -99,7 +92,6 @@ static void print_offsets(const struct kb_group *group, bool held)
 	static const char *const heads[] = { "TOPIC", ">PARTITION", ">CURRENT-OFFSET", ">LOG-END-OFFSET",
 		">LAG", ">LAG-BYTES", ">LAG-TIME", "CONSUMER-ID", "HOST", "CLIENT-ID", ">PID", ">HELD" };
 	struct kb_table *tab = kb_table_new(heads, ARRAY_SIZE(heads) - !held);
-	char span[24];
 	size_t i;
 
 	for (i = 0; i < group->count; i++) {
@@ -107,17 +99,14 @@ static void print_offsets(const struct kb_group *group, bool held)
 
 		kb_table_cell(tab, "%s", at->topic);
 		kb_table_cell(tab, "%" PRId32, at->partition);
-		number_cell(tab, current_offset(group, at));
-		number_cell(tab, at->end);
-		number_cell(tab, at->lag);
-		number_cell(tab, at->lag_bytes);
-		if (kb.out_tty)
-			kb_table_cell(tab, "%s", kb_human_span(at->lag_ms, span));
-		else
-			number_cell(tab, at->lag_ms);
+		kb_table_known(tab, current_offset(group, at));
+		kb_table_known(tab, at->end);
+		kb_table_known(tab, at->lag);
+		kb_table_known(tab, at->lag_bytes);
+		kb_table_span(tab, at->lag_ms);
 		member_cells(tab, at->owner < 0 ? NULL : &group->members[at->owner]);
 		if (held)
-			number_cell(tab, at->held);
+			kb_table_known(tab, at->held);
 	}
 	kb_table_print(tab);
 }
@@ -168,8 +157,28 @@ static void print_members(const struct kb_group *group)
 	kb_table_print(tab);
 }
 
+static void print_lag(const struct kb_group_lag *lag)
+{
+	char text[24];
+
+	if (lag->unread)
+		kb_field("lag", "%" PRId64 " records, and %zu partition%s not read yet",
+			 lag->records, lag->unread, lag->unread == 1 ? "" : "s");
+	else
+		kb_field("lag", "%" PRId64 " records", lag->records);
+	if (lag->unknown > lag->unread)
+		kb_field("not counted", "%zu partition%s without a replica here: run this at a broker that has one",
+			 lag->unknown - lag->unread, lag->unknown - lag->unread == 1 ? "" : "s");
+	if (lag->held)
+		kb_field("held back", "%" PRId64 " records, by open transactions: see 'kbroker partition describe'",
+			 lag->held);
+	kb_field("lag bytes", "%s", kb_human_bytes((uint64_t)lag->bytes, text));
+	kb_field("lag time", "%s", kb_human_span(lag->ms, text));
+}
+
 static void print_group(const struct kb_group *group, bool hidden)
 {
+	bool offsets = group->count && (kb_opt_has("offsets") || (!kb_opt_has("members") && !kb_opt_has("state")));
 	struct kb_group_lag lag;
 	char text[40];
 
@@ -184,23 +193,18 @@ static void print_group(const struct kb_group *group, bool hidden)
 	kb_field("generation", "%" PRId32, group->generation);
 	kb_field("since", "%s", kb_human_time(group->state_ms, text));
 	kb_group_sum(group, &lag);
-	if (lag.unread)
-		kb_field("lag", "%" PRId64 " records, and %zu partition%s not read yet",
-			 lag.records, lag.unread, lag.unread == 1 ? "" : "s");
+	if (group->share)
+		kb_queue_print_sums(group);
 	else
-		kb_field("lag", "%" PRId64 " records", lag.records);
-	if (lag.unknown > lag.unread)
-		kb_field("not counted", "%zu partition%s without a replica here: run this at a broker that has one",
-			 lag.unknown - lag.unread, lag.unknown - lag.unread == 1 ? "" : "s");
-	if (lag.held)
-		kb_field("held back", "%" PRId64 " records, by open transactions: see 'kbroker partition describe'",
-			 lag.held);
-	kb_field("lag bytes", "%s", kb_human_bytes((uint64_t)lag.bytes, text));
-	kb_field("lag time", "%s", kb_human_span(lag.ms, text));
+		print_lag(&lag);
 	if (kb_opt_has("members") && group->shown)
 		print_members(group);
-	if (group->count && (kb_opt_has("offsets") || (!kb_opt_has("members") && !kb_opt_has("state"))))
+	if (offsets && group->share)
+		kb_queue_print_partitions(group);
+	else if (offsets)
 		print_offsets(group, lag.held);
+	if (group->jobs_count && (offsets || kb_opt_has("members")))
+		kb_queue_print_jobs(group);
 	if (hidden && group->members_count && !kb_opt_has("state"))
 		kb_note("only root can see the members");
 }
@@ -231,6 +235,8 @@ static void json_offsets(struct kb_json *js, const struct kb_group *group)
 		kb_json_string(js, "client_id", owner ? owner->client : NULL);
 		kb_json_known(js, "pid", owner && owner->pid ? (int64_t)owner->pid : -1);
 		kb_json_known(js, "node", owner ? owner->node : -1);
+		if (at->queue)
+			kb_queue_json_partition(js, at->queue);
 		kb_json_object_end(js);
 	}
 	kb_json_array_end(js);
@@ -284,7 +290,11 @@ static void json_group(struct kb_json *js, const struct kb_group *group, bool hi
 	kb_json_s64(js, "lag_ms", lag.ms);
 	kb_json_u64(js, "unread_partitions", lag.unread);
 	kb_json_u64(js, "unknown_partitions", lag.unknown);
+	if (group->share)
+		kb_queue_json_sums(js, group);
 	json_offsets(js, group);
+	if (group->share && !hidden)
+		kb_queue_json_jobs(js, group, SIZE_MAX);
 	if (!hidden)
 		json_members(js, group);
 	kb_json_object_end(js);
@@ -405,7 +415,7 @@ static bool is_named(const struct kb_group_offset *at, const struct offsets *off
 	size_t i;
 
 	for (i = 0; i < offsets->count; i++)
-		if (!strcmp(at->topic, offsets->topics[i].name) && at->committed >= 0 &&
+		if (!strcmp(at->topic, offsets->topics[i].name) && (at->committed >= 0 || at->queue) &&
 		    (!offsets->topics[i].list || offsets->wanted[i][at->partition]))
 			return true;
 	return false;
@@ -423,8 +433,11 @@ static int delete_named(struct deleting *d, const struct kb_group *group)
 
 		if (at->untouched || !is_named(at, &d->offsets))
 			continue;
+		/* One partition stands for its topic. */
+		if (group->share && i && !strcmp(at->topic, at[-1].topic))
+			continue;
 		if (!msg)
-			msg = kb_group_request(&d->nl, KBROKER_CMD_GROUP_OFFSET_DEL, 0, group->name);
+			msg = kb_group_change_request(&d->nl, KBROKER_CMD_GROUP_OFFSET_DEL, group->name, group->share);
 		kb_group_put_offset(msg, at->topic, at->partition, NULL);
 		total++;
 		if (++n < KB_GROUP_OFFSETS_STEP)
@@ -442,17 +455,31 @@ static int delete_named(struct deleting *d, const struct kb_group *group)
 	return ret;
 }
 
+static bool names_partitions(const struct offsets *offsets)
+{
+	size_t i;
+
+	for (i = 0; i < offsets->count; i++)
+		if (offsets->topics[i].list)
+			return true;
+	return false;
+}
+
 static int delete_offsets(const char *name, void *context)
 {
 	struct deleting *d = context;
 	struct kb_groups groups;
 	int ret;
 
+	kb_queue_await_empty(&d->nl, name);
 	ret = kb_groups_load(&d->nl, name, true, &groups);
 	if (ret == -ENOENT && kb_opt_has("if-exists"))
 		ret = KB_OK;
 	else if (ret)
 		ret = kb_nl_refused(&d->nl, ret, kb_group_hint(ret), "cannot delete offsets of group %s", name);
+	else if (groups.list[0].share && names_partitions(&d->offsets))
+		ret = kb_fail(EINVAL, "name only the topic, or use 'kbroker group reset-offsets'",
+			      "cannot delete offsets of single partitions: %s is a share group", name);
 	else
 		ret = delete_named(d, &groups.list[0]);
 	kb_groups_free(&groups);
@@ -465,6 +492,7 @@ static int delete_group(const char *name, void *context)
 	uint32_t op = 0;
 	int ret;
 
+	kb_queue_await_empty(&d->nl, name);
 	ret = kb_nl_call(&d->nl, kb_group_request(&d->nl, KBROKER_CMD_GROUP_DEL, 0, name), kb_op_take_id, &op);
 	if (ret == -ENOENT && kb_opt_has("if-exists"))
 		return KB_OK;

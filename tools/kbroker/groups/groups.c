@@ -13,6 +13,7 @@
 
 #include "codec/wire.h"
 #include "groups/groups.h"
+#include "groups/queue.h"
 #include "kbroker.h"
 #include "objects.h"
 #include "records/device.h"
@@ -55,6 +56,10 @@ struct nl_msg *kb_group_request(struct kb_nl *nl, uint8_t cmd, int flags, const 
 		type = KBROKER_A_GROUP_MEMBER_GROUP;
 	else if (cmd == KBROKER_CMD_GROUP_GET || cmd == KBROKER_CMD_GROUP_DEL)
 		type = KBROKER_A_GROUP_NAME;
+	else if (cmd == KBROKER_CMD_QUEUE_GET)
+		type = KBROKER_A_QUEUE_GROUP;
+	else if (cmd == KBROKER_CMD_JOB_GET)
+		type = KBROKER_A_JOB_GROUP;
 	if (name)
 		kb_put_text(msg, type, name);
 	return msg;
@@ -81,6 +86,7 @@ static void take_group(const struct kb_nl_msg *msg, void *arg)
 		.offsets_count = kb_attr_u32(msg->attrs[KBROKER_A_GROUP_OFFSETS]),
 		.state_ms = kb_attr_s64(msg->attrs[KBROKER_A_GROUP_STATE_MS]),
 		.bytes = kb_attr_u64(msg->attrs[KBROKER_A_GROUP_BYTES]),
+		.share = kb_attr_u8(msg->attrs[KBROKER_A_GROUP_KIND]) == KBROKER_GROUP_KIND_SHARE,
 	};
 }
 
@@ -172,7 +178,7 @@ static void take_offset(const struct kb_nl_msg *msg, void *arg)
 	struct kb_group *group = group_of(arg, msg->attrs[KBROKER_A_GROUP_OFFSET_GROUP]);
 	struct kb_group_offset *offset;
 
-	if (!group)
+	if (!group || group->share)
 		return;
 	group->offsets = kb_realloc(group->offsets, (group->count + 1) * sizeof(*group->offsets));
 	offset = &group->offsets[group->count++];
@@ -308,10 +314,11 @@ int kb_groups_load(struct kb_nl *nl, const char *name, bool whole, struct kb_gro
 
 		for (m = 0; m < group->shown; m++)
 			parse_assignment(&group->members[m], &left);
-		own_parts(group);
+		if (!group->share)
+			own_parts(group);
 	}
 	kb_groups_find_ends(nl, groups);
-	return ret;
+	return ret ? ret : kb_queues_load(nl, name, groups);
 }
 
 static void free_member(struct kb_group_member *member)
@@ -335,6 +342,7 @@ void kb_groups_free(struct kb_groups *groups)
 	for (i = 0; i < groups->count; i++) {
 		struct kb_group *group = &groups->list[i];
 
+		kb_queue_free(group);
 		for (n = 0; n < group->shown; n++)
 			free_member(&group->members[n]);
 		for (n = 0; n < group->count; n++)
@@ -370,6 +378,11 @@ void kb_group_sum(const struct kb_group *group, struct kb_group_lag *lag)
 	lag->unknown += lag->unread;
 }
 
+static int64_t progress_of(const struct kb_group_offset *at)
+{
+	return at->queue ? kb_queue_finished(at->queue) : at->position;
+}
+
 /**
  * kb_group_rate() - records consumed per second
  * @now: group, or some of its offsets
@@ -391,15 +404,25 @@ double kb_group_rate(const struct kb_group *now, const struct kb_group *before, 
 		const struct kb_group_offset *old = bsearch(offset, before->offsets, before->count, sizeof(*old),
 							    kb_group_compare_offsets);
 
-		if (!old || old->position < 0 || offset->position < old->position)
+		if (!old || progress_of(old) < 0 || progress_of(offset) < progress_of(old))
 			continue;
-		consumed += offset->position - old->position;
+		consumed += progress_of(offset) - progress_of(old);
 		known = true;
 	}
 	return known ? (double)consumed / seconds : -1;
 }
 
 /* ---- changes ---- */
+
+/* begin a request that sets or deletes offsets */
+struct nl_msg *kb_group_change_request(struct kb_nl *nl, uint8_t cmd, const char *name, bool share)
+{
+	struct nl_msg *msg = kb_group_request(nl, cmd, 0, name);
+
+	if (share)
+		kb_put_bytes(msg, KBROKER_A_GROUP_OFFSET_SHARE, "", 0);
+	return msg;
+}
 
 /* add an offset to a request, which has room for KB_GROUP_OFFSETS_STEP; @offset NULL deletes it */
 void kb_group_put_offset(struct nl_msg *msg, const char *topic, int32_t partition, const int64_t *offset)

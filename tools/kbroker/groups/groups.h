@@ -68,6 +68,7 @@ struct kb_group_member {
  * @owner: index of the member that has it, -1 none
  * @untouched: the group has only other partitions of the topic
  * @away: its lag is not known, because neither this broker nor the coordinator has a replica
+ * @queue: its jobs, in a share group (queue.h); else NULL
  */
 struct kb_group_offset {
 	char *topic;
@@ -84,6 +85,7 @@ struct kb_group_offset {
 	long owner;
 	bool untouched;
 	bool away;
+	struct kb_queue *queue;
 };
 
 /**
@@ -102,6 +104,9 @@ struct kb_group_offset {
  * @shown: entries of @members
  * @offsets: offsets, if they were loaded
  * @count: entries of @offsets
+ * @share: it is a share group
+ * @jobs: those being worked on, if the members were loaded
+ * @jobs_count: entries of @jobs
  */
 struct kb_group {
 	char *name;
@@ -118,6 +123,9 @@ struct kb_group {
 	size_t shown;
 	struct kb_group_offset *offsets;
 	size_t count;
+	bool share;
+	struct kb_job *jobs;
+	size_t jobs_count;
 };
 
 /**
@@ -157,6 +165,7 @@ struct kb_group *kb_group_find(const struct kb_groups *groups, const char *name)
 void kb_group_sum(const struct kb_group *group, struct kb_group_lag *lag);
 double kb_group_rate(const struct kb_group *now, const struct kb_group *before, double seconds);
 const char *kb_group_hint(int err);
+struct nl_msg *kb_group_change_request(struct kb_nl *nl, uint8_t cmd, const char *name, bool share);
 void kb_group_put_offset(struct nl_msg *msg, const char *topic, int32_t partition, const int64_t *offset);
 int kb_group_change(struct kb_nl *nl, struct nl_msg *msg, const char *what);
 

@@ -5,11 +5,15 @@
  * commits them, unless the group has members.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
 
 #include "groups/groups.h"
+#include "groups/queue.h"
 #include "kbroker.h"
 #include "objects.h"
 #include "records/device.h"
@@ -24,6 +28,7 @@ const struct kb_opt kb_group_reset_opts[] = {
 	{ "to-datetime", 0, "TIME", "reset to the first record of this time or later (ms, -2h, 2026-01-31T12:00Z)" },
 	{ "shift-by", 0, "N", "move the offsets forward by N records, or back if N is negative" },
 	{ "to-current", 0, NULL, "keep the current offsets, moving those whose records retention removed" },
+	{ "queue", 0, NULL, "if the group does not exist, create it as a queue instead of a consumer group" },
 	{ "dry-run", 'n', NULL, "show the new offsets without committing them" },
 	{ "execute", 0, NULL, "commit the new offsets: the default, accepted for compatibility with Kafka's tool" },
 	KB_OPT_NO_WAIT,
@@ -46,6 +51,7 @@ static const char *const target_opts[TARGETS] = {
  * @end: high watermark
  * @before: committed offset, -1 none
  * @offset: new offset
+ * @remote: this broker has no replica, and does not know @start and @end
  */
 struct place {
 	const char *topic;
@@ -54,6 +60,7 @@ struct place {
 	int64_t end;
 	int64_t before;
 	int64_t offset;
+	bool remote;
 };
 
 /**
@@ -67,6 +74,7 @@ struct place {
  * @places: partitions
  * @count: how many
  * @now: the group; empty if it does not exist
+ * @share: it is a share group, or is to be one
  */
 struct reset {
 	const char *group;
@@ -78,6 +86,7 @@ struct reset {
 	struct place *places;
 	size_t count;
 	struct kb_groups now;
+	bool share;
 };
 
 /* the value of --offset or --to-offset */
@@ -144,7 +153,7 @@ static int find_topics(struct reset *r)
 
 	for (i = 0; group && i < group->count; i++) {
 		/* of a deleted topic nothing can be set */
-		if (group->offsets[i].end < 0)
+		if (group->offsets[i].end < 0 && !group->offsets[i].away)
 			continue;
 		if (r->topics_count && !strcmp(r->topics[r->topics_count - 1].name, group->offsets[i].topic))
 			continue;
@@ -191,6 +200,7 @@ static void take_place(const struct kb_nl_msg *msg, void *arg)
 		.partition = kb_attr_s32(msg->attrs[KBROKER_A_PARTITION_INDEX]),
 		.start = kb_attr_s64(msg->attrs[KBROKER_A_PARTITION_LOG_START]),
 		.end = kb_attr_s64(msg->attrs[KBROKER_A_PARTITION_HIGH_WATERMARK]),
+		.remote = kb_attr_u8(msg->attrs[KBROKER_A_PARTITION_STATE]) == KBROKER_PARTITION_STATE_REMOTE,
 	};
 	place->before = committed(r, place->topic, place->partition);
 }
@@ -283,6 +293,23 @@ static int choose(const struct reset *r, const struct kb_topic_dev *dev, struct 
 	return ret;
 }
 
+/* The device asks the partition's leader. */
+static int find_remote_ends(const struct kb_topic_dev *dev, struct place *place)
+{
+	struct kbroker_position at = { .partition = -1 };
+	int fd, ret = kb_partition_open(dev, place->partition, O_RDONLY | O_NONBLOCK, &fd);
+
+	if (ret != KB_OK)
+		return ret;
+	if (ioctl(fd, KBROKER_IOC_GET_POSITION, &at))
+		ret = kb_fail_errno(errno, "cannot ask the leader of %s partition %" PRId32 " for its offsets",
+				    place->topic, place->partition);
+	close(fd);
+	place->start = at.log_start;
+	place->end = at.log_end;
+	return ret;
+}
+
 static int choose_all(struct reset *r)
 {
 	struct kb_topic_dev dev = { 0 };
@@ -290,10 +317,12 @@ static int choose_all(struct reset *r)
 	size_t i;
 
 	for (i = 0; i < r->count && ret == KB_OK; i++) {
-		if (r->target == TO_TIME && (!i || strcmp(r->places[i].topic, r->places[i - 1].topic))) {
+		if ((r->target == TO_TIME || r->places[i].remote) && dev.topic != r->places[i].topic) {
 			kb_topic_dev_release(&dev);
 			ret = kb_topic_dev_find(r->places[i].topic, &dev);
 		}
+		if (ret == KB_OK && r->places[i].remote)
+			ret = find_remote_ends(&dev, &r->places[i]);
 		if (ret == KB_OK)
 			ret = choose(r, &dev, &r->places[i]);
 	}
@@ -310,7 +339,7 @@ static int apply(struct kb_nl *nl, const struct reset *r)
 
 	for (i = 0; i < r->count && ret == KB_OK; i++) {
 		if (!msg)
-			msg = kb_group_request(nl, KBROKER_CMD_GROUP_OFFSET_SET, 0, r->group);
+			msg = kb_group_change_request(nl, KBROKER_CMD_GROUP_OFFSET_SET, r->group, r->share);
 		kb_group_put_offset(msg, r->places[i].topic, r->places[i].partition, &r->places[i].offset);
 		if (i + 1 < r->count && (i + 1) % KB_GROUP_OFFSETS_STEP)
 			continue;
@@ -369,10 +398,16 @@ static int reset(struct kb_nl *nl, struct reset *r)
 	size_t i;
 	int ret;
 
+	if (!dry)
+		kb_queue_await_empty(nl, r->group);
 	ret = kb_groups_load(nl, r->group, true, &r->now);
 	/* resetting a group that does not exist yet sets its start */
 	if (ret && ret != -ENOENT)
 		return kb_nl_refused(nl, ret, NULL, "cannot reset offsets of group %s", r->group);
+	r->share = r->now.count ? r->now.list[0].share : kb_opt_has("queue");
+	if (!r->share && kb_opt_has("queue"))
+		return kb_fail(EBUSY, "choose another name, or delete it with 'kbroker group delete'",
+			       "cannot create queue %s: a consumer group has that name", r->group);
 	if (dry && r->now.count && r->now.list[0].members_count)
 		kb_warn("group %s has members: its offsets can be reset once all have left", r->group);
 	ret = r->topics_count ? KB_OK : find_topics(r);

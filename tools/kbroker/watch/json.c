@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "groups/queue.h"
 #include "kbroker.h"
 #include "objects.h"
 #include "watch/rank.h"
@@ -28,18 +29,6 @@ static void times_json(struct kb_json *js, const struct kb_snap_times *times)
 	rate_json(js, "fetch_p99_ms", times[KB_FETCH].p99);
 }
 
-/* what a client has sent may be no UTF-8, which JSON can't have */
-static void name_json(struct kb_json *js, const char *key, const char *name)
-{
-	char *text = kb_strdup(name), *p;
-
-	for (p = text; !kb_utf8_valid(text, strlen(text)) && *p; p++)
-		if (*p & 0x80)
-			*p = '?';
-	kb_json_string(js, key, text);
-	free(text);
-}
-
 /* ---- choosing from long lists ---- */
 
 static bool wanted(const struct kb_view *view, const char *name)
@@ -55,7 +44,7 @@ static void broker_json(struct kb_json *js, const struct kb_snap *now)
 	char host[256] = "";
 
 	gethostname(host, sizeof(host) - 1);
-	name_json(js, "host", host);
+	kb_json_name(js, "host", host);
 	if (!broker->name) {
 		kb_json_null(js, "broker");
 		return;
@@ -64,7 +53,7 @@ static void broker_json(struct kb_json *js, const struct kb_snap *now)
 	kb_json_string(js, "name", broker->name);
 	kb_json_s64(js, "id", broker->id);
 	kb_json_string(js, "state", kb_broker_state_name(broker->state));
-	name_json(js, "dir", broker->dir);
+	kb_json_name(js, "dir", broker->dir);
 	kb_json_s64(js, "started_ms", broker->started_ms);
 	kb_json_u64(js, "topics", now->topics_count);
 	kb_json_u64(js, "partitions", now->parts_count);
@@ -86,8 +75,8 @@ static void notices_json(struct kb_json *js, const struct kb_notices *notices)
 
 		kb_json_object(js, NULL);
 		kb_json_string(js, "level", notice->level == KB_NOTICE_ERROR ? "error" : "warning");
-		name_json(js, "text", notice->text);
-		name_json(js, "command", notice->command);
+		kb_json_name(js, "text", notice->text);
+		kb_json_name(js, "command", notice->command);
 		kb_json_object_end(js);
 	}
 	kb_json_array_end(js);
@@ -143,7 +132,7 @@ static void peers_json(struct kb_json *js, const struct kb_snap *now)
 		kb_json_object(js, NULL);
 		kb_json_s64(js, "id", peer->id);
 		kb_json_string(js, "address", peer->address);
-		name_json(js, "rack", peer->rack);
+		kb_json_name(js, "rack", peer->rack);
 		kb_json_string(js, "state", peer->fenced ? "fenced" : "alive");
 		kb_json_bool(js, "this", this);
 		kb_json_bool(js, "controller", peer->id == now->cluster.controller);
@@ -286,7 +275,7 @@ static void group_members(struct kb_json *js, const struct kb_snap *now, size_t 
 	const struct kb_group *group = &now->groups.list[i];
 	const struct kb_group_lag *lag = &now->lags[i];
 
-	name_json(js, "group", group->name);
+	kb_json_name(js, "group", group->name);
 	kb_json_string(js, "state", group->state);
 	kb_json_string(js, "type", group->kind);
 	kb_json_u64(js, "members", group->members_count);
@@ -298,20 +287,21 @@ static void group_members(struct kb_json *js, const struct kb_snap *now, size_t 
 	kb_json_u64(js, "unread_partitions", lag->unread);
 	kb_json_u64(js, "unknown_partitions", lag->unknown);
 	rate_json(js, "records_per_second", now->group_rates[i]);
+	if (group->share)
+		kb_queue_json_sums(js, group);
 }
 
-static void groups_json(struct kb_json *js, const struct kb_snap *now, const struct kb_view *view)
+static void groups_json(struct kb_json *js, const struct kb_snap *now, const struct kb_view *view, bool share)
 {
 	struct kb_rank *list = kb_alloc(now->groups.count * sizeof(*list));
 	size_t i, count = 0, shown;
 
 	for (i = 0; i < now->groups.count; i++)
-		if (wanted(view, now->groups.list[i].name))
+		if (now->groups.list[i].share == share && wanted(view, now->groups.list[i].name))
 			list[count++] = (struct kb_rank){ i, (double)now->lags[i].records };
 	shown = kb_rank_choose(list, count, view->max);
-	kb_json_bool(js, "groups_late", now->groups_late);
-	kb_json_u64(js, "groups_found", count);
-	kb_json_array(js, "groups");
+	kb_json_u64(js, share ? "queues_found" : "groups_found", count);
+	kb_json_array(js, share ? "queues" : "groups");
 	for (i = 0; i < shown; i++) {
 		kb_json_object(js, NULL);
 		group_members(js, now, list[i].index);
@@ -327,8 +317,11 @@ void kb_watch_json_group(struct kb_json *js, const struct kb_snap *snap, const s
 	struct kb_rank *list = kb_alloc(group->count * sizeof(*list));
 	size_t i, shown;
 
-	for (i = 0; i < group->count; i++)
-		list[i] = (struct kb_rank){ i, (double)group->offsets[i].lag };
+	for (i = 0; i < group->count; i++) {
+		const struct kb_group_offset *at = &group->offsets[i];
+
+		list[i] = (struct kb_rank){ i, at->queue && at->queue->problem ? 1e18 : (double)at->lag };
+	}
 	shown = kb_rank_choose(list, group->count, max);
 	kb_json_object(js, NULL);
 	group_members(js, snap, (size_t)(group - snap->groups.list));
@@ -338,16 +331,20 @@ void kb_watch_json_group(struct kb_json *js, const struct kb_snap *snap, const s
 		const struct kb_group_member *owner = at->owner < 0 ? NULL : &group->members[at->owner];
 
 		kb_json_object(js, NULL);
-		name_json(js, "topic", at->topic);
+		kb_json_name(js, "topic", at->topic);
 		kb_json_s64(js, "partition", at->partition);
 		kb_json_known(js, "current_offset", at->position < 0 ? at->committed : at->position);
 		kb_json_known(js, "log_end_offset", at->end);
 		kb_json_known(js, "lag_records", at->lag);
 		kb_json_known(js, "lag_ms", at->lag_ms);
-		name_json(js, "member", owner ? owner->id : "");
+		kb_json_name(js, "member", owner ? owner->id : "");
+		if (at->queue)
+			kb_queue_json_partition(js, at->queue);
 		kb_json_object_end(js);
 	}
 	kb_json_array_end(js);
+	if (group->share && !snap->groups.hidden)
+		kb_queue_json_jobs(js, group, max);
 	kb_json_object_end(js);
 	free(list);
 }
@@ -373,7 +370,7 @@ static void processes_json(struct kb_json *js, const struct kb_snap *now, const 
 
 		kb_json_object(js, NULL);
 		kb_json_u64(js, "pid", process->pid);
-		name_json(js, "name", process->name);
+		kb_json_name(js, "name", process->name);
 		kb_json_string(js, "topic", process->topic);
 		kb_json_u64(js, "partitions", process->count);
 		kb_json_bool(js, "reads", reads);
@@ -413,7 +410,9 @@ void kb_watch_json(struct kb_json *js, const struct kb_watch *watch, const struc
 	peers_json(js, now);
 	listeners_json(js, now);
 	topics_json(js, now, view);
-	groups_json(js, now, view);
+	kb_json_bool(js, "groups_late", now->groups_late);
+	groups_json(js, now, view, false);
+	groups_json(js, now, view, true);
 	processes_json(js, now, view);
 	kb_json_object_end(js);
 }

@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "cluster/redundancy.h"
+#include "groups/queue.h"
 #include "kbroker.h"
 #include "watch/watch.h"
 
@@ -348,6 +349,15 @@ static bool is_behind(const struct kb_snap *now, size_t i)
 	       (group->members_count || now->at_ms - group->state_ms < GROUP_AGE_MS);
 }
 
+static const char *behind_format(const struct kb_group *group)
+{
+	if (group->share)
+		return group->members_count ? "The oldest job of queue %s is %s old; %" PRId64 " unfinished." :
+		       "Queue %s has no workers, and its oldest job is %s old; %" PRId64 " unfinished. Start them.";
+	return group->members_count ? "Group %s is %s behind: %" PRId64 " records." :
+	       "Group %s has no members and is %s behind: %" PRId64 " records. Start its consumers.";
+}
+
 static void check_groups(struct kb_watch *watch)
 {
 	const struct kb_snap *now = &watch->now;
@@ -361,12 +371,48 @@ static void check_groups(struct kb_watch *watch)
 			continue;
 		kb_human_span(now->lags[i].ms, span);
 		add(watch, KB_NOTICE_WARNING, kbroker_about("group describe %s", group->name, "group list"),
-		    group->members_count ? "Group %s is %s behind: %" PRId64 " records." :
-		    "Group %s has no members and is %s behind: %" PRId64 " records. Start its consumers.",
-		    group->name, span, now->lags[i].records);
+		    behind_format(group), group->name, span, now->lags[i].records);
 	}
 	if (behind > NAMED_MAX)
 		add(watch, KB_NOTICE_WARNING, kbroker("group top"), "%zu more groups are behind.", behind - NAMED_MAX);
+}
+
+/* Returns whether there was anything to say. A loss is news until the queue has got ahead of retention. */
+static bool check_queue(struct kb_watch *watch, const struct kb_group *group)
+{
+	const struct kb_group_offset *stuck = NULL, *losing = NULL;
+	struct kb_queue sum;
+	size_t count = kb_queue_sum(group, &sum), i;
+	char more[64] = "";
+
+	for (i = group->count; i--;) {
+		const struct kb_group_offset *at = &group->offsets[i];
+
+		if (at->queue->problem)
+			stuck = at;
+		if (KB_QUEUE(at->queue, LOST) > 0 && at->position <= at->start)
+			losing = at;
+	}
+	if (count > 1)
+		snprintf(more, sizeof(more), " and %zu more partition%s", count - 1, plural(count - 1));
+	if (stuck)
+		add(watch, KB_NOTICE_ERROR, kbroker_about("group describe %s", group->name, "group list"),
+		    "Queue %s is stuck in %s/%" PRId32 "%s: %s.", group->name, stuck->topic, stuck->partition, more,
+		    stuck->queue->problem);
+	if (losing)
+		add(watch, KB_NOTICE_WARNING, kbroker_about("topic describe %s --configs", losing->topic, "topic list"),
+		    "Queue %s lost %" PRId64 " job%s that retention deleted.", group->name, KB_QUEUE(&sum, LOST),
+		    plural((size_t)KB_QUEUE(&sum, LOST)));
+	return stuck || losing;
+}
+
+static void check_queues(struct kb_watch *watch)
+{
+	const struct kb_groups *groups = &watch->now.groups;
+	size_t i, named = 0;
+
+	for (i = 0; i < groups->count && named < NAMED_MAX; i++)
+		named += groups->list[i].share && check_queue(watch, &groups->list[i]);
 }
 
 /* Readers of committed records wait behind an open transaction. */
@@ -429,6 +475,7 @@ void kb_notices_find(struct kb_watch *watch, const struct kb_snap *before)
 	check_space(watch);
 	check_syncs(watch, before);
 	check_groups(watch);
+	check_queues(watch);
 	check_transactions(watch);
 	check_processes(watch);
 }

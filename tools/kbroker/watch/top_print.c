@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "groups/queue.h"
 #include "kbroker.h"
 #include "objects.h"
 #include "watch/rank.h"
@@ -55,16 +56,6 @@ static void time_cell(struct kb_table *tab, double ms)
 		kb_table_cell(tab, "%s", time_text(ms, text));
 	else
 		kb_table_cell(tab, "%g", ms);
-}
-
-static void span_cell(struct kb_table *tab, int64_t ms)
-{
-	char text[24];
-
-	if (kb.out_tty || ms < 0)
-		kb_table_cell(tab, "%s", kb_human_span(ms, text));
-	else
-		kb_table_cell(tab, "%" PRId64, ms);
 }
 
 /* ---- the order of rows ---- */
@@ -124,7 +115,32 @@ static void group_row(struct kb_table *tab, const struct kb_snap *now, size_t i)
 	kb_table_cell(tab, "%" PRIu32, group->members_count);
 	rate_cell(tab, now->group_rates[i]);
 	kb_table_cell(tab, "%" PRId64 "%s", now->lags[i].records, now->lags[i].unknown ? "+" : "");
-	span_cell(tab, now->lags[i].ms);
+	kb_table_span(tab, now->lags[i].ms);
+}
+
+static void queue_row(struct kb_table *tab, const struct kb_snap *now, size_t i)
+{
+	const struct kb_group *group = &now->groups.list[i];
+	struct kb_queue sum;
+
+	kb_queue_sum(group, &sum);
+	kb_table_cell(tab, "%s", group->name);
+	kb_table_known(tab, group->members_count);
+	rate_cell(tab, now->group_rates[i]);
+	kb_table_cell(tab, "%" PRId64 "%s", KB_QUEUE(&sum, WAITING), now->lags[i].unknown ? "+" : "");
+	kb_table_known(tab, KB_QUEUE(&sum, WORKING));
+	kb_table_known(tab, KB_QUEUE(&sum, DELAYED));
+	kb_table_known(tab, KB_QUEUE(&sum, RETRIES));
+	kb_table_known(tab, KB_QUEUE(&sum, DEAD));
+	kb_table_known(tab, KB_QUEUE(&sum, LOST));
+	kb_table_span(tab, now->lags[i].records ? now->lags[i].ms : -1);
+	if (!group->jobs_count)
+		kb_table_cell(tab, "-");
+	else if (group->jobs->pid < 0)
+		kb_table_cell(tab, "%s%s", kb_job_worker(group->jobs), group->jobs_count > 1 ? ",..." : "");
+	else
+		kb_table_cell(tab, "%s[%" PRId64 "]%s", group->jobs->name, group->jobs->pid,
+			      group->jobs_count > 1 ? ",..." : "");
 }
 
 static void process_row(struct kb_table *tab, const struct kb_snap *now, size_t i)
@@ -142,7 +158,7 @@ static void process_row(struct kb_table *tab, const struct kb_snap *now, size_t 
 		kb_table_cell(tab, "%" PRId64, process->records);
 	else
 		kb_table_cell(tab, "-");
-	span_cell(tab, reads ? process->lag_ms : -1);
+	kb_table_span(tab, reads ? process->lag_ms : -1);
 	kb_table_cell(tab, "%" PRIu64, process->lost);
 }
 
@@ -163,6 +179,8 @@ static void peer_row(struct kb_table *tab, const struct kb_snap *now, size_t i)
 static const char *const topic_heads[] = { "TOPIC", ">RECORDS/S", ">BYTES/S", ">PRODUCE-P99", ">FETCH-P99",
 	">RECORDS", ">BYTES", ">PARTITIONS", ">LEADERLESS", ">UNDER-REPLICATED", ">OFFLINE" };
 static const char *const group_heads[] = { "GROUP", "STATE", ">MEMBERS", ">RECORDS/S", ">LAG", ">LAG-TIME" };
+static const char *const queue_heads[] = { "QUEUE", ">WORKERS", ">JOBS/S", ">WAITING", ">WORKING", ">DELAYED",
+	">RETRIES", ">DEAD", ">LOST", ">OLDEST", "HELD-BY" };
 static const char *const process_heads[] = { "PROCESS", ">PID", "TOPIC", "OPENED-FOR", ">RECORDS/S", ">LAG",
 	">LAG-TIME", ">LOST" };
 static const char *const peer_heads[] = { "BROKER", "ADDRESS", "STATE", ">LEADS", ">REPLICAS", ">OUT-OF-SYNC" };
@@ -171,6 +189,7 @@ static const char *const peer_heads[] = { "BROKER", "ADDRESS", "STATE", ">LEADS"
 static const char *const topic_spare[] = { "RECORDS", "PARTITIONS", "BYTES", "FETCH-P99", "PRODUCE-P99",
 	"BYTES/S", NULL };
 static const char *const group_spare[] = { "MEMBERS", NULL };
+static const char *const queue_spare[] = { "HELD-BY", "DELAYED", "LOST", "RETRIES", "WORKERS", NULL };
 static const char *const process_spare[] = { "OPENED-FOR", "RECORDS/S", NULL };
 static const char *const peer_spare[] = { "REPLICAS", NULL };
 
@@ -183,17 +202,29 @@ static const struct {
 } tables[] = {
 	[KB_TOP_TOPICS] = { topic_heads, topic_spare, ARRAY_SIZE(topic_heads), topic_weight, topic_row },
 	[KB_TOP_GROUPS] = { group_heads, group_spare, ARRAY_SIZE(group_heads), group_weight, group_row },
+	[KB_TOP_QUEUES] = { queue_heads, queue_spare, ARRAY_SIZE(queue_heads), group_weight, queue_row },
 	[KB_TOP_PROCESSES] = { process_heads, process_spare, ARRAY_SIZE(process_heads), process_weight, process_row },
 	[KB_TOP_BROKERS] = { peer_heads, peer_spare, ARRAY_SIZE(peer_heads), peer_weight, peer_row },
 };
 
+/* Two tables divide the list of groups between them. */
+static bool belongs(const struct kb_snap *now, enum kb_top_part part, size_t i)
+{
+	return (part != KB_TOP_GROUPS && part != KB_TOP_QUEUES) || now->groups.list[i].share == (part == KB_TOP_QUEUES);
+}
+
 static size_t entries(const struct kb_snap *now, enum kb_top_part part)
 {
+	size_t count = 0, i;
+
 	switch (part) {
 	case KB_TOP_TOPICS:
 		return now->topics_count;
 	case KB_TOP_GROUPS:
-		return now->groups.count;
+	case KB_TOP_QUEUES:
+		for (i = 0; i < now->groups.count; i++)
+			count += belongs(now, part, i);
+		return count;
 	case KB_TOP_PROCESSES:
 		return now->processes_count;
 	case KB_TOP_BROKERS:
@@ -205,12 +236,13 @@ static size_t entries(const struct kb_snap *now, enum kb_top_part part)
 
 static void print_table(const struct kb_snap *now, enum kb_top_part part, size_t rows, size_t columns)
 {
-	size_t count = entries(now, part), i;
+	size_t count = entries(now, part), i, n;
 	struct kb_rank *list = kb_alloc(count * sizeof(*list));
 	struct kb_table *tab = kb_table_new(tables[part].heads, tables[part].columns);
 
-	for (i = 0; i < count; i++)
-		list[i] = (struct kb_rank){ i, tables[part].weight(now, i) };
+	for (i = 0, n = 0; n < count; i++)
+		if (belongs(now, part, i))
+			list[n++] = (struct kb_rank){ i, tables[part].weight(now, i) };
 	kb_rank_sort(list, count);
 	for (i = 0; i < count && i < rows; i++)
 		tables[part].row(tab, now, list[i].index);

@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "groups/queue.h"
 #include "kbroker.h"
 #include "objects.h"
 #include "web/web.h"
@@ -370,17 +371,38 @@ static void latency_metrics(const struct metrics *m)
 
 /* ---- groups ---- */
 
-enum offset_value {
+/* Values below these are the KBROKER_A_QUEUE_* of kb_queue_counts. */
+enum {
+	QUEUE_OLDEST = KBROKER_A_QUEUE_MAX + 1,
+	QUEUE_STUCK,
 	GROUP_OFFSET,
 	GROUP_LAG,
 	GROUP_LAG_MS,
 };
 
-static int64_t offset_value(const struct kb_group_offset *at, enum offset_value which)
+/* negative if it is not known */
+static double offset_value(const struct kb_group_offset *at, int which)
 {
-	if (which == GROUP_OFFSET)
-		return at->position < 0 ? at->committed : at->position;
-	return which == GROUP_LAG ? at->lag : at->lag_ms;
+	switch (which) {
+	case GROUP_OFFSET:
+		return (double)(at->position < 0 ? at->committed : at->position);
+	case GROUP_LAG:
+		return (double)at->lag;
+	case GROUP_LAG_MS:
+	case QUEUE_OLDEST:
+		return (double)at->lag_ms / 1000;
+	case QUEUE_STUCK:
+		return !!at->queue->problem;
+	default:
+		return (double)at->queue->figures[which];
+	}
+}
+
+/* the beginning of a sample, up to the end of the group's name */
+static void begin_group(const struct metrics *m, const char *name, const struct kb_group *group)
+{
+	fprintf(m->out, "%s{%s=\"", name, group->share ? "group" : "consumergroup");
+	label(m, group->name);
 }
 
 /* The leader always has the log, which the lag is told from; the group's coordinator may have no replica. */
@@ -394,31 +416,29 @@ static bool is_led_here(const struct metrics *m, const struct kb_group_offset *a
 	return part && part->leader >= 0 ? part->leader == m->now->broker.id : m->speaks;
 }
 
-static void offset_metric(const struct metrics *m, const char *name, const char *help, enum offset_value which)
+static void offset_metric(const struct metrics *m, const char *name, const char *help, int which)
 {
 	size_t i, n;
 
-	family(m, name, "gauge", help);
+	family(m, name, strstr(name, "_total") ? "counter" : "gauge", help);
 	for (i = 0; i < m->now->groups.count; i++) {
 		const struct kb_group *group = &m->now->groups.list[i];
 
-		for (n = 0; n < group->count; n++) {
-			int64_t value = offset_value(&group->offsets[n], which);
+		for (n = 0; group->share == (which < GROUP_OFFSET) && n < group->count; n++) {
+			double value = offset_value(&group->offsets[n], which);
 
 			if (value < 0 || !is_led_here(m, &group->offsets[n]))
 				continue;
-			fprintf(m->out, "%s{consumergroup=\"", name);
-			label(m, group->name);
+			begin_group(m, name, group);
 			fputs("\",topic=\"", m->out);
 			label(m, group->offsets[n].topic);
-			fprintf(m->out, "\",partition=\"%" PRId32 "\"} %.17g\n", group->offsets[n].partition,
-				which == GROUP_LAG_MS ? (double)value / 1000 : (double)value);
+			fprintf(m->out, "\",partition=\"%" PRId32 "\"} %.17g\n", group->offsets[n].partition, value);
 		}
 	}
 }
 
 /* of the groups that this broker coordinates: their members, or their partitions that are not read yet */
-static void count_metric(const struct metrics *m, const char *name, const char *help, bool members)
+static void count_metric(const struct metrics *m, const char *name, const char *help, bool share, bool members)
 {
 	size_t i;
 
@@ -426,10 +446,9 @@ static void count_metric(const struct metrics *m, const char *name, const char *
 	for (i = 0; i < m->now->groups.count; i++) {
 		const struct kb_group *group = &m->now->groups.list[i];
 
-		if (group->coordinator >= 0 && group->coordinator != m->now->broker.id)
+		if (group->share != share || (group->coordinator >= 0 && group->coordinator != m->now->broker.id))
 			continue;
-		fprintf(m->out, "%s{consumergroup=\"", name);
-		label(m, group->name);
+		begin_group(m, name, group);
 		fprintf(m->out, "\"} %zu\n", members ? group->members_count : m->now->lags[i].unread);
 	}
 }
@@ -438,14 +457,28 @@ static void group_metrics(const struct metrics *m)
 {
 	if (!m->now->groups.count)
 		return;
-	count_metric(m, "kafka_consumergroup_members", "Members of the consumer group.", true);
+	count_metric(m, "kafka_consumergroup_members", "Members of the consumer group.", false, true);
 	count_metric(m, "kbroker_consumergroup_unread_partitions",
-		     "Partitions with records whose lag is not known, because no client has committed there.", false);
+		     "Partitions with records whose lag is not known, because no client has committed there.",
+		     false, false);
 	offset_metric(m, "kafka_consumergroup_current_offset", "Offset of the next record that the group will consume.",
 		      GROUP_OFFSET);
 	offset_metric(m, "kafka_consumergroup_lag", "Records that the group is behind.", GROUP_LAG);
 	offset_metric(m, "kafka_consumergroup_lag_seconds", "Age of the next record that the group will consume.",
 		      GROUP_LAG_MS);
+}
+
+static void queue_metrics(const struct metrics *m)
+{
+	const struct kb_queue_count *count;
+
+	if (!kb_queues_any(&m->now->groups))
+		return;
+	count_metric(m, "kbroker_queue_workers", "Workers and clients of the share group.", true, true);
+	for (count = kb_queue_counts; count->key; count++)
+		offset_metric(m, count->metric, count->help, count->type);
+	offset_metric(m, "kbroker_queue_oldest_job_seconds", "Age of the first unfinished job.", QUEUE_OLDEST);
+	offset_metric(m, "kbroker_queue_stuck", "1 if jobs or dead letters are stuck: see kbroker top.", QUEUE_STUCK);
 }
 
 void kb_web_metrics(FILE *out, const struct kb_watch *watch, bool open)
@@ -463,6 +496,7 @@ void kb_web_metrics(FILE *out, const struct kb_watch *watch, bool open)
 		transaction_metrics(&m);
 		latency_metrics(&m);
 		group_metrics(&m);
+		queue_metrics(&m);
 	}
 	if (open)
 		fputs("# EOF\n", out);

@@ -101,3 +101,35 @@ groups:
         annotations:
           summary: "Group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in topic {{ $labels.topic }}"
           description: "Its consumers have stopped, or are too slow. See kbroker group describe."
+      - alert: KbrokerQueueStuck
+        expr: max by (job, group, topic) (kbroker_queue_stuck) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Queue {{ $labels.group }} is stuck in topic {{ $labels.topic }}"
+          description: "kbroker group describe says why."
+      - alert: KbrokerQueueLosesJobs
+        expr: sum by (job, group, topic) (increase(kbroker_queue_lost_total[15m])) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "Retention deletes jobs of topic {{ $labels.topic }} that queue {{ $labels.group }} has not finished"
+          description: "Start more workers, or raise retention.ms and retention.bytes of the topic."
+      - alert: KbrokerQueueJobsFail
+        expr: >-
+          sum by (job, group, topic)
+          (increase(kbroker_queue_dead_letters_total[15m]) + increase(kbroker_queue_dropped_total[15m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "Queue {{ $labels.group }} has given up jobs of topic {{ $labels.topic }}"
+          description: "kbroker group describe names the topic of the dead letters, and kbroker group redrive retries them."
+      - alert: KbrokerQueueBehind
+        expr: max by (job, group, topic) (kbroker_queue_oldest_job_seconds) > 600
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The oldest job of queue {{ $labels.group }} in topic {{ $labels.topic }} is {{ $value | humanizeDuration }} old"
+          description: "Its workers have stopped, hang, or are too slow. See kbroker group describe."

@@ -158,6 +158,21 @@ function topicBadges(topic) {
   return badges;
 }
 
+// Of a share group, or of one of its partitions
+function queueBadges(queue) {
+  return [...(queue.stuck || queue.stuck_partitions ? [["stuck", "error"]] : []),
+    ...["failed", "dropped", "lost"].filter(key => queue[key]).map(key => [`${count(queue[key])} ${key}`, "warning"])];
+}
+
+const queueColumns = [
+  ...[["Waiting", "waiting"], ["Working", "working"], ["Delayed", "delayed", true], ["Retries", "retries", true],
+    ["Dead letters", "dead_letters", true]].map(([name, key, minor]) =>
+    ({ name, value: row => row.queue[key], text: row => count(row.queue[key]), number: true, minor })),
+  { name: "Oldest job", value: row => row.lag_ms, text: row => span(row.lag_records ? row.lag_ms : null), number: true },
+];
+
+const jobHost = job => job.node !== null ? `broker ${job.node}` : job.pid !== null ? "local" : job.host ?? "–";
+
 const tables = {
   brokers: new Table("brokers", [
     { name: "Broker", value: b => b.id, draw: (cell, b) => drawName(cell, `${b.id}`, null,
@@ -189,6 +204,25 @@ const tables = {
     { name: "Partitions", value: g => g.partitions, text: g => count(g.partitions), number: true, minor: true },
     { name: "State", value: g => g.state, text: g => g.state, minor: true },
   ], g => g.group, { column: 0, down: false }),
+  queues: new Table("queues", [
+    { name: "Group", value: g => g.group, draw: (cell, g) => drawName(cell, g.group, groupPage(g.group),
+      [g.members ? [plural(g.members, "worker"), "plain"] : ["no workers", "warning"], ...queueBadges(g.queue)]) },
+    { name: "Jobs/s", value: g => g.records_per_second, text: g => rate(g.records_per_second), number: true, minor: true },
+    ...queueColumns,
+  ], g => g.group, { column: 0, down: false }),
+  shares: new Table("shares", [
+    { name: "Partition", value: o => `${o.topic}/${o.partition}`,
+      draw: (cell, o) => drawName(cell, `${o.topic}/${o.partition}`, topicPage(o.topic), queueBadges(o.queue)) },
+    ...queueColumns,
+  ], o => `${o.topic}/${o.partition}`, { column: 1, down: true }),
+  jobs: new Table("jobs", [
+    { name: "Job", value: j => `${j.topic}/${j.partition}:${j.offset}`,
+      text: j => `${j.topic}/${j.partition}:${j.offset}${j.count > 1 ? `–${j.offset + j.count - 1}` : ""}` },
+    { name: "Worker", value: j => j.worker, text: j => j.worker },
+    { name: "Host", value: jobHost, text: jobHost, minor: true },
+    { name: "PID", value: j => j.pid, text: j => `${j.pid ?? "–"}`, number: true },
+    { name: "Attempt", value: j => j.attempt, text: j => count(j.attempt), number: true },
+  ], j => `${j.topic}/${j.partition}:${j.offset}`, { column: 0, down: false }),
   processes: new Table("processes", [
     { name: "Process", value: p => p.name, draw: (cell, p) => drawName(cell, p.name, null,
       p.lost ? [[`missed ${count(p.lost)}`, "warning"]] : []) },
@@ -277,19 +311,20 @@ const figures = {
 // @complete: the groups are all there are, and up to date
 function drawFigures(state, complete) {
   const totals = state.totals ?? { produced_per_second: null, produced_bytes_per_second: null, consumed_per_second: null };
-  const lag = state.groups.reduce((sum, group) => sum + group.lag_records, 0);
-  const oldest = state.groups.reduce((most, group) => Math.max(most, group.lag_ms), 0);
+  const groups = [...state.groups, ...state.queues];
+  const lag = groups.reduce((sum, group) => sum + group.lag_records, 0);
+  const oldest = groups.reduce((most, group) => Math.max(most, group.lag_ms), 0);
   const disk = state.disks[0];
   setText(figures.in.number, rate(totals.produced_per_second));
   setText(figures.in.note, [`${bytes(totals.produced_bytes_per_second)}/s`,
     ...(state.latency.produce_p99_ms === null ? [] : [`p99 ${within(state.latency.produce_p99_ms)}`])].join(", "));
   drawLine(figures.in.svg, state.history, moment => moment.produced_per_second);
   setText(figures.out.number, rate(totals.consumed_per_second));
-  setText(figures.out.note, complete ? `by ${plural(state.groups_found, "group")}` : "");
+  setText(figures.out.note, complete ? `by ${plural(groups.length, "group")}` : "");
   drawLine(figures.out.svg, state.history, moment => moment.consumed_per_second);
   setText(figures.lag.number, count(state.totals ? state.totals.lag_records : complete ? lag : null));
   setText(figures.lag.note, !complete ? "" : oldest ? `oldest waits for ${span(oldest)}` :
-    state.groups.some(group => group.unknown_partitions) ? "not known for all partitions" : lag ? "" : "all caught up");
+    groups.some(group => group.unknown_partitions) ? "not known for all partitions" : lag ? "" : "all caught up");
   drawLine(figures.lag.svg, state.history, moment => moment.lag_records);
   const known = disk && disk.size_bytes !== null;
   const used = known ? 1 - disk.free_bytes / disk.size_bytes : 0;
@@ -353,13 +388,17 @@ function drawOverview(state, find) {
   drawNotices(state.attention);
   $("running").hidden = !broker || broker.state !== "running";
   if (broker) {
-    drawFigures(state, !find && !state.groups_late && state.groups.length === state.groups_found);
+    drawFigures(state, !find && !state.groups_late && state.groups.length === state.groups_found &&
+      state.queues.length === state.queues_found);
     $("brokers-part").hidden = !state.brokers.length;
     tables.brokers.show(state.brokers);
     part("topics", state.topics, state.topics_found, "There is no topic yet: kbroker topic create orders");
     part("groups", state.groups, state.groups_found, state.groups_late ? "Their brokers have not answered yet." :
       "No consumer group has read anything yet.");
     $("groups-late").hidden = !state.groups_late || !state.groups.length;
+    part("queues", state.queues, state.queues_found, "");
+    $("queues-part").hidden = !state.queues.length;
+    $("queues-late").hidden = !state.groups_late;
     part("processes", state.processes, state.processes_found, state.processes_hidden ?
       "Only root can see which processes have topics open." : "No process has a topic open.");
     $("listeners-part").hidden = !state.listeners.length;
@@ -458,13 +497,36 @@ function drawRecords(topic, records) {
 
 // ---- one group ----
 
-function drawGroup(group) {
-  setText($("group-name"), group.group);
+function drawQueue(group) {
+  const stuck = group.offsets.find(o => o.queue.stuck);
+  const dead = [...new Set(group.offsets.map(o => o.queue.dead_letter_topic).filter(Boolean))];
+  setText($("group-line"), [plural(group.members, "worker"),
+    `${group.unknown_partitions ? "at least " : ""}${plural(group.lag_records, "unfinished job")}`,
+    `${count(group.queue.accepted)} accepted`, `${rate(group.records_per_second)} finished per second`].join(" · "));
+  setText($("group-dead"), dead.length ? `Dead letters go to ${dead.join(", ")}.` : "This group keeps no dead letters.");
+  setText($("group-stuck"), stuck ? `${stuck.topic}/${stuck.partition} is stuck: ${stuck.queue.stuck}.` : "");
+  tables.shares.show(group.offsets);
+  tables.jobs.show(group.jobs ?? []);
+  $("jobs").hidden = !group.jobs?.length;
+  $("jobs-note").hidden = !$("jobs").hidden;
+  setText($("jobs-note"), group.jobs ? "No worker holds a job." : "Only root can see who holds the jobs.");
+}
+
+function drawOffsets(group) {
   setText($("group-line"), [group.state, plural(group.members, "member"),
     `${group.unknown_partitions ? "at least " : ""}${count(group.lag_records)} records behind`,
     `${rate(group.records_per_second)} consumed per second`].join(" · "));
-  setText($("offsets-shown"), chosen(group.offsets.length, group.partitions, "those with the largest lag first"));
   tables.offsets.show(group.offsets);
+}
+
+function drawGroup(group) {
+  setText($("group-name"), group.group);
+  setText($("offsets-shown"), chosen(group.offsets.length, group.partitions, "those with the largest lag first"));
+  for (const id of ["group-dead", "shares", "jobs-part"]) $(id).hidden = !group.queue;
+  $("offsets").hidden = Boolean(group.queue);
+  $("group-stuck").hidden = !group.queue?.stuck_partitions;
+  if (group.queue) drawQueue(group);
+  else drawOffsets(group);
 }
 
 // ---- asking the server ----

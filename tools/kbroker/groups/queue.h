@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * The jobs of share groups. Their partitions are among the offsets of groups.h: the position is the start
+ * offset, and the lag counts all unfinished jobs.
+ */
+#ifndef KBROKER_TOOL_QUEUE_H
+#define KBROKER_TOOL_QUEUE_H
+
+#include "groups/groups.h"
+#include "json.h"
+
+/**
+ * struct kb_queue - a share group in one partition, or the sums over its partitions
+ * @figures: by KBROKER_A_QUEUE_*; -1 unknown
+ * @dead_topic: topic of the dead letters, NULL none
+ * @problem: why the partition is stuck, as a clause; NULL it is not
+ */
+struct kb_queue {
+	int64_t figures[KBROKER_A_QUEUE_MAX + 1];
+	char *dead_topic;
+	char *problem;
+};
+
+#define KB_QUEUE(queue, name) ((queue)->figures[KBROKER_A_QUEUE_##name])
+
+/**
+ * struct kb_job - jobs with consecutive offsets that are being worked on
+ * @topic: their topic
+ * @partition: its partition
+ * @offset: of the first one
+ * @count: how many
+ * @attempt: 1 for a first delivery
+ * @name: name of the process, or the member id of a client
+ * @pid: the process, -1 for a client
+ * @node: node.id of the process's broker, -1 for a client or without a cluster
+ * @member: the client, NULL if it is none or has left
+ */
+struct kb_job {
+	char *topic;
+	int32_t partition;
+	int64_t offset;
+	uint32_t count;
+	uint32_t attempt;
+	char *name;
+	int64_t pid;
+	int32_t node;
+	const struct kb_group_member *member;
+};
+
+/**
+ * struct kb_queue_count - a figure that can be summed over partitions
+ * @type: KBROKER_A_QUEUE_*
+ * @key: its name in JSON
+ * @metric: its name for Prometheus
+ * @help: its description there
+ */
+struct kb_queue_count {
+	int type;
+	const char *key;
+	const char *metric;
+	const char *help;
+};
+
+/* ended by an entry without @key */
+extern const struct kb_queue_count kb_queue_counts[];
+
+/* queue.c */
+bool kb_queues_any(const struct kb_groups *groups);
+int kb_queues_load(struct kb_nl *nl, const char *name, struct kb_groups *groups);
+void kb_queue_free(struct kb_group *group);
+/* the counts and the oldest age of all partitions; returns how many are stuck */
+size_t kb_queue_sum(const struct kb_group *group, struct kb_queue *sum);
+int64_t kb_queue_finished(const struct kb_queue *queue);
+void kb_queue_await_empty(struct kb_nl *nl, const char *name);
+
+/* queue_print.c; the JSON is members of an open object */
+const char *kb_job_worker(const struct kb_job *job);
+void kb_queue_print_sums(const struct kb_group *group);
+void kb_queue_print_partitions(const struct kb_group *group);
+void kb_queue_print_jobs(const struct kb_group *group);
+void kb_queue_json_sums(struct kb_json *js, const struct kb_group *group);
+void kb_queue_json_partition(struct kb_json *js, const struct kb_queue *queue);
+void kb_queue_json_jobs(struct kb_json *js, const struct kb_group *group, size_t max);
+
+#endif /* KBROKER_TOOL_QUEUE_H */
