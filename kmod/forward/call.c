@@ -68,14 +68,14 @@ KBR_EXPORT_IF_KUNIT(kbr_call_put);
 
 /* ---- waiting ---- */
 
-static int kbr_call_queue(struct kbr_calls *calls, struct kbr_call *call)
+static int kbr_call_queue(struct kbr_calls *calls, struct kbr_call *call, unsigned int max)
 {
 	int err = 0;
 
 	spin_lock(&calls->lock);
 	if (calls->stopped) {
 		err = -ENODEV;
-	} else if (calls->count >= KBR_CALLS_MAX) {
+	} else if (calls->count >= max) {
 		err = -EAGAIN;
 	} else {
 		calls->count++;
@@ -101,6 +101,22 @@ static bool kbr_call_leave(struct kbr_calls *calls, struct kbr_call *call)
 	return queued;
 }
 
+int kbr_call_start(struct kbr_broker *broker, struct kbr_call *call, unsigned int max)
+{
+	int err = call->body.err ?: kbr_call_queue(broker->calls, call, max);
+
+	if (!err && kbr_fetcher())
+		kbr_fetcher()->call(broker, call->peer);
+	return err;
+}
+
+bool kbr_call_finish(struct kbr_broker *broker, struct kbr_call *call)
+{
+	kbr_call_leave(broker->calls, call);
+	/* acquire: what kbr_call_end() wrote before */
+	return smp_load_acquire(&call->step) == KBR_CALL_DONE && !call->err;
+}
+
 /* Until @call is beyond @step. 0, -ETIMEDOUT, -EINTR. */
 static int kbr_call_await(struct kbr_calls *calls, const struct kbr_call *call, u8 step,
 			  unsigned int ms)
@@ -120,11 +136,9 @@ int kbr_call_wait(struct kbr_broker *broker, struct kbr_call *call, unsigned int
 	struct kbr_calls *calls = broker->calls;
 	int err;
 
-	err = call->body.err ?: kbr_call_queue(calls, call);
+	err = kbr_call_start(broker, call, KBR_CALLS_MAX);
 	if (err)
 		return err;
-	if (kbr_fetcher())
-		kbr_fetcher()->call(broker, call->peer);
 	err = kbr_call_await(calls, call, KBR_CALL_QUEUED, connect_ms) ?:
 	      kbr_call_await(calls, call, KBR_CALL_SENT, ms);
 	/* acquire: what kbr_call_end() wrote before */

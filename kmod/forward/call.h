@@ -22,6 +22,8 @@ struct kbr_broker;
 
 /* Calls of a broker that wait at the same time; one more is refused */
 #define KBR_CALLS_MAX		64
+/* Calls that a client causes are refused at this number, which leaves room for those of the broker */
+#define KBR_CALLS_FOR_CLIENTS	32
 /* Bytes of a request behind its header, and of an answer behind its own */
 #define KBR_CALL_BYTES_MAX	(1u << 20)
 
@@ -96,6 +98,14 @@ void kbr_call_put(struct kbr_call *call);
  */
 int kbr_call_wait(struct kbr_broker *broker, struct kbr_call *call, unsigned int connect_ms,
 		  unsigned int ms);
+/**
+ * kbr_call_start() - the same without waiting, unless @max calls wait; kbr_calls.wait is woken when it is DONE
+ *
+ * Return: 0, and kbr_call_finish() must follow; or as kbr_call_wait().
+ */
+int kbr_call_start(struct kbr_broker *broker, struct kbr_call *call, unsigned int max);
+/** kbr_call_finish() - the caller waits no longer; true: @call->answer is there */
+bool kbr_call_finish(struct kbr_broker *broker, struct kbr_call *call);
 
 /* For the fetcher: one caller at a time for each peer */
 

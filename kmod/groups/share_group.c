@@ -11,6 +11,22 @@
 #include "groups/share_log.h"
 #include "groups/share_store.h"
 
+const char *kbr_share_group_why(s16 code)
+{
+	switch (code) {
+	case KBR_KAFKA_GROUP_ID_NOT_FOUND:
+		return "no share group has this name, or a consumer group has it";
+	case KBR_KAFKA_NON_EMPTY_GROUP:
+		return "the group has consumers or workers: stop them first";
+	case KBR_KAFKA_GROUP_MAX_SIZE_REACHED:
+		return "the broker's group.memory.max.bytes is used up";
+	case KBR_KAFKA_UNSUPPORTED_VERSION:
+		return "the cluster's level is too low: run \"kbroker cluster upgrade\"";
+	default:
+		return NULL;
+	}
+}
+
 s16 kbr_share_group_check_locked(struct kbr_group *group)
 {
 	lockdep_assert_held(&group->lock);

@@ -53,6 +53,7 @@ struct kbr_share_entry {
  * @assigned: partitions that it is to fetch from
  * @epoch: member epoch
  * @previous_epoch: the one before, in case the member has not learned of @epoch
+ * @topics: kbr_groups.topics when all of @names had states
  * @deadline: when its session ends (monotonic)
  */
 struct kbr_share_member {
@@ -65,6 +66,7 @@ struct kbr_share_member {
 	struct kbr_group_parts assigned;
 	s32 epoch;
 	s32 previous_epoch;
+	int topics;
 	s64 deadline;
 };
 
@@ -89,7 +91,8 @@ struct kbr_share_lease {
  * @leases: struct kbr_share_lease
  * @workers: sum of their counts
  * @assigned_epoch: group epoch of the members' assignments
- * @topics: kbr_groups.topics when they were made
+ * @assigned_entries: @entries_count when they were made
+ * @topics: kbr_groups.topics of that time
  */
 struct kbr_share_group {
 	struct kbr_share_entry self;
@@ -102,6 +105,7 @@ struct kbr_share_group {
 	struct list_head leases;
 	u32 workers;
 	s32 assigned_epoch;
+	u32 assigned_entries;
 	int topics;
 };
 
@@ -119,6 +123,9 @@ s16 kbr_share_group_alter(struct kbr_group *group, struct kbr_group_offset *offs
 /** kbr_share_group_forget() - the same, but the group loses all partitions of each topic in @offsets */
 s16 kbr_share_group_forget(struct kbr_group *group, struct kbr_group_offset *offsets, unsigned int count,
 			   struct kbr_group_wait *wait);
+
+/** kbr_share_group_why() - Kafka's error @code in words, or NULL if its name says enough */
+const char *kbr_share_group_why(s16 code);
 
 /** kbr_share_group_check_locked() - settle its appends; Kafka's error unless it is a share group */
 s16 kbr_share_group_check_locked(struct kbr_group *group);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * ConsumerGroupHeartbeat 0-1 and ConsumerGroupDescribe 0-1: requests of the consumer group protocol.
- * This file decodes and encodes; the rules are in groups/group_consumer.c.
+ * ShareGroupHeartbeat 1 and ShareGroupDescribe 1 are the same with fewer fields.
+ * This file decodes and encodes; the rules are in groups/group_consumer.c and share_member.c.
  */
 #include <linux/mm.h>
 #include <linux/sched.h>
@@ -12,6 +13,8 @@
 #include "groups/group_consumer.h"
 #include "groups/group_internal.h"
 #include "groups/group_topics.h"
+#include "groups/share_group.h"
+#include "groups/share_member.h"
 #include "server/group_request.h"
 
 /* First version in which the client makes its member id, and may have a regular expression */
@@ -24,7 +27,12 @@
 #define KBR_MEMBER_CLASSIC	0
 #define KBR_MEMBER_CONSUMER	1
 
-/* ---- ConsumerGroupHeartbeat ---- */
+static bool kbr_consumer_shares(const struct kbr_request *req)
+{
+	return kbr_api_is_of_share_groups(req->header.key);
+}
+
+/* ---- ConsumerGroupHeartbeat, ShareGroupHeartbeat ---- */
 
 static void kbr_beat_tell(void *ctx, const struct kbr_consumer_answer *answer)
 {
@@ -82,6 +90,9 @@ static s16 kbr_beat_get_lists(struct kbr_request *req, struct kbr_consumer_beat 
 		(*names)[i] = kbr_get_string(r);
 	beat->names = *names;
 	beat->regex.len = -1;
+	beat->assignor.len = -1;
+	if (kbr_consumer_shares(req))
+		return 0;
 	if (req->header.version >= KBR_BEAT_OWN_ID)
 		beat->regex = kbr_get_nullable_string(r);
 	beat->assignor = kbr_get_nullable_string(r);
@@ -116,9 +127,9 @@ static bool kbr_beat_knows_assignor(const struct kbr_broker *broker, const struc
 static s16 kbr_beat_check(const struct kbr_request *req, const struct kbr_consumer_beat *beat,
 			  const struct kbr_str *group, const char **why)
 {
-	bool join = beat->epoch == KBR_CONSUMER_JOIN;
+	bool join = beat->epoch == KBR_CONSUMER_JOIN, shares = kbr_consumer_shares(req);
 
-	if (!kbr_consumer_supported(kbr_request_broker(req))) {
+	if (!shares && !kbr_consumer_supported(kbr_request_broker(req))) {
 		*why = "the cluster's level is too low: run \"kbroker cluster upgrade\"";
 		return KBR_KAFKA_UNSUPPORTED_VERSION;
 	}
@@ -139,9 +150,9 @@ static s16 kbr_beat_check(const struct kbr_request *req, const struct kbr_consum
 		*why = "the rack id is empty";
 	else if (join && beat->rebalance_timeout_ms < 0)
 		*why = "a member that joins must give its rebalance timeout";
-	else if (join && (!beat->owned_known || beat->owned.count))
+	else if (join && !shares && (!beat->owned_known || beat->owned.count))
 		*why = "a member that joins must have no partitions";
-	else if (join && beat->names_count < 0 && beat->regex.len < 0)
+	else if (join && (shares ? beat->names_count <= 0 : beat->names_count < 0 && beat->regex.len < 0))
 		*why = "a member that joins must give its subscription";
 	else if (beat->epoch == KBR_CONSUMER_AWAY && beat->instance_id.len < 0)
 		*why = "only a static member can leave for a time";
@@ -179,6 +190,7 @@ static bool kbr_beat_run(struct kbr_request *req, struct kbr_group_request *greq
 			 struct kbr_consumer_beat *beat, const struct kbr_str *name,
 			 struct kbr_str **names)
 {
+	bool shares = kbr_consumer_shares(req);
 	struct kbr_group *group = NULL;
 	const char *why = NULL;
 	bool answered;
@@ -190,15 +202,18 @@ static bool kbr_beat_run(struct kbr_request *req, struct kbr_group_request *greq
 		code = kbr_beat_get_lists(req, beat, names, &why) ?:
 		       kbr_beat_check_topics(req, beat, &why) ?:
 		       kbr_beat_check(req, beat, name, &why);
-	/* A member of a group that is gone joins again. */
+	/* A member of a consumer group that is gone joins again. */
 	if (!code)
 		group = kbr_group_request_find(req, name, beat->epoch == KBR_CONSUMER_JOIN,
-					       KBR_KAFKA_UNKNOWN_MEMBER_ID, &code);
+					       shares ? KBR_KAFKA_GROUP_ID_NOT_FOUND : KBR_KAFKA_UNKNOWN_MEMBER_ID, &code);
 	if (!group) {
-		kbr_beat_refuse(req, code, why);
+		kbr_beat_refuse(req, code, why ?: shares ? kbr_share_group_why(code) : NULL);
 		return true;
 	}
-	answered = kbr_consumer_beat(group, beat, kbr_clock_mono_ms(), &greq->wait, kbr_beat_tell, req);
+	if (shares)
+		answered = kbr_share_member_beat(group, beat, kbr_clock_mono_ms(), &greq->wait, kbr_beat_tell, req);
+	else
+		answered = kbr_consumer_beat(group, beat, kbr_clock_mono_ms(), &greq->wait, kbr_beat_tell, req);
 	kbr_group_put(group);
 	return answered;
 }
@@ -208,6 +223,7 @@ static bool kbr_beat_begin(struct kbr_request *req, struct kbr_group_request *gr
 	struct kbr_str name = kbr_get_string(&req->body), *names = NULL;
 	struct kbr_consumer_beat beat = {
 		.client_id = req->header.client_id,
+		.instance_id.len = -1,
 		.may_read = kbr_beat_may_read,
 		.access = READ_ONCE(kbr_request_broker(req)->acls->generation) +
 			  READ_ONCE(kbr_request_broker(req)->mappings->generation),
@@ -219,9 +235,11 @@ static bool kbr_beat_begin(struct kbr_request *req, struct kbr_group_request *gr
 	greq->answer_at = req->reply.len;
 	beat.member_id = kbr_get_string(&req->body);
 	beat.epoch = kbr_get_s32(&req->body);
-	beat.instance_id = kbr_get_nullable_string(&req->body);
+	if (!kbr_consumer_shares(req))
+		beat.instance_id = kbr_get_nullable_string(&req->body);
 	beat.rack = kbr_get_nullable_string(&req->body);
-	beat.rebalance_timeout_ms = kbr_get_s32(&req->body);
+	if (!kbr_consumer_shares(req))
+		beat.rebalance_timeout_ms = kbr_get_s32(&req->body);
 	kbr_request_client_host(req, host, sizeof(host));
 	beat.client_host = (struct kbr_str) { .at = host, .len = strlen(host) };
 	answered = kbr_beat_run(req, greq, &beat, &name, &names);
@@ -254,7 +272,7 @@ const struct kbr_handler kbr_handle_consumer_heartbeat = {
 	.group = &kbr_beat_calls,
 };
 
-/* ---- ConsumerGroupDescribe ---- */
+/* ---- ConsumerGroupDescribe, ShareGroupDescribe ---- */
 
 /* Partitions with the names of their topics; those of deleted ones are left out. */
 static void kbr_consumer_put_named(struct kbr_request *req, const struct kbr_group_parts *parts)
@@ -315,6 +333,24 @@ static void kbr_consumer_put_member(struct kbr_request *req, const struct kbr_gr
 	kbr_put_tags(w);
 }
 
+static void kbr_consumer_put_sharer(struct kbr_request *req, const struct kbr_share_member *member)
+{
+	struct kbr_wire_writer *w = &req->reply;
+	u32 i;
+
+	kbr_put_str(w, &member->id);
+	kbr_put_str(w, &member->rack);
+	kbr_put_s32(w, member->epoch);
+	kbr_put_string(w, member->client_id.at ?: "");
+	kbr_put_string(w, member->client_host.at ?: "");
+	kbr_put_count(w, member->names->count);
+	for (i = 0; i < member->names->count; i++)
+		kbr_put_str(w, &member->names->at[i]);
+	kbr_consumer_put_named(req, &member->assigned);
+	kbr_put_tags(w);
+	cond_resched();
+}
+
 /* Add one partition of each topic of @parts to @topics, unless that is NULL; how many there are */
 static u32 kbr_consumer_note_topics(const struct kbr_group_parts *parts,
 				    struct kbr_group_parts *topics)
@@ -338,8 +374,12 @@ static u32 kbr_consumer_note_topics(const struct kbr_group_parts *parts,
 static u32 kbr_consumer_note_group(struct kbr_group *group, struct kbr_group_parts *topics)
 {
 	const struct kbr_group_member *member;
+	const struct kbr_share_member *sharer;
 	u32 count = 0;
 
+	if (group->kind == KBR_GROUP_SHARE)
+		list_for_each_entry(sharer, &group->share->members, node)
+			count += kbr_consumer_note_topics(&sharer->assigned, topics);
 	list_for_each_entry(member, &group->members, node) {
 		count += kbr_consumer_note_topics(&member->consumer->assigned, topics);
 		count += kbr_consumer_note_topics(&member->consumer->target, topics);
@@ -374,10 +414,12 @@ static s16 kbr_consumer_put_group_locked(struct kbr_request *req, struct kbr_gro
 {
 	struct kbr_wire_writer *w = &req->reply;
 	const struct kbr_group_member *member;
+	const struct kbr_share_member *sharer;
+	bool shares = kbr_consumer_shares(req);
 	struct kbr_group_info info;
 
 	kbr_group_info_locked(group, &info);
-	if (info.kind != KBR_GROUP_CONSUMER)
+	if (info.kind != (shares ? KBR_GROUP_SHARE : KBR_GROUP_CONSUMER))
 		return KBR_KAFKA_GROUP_ID_NOT_FOUND;
 	if (kbr_access_uses_acls(kbr_request_broker(req))) {
 		if (!kbr_group_parts_alloc(NULL, topics, kbr_consumer_note_group(group, NULL)))
@@ -388,10 +430,13 @@ static s16 kbr_consumer_put_group_locked(struct kbr_request *req, struct kbr_gro
 	kbr_put_string(w, NULL);
 	kbr_put_str(w, &group->name);
 	kbr_put_string(w, kbr_group_state_name(info.state));
-	kbr_put_s32(w, group->consumer->epoch);
-	kbr_put_s32(w, group->consumer->target_epoch);
+	kbr_put_s32(w, shares ? info.generation : group->consumer->epoch);
+	kbr_put_s32(w, shares ? group->share->assigned_epoch : group->consumer->target_epoch);
 	kbr_put_str(w, &info.protocol);
-	kbr_put_count(w, group->members_count);
+	kbr_put_count(w, shares ? group->share->members_count : group->members_count);
+	if (shares)
+		list_for_each_entry(sharer, &group->share->members, node)
+			kbr_consumer_put_sharer(req, sharer);
 	list_for_each_entry(member, &group->members, node) {
 		kbr_consumer_put_member(req, member);
 		cond_resched();
@@ -424,10 +469,10 @@ static void kbr_consumer_put_missing(struct kbr_request *req, const struct kbr_s
 	struct kbr_wire_writer *w = &req->reply;
 
 	kbr_put_s16(w, code);
-	kbr_put_string(w, code == KBR_KAFKA_GROUP_ID_NOT_FOUND ?
+	kbr_put_string(w, code == KBR_KAFKA_GROUP_ID_NOT_FOUND && !kbr_consumer_shares(req) ?
 		       "no group of the consumer group protocol has this name" :
 		       code == KBR_KAFKA_TOPIC_AUTHORIZATION ?
-		       "the client may not describe all topics that the group reads" : NULL);
+		       "the client may not describe all topics that the group reads" : kbr_share_group_why(code));
 	kbr_put_str(w, name);
 	kbr_put_string(w, code == KBR_KAFKA_GROUP_ID_NOT_FOUND ?
 		       kbr_group_state_name(KBR_GROUP_DEAD) : "");

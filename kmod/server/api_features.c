@@ -3,6 +3,7 @@
  * The features that ApiVersions announces, and UpdateFeatures 0-2. They follow the level of a
  * cluster, so only an update that changes nothing succeeds.
  */
+#include "groups/share_store.h"
 #include "server/admin.h"
 #include "txn/txn.h"
 
@@ -16,6 +17,7 @@
  */
 #define KBR_FEATURES_EPOCH		0
 #define KBR_FEATURES_EPOCH_TXN_V2	2
+#define KBR_FEATURES_EPOCH_SHARE	3
 /* Kinds of updates: an upgrade, a safe downgrade and an unsafe one */
 #define KBR_UPDATE_UPGRADE		1
 #define KBR_UPDATE_UNSAFE		3
@@ -30,20 +32,30 @@ enum {
 	KBR_VERSIONS_TAG_FINALIZED,
 };
 
-/* A feature is at its highest level if all brokers serve that, and else at its lowest. */
+/* A feature is at its highest level if all brokers serve that, and else at its lowest. Oldest first. */
 static const struct kbr_feature {
 	const char *name;
 	s16 min;
 	s16 max;
+	s64 epoch;
 } kbr_features[] = {
-	{ "metadata.version", KBR_METADATA_VERSION, KBR_METADATA_VERSION },
-	{ "transaction.version", 0, KBR_TXN_VERSION_2 },
+	{ "metadata.version", KBR_METADATA_VERSION, KBR_METADATA_VERSION, KBR_FEATURES_EPOCH },
+	{ "transaction.version", 0, KBR_TXN_VERSION_2, KBR_FEATURES_EPOCH_TXN_V2 },
+	{ "share.version", 0, 1, KBR_FEATURES_EPOCH_SHARE },
 };
 
-/* A list of all features, or of the first one, with the levels that they support or with their highest */
-static void kbr_features_put_list(struct kbr_wire_writer *w, u32 tag, bool all)
+/* How many features are at their highest level */
+static u32 kbr_features_count(const struct kbr_request *req)
 {
-	u32 i, count = all ? ARRAY_SIZE(kbr_features) : 1, len = 1;
+	struct kbr_broker *broker = kbr_request_broker(req);
+
+	return kbr_txns_offer_v2(broker) ? 2 + kbr_share_groups_enabled(broker) : 1;
+}
+
+/* A list of the first @count features, with the levels that they support or with their highest */
+static void kbr_features_put_list(struct kbr_wire_writer *w, u32 tag, u32 count)
+{
+	u32 i, len = 1;
 
 	/* The number of features, the length of a name and its tags are a byte each. */
 	for (i = 0; i < count; i++)
@@ -60,20 +72,21 @@ static void kbr_features_put_list(struct kbr_wire_writer *w, u32 tag, bool all)
 
 void kbr_features_put(struct kbr_request *req)
 {
-	bool v2 = kbr_txns_offer_v2(kbr_request_broker(req));
+	u32 count = kbr_features_count(req);
 	struct kbr_wire_writer *w = &req->reply;
 
 	kbr_put_uvarint(w, 3);
-	kbr_features_put_list(w, KBR_VERSIONS_TAG_SUPPORTED, req->header.version >= KBR_VERSIONS_FEATURES_OFF);
+	kbr_features_put_list(w, KBR_VERSIONS_TAG_SUPPORTED,
+			      req->header.version >= KBR_VERSIONS_FEATURES_OFF ? ARRAY_SIZE(kbr_features) : 1);
 	kbr_put_tag(w, KBR_VERSIONS_TAG_EPOCH, sizeof(s64));
-	kbr_put_s64(w, v2 ? KBR_FEATURES_EPOCH_TXN_V2 : KBR_FEATURES_EPOCH);
-	kbr_features_put_list(w, KBR_VERSIONS_TAG_FINALIZED, v2);
+	kbr_put_s64(w, kbr_features[count - 1].epoch);
+	kbr_features_put_list(w, KBR_VERSIONS_TAG_FINALIZED, count);
 }
 
 /* Read one update; does it ask for what is so already? */
 static bool kbr_features_get_update(struct kbr_request *req, struct kbr_wire_reader *r, struct kbr_str *name)
 {
-	bool v2 = kbr_txns_offer_v2(kbr_request_broker(req));
+	u32 count = kbr_features_count(req);
 	const struct kbr_feature *feature;
 	s16 level;
 	s8 kind;
@@ -86,7 +99,7 @@ static bool kbr_features_get_update(struct kbr_request *req, struct kbr_wire_rea
 		return false;
 	for (feature = kbr_features; feature < kbr_features + ARRAY_SIZE(kbr_features); feature++)
 		if (kbr_str_equal(name, feature->name))
-			return level == (v2 ? feature->max : feature->min);
+			return level == (feature < kbr_features + count ? feature->max : feature->min);
 	return false;
 }
 

@@ -6,7 +6,8 @@
 #include <linux/ctype.h>
 
 #include "groups/group_consumer.h"
-#include "server/admin.h"
+#include "groups/share_store.h"
+#include "server/group_request.h"
 
 /* First version with features */
 #define KBR_VERSIONS_FEATURES		3
@@ -41,6 +42,8 @@ static bool kbr_api_is_served(const struct kbr_request *req, const struct kbr_ap
 		return false;
 	if ((api->key == KBR_API_CONSUMER_HEARTBEAT || api->key == KBR_API_CONSUMER_DESCRIBE) &&
 	    !kbr_consumer_supported(kbr_request_broker(req)))
+		return false;
+	if (kbr_api_is_of_share_groups(api->key) && !kbr_share_groups_enabled(kbr_request_broker(req)))
 		return false;
 	return api->key < KBR_API_PRIVATE && kbr_handler_find(api->key);
 }

@@ -8,6 +8,8 @@
  */
 #include <linux/slab.h>
 
+#include "broker/cluster.h"
+#include "groups/share_store.h"
 #include "server/group_request.h"
 
 /* How long groups may take to be ready, until the client is told to ask again, ms */
@@ -57,10 +59,10 @@ static bool kbr_group_request_ready(struct kbr_request *req, struct kbr_group_re
 	return kbr_group_request_looks(req, greq);
 }
 
-/* What it waits for if a transaction's coordinator has a question to answer first; else NULL */
+/* What it waits for if a transaction's coordinator or another broker has a question to answer first; else NULL */
 static wait_queue_head_t *kbr_group_request_head(const struct kbr_group_request *greq)
 {
-	return greq->txn && greq->txn->asking ? greq->txn->progress.head : NULL;
+	return greq->txn && greq->txn->asking ? greq->txn->progress.head : greq->head;
 }
 
 /* It waits for its group, or for that coordinator. False: answered meanwhile. */
@@ -153,6 +155,8 @@ static bool kbr_group_request_needs_name(const struct kbr_request *req)
 	case KBR_API_SYNC_GROUP:
 	case KBR_API_HEARTBEAT:
 	case KBR_API_LEAVE_GROUP:
+	case KBR_API_ALTER_SHARE_GROUP_OFFSETS:
+	case KBR_API_DELETE_SHARE_GROUP_OFFSETS:
 		return true;
 	default:
 		return false;
@@ -166,10 +170,13 @@ static enum kbr_acl_operation kbr_group_request_operation(const struct kbr_reque
 	case KBR_API_DESCRIBE_GROUPS:
 	case KBR_API_CONSUMER_DESCRIBE:
 	case KBR_API_OFFSET_FETCH:
+	case KBR_API_SHARE_GROUP_DESCRIBE:
+	case KBR_API_DESCRIBE_SHARE_GROUP_OFFSETS:
 		return KBR_ACL_DESCRIBE;
 	case KBR_API_DELETE_GROUPS:
 		return KBR_ACL_DELETE;
 	case KBR_API_OFFSET_DELETE:
+	case KBR_API_DELETE_SHARE_GROUP_OFFSETS:
 		/* without ACLs, whoever may read the topic */
 		return kbr_access_uses_acls(kbr_request_broker(req)) ? KBR_ACL_DELETE : KBR_ACL_READ;
 	default:
@@ -190,6 +197,12 @@ struct kbr_group *kbr_group_request_find(struct kbr_request *req, const struct k
 	}
 	if (!kbr_group_request_may(req, name, operation)) {
 		*code = KBR_KAFKA_GROUP_AUTHORIZATION;
+		return NULL;
+	}
+	if (kbr_api_is_of_share_groups(req->header.key) && !kbr_share_groups_enabled(kbr_request_broker(req))) {
+		/* Clients give up at the first code, and a broker that has just started knows no level yet. */
+		*code = kbr_cluster_level(kbr_request_broker(req)) ? KBR_KAFKA_UNSUPPORTED_VERSION :
+								     KBR_KAFKA_COORDINATOR_NOT_AVAILABLE;
 		return NULL;
 	}
 	group = kbr_group_find_for(kbr_request_broker(req), name, create,

@@ -15,6 +15,7 @@
 #define KBR_GROUP_REQUEST_DISK_MS	30000
 
 struct kbr_group_request;
+struct kbr_share_lags;
 struct kbr_txn_commit;
 
 /** struct kbr_group_request_name - a name that lives as long as its request */
@@ -56,6 +57,8 @@ struct kbr_group_request_calls {
  * @offsets: what is committed or deleted
  * @offsets_count: entries of @offsets
  * @answer_at: ConsumerGroupHeartbeat: where the reply begins that waits for the disk
+ * @lags: DescribeShareGroupOffsets: its calls to other brokers
+ * @head: it waits on this instead of @wait, or NULL
  */
 struct kbr_group_request {
 	const struct kbr_group_request_calls *calls;
@@ -72,6 +75,8 @@ struct kbr_group_request {
 	struct kbr_group_offset *offsets;
 	unsigned int offsets_count;
 	size_t answer_at;
+	struct kbr_share_lags *lags;
+	wait_queue_head_t *head;
 };
 
 /**
@@ -95,6 +100,12 @@ struct kbr_txn_commit {
 	unsigned int asked;
 	bool entered;
 };
+
+/** kbr_api_is_of_share_groups() - does the API @key need kbr_share_groups_enabled()? */
+static inline bool kbr_api_is_of_share_groups(s16 key)
+{
+	return key >= KBR_API_SHARE_GROUP_HEARTBEAT && key <= KBR_API_DELETE_SHARE_GROUP_OFFSETS;
+}
 
 /** kbr_group_request_start() - a handler's start(); the handler has its @group */
 enum kbr_request_state kbr_group_request_start(struct kbr_request *req);

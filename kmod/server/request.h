@@ -331,6 +331,8 @@ extern const struct kbr_handler kbr_handle_describe_log_dirs;
 extern const struct kbr_handler kbr_handle_describe_producers;
 extern const struct kbr_handler kbr_handle_consumer_heartbeat;
 extern const struct kbr_handler kbr_handle_consumer_describe;
+extern const struct kbr_handler kbr_handle_describe_share_offsets;
+extern const struct kbr_handler kbr_handle_change_share_offsets;
 extern const struct kbr_handler kbr_handle_list_config_resources;
 extern const struct kbr_handler kbr_handle_describe_topic_partitions;
 extern const struct kbr_handler kbr_handle_devgroup;

@@ -92,6 +92,11 @@ static const struct {
 	{ KBR_API_CONSUMER_DESCRIBE, &kbr_handle_consumer_describe },
 	{ KBR_API_LIST_CONFIG_RESOURCES, &kbr_handle_list_config_resources },
 	{ KBR_API_DESCRIBE_TOPIC_PARTITIONS, &kbr_handle_describe_topic_partitions },
+	{ KBR_API_SHARE_GROUP_HEARTBEAT, &kbr_handle_consumer_heartbeat },
+	{ KBR_API_SHARE_GROUP_DESCRIBE, &kbr_handle_consumer_describe },
+	{ KBR_API_DESCRIBE_SHARE_GROUP_OFFSETS, &kbr_handle_describe_share_offsets },
+	{ KBR_API_ALTER_SHARE_GROUP_OFFSETS, &kbr_handle_change_share_offsets },
+	{ KBR_API_DELETE_SHARE_GROUP_OFFSETS, &kbr_handle_change_share_offsets },
 	{ KBR_API_DEVGROUP, &kbr_handle_devgroup },
 	{ KBR_API_GROUP_VIEW, &kbr_handle_group_view },
 };

@@ -75,6 +75,8 @@ static bool kbr_versions_refuses(s16 key)
 	case KBR_API_LEAVE_GROUP:
 	case KBR_API_CONSUMER_HEARTBEAT:
 	case KBR_API_CONSUMER_DESCRIBE:
+	case KBR_API_SHARE_GROUP_HEARTBEAT:
+	case KBR_API_SHARE_GROUP_DESCRIBE:
 	case KBR_API_DELETE_GROUPS:
 	case KBR_API_OFFSET_DELETE:
 	case KBR_API_ELECT_LEADERS:
@@ -108,6 +110,9 @@ static const char *kbr_versions_text(const struct kbr_versions_test *vt, s16 key
 		snprintf(text, 16, "g%u", vt->round);
 		return text;
 	}
+	/* "g" is a consumer group */
+	if (!strcmp(field, "group") && key >= KBR_API_DESCRIBE_SHARE_GROUP_OFFSETS)
+		return "s";
 	if (!strcmp(field, "group") || !strcmp(field, "groups") || !strcmp(field, "key") ||
 	    !strcmp(field, "keys"))
 		return "g";
@@ -387,6 +392,11 @@ static const struct kbr_versions_rule kbr_versions_rules[] = {
 	OPEN(LIST_TRANSACTIONS),
 	NEEDS(CONSUMER_HEARTBEAT, GROUP(READ), TOPIC(DESCRIBE)),
 	NEEDS(CONSUMER_DESCRIBE, GROUP(DESCRIBE)),
+	NEEDS(SHARE_GROUP_HEARTBEAT, GROUP(READ), TOPIC(DESCRIBE)),
+	NEEDS(SHARE_GROUP_DESCRIBE, GROUP(DESCRIBE)),
+	NEEDS(DESCRIBE_SHARE_GROUP_OFFSETS, GROUP(DESCRIBE), TOPIC(DESCRIBE)),
+	NEEDS(ALTER_SHARE_GROUP_OFFSETS, GROUP(READ), TOPIC(READ)),
+	NEEDS(DELETE_SHARE_GROUP_OFFSETS, GROUP(DELETE), TOPIC(READ)),
 	NEEDS(LIST_CONFIG_RESOURCES, CLUSTER(DESCRIBE_CONFIGS)),
 	NEEDS(DESCRIBE_TOPIC_PARTITIONS, TOPIC(DESCRIBE)),
 	PEERS(DEVGROUP),

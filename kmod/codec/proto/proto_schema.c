@@ -1961,6 +1961,166 @@ static const struct kbr_field consumer_describe_response[] = {
 	END
 };
 
+/* ShareGroupHeartbeat 1, ShareGroupDescribe 1 */
+
+static const struct kbr_field share_heartbeat_request[] = {
+	FIELD("group", STRING),
+	FIELD("member_id", STRING),
+	FIELD("member_epoch", S32),
+	NULLABLE("rack_id", STRING),
+	NULLABLE_LIST("subscribed_topic_names", STRING, MOST(NAMES)),
+	END
+};
+
+static const struct kbr_field share_describe_member[] = {
+	FIELD("member_id", STRING),
+	NULLABLE("rack_id", STRING),
+	FIELD("member_epoch", S32),
+	FIELD("client_id", STRING),
+	FIELD("client_host", STRING),
+	LIST("subscribed_topic_names", STRING),
+	INNER("assignment", consumer_describe_assignment),
+	END
+};
+
+static const struct kbr_field share_describe_group[] = {
+	FIELD("error", S16),
+	NULLABLE("error_message", STRING),
+	FIELD("group", STRING),
+	FIELD("group_state", STRING),
+	FIELD("group_epoch", S32),
+	FIELD("assignment_epoch", S32),
+	FIELD("assignor_name", STRING),
+	ARRAY("members", share_describe_member),
+	FIELD("authorized_operations", S32),
+	END
+};
+
+static const struct kbr_field share_describe_response[] = {
+	FIELD("throttle_time_ms", S32),
+	ARRAY("groups", share_describe_group),
+	END
+};
+
+/* DescribeShareGroupOffsets 0-1 */
+
+static const struct kbr_field share_offsets_request_topic[] = {
+	FIELD("name", STRING),
+	LIST("partitions", S32, MOST(PARTS)),
+	END
+};
+
+static const struct kbr_field share_offsets_request_group[] = {
+	FIELD("group", STRING),
+	NULLABLE_ARRAY("topics", share_offsets_request_topic, 0, MOST(NAMES)),
+	END
+};
+
+static const struct kbr_field share_offsets_request[] = {
+	ARRAY("groups", share_offsets_request_group, MOST(NAMES)),
+	END
+};
+
+static const struct kbr_field share_offsets_partition[] = {
+	FIELD("partition", S32),
+	FIELD("offset", S64),
+	FIELD("leader_epoch", S32),
+	FIELD_SINCE("lag", S64, 1),
+	FIELD("error", S16),
+	NULLABLE("error_message", STRING),
+	END
+};
+
+static const struct kbr_field share_offsets_topic[] = {
+	FIELD("name", STRING),
+	FIELD("topic_id", UUID),
+	ARRAY("partitions", share_offsets_partition),
+	END
+};
+
+static const struct kbr_field share_offsets_group[] = {
+	FIELD("group", STRING),
+	ARRAY("topics", share_offsets_topic),
+	FIELD("error", S16),
+	NULLABLE("error_message", STRING),
+	END
+};
+
+static const struct kbr_field share_offsets_response[] = {
+	FIELD("throttle_time_ms", S32),
+	ARRAY("groups", share_offsets_group),
+	END
+};
+
+/* AlterShareGroupOffsets 0, DeleteShareGroupOffsets 0 */
+
+static const struct kbr_field share_alter_request_partition[] = {
+	FIELD("partition", S32),
+	FIELD("offset", S64),
+	END
+};
+
+static const struct kbr_field share_alter_request_topic[] = {
+	FIELD("name", STRING),
+	ARRAY("partitions", share_alter_request_partition, MOST(PARTS)),
+	END
+};
+
+static const struct kbr_field share_alter_request[] = {
+	FIELD("group", STRING),
+	ARRAY("topics", share_alter_request_topic, MOST(NAMES)),
+	END
+};
+
+static const struct kbr_field share_alter_partition[] = {
+	FIELD("partition", S32),
+	FIELD("error", S16),
+	NULLABLE("error_message", STRING),
+	END
+};
+
+static const struct kbr_field share_alter_topic[] = {
+	FIELD("name", STRING),
+	FIELD("topic_id", UUID),
+	ARRAY("partitions", share_alter_partition),
+	END
+};
+
+static const struct kbr_field share_alter_response[] = {
+	FIELD("throttle_time_ms", S32),
+	FIELD("error", S16),
+	NULLABLE("error_message", STRING),
+	ARRAY("topics", share_alter_topic),
+	END
+};
+
+static const struct kbr_field share_delete_request_topic[] = {
+	FIELD("name", STRING),
+	END
+};
+
+static const struct kbr_field share_delete_request[] = {
+	FIELD("group", STRING),
+	ARRAY("topics", share_delete_request_topic, MOST(NAMES)),
+	END
+};
+
+static const struct kbr_field share_delete_topic[] = {
+	FIELD("name", STRING),
+	FIELD("topic_id", UUID),
+	FIELD("error", S16),
+	NULLABLE("error_message", STRING),
+	END
+};
+
+static const struct kbr_field share_delete_response[] = {
+	FIELD("throttle_time_ms", S32),
+	FIELD("error", S16),
+	NULLABLE("error_message", STRING),
+	ARRAY("topics", share_delete_topic),
+	END
+};
+
 /* DeviceGroup 0: brokers of ours about device members (devgroup_wire.h) */
 
 static const struct kbr_field devgroup_request_member[] = {
@@ -2121,6 +2281,16 @@ const struct kbr_api kbr_apis[] = {
 	    list_resources_response),
 	API(DESCRIBE_TOPIC_PARTITIONS, "DescribeTopicPartitions", 0, 0, 0, 0,
 	    describe_topics_request, describe_topics_response),
+	API(SHARE_GROUP_HEARTBEAT, "ShareGroupHeartbeat", 1, 1, 1, 0, share_heartbeat_request,
+	    consumer_heartbeat_response),
+	API(SHARE_GROUP_DESCRIBE, "ShareGroupDescribe", 1, 1, 1, 0, consumer_describe_request,
+	    share_describe_response),
+	API(DESCRIBE_SHARE_GROUP_OFFSETS, "DescribeShareGroupOffsets", 0, 0, 1, 0, share_offsets_request,
+	    share_offsets_response),
+	API(ALTER_SHARE_GROUP_OFFSETS, "AlterShareGroupOffsets", 0, 0, 0, 0, share_alter_request,
+	    share_alter_response),
+	API(DELETE_SHARE_GROUP_OFFSETS, "DeleteShareGroupOffsets", 0, 0, 0, 0, share_delete_request,
+	    share_delete_response),
 	API(DEVGROUP, "DeviceGroup", 0, 0, 0, NEVER, devgroup_request, devgroup_response),
 	API(GROUP_VIEW, "GroupView", 0, 0, 0, NEVER, group_view_request, group_view_response),
 };
