@@ -64,7 +64,7 @@ void kbr_devnode_free(u32 minor)
 	xa_erase(&kbr_devnodes, minor);
 }
 
-struct kbr_devnode_group *kbr_devnode_create_group(struct kbr_topic *topic, const char *name, size_t len)
+struct kbr_devnode_group *kbr_devnode_create_group(struct kbr_topic *topic, const char *name, size_t len, bool queue)
 {
 	struct kbr_devnode_group *group;
 	kuid_t uid = kbr_user_charged(current_fsuid());
@@ -81,6 +81,7 @@ struct kbr_devnode_group *kbr_devnode_create_group(struct kbr_topic *topic, cons
 	kbr_topic_get(topic);
 	group->topic = topic;
 	group->uid = uid;
+	group->queue = queue;
 	group->len = len;
 	memcpy(group->name, name, len);
 	/* The limit above leaves a number for each. */

@@ -27,14 +27,16 @@ void kbr_devnode_free(u32 minor);
  * @minor: its number
  * @topic: a reference
  * @uid: who is charged for it
+ * @queue: it is "+group", of a share group
  * @len: bytes of @name
- * @name: of the group, without "@"
+ * @name: of the group, without "@" or "+"
  */
 struct kbr_devnode_group {
 	refcount_t ref;
 	u32 minor;
 	struct kbr_topic *topic;
 	kuid_t uid;
+	bool queue;
 	size_t len;
 	char name[];
 };
@@ -46,7 +48,7 @@ struct kbr_devnode_group {
  * Return: it, or ERR_PTR: -ENOSPC there are KBR_GROUP_NODES_MAX, or as many of this
  * user as one may have; -ENOMEM.
  */
-struct kbr_devnode_group *kbr_devnode_create_group(struct kbr_topic *topic, const char *name, size_t len);
+struct kbr_devnode_group *kbr_devnode_create_group(struct kbr_topic *topic, const char *name, size_t len, bool queue);
 void kbr_devnode_put_group(struct kbr_devnode_group *group);
 /** kbr_devnode_put_minor() - the same for who holds a reference and knows its minor */
 void kbr_devnode_put_minor(u32 minor);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * The character devices: device numbers, open, close and the other file
- * operations. Only this file, splice.c, quota.c and reopen.c wait.
+ * operations. Only this file, splice.c, queue.c, quota.c and reopen.c wait.
  *
  * Documentation/ABI/testing/dev-kbroker is the contract; comments cite its
  * sentences by number. The formats are in lines.c, record.c and batch.c.
@@ -40,7 +40,7 @@ static struct kbr_open **kbr_chardev_slot(struct file *file)
 	return (struct kbr_open **)&file->private_data;
 }
 
-static void kbr_open_free(struct kbr_open *open)
+void kbr_open_free(struct kbr_open *open)
 {
 	kbr_open_destroy_reader(open);
 	kbr_open_destroy_writer(open);
@@ -59,14 +59,14 @@ static int kbr_open_check_access(const struct kbr_topic *topic, const struct fil
 	return kbr_process_use_topic(file->f_cred, topic, what);
 }
 
-static int kbr_open_join(struct kbr_open *open, struct kbr_devnode *node, const struct cred *cred)
+static int kbr_open_join(struct kbr_open *open, struct kbr_devnode *node, struct file *file)
 {
 	const struct kbr_str name = { .at = node->group->name, .len = node->group->len };
 	int err;
 
-	if (!kbr_process_may_group(cred, node->topic->broker, &name))
+	if (!kbr_process_may_group(file->f_cred, node->topic->broker, &name))
 		return -EACCES;
-	err = kbr_member_join(open, node->group, &name);
+	err = node->group->queue ? kbr_jobs_open(open, node->group, file) : kbr_member_join(open, node->group, &name);
 	if (!err)
 		node->group = NULL;	/* taken over */
 	return err;
@@ -112,7 +112,7 @@ static int kbr_chardev_open(struct inode *inode, struct file *file)
 		goto out_put;
 	}
 	if (node.group) {
-		err = kbr_open_join(open, &node, file->f_cred);
+		err = kbr_open_join(open, &node, file);
 		if (err) {
 			kbr_handle_del(&open->handle);
 			kbr_open_free(open);
@@ -122,7 +122,9 @@ static int kbr_chardev_open(struct inode *inode, struct file *file)
 	file->private_data = open;
 	/* P5: the position is ours; lseek() moves it, the VFS's is not used. */
 	file->f_mode &= ~(FMODE_PREAD | FMODE_PWRITE);
-	file->f_mode |= FMODE_STREAM | FMODE_NOWAIT;
+	file->f_mode |= FMODE_STREAM;
+	if (!open->queue)
+		file->f_mode |= FMODE_NOWAIT;
 	err = 0;
 out_put:
 	if (node.group)

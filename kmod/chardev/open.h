@@ -36,6 +36,7 @@
 #include "forward/remote_read.h"
 
 struct kbr_async;
+struct kbr_open_queue;
 
 /* Buffers beyond this are given back after each call, bytes */
 #define KBR_OPEN_KEEP_BYTES	(2u << 20)
@@ -191,6 +192,7 @@ struct kbr_open_group {
  * @handle: what the broker layer shows of it; holds the topic
  * @part: its partition, NULL for "all" and for a group
  * @joined: NULL unless it is a member of a group; see kbr_open_group()
+ * @queue: NULL unless it is a worker of a queue; see queue.c
  * @reader: reading side
  * @writer: writing side
  * @former: what the file had before its broker was restarted, or NULL; see reopen.c
@@ -204,6 +206,7 @@ struct kbr_open {
 	struct kbr_handle handle;
 	struct kbr_partition *part;
 	struct kbr_open_group *joined;
+	struct kbr_open_queue *queue;
 	struct kbr_reader reader;
 	struct kbr_writer writer;
 	struct kbr_open *former;
@@ -341,6 +344,10 @@ static inline struct kbr_partition *kbr_reader_partition(struct kbr_open *open, 
 	return sp ? sp->part : kbr_open_partition(open, index);
 }
 
+/* queue.c */
+int kbr_jobs_open(struct kbr_open *open, struct kbr_devnode_group *node, struct file *file);
+wait_queue_head_t *kbr_jobs_wait_queue(struct kbr_open *open);
+
 /* Where to wait for records. */
 static inline wait_queue_head_t *kbr_open_wait_queue(struct kbr_open *open)
 {
@@ -352,6 +359,7 @@ static inline wait_queue_head_t *kbr_open_wait_queue(struct kbr_open *open)
 }
 
 /* chardev.c */
+void kbr_open_free(struct kbr_open *open);
 /** kbr_open_of() - the open of a device, NULL if @file is something else; valid as long as @file */
 struct kbr_open *kbr_open_of(struct file *file);
 ssize_t kbr_open_try_read(struct kbr_open *open, struct iov_iter *to, bool nowait, bool again);
@@ -458,6 +466,7 @@ ssize_t kbr_lines_read(struct kbr_open *open, struct iov_iter *to);
 ssize_t kbr_lines_write(struct kbr_open *open, struct iov_iter *from, struct kbr_write *write);
 int kbr_lines_finish(struct kbr_open *open, struct kbr_write *write);
 void kbr_lines_forget_killed(struct kbr_writer *writer);
+ssize_t kbr_record_copy(const struct kbr_record *rec, s32 partition, s32 leader_epoch, u32 flags, struct iov_iter *to);
 ssize_t kbr_record_read(struct kbr_open *open, struct iov_iter *to);
 ssize_t kbr_record_write(struct kbr_open *open, struct iov_iter *from, struct kbr_write *write);
 int kbr_record_user_size(const struct kbr_record *rec, size_t *size, u32 *headers_len);

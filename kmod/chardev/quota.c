@@ -51,7 +51,7 @@ static void kbr_open_remind_work(struct work_struct *work)
 	struct kbr_open *open = container_of(to_delayed_work(work), struct kbr_open, remind);
 
 	if (open->handle.mode & FMODE_READ)
-		kbr_open_wake_once(kbr_open_wait_queue(open));
+		kbr_open_wake_once(open->queue ? kbr_jobs_wait_queue(open) : kbr_open_wait_queue(open));
 	/* epoll may have joined the queue of the broker before its restart. */
 	for (; open && (open->handle.mode & FMODE_WRITE); open = open->former)
 		kbr_open_wake_once(&kbr_open_topic(open)->broker->unsynced_wait);

@@ -69,6 +69,40 @@ static bool kbr_record_put_headers(const struct kbr_record *rec, struct iov_iter
 	return true;
 }
 
+/* Copy @rec to the user, with @flags beside its own; its size, -EMSGSIZE, -EFAULT or -EBADMSG. */
+ssize_t kbr_record_copy(const struct kbr_record *rec, s32 partition, s32 leader_epoch, u32 flags, struct iov_iter *to)
+{
+	struct kbroker_record user;
+	u32 headers_len;
+	size_t size;
+	int ret;
+
+	ret = kbr_record_user_size(rec, &size, &headers_len);
+	if (ret)
+		return ret;
+	if (size > iov_iter_count(to))
+		return -EMSGSIZE;
+	user = (struct kbroker_record) {
+		.size = size,
+		.flags = flags | (rec->key ? 0 : KBROKER_RECORD_NULL_KEY) |
+			 (rec->value ? 0 : KBROKER_RECORD_NULL_VALUE),
+		.partition = partition,
+		.headers_count = rec->headers_count,
+		.offset = rec->offset,
+		.timestamp = rec->timestamp,
+		.key_len = rec->key_len,
+		.value_len = rec->value_len,
+		.headers_len = headers_len,
+		.leader_epoch = leader_epoch,
+	};
+	if (!kbr_record_put(&user, sizeof(user), to) ||
+	    !kbr_record_put(rec->key, rec->key_len, to) ||
+	    !kbr_record_put(rec->value, rec->value_len, to) ||
+	    !kbr_record_put_headers(rec, to))
+		return -EFAULT;
+	return size;
+}
+
 /**
  * kbr_record_read() - the next record
  * @open: the open
@@ -81,40 +115,15 @@ static bool kbr_record_put_headers(const struct kbr_record *rec, struct iov_iter
 ssize_t kbr_record_read(struct kbr_open *open, struct iov_iter *to)
 {
 	struct kbr_reader *reader = &open->reader;
-	const struct kbr_record *rec = &reader->rec;
-	struct kbroker_record user;
-	u32 headers_len;
-	size_t size;
-	int ret;
+	ssize_t ret;
 
 	ret = kbr_reader_next(open);
 	if (ret <= 0)
 		return ret;
-	ret = kbr_record_user_size(rec, &size, &headers_len);
-	if (ret)
-		return ret;
-	if (size > iov_iter_count(to))
-		return -EMSGSIZE;
-	user = (struct kbroker_record) {
-		.size = size,
-		.flags = (rec->key ? 0 : KBROKER_RECORD_NULL_KEY) |
-			 (rec->value ? 0 : KBROKER_RECORD_NULL_VALUE),
-		.partition = reader->part->index,
-		.headers_count = rec->headers_count,
-		.offset = rec->offset,
-		.timestamp = rec->timestamp,
-		.key_len = rec->key_len,
-		.value_len = rec->value_len,
-		.headers_len = headers_len,
-		.leader_epoch = reader->it.batch.leader_epoch,
-	};
-	if (!kbr_record_put(&user, sizeof(user), to) ||
-	    !kbr_record_put(rec->key, rec->key_len, to) ||
-	    !kbr_record_put(rec->value, rec->value_len, to) ||
-	    !kbr_record_put_headers(rec, to))
-		return -EFAULT;
-	kbr_reader_consume(open);
-	return size;
+	ret = kbr_record_copy(&reader->rec, reader->part->index, reader->it.batch.leader_epoch, 0, to);
+	if (ret > 0)
+		kbr_reader_consume(open);
+	return ret;
 }
 
 /* R1 to R3 of the ABI, as far as the struct alone tells. */

@@ -141,6 +141,12 @@ static inline s64 kbr_share_table_start(const struct kbr_share_table *t)
 	return t->count ? t->jobs[0].offset : t->next;
 }
 
+/** kbr_share_table_dying() - the number of jobs that wait for their dead letters */
+static inline u32 kbr_share_table_dying(const struct kbr_share_table *t)
+{
+	return t->in[KBR_JOB_REJECTED] + t->in[KBR_JOB_EXHAUSTED];
+}
+
 /** kbr_share_table_find() - index of the first job at or above @offset; @t->count if there is none */
 u32 kbr_share_table_find(const struct kbr_share_table *t, s64 offset);
 /**

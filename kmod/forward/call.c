@@ -45,6 +45,7 @@ struct kbr_call *kbr_call_new(s32 peer, s16 key, s16 version)
 	call->peer = peer;
 	call->key = key;
 	call->version = version;
+	call->answer_max = KBR_CALL_BYTES_MAX;
 	kbr_wire_writer_init(&call->body, KBR_CALL_BYTES_MAX, version >= kbr_api_find(key)->flexible);
 	return call;
 }
@@ -199,7 +200,7 @@ KBR_EXPORT_IF_KUNIT(kbr_call_next);
 void kbr_call_end(struct kbr_broker *broker, struct kbr_call *call, int err, const void *answer,
 		  size_t len)
 {
-	if (!err && len > KBR_CALL_BYTES_MAX)
+	if (!err && len > call->answer_max)
 		err = -EPROTO;
 	if (!err) {
 		call->answer = kvmalloc(max_t(size_t, len, 1), GFP_KERNEL);

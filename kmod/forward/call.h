@@ -58,6 +58,7 @@ enum kbr_call_step {
  * @key: API key
  * @version: of the API
  * @body: the request behind its header, read-only once it is queued
+ * @answer_max: bytes of the answer; KBR_CALL_BYTES_MAX unless the caller sets it
  * @step: enum kbr_call_step (kbr_calls.lock; READ_ONCE elsewhere)
  * @err: DONE: 0 or -ECONNRESET, -EPROTO, -ENOMEM; -EPROTONOSUPPORT @peer does not serve @version
  * @answer: DONE: the answer behind its header, from kvmalloc()
@@ -70,6 +71,7 @@ struct kbr_call {
 	s16 key;
 	s16 version;
 	struct kbr_wire_writer body;
+	size_t answer_max;
 	u8 step;
 	int err;
 	u8 *answer;
@@ -118,7 +120,7 @@ struct kbr_call *kbr_call_next(struct kbr_broker *broker, s32 peer);
  * @call: from kbr_call_next(); its reference is given back
  * @err: 0, or why there is no answer
  * @answer: copied
- * @len: its bytes, at most KBR_CALL_BYTES_MAX
+ * @len: its bytes, at most @call->answer_max
  */
 void kbr_call_end(struct kbr_broker *broker, struct kbr_call *call, int err, const void *answer,
 		  size_t len);

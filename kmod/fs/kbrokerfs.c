@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * The file system that shows a broker's devices: <topic>/<partition>,
- * <topic>/all and <topic>/@<group>. An inode is created by a lookup and freed
+ * <topic>/all, <topic>/@<group> and <topic>/+<group>. An inode is created by a lookup and freed
  * after its last use. The files are ordinary device nodes, which the character
  * device layer opens. Documentation/ABI/testing/dev-kbroker describes them.
  *
@@ -179,7 +179,7 @@ static const struct inode_operations kbr_fs_group_iops = {
 	.setattr	= kbr_fs_setattr,
 };
 
-/* "@group" is there for whoever may consume; a minor comes and goes with the inode. */
+/* "@group" and "+group" are there for whoever may consume; a minor comes and goes with the inode. */
 static struct dentry *kbr_fs_group_lookup(struct inode *dir, struct dentry *dentry)
 {
 	struct kbr_topic *topic = kbr_fs_topic(dir);
@@ -197,7 +197,7 @@ static struct dentry *kbr_fs_group_lookup(struct inode *dir, struct dentry *dent
 		kbr_audit_note_open(topic, KBR_MAY_CONSUME);
 		return ERR_PTR(err);
 	}
-	group = kbr_devnode_create_group(topic, dentry->d_name.name + 1, len);
+	group = kbr_devnode_create_group(topic, dentry->d_name.name + 1, len, dentry->d_name.name[0] == '+');
 	if (IS_ERR(group))
 		return ERR_CAST(group);
 	kbr_topic_get(topic);
@@ -236,7 +236,7 @@ static struct dentry *kbr_fs_topic_dir_lookup(struct inode *dir, struct dentry *
 
 	if (kbr_topic_gone(topic))
 		return ERR_PTR(-ENOENT);
-	if (dentry->d_name.name[0] == '@')
+	if (dentry->d_name.name[0] == '@' || dentry->d_name.name[0] == '+')
 		return kbr_fs_group_lookup(dir, dentry);
 	if (index < -1)
 		return ERR_PTR(-ENOENT);

@@ -19,6 +19,7 @@
 #include "metadata/producer_id.h"
 #include "ops/broker_parts.h"
 #include "ops/entry_ops.h"
+#include "share/queue.h"
 #include "txn/txn.h"
 
 struct kbr_broker_parts {
@@ -27,6 +28,7 @@ struct kbr_broker_parts {
 	struct kbr_remotes remotes;
 	struct kbr_devgroup_outbox devgroup_outbox;
 	struct kbr_calls calls;
+	struct kbr_shares shares;
 	struct kbr_users users;
 	struct kbr_mappings mappings;
 	struct kbr_entries entries;
@@ -46,6 +48,7 @@ int kbr_broker_parts_alloc(struct kbr_broker *broker)
 	broker->remotes = &parts->remotes;
 	broker->devgroup_outbox = &parts->devgroup_outbox;
 	broker->calls = &parts->calls;
+	broker->shares = &parts->shares;
 	broker->users = &parts->users;
 	broker->mappings = &parts->mappings;
 	broker->entries = &parts->entries;
@@ -57,6 +60,7 @@ int kbr_broker_parts_alloc(struct kbr_broker *broker)
 	kbr_remote_init(broker);
 	kbr_devgroup_outbox_init(broker);
 	kbr_calls_init(broker);
+	kbr_shares_init(broker);
 	kbr_users_init(broker);
 	kbr_mappings_init(broker);
 	kbr_entries_init(broker);
@@ -71,6 +75,7 @@ void kbr_broker_parts_free(struct kbr_broker *broker)
 	kbr_groups_free(broker);
 	if (!broker->producer_ids)
 		return;
+	kbr_shares_free(broker);
 	kbr_quotas_free(broker);
 	kbr_entries_free(broker);
 	kbr_share_configs_free(broker);

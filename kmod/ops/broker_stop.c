@@ -29,6 +29,7 @@
 #include "metadata/broker_dir.h"
 #include "metadata/metadata.h"
 #include "ops/broker_stop.h"
+#include "share/queue.h"
 #include "txn/txn.h"
 
 /**
@@ -195,9 +196,11 @@ void kbr_broker_stop_work(struct work_struct *work)
 	/* A start that failed has cleaned up behind itself. */
 	if (READ_ONCE(broker->state) == KBR_BROKER_STOPPING && broker->dir) {
 		kbr_broker_raise(broker);
+		kbr_shares_close(broker);
 		/* Who waits for the controller is answered first: the server waits for them. */
 		kbr_cluster_stop(broker);
 		kbr_calls_stop(broker);
+		kbr_share_calls_stop(broker);
 		kbr_devgroup_locals_stop(broker);
 		if (kbr_fetcher())
 			kbr_fetcher()->stop(broker);

@@ -15,6 +15,7 @@
 #include "ops/broker_ops.h"
 #include "ops/broker_parts.h"
 #include "ops/topic_ops.h"
+#include "share/queue.h"
 #include "txn/txn.h"
 
 static void kbr_hook_leader_changed(struct kbr_partition *part)
@@ -26,6 +27,7 @@ static void kbr_hook_leader_changed(struct kbr_partition *part)
 		kbr_devgroup_locals_moved(part->topic->broker);
 	kbr_groups_moved(part);
 	kbr_txns_moved(part);
+	kbr_shares_moved(part);
 }
 
 static void kbr_hook_replicas_free(struct kbr_replicas *reps)

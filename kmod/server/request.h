@@ -337,6 +337,7 @@ extern const struct kbr_handler kbr_handle_list_config_resources;
 extern const struct kbr_handler kbr_handle_describe_topic_partitions;
 extern const struct kbr_handler kbr_handle_devgroup;
 extern const struct kbr_handler kbr_handle_group_view;
+extern const struct kbr_handler kbr_handle_share_calls;
 
 /** kbr_handler_find() - handler of an API key (server.c) */
 const struct kbr_handler *kbr_handler_find(s16 key);

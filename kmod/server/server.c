@@ -99,6 +99,7 @@ static const struct {
 	{ KBR_API_DELETE_SHARE_GROUP_OFFSETS, &kbr_handle_change_share_offsets },
 	{ KBR_API_DEVGROUP, &kbr_handle_devgroup },
 	{ KBR_API_GROUP_VIEW, &kbr_handle_group_view },
+	{ KBR_API_SHARE_CALLS, &kbr_handle_share_calls },
 };
 
 const struct kbr_handler *kbr_handler_find(s16 key)

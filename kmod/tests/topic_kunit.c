@@ -327,7 +327,7 @@ static void kbr_topic_test_group_nodes(struct kunit *test)
 	KUNIT_ASSERT_NOT_NULL(test, groups);
 	root = kbr_topic_test_be_user(test);
 	for (count = 0; count <= most; count++) {
-		groups[count] = kbr_devnode_create_group(topic, "g", 1);
+		groups[count] = kbr_devnode_create_group(topic, "g", 1, false);
 		if (IS_ERR(groups[count]))
 			break;
 	}
@@ -335,7 +335,7 @@ static void kbr_topic_test_group_nodes(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, count, most);
 	if (count == most)
 		KUNIT_EXPECT_EQ(test, PTR_ERR(groups[count]), -ENOSPC);
-	other = kbr_devnode_create_group(topic, "x", 1);
+	other = kbr_devnode_create_group(topic, "x", 1, false);
 	KUNIT_EXPECT_FALSE(test, IS_ERR(other));
 	if (!IS_ERR(other))
 		kbr_devnode_put_group(other);

@@ -401,6 +401,7 @@ static const struct kbr_versions_rule kbr_versions_rules[] = {
 	NEEDS(DESCRIBE_TOPIC_PARTITIONS, TOPIC(DESCRIBE)),
 	PEERS(DEVGROUP),
 	PEERS(GROUP_VIEW),
+	PEERS(SHARE_CALLS),
 };
 
 static const struct kbr_versions_rule *kbr_versions_rule(s16 key, s16 version)

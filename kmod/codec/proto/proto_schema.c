@@ -2177,6 +2177,29 @@ static const struct kbr_field group_view_response[] = {
 	END
 };
 
+/* ShareCalls 0: calls about share groups between our brokers (share/call.h) */
+
+static const struct kbr_field share_calls_call[] = {
+	FIELD("call", BYTES),
+	END
+};
+
+static const struct kbr_field share_calls_request[] = {
+	ARRAY("calls", share_calls_call, MOST(FEW)),
+	END
+};
+
+static const struct kbr_field share_calls_answer[] = {
+	FIELD("result", S8),
+	FIELD("answer", BYTES),
+	END
+};
+
+static const struct kbr_field share_calls_response[] = {
+	ARRAY("answers", share_calls_answer),
+	END
+};
+
 #define API(_key, _name, _min, _serve_min, _max, _flexible, _request, _response) \
 	{ .key = KBR_API_##_key, .name = _name, .min = _min, .serve_min = _serve_min, \
 	  .max = _max, .flexible = _flexible, .request = _request, .response = _response }
@@ -2293,6 +2316,7 @@ const struct kbr_api kbr_apis[] = {
 	    share_delete_response),
 	API(DEVGROUP, "DeviceGroup", 0, 0, 0, NEVER, devgroup_request, devgroup_response),
 	API(GROUP_VIEW, "GroupView", 0, 0, 0, NEVER, group_view_request, group_view_response),
+	API(SHARE_CALLS, "ShareCalls", 0, 0, 0, NEVER, share_calls_request, share_calls_response),
 };
 KBR_EXPORT_IF_KUNIT(kbr_apis);
 
