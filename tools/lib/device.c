@@ -30,10 +30,9 @@ unsigned int kbl_device_major(void)
 	return found;
 }
 
-int kbl_device_open(const char *mount, const char *topic, int partition, int flags)
+int kbl_node_open(const char *mount, const char *topic, const char *node, int flags, __u32 format)
 {
-	__u32 format = KBROKER_FORMAT_BATCH;
-	char path[PATH_MAX], node[16];
+	char path[PATH_MAX];
 	int fd, err;
 
 	if (!mount)
@@ -44,16 +43,10 @@ int kbl_device_open(const char *mount, const char *topic, int partition, int fla
 	if (!*topic || strlen(topic) > KBR_TOPIC_NAME_MAX || strchr(topic, '/') ||
 	    !strcmp(topic, ".") || !strcmp(topic, ".."))
 		return -EINVAL;
-	if (partition < 0)
-		snprintf(node, sizeof(node), "all");
-	else
-		snprintf(node, sizeof(node), "%d", partition);
 	if (snprintf(path, sizeof(path), "%s/%s/%s", mount, topic, node) >= (int)sizeof(path))
 		return -ENAMETOOLONG;
 
-	do {
-		fd = open(path, flags | O_NONBLOCK | O_CLOEXEC);
-	} while (fd < 0 && errno == EINTR);
+	fd = open(path, flags | O_NONBLOCK | O_CLOEXEC);
 	if (fd < 0)
 		return -errno;
 	if (ioctl(fd, KBROKER_IOC_SET_FORMAT, &format)) {
@@ -61,6 +54,19 @@ int kbl_device_open(const char *mount, const char *topic, int partition, int fla
 		close(fd);
 		return err;
 	}
+	return fd;
+}
+
+int kbl_device_open(const char *mount, const char *topic, int partition, int flags)
+{
+	char node[16] = "all";
+	int fd;
+
+	if (partition >= 0)
+		snprintf(node, sizeof(node), "%d", partition);
+	do {
+		fd = kbl_node_open(mount, topic, node, flags, KBROKER_FORMAT_BATCH);
+	} while (fd == -EINTR);
 	return fd;
 }
 

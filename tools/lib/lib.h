@@ -92,6 +92,9 @@ static inline bool kbl_message_to_record(const struct kbroker_message *message,
  */
 int kbl_device_open(const char *mount, const char *topic, int partition, int flags);
 
+/** kbl_node_open() - the same for any @node and @format; a signal ends it with -EINTR */
+int kbl_node_open(const char *mount, const char *topic, const char *node, int flags, __u32 format);
+
 /** kbl_device_info() - KBROKER_IOC_GET_INFO; 0 or a negative errno */
 int kbl_device_info(int fd, struct kbroker_info *info);
 

@@ -21,6 +21,7 @@
 #include "lib.h"
 #include "member.h"
 #include "reader.h"
+#include "records.h"
 
 #define KBL_MEMBER_BUF	65536
 /* Single records in a row after which it reads batches: at first, at most */
@@ -39,9 +40,7 @@
  * @no_page: stands in for the page
  * @fd: the open device
  * @buf: what was read
- * @size: bytes of @buf
  * @headers: the headers of a single record, as messages have them
- * @headers_size: bytes of @headers
  */
 struct kbroker_member {
 	struct kbroker_reader reader;
@@ -53,27 +52,9 @@ struct kbroker_member {
 	u32 singles_max;
 	struct kbroker_progress no_page;
 	int fd;
-	u8 *buf;
-	size_t size;
-	u8 *headers;
-	size_t headers_size;
+	struct kbl_buffer buf;
+	struct kbl_buffer headers;
 };
-
-/* Room for @size bytes; what was in it is lost */
-static int kbl_member_reserve(u8 **buf, size_t *have, size_t size)
-{
-	u8 *fresh;
-
-	if (*have >= size)
-		return 0;
-	fresh = malloc(size);
-	if (!fresh)
-		return -ENOMEM;
-	free(*buf);
-	*buf = fresh;
-	*have = size;
-	return 0;
-}
 
 static int kbl_member_set_format(struct kbroker_member *m, __u32 format)
 {
@@ -97,7 +78,7 @@ int kbl_member_adopt(struct kbroker_member **member, int fd)
 	m->singles_max = KBL_MEMBER_SINGLES_MIN;
 	err = kbl_member_set_format(m, KBROKER_FORMAT_RECORD);
 	if (!err)
-		err = kbl_member_reserve(&m->buf, &m->size, KBL_MEMBER_BUF);
+		err = kbl_buffer_reserve(&m->buf, KBL_MEMBER_BUF);
 	if (err)
 		kbroker_member_close(m);
 	else
@@ -137,8 +118,8 @@ void kbroker_member_close(struct kbroker_member *m)
 	if (m->progress != &m->no_page)
 		munmap(m->progress, sizeof(*m->progress));
 	kbl_reader_release(&m->reader);
-	free(m->buf);
-	free(m->headers);
+	free(m->buf.bytes);
+	free(m->headers.bytes);
 	free(m);
 }
 
@@ -217,80 +198,6 @@ static int kbl_member_choose_format(struct kbroker_member *m)
 	return kbl_member_set_format(m, batches ? KBROKER_FORMAT_BATCH : KBROKER_FORMAT_RECORD);
 }
 
-/* A record or a batch larger than the buffer is next: make room for it */
-static int kbl_member_grow(struct kbroker_member *m)
-{
-	struct kbroker_next next;
-
-	if (ioctl(m->fd, KBROKER_IOC_NEXT, &next))
-		return -errno;
-	/* it may have gone to another member meanwhile */
-	if (next.partition < 0)
-		return 0;
-	return kbl_member_reserve(&m->buf, &m->size, next.size);
-}
-
-/* The device's headers at @at as messages have them: shorter, since lengths are packed */
-static int kbl_member_headers(struct kbroker_member *m, const struct kbroker_record *rec, const u8 *at,
-			      struct kbroker_message *message)
-{
-	const u8 *end = at + rec->headers_len;
-	struct kbroker_message_header header;
-	struct kbroker_header user;
-	size_t len = 0;
-	ssize_t ret;
-	u32 i;
-
-	ret = kbl_member_reserve(&m->headers, &m->headers_size, (size_t)rec->headers_len + 1);
-	if (ret)
-		return ret;
-	for (i = 0; i < rec->headers_count; i++) {
-		if (end - at < (ptrdiff_t)sizeof(user))
-			return -EIO;
-		memcpy(&user, at, sizeof(user));
-		at += sizeof(user);
-		header.key = (const char *)at;
-		header.key_len = user.key_len;
-		header.value = user.value_len < 0 ? NULL : at + user.key_len;
-		header.value_len = user.value_len < 0 ? 0 : user.value_len;
-		if (header.key_len + header.value_len > (size_t)(end - at))
-			return -EIO;
-		at += header.key_len + header.value_len;
-		ret = kbroker_header_encode(m->headers + len, m->headers_size - len, &header);
-		if (ret < 0)
-			return ret;
-		len += ret;
-	}
-	message->headers = m->headers;
-	message->headers_len = len;
-	message->headers_count = rec->headers_count;
-	return 0;
-}
-
-static int kbl_member_fill(struct kbroker_member *m, size_t len, struct kbroker_message *message)
-{
-	struct kbroker_record rec;
-	const u8 *at = m->buf + sizeof(rec);
-
-	if (len < sizeof(rec))
-		return -EIO;
-	memcpy(&rec, m->buf, sizeof(rec));
-	if (rec.size != len ||
-	    sizeof(rec) + (u64)rec.key_len + rec.value_len + rec.headers_len != len)
-		return -EIO;
-	*message = (struct kbroker_message) {
-		.key = rec.flags & KBROKER_RECORD_NULL_KEY ? NULL : at,
-		.key_len = rec.key_len,
-		.value = rec.flags & KBROKER_RECORD_NULL_VALUE ? NULL : at + rec.key_len,
-		.value_len = rec.value_len,
-		.partition = rec.partition,
-		.offset = rec.offset,
-		.timestamp = rec.timestamp,
-		.leader_epoch = rec.leader_epoch,
-	};
-	return kbl_member_headers(m, &rec, at + rec.key_len + rec.value_len, message);
-}
-
 /* The next record of the batches; false if there is none, or none that can be read */
 static bool kbl_member_walk(struct kbroker_member *m, struct kbroker_message *message)
 {
@@ -324,15 +231,15 @@ static int kbl_member_read(struct kbroker_member *m, struct kbroker_message *mes
 		err = kbl_member_choose_format(m);
 		if (err)
 			return err;
-		len = read(m->fd, m->buf, m->size);
+		len = read(m->fd, m->buf.bytes, m->buf.size);
 		if (len > 0 && !m->batches) {
 			m->singles++;
-			err = kbl_member_fill(m, len, message);
+			err = kbl_record_decode(m->buf.bytes, len, &m->headers, message);
 			return err ? err : 1;
 		}
 		if (len > 0) {
 			m->partition = m->progress->partition;
-			kbroker_reader_set(&m->reader, m->buf, len, m->progress->consumed);
+			kbroker_reader_set(&m->reader, m->buf.bytes, len, m->progress->consumed);
 			if (kbl_member_walk(m, message))
 				return 1;
 			continue;
@@ -347,7 +254,7 @@ static int kbl_member_read(struct kbroker_member *m, struct kbroker_message *mes
 		}
 		if (errno != EMSGSIZE)
 			return -errno;
-		err = kbl_member_grow(m);
+		err = kbl_buffer_fit_next(&m->buf, m->fd);
 		if (err)
 			return err;
 	}

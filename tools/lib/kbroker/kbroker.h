@@ -16,5 +16,6 @@
 #include <kbroker/partitioner.h>
 #include <kbroker/producer.h>
 #include <kbroker/transaction.h>
+#include <kbroker/worker.h>
 
 #endif /* _KBROKER_KBROKER_H */
