@@ -53,6 +53,7 @@ TOOL_OBJ := $(patsubst $(TOP)/tools/kbroker/%.c,$(BUILD)/obj/%.o,$(TOOL_SRC))
 # What the daemon and the command have in common
 MSG_OBJ	:= $(patsubst %,$(BUILD)/daemon/%.o,tools/kbrokerd/encode tools/kbrokerd/election tools/kbrokerd/secret tools/tlsd/text \
 	   kmod/base/base64 kmod/base/error)
+UNITS	:= $(notdir $(wildcard $(TOP)/tools/systemd/*.service))
 MAN_SRC	:= $(wildcard $(TOP)/tools/man/*.rst)
 MAN	:= $(patsubst $(TOP)/tools/man/%.rst,$(BUILD)/man/%,$(MAN_SRC))
 GEN	:= $(BUILD)/gen/completion_script.h $(BUILD)/gen/config_names.h
@@ -207,7 +208,7 @@ install: all
 	install -D -m 0644 $(BUILD)/completion/kbroker $(DESTDIR)$(COMPDIR)/kbroker
 	install -D -m 0644 $(TOP)/tools/systemd/modprobe.conf $(DESTDIR)$(MODPROBEDIR)/kbroker.conf
 	install -d $(DESTDIR)$(UNITDIR)
-	for unit in kbroker.service kbrokerd.service kbroker-tlsd.service; do \
+	for unit in $(UNITS); do \
 		sed -e 's|@SBINDIR@|$(SBINDIR)|' -e 's|@CONFDIR@|$(CONFDIR)|' $(TOP)/tools/systemd/$$unit >$(DESTDIR)$(UNITDIR)/$$unit || exit 1; \
 	done
 	$(TOP)/tools/systemd/first-conf $(TOP)/tools/systemd/kbroker.conf $(DESTDIR)$(CONFDIR)/kbroker.conf $(DESTDIR)
@@ -225,7 +226,7 @@ uninstall:
 	rm -f $(DESTDIR)$(LIBDIR)/pkgconfig/libkbroker.pc $(DESTDIR)$(COMPDIR)/kbroker
 	rm -f $(patsubst %,$(DESTDIR)$(INCDIR)/kbroker/%,$(notdir $(wildcard $(TOP)/tools/lib/kbroker/*.h)))
 	rm -f $(patsubst %,$(DESTDIR)$(INCDIR)/linux/%,$(notdir $(wildcard $(TOP)/uapi/linux/*.h)))
-	rm -f $(DESTDIR)$(UNITDIR)/kbroker.service $(DESTDIR)$(UNITDIR)/kbrokerd.service $(DESTDIR)$(UNITDIR)/kbroker-tlsd.service
+	rm -f $(addprefix $(DESTDIR)$(UNITDIR)/,$(UNITS))
 	rm -f $(DESTDIR)$(MODPROBEDIR)/kbroker.conf
 	[ -e $(DESTDIR)/usr/share/kbroker/kbroker.conf ] || [ ! -w $(DESTDIR)/var/lib ] || rm -f $(DESTDIR)/var/lib/kbroker-minors
 	@conf=$(DESTDIR)$(CONFDIR)/kbroker.conf root=$(DESTDIR) sh $(TOP)/tools/systemd/data-left

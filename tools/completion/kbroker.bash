@@ -18,6 +18,11 @@ _kbroker()
 			mapfile -t COMPREPLY < <(compgen -d -- "${COMP_WORDS[COMP_CWORD]}")
 			return
 			;;
+		:command)
+			compopt -o filenames
+			mapfile -t COMPREPLY < <(compgen -c -- "${COMP_WORDS[COMP_CWORD]}")
+			return
+			;;
 		*)
 			COMPREPLY+=("$line")
 			;;

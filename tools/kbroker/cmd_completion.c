@@ -86,7 +86,7 @@ static void offer_argument(const char *kind, const char *topic, const char *brok
 	} else if (starts(kind, "PARTITION") && topic) {
 		snprintf(path, sizeof(path), "/dev/%s/%s", broker, topic);
 		offer_dir(path, prefix);
-	} else if (starts(kind, "CONSUMER-GROUP")) {
+	} else if (starts(kind, "CONSUMER-GROUP") || starts(kind, "SHARE-GROUP")) {
 		offer_groups(prefix);
 	} else if (starts(kind, "FILE") || starts(kind, "DIR")) {
 		puts(starts(kind, "DIR") ? ":dir" : ":file");
@@ -129,6 +129,8 @@ static void offer_positional(const struct kb_cmd *cmd, int index, const char *to
 			/* GROUP is a consumer group here, but a group of users as an option's value */
 			if (!strcmp(kind, "GROUP"))
 				offer_groups(prefix);
+			else if (cmd->runs_other && strcmp(kind, "TOPIC"))
+				puts(repeats ? ":file" : ":command");
 			else
 				offer_argument(kind, topic, broker, prefix);
 			return;

@@ -53,7 +53,7 @@ struct kb_opt {
  * @summary: one line
  * @opts: its options, ended by an entry without name; may be NULL
  * @run: runs it; returns enum kb_exit
- * @runs_other: the arguments are another program's command line: options end where they begin
+ * @runs_other: the last required argument begins another program's command line: options end there
  */
 struct kb_cmd {
 	const char *name;
@@ -121,7 +121,7 @@ void kb_args_count(const char *args, int *min, int *max);
 const char *kb_guess(const char *word, const char *const *words, size_t n);
 
 /* opts.c */
-int kb_opts_parse(int argc, char **argv, const struct kb_opt *opts, bool stop_at_word,
+int kb_opts_parse(int argc, char **argv, const struct kb_opt *opts, int stop_at_word,
 		  char ***rest, int *rest_count);
 bool kb_opt_known(const char *name);
 bool kb_opt_has(const char *name);
@@ -246,6 +246,7 @@ extern const struct kb_cmd kb_cmds_report[];
 extern const struct kb_cmd kb_cmds_selftest[];
 extern const struct kb_cmd kb_cmds_produce[];
 extern const struct kb_cmd kb_cmds_consume[];
+extern const struct kb_cmd kb_cmds_work[];
 extern const struct kb_cmd kb_cmds_top[];
 extern const struct kb_cmd kb_cmds_web[];
 extern const struct kb_cmd kb_cmds_monitor[];

@@ -119,7 +119,8 @@ static int run_command(int argc, char **argv)
 	int min, max, ret, n;
 	char **words;
 
-	ret = kb_opts_parse(argc, argv, kb.cmd->opts, kb.cmd->runs_other, &words, &n);
+	kb_args_count(kb.cmd->args, &min, &max);
+	ret = kb_opts_parse(argc, argv, kb.cmd->opts, kb.cmd->runs_other ? min : 0, &words, &n);
 	set_output();
 	if (ret != KB_OK)
 		return ret;
@@ -128,7 +129,6 @@ static int run_command(int argc, char **argv)
 		ret = KB_OK;
 		goto out;
 	}
-	kb_args_count(kb.cmd->args, &min, &max);
 	if (n < min)
 		ret = kb_usage("missing argument: expected %s", kb.cmd->args);
 	else if (max >= 0 && n > max)
@@ -160,7 +160,7 @@ static int run(int argc, char **argv)
 
 	/* errors of the parser shall be JSON as well */
 	kb.json = wants_json(argc, argv);
-	ret = kb_opts_parse(argc - 1, argv + 1, NULL, true, &words, &n);
+	ret = kb_opts_parse(argc - 1, argv + 1, NULL, 1, &words, &n);
 	set_output();
 	kb.json = kb.json || wants_json(argc, argv);
 	if (ret != KB_OK)

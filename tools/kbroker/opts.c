@@ -147,14 +147,14 @@ static int parse_letters(int argc, char **argv, const struct kb_opt *opts)
  * @argc: number of words
  * @argv: words, without the program's name
  * @opts: options of the command; the global ones are always accepted
- * @stop_at_word: stop at the first word that is not an option
+ * @stop_at_word: stop after so many words that are not options; 0: never
  * @rest: result: the words that are not options (free() it)
  * @rest_count: result: how many
  *
  * Options accumulate over several calls; read them with kb_opt_get() and the like.
  * Return: KB_OK or KB_USAGE (reported).
  */
-int kb_opts_parse(int argc, char **argv, const struct kb_opt *opts, bool stop_at_word,
+int kb_opts_parse(int argc, char **argv, const struct kb_opt *opts, int stop_at_word,
 		  char ***rest, int *rest_count)
 {
 	char **words = kb_alloc((argc + 1) * sizeof(*words));
@@ -165,7 +165,7 @@ int kb_opts_parse(int argc, char **argv, const struct kb_opt *opts, bool stop_at
 		char *word = argv[i];
 
 		if (no_more || word[0] != '-' || !word[1]) {
-			if (stop_at_word)
+			if (n + 1 == stop_at_word)
 				no_more = true;
 			words[n++] = word;
 			i++;

@@ -4,12 +4,15 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <inttypes.h>
+#include <linux/kbroker_netlink.h>
 #include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#include <kbroker/error.h>
 
 #include "broker/mounts.h"
 #include "kbroker.h"
@@ -220,6 +223,53 @@ int kb_group_open(const struct kb_topic_dev *dev, const char *group, int *fd)
 	err = open_node(dev, path, -1, flags, fd);
 	free(path);
 	return err ? KB_REFUSED : KB_OK;
+}
+
+/** kb_check_queue() - check that a share group can have a device; KB_OK or KB_USAGE (reported) */
+int kb_check_queue(const char *group)
+{
+	if (!*group || strlen(group) > KBROKER_GROUP_NAME_MAX || strchr(group, '/'))
+		return kb_usage("the name of the group must have 1 to %d bytes, and no '/'", KBROKER_GROUP_NAME_MAX);
+	return KB_OK;
+}
+
+/** kb_queue_refused() - report the errno @err of kbroker_worker_open(); KB_REFUSED */
+int kb_queue_refused(const struct kb_topic_dev *dev, const char *group, int err)
+{
+	const char *cause = kbroker_strerror(err), *hint = kb_errno_hint(err);
+	char *path;
+
+	switch (err) {
+	case EACCES:
+		path = kb_asprintf("%s/all", dev->dir);
+		no_access(path, dev->topic, false);
+		free(path);
+		return KB_REFUSED;
+	case EBUSY:
+		cause = "it is a consumer group, and a queue needs a share group";
+		hint = "choose another name, or delete the group with 'kbroker group delete'";
+		break;
+	case EOPNOTSUPP:
+		cause = "this cluster does not support queues yet";
+		hint = "'kbroker cluster upgrade' enables them once all brokers support them";
+		break;
+	case ENOMEM:
+		cause = "the broker's memory for groups is used up";
+		hint = "delete unused groups, or raise group.memory.max.bytes with 'kbroker broker alter'";
+		break;
+	case ENOSPC:
+		cause = "the disk is full, or too many groups are open";
+		break;
+	case ENOENT:
+		cause = "the topic is gone, or the loaded module has no queues";
+		hint = "'kbroker upgrade' loads the installed module";
+		break;
+	case ENODEV:
+	case ENXIO:
+		cause = "the topic was deleted, or its broker has stopped";
+		break;
+	}
+	return kb_fail(err, hint, "cannot join group %s on topic %s: %s", group, dev->topic, cause);
 }
 
 /**

@@ -27,6 +27,8 @@ int kb_topic_dev_find(const char *topic, struct kb_topic_dev *dev);
 void kb_topic_dev_release(struct kb_topic_dev *dev);
 int kb_partition_open(const struct kb_topic_dev *dev, int32_t partition, int flags, int *fd);
 int kb_group_open(const struct kb_topic_dev *dev, const char *group, int *fd);
+int kb_check_queue(const char *group);
+int kb_queue_refused(const struct kb_topic_dev *dev, const char *group, int err);
 int kb_topic_ended(const struct kb_topic_dev *dev);
 int kb_device_info(const struct kb_topic_dev *dev, int fd, struct kbroker_info *info);
 int kb_offset_of_time(const struct kb_topic_dev *dev, int32_t partition, int64_t time, int64_t *offset);
