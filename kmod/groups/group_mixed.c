@@ -61,9 +61,7 @@ static int kbr_consumer_get_parts(struct kbr_group *group, struct kbr_wire_reade
 	return 0;
 }
 
-/* @parts as a leader would have assigned them */
-static void kbr_consumer_put_parts(struct kbr_group *group, struct kbr_wire_writer *w,
-				   const struct kbr_group_parts *parts)
+void kbr_consumer_put_parts(struct kbr_group *group, struct kbr_wire_writer *w, const struct kbr_group_parts *parts)
 {
 	struct kbr_topic *topic;
 	s32 topics = 0, count;

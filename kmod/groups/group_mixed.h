@@ -28,6 +28,8 @@ s16 kbr_consumer_sync_locked(struct kbr_group *group, struct kbr_group_member *m
 /** kbr_consumer_classic_beat_locked() - a Heartbeat; Kafka's error */
 s16 kbr_consumer_classic_beat_locked(struct kbr_group *group, struct kbr_group_member *member,
 				     s32 generation, s64 now);
+/** kbr_consumer_put_parts() - encode @parts as a leader would have assigned them */
+void kbr_consumer_put_parts(struct kbr_group *group, struct kbr_wire_writer *w, const struct kbr_group_parts *parts);
 /** kbr_consumer_encode_locked() - bring @member->assignment up to date; false on -ENOMEM */
 bool kbr_consumer_encode_locked(struct kbr_group *group, struct kbr_group_member *member);
 

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * Netlink commands that show consumer groups, their members and their
- * committed offsets. Members are shown with CAP_NET_ADMIN only.
+ * committed offsets, and the jobs of share groups. Members and the holders of
+ * jobs are shown with CAP_NET_ADMIN only.
  *
  * A worker handles these requests, because they may wait: for a disk, or in a
  * cluster up to KBR_GROUP_VIEW_MS for each page of another broker's groups.
@@ -11,11 +12,15 @@
 #include <net/sock.h>
 
 #include "base/kunit.h"
+#include "codec/dead_letter.h"
+#include "groups/share_config.h"
+#include "groups/share_store.h"
 #include "kbr_genetlink.h"
 #include "netlink/nl.h"
 #include "netlink/nl_deferred.h"
 #include "ops/group_remote.h"
 #include "ops/group_view.h"
+#include "share/look.h"
 
 /* The largest attribute of each request that is handed to a worker */
 static_assert(KBROKER_A_GROUP_NAME + 1 == KBR_NL_DEFERRED_ATTRS);
@@ -25,6 +30,7 @@ static_assert((int)KBR_GROUP_NONE == (int)KBROKER_GROUP_KIND_NONE);
 static_assert((int)KBR_GROUP_CLASSIC == (int)KBROKER_GROUP_KIND_CLASSIC);
 static_assert((int)KBR_GROUP_DEVICE == (int)KBROKER_GROUP_KIND_DEVICE);
 static_assert((int)KBR_GROUP_CONSUMER == (int)KBROKER_GROUP_KIND_CONSUMER);
+static_assert((int)KBR_GROUP_SHARE == (int)KBROKER_GROUP_KIND_SHARE);
 static_assert((int)KBR_GROUP_EMPTY == (int)KBROKER_GROUP_STATE_EMPTY);
 static_assert((int)KBR_GROUP_PREPARING_REBALANCE == (int)KBROKER_GROUP_STATE_PREPARING_REBALANCE);
 static_assert((int)KBR_GROUP_COMPLETING_REBALANCE == (int)KBROKER_GROUP_STATE_COMPLETING_REBALANCE);
@@ -39,6 +45,8 @@ static_assert((int)KBR_GROUP_RECONCILING == (int)KBROKER_GROUP_STATE_RECONCILING
  * @name: text of @start
  * @asked: the request's attribute that has it, NULL none
  * @page: what is being shown
+ * @looked: of share groups: the answers of their leaders, which @page reads instead of its own entries
+ * @jobs: these are jobs
  * @owner: node.id of the broker whose groups are, -1: this one's
  * @done: nothing is left
  * @why: why it ended with an error
@@ -48,6 +56,8 @@ struct kbr_nl_view {
 	char name[KBR_GROUP_NAME_MAX + 1];
 	const struct nlattr *asked;
 	struct kbr_group_page page;
+	struct kbr_wire_writer looked;
+	bool jobs;
 	s32 owner;
 	bool done;
 	struct kbr_refusal why;
@@ -59,14 +69,20 @@ struct kbr_nl_view {
  * @owner: node.id of the broker that coordinates the group, -1 standalone
  * @group: the entry, or
  * @member: likewise, or
- * @offset: likewise
+ * @offset: likewise, or
+ * @queue: likewise; with @job only its names
+ * @job: jobs of @queue
  */
 struct kbr_nl_told {
 	struct kbr_broker *broker;
 	s32 owner;
-	struct kbr_group_told group;
-	struct kbr_group_member_told member;
-	struct kbr_group_offset_told offset;
+	union {
+		struct kbr_group_told group;
+		struct kbr_group_member_told member;
+		struct kbr_group_offset_told offset;
+		struct kbr_group_queue_told queue;
+	};
+	struct kbr_group_job_told job;
 };
 
 /* A text of a client, up to its first NUL; nothing where there is none. */
@@ -272,8 +288,10 @@ int kbroker_nl_group_get_doit(struct sk_buff *skb, struct genl_info *info)
 /** kbr_nl_view_free() - at the end of a dump; NULL is fine */
 void kbr_nl_view_free(struct kbr_nl_view *view)
 {
-	if (view)
-		kbr_group_page_free(&view->page);
+	if (!view)
+		return;
+	kbr_group_page_free(&view->page);
+	kbr_wire_writer_free(&view->looked);
 	kfree(view);
 }
 
@@ -322,6 +340,19 @@ static int kbr_nl_view_start(struct netlink_callback *cb, u8 kind)
 	return 0;
 }
 
+static int kbr_nl_view_look(struct kbr_broker *broker, struct kbr_nl_view *view)
+{
+	int count;
+
+	kbr_wire_writer_free(&view->looked);
+	/* KBR_GROUP_QUEUES_MAX and KBR_GROUP_JOBS_MAX bound it. */
+	kbr_wire_writer_init(&view->looked, INT_MAX, false);
+	count = kbr_share_look(broker, &view->page.r, view->page.left, view->jobs, &view->looked);
+	kbr_wire_reader_init(&view->page.r, view->looked.buf, view->looked.len, false);
+	view->page.left = max(count, 0);
+	return min(count, 0);
+}
+
 /* The next page, of this broker or of the next one; or nothing is left. 0 or -errno. */
 static int kbr_nl_view_turn(struct kbr_nl_dump *dump, struct kbr_nl_view *view)
 {
@@ -339,6 +370,8 @@ static int kbr_nl_view_turn(struct kbr_nl_dump *dump, struct kbr_nl_view *view)
 			return 0;
 	}
 	err = kbr_group_page_get(dump->broker, view->owner, from, &view->page, &view->why);
+	if (!err && view->start.kind == KBR_GROUP_VIEW_QUEUES)
+		err = kbr_nl_view_look(dump->broker, view);
 	/* It was deleted while it was shown. */
 	if (err == -ENOENT && goes_on) {
 		view->done = true;
@@ -464,18 +497,95 @@ int kbroker_nl_group_offset_get_dumpit(struct sk_buff *skb, struct netlink_callb
 	return kbr_nl_view_dump(skb, cb, kbr_nl_view_get_offset, kbr_nl_group_fill_offset);
 }
 
+/* ---- share groups ---- */
+
+static int kbr_nl_queue_start(struct netlink_callback *cb)
+{
+	int err = kbr_nl_view_start(cb, KBR_GROUP_VIEW_QUEUES);
+	struct kbr_nl_dump *dump = kbr_nl_dump_of(cb);
+
+	if (err)
+		return err;
+	dump->view->jobs = kbr_nl_dump_cmd(cb) == KBROKER_CMD_JOB_GET;
+	/* An older broker would close the connection at such a question. */
+	dump->view->done = !dump->broker || !kbr_share_groups_enabled(dump->broker);
+	return 0;
+}
+
 /** kbroker_nl_queue_dump_start() - begin a dump of the partitions or the jobs of share groups */
 int kbroker_nl_queue_dump_start(struct netlink_callback *cb)
 {
-	return -EOPNOTSUPP;
+	return kbr_nl_view_begin(cb, kbr_nl_queue_start, kbr_nl_dump_cmd(cb) == KBROKER_CMD_JOB_GET ?
+				 kbroker_nl_job_get_dumpit : kbroker_nl_queue_get_dumpit);
 }
 
+/* Queues and jobs have the same numbers for these. */
+static int kbr_nl_queue_put_names(struct sk_buff *skb, const struct kbr_nl_told *show)
+{
+	static_assert((int)KBROKER_A_QUEUE_PARTITION == (int)KBROKER_A_JOB_PARTITION);
+
+	return kbr_nl_group_put_names(skb, KBROKER_A_QUEUE_BROKER, KBROKER_A_QUEUE_GROUP, show->broker,
+				      &show->queue.group) ?:
+	       kbr_nl_group_put_text(skb, KBROKER_A_QUEUE_TOPIC, &show->queue.topic) ?:
+	       kbr_nl_put_u32(skb, KBROKER_A_QUEUE_PARTITION, show->queue.partition);
+}
+
+static int kbr_nl_queue_fill(struct sk_buff *skb, void *obj)
+{
+	const struct kbr_nl_told *show = obj;
+	const struct kbr_group_queue_told *told = &show->queue;
+	int i, err = kbr_nl_queue_put_names(skb, show);
+	char topic[KBR_TOPIC_NAME_MAX + 1];
+	struct kbr_share_config config;
+
+	kbr_share_config_get(show->broker, &told->group, told->flags, &config);
+	if (!config.dead_topic[0] && !kbr_str_copy(&told->topic, topic, sizeof(topic)))
+		kbr_dead_letter_topic(config.dead_topic, topic, &told->group);
+	if (!err && config.rules.dead_letters)
+		err = nla_put_string(skb, KBROKER_A_QUEUE_DEAD_TOPIC, config.dead_topic);
+	if (!err && told->stuck.len)
+		err = kbr_nl_put_str(skb, KBROKER_A_QUEUE_DEAD_ERROR, &told->stuck);
+	for (i = 0; i < KBR_FIGURES && !err; i++)
+		if (told->figures[i] >= 0)
+			err = kbr_nl_put_u64(skb, KBR_FIGURE_FIRST + i, told->figures[i]);
+	return err;
+}
+
+static void kbr_nl_view_get_queue(struct kbr_wire_reader *r, struct kbr_nl_told *show)
+{
+	kbr_group_get_queue(r, &show->queue);
+}
+
+/** kbroker_nl_queue_get_dumpit() - partitions of share groups, group by group */
 int kbroker_nl_queue_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 {
-	return -EOPNOTSUPP;
+	return kbr_nl_view_dump(skb, cb, kbr_nl_view_get_queue, kbr_nl_queue_fill);
 }
 
+static int kbr_nl_job_fill(struct sk_buff *skb, void *obj)
+{
+	const struct kbr_nl_told *show = obj;
+	const struct kbr_group_job_told *job = &show->job;
+
+	return kbr_nl_queue_put_names(skb, show) ?:
+	       kbr_nl_put_u64(skb, KBROKER_A_JOB_OFFSET, job->offset) ?:
+	       kbr_nl_put_u32(skb, KBROKER_A_JOB_COUNT, job->count) ?:
+	       kbr_nl_put_u32(skb, KBROKER_A_JOB_DELIVERIES, job->deliveries) ?:
+	       kbr_nl_group_put_text(skb, KBROKER_A_JOB_NAME, &job->name) ?:
+	       (job->node >= 0 ? kbr_nl_put_u32(skb, KBROKER_A_JOB_PID, job->pid) : 0) ?:
+	       (job->node >= 0 && show->owner >= 0 ? kbr_nl_put_u32(skb, KBROKER_A_JOB_NODE, job->node) : 0);
+}
+
+static void kbr_nl_view_get_job(struct kbr_wire_reader *r, struct kbr_nl_told *show)
+{
+	show->queue.group = kbr_get_string(r);
+	show->queue.topic = kbr_get_string(r);
+	show->queue.partition = kbr_get_s32(r);
+	kbr_group_get_job(r, &show->job);
+}
+
+/** kbroker_nl_job_get_dumpit() - jobs that are being worked on, partition by partition */
 int kbroker_nl_job_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 {
-	return -EOPNOTSUPP;
+	return kbr_nl_view_dump(skb, cb, kbr_nl_view_get_job, kbr_nl_job_fill);
 }

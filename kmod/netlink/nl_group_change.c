@@ -135,8 +135,11 @@ static int kbr_nl_group_change_offsets(struct genl_info *info, bool set)
 	      kbr_nl_answer_begin(&answer, info, KBROKER_A_GROUP_OFFSET_GROUP, nla_data(name));
 	if (err)
 		goto free;
-	err = (set ? kbr_group_reset : kbr_group_forget)(broker, nla_data(name), offsets, count,
-							 &answer.op_id, &answer.why);
+	if (info->attrs[KBROKER_A_GROUP_OFFSET_SHARE])
+		err = kbr_group_change_share(broker, nla_data(name), set, offsets, count, &answer.op_id, &answer.why);
+	else
+		err = (set ? kbr_group_reset : kbr_group_forget)(broker, nla_data(name), offsets, count,
+								 &answer.op_id, &answer.why);
 	if (err)
 		kbr_nl_answer_refuse(&answer, info, err, name, 0);
 	else

@@ -17,6 +17,9 @@
 #include "control/op.h"
 #include "groups/group_lead.h"
 #include "groups/group_offsets.h"
+#include "groups/share_config.h"
+#include "groups/share_group.h"
+#include "groups/share_store.h"
 #include "kbr_workqueue.h"
 #include "ops/group_ops.h"
 #include "ops/group_remote.h"
@@ -313,6 +316,28 @@ static int kbr_group_forget_here(struct kbr_task *task)
 	return kbr_group_task_result(todo);
 }
 
+static int kbr_group_share_here(struct kbr_task *task)
+{
+	struct kbr_group_task *todo = kbr_group_task_of(task);
+	bool set = task->op->kind == KBR_OP_GROUP_RESET;
+	struct kbr_group_wait wait = {};
+	struct kbr_group *group;
+	s16 code;
+
+	group = kbr_group_task_find(todo, set);
+	if (IS_ERR(group))
+		return PTR_ERR(group);
+	code = set ? kbr_share_group_alter(group, todo->offsets, todo->count, KBR_SHARE_QUEUE, &wait) :
+		     kbr_share_group_forget(group, todo->offsets, todo->count, &wait);
+	if (!code && wait.group)
+		kbr_group_await(&wait, kbr_group_offsets_again, todo);
+	kbr_group_wait_drop(&wait);
+	kbr_group_put(group);
+	if (code == KBR_KAFKA_GROUP_ID_NOT_FOUND)
+		return kbr_refuse(&task->op->why, -ENOENT, 0, "group %.80s is no share group", todo->name);
+	return kbr_group_refuse(task->broker, &task->op->why, code, todo->name) ?: kbr_group_task_result(todo);
+}
+
 static int kbr_group_remove_here(struct kbr_task *task)
 {
 	struct kbr_group_task *todo = kbr_group_task_of(task);
@@ -392,6 +417,12 @@ static int kbr_group_reset_run(struct kbr_task *task)
 static int kbr_group_forget_run(struct kbr_task *task)
 {
 	return kbr_group_task_run(task, kbr_group_forget_here, KBR_API_OFFSET_DELETE);
+}
+
+static int kbr_group_share_run(struct kbr_task *task)
+{
+	return kbr_group_task_run(task, kbr_group_share_here, task->op->kind == KBR_OP_GROUP_RESET ?
+				  KBR_API_ALTER_SHARE_GROUP_OFFSETS : KBR_API_DELETE_SHARE_GROUP_OFFSETS);
 }
 
 static int kbr_group_remove_run(struct kbr_task *task)
@@ -479,6 +510,17 @@ int kbr_group_forget(struct kbr_broker *broker, const char *name,
 				      offsets, count, op_id, why);
 }
 KBR_EXPORT_IF_KUNIT(kbr_group_forget);
+
+int kbr_group_change_share(struct kbr_broker *broker, const char *name, bool set,
+			   const struct kbr_group_offset *offsets, unsigned int count, u32 *op_id,
+			   struct kbr_refusal *why)
+{
+	if (!kbr_share_groups_enabled(broker))
+		return kbr_refuse(why, -EOPNOTSUPP, 0, "queues need cluster level 6: see 'kbroker cluster upgrade'");
+	return kbr_group_check(broker, name, set, false, why) ?:
+	       kbr_group_queue(broker, name, kbr_group_share_run, set ? KBR_OP_GROUP_RESET : KBR_OP_GROUP_FORGET,
+			       offsets, count, op_id, why);
+}
 
 int kbr_group_remove(struct kbr_broker *broker, const char *name, u32 *op_id,
 		     struct kbr_refusal *why)

@@ -26,6 +26,10 @@ int kbr_group_reset(struct kbr_broker *broker, const char *name,
 int kbr_group_forget(struct kbr_broker *broker, const char *name,
 		     const struct kbr_group_offset *offsets, unsigned int count, u32 *op_id,
 		     struct kbr_refusal *why);
+/** kbr_group_change_share() - kbr_group_reset() or, without @set, kbr_group_forget() for a share group; -EOPNOTSUPP */
+int kbr_group_change_share(struct kbr_broker *broker, const char *name, bool set,
+			   const struct kbr_group_offset *offsets, unsigned int count, u32 *op_id,
+			   struct kbr_refusal *why);
 /** kbr_group_remove() - delete a group without members; as kbr_group_forget() */
 int kbr_group_remove(struct kbr_broker *broker, const char *name, u32 *op_id,
 		     struct kbr_refusal *why);

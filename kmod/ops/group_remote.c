@@ -28,6 +28,7 @@
 #define KBR_COMMIT_VERSION_OLD	7
 #define KBR_DELETE_OFFSETS_VERSION	0
 #define KBR_DELETE_GROUPS_VERSION	1
+#define KBR_SHARE_OFFSETS_VERSION	0
 
 /* ---- pages ---- */
 
@@ -243,6 +244,51 @@ static void kbr_group_put_offsets(struct kbr_wire_writer *w, const struct kbr_gr
 	kbr_put_tags(w);
 }
 
+/* AlterShareGroupOffsets, or with only the topics DeleteShareGroupOffsets */
+static void kbr_group_put_starts(struct kbr_wire_writer *w, const struct kbr_group_offset *offsets,
+				 unsigned int count, bool alter)
+{
+	kbr_put_count(w, count);
+	for (; count; count--, offsets++) {
+		kbr_put_str(w, &offsets->topic);
+		if (alter) {
+			kbr_put_count(w, 1);
+			kbr_put_s32(w, offsets->partition);
+			kbr_put_s64(w, offsets->offset);
+			kbr_put_uvarint(w, 1);
+			kbr_put_identity(w, offsets->topic_id, -1);
+		}
+		kbr_put_tags(w);
+	}
+	kbr_put_tags(w);
+}
+
+/* The first error in a checked answer to these two */
+static s16 kbr_group_get_starts(struct kbr_wire_reader *r, bool alter)
+{
+	s32 topics, parts;
+	u8 id[16];
+	s16 code;
+
+	kbr_get_s32(r);		/* throttle_time_ms */
+	code = kbr_get_s16(r);
+	kbr_get_nullable_string(r);
+	for (topics = kbr_get_count(r); topics > 0 && !code; topics--) {
+		kbr_get_string(r);
+		kbr_get_uuid(r, id);
+		for (parts = alter ? kbr_get_count(r) : 1; parts > 0 && !code; parts--) {
+			if (alter)
+				kbr_get_s32(r);
+			code = kbr_get_s16(r);
+			kbr_get_nullable_string(r);
+			kbr_get_tags(r);
+		}
+		if (alter)
+			kbr_get_tags(r);
+	}
+	return code;
+}
+
 static void kbr_group_put_change(struct kbr_call *call, const struct kbr_str *name,
 				 const struct kbr_group_offset *offsets, unsigned int count)
 {
@@ -260,6 +306,11 @@ static void kbr_group_put_change(struct kbr_call *call, const struct kbr_str *na
 		kbr_put_str(w, name);
 		kbr_group_put_offsets(w, offsets, count, false);
 		break;
+	case KBR_API_ALTER_SHARE_GROUP_OFFSETS:
+	case KBR_API_DELETE_SHARE_GROUP_OFFSETS:
+		kbr_put_str(w, name);
+		kbr_group_put_starts(w, offsets, count, call->key == KBR_API_ALTER_SHARE_GROUP_OFFSETS);
+		break;
 	default:	/* DeleteGroups */
 		kbr_put_count(w, 1);
 		kbr_put_str(w, name);
@@ -272,6 +323,8 @@ static s16 kbr_group_get_change(struct kbr_wire_reader *r, s16 key)
 	s16 code = KBR_KAFKA_NONE, one;
 	s32 topics, parts;
 
+	if (key == KBR_API_ALTER_SHARE_GROUP_OFFSETS || key == KBR_API_DELETE_SHARE_GROUP_OFFSETS)
+		return kbr_group_get_starts(r, key == KBR_API_ALTER_SHARE_GROUP_OFFSETS);
 	if (key == KBR_API_OFFSET_DELETE)
 		code = kbr_get_s16(r);
 	kbr_get_s32(r);		/* throttle_time_ms */
@@ -300,8 +353,10 @@ static s16 kbr_group_change_version(s16 key)
 		return KBR_COMMIT_VERSION;
 	case KBR_API_OFFSET_DELETE:
 		return KBR_DELETE_OFFSETS_VERSION;
-	default:
+	case KBR_API_DELETE_GROUPS:
 		return KBR_DELETE_GROUPS_VERSION;
+	default:
+		return KBR_SHARE_OFFSETS_VERSION;
 	}
 }
 
@@ -362,7 +417,7 @@ int kbr_group_change_there(struct kbr_broker *broker, s16 key, const struct kbr_
 		if (!err)
 			err = kbr_group_change_ask(broker, peer, key, kbr_group_change_version(key),
 						   name, offsets, count, code);
-		if (err == -EPROTONOSUPPORT)
+		if (err == -EPROTONOSUPPORT && key == KBR_API_OFFSET_COMMIT)
 			err = kbr_group_change_ask(broker, peer, key, KBR_COMMIT_VERSION_OLD, name,
 						   offsets, count, code);
 		/* What was done before the connection went is not there any more. */

@@ -13,7 +13,7 @@
 /**
  * kbr_group_change_there() - have the coordinator of group @name change it
  * @key: KBR_API_OFFSET_COMMIT, as nobody's member; KBR_API_OFFSET_DELETE;
- *	KBR_API_DELETE_GROUPS
+ *	their counterparts for share groups; KBR_API_DELETE_GROUPS
  * @name: the group
  * @offsets: which; not for DELETE_GROUPS
  * @count: how many

@@ -7,6 +7,7 @@
  */
 #include <linux/mm.h>
 #include <linux/sched.h>
+#include <linux/sizes.h>
 #include <linux/slab.h>
 
 #include "base/kunit.h"
@@ -14,8 +15,12 @@
 #include "devgroups/devgroup.h"
 #include "devgroups/devgroup_offsets.h"
 #include "groups/group_internal.h"
+#include "groups/group_mixed.h"
 #include "groups/group_offsets.h"
+#include "groups/share_log.h"
+#include "kbr_hex.h"
 #include "ops/group_view.h"
+#include "share/look.h"
 
 static_assert(KBR_GROUP_COMM_MAX == TASK_COMM_LEN - 1);
 
@@ -53,7 +58,8 @@ struct kbr_group_viewing {
 static bool kbr_group_view_full(const struct kbr_group_viewing *v)
 {
 	return v->w->err || v->w->len - v->from >= KBR_GROUP_PAGE_BYTES ||
-	       v->groups >= KBR_GROUP_VIEW_GROUPS_MAX;
+	       v->groups >= KBR_GROUP_VIEW_GROUPS_MAX ||
+	       (v->at.kind == KBR_GROUP_VIEW_QUEUES && v->count >= KBR_GROUP_QUEUES_MAX);
 }
 
 static void kbr_group_view_set_name(struct kbr_group_viewing *v, const struct kbr_str *name)
@@ -156,12 +162,18 @@ static bool kbr_group_view_clients(struct kbr_group_viewing *v, struct kbr_group
 {
 	struct kbr_group_member_info info;
 	struct kbr_group_member_told told;
+	struct kbr_wire_writer parts;
 	bool more;
 	u32 part;
 
 	kbr_group_lock(group);
 	more = kbr_group_member_locked(group, v->at.nth, &info);
 	while (more && !kbr_group_view_full(v)) {
+		kbr_wire_writer_init(&parts, SZ_16M, false);
+		if (info.share) {
+			kbr_consumer_put_parts(group, &parts, &info.share->assigned);
+			info.assignment = (struct kbr_str){ parts.buf, parts.err ? 0 : parts.len };
+		}
 		/* it may have another, shorter one since the page before */
 		part = min_t(u32, v->at.part, max(info.assignment.len, 0));
 		told = (struct kbr_group_member_told){
@@ -175,6 +187,7 @@ static bool kbr_group_view_clients(struct kbr_group_viewing *v, struct kbr_group
 						KBR_GROUP_PART_MAX),
 		};
 		kbr_group_put_member(v->w, &told);
+		kbr_wire_writer_free(&parts);
 		v->count++;
 		v->at.part = part + max(told.assignment.len, 0);
 		if ((s32)v->at.part < info.assignment.len)
@@ -235,7 +248,8 @@ static bool kbr_group_view_members(struct kbr_group_viewing *v, struct kbr_group
 	kbr_group_lock(group);
 	kbr_group_info_locked(group, &info);
 	kbr_group_unlock(group);
-	return !info.devices ||
+	/* Of a queue's workers the coordinator knows only the number. */
+	return !info.devices || info.kind == KBR_GROUP_SHARE ||
 	       kbr_group_view_devices(v, group, min_t(u32, info.members - info.devices, v->at.nth));
 }
 
@@ -334,6 +348,53 @@ static bool kbr_group_view_offsets(struct kbr_group_viewing *v, struct kbr_group
 	return false;
 }
 
+/* ---- partitions of share groups ---- */
+
+/* Tell the partition after the view's place if @topic has one, or else go to the next topic; false: there is none. */
+static bool kbr_group_view_queue_locked(struct kbr_group_viewing *v, struct kbr_group *group, struct kbr_topic *topic,
+					const u8 *id)
+{
+	struct kbr_group_queue_told told = { .group = v->at.group, .partition = v->at.partition + 1 };
+	struct kbr_share_entry *entry = topic ? kbr_share_entry_find(group, id, 0) : NULL;
+	char hex[2 * sizeof(topic->id) + 1] = "";
+
+	if (!entry || told.partition >= (s32)kbr_topic_partitions(topic)) {
+		entry = kbr_share_entry_after(group, id, S32_MAX);
+		if (entry)
+			bin2hex(hex, entry->part.topic, sizeof(entry->part.topic));
+		kbr_group_view_set_topic(v, hex, -1);
+		return entry;
+	}
+	told.topic = (struct kbr_str){ topic->name, strlen(topic->name) };
+	told.flags = group->share->self.value.flags | entry->value.flags;
+	entry = kbr_share_entry_find(group, id, told.partition);
+	told.token = entry ? entry->value.token : 0;
+	kbr_share_look_stored(&told, entry ? &entry->value.state : NULL);
+	kbr_group_put_queue(v->w, &told);
+	v->at.partition++;
+	v->count++;
+	return true;
+}
+
+static bool kbr_group_view_queues(struct kbr_group_viewing *v, struct kbr_group *group)
+{
+	struct kbr_topic *topic;
+	bool more = true, begun;
+	u8 id[16];
+
+	while (more && !kbr_group_view_full(v)) {
+		begun = !hex2bin(id, v->topic, sizeof(id));
+		topic = begun ? kbr_topic_lookup_id(v->broker, id) : NULL;
+		kbr_group_lock(group);
+		more = !kbr_share_group_check_locked(group) &&
+		       kbr_group_view_queue_locked(v, group, topic, begun ? id : NULL);
+		kbr_group_unlock(group);
+		kbr_topic_put(topic);
+		cond_resched();
+	}
+	return !more;
+}
+
 /* ---- pages ---- */
 
 static void kbr_group_view_entries(struct kbr_group_viewing *v)
@@ -342,6 +403,7 @@ static void kbr_group_view_entries(struct kbr_group_viewing *v)
 		[KBR_GROUP_VIEW_GROUPS] = kbr_group_view_group,
 		[KBR_GROUP_VIEW_MEMBERS] = kbr_group_view_members,
 		[KBR_GROUP_VIEW_OFFSETS] = kbr_group_view_offsets,
+		[KBR_GROUP_VIEW_QUEUES] = kbr_group_view_queues,
 	};
 	struct kbr_group *group;
 

@@ -47,6 +47,7 @@ static const int kbr_share_errors[] = {
 static int (* const kbr_share_ops[KBR_SHARE_OPS])(struct kbr_share_served *call) = {
 	[KBR_SHARE_OP_WORKERS ... KBR_SHARE_OP_WRITE] = kbr_share_serve_store,
 	[KBR_SHARE_OP_OPEN ... KBR_SHARE_OP_WAKE] = kbr_share_serve_guest,
+	[KBR_SHARE_OP_LOOK] = kbr_share_serve_look,
 };
 
 static s8 kbr_share_error_index(int err)

@@ -33,6 +33,8 @@ enum kbr_share_op {
 	KBR_SHARE_OP_RENEW = 8,
 	/* and back */
 	KBR_SHARE_OP_WAKE = 9,
+	/* from any broker to a leader (look.c) */
+	KBR_SHARE_OP_LOOK = 10,
 	KBR_SHARE_OPS
 };
 

@@ -12,6 +12,7 @@
  * worker.c	open devices, whichever broker leads (worker.h)
  * guest.c	the workers of other brokers, at a leader
  * call.c	calls between brokers (call.h)
+ * look.c	the view for administrators (look.h)
  */
 #ifndef _KBR_SHARE_QUEUE_H
 #define _KBR_SHARE_QUEUE_H
@@ -394,5 +395,8 @@ void kbr_guests_expire(struct kbr_queue *queue, s64 now);
 /** kbr_guests_wake() - if there are jobs, notify the brokers that wait for some */
 void kbr_guests_wake(struct kbr_queue *queue);
 int kbr_share_serve_guest(struct kbr_share_served *call);
+
+/* look.c */
+int kbr_share_serve_look(struct kbr_share_served *call);
 
 #endif /* _KBR_SHARE_QUEUE_H */

@@ -55,12 +55,23 @@ static void fuzz_offset(struct kbr_wire_reader *r, const uint8_t *data, size_t s
 	FUZZ_HOLDS(told.offset >= -1 && told.lag >= 0);
 }
 
+static void fuzz_queue(struct kbr_wire_reader *r, const uint8_t *data, size_t size)
+{
+	struct kbr_group_queue_told told;
+
+	kbr_group_get_queue(r, &told);
+	fuzz_text(&told.group, KBR_GROUP_NAME_MAX, data, size);
+	fuzz_text(&told.topic, KBR_TOPIC_NAME_MAX, data, size);
+	FUZZ_HOLDS(told.partition >= 0 && told.partition < KBR_TOPIC_PARTITIONS_MAX);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static void (*const entries[])(struct kbr_wire_reader *r, const uint8_t *data, size_t size) = {
 		[KBR_GROUP_VIEW_GROUPS] = fuzz_group,
 		[KBR_GROUP_VIEW_MEMBERS] = fuzz_member,
 		[KBR_GROUP_VIEW_OFFSETS] = fuzz_offset,
+		[KBR_GROUP_VIEW_QUEUES] = fuzz_queue,
 	};
 	struct kbr_group_place next;
 	struct kbr_wire_reader r;

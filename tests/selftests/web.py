@@ -287,7 +287,8 @@ def main():
     equal("the server ends when it is told to", web.end(), 0)
 
 
-if subprocess.run(("kbroker", "web", "--listen", "x.invalid"), capture_output=True, text=True, check=False).stderr.find("was built without") >= 0:
-    print("1..0 # SKIP built without libmicrohttpd")
-    sys.exit(0)
-run(main)
+if __name__ == "__main__":
+    if subprocess.run(("kbroker", "web", "--listen", "x.invalid"), capture_output=True, text=True, check=False).stderr.find("was built without") >= 0:
+        print("1..0 # SKIP built without libmicrohttpd")
+        sys.exit(0)
+    run(main)

@@ -41,6 +41,7 @@ static void put_page(struct kbr_wire_writer *w, u8 kind)
 		.group = str("orders"), .nth = 2, .device = true, .node = -1, .pid = 42, .comm = str("cat"),
 		.topic = str("t"), .count = 2, .partitions = partitions,
 	};
+	struct kbr_group_queue_told queue = { .group = str("orders"), .topic = str("t"), .partition = 1 };
 	struct kbr_group_offset_told offset = {
 		.group = str("orders"), .topic = str("t"), .partition = 1, .offset = -1, .expire_ms = -1,
 		.position = 12,
@@ -58,6 +59,10 @@ static void put_page(struct kbr_wire_writer *w, u8 kind)
 		kbr_put_count(w, 2);
 		kbr_group_put_member(w, &client);
 		kbr_group_put_member(w, &device);
+		break;
+	case KBR_GROUP_VIEW_QUEUES:
+		kbr_put_count(w, 1);
+		kbr_group_put_queue(w, &queue);
 		break;
 	default:
 		kbr_put_count(w, 2);
@@ -185,6 +190,7 @@ static void test_cut(void)
 
 	for (kind = 0; kind < KBR_GROUP_VIEW_KINDS; kind++) {
 		put_page(&w, kind);
+		expect_eq(check(&w, w.len, kind), 0);
 		for (len = 0; len < w.len; len++)
 			expect_eq(check(&w, len, kind), -EPROTO);
 		expect_eq(check(&w, w.len, (kind + 1) % KBR_GROUP_VIEW_KINDS), -EPROTO);

@@ -91,6 +91,14 @@ async function desktop() {
   say((await page.locator("#group-name").textContent()).startsWith("<img"), "a group's name is text");
   await page.goBack();
 
+  await page.locator("#queues").getByRole("link", { name: "receipts" }).click();
+  await page.locator("#jobs tbody tr").first().waitFor();
+  say(await page.locator("#shares tbody tr").count() === 3 && await page.locator("#offsets").isHidden(), "a queue has its partitions");
+  const jobs = await page.locator("#jobs").innerText();
+  say(/payments\/\d:0\s.*broker 1/.test(jobs), "and shows who holds a job", jobs);
+  await page.screenshot({ path: `${dir}/queue.png`, fullPage: true });
+  await page.goBack();
+
   // The group's page, which may still be shown, has such a link, too.
   await page.locator("#topics").getByRole("link", { name: "orders", exact: true }).click();
   await page.locator("#records li").first().waitFor();

@@ -2137,6 +2137,10 @@ attribute-sets:
         type: string
         doc: Topic of the dead letters; absent if the group has none.
       -
+        name: dead-error
+        type: string
+        doc: Why the leader cannot write dead letters; absent if it can.
+      -
         name: start-offset
         type: u64
         byte-order: big-endian
@@ -2240,23 +2244,18 @@ attribute-sets:
         type: u64
         byte-order: big-endian
         doc: |
-          Errno with which the question to the partition's leader failed, or 0. The
+          Errno with which the question to the partition's leader failed, if any. The
           other figures are then those that the coordinator has stored.
       -
         name: state-error
         type: u64
         byte-order: big-endian
-        doc: Errno with which the leader last failed to load or store the state, or 0.
-      -
-        name: dead-error
-        type: u64
-        byte-order: big-endian
-        doc: Errno with which the leader last failed to write a dead letter, or 0.
+        doc: Errno with which the leader last failed to load or store the state, if any.
       -
         name: log-error
         type: u64
         byte-order: big-endian
-        doc: Errno with which the leader last failed to read a job, or 0.
+        doc: Errno with which the leader last failed to read a job, if any.
   -
     name: job
     doc: Jobs with consecutive offsets that one worker or client holds.
@@ -4926,6 +4925,7 @@ operations:
             - topic
             - partition
             - dead-topic
+            - dead-error
             - start-offset
             - next-offset
             - log-start
@@ -4946,7 +4946,6 @@ operations:
             - room
             - leader-error
             - state-error
-            - dead-error
             - log-error
     -
       name: job-get

@@ -116,6 +116,30 @@ void kbr_group_put_offset(struct kbr_wire_writer *w, const struct kbr_group_offs
 }
 KBR_EXPORT_IF_KUNIT(kbr_group_put_offset);
 
+void kbr_group_put_queue(struct kbr_wire_writer *w, const struct kbr_group_queue_told *told)
+{
+	int i;
+
+	kbr_put_str(w, &told->group);
+	kbr_put_str(w, &told->topic);
+	kbr_put_s32(w, told->partition);
+	kbr_put_s8(w, told->flags);
+	kbr_put_s64(w, told->token);
+	kbr_put_bytes(w, told->stuck.len ? told->stuck.at : "", told->stuck.len);
+	for (i = 0; i < KBR_FIGURES; i++)
+		kbr_put_s64(w, told->figures[i]);
+}
+
+void kbr_group_put_job(struct kbr_wire_writer *w, const struct kbr_group_job_told *told)
+{
+	kbr_put_s64(w, told->offset);
+	kbr_put_s16(w, told->count);
+	kbr_put_s16(w, told->deliveries);
+	kbr_put_s32(w, told->node);
+	kbr_put_s32(w, told->pid);
+	kbr_group_put_text(w, &told->name);
+}
+
 /* ---- reading ---- */
 
 void kbr_group_get_place(struct kbr_wire_reader *r, struct kbr_group_place *place)
@@ -300,12 +324,50 @@ static bool kbr_group_offset_valid(struct kbr_wire_reader *r)
 	       told.from >= 0 && told.lag >= 0 && told.lag_bytes >= 0 && told.lag_ms >= -1;
 }
 
+void kbr_group_get_queue(struct kbr_wire_reader *r, struct kbr_group_queue_told *told)
+{
+	int i;
+
+	told->group = kbr_get_string(r);
+	told->topic = kbr_get_string(r);
+	told->partition = kbr_get_s32(r);
+	told->flags = kbr_get_s8(r);
+	told->token = kbr_get_s64(r);
+	told->stuck = kbr_get_bytes(r);
+	for (i = 0; i < KBR_FIGURES; i++)
+		told->figures[i] = kbr_get_s64(r);
+	if (!kbr_group_name_fits(&told->group) || !kbr_group_topic_fits(&told->topic) ||
+	    !kbr_group_partition_fits(told->partition) || told->stuck.len > KBR_GROUP_STUCK_MAX)
+		r->bad = true;
+}
+
+void kbr_group_get_job(struct kbr_wire_reader *r, struct kbr_group_job_told *told)
+{
+	told->offset = kbr_get_s64(r);
+	told->count = kbr_get_s16(r);
+	told->deliveries = kbr_get_s16(r);
+	told->node = kbr_get_s32(r);
+	told->pid = kbr_get_s32(r);
+	told->name = kbr_get_string(r);
+	if (!kbr_group_text_fits(&told->name))
+		r->bad = true;
+}
+
+static bool kbr_group_queue_valid(struct kbr_wire_reader *r)
+{
+	struct kbr_group_queue_told told;
+
+	kbr_group_get_queue(r, &told);
+	return !r->bad;
+}
+
 int kbr_group_page_check(const struct kbr_wire_reader *reader, u8 kind)
 {
 	static bool (*const valid[])(struct kbr_wire_reader *r) = {
 		[KBR_GROUP_VIEW_GROUPS] = kbr_group_told_valid,
 		[KBR_GROUP_VIEW_MEMBERS] = kbr_group_member_valid,
 		[KBR_GROUP_VIEW_OFFSETS] = kbr_group_offset_valid,
+		[KBR_GROUP_VIEW_QUEUES] = kbr_group_queue_valid,
 	};
 	struct kbr_wire_reader copy = *reader, *r = &copy;
 	struct kbr_group_place next;

@@ -16,8 +16,8 @@
  *
  *	bool more, place of the next page, [entry]
  *
- * The kind of the place decides whether an entry is a group, a member or an
- * offset; see the structures below, whose fields are in the order of the wire.
+ * The kind of the place decides whether an entry is a group, a member, an offset or a share group's
+ * partition; see the structures below, whose fields are in the order of the wire.
  * To get the next page, send the place from the previous one: the coordinator
  * keeps no state about a view.
  *
@@ -25,6 +25,8 @@
  */
 #ifndef _KBR_CODEC_PROTO_GROUP_WIRE_H
 #define _KBR_CODEC_PROTO_GROUP_WIRE_H
+
+#include <linux/kbroker_netlink.h>
 
 #include "base/limits.h"
 #include "codec/wire.h"
@@ -41,11 +43,16 @@
 #define KBR_GROUP_LIST_MAX	1024
 /* Bytes of a process's name */
 #define KBR_GROUP_COMM_MAX	15
+/* Partitions of share groups in one page, and ranges of jobs that are told of each */
+#define KBR_GROUP_QUEUES_MAX	64
+#define KBR_GROUP_JOBS_MAX	256
+#define KBR_GROUP_STUCK_MAX	1024
 
 enum kbr_group_view_kind {
 	KBR_GROUP_VIEW_GROUPS,
 	KBR_GROUP_VIEW_MEMBERS,
 	KBR_GROUP_VIEW_OFFSETS,
+	KBR_GROUP_VIEW_QUEUES,	/* only in a cluster with the level of share groups */
 	KBR_GROUP_VIEW_KINDS
 };
 
@@ -55,7 +62,7 @@ enum kbr_group_view_kind {
  * @one: of one group alone, @group
  * @inside: in @group, else behind it
  * @group: its name, null before the first one
- * @topic: offsets: behind this topic's @partition, "" before the first one
+ * @topic: offsets: behind this topic's @partition, "" before the first one; queues: its id in hex
  * @partition: -1 before its first one
  * @nth: members: number of the one that comes next
  * @part: how much of its assignment was told
@@ -175,10 +182,55 @@ struct kbr_group_offset_told {
 	s64 lag_ms;
 };
 
+#define KBR_FIGURE_FIRST	KBROKER_A_QUEUE_START_OFFSET
+#define KBR_FIGURES		(KBROKER_A_QUEUE_LOG_ERROR + 1 - KBR_FIGURE_FIRST)
+#define KBR_FIGURE(told, name)	((told)->figures[KBROKER_A_QUEUE_##name - KBR_FIGURE_FIRST])
+
+/**
+ * struct kbr_group_queue_told - a share group in one partition
+ * @group: the group
+ * @topic: of the partition
+ * @partition: its number
+ * @flags: KBR_SHARE_* (groups/share_config.h)
+ * @token: of the leader's claim, as the coordinator has it
+ * @stuck: why dead letters cannot be written, at most KBR_GROUP_STUCK_MAX bytes; or empty
+ * @figures: the values of netlink's attributes, negative if absent. From the coordinator, "waiting" lacks the
+ *	jobs that were never delivered
+ */
+struct kbr_group_queue_told {
+	struct kbr_str group;
+	struct kbr_str topic;
+	s32 partition;
+	u8 flags;
+	u64 token;
+	struct kbr_str stuck;
+	s64 figures[KBR_FIGURES];
+};
+
+/**
+ * struct kbr_group_job_told - jobs with consecutive offsets and one holder
+ * @offset: of the first
+ * @count: how many
+ * @deliveries: of each
+ * @node: as in struct kbr_share_who, like the next two
+ * @pid: a worker's process
+ * @name: of that process, or a member id
+ */
+struct kbr_group_job_told {
+	s64 offset;
+	u16 count;
+	u16 deliveries;
+	s32 node;
+	s32 pid;
+	struct kbr_str name;
+};
+
 void kbr_group_put_place(struct kbr_wire_writer *w, const struct kbr_group_place *place);
 void kbr_group_put_told(struct kbr_wire_writer *w, const struct kbr_group_told *told);
 void kbr_group_put_member(struct kbr_wire_writer *w, const struct kbr_group_member_told *told);
 void kbr_group_put_offset(struct kbr_wire_writer *w, const struct kbr_group_offset_told *told);
+void kbr_group_put_queue(struct kbr_wire_writer *w, const struct kbr_group_queue_told *told);
+void kbr_group_put_job(struct kbr_wire_writer *w, const struct kbr_group_job_told *told);
 
 /**
  * kbr_group_place_check() - is what lies at @r such a place, and nothing else?
@@ -193,5 +245,8 @@ void kbr_group_get_place(struct kbr_wire_reader *r, struct kbr_group_place *plac
 void kbr_group_get_told(struct kbr_wire_reader *r, struct kbr_group_told *told);
 void kbr_group_get_member(struct kbr_wire_reader *r, struct kbr_group_member_told *told);
 void kbr_group_get_offset(struct kbr_wire_reader *r, struct kbr_group_offset_told *told);
+/* These two check what they read, and set @r->bad. */
+void kbr_group_get_queue(struct kbr_wire_reader *r, struct kbr_group_queue_told *told);
+void kbr_group_get_job(struct kbr_wire_reader *r, struct kbr_group_job_told *told);
 
 #endif /* _KBR_CODEC_PROTO_GROUP_WIRE_H */

@@ -235,6 +235,7 @@ static void save_views(const char *top)
 		.node = 1, .pid = 77, .comm = TEXT("cat"), .topic = TEXT("topic"), .count = 2,
 		.partitions = partitions,
 	};
+	const struct kbr_group_queue_told queue = { .group = TEXT("group"), .topic = TEXT("topic") };
 	struct kbr_group_offset_told offset = { .group = TEXT("group"), .topic = TEXT("topic"), .offset = 7 };
 	struct kbr_wire_writer w;
 
@@ -248,6 +249,8 @@ static void save_views(const char *top)
 				kbr_group_put_told(&w, &group);
 			else if (next.kind == KBR_GROUP_VIEW_MEMBERS)
 				kbr_group_put_member(&w, &member);
+			else if (next.kind == KBR_GROUP_VIEW_QUEUES)
+				kbr_group_put_queue(&w, &queue);
 			else
 				kbr_group_put_offset(&w, &offset);
 			if (member.device)

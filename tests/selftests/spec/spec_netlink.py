@@ -489,6 +489,7 @@ def meaning(client):
         ("group-get", "one that is not there", {"name": "none"}, "name", {errno.ENOENT}), ("group-del", "one that is not there", {"name": "none"}, "name", {errno.ENOENT}),
         ("group-get", "another broker", {"name": "readers", "broker": "other"}, "broker", None),
         ("group-member-get", "one that is not there", {"group": "none"}, "group", {errno.ENOENT}), ("group-offset-get", "one that is not there", {"group": "none"}, "group", {errno.ENOENT}),
+        ("queue-get", "one that is not there", {"group": "none"}, "group", {errno.ENOENT}), ("job-get", "one that is not there", {"group": "none"}, "group", {errno.ENOENT}),
         ("group-offset-del", "one that is not there", {"group": "none", "entry": {"topic": "two", "partition": 0}}, "group", {errno.ENOENT}),
         ("group-offset-del", "with an offset", {"group": "readers", "entry": {"topic": "two", "partition": 0, "offset": 1}}, "offset", None),
         ("group-offset-set", "without an offset", {"group": "readers", "entry": {"topic": "two", "partition": 0}}, "entry", None),

@@ -24,32 +24,21 @@ const struct kb_queue_count kb_queue_counts[] = {
 	{ 0 }
 };
 
-static const char *dead_cause(int err)
-{
-	switch (err) {
-	case ENOENT:
-		return "that topic does not exist; create it";
-	case EMSGSIZE:
-		return "one is too large; raise max.message.bytes of that topic";
-	default:
-		return kb_errno_cause(err);
-	}
-}
-
-static char *problem_of(const struct kb_queue *queue)
+static char *problem_of(const struct kb_group *group, const struct kb_queue *queue, const struct nlattr *dead_error)
 {
 	if (KB_QUEUE(queue, LEADER_ERROR) > 0)
 		return kb_strdup("no leader answers for the partition, so its figures are the stored ones");
-	if (KB_QUEUE(queue, STATE_ERROR) == ENOSPC)
+	if (KB_QUEUE(queue, STATE_ERROR) == ENOMEM)
 		return kb_strdup("the state of its jobs cannot be stored; raise group.memory.max.bytes");
 	if (KB_QUEUE(queue, STATE_ERROR) > 0)
 		return kb_asprintf("the group's coordinator does not store the state of its jobs: %s",
 				   kb_errno_cause((int)KB_QUEUE(queue, STATE_ERROR)));
 	if (KB_QUEUE(queue, LOG_ERROR) > 0)
 		return kb_asprintf("the next job cannot be read: %s", kb_errno_cause((int)KB_QUEUE(queue, LOG_ERROR)));
-	if (KB_QUEUE(queue, DEAD_ERROR) > 0 && queue->dead_topic)
-		return kb_asprintf("dead letters cannot be written to %s: %s", queue->dead_topic,
-				   dead_cause((int)KB_QUEUE(queue, DEAD_ERROR)));
+	if (dead_error)
+		return kb_strdup(kb_attr_text(dead_error));
+	if (KB_QUEUE(queue, FAILED) > 0 && !group->members_count)
+		return kb_strdup("dead letters are written only while the group has workers; start one");
 	/* Busy workers reach the limit, too, and that is no trouble. */
 	if (!KB_QUEUE(queue, ROOM) && KB_QUEUE(queue, NEXT_OFFSET) < KB_QUEUE(queue, HIGH_WATERMARK) &&
 	    KB_QUEUE(queue, DELAYED) + KB_QUEUE(queue, FAILED) > KB_QUEUE(queue, WORKING))
@@ -71,7 +60,7 @@ static void take_queue(const struct kb_nl_msg *msg, void *arg)
 		queue->figures[type] = msg->attrs[type] ? kb_attr_s64(msg->attrs[type]) : -1;
 	if (msg->attrs[KBROKER_A_QUEUE_DEAD_TOPIC])
 		queue->dead_topic = kb_strdup(kb_attr_text(msg->attrs[KBROKER_A_QUEUE_DEAD_TOPIC]));
-	queue->problem = problem_of(queue);
+	queue->problem = problem_of(group, queue, msg->attrs[KBROKER_A_QUEUE_DEAD_ERROR]);
 	lag = KB_QUEUE(queue, WAITING);
 	if (lag >= 0)
 		lag += KB_QUEUE(queue, WORKING) + KB_QUEUE(queue, DELAYED) + KB_QUEUE(queue, FAILED);

@@ -1,0 +1,29 @@
+# SPDX-License-Identifier: GPL-2.0-only
+"""Shared by the tests of what "kbroker group" shows of queues."""
+import json
+
+from device_lib import equal, kbroker, say, wait_for
+
+
+def described(group, command=kbroker):
+    return json.loads(command("group", "describe", group, "--json"))[0]
+
+
+def shows(name, group, command=kbroker, **wanted):
+    """Check that the group's sums come to have these values, and return the group."""
+    last = {}
+
+    def sums():
+        return {key: last["queue"][key] for key in wanted}
+    wait_for(lambda: last.update(described(group, command)) or sums() == wanted)
+    equal(name, sums(), wanted)
+    return last
+
+
+def refused(name, why, function, *args):
+    try:
+        function(*args)
+    except RuntimeError as error:
+        say(why in str(error), name, str(error))
+    else:
+        say(False, name, "it has succeeded")

@@ -1,0 +1,48 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+"""Each node of a cluster shows and changes a queue, whichever brokers coordinate it and have its partitions."""
+import os
+
+from cluster_nodes import leader_of, run
+from device_lib import equal, say, wait_for
+from queue_lib import ACCEPT, EXPLICIT, HOUR_MS, RELEASE, Worker, numbered, put
+from queue_view_lib import described, refused, shows
+
+
+def main(nodes):
+    nodes[0].run("topic", "create", "t", "--partitions", "3", "--replication-factor", "1")
+    say(wait_for(lambda: all(os.path.exists(f"/dev/{node.name}/t/2") for node in nodes)), "all nodes have the topic")
+    for partition in range(3):
+        put("t", *numbered(4), partition=partition, dev=f"/dev/{nodes[0].name}")
+    for node in nodes:
+        node.run("group", "reset-offsets", "g", "--queue", "--topic", "t", "--to-offset", "-1")
+        group = shows(f"node {node.id} sets the start of a new queue", "g", node.run, waiting=3, stuck_partitions=0)
+        equal("it has the defaults of a queue", group["offsets"][0]["queue"]["dead_letter_topic"], "dlq.t.g")
+        node.run("group", "delete", "g", "--offsets", "t")
+        equal("the node deletes its topic", described("g", node.run)["offsets"], [])
+        node.run("group", "delete", "g")
+        refused("and the group", "does not exist", described, "g", node.run)
+
+    here, other = (node for node in nodes if node.id != group["coordinator"])
+    with Worker("t", "g", 12, EXPLICIT, dev=f"/dev/{here.name}") as worker:
+        for job in worker.gather(12):
+            if job.offset < 2:
+                worker.ack(RELEASE if job.offset else ACCEPT, job, job.offset * HOUR_MS)
+        for node in nodes:
+            group = shows(f"node {node.id} has the figures of all leaders", "g", node.run, waiting=0, working=6, delayed=3, accepted=3)
+            equal("and the holders", [(job["partition"], job["offset"], job["count"], job["pid"], job["node"]) for job in group["jobs"]],
+                  [(partition, 2, 2, os.getpid(), here.id) for partition in range(3)])
+        refused("a queue with a worker is not reset", "has members", other.run, "group", "reset-offsets", "g", "--all-topics", "--to-latest")
+    shows("the figures stay without a worker", "g", other.run, waiting=6, working=0, delayed=3, accepted=3)
+    other.run("group", "reset-offsets", "g", "--all-topics", "--to-earliest")
+    shows("a reset reaches all leaders", "g", here.run, waiting=12, delayed=0, accepted=0)
+
+    led = sum(leader_of(nodes, "t", partition) == other.id for partition in range(3))
+    other.stop_broker("--now")
+    group = shows("a partition without its leader is stuck, and the others are shown", "g", here.run,
+                  stuck_partitions=led, waiting=12 - 4 * led)
+    say(any("no leader" in (at["queue"]["stuck"] or "") for at in group["offsets"]), "the reason is named")
+
+
+if __name__ == "__main__":
+    run(main)
