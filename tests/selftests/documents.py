@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # timeout: 2400
-"""The commands of README.md, the quick start and the pages of concepts, run as a reader types them.
+"""The commands of README.md, the quick start and the pages of concepts and queues, run as a reader types them.
 
 A command whose comment says "until Ctrl-C" must run until it is interrupted, and must print records
-that are written meanwhile. The pages of concepts have the prompt "$ " before their commands, and show
+that are written meanwhile. The latter pages have the prompt "$ " before their commands, and show
 their output. Other tests cover the commands that build, install or unload.
 """
 import contextlib
@@ -140,6 +140,8 @@ def main():
     for page, blocks in (("README.md", fenced), ("Documentation/quickstart.rst", literal)):
         try_all(page, [line for line in blocks(read(page)) if line and not line.startswith(ELSEWHERE)])
         clean()
+    try_session("Documentation/queues.rst", literal(read("Documentation/queues.rst")))
+    clean()
     for page in ("Documentation/concepts.rst", "Documentation/ko/index.rst") if shutil.which("kbrokerd") else ():
         try_session(page, literal(read(page)))
         clean()
