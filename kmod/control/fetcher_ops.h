@@ -53,7 +53,7 @@ struct kbr_fetcher_ops {
 	void (*forward)(struct kbr_broker *broker, s32 leader);
 	void (*devgroup)(struct kbr_broker *broker, s32 peer);
 	void (*remote)(struct kbr_broker *broker, s32 leader);
-	void (*call)(struct kbr_broker *broker, s32 peer);
+	void (*call)(struct kbr_broker *broker, s32 peer, bool slow);
 	void (*txn)(struct kbr_broker *broker, s32 peer, s16 key);
 	void (*peer_changed)(struct kbr_broker *broker, s32 id);
 	int (*connected)(struct kbr_broker *broker, u64 id, struct socket *sock,

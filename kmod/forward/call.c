@@ -107,7 +107,7 @@ int kbr_call_start(struct kbr_broker *broker, struct kbr_call *call, unsigned in
 	int err = call->body.err ?: kbr_call_queue(broker->calls, call, max);
 
 	if (!err && kbr_fetcher())
-		kbr_fetcher()->call(broker, call->peer);
+		kbr_fetcher()->call(broker, call->peer, call->slow);
 	return err;
 }
 
@@ -156,36 +156,36 @@ KBR_EXPORT_IF_KUNIT(kbr_call_wait);
 /* ---- for the fetcher ---- */
 
 /* The oldest to @peer that was not sent, or NULL. */
-static struct kbr_call *kbr_calls_find_locked(struct kbr_calls *calls, s32 peer)
+static struct kbr_call *kbr_calls_find_locked(struct kbr_calls *calls, s32 peer, bool slow)
 {
 	struct kbr_call *call;
 
 	lockdep_assert_held(&calls->lock);
 	list_for_each_entry(call, &calls->queue, node)
-		if (call->peer == peer)
+		if (call->peer == peer && call->slow == slow)
 			return call;
 	return NULL;
 }
 
-bool kbr_calls_wait_for(struct kbr_broker *broker, s32 peer)
+bool kbr_calls_wait_for(struct kbr_broker *broker, s32 peer, bool slow)
 {
 	struct kbr_calls *calls = broker->calls;
 	bool any;
 
 	spin_lock(&calls->lock);
-	any = kbr_calls_find_locked(calls, peer);
+	any = kbr_calls_find_locked(calls, peer, slow);
 	spin_unlock(&calls->lock);
 	return any;
 }
 KBR_EXPORT_IF_KUNIT(kbr_calls_wait_for);
 
-struct kbr_call *kbr_call_next(struct kbr_broker *broker, s32 peer)
+struct kbr_call *kbr_call_next(struct kbr_broker *broker, s32 peer, bool slow)
 {
 	struct kbr_calls *calls = broker->calls;
 	struct kbr_call *call;
 
 	spin_lock(&calls->lock);
-	call = kbr_calls_find_locked(calls, peer);
+	call = kbr_calls_find_locked(calls, peer, slow);
 	if (call) {
 		list_del_init(&call->node);
 		WRITE_ONCE(call->step, KBR_CALL_SENT);

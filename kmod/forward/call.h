@@ -58,6 +58,7 @@ enum kbr_call_step {
  * @key: API key
  * @version: of the API
  * @body: the request behind its header, read-only once it is queued
+ * @slow: its answer waits for a disk; such calls have a connection of their own
  * @answer_max: bytes of the answer; KBR_CALL_BYTES_MAX unless the caller sets it
  * @step: enum kbr_call_step (kbr_calls.lock; READ_ONCE elsewhere)
  * @err: DONE: 0 or -ECONNRESET, -EPROTO, -ENOMEM; -EPROTONOSUPPORT @peer does not serve @version
@@ -71,6 +72,7 @@ struct kbr_call {
 	s16 key;
 	s16 version;
 	struct kbr_wire_writer body;
+	bool slow;
 	size_t answer_max;
 	u8 step;
 	int err;
@@ -112,9 +114,9 @@ bool kbr_call_finish(struct kbr_broker *broker, struct kbr_call *call);
 /* For the fetcher: one caller at a time for each peer */
 
 /** kbr_calls_wait_for() - is any call to @peer to be sent? */
-bool kbr_calls_wait_for(struct kbr_broker *broker, s32 peer);
+bool kbr_calls_wait_for(struct kbr_broker *broker, s32 peer, bool slow);
 /** kbr_call_next() - the next call to @peer, with a reference, under way from now on; or NULL */
-struct kbr_call *kbr_call_next(struct kbr_broker *broker, s32 peer);
+struct kbr_call *kbr_call_next(struct kbr_broker *broker, s32 peer, bool slow);
 /**
  * kbr_call_end() - what became of a call
  * @call: from kbr_call_next(); its reference is given back

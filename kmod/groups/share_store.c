@@ -115,12 +115,14 @@ static s16 kbr_share_store_take(struct kbr_group *group, const struct kbr_share_
 			return KBR_KAFKA_FENCED_STATE_EPOCH;
 		entry->value.token = claim->token;
 		entry->value.leader_epoch = claim->leader_epoch;
-		entry->value.seq = 0;
+		/* If an old claim arrives late, its writes must not count again. */
+		entry->value.seq = (entry->value.seq | U32_MAX) + 1;
 		entry->value.deleted_ms = -1;
 		kbr_share_entry_mark(group, entry);
 	}
 	kbr_put_s8(answer, group->share->self.value.flags | entry->value.flags);
 	kbr_put_bytes(answer, entry->value.state.at, entry->value.state.len);
+	kbr_put_s64(answer, entry->value.seq);
 	return 0;
 }
 
@@ -147,11 +149,11 @@ static s16 kbr_share_store_replace(struct kbr_group *group, const struct kbr_sha
 	const struct kbr_share_entry *entry = kbr_share_entry_find(group, claim->topic_id, claim->partition);
 	struct kbr_share_value value;
 
-	if (!entry || entry->value.token != claim->token)
+	if (!entry || entry->value.token != claim->token || claim->seq < entry->value.seq)
 		return KBR_KAFKA_FENCED_STATE_EPOCH;
 	value = entry->value;
 	kbr_put_s8(answer, group->share->self.value.flags | value.flags);
-	if (claim->state.len < 0 || claim->seq < value.seq)
+	if (claim->state.len < 0)
 		return 0;
 	value.seq = claim->seq;
 	value.state = claim->state;

@@ -69,7 +69,7 @@ s16 kbr_share_store_workers(struct kbr_broker *broker, const struct kbr_share_wo
 			    struct kbr_group_wait *wait);
 /**
  * kbr_share_store_claim() - store a leader's token and epoch
- * @answer: gets the KBR_SHARE_* flags (s8) and the newest state (bytes)
+ * @answer: gets the KBR_SHARE_* flags (s8), the newest state (bytes) and the sequence to go on from (s64)
  *
  * A partition that was added to a topic of the group begins at offset 0. A repeat changes nothing.
  *
@@ -79,10 +79,11 @@ s16 kbr_share_store_workers(struct kbr_broker *broker, const struct kbr_share_wo
 s16 kbr_share_store_claim(struct kbr_broker *broker, const struct kbr_share_claim *claim,
 			  struct kbr_wire_writer *answer, struct kbr_group_wait *wait);
 /**
- * kbr_share_store_write() - replace the state, unless one with a higher sequence is stored
+ * kbr_share_store_write() - replace the state
  * @answer: gets the KBR_SHARE_* flags (s8)
  *
- * Return: FENCED_STATE_EPOCH the token has ended, also with its group; INVALID_REQUEST the state is
+ * Return: FENCED_STATE_EPOCH the token has ended, also with its group, or a higher sequence is stored;
+ * INVALID_REQUEST the state is
  * malformed; GROUP_MAX_SIZE_REACHED there is no room for a larger state.
  */
 s16 kbr_share_store_write(struct kbr_broker *broker, const struct kbr_share_claim *claim,

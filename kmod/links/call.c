@@ -16,7 +16,7 @@ static bool kbr_link_put_call(struct kbr_link *link)
 
 	if (link->call)
 		return false;
-	while ((call = kbr_call_next(broker, link->peer)) && call->key < KBR_API_PRIVATE &&
+	while ((call = kbr_call_next(broker, link->peer, link->ops == &kbr_slow_call_ops)) && call->key < KBR_API_PRIVATE &&
 	       !kbr_link_speaks(link, call->key, call->version))
 		kbr_call_end(broker, call, -EPROTONOSUPPORT, NULL, 0);
 	if (!call)
@@ -57,12 +57,30 @@ static void kbr_link_call_closed(struct kbr_link *link)
 		kbr_call_end(link->fetcher->broker, call, -ECONNRESET, NULL, 0);
 }
 
+static bool kbr_link_calls_wait(struct kbr_broker *broker, s32 peer)
+{
+	return kbr_calls_wait_for(broker, peer, false);
+}
+
+static bool kbr_link_slow_calls_wait(struct kbr_broker *broker, s32 peer)
+{
+	return kbr_calls_wait_for(broker, peer, true);
+}
+
 const struct kbr_link_ops kbr_call_ops = {
 	.what = "sending requests to",
 	.versions = true,
-	.waits = kbr_calls_wait_for,
+	.waits = kbr_link_calls_wait,
 	.put = kbr_link_put_call,
 	.take = kbr_link_take_call,
 	.closed = kbr_link_call_closed,
 };
 KBR_EXPORT_IF_KUNIT(kbr_call_ops);
+
+const struct kbr_link_ops kbr_slow_call_ops = {
+	.what = "storing the state of queues at",
+	.waits = kbr_link_slow_calls_wait,
+	.put = kbr_link_put_call,
+	.take = kbr_link_take_call,
+	.closed = kbr_link_call_closed,
+};

@@ -175,9 +175,9 @@ static void kbr_fetcher_remote(struct kbr_broker *broker, s32 leader)
 	kbr_fetcher_use(broker, &kbr_remote_ops, leader);
 }
 
-static void kbr_fetcher_call(struct kbr_broker *broker, s32 peer)
+static void kbr_fetcher_call(struct kbr_broker *broker, s32 peer, bool slow)
 {
-	kbr_fetcher_use(broker, &kbr_call_ops, peer);
+	kbr_fetcher_use(broker, slow ? &kbr_slow_call_ops : &kbr_call_ops, peer);
 }
 
 static void kbr_fetcher_txn(struct kbr_broker *broker, s32 peer, s16 key)

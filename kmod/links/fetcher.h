@@ -5,7 +5,7 @@
  *
  * One link to a broker fetches all partitions that this broker follows there,
  * in one fetch session. Device writes, device reads, messages about device
- * groups, calls, transaction markers and questions about transactions each have a
+ * groups, quick and slow calls, transaction markers and questions about transactions each have a
  * link of their own, since responses come in order and the response to a Fetch may
  * take long.
  *
@@ -333,6 +333,7 @@ extern const struct kbr_link_ops kbr_devgroup_ops;
 
 /* call.c */
 extern const struct kbr_link_ops kbr_call_ops;
+extern const struct kbr_link_ops kbr_slow_call_ops;
 
 /* txn.c */
 extern const struct kbr_link_ops kbr_txn_marker_ops;

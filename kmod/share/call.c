@@ -3,6 +3,7 @@
 #include <linux/slab.h>
 
 #include "base/kunit.h"
+#include "broker/cluster.h"
 #include "forward/call.h"
 #include "groups/group_offsets.h"
 #include "share/queue.h"
@@ -18,12 +19,14 @@
  * struct kbr_share_line - the calls to one broker
  * @broker: this broker
  * @peer: node.id of that one
+ * @slow: they go to it as a coordinator
  * @calls: not sent yet (kbr_shares.lock)
  * @work: sends them, and waits for their answers
  */
 struct kbr_share_line {
 	struct kbr_broker *broker;
 	s32 peer;
+	bool slow;
 	struct list_head calls;
 	struct work_struct work;
 };
@@ -151,6 +154,7 @@ struct kbr_share_call *kbr_share_call_new(enum kbr_share_op op, const struct kbr
 	if (!call)
 		return NULL;
 	kref_init(&call->ref);
+	call->op = op;
 	init_completion(&call->done);
 	kbr_wire_writer_init(&call->body, KBR_SHARE_STATE_BYTES_MAX, false);
 	kbr_put_s8(&call->body, op);
@@ -208,7 +212,8 @@ static void kbr_share_call_end(struct kbr_share_call *call, struct kbr_wire_read
 /* The same as kbr_call_wait(), for a request to this broker itself */
 static int kbr_share_line_serve(struct kbr_share_line *line, struct kbr_call *request)
 {
-	unsigned long until = jiffies + msecs_to_jiffies(KBR_QUEUE_PATIENCE_MS);
+	unsigned long until = jiffies + msecs_to_jiffies(kbr_cluster_is_member(line->broker) ? KBR_SHARE_SERVE_MS :
+							 KBR_QUEUE_PATIENCE_MS);
 	struct kbr_share_answers *answers;
 	struct kbr_group_wait *wait;
 	struct kbr_wire_reader r;
@@ -241,6 +246,7 @@ static int kbr_share_line_exchange(struct kbr_share_line *line, struct kbr_call 
 		return -ECONNRESET;
 	if (line->peer == READ_ONCE(line->broker->id))
 		return kbr_share_line_serve(line, request);
+	request->slow = line->slow;
 	request->answer_max = KBR_REPLY_BYTES_MAX;
 	return kbr_call_wait(line->broker, request, KBR_SHARE_CONNECT_MS, KBR_SHARE_SERVE_MS + KBR_SHARE_CONNECT_MS);
 }
@@ -292,29 +298,31 @@ static void kbr_share_line_work(struct work_struct *work)
 		cond_resched();
 }
 
-static void kbr_share_line_create(struct kbr_broker *broker, s32 peer)
+static void kbr_share_line_create(struct kbr_broker *broker, unsigned long index)
 {
 	struct kbr_share_line *line = kzalloc(sizeof(*line), GFP_KERNEL);
 
 	if (!line)
 		return;
 	line->broker = broker;
-	line->peer = peer;
+	line->peer = index / 2;
+	line->slow = index % 2;
 	INIT_LIST_HEAD(&line->calls);
 	INIT_WORK(&line->work, kbr_share_line_work);
-	if (xa_insert(&broker->shares->lines, peer, line, GFP_KERNEL))
+	if (xa_insert(&broker->shares->lines, index, line, GFP_KERNEL))
 		kfree(line);
 }
 
 int kbr_share_call_send(struct kbr_broker *broker, s32 peer, struct kbr_share_call *call)
 {
+	unsigned long index = 2ul * peer + (call->op <= KBR_SHARE_OP_WRITE);
 	struct kbr_shares *shares = broker->shares;
 	struct kbr_share_line *line;
 	int err = -ENODEV;
 
-	if (!xa_load(&shares->lines, peer))
-		kbr_share_line_create(broker, peer);
-	line = xa_load(&shares->lines, peer);
+	if (!xa_load(&shares->lines, index))
+		kbr_share_line_create(broker, index);
+	line = xa_load(&shares->lines, index);
 	if (!line || call->body.err)
 		return -ENOMEM;
 	spin_lock(&shares->lock);
@@ -333,11 +341,11 @@ void kbr_share_calls_stop(struct kbr_broker *broker)
 {
 	struct kbr_shares *shares = broker->shares;
 	struct kbr_share_line *line;
-	unsigned long peer;
+	unsigned long index;
 
 	spin_lock(&shares->lock);
 	WRITE_ONCE(shares->stopped, true);
 	spin_unlock(&shares->lock);
-	xa_for_each(&shares->lines, peer, line)
+	xa_for_each(&shares->lines, index, line)
 		flush_work(&line->work);
 }

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
  * Calls about share groups to a broker, which may be this one. All that wait for one broker travel
- * together and in order, as the private request ShareCalls, so their writes share a flush.
+ * together and in order, as the private request ShareCalls, so their writes share a flush. Calls to
+ * it as a coordinator travel apart from the others, which so never wait for a flush.
  *
  * A call is an operation (s8), a group (string), a topic id and the operation's arguments. Its answer is
  * an error and bytes. An answer may wait for the coordinator's disk, but never for another call.
@@ -42,6 +43,7 @@ enum kbr_share_op {
  * struct kbr_share_call - one call
  * @ref: its maker, and the list of its broker
  * @node: in that list
+ * @op: enum kbr_share_op
  * @body: the maker adds the arguments
  * @queue: a reference, or NULL
  * @end: runs with @queue's lock when the call has ended, unless @queue has
@@ -55,6 +57,7 @@ enum kbr_share_op {
 struct kbr_share_call {
 	struct kref ref;
 	struct list_head node;
+	u8 op;
 	struct kbr_wire_writer body;
 	struct kbr_queue *queue;
 	void (*end)(struct kbr_share_call *call);

@@ -83,6 +83,9 @@ static int kbr_dead_topic_create(struct kbr_topic *source, const char *name)
 	int err = 0, i;
 	u32 op_id;
 
+	/* The ACLs that deny users the jobs do not cover the new name. */
+	if (READ_ONCE(source->broker->config.acl_enabled) || source->internal)
+		params.owner.mode &= 0700;
 	for (i = 0; !err && i < ARRAY_SIZE(configs); i++)
 		err = kbr_config_set_put(&params.configs, configs[i][0], configs[i][1]);
 	err = err ?: kbr_hooks.create_topic(source->broker, &params, &op_id, &why);
@@ -116,6 +119,8 @@ static const char *kbr_dead_reason(int err)
 	case -EMSGSIZE:
 	case -EFBIG:
 		return "a job exceeds its max.message.bytes or segment.bytes, or has too many headers";
+	case -EBADMSG:
+		return "the record of a job cannot be read";
 	case -ETIME:
 		return "it refuses the timestamp of a job";
 	default:
@@ -229,13 +234,13 @@ static void kbr_dead_letters_drop(struct kbr_dead_letters *dead)
 
 void kbr_dead_letters_free(struct kbr_queue *queue, struct kbr_share_part *sp)
 {
+	sp->stuck = NULL;
 	if (!sp->dead)
 		return;
 	kbr_dead_letters_drop(sp->dead);
 	kbr_shares_charge(queue->topic->broker, queue->payer, -(ssize_t)sizeof(*sp->dead));
 	kfree(sp->dead);
 	sp->dead = NULL;
-	sp->stuck = NULL;
 }
 
 static int kbr_dead_write_fate(const struct kbr_dead_letters *dead, const struct kbr_dead_write *write)
@@ -323,7 +328,6 @@ static bool kbr_dead_letters_alloc(struct kbr_queue *queue, struct kbr_share_par
 	}
 	dead->token = sp->token;
 	sp->dead = dead;
-	sp->stuck = NULL;
 	return true;
 }
 
@@ -332,7 +336,7 @@ void kbr_dead_letters_run(struct kbr_queue *queue, struct kbr_share_part *sp)
 	struct kbr_share_table *t = &sp->table;
 	struct kbr_dead_letters *dead;
 
-	if (sp->dead && sp->dead->token != sp->token)
+	if (!sp->dead || sp->dead->token != sp->token)
 		kbr_dead_letters_free(queue, sp);
 	if (!kbr_share_part_live(queue, sp) ||
 	    (!sp->dead && (!kbr_share_table_dying(t) || !kbr_dead_letters_alloc(queue, sp))))

@@ -24,7 +24,7 @@ static s64 kbr_share_part_peek(struct kbr_queue *queue, struct kbr_share_part *s
 {
 	s64 offset;
 
-	if (sp->paused || !kbr_share_part_live(queue, sp))
+	if (sp->paused || sp->unpinned || !kbr_share_part_live(queue, sp))
 		return KBR_SHARE_NEVER;
 	offset = kbr_share_table_peek(&sp->table, 0, deliveries);
 	if (offset < (queue->config.committed ? kbr_partition_stable(sp->part) : kbr_partition_hw(sp->part)))
@@ -363,8 +363,12 @@ int kbr_share_batch_seek(struct kbr_share_batch *batch, s64 offset)
 static bool kbr_share_batch_keep(struct kbr_queue *queue, struct kbr_share_batch **slot, struct kbr_share_batch *batch)
 {
 	ssize_t more = (batch ? batch->bytes : 0) - (*slot ? (*slot)->bytes : 0);
+	struct kbr_broker *broker = queue->topic->broker;
 
-	if (more && !kbr_shares_charge(queue->topic->broker, queue->payer, more))
+	/* Half of the memory is left for what cannot be read again. */
+	if (more > 0 && atomic64_read(&broker->shares->bytes) + more > READ_ONCE(broker->config.group_memory_max) / 2)
+		return false;
+	if (more && !kbr_shares_charge(broker, queue->payer, more))
 		return false;
 	kbr_share_batch_free(*slot);
 	*slot = batch;
@@ -504,11 +508,19 @@ static int kbr_share_part_take(struct kbr_queue *queue, struct kbr_share_part *s
 		if (taken && bytes > take->bytes_max)
 			break;
 		err = kbr_job_put(w, sp->part->index, batch, deliveries + 1);
-		if (err)
+		if (err && (err != -EFBIG || taken))
 			break;
 		by = kbr_queue_actor(queue, id, take->lock_ms);
 		kbr_share_part_reserve(queue, sp, 1);
 		kbr_share_table_acquire(&sp->table, offset, &by);
+		if (err) {
+			/* It is too large for a guest. That counts as a failure, so that the others go on. */
+			kbr_share_table_ack(&sp->table, &(struct kbr_share_ack) { offset, offset, NULL, KBR_SHARE_RELEASE },
+					    1, 0, &by);
+			kbr_share_part_changed(queue, sp, false);
+			err = -EAGAIN;
+			break;
+		}
 		taken++;
 		if (deliveries)
 			break;

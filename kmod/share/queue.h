@@ -42,7 +42,7 @@ struct kbr_dead_letters;
  * struct kbr_shares - the queues of a broker
  * @lock: guards @queues, @closed, @stopped and the lists of @lines
  * @queues: by topic and group
- * @lines: &struct kbr_share_line by node.id; they stay until the broker is freed
+ * @lines: &struct kbr_share_line, two for each node.id; they stay until the broker is freed
  * @calls: under way
  * @closed: the broker stops: queues store what they have, and end (READ_ONCE)
  * @stopped: no call is sent any longer (READ_ONCE)
@@ -95,6 +95,7 @@ struct kbr_share_batch {
  * @origin: the leadership for which @token was made
  * @seq: of the last write
  * @loaded: @table is valid
+ * @unpinned: its start is not stored yet, and the next leader could choose a later one: nothing is delivered
  * @calling: a call with @token is under way
  * @backoff: before the next one
  * @store_err: why the last one failed; -ENOENT: the group does not have the topic
@@ -116,6 +117,7 @@ struct kbr_share_part {
 	struct kbr_share_origin origin;
 	u64 seq;
 	bool loaded;
+	bool unpinned;
 	bool calling;
 	struct kbr_backoff backoff;
 	int store_err;
@@ -367,7 +369,7 @@ bool kbr_queue_ready(struct kbr_queue *queue);
 /**
  * kbr_queue_take() - acquire jobs of one partition for holder @id, and write them to @w
  *
- * Drops the lock while it reads. Return: how many; -EAGAIN call it again; -ENOMEM; -EFBIG @w is too small.
+ * Drops the lock while it reads. Return: how many; -EAGAIN call it again; -ENOMEM.
  */
 int kbr_queue_take(struct kbr_queue *queue, u32 id, const struct kbr_share_take *take, struct kbr_wire_writer *w);
 /** kbr_job_get() - read a job that kbr_queue_take() has written; needs no lock, like the next three */

@@ -196,7 +196,7 @@ bool kbr_queue_loading(struct kbr_queue *queue)
 	unsigned long i;
 
 	xa_for_each(&queue->parts, i, sp)
-		if (!sp->loaded && !sp->store_err && kbr_share_part_leads(sp))
+		if ((!sp->loaded || sp->unpinned) && !sp->store_err && kbr_share_part_leads(sp))
 			return true;
 	return false;
 }
@@ -292,6 +292,7 @@ static s64 kbr_share_part_first(struct kbr_queue *queue, struct kbr_partition *p
 static int kbr_share_part_load(struct kbr_queue *queue, struct kbr_share_part *sp, struct kbr_share_call *call)
 {
 	const struct kbr_str state = kbr_get_bytes(&call->answer);
+	u64 seq = kbr_get_s64(&call->answer);
 	struct kbr_share_summary sum;
 	s64 first = 0, end, start = 0;
 	s32 found;
@@ -318,6 +319,8 @@ static int kbr_share_part_load(struct kbr_queue *queue, struct kbr_share_part *s
 	kbr_share_table_cut(&sp->table, end);
 	kbr_share_part_reserve(queue, sp, 0);
 	sp->loaded = true;
+	sp->unpinned = !state.len && queue->config.reset != KBR_SHARE_EARLIEST;
+	sp->seq = seq;
 	if (sum.origin.epoch != sp->origin.epoch || sum.next != sp->table.next) {
 		kbr_share_part_changed(queue, sp, true);
 		sp->call_at = 0;
@@ -370,6 +373,10 @@ static void kbr_share_part_answered(struct kbr_share_call *call)
 		kbr_share_part_fail(queue, sp, err);
 	} else {
 		kbr_backoff_reset(&sp->backoff);
+		if (sp->sent && sp->unpinned) {
+			sp->unpinned = false;
+			kbr_queue_wake(queue);
+		}
 		sp->store_err = 0;
 		sp->sent = 0;
 		kbr_queue_settle(queue);

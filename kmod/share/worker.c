@@ -169,7 +169,7 @@ static int kbr_worker_await_groups(struct kbr_topic *topic, unsigned long until)
 		if (kbr_share_groups_enabled(broker))
 			err = kbr_groups_ready(broker, true);
 		else
-			err = kbr_cluster_level(broker) || kbr_cluster_epoch(broker) >= 0 ? -EOPNOTSUPP : -EAGAIN;
+			err = kbr_cluster_is_waiting(broker) ? -EAGAIN : -EOPNOTSUPP;
 		if (err != -EAGAIN)
 			return err;
 		if (signal_pending(current))
@@ -250,8 +250,10 @@ void kbr_worker_close(struct kbr_worker *worker)
 	queue->report.workers--;
 	queue->report.wanted++;
 	/* The next worker comes first. A queue that has ended has no work that could report. */
-	if (queue->ended)
+	if (queue->ended && !queue->report.workers) {
+		queue->report.calling = false;
 		kbr_queue_report(queue);
+	}
 	kbr_queue_arm(queue, queue->now + 1);
 	kbr_queue_exit(queue);
 	xa_destroy(&worker->guests);
@@ -330,16 +332,17 @@ static int kbr_worker_take_there(struct kbr_worker *worker, s32 leader, const st
 			kbr_put_s32(&call->body, take->lock_ms);
 		}
 		err = kbr_worker_ask(worker, leader, call);
-		if (!err) {
-			swap(call->buf, worker->buf.buf);
-			worker->buf.len = kbr_wire_reader_left(&call->answer);
-			worker->buf.size = worker->buf.len;
-		}
+		/* The copy is charged to the reader. */
+		if (!err)
+			kbr_put_raw(&worker->buf, call->buf, kbr_wire_reader_left(&call->answer));
 		kbr_share_call_put(call);
 	} while (err == -EINPROGRESS && new && kbr_worker_pause(tries++, until));
-	if (err == -ESTALE && !new)
-		return -EAGAIN;
-	return err == -EAGAIN || err == -EFBIG ? err : !!worker->buf.len;
+	if (worker->buf.err) {
+		worker->buf.err = 0;
+		kbr_worker_leave(worker, leader);
+		return -ENOMEM;
+	}
+	return err == -EAGAIN || (err == -ESTALE && !new) ? -EAGAIN : !!worker->buf.len;
 }
 
 /* Note the jobs that @leader has put into the buffer; false if they are malformed. */

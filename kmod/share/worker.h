@@ -84,7 +84,7 @@ void kbr_worker_pass(struct kbr_worker *worker);
  * kbr_worker_take() - take jobs, after all earlier ones were read
  * @bytes: room for them in the record format; 0: take one
  *
- * Return: 0 with @worker->next; -EAGAIN there is none; -ENOBUFS; -ENODEV; -ENOMEM; -EFBIG; -ERESTARTSYS.
+ * Return: 0 with @worker->next; -EAGAIN there is none; -ENOBUFS; -ENODEV; -ENOMEM; -ERESTARTSYS.
  */
 int kbr_worker_take(struct kbr_worker *worker, size_t bytes);
 /** kbr_worker_advance() - @worker->next was read */

@@ -63,7 +63,7 @@ static struct kbr_call *kbr_ct_take(struct kunit *test)
 	unsigned int left;
 
 	for (left = KBR_TEST_PATIENCE_MS; left && !call; left--) {
-		call = kbr_call_next(test->priv, KBR_CT_PEER);
+		call = kbr_call_next(test->priv, KBR_CT_PEER, false);
 		if (!call)
 			usleep_range(500, 1000);
 	}
@@ -86,7 +86,7 @@ static void kbr_ct_answered(struct kunit *test)
 	call = kbr_ct_take(test);
 	KUNIT_EXPECT_EQ(test, call->key, KBR_API_GROUP_VIEW);
 	KUNIT_EXPECT_EQ(test, call->body.len, 7);
-	KUNIT_EXPECT_FALSE(test, kbr_calls_wait_for(test->priv, KBR_CT_PEER));
+	KUNIT_EXPECT_FALSE(test, kbr_calls_wait_for(test->priv, KBR_CT_PEER, false));
 	KUNIT_EXPECT_FALSE(test, READ_ONCE(caller.done));
 	kbr_call_end(test->priv, call, 0, "that", 4);
 	KUNIT_ASSERT_EQ(test, kbr_ct_end(&caller), 0);
@@ -114,7 +114,7 @@ static void kbr_ct_lost(struct kunit *test)
 	/* nobody takes it: then nobody will */
 	kbr_ct_begin(test, &caller, 10, KBR_CT_LONG_MS);
 	KUNIT_EXPECT_EQ(test, kbr_ct_end(&caller), -EHOSTUNREACH);
-	KUNIT_EXPECT_NULL(test, kbr_call_next(test->priv, KBR_CT_PEER));
+	KUNIT_EXPECT_NULL(test, kbr_call_next(test->priv, KBR_CT_PEER, false));
 	kbr_call_put(caller.call);
 
 	kbr_ct_begin(test, &caller, KBR_CT_LONG_MS, KBR_CT_LONG_MS);
@@ -136,11 +136,11 @@ static void kbr_ct_order(struct kunit *test)
 	struct kbr_call *call;
 
 	kbr_ct_begin(test, &callers[0], KBR_CT_LONG_MS, KBR_CT_LONG_MS);
-	while (!kbr_calls_wait_for(test->priv, KBR_CT_PEER))
+	while (!kbr_calls_wait_for(test->priv, KBR_CT_PEER, false))
 		usleep_range(500, 1000);
 	kbr_ct_begin(test, &callers[1], KBR_CT_LONG_MS, KBR_CT_LONG_MS);
-	KUNIT_EXPECT_FALSE(test, kbr_calls_wait_for(test->priv, KBR_CT_PEER + 1));
-	KUNIT_EXPECT_NULL(test, kbr_call_next(test->priv, KBR_CT_PEER + 1));
+	KUNIT_EXPECT_FALSE(test, kbr_calls_wait_for(test->priv, KBR_CT_PEER + 1, false));
+	KUNIT_EXPECT_NULL(test, kbr_call_next(test->priv, KBR_CT_PEER + 1, false));
 	call = kbr_ct_take(test);
 	KUNIT_EXPECT_PTR_EQ(test, call, callers[0].call);
 	kbr_call_end(test->priv, call, 0, "a", 1);
@@ -176,7 +176,7 @@ static void kbr_ct_bounds(struct kunit *test)
 		kbr_call_put(callers[i].call);
 	}
 	KUNIT_EXPECT_EQ(test, READ_ONCE(broker->calls->count), 0);
-	KUNIT_EXPECT_NULL(test, kbr_call_next(broker, KBR_CT_PEER));
+	KUNIT_EXPECT_NULL(test, kbr_call_next(broker, KBR_CT_PEER, false));
 	kbr_ct_begin(test, &late, KBR_CT_LONG_MS, KBR_CT_LONG_MS);
 	KUNIT_EXPECT_EQ(test, kbr_ct_end(&late), -ENODEV);
 	kbr_call_put(late.call);

@@ -1209,7 +1209,7 @@ static void kbr_lnk_test_call(struct kunit *test)
 		kbr_put_tags(&caller.call->body);
 		INIT_WORK_ONSTACK(&caller.work, kbr_lnk_call);
 		queue_work(system_unbound_wq, &caller.work);
-		KUNIT_ASSERT_TRUE(test, kbr_test_until(kbr_calls_wait_for(caller.broker, 2)));
+		KUNIT_ASSERT_TRUE(test, kbr_test_until(kbr_calls_wait_for(caller.broker, 2, false)));
 		if (newest == 2) {
 			kbr_lnk_sent(lt, link, KBR_API_DELETE_RECORDS, 2);
 			kbr_wire_writer_init(&w, 200, true);

@@ -260,7 +260,7 @@ static int kbr_gv_answer(struct kunit *test, struct kbr_gv_asker *asker, s16 cod
 
 	INIT_WORK(&asker->work, kbr_gv_ask_work);
 	queue_work(system_unbound_wq, &asker->work);
-	KUNIT_ASSERT_TRUE(test, kbr_gt_until((call = kbr_call_next(asker->broker, KBR_GV_PEER))));
+	KUNIT_ASSERT_TRUE(test, kbr_gt_until((call = kbr_call_next(asker->broker, KBR_GV_PEER, false))));
 	KUNIT_EXPECT_EQ(test, call->key, KBR_API_GROUP_VIEW);
 	kbr_wire_reader_init(&r, call->body.buf, call->body.len, false);
 	KUNIT_EXPECT_EQ(test, kbr_group_place_check(&r), 0);
