@@ -3,6 +3,7 @@
 #include <linux/slab.h>
 #include <linux/string.h>
 
+#include "base/kunit.h"
 #include "broker/broker.h"
 #include "broker/cluster.h"
 #include "control/config_set.h"
@@ -119,6 +120,7 @@ int kbr_share_config_set_entry(struct kbr_broker *broker, char *name, char *valu
 	kbr_configured_free(old);
 	return 0;
 }
+KBR_EXPORT_IF_KUNIT(kbr_share_config_set_entry);
 
 void kbr_share_configs_complete(struct kbr_broker *broker)
 {
@@ -129,6 +131,7 @@ void kbr_share_configs_complete(struct kbr_broker *broker)
 	all->complete = true;
 	mutex_unlock(&all->lock);
 }
+KBR_EXPORT_IF_KUNIT(kbr_share_configs_complete);
 
 u32 kbr_share_configs_version(const struct kbr_broker *broker)
 {

@@ -15,22 +15,6 @@
 #define KBR_SHARE_ANSWERS_BYTES	(4u << 20)
 #define KBR_SHARE_CONNECT_MS	3000
 
-/**
- * struct kbr_share_line - the calls to one broker
- * @broker: this broker
- * @peer: node.id of that one
- * @slow: they go to it as a coordinator
- * @calls: not sent yet (kbr_shares.lock)
- * @work: sends them, and waits for their answers
- */
-struct kbr_share_line {
-	struct kbr_broker *broker;
-	s32 peer;
-	bool slow;
-	struct list_head calls;
-	struct work_struct work;
-};
-
 /* The answers from @settled up to @count wait; each has its error at byte @at. */
 struct kbr_share_answers {
 	u32 settled;
@@ -234,14 +218,8 @@ static int kbr_share_line_serve(struct kbr_share_line *line, struct kbr_call *re
 	return w.err;
 }
 
-static int kbr_share_line_exchange(struct kbr_share_line *line, struct kbr_call *request, struct list_head *calls,
-				   u32 count)
+static int kbr_share_line_exchange(struct kbr_share_line *line, struct kbr_call *request)
 {
-	struct kbr_share_call *call;
-
-	kbr_put_count(&request->body, count);
-	list_for_each_entry(call, calls, node)
-		kbr_put_bytes(&request->body, call->body.buf, call->body.len);
 	if (request->body.err || READ_ONCE(line->broker->shares->stopped))
 		return -ECONNRESET;
 	if (line->peer == READ_ONCE(line->broker->id))
@@ -251,51 +229,69 @@ static int kbr_share_line_exchange(struct kbr_share_line *line, struct kbr_call 
 	return kbr_call_wait(line->broker, request, KBR_SHARE_CONNECT_MS, KBR_SHARE_SERVE_MS + KBR_SHARE_CONNECT_MS);
 }
 
-/* Send one request and end its calls; false if there were none. */
-static bool kbr_share_line_step(struct kbr_share_line *line)
+void kbr_share_line_take(struct kbr_share_line *line, struct kbr_wire_writer *w)
+{
+	struct kbr_shares *shares = line->broker->shares;
+	struct kbr_share_call *call, *next;
+	size_t bytes = 0;
+
+	line->count = 0;
+	spin_lock(&shares->lock);
+	list_for_each_entry_safe(call, next, &line->calls, node) {
+		list_move_tail(&call->node, &line->sent);
+		bytes += call->body.len;
+		if (++line->count == KBR_SHARE_CALLS_MAX || bytes >= KBR_SHARE_CALLS_BYTES)
+			break;
+	}
+	spin_unlock(&shares->lock);
+	kbr_put_count(w, line->count);
+	list_for_each_entry(call, &line->sent, node)
+		kbr_put_bytes(w, call->body.buf, call->body.len);
+}
+KBR_EXPORT_IF_KUNIT(kbr_share_line_take);
+
+void kbr_share_line_end(struct kbr_share_line *line, const void *answer, size_t len)
 {
 	struct kbr_shares *shares = line->broker->shares;
 	struct kbr_wire_reader r = { .bad = true };
 	struct kbr_share_call *call, *next;
-	struct kbr_call *request;
-	size_t bytes = 0;
-	LIST_HEAD(calls);
-	u32 count = 0;
 
-	spin_lock(&shares->lock);
-	list_for_each_entry_safe(call, next, &line->calls, node) {
-		list_move_tail(&call->node, &calls);
-		bytes += call->body.len;
-		if (++count == KBR_SHARE_CALLS_MAX || bytes >= KBR_SHARE_CALLS_BYTES)
-			break;
-	}
-	spin_unlock(&shares->lock);
-	if (!count)
-		return false;
-	request = kbr_call_new(line->peer, KBR_API_SHARE_CALLS, 0);
-	if (request && !kbr_share_line_exchange(line, request, &calls, count)) {
-		kbr_wire_reader_init(&r, request->answer, request->len, false);
-		if (kbr_get_count(&r) != count)
+	if (answer) {
+		kbr_wire_reader_init(&r, answer, len, false);
+		if (kbr_get_count(&r) != line->count)
 			r.bad = true;
 	} else {
 		/* Calls must not pile up for a broker that does not answer. */
 		spin_lock(&shares->lock);
-		list_splice_tail_init(&line->calls, &calls);
+		list_splice_tail_init(&line->calls, &line->sent);
 		spin_unlock(&shares->lock);
 	}
-	list_for_each_entry_safe(call, next, &calls, node) {
+	list_for_each_entry_safe(call, next, &line->sent, node) {
+		list_del(&call->node);
 		kbr_share_call_end(call, &r);
 		if (atomic_dec_and_test(&shares->calls))
 			wake_up_all(&shares->idle);
 	}
-	kbr_call_put(request);
-	return true;
 }
+KBR_EXPORT_IF_KUNIT(kbr_share_line_end);
 
 static void kbr_share_line_work(struct work_struct *work)
 {
-	while (kbr_share_line_step(container_of(work, struct kbr_share_line, work)))
+	struct kbr_share_line *line = container_of(work, struct kbr_share_line, work);
+	struct kbr_call *request;
+
+	/* Only this work removes calls, and each new one queues it again. */
+	while (!list_empty(&line->calls)) {
+		request = kbr_call_new(line->peer, KBR_API_SHARE_CALLS, 0);
+		if (request)
+			kbr_share_line_take(line, &request->body);
+		if (request && !kbr_share_line_exchange(line, request))
+			kbr_share_line_end(line, request->answer, request->len);
+		else
+			kbr_share_line_end(line, NULL, 0);
+		kbr_call_put(request);
 		cond_resched();
+	}
 }
 
 static void kbr_share_line_create(struct kbr_broker *broker, unsigned long index)
@@ -308,6 +304,7 @@ static void kbr_share_line_create(struct kbr_broker *broker, unsigned long index
 	line->peer = index / 2;
 	line->slow = index % 2;
 	INIT_LIST_HEAD(&line->calls);
+	INIT_LIST_HEAD(&line->sent);
 	INIT_WORK(&line->work, kbr_share_line_work);
 	if (xa_insert(&broker->shares->lines, index, line, GFP_KERNEL))
 		kfree(line);
@@ -330,7 +327,7 @@ int kbr_share_call_send(struct kbr_broker *broker, s32 peer, struct kbr_share_ca
 		kref_get(&call->ref);
 		atomic_inc(&shares->calls);
 		list_add_tail(&call->node, &line->calls);
-		queue_work(broker->work_wq, &line->work);
+		queue_work(shares->wq, &line->work);
 		err = 0;
 	}
 	spin_unlock(&shares->lock);

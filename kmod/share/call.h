@@ -70,6 +70,26 @@ struct kbr_share_call {
 };
 
 /**
+ * struct kbr_share_line - the calls to one broker
+ * @broker: this broker
+ * @peer: node.id of that one
+ * @slow: they go to it as a coordinator
+ * @calls: not sent yet (kbr_shares.lock)
+ * @sent: in the request under way (@work)
+ * @count: of those
+ * @work: sends them, and waits for their answers
+ */
+struct kbr_share_line {
+	struct kbr_broker *broker;
+	s32 peer;
+	bool slow;
+	struct list_head calls;
+	struct list_head sent;
+	u32 count;
+	struct work_struct work;
+};
+
+/**
  * struct kbr_share_served - a call, as its operation gets it
  * @broker: this broker
  * @peer: node.id of the caller
@@ -101,6 +121,10 @@ int kbr_share_call_send(struct kbr_broker *broker, s32 peer, struct kbr_share_ca
 int kbr_share_call_wait(struct kbr_share_call *call);
 /** kbr_share_calls_stop() - end all calls; after kbr_calls_stop() */
 void kbr_share_calls_stop(struct kbr_broker *broker);
+/** kbr_share_line_take() - write the next request of @line to @w; for its work */
+void kbr_share_line_take(struct kbr_share_line *line, struct kbr_wire_writer *w);
+/** kbr_share_line_end() - end the calls of that request; without an @answer, also those that were not sent */
+void kbr_share_line_end(struct kbr_share_line *line, const void *answer, size_t len);
 
 struct kbr_share_answers;
 

@@ -429,6 +429,7 @@ bool kbr_job_get(struct kbr_wire_reader *r, struct kbr_job *job)
 	rec->value = kbr_job_get_bytes(r, &rec->value_len);
 	return !r->bad;
 }
+KBR_EXPORT_IF_KUNIT(kbr_job_get);
 
 /* At least the bytes of @rec in the record format */
 static size_t kbr_job_bytes(const struct kbr_record *rec)
@@ -547,3 +548,4 @@ found:
 	queue->turn = i;
 	return kbr_share_part_take(queue, sp, id, take, w);
 }
+KBR_EXPORT_IF_KUNIT(kbr_queue_take);

@@ -3,6 +3,7 @@
 #include <linux/random.h>
 #include <linux/slab.h>
 
+#include "base/kunit.h"
 #include "broker/cluster.h"
 #include "broker/replica.h"
 #include "kbr_timer.h"
@@ -84,15 +85,17 @@ void kbr_queue_lock(struct kbr_queue *queue)
 		kbr_queue_arm(queue, 0);
 	}
 }
+KBR_EXPORT_IF_KUNIT(kbr_queue_lock);
 
 void kbr_queue_unlock(struct kbr_queue *queue)
 {
 	mutex_unlock(&queue->lock);
 }
+KBR_EXPORT_IF_KUNIT(kbr_queue_unlock);
 
 static void kbr_queue_kick(struct kbr_queue *queue)
 {
-	queue_work(queue->topic->broker->work_wq, &queue->work);
+	queue_work(queue->topic->broker->shares->wq, &queue->work);
 }
 
 static void kbr_queue_timer(struct timer_list *timer)
@@ -443,6 +446,7 @@ void kbr_shares_init(struct kbr_broker *broker)
 {
 	spin_lock_init(&broker->shares->lock);
 	xa_init(&broker->shares->lines);
+	broker->shares->wq = broker->work_wq;
 	init_waitqueue_head(&broker->shares->idle);
 }
 

@@ -43,6 +43,7 @@ struct kbr_dead_letters;
  * @lock: guards @queues, @closed, @stopped and the lists of @lines
  * @queues: by topic and group
  * @lines: &struct kbr_share_line, two for each node.id; they stay until the broker is freed
+ * @wq: runs the works of queues and lines; the simulation replaces it
  * @calls: under way
  * @closed: the broker stops: queues store what they have, and end (READ_ONCE)
  * @stopped: no call is sent any longer (READ_ONCE)
@@ -54,6 +55,7 @@ struct kbr_shares {
 	spinlock_t lock;
 	struct rb_root queues;
 	struct xarray lines;
+	struct workqueue_struct *wq;
 	atomic_t calls;
 	bool closed;
 	bool stopped;
