@@ -67,6 +67,7 @@ static const struct kbr_error_map kbr_errors[] = {
 	{ ENOKEY,		87, true, "INVALID_RECORD" },
 	{ EIDRM,		100, false, "UNKNOWN_TOPIC_ID" },
 	{ EPROTOTYPE,		106, false, "FETCH_SESSION_TOPIC_ID_ERROR" },
+	{ ENOLCK,		121, false, "INVALID_RECORD_STATE" },
 };
 
 static const struct kbr_error_map *kbr_error_find(int err)

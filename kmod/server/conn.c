@@ -300,6 +300,7 @@ static void kbr_conn_drop_requests(struct kbr_conn *conn)
 
 	list_for_each_entry_safe(req, next, &conn->requests, node)
 		kbr_conn_free_request(conn, req);
+	kbr_share_sessions_end(conn);
 	kbr_conn_drop_frame(conn);
 	WRITE_ONCE(conn->blocked, false);
 }

@@ -221,7 +221,7 @@ void kbr_request_charge(struct kbr_request *req, bool answered)
 	req->worked = 0;
 	if (!answered)
 		return;
-	if (req->header.key == KBR_API_FETCH)
+	if (req->header.key == KBR_API_FETCH || req->header.key == KBR_API_SHARE_FETCH)
 		kbr_conn_mute(conn, kbr_quota_charge(&conn->quotas, KBR_QUOTA_FETCH,
 						     req->reply.len + req->slices_bytes));
 	if (!kbr_conn_is_muted(conn))

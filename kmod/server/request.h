@@ -278,6 +278,7 @@ void kbr_request_drop_slices(struct kbr_request *req);
 /* Handlers: api_<name>.c */
 extern const struct kbr_handler kbr_handle_produce;
 extern const struct kbr_handler kbr_handle_fetch;
+extern const struct kbr_handler kbr_handle_share_fetch;
 extern const struct kbr_handler kbr_handle_list_offsets;
 extern const struct kbr_handler kbr_handle_metadata;
 extern const struct kbr_handler kbr_handle_find_coordinator;

@@ -40,6 +40,8 @@ static const struct {
 } kbr_handlers[] = {
 	{ KBR_API_PRODUCE, &kbr_handle_produce },
 	{ KBR_API_FETCH, &kbr_handle_fetch },
+	{ KBR_API_SHARE_FETCH, &kbr_handle_share_fetch },
+	{ KBR_API_SHARE_ACKNOWLEDGE, &kbr_handle_share_fetch },
 	{ KBR_API_LIST_OFFSETS, &kbr_handle_list_offsets },
 	{ KBR_API_INIT_PRODUCER_ID, &kbr_handle_init_producer_id },
 	{ KBR_API_OFFSET_FOR_LEADER_EPOCH, &kbr_handle_offset_for_leader_epoch },
@@ -280,6 +282,7 @@ static struct kbr_server *kbr_server_create(struct kbr_broker *broker)
 	INIT_LIST_HEAD(&server->listeners);
 	xa_init(&server->conns);
 	INIT_LIST_HEAD(&server->strangers.list);
+	spin_lock_init(&server->share_sessions.lock);
 	init_waitqueue_head(&server->gone);
 	INIT_DELAYED_WORK(&server->sweep, kbr_server_sweep);
 	return server;

@@ -31,6 +31,7 @@
 #include "server/init.h"
 #include "server/refused.h"
 #include "server/request.h"
+#include "server/share_session.h"
 
 /*
  * When memory is short, connections that hold some and have hardly moved for so
@@ -83,6 +84,7 @@ struct kbr_strangers {
  * @tls: it has, or had, a listener or a connection with TLS (READ_ONCE; written under @lock)
  * @sasl: likewise, one whose clients must authenticate
  * @hasher: passwords that wait for the TLS daemon; a reference
+ * @share_sessions: of share consumers
  */
 struct kbr_server {
 	struct kref ref;
@@ -108,6 +110,7 @@ struct kbr_server {
 	struct kbr_hasher *hasher;
 	struct kbr_client_memory holdings;
 	struct kbr_strangers strangers;
+	struct kbr_share_sessions share_sessions;
 };
 
 /**
@@ -269,6 +272,7 @@ struct kbr_permits {
  * @peer_id: node.id of the broker that it is, -1 an ordinary client (READ_ONCE elsewhere)
  * @peer_epoch: that broker's epoch
  * @permits: what its client was allowed
+ * @share_sessions: the sessions that end with it (kbr_share_sessions.lock)
  * @quotas: the quotas of its client
  * @muted_until: the client has used too much: nothing is read before (ktime_get()), 0: it has not
  * @muted_by: kbr_quotas.generation of that time
@@ -339,6 +343,7 @@ struct kbr_conn {
 	s32 peer_id;
 	s64 peer_epoch;
 	struct kbr_permits permits;
+	struct hlist_head share_sessions;
 	struct kbr_quota_shares quotas;
 	ktime_t muted_until;
 	u32 muted_by;

@@ -143,6 +143,12 @@ static void kbr_versions_put_value(struct kbr_versions_test *vt, struct kbr_wire
 	/* CreatePartitions: more than before */
 	if (!strcmp(field->name, "count"))
 		value = vt->round + 2;
+	if (!strcmp(field->name, "share_session_epoch"))
+		value = key == KBR_API_SHARE_ACKNOWLEDGE;
+	if (type == KBR_FIELD_STRING && (key == KBR_API_SHARE_FETCH || key == KBR_API_SHARE_ACKNOWLEDGE)) {
+		kbr_put_string(w, "g");
+		return;
+	}
 	switch (type) {
 	case KBR_FIELD_BOOL:
 	case KBR_FIELD_S8:
@@ -183,7 +189,7 @@ static void kbr_versions_put_value(struct kbr_versions_test *vt, struct kbr_wire
 static bool kbr_versions_is_empty(s16 key, const char *name)
 {
 	static const char * const empty[] = {
-		"assignments", "configs", "forgotten", "states_filter", "types_filter", "updates",
+		"assignments", "configs", "forgotten", "states_filter", "types_filter", "updates", "acknowledgements",
 	};
 	unsigned int i;
 
@@ -255,6 +261,9 @@ static s16 kbr_versions_ask(struct kbr_versions_test *vt, const struct kbr_api *
 	struct kbr_wire_reader r;
 	s16 code;
 
+	/* It needs a session. */
+	if (api->key == KBR_API_SHARE_ACKNOWLEDGE)
+		kbr_versions_ask(vt, kbr_api_find(KBR_API_SHARE_FETCH), version);
 	kbr_versions_put_struct(vt, &tr->body, api->request, api->key, version);
 	kbr_test_ask(tr);
 	r = tr->reply;
@@ -337,6 +346,8 @@ struct kbr_versions_rule {
 static const struct kbr_versions_rule kbr_versions_rules[] = {
 	NEEDS(PRODUCE, TOPIC(WRITE)),
 	NEEDS(FETCH, TOPIC(READ)),
+	NEEDS(SHARE_FETCH, GROUP(READ), TOPIC(READ)),
+	NEEDS(SHARE_ACKNOWLEDGE, GROUP(READ), TOPIC(READ)),
 	NEEDS(LIST_OFFSETS, TOPIC(DESCRIBE)),
 	NEEDS(METADATA, TOPIC(DESCRIBE)),
 	NEEDS(OFFSET_COMMIT, GROUP(READ), TOPIC(READ)),

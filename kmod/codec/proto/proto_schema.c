@@ -204,6 +204,131 @@ static const struct kbr_field fetch_response[] = {
 	END
 };
 
+/* ShareFetch 1-2, ShareAcknowledge 1-2 */
+
+static const struct kbr_field share_acks_range[] = {
+	FIELD("first_offset", S64),
+	FIELD("last_offset", S64),
+	LIST("ack_types", S8, MOST(PARTS)),
+	END
+};
+
+static const struct kbr_field share_acks_partition[] = {
+	FIELD("index", S32),
+	ARRAY("acknowledgements", share_acks_range, MOST(PARTS)),
+	END
+};
+
+static const struct kbr_field share_acks_topic[] = {
+	FIELD("topic_id", UUID),
+	ARRAY("partitions", share_acks_partition, MOST(PARTS)),
+	END
+};
+
+static const struct kbr_field share_fetch_forgotten[] = {
+	FIELD("topic_id", UUID),
+	LIST("partitions", S32, MOST(PARTS)),
+	END
+};
+
+static const struct kbr_field share_fetch_request[] = {
+	NULLABLE("group", STRING),
+	NULLABLE("member_id", STRING),
+	FIELD("share_session_epoch", S32),
+	FIELD("max_wait_ms", S32),
+	FIELD("min_bytes", S32),
+	FIELD("max_bytes", S32),
+	FIELD("max_records", S32),
+	FIELD("batch_size", S32),
+	FIELD_SINCE("acquire_mode", S8, 2),
+	FIELD_SINCE("is_renew_ack", BOOL, 2),
+	ARRAY("topics", share_acks_topic, MOST(NAMES)),
+	ARRAY("forgotten", share_fetch_forgotten, MOST(NAMES)),
+	END
+};
+
+static const struct kbr_field share_fetch_leader[] = {
+	FIELD("leader_id", S32),
+	FIELD("leader_epoch", S32),
+	END
+};
+
+static const struct kbr_field share_fetch_node[] = {
+	FIELD("node_id", S32),
+	FIELD("host", STRING),
+	FIELD("port", S32),
+	NULLABLE("rack", STRING),
+	END
+};
+
+static const struct kbr_field share_fetch_acquired[] = {
+	FIELD("first_offset", S64),
+	FIELD("last_offset", S64),
+	FIELD("delivery_count", S16),
+	END
+};
+
+static const struct kbr_field share_fetch_partition[] = {
+	FIELD("index", S32),
+	FIELD("error", S16),
+	NULLABLE("message", STRING),
+	FIELD("ack_error", S16),
+	NULLABLE("ack_message", STRING),
+	INNER("current_leader", share_fetch_leader),
+	FIELD("records", BYTES),
+	ARRAY("acquired", share_fetch_acquired),
+	END
+};
+
+static const struct kbr_field share_fetch_topic[] = {
+	FIELD("topic_id", UUID),
+	ARRAY("partitions", share_fetch_partition),
+	END
+};
+
+static const struct kbr_field share_fetch_response[] = {
+	FIELD("throttle_time_ms", S32),
+	FIELD("error", S16),
+	NULLABLE("message", STRING),
+	FIELD("lock_timeout_ms", S32),
+	ARRAY("topics", share_fetch_topic),
+	ARRAY("node_endpoints", share_fetch_node),
+	END
+};
+
+static const struct kbr_field share_acknowledge_request[] = {
+	NULLABLE("group", STRING),
+	NULLABLE("member_id", STRING),
+	FIELD("share_session_epoch", S32),
+	FIELD_SINCE("is_renew_ack", BOOL, 2),
+	ARRAY("topics", share_acks_topic, MOST(NAMES)),
+	END
+};
+
+static const struct kbr_field share_acknowledge_partition[] = {
+	FIELD("index", S32),
+	FIELD("error", S16),
+	NULLABLE("message", STRING),
+	INNER("current_leader", share_fetch_leader),
+	END
+};
+
+static const struct kbr_field share_acknowledge_topic[] = {
+	FIELD("topic_id", UUID),
+	ARRAY("partitions", share_acknowledge_partition),
+	END
+};
+
+static const struct kbr_field share_acknowledge_response[] = {
+	FIELD("throttle_time_ms", S32),
+	FIELD("error", S16),
+	NULLABLE("message", STRING),
+	FIELD_SINCE("lock_timeout_ms", S32, 2),
+	ARRAY("topics", share_acknowledge_topic),
+	ARRAY("node_endpoints", share_fetch_node),
+	END
+};
+
 /* ListOffsets 1-11 */
 
 static const struct kbr_field list_offsets_request_partition[] = {
@@ -2308,6 +2433,9 @@ const struct kbr_api kbr_apis[] = {
 	    consumer_heartbeat_response),
 	API(SHARE_GROUP_DESCRIBE, "ShareGroupDescribe", 1, 1, 1, 0, consumer_describe_request,
 	    share_describe_response),
+	API(SHARE_FETCH, "ShareFetch", 1, 1, 2, 0, share_fetch_request, share_fetch_response),
+	API(SHARE_ACKNOWLEDGE, "ShareAcknowledge", 1, 1, 2, 0, share_acknowledge_request,
+	    share_acknowledge_response),
 	API(DESCRIBE_SHARE_GROUP_OFFSETS, "DescribeShareGroupOffsets", 0, 0, 1, 0, share_offsets_request,
 	    share_offsets_response),
 	API(ALTER_SHARE_GROUP_OFFSETS, "AlterShareGroupOffsets", 0, 0, 0, 0, share_alter_request,

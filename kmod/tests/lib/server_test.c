@@ -31,6 +31,7 @@ void kbr_test_server_init(struct kbr_test_server *ts, struct kbr_test_broker *tb
 	ts->server.wq = system_unbound_wq;
 	INIT_LIST_HEAD(&ts->server.listeners);
 	xa_init(&ts->server.conns);
+	spin_lock_init(&ts->server.share_sessions.lock);
 }
 
 struct kbr_test_server *kbr_test_server_begin(struct kunit *test)
@@ -46,6 +47,7 @@ struct kbr_test_server *kbr_test_server_begin(struct kunit *test)
 static void kbr_test_server_stop(struct kbr_test_server *ts)
 {
 	flush_work(&ts->conn.work);
+	kbr_share_sessions_end(&ts->conn);
 	kbr_conn_drop_permits(&ts->conn);
 	kbr_test_stop(ts->tb);
 	kbr_broker_put(ts->server.broker);
