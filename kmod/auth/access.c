@@ -208,7 +208,8 @@ bool kbr_client_may_group(const struct kbr_client *client, const struct kbr_str 
 	if (client->trusted)
 		return true;
 	if (!kbr_access_uses_acls(client->broker))
-		return operation != KBR_ACL_DELETE || kbr_client_is_owner(client) ||
+		return (operation != KBR_ACL_DELETE && operation != KBR_ACL_ALTER_CONFIGS) ||
+		       kbr_client_is_owner(client) ||
 		       kbr_client_fails(client, operation, KBR_ACL_GROUP, name->at, name->len);
 	return kbr_client_asks(client, operation, KBR_ACL_GROUP, name->at, max(name->len, 0));
 }

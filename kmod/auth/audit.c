@@ -321,6 +321,9 @@ void kbr_audit_note_request(struct kbr_broker *broker, const struct kbr_op *op, 
 	case KBR_OP_QUOTA_ALTER:
 		kbr_audit_describe(&note, "alter", "quota", op->object);
 		break;
+	case KBR_OP_GROUP_ALTER:
+		kbr_audit_describe(&note, "alter", "group", op->object);
+		break;
 	case KBR_OP_BROKER_ALTER:
 		kbr_audit_describe(&note, "alter", "broker", op->object);
 		break;

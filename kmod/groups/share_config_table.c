@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* The table of a share group's configs; see share_config_table.h. */
 #include <linux/ctype.h>
+#include <linux/kbroker.h>
 #include <linux/string.h>
 
 #include "broker/topic.h"
@@ -9,7 +10,6 @@
 
 #define SHARE(field)		offsetof(struct kbr_share_config, field)
 #define KBR_QUEUE_BACKOFF_MS	1000
-#define KBR_BACKOFF_MS_MAX	(7 * 24 * 60 * 60 * 1000)
 
 /* Like the tables in control/config.c. "Default:" and "Values:" replace what the row would say. */
 static const struct kbr_config_def kbr_group_configs[] = {
@@ -77,14 +77,14 @@ static const struct kbr_config_def kbr_group_configs[] = {
 	 * Kafka: has no such config.
 	 */
 	{ "share.retry.backoff.max.ms", NULL, KBR_CONFIG_U32, SHARE(rules.backoff_max_ms),
-	  0, KBR_BACKOFF_MS_MAX, 60000 },
+	  0, KBROKER_ACK_DELAY_MS_MAX, 60000 },
 	/*
 	 * The pause after a job's second failure. It doubles with each further one. The first retry
 	 * never waits.
 	 * Default: 1000 (1 second) for queues, otherwise 0
 	 * Kafka: has no such config, and retries at once.
 	 */
-	{ "share.retry.backoff.ms", NULL, KBR_CONFIG_U32, SHARE(rules.backoff_ms), 0, KBR_BACKOFF_MS_MAX },
+	{ "share.retry.backoff.ms", NULL, KBR_CONFIG_U32, SHARE(rules.backoff_ms), 0, KBROKER_ACK_DELAY_MS_MAX },
 	/* One of Kafka's share consumers that sends no heartbeat for this long is removed. */
 	{ "share.session.timeout.ms", "group.share.session.timeout.ms", KBR_CONFIG_U32,
 	  SHARE(session_ms), 1, INT_MAX },

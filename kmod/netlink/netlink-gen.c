@@ -407,7 +407,18 @@ static const struct nla_policy kbroker_job_get_nl_policy[KBROKER_A_JOB_GROUP + 1
 	[KBROKER_A_JOB_GROUP] = { .type = NLA_NUL_STRING, .len = KBROKER_GROUP_NAME_MAX, },
 };
 
-const struct genl_ops kbroker_nl_ops[59] = {
+static const struct nla_policy kbroker_group_config_get_nl_policy[KBROKER_A_GROUP_CONFIG_GROUP + 1] = {
+	[KBROKER_A_GROUP_CONFIG_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
+	[KBROKER_A_GROUP_CONFIG_GROUP] = { .type = NLA_NUL_STRING, .len = KBROKER_GROUP_NAME_MAX, },
+};
+
+static const struct nla_policy kbroker_group_config_set_nl_policy[KBROKER_A_GROUP_CONFIG_CONFIG + 1] = {
+	[KBROKER_A_GROUP_CONFIG_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
+	[KBROKER_A_GROUP_CONFIG_GROUP] = { .type = NLA_NUL_STRING, .len = KBROKER_GROUP_NAME_MAX, },
+	[KBROKER_A_GROUP_CONFIG_CONFIG] = NLA_POLICY_NESTED(kbroker_config_nl_policy),
+};
+
+const struct genl_ops kbroker_nl_ops[61] = {
 	{
 		.cmd = KBROKER_CMD_MODULE_GET,
 		.doit = kbroker_nl_module_get_doit,
@@ -863,6 +874,22 @@ const struct genl_ops kbroker_nl_ops[59] = {
 		.done = kbroker_nl_dump_done,
 		.policy = kbroker_job_get_nl_policy,
 		.maxattr = KBROKER_A_JOB_GROUP,
+		.flags = GENL_ADMIN_PERM,
+	},
+	{
+		.cmd = KBROKER_CMD_GROUP_CONFIG_GET,
+		.doit = kbroker_nl_group_config_get_doit,
+		.dumpit = kbroker_nl_group_config_get_dumpit,
+		.start = kbroker_nl_dump_start,
+		.done = kbroker_nl_dump_done,
+		.policy = kbroker_group_config_get_nl_policy,
+		.maxattr = KBROKER_A_GROUP_CONFIG_GROUP,
+	},
+	{
+		.cmd = KBROKER_CMD_GROUP_CONFIG_SET,
+		.doit = kbroker_nl_group_config_set_doit,
+		.policy = kbroker_group_config_set_nl_policy,
+		.maxattr = KBROKER_A_GROUP_CONFIG_CONFIG,
 		.flags = GENL_ADMIN_PERM,
 	},
 };

@@ -41,7 +41,7 @@ struct kbr_txn;
  * @one_topic: dump @topic only
  * @one_partition: number of the only partition to dump, or -1
  * @topic: topic of the next partition; if @partition is -1, the last topic
- *	that is complete; or the last user
+ *	that is complete; or the last user or group
  * @partition: number of the next partition, or -1
  * @nth: index of the next config, open device or histogram
  * @id: id of the last operation or listener in the dump, or of the next peer or API

@@ -67,6 +67,7 @@ static struct kbr_broker *kbr_nl_audit_broker(struct genl_info *info)
 	case KBROKER_CMD_ACL_SET:
 	case KBROKER_CMD_ACL_DEL:
 	case KBROKER_CMD_QUOTA_SET:
+	case KBROKER_CMD_GROUP_CONFIG_SET:
 	case KBROKER_CMD_BROKER_SET:
 		return kbr_nl_broker(info);
 	case KBROKER_CMD_TOPIC_SET:

@@ -66,6 +66,17 @@ static const struct kbr_nl_target kbr_nl_targets[KBROKER_CMD_MAX + 1] = {
 		.broker = KBROKER_A_CONFIG_ENTRY_BROKER,
 		.topic = KBROKER_A_CONFIG_ENTRY_TOPIC,
 	},
+	[KBROKER_CMD_GROUP_CONFIG_GET] = {
+		.broker = KBROKER_A_GROUP_CONFIG_BROKER,
+		.group = KBROKER_A_GROUP_CONFIG_GROUP,
+	},
+	[KBROKER_CMD_GROUP_CONFIG_SET] = {
+		.multi = BIT_ULL(KBROKER_A_GROUP_CONFIG_CONFIG),
+		.broker = KBROKER_A_GROUP_CONFIG_BROKER,
+		.group = KBROKER_A_GROUP_CONFIG_GROUP,
+		.needed = KBROKER_A_GROUP_CONFIG_CONFIG,
+		.missing = "the request needs a config",
+	},
 	[KBROKER_CMD_LISTENER_NEW] = { .broker = KBROKER_A_LISTENER_BROKER },
 	[KBROKER_CMD_LISTENER_GET] = {
 		.broker = KBROKER_A_LISTENER_BROKER,

@@ -54,7 +54,7 @@ static int kbr_cluster_check_empty(struct kbr_broker *broker, struct kbr_refusal
 				  broker->name);
 	if (kbr_entries_count(broker))
 		return kbr_refuse(why, -ENOTEMPTY, KBROKER_A_CLUSTER_CLUSTER_ID,
-				  "broker %s has quotas or mappings of its own: delete them first, and set them again in the cluster",
+				  "broker %s has quotas, mappings or group configs of its own: delete them first, and set them again in the cluster",
 				  broker->name);
 	if (!count)
 		return 0;

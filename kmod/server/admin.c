@@ -142,7 +142,7 @@ s16 kbr_admin_check_mutation(struct kbr_request *req, struct kbr_refusal *why)
 /* The answer to the item whose operation was begun; false: it is still waited for. */
 static bool kbr_admin_settle(struct kbr_request *req, struct kbr_admin *admin)
 {
-	s16 (*to_code)(int err) = admin->calls->code ?: kbr_admin_code;
+	s16 (*to_code)(int err) = admin->code ?: admin->calls->code ?: kbr_admin_code;
 	struct kbr_op *op = admin->op;
 	s16 code;
 

@@ -32,6 +32,7 @@ struct kbr_admin;
 #define KBR_SOURCE_CLUSTER	3
 #define KBR_SOURCE_STATIC	4
 #define KBR_SOURCE_DEFAULT	5
+#define KBR_SOURCE_GROUP	8
 
 /**
  * struct kbr_admin_calls - what differs between APIs
@@ -53,6 +54,7 @@ struct kbr_admin_calls {
 /**
  * struct kbr_admin - where such a request is; its private part
  * @calls: see there
+ * @code: replaces that of @calls for the current item, or NULL
  * @op: operation of the current item, a reference; NULL: none runs
  * @entry: its wait queue
  * @body: the request's body from its first field on, where that is read twice
@@ -76,6 +78,7 @@ struct kbr_admin_calls {
  */
 struct kbr_admin {
 	const struct kbr_admin_calls *calls;
+	s16 (*code)(int err);
 	struct kbr_op *op;
 	struct kbr_waiter_entry entry;
 	struct kbr_wire_reader body;

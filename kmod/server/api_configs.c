@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * DescribeConfigs 1-4, AlterConfigs 0-2, IncrementalAlterConfigs 0-1 and
- * ListConfigResources 0-1, for topics and for this broker.
+ * DescribeConfigs 1-4, AlterConfigs 0-2 and IncrementalAlterConfigs 0-1, for
+ * topics, for share groups and for this broker.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
@@ -10,21 +10,12 @@
 #include <linux/slab.h>
 #include <linux/string.h>
 
-#include "broker/cluster.h"
 #include "control/config_set.h"
 #include "control/config_text.h"
+#include "groups/share_config_table.h"
 #include "ops/broker_ops.h"
 #include "ops/topic_ops.h"
-#include "server/admin.h"
-
-/* Kinds of resources */
-#define KBR_RESOURCE_TOPIC	2
-#define KBR_RESOURCE_BROKER	4
-/* All that Kafka has: also loggers (8), client metrics (16) and groups (32). Each is one bit. */
-#define KBR_RESOURCES_KNOWN	62
-
-/* What IncrementalAlterConfigs does to a config */
-enum { KBR_ALTER_SET, KBR_ALTER_DELETE, KBR_ALTER_APPEND, KBR_ALTER_SUBTRACT };
+#include "server/api_configs.h"
 
 /* How long an answer is waited for: these requests bring no time of their own, ms */
 #define KBR_ALTER_TIMEOUT_MS	30000
@@ -58,7 +49,7 @@ static s16 kbr_configs_check_broker(const struct kbr_request *req, const struct 
 
 static s16 kbr_configs_bad_type(s8 type, struct kbr_refusal *why)
 {
-	kbr_refuse(why, -EINVAL, 0, "resource type %d has no configs; use topic (2) or broker (4)",
+	kbr_refuse(why, -EINVAL, 0, "resource type %d has no configs; use topic (2), broker (4) or group (32)",
 		   type);
 	return KBR_KAFKA_INVALID_REQUEST;
 }
@@ -71,6 +62,7 @@ static s16 kbr_configs_bad_type(s8 type, struct kbr_refusal *why)
  * @defaults: likewise with what is set for all brokers
  * @statics: likewise with what a start or netlink has set
  * @nothing: an empty set
+ * @group: the effective configs of the group at hand
  * @nullable: an empty value is none
  * @read_only: no client can change the configs at hand
  * @synonyms: where else the config may be set is to be told
@@ -83,6 +75,7 @@ struct kbr_configs_view {
 	struct kbr_broker_config defaults;
 	struct kbr_broker_config statics;
 	struct kbr_config_set nothing;
+	struct kbr_share_config group;
 	bool nullable;
 	bool read_only;
 	bool synonyms;
@@ -218,6 +211,46 @@ static s32 kbr_configs_put_topic(struct kbr_request *req, struct kbr_configs_vie
 	return found;
 }
 
+/* The index of the broker's config @name, which exists */
+static unsigned int kbr_configs_find_index(struct kbr_configs_view *view, const char *name)
+{
+	char *unused = view->level[view->count].value;
+	unsigned int i = 0;
+	bool is_default;
+
+	while (strcmp(kbr_broker_config_describe(&view->builtin, &view->nothing, i, unused, &is_default), name))
+		i++;
+	return i;
+}
+
+static s32 kbr_configs_put_group(struct kbr_request *req, struct kbr_configs_view *view, const struct kbr_str *name,
+				 const struct kbr_config_set *set, struct kbr_wire_reader keys, s32 count)
+{
+	struct kbr_broker *broker = kbr_request_broker(req);
+	const struct kbr_config_def *def;
+	unsigned int i;
+	s32 found = 0;
+
+	kbr_share_config_apply(&view->group, &broker->config, set, kbr_group_configs_flags(broker, name));
+	down_read(&broker->topics_sem);
+	for (i = 0; (def = kbr_share_config_describe(&view->group, set, i, view->level[0].value)); i++) {
+		bool is_set = kbr_config_set_get(set, def->name);
+
+		if (!kbr_configs_wanted(keys, count, def->name))
+			continue;
+		view->level[0].name = def->name;
+		view->level[0].source = is_set ? KBR_SOURCE_GROUP : KBR_SOURCE_DEFAULT;
+		view->count = is_set || !def->broker;
+		if (def->broker)
+			kbr_configs_take_broker(view, broker, kbr_broker_config_describe,
+						kbr_configs_find_index(view, def->broker));
+		kbr_configs_put(req, view, def->name);
+		found++;
+	}
+	up_read(&broker->topics_sem);
+	return found;
+}
+
 /* @all: what is set for all brokers, and nothing else */
 static s32 kbr_configs_put_table(struct kbr_request *req, struct kbr_configs_view *view, bool all,
 				 kbr_configs_describe describe, struct kbr_wire_reader keys, s32 count)
@@ -301,6 +334,7 @@ static void kbr_describe_resource(struct kbr_request *req, struct kbr_configs_vi
 	struct kbr_wire_reader keys = req->body;
 	struct kbr_wire_writer *w = &req->reply;
 	struct kbr_topic *topic = NULL;
+	struct kbr_config_set group = {};
 	struct kbr_refusal why = {};
 	size_t at;
 	s16 code;
@@ -313,6 +347,8 @@ static void kbr_describe_resource(struct kbr_request *req, struct kbr_configs_vi
 		/* each of them is compared with each that there is */
 		kbr_refuse(&why, -E2BIG, 0, "too many configs in one request");
 		code = KBR_KAFKA_INVALID_REQUEST;
+	} else if (type == KBR_RESOURCE_GROUP) {
+		code = kbr_group_configs_read(req, &name, &group, &why);
 	} else {
 		code = kbr_describe_find(req, type, &name, &topic, &why);
 	}
@@ -323,8 +359,10 @@ static void kbr_describe_resource(struct kbr_request *req, struct kbr_configs_vi
 	at = kbr_put_open_count(w);
 	if (!code) {
 		found = topic ? kbr_configs_put_topic(req, view, topic, keys, count) :
-				kbr_configs_put_broker(req, view, !name.len, keys, count);
+			type == KBR_RESOURCE_GROUP ? kbr_configs_put_group(req, view, &name, &group, keys, count) :
+			kbr_configs_put_broker(req, view, !name.len, keys, count);
 		kbr_wire_writer_patch_count(w, at, found);
+		kbr_config_set_free(&group);
 		kbr_topic_put(topic);
 	}
 	kbr_put_tags(w);
@@ -359,76 +397,6 @@ static enum kbr_request_state kbr_describe_configs_start(struct kbr_request *req
 }
 
 const struct kbr_handler kbr_handle_describe_configs = { .start = kbr_describe_configs_start };
-
-/* ---- ListConfigResources ---- */
-
-static void kbr_configs_put_resource(struct kbr_wire_writer *w, const char *name, s8 type)
-{
-	kbr_put_string(w, name);
-	kbr_put_s8(w, type);
-	kbr_put_tags(w);
-}
-
-static s32 kbr_configs_list_brokers(struct kbr_request *req)
-{
-	struct kbr_broker *broker = kbr_request_broker(req);
-	struct kbr_peer peer = { .id = -1 };
-	s32 count = 1;
-	char id[12];
-
-	snprintf(id, sizeof(id), "%d", broker->id);
-	kbr_configs_put_resource(&req->reply, id, KBR_RESOURCE_BROKER);
-	while (!kbr_cluster_next_peer(broker, peer.id, &peer)) {
-		if (peer.id == broker->id || peer.fenced)
-			continue;
-		snprintf(id, sizeof(id), "%d", peer.id);
-		kbr_configs_put_resource(&req->reply, id, KBR_RESOURCE_BROKER);
-		count++;
-	}
-	return count;
-}
-
-static s32 kbr_configs_list_topics(struct kbr_request *req)
-{
-	struct kbr_broker *broker = kbr_request_broker(req);
-	struct kbr_topic *topic;
-	s32 count = 0;
-
-	for (topic = kbr_topic_next(broker, NULL); topic; topic = kbr_topic_walk_next(broker, topic), count++)
-		kbr_configs_put_resource(&req->reply, topic->name, KBR_RESOURCE_TOPIC);
-	return count;
-}
-
-/* Version 0 asks for client metrics alone. Like loggers and groups, they have no configs here. */
-static enum kbr_request_state kbr_list_config_resources_start(struct kbr_request *req)
-{
-	const struct kbr_client client = kbr_request_client(req);
-	s32 count = req->header.version ? kbr_get_count(&req->body) : 0;
-	u8 type, types = req->header.version && !count ? KBR_RESOURCES_KNOWN : 0;
-	s16 code = 0;
-	size_t at;
-
-	for (; count > 0; count--) {
-		type = kbr_get_s8(&req->body);
-		if (hweight8(type) != 1 || !(type & KBR_RESOURCES_KNOWN))
-			code = KBR_KAFKA_UNSUPPORTED_VERSION;
-		types |= type;
-	}
-	if (!kbr_client_may_admin(&client, KBR_ACL_DESCRIBE_CONFIGS))
-		code = KBR_KAFKA_CLUSTER_AUTHORIZATION;
-	kbr_put_s32(&req->reply, 0);	/* throttle */
-	kbr_put_s16(&req->reply, code);
-	at = kbr_put_open_count(&req->reply);
-	if (!code && (types & KBR_RESOURCE_BROKER))
-		count += kbr_configs_list_brokers(req);
-	if (!code && (types & KBR_RESOURCE_TOPIC))
-		count += kbr_configs_list_topics(req);
-	kbr_wire_writer_patch_count(&req->reply, at, count);
-	kbr_put_tags(&req->reply);
-	return KBR_REQUEST_DONE;
-}
-
-const struct kbr_handler kbr_handle_list_config_resources = { .start = kbr_list_config_resources_start };
 
 /* ---- AlterConfigs, IncrementalAlterConfigs ---- */
 
@@ -682,6 +650,9 @@ static s16 kbr_alter_configs_begin(struct kbr_request *req, struct kbr_admin *ad
 
 	admin->type = kbr_get_s8(&req->body);
 	kbr_admin_get_topic(req, admin, NULL);
+	admin->code = admin->type == KBR_RESOURCE_GROUP ? kbr_group_configs_code : NULL;
+	if (admin->type == KBR_RESOURCE_GROUP)
+		return kbr_group_configs_begin(req, admin, op_id, why);
 	code = kbr_alter_find(req, admin, &topic, why);
 	for (count = kbr_get_count(&req->body); count > 0; count--) {
 		change = kbr_configs_get_change(req, admin, topic, &set, &del,

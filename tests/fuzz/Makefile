@@ -35,7 +35,7 @@ MODULE_OBJECTS := $(addprefix $(BUILD)/,kmod/auth/user.o kmod/auth/mapping.o kmo
 	kmod/base/refusal.o tests/fuzz/module/kernel.o tests/fuzz/module/broker.o)
 # Headers that module/kernel.h and module/broker.h replace
 REPLACED := $(addprefix $(BUILD)/replaced/,auth/audit.h auth/quota.h broker/broker.h broker/cluster.h \
-	broker/controller_request.h ops/acl_ops.h ops/topic_ops.h ops/user_ops.h storage/checkpoint.h \
+	broker/controller_request.h groups/share_config.h ops/acl_ops.h ops/topic_ops.h ops/user_ops.h storage/checkpoint.h \
 	$(patsubst %,linux/%.h,cred init_task mm mutex random rbtree rwsem spinlock uio user_namespace))
 MODULE_ALL := $(MODULE_OBJECTS) $(MODULE:%=$(BUILD)/tests/fuzz/module/%.o)
 DAEMON_ALL := $(BUILD)/tools/kbrokerd/conf.o $(BUILD)/tests/fuzz/daemon/tlsconf.o

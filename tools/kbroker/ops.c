@@ -151,6 +151,9 @@ void kb_op_take_id(const struct kb_nl_msg *msg, void *arg)
 	case KBROKER_CMD_USER_DEL:
 		type = KBROKER_A_USER_OP_ID;
 		break;
+	case KBROKER_CMD_GROUP_CONFIG_SET:
+		type = KBROKER_A_GROUP_CONFIG_OP_ID;
+		break;
 	case KBROKER_CMD_QUOTA_SET:
 		type = KBROKER_A_QUOTA_OP_ID;
 		break;

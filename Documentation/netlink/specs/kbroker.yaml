@@ -335,6 +335,9 @@ definitions:
       -
         name: mapping-alter
         doc: map a principal to a Unix user, or end that
+      -
+        name: group-alter
+        doc: change the configs of a share group
   -
     type: enum
     name: op-state
@@ -3667,6 +3670,45 @@ attribute-sets:
         type: u32
         byte-order: big-endian
         doc: Number of other records of this kind that are not reported, if any.
+  -
+    name: group-config
+    doc: The configs of a share group, which need not exist.
+    attributes:
+      -
+        name: broker
+        type: string
+        doc: Name of the broker; requests may omit it.
+        checks:
+          max-len: broker-name-max
+      -
+        name: group
+        type: string
+        doc: Name of the group, 1 to 249 bytes.
+        checks:
+          max-len: group-name-max
+      -
+        name: config
+        type: nest
+        nested-attributes: config
+        multi-attr: true
+        doc: A config that is set for the group.
+      -
+        name: queue
+        type: nest
+        nested-attributes: config
+        multi-attr: true
+        doc: An effective config, if a device that root has opened creates the group.
+      -
+        name: kafka
+        type: nest
+        nested-attributes: config
+        multi-attr: true
+        doc: An effective config, if Kafka's clients create the group.
+      -
+        name: op-id
+        type: u32
+        byte-order: big-endian
+        doc: The operation that a request has started.
 
 operations:
   list:
@@ -4972,6 +5014,30 @@ operations:
             - name
             - pid
             - node
+    -
+      name: group-config-get
+      doc: Show all configs of a share group. The dump shows those that are set, of all groups.
+      attribute-set: group-config
+      do:
+        request:
+          attributes: [ broker, group ]
+        reply:
+          attributes: [ broker, group, config, queue, kafka ]
+      dump:
+        pre: kbroker-nl-dump-start
+        post: kbroker-nl-dump-done
+        reply:
+          attributes: [ broker, group, config ]
+    -
+      name: group-config-set
+      doc: Set or reset configs of a share group. In a cluster they apply to all brokers.
+      attribute-set: group-config
+      flags: [ admin-perm ]
+      do:
+        request:
+          attributes: [ broker, group, config ]
+        reply:
+          attributes: [ group, op-id ]
 
 mcast-groups:
   list:

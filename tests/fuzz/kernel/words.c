@@ -22,7 +22,8 @@
 #define VALUES	"0 1 2 -1 100 1000 1024 16384 65536 1048576 true false compact delete " \
 		"compact,delete async sync LogAppendTime gzip producer 0.01 null User:alice " \
 		"org.apache.kafka.metadata.authorizer.StandardAuthorizer range uniform * " \
-		"org.apache.kafka.common.replica.RackAwareReplicaSelector 0:1,1:2"
+		"org.apache.kafka.common.replica.RackAwareReplicaSelector 0:1,1:2 " \
+		"earliest by_duration:P1DT2H3M4.5S read_committed u"
 #define PATTERNS "t.* .* [tu] (t|u)+ n\\d{1,3} ( [ .*.*.*x (a{50}){50} ^t$ (?i)T \\w+ x.* null"
 #define NEAR(name) "$" name " $" name "+1 $" name "-1 $" name "@0 $" name "@1 -1 0"
 
@@ -66,7 +67,9 @@ static const struct {
 	{ "*:broker", "null", "a b c" },
 	{ "broker-@(new|set|get|del):name", "null", "a b" },
 	{ "broker-new:dir", ROOT "/disk-a", ROOT "/disk-b " ROOT "/none relative" },
-	{ "@(broker|topic)-set:config", "1", NULL },
+	{ "@(broker|topic|group-config)-set:config", "1", NULL },
+	{ "group-config-*:group", "g", GROUPS },
+	{ "group-config-set:config.name", "share.retry.backoff.ms", CONFIG_NAMES },
 	{ "broker-set:@(config|default).name", "log.retention.ms", CONFIG_NAMES },
 	{ "*-*:@(config|default).name", "retention.ms", CONFIG_NAMES },
 	{ "*-*:@(config|default).value", "1000", VALUES },

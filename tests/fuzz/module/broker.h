@@ -58,6 +58,14 @@ int kbr_quota_set_entry(struct kbr_broker *broker, char *name, char *value);
 int kbr_acl_set_entry(struct kbr_broker *broker, char *name, char *value);
 int kbr_user_set_entry(struct kbr_broker *broker, char *name, char *value);
 
+/* groups/share_config.h: tests/fuzz/kernel has the configs of groups; here their entries are refused */
+#define KBR_GROUP_ENTRY				"group"
+#define kbr_share_configs_complete(broker)	((void)0)
+static inline int kbr_share_config_set_entry(struct kbr_broker *broker, char *name, char *value)
+{
+	return -EBADMSG;
+}
+
 /* broker/cluster.h, broker/controller_request.h and ops/topic_ops.h */
 #define KBR_CLUSTER_ENTRIES			3
 #define KBR_CLUSTER_MAC_SIZE			32

@@ -143,6 +143,7 @@ WHOLE = {
     "peer-get": {"id": 2}, "peer-del": {"id": 2}, "request-get": {"id": 1}, "request-set": {"id": 1},
     "replica-get": {"topic": "two", "partition": 0}, "topic-undel": {"name": "gone"}, "user-del": {"name": "nobody"}, "entry-set": {"index": 1},
     "mapping-set": {"principal": "User:nobody", "uid": 1, "gid": 1}, "mapping-del": {"principal": "User:nobody"},
+    "group-config-get": {"group": "workers"}, "group-config-set": {"group": "workers", "config": {"name": "share.isolation.level"}},
     "quota-set": {"user": "x", "producer-byte-rate": 1},
     "acl-set": {"resource": 2, "name": "two", "principal": "User:nobody", "operation": 3}, "acl-del": {"principal": "User:nobody"},
     "user-set": {"name": "nobody", "credential": {"mechanism": 1, "iterations": 4096, "salt": b"salt", "stored-key": bytes(32), "server-key": bytes(32)}},
@@ -157,6 +158,7 @@ REQUIRED = {
     "group-get": ("name",), "group-del": ("name",), "group-offset-set": ("group", "entry"), "group-offset-del": ("group", "entry"),
     "peer-new": ("id", "epoch", "address", "port"), "peer-get": ("id",), "peer-del": ("id",), "request-get": ("id",), "request-set": ("id",), "replica-get": ("topic", "partition"),
     "mapping-set": ("principal", "uid", "gid"), "mapping-del": ("principal",),
+    "group-config-get": ("group",), "group-config-set": ("group", "config"),
     "topic-undel": ("name",), "user-set": ("name", "credential"), "user-del": ("name",),
     "acl-set": ("resource", "name", "principal", "operation"),
 }

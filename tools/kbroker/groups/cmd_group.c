@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "groups/group_configs.h"
 #include "groups/groups.h"
 #include "groups/queue.h"
 #include "kbroker.h"
@@ -520,6 +521,9 @@ const struct kb_cmd kb_cmds_group[] = {
 	  kb_group_reset_opts, kb_group_reset },
 	{ "delete", "GROUP...", "delete groups without members, or some of their offsets", delete_opts,
 	  cmd_delete },
+	{ "alter", "GROUP", "change the configs of a share group", kb_group_alter_opts, kb_group_alter },
+	{ "configs", "[GROUP]", "list the configs that are set for share groups, or all configs of one", NULL,
+	  kb_group_configs },
 	{ "top", "[GROUP]", "watch the lag and speed of all groups, or of the partitions of one group",
 	  kb_group_top_opts, kb_group_top },
 	{ 0 }

@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* Changes the configs of a share group; see group_config_ops.h. */
+#include <linux/slab.h>
+#include <linux/string.h>
+
+#include "broker/broker.h"
+#include "broker/cluster.h"
+#include "control/config_set.h"
+#include "control/op.h"
+#include "ops/broker_ops.h"
+#include "ops/entry_ops.h"
+#include "ops/group_config_ops.h"
+
+/* Groups with configs; the other entries stay free for users, ACLs and quotas */
+#define KBR_CONFIGURED_GROUPS_MAX	(KBR_ENTRIES_MAX / 5)
+
+/**
+ * struct kbr_group_config_task - a change of a group's configs
+ * @task: operation of a standalone broker
+ * @change: the change
+ * @list: the entry that results from it
+ * @group: the group's name, in @name
+ * @name: the name of the entry
+ * @value: room for its value
+ */
+struct kbr_group_config_task {
+	struct kbr_task task;
+	struct kbr_group_config_change change;
+	struct kbr_entry_list list;
+	struct kbr_str group;
+	char name[sizeof(KBR_GROUP_ENTRY) + KBR_GROUP_NAME_MAX + 1];
+	char value[KBROKER_ENTRY_MAX + 1];
+};
+
+void kbr_group_config_change_free(struct kbr_group_config_change *change)
+{
+	kbr_config_set_free(&change->set);
+	kbr_config_set_free(&change->del);
+}
+
+static void kbr_group_config_task_free(struct kbr_task *task)
+{
+	struct kbr_group_config_task *todo = container_of(task, struct kbr_group_config_task, task);
+
+	kbr_group_config_change_free(&todo->change);
+	kbr_entry_list_free(&todo->list);
+	kfree(todo);
+}
+
+/* The first config of dead letters in @set that @other lacks or has with another value, or NULL */
+static const char *kbr_group_config_find_guarded(const struct kbr_config_set *set, const struct kbr_config_set *other)
+{
+	unsigned int i;
+
+	for (i = 0; i < set->count; i++) {
+		const struct kbr_config_entry *entry = &set->entries[i];
+		const char *value = kbr_config_set_get(other, entry->name);
+
+		if (str_has_prefix(entry->name, "errors.deadletterqueue.") && (!value || strcmp(value, entry->value)))
+			return entry->name;
+	}
+	return NULL;
+}
+
+static int kbr_group_config_check_step(struct kbr_broker *broker, const struct kbr_config_set *from,
+				       const struct kbr_config_set *to, bool admin, struct kbr_refusal *why)
+{
+	const char *guarded = kbr_group_config_find_guarded(to, from) ?: kbr_group_config_find_guarded(from, to);
+	struct kbr_share_config config;
+
+	if (guarded && !admin)
+		return kbr_refuse(why, -EACCES, 0, "a change of %s needs the right to alter the cluster", guarded);
+	if (to->count && !from->count && READ_ONCE(broker->share_configs->count) >= KBR_CONFIGURED_GROUPS_MAX)
+		return kbr_refuse(why, -E2BIG, 0, "at most %d groups can have configs; 'kbroker group configs' lists them",
+				  KBR_CONFIGURED_GROUPS_MAX);
+	if (kbr_config_set_get(to, "share.heartbeat.interval.ms") &&
+	    !kbr_share_config_apply(&config, &broker->config, to, 0))
+		return kbr_refuse(why, -EINVAL, 0,
+				  "config share.heartbeat.interval.ms must be below share.session.timeout.ms (%u)",
+				  config.session_ms);
+	return 0;
+}
+
+/* Make @todo->list of the configs that the group has now. */
+static int kbr_group_config_plan(struct kbr_broker *broker, struct kbr_group_config_task *todo,
+				 struct kbr_refusal *why)
+{
+	const struct kbr_group_config_change *change = &todo->change;
+	struct kbr_config_set from, to = {};
+	unsigned int i, len = 0;
+	int err;
+
+	kbr_entry_list_free(&todo->list);
+	todo->list.base = kbr_entries_index(broker);
+	err = kbr_share_config_copy(broker, &todo->group, &from) ?:
+	      kbr_config_set_merge(&to, &from, &change->set, change->replace ? &from : &change->del,
+				   kbr_share_config_known, why) ?:
+	      kbr_group_config_check_step(broker, &from, &to, change->admin, why);
+	for (i = 0; !err && i < to.count; i++) {
+		len += snprintf(todo->value + len, sizeof(todo->value) - len, "%s%s=%s", i ? " " : "",
+				to.entries[i].name, to.entries[i].value);
+		if (len >= sizeof(todo->value))
+			err = kbr_refuse(why, -EINVAL, 0, "the configs of a group can have at most %d characters",
+					 KBROKER_ENTRY_MAX);
+	}
+	kbr_config_set_free(&from);
+	kbr_config_set_free(&to);
+	return err ?: kbr_entry_list_add(&todo->list, todo->name, len ? todo->value : NULL);
+}
+
+static int kbr_group_config_run(struct kbr_task *task)
+{
+	struct kbr_group_config_task *todo = container_of(task, struct kbr_group_config_task, task);
+
+	/* Earlier operations may have changed the group since the request. */
+	return kbr_group_config_plan(task->broker, todo, &task->op->why) ?:
+	       kbr_entries_store(task->broker, &todo->list, &task->op->why);
+}
+
+int kbr_group_config_alter(struct kbr_broker *broker, const struct kbr_str *name,
+			   struct kbr_group_config_change *change, u32 *op_id, struct kbr_refusal *why)
+{
+	bool member = kbr_cluster_is_member(broker);
+	struct kbr_group_config_task *todo;
+	int err;
+
+	err = kbr_share_config_check_group(name, why) ?: kbr_share_config_check(&change->set, &broker->config, why) ?:
+	      kbr_entries_check(broker, why);
+	if (err)
+		return err;
+	/* A broker of an older version would refuse the entry, and with it all users and ACLs. */
+	if (member && kbr_cluster_level(broker) < KBR_CLUSTER_SHARE_GROUPS)
+		return kbr_entries_refuse_level(why);
+	todo = kzalloc(sizeof(*todo), GFP_KERNEL);
+	if (!todo)
+		return -ENOMEM;
+	todo->task.run = kbr_group_config_run;
+	todo->task.free = kbr_group_config_task_free;
+	swap(todo->change, *change);
+	snprintf(todo->name, sizeof(todo->name), KBR_GROUP_ENTRY " %.*s", name->len, name->at);
+	todo->group = (struct kbr_str){ .at = todo->name + sizeof(KBR_GROUP_ENTRY), .len = name->len };
+	err = kbr_group_config_plan(broker, todo, why);
+	if (!err && !todo->change.validate_only) {
+		err = member ? kbr_entries_ask(broker, &todo->list, KBR_OP_GROUP_ALTER, todo->group.at, op_id, why) :
+			       kbr_broker_queue(broker, &todo->task, KBR_OP_GROUP_ALTER, todo->group.at, op_id, why);
+		if (!err && !member)
+			return 0;
+	}
+	kbr_group_config_task_free(&todo->task);
+	return err;
+}

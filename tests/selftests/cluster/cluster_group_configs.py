@@ -1,0 +1,40 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+"""The configs of share groups in a cluster: set at any broker, known to all of them, also after one was away."""
+import json
+
+from cluster_nodes import run
+from config_client import GROUP, SET, Configs
+from device_lib import equal, say, wait_for
+
+LIMIT, RESET = "share.delivery.count.limit", "share.auto.offset.reset"
+
+
+def all_have(nodes, wanted):
+    return wait_for(lambda: all({row["group"]: row["configs"] for row in json.loads(node.run("group", "configs", "--json"))} == wanted
+                                for node in nodes))
+
+
+def main(nodes):
+    one, two, three = nodes
+    one.run("group", "alter", "a b", "--config", f"{LIMIT}=3")
+    say(all_have(nodes, {"a b": {LIMIT: "3"}}), "the command sets a config at all brokers")
+    client = Configs((two.address, 9092))
+    equal("a client makes changes in a row at another broker",
+          [(client.alter((GROUP, "a b"), SET, RESET, value), client.config((GROUP, "a b"), RESET)[0]) for value in ("latest", "earliest")],
+          [(0, "latest"), (0, "earliest")])
+    say(all_have(nodes, {"a b": {LIMIT: "3", RESET: "earliest"}}), "all have both configs")
+    three.kill_daemon()
+    one.run("group", "alter", "a b", "--delete-config", LIMIT, "--delete-config", RESET)
+    two.run("group", "alter", "c", "--config", f"{LIMIT}=9")
+    three.start_daemon()
+    say(all_have(nodes, {"c": {LIMIT: "9"}}), "a node that was away learns of deletions and additions")
+    two.stop_broker()
+    two.start_broker()
+    say(all_have(nodes, {"c": {LIMIT: "9"}}), "a broker that starts again gets the configs")
+    one.run("broker", "alter", "--all-brokers", "--config", "group.share.max.delivery.count.limit=4")
+    say(wait_for(lambda: all(json.loads(node.run("group", "configs", "c", "--json"))["as_queue"][LIMIT] == "4" for node in nodes)),
+        "a bound for all brokers limits them")
+
+
+run(main)

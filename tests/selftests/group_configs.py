@@ -1,0 +1,163 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+"""The configs of share groups, through the command and Kafka's requests: values, bounds, rights, and restarts."""
+import json
+import subprocess
+
+from config_client import APPEND, DEFAULT, DELETE, GROUP, INVALID_CONFIG, INVALID_REQUEST, SET, STATIC, Configs
+from device_lib import DIR, equal, kbroker, run, say
+from nlclient import K, Client, attr, u32, s64
+
+OF_GROUP, GROUP_DENIED, CLUSTER_DENIED, POLICY_VIOLATION = 8, 30, 31, 44
+LIMIT, RESET, BACKOFF = "share.delivery.count.limit", "share.auto.offset.reset", "share.retry.backoff.ms"
+HEARTBEAT, SESSION = "share.heartbeat.interval.ms", "share.session.timeout.ms"
+DEAD_TOPIC, DEAD, COPY, CREATE = (f"errors.deadletterqueue.{name}" for name in
+                                  ("topic.name", "enable", "copy.record.enable", "auto.create.topics.enable"))
+
+
+def shown(group):
+    return json.loads(kbroker("group", "configs", group, "--json"))
+
+
+def listed():
+    return {row["group"]: row["configs"] for row in json.loads(kbroker("group", "configs", "--json"))}
+
+
+def alter(group, *configs):
+    kbroker("group", "alter", group, *(f"--config={config}" for config in configs))
+
+
+def refused(words, *argv):
+    done = subprocess.run(("kbroker", *argv), capture_output=True, text=True, check=False)
+    say(done.returncode in (1, 2) and words in done.stderr, f"{argv[-1]!r:.60} is refused: {words}", done.stderr)
+
+
+def stop_with(entries):
+    kbroker("broker", "stop")
+    with open(f"{DIR}/.entries", "w", encoding="ascii") as file:
+        file.write("1\n" + entries)
+
+
+def start():
+    kbroker("broker", "start", "--dir", DIR, "--listener", "127.0.0.1:9092")
+
+
+def command():
+    new = shown("new")
+    equal("the defaults of a queue differ from Kafka's", dict(new["as_queue"].items() - new["as_kafka_group"].items()),
+          {RESET: "earliest", "share.isolation.level": "read_committed", BACKOFF: "1000", DEAD: "true", COPY: "true", CREATE: "true"})
+    alter("g", f"{LIMIT}=3", f"{BACKOFF}=2s", f"{COPY}= False ")
+    equal("the command sets configs, with units", listed(), {"g": {LIMIT: "3", BACKOFF: "2000", COPY: "false"}})
+    rows = [line.split() for line in kbroker("group", "configs", "g").splitlines()]
+    say([BACKOFF, "2000", "2000", "2000"] in rows and [RESET, "-", "earliest", "latest"] in rows, "they override both defaults", rows)
+    alter("g", f"{DEAD_TOPIC}=failed")
+    equal("a topic turns dead letters on", shown("g")["as_kafka_group"][DEAD], "true")
+    alter("g", f"{DEAD}=false")
+    equal("unless they are turned off", shown("g")["as_kafka_group"][DEAD], "false")
+    before = listed()
+    for config, words in (("retention.ms=1", "kbroker group configs"), (f"{LIMIT}=0", "between 1 and 1000"),
+                          ("share.record.lock.duration.ms=999", "group.share.min.record.lock.duration.ms"),
+                          (f"{HEARTBEAT}=45000", "must be below"), (f"{RESET}=none", "by_duration:"),
+                          (f"{DEAD_TOPIC}=__consumer_offsets", "internal"), (f"{DEAD_TOPIC}=a {DEAD}=true", "letters, digits"),
+                          (f"{DEAD_TOPIC}={'x' * 250}", "249")):
+        refused(words, "group", "alter", "g", "--config", f"{BACKOFF}=7", "--config", config)
+    refused("2047 characters", "group", "alter", "g", "--config", f"{BACKOFF}={7:01020}", "--config", f"{LIMIT}={7:01020}")
+    refused("not a config", "group", "alter", "g", "--delete-config", "limit")
+    refused("nothing to change", "group", "alter", "g")
+    for name in "", "a\tb", "a\nb", "x" * 250:
+        refused("249 bytes", "group", "alter", "--config", f"{LIMIT}=2", name)
+    equal("a refusal changes nothing", listed(), before)
+    kbroker("group", "alter", "g", *(f"--delete-config={name}" for name in before["g"]))
+    equal("a group without configs is forgotten", listed(), {})
+    alter("g", f"{SESSION}=3000")
+    equal("a short session shortens the default heartbeat", shown("g")["as_queue"][HEARTBEAT], "1000")
+
+
+def requests():
+    client, group = Configs(), (GROUP, "k")
+    equal("DescribeConfigs has the same defaults", {name: (config.value, config.source) for name, config in client.configs(group).items()},
+          {name: (value, DEFAULT) for name, value in shown("k")["as_kafka_group"].items()})
+    kbroker("broker", "alter", "--config", f"group.{LIMIT}=7")
+    equal("the broker's value counts", (client.config(group, LIMIT), shown("k")["as_queue"][LIMIT]), (("7", STATIC), "7"))
+    equal("a client sets the group's", (client.alter(group, SET, LIMIT, "20"), client.configs(group)[LIMIT].synonyms),
+          (0, [(LIMIT, "20", OF_GROUP), (f"group.{LIMIT}", "7", STATIC), (f"group.{LIMIT}", "5", DEFAULT)]))
+    kbroker("broker", "alter", "--config", "group.share.max.delivery.count.limit=10")
+    equal("a new bound limits it", client.config(group, LIMIT), ("10", OF_GROUP))
+    equal("and new values, but no other config", [client.alter(group, SET, name, "11") for name in (LIMIT, BACKOFF)], [INVALID_CONFIG, 0])
+    for texts, code in (("P1D PT0S pt5m P2DT3H4M5.678S P9999999999D".split(), 0),
+                        (["", *"P PT P1DT 1D P1H PT1S1M PT1.5H PT-1S P1Y P1Dx P99999999999999999999D".split()], INVALID_CONFIG)):
+        equal("malformed durations" if code else "durations",
+              {text: client.alter(group, SET, RESET, f"by_duration:{text}", validate=True) for text in texts}, dict.fromkeys(texts, code))
+    equal("a validation changes nothing", client.config(group, RESET), ("latest", DEFAULT))
+    equal("no lists, no null, no empty name", [client.alter(group, APPEND, RESET, "latest"), client.alter(group, SET, RESET),
+                                               client.alter((GROUP, ""), SET, RESET, "latest")], [INVALID_CONFIG, INVALID_CONFIG, INVALID_REQUEST])
+    equal("a client deletes configs", ([client.alter(group, DELETE, name) for name in (LIMIT, "none")], listed()["k"]), ([0, 0], {BACKOFF: "11"}))
+    equal("AlterConfigs replaces all", (client.replace(group, {RESET: "by_duration:P1D"}), listed()["k"]), (0, {RESET: "by_duration:P1D"}))
+    equal("ListConfigResources", client.resources([GROUP]), (0, [("g", GROUP), ("k", GROUP)]))
+
+
+def rights():
+    kbroker("listener", "add", "127.0.0.1:9093", "--listener-user", "nobody")
+    client, group = Configs(("127.0.0.1", 9093)), (GROUP, "r")
+    alter("r", f"{DEAD_TOPIC}=failed")
+    equal("without ACLs, others only see configs", (client.config(group, DEAD_TOPIC), client.alter(group, SET, LIMIT, "1")),
+          (("failed", OF_GROUP), GROUP_DENIED))
+    kbroker("broker", "alter", "--config", "authorizer.class.name=StandardAuthorizer")
+    kbroker("acl", "add", "ANONYMOUS", "read", "group:r")
+    equal("a reader changes none", client.alter(group, SET, LIMIT, "1"), GROUP_DENIED)
+    try:
+        seen = client.configs(group)
+    except RuntimeError as error:
+        seen = error
+    say(f"DescribeConfigs: {GROUP_DENIED}" in str(seen), "and sees none", seen)
+    kbroker("acl", "add", "ANONYMOUS", "alter-configs", "group:r", "cluster")
+    equal("alter-configs allows both", (client.alter(group, SET, LIMIT, "1"), client.config(group, LIMIT)), (0, ("1", OF_GROUP)))
+    equal("but no change of dead letters", [client.alter(group, SET, name, "true") for name in (DEAD_TOPIC, DEAD, COPY, CREATE)]
+          + [client.alter(group, DELETE, DEAD_TOPIC), client.replace(group, {LIMIT: "2"})], [CLUSTER_DENIED] * 6)
+    equal("it may repeat what is set", client.replace(group, {LIMIT: "2", DEAD_TOPIC: "failed"}), 0)
+    kbroker("acl", "add", "ANONYMOUS", "alter", "cluster")
+    equal("an administrator changes it", (client.alter(group, SET, DEAD_TOPIC, "other"), listed()["r"]), (0, {LIMIT: "2", DEAD_TOPIC: "other"}))
+    kbroker("broker", "alter", "--delete-config", "authorizer.class.name")
+    kbroker("acl", "remove", "ANONYMOUS")
+
+
+def stored():
+    for name in " a b=%20 ", "작업", "x" * 249:
+        alter(name, f"{DEAD_TOPIC}=", f"{LIMIT}=10")
+    kbroker("broker", "alter", "--config", "group.share.max.delivery.count.limit=9")
+    before = listed()
+    kbroker("broker", "stop")
+    start()
+    equal("a restart keeps the configs, also beyond a new bound", (listed(), len(before)), (before, 6))
+    stop_with(f"group g\t{LIMIT}=x\n")
+    refused("line 2 of .entries", "broker", "start", "--dir", DIR)
+    with open(f"{DIR}/.entries", "w", encoding="ascii") as file:
+        file.write("1\n" + "".join(f"group {number}\t{LIMIT}=2\n" for number in range(2000)))
+    start()
+    client = Configs()
+    equal("2,000 groups are listed", set(listed()), {str(number) for number in range(2000)})
+    equal("only these can have configs", [client.alter((GROUP, name), SET, LIMIT, "3") for name in ("more", "1")], [POLICY_VIOLATION, 0])
+    kbroker("quota", "set", "--user", "alice", "--producer-byte-rate", "1M")
+    equal("until one has none", [client.replace((GROUP, "1"), {}), client.alter((GROUP, "more"), SET, LIMIT, "3")], [0, 0])
+
+
+def level():
+    stop_with("")
+    start()
+    kbroker("cluster", "set", "--cluster-id", "AAECAwQFBgcICQoLDA0ODw")
+    kbroker("cluster", "set", "--broker-epoch", "5", "--controller", "1")
+    netlink = Client()
+    netlink.ask(K["KBROKER_CMD_CLUSTER_SET"], u32(K["KBROKER_A_CLUSTER_AGREED_LEVEL"], 5))
+    netlink.ask(K["KBROKER_CMD_ENTRY_SET"], attr(K["KBROKER_A_ENTRY_LIST_RESTART"], b"") + s64(K["KBROKER_A_ENTRY_LIST_INDEX"], 1))
+    refused("cluster upgrade", "group", "alter", "g", "--config", f"{LIMIT}=2")
+    refused("cluster upgrade", "broker", "alter", "--all-brokers", "--config", f"group.{LIMIT}=2")
+    kbroker("broker", "stop", "--now")
+
+
+def main():
+    kbroker("listener", "add", "127.0.0.1:9092")
+    for part in command, requests, rights, stored, level:
+        part()
+
+
+run(main)
