@@ -10,6 +10,7 @@
 	type _max_a = (a), _max_b = (b);	\
 	_max_a > _max_b ? _max_a : _max_b; }))
 
+#define min(a, b) min_t(__typeof__(a), a, b)
 #define max(a, b) (__extension__ ({		\
 	__typeof__(a) _max_a = (a);		\
 	__typeof__(b) _max_b = (b);		\
