@@ -9,6 +9,8 @@
 
 /* The names of a dead letter's own headers begin with this */
 #define KBR_DEAD_LETTER_HEADER	"__dlq.errors."
+/* Those of the consumer groups in which "kbroker group redrive" keeps its place begin with this */
+#define KBR_REDRIVE_GROUP	"__redrive:"
 
 /**
  * struct kbr_dead_letter - a job that was given up

@@ -547,7 +547,7 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 * How long the committed offsets of a consumer group are kept after its last member has
 	 * left. While the group has members, an offset expires this long after its last commit,
 	 * but only if no member subscribes to its topic. Offsets of a group with open devices do
-	 * not expire.
+	 * not expire, nor do those in which "kbroker group redrive" keeps its place.
 	 */
 	{ "offsets.retention.minutes", NULL, KBR_CONFIG_U32, BROKER(offsets_retention_minutes),
 	  1, INT_MAX, 10080 },

@@ -250,7 +250,7 @@ const struct kbr_config_text kbr_config_texts[] = {
 	{ "offsets.retention.check.interval.ms", KBR_CONFIG_TYPE_LONG,
 	  "How often the broker looks for committed offsets that have expired." },
 	{ "offsets.retention.minutes", KBR_CONFIG_TYPE_INT,
-	  "How long the committed offsets of a consumer group are kept after its last member has left. While the group has members, an offset expires this long after its last commit, but only if no member subscribes to its topic. Offsets of a group with open devices do not expire." },
+	  "How long the committed offsets of a consumer group are kept after its last member has left. While the group has members, an offset expires this long after its last commit, but only if no member subscribes to its topic. Offsets of a group with open devices do not expire, nor do those in which \"kbroker group redrive\" keeps its place." },
 	{ "offsets.topic.num.partitions", KBR_CONFIG_TYPE_INT,
 	  "Partitions of __consumer_offsets, the topic that holds all committed offsets. It takes effect when the first consumer group creates that topic." },
 	{ "preallocate", KBR_CONFIG_TYPE_BOOLEAN,

@@ -15,6 +15,7 @@
 #include "base/clock.h"
 #include "base/kunit.h"
 #include "broker/cluster.h"
+#include "codec/dead_letter.h"
 #include "coord/coord_lead.h"
 #include "groups/group_classic.h"
 #include "groups/group_consumer.h"
@@ -174,6 +175,9 @@ static bool kbr_group_entry_due(struct kbr_group *group, const struct kbr_group_
 
 	if (entry->expire_ms >= 0)
 		return now_ms >= entry->expire_ms;
+	/* Dead letters do not expire, so all of them would be redriven again. */
+	if (group->name.len > strlen(KBR_REDRIVE_GROUP) && str_has_prefix(group->name.at, KBR_REDRIVE_GROUP))
+		return false;
 	/* Of a group that had members it is counted from when the last one left. */
 	if (group->state == KBR_GROUP_EMPTY && group->protocol_type.len > 0)
 		since = max(group->state_ms, since);

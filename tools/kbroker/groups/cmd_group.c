@@ -519,6 +519,8 @@ const struct kb_cmd kb_cmds_group[] = {
 	{ "describe", "[GROUP...]", "show the offsets, lag and members of groups", describe_opts, cmd_describe },
 	{ "reset-offsets", "GROUP", "set the offsets from which a group without members will continue",
 	  kb_group_reset_opts, kb_group_reset },
+	{ "redrive", "GROUP", "give the dead letters of a share group to its workers again", kb_group_redrive_opts,
+	  kb_group_redrive },
 	{ "delete", "GROUP...", "delete groups without members, or some of their offsets", delete_opts,
 	  cmd_delete },
 	{ "alter", "GROUP", "change the configs of a share group", kb_group_alter_opts, kb_group_alter },

@@ -173,6 +173,10 @@ int kb_group_change(struct kb_nl *nl, struct nl_msg *msg, const char *what);
 void kb_groups_find_ends(struct kb_nl *nl, struct kb_groups *groups);
 int kb_group_compare_offsets(const void *a, const void *b);
 
+/* redrive.c */
+extern const struct kb_opt kb_group_redrive_opts[];
+int kb_group_redrive(int argc, char **argv);
+
 /* reset.c, top.c */
 extern const struct kb_opt kb_group_reset_opts[];
 extern const struct kb_opt kb_group_top_opts[];
