@@ -136,6 +136,17 @@ static const struct {
 	{ "*:rack_id", NULL, "r1 r2" },
 	{ "*:@(partitions.@(index|partition|item))", "&", "0 1 2 %" },
 
+	/* share sessions */
+	{ "Share@(Fetch|Acknowledge):member_id", "m#", MEMBERS },
+	{ "ShareFetch:share_session_epoch", "0", "-1 1 2 3 %" },
+	{ "ShareAcknowledge:share_session_epoch", "1", "-1 0 2 3 %" },
+	{ "ShareFetch:max_wait_ms", "0", TIMES },
+	{ "ShareFetch:max_records", "500", "0 1 2 5" },
+	{ "ShareFetch:partitions.acknowledgements", "0", "1 2" },
+	{ "*:acknowledgements.first_offset", "$first_offset", NEAR("first_offset") " %" },
+	{ "*:acknowledgements.last_offset", "$last_offset", NEAR("last_offset") " %" },
+	{ "*:ack_types.item", "1", "0 2 3 4 5 %" },
+
 	/* groups */
 	{ "*:@(group|group_id|groups.group|groups.item)", "g", GROUPS },
 	{ "FindCoordinator:@(key|keys.item)", "g", "x " GROUPS },

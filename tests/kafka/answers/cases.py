@@ -26,6 +26,7 @@ ACL = {"ResourceType": TOPIC, "Principal": "User:alice", "Host": "*", "Operation
 FILTER = {"ResourceTypeFilter": TOPIC, "PrincipalFilter": "User:alice", "HostFilter": "*", "Operation": 3, "PermissionType": 3}
 QUOTA = {"EntityType": "user", "Key": "producer_byte_rate", "Value": 1e9}
 SCRAM = {"Mechanism": 1, "Iterations": 4096, "Salt": b"salt" * 4, "SaltedPassword": bytes(range(32))}
+SHARE_FETCH = {"MaxWaitMs": 50, "MinBytes": 1, "MaxRecords": 10, "BatchSize": 10, "ForgottenTopicsData": []}
 COMMIT = {"CommittedOffset": 1, "CommittedMetadata": "note"}
 HEARTBEAT = {"RebalanceTimeoutMs": 60000, "SubscribedTopicNames": ["known"], "TopicPartitions": []}
 
@@ -114,6 +115,19 @@ class Broker:
 
     def group(self, name):
         return {"groupId": name}
+
+    def holding(self, name):
+        """A share session that holds the record of the known topic"""
+        values = self.known | {"groupId": name, "MemberId": name}
+        self.must("AlterShareGroupOffsets", 0, values)
+        self.until(lambda: self.must("ShareFetch", 1, values | SHARE_FETCH | {"AcknowledgementBatches": [], "MaxWaitMs": 500})
+                   ["Responses"][0]["Partitions"][0]["AcquiredRecords"])
+        return values | {"ShareSessionEpoch": 1}
+
+    def released(self, name):
+        values = self.holding(name)
+        self.must("ShareAcknowledge", 1, values | {"AcknowledgeTypes": [2]})
+        return values | {"ShareSessionEpoch": 2}
 
     def committed(self, name):
         self.must("OffsetCommit", 8, self.known | COMMIT | {"groupId": name})
@@ -205,6 +219,8 @@ CASES = {
     "ConsumerGroupHeartbeat": [(Broker.group, HEARTBEAT | {"MemberId": "member", "ServerAssignor": "range", "RackId": "rack"}),
                                (Broker.modern, {"TopicPartitions": None})],
     "CreateTopics": [(Broker.unused, CREATE)],
+    "ShareFetch": [(Broker.holding, SHARE_FETCH | {"AcknowledgeTypes": [1]}), (Broker.released, SHARE_FETCH | {"AcknowledgementBatches": []})],
+    "ShareAcknowledge": [(Broker.holding, {"AcknowledgeTypes": [1]}), (Broker.holding, {"AcknowledgeTypes": [4], "IsRenewAck": True})],
     "CreatePartitions": [(Broker.topic, {"Count": 2, "Assignments": None})],
     "DeleteRecords": [(Broker.filled, {"Offset": 1})],
     "AlterConfigs": [(Broker.topic, {"ResourceType": TOPIC, "Name": "retention.ms", "Value": "200000000"})],
