@@ -230,6 +230,8 @@ static void put_primitive(struct kbr_wire_writer *w, u8 type, const char *key, b
 			text = build_consumer_bytes(false);
 		else if (type == KBR_FIELD_BYTES && kbr_str_equal(&text, "assignment"))
 			text = build_consumer_bytes(true);
+		else if (type == KBR_FIELD_BYTES && kbr_str_equal(&text, "call"))
+			text = build_share_call();
 		return put_text(w, text, type == KBR_FIELD_BYTES);
 	}
 }
@@ -385,6 +387,12 @@ static void take_struct(struct response *response, const struct kbr_field *field
 			continue;
 		start = r->at;
 		switch (field->type) {
+		case KBR_FIELD_S8:
+			number = kbr_get_s8(r);
+			/* the error of a call in ShareCalls */
+			response->failed |= number && !strcmp(field->name, "result");
+			trace(" %s=%lld", field->name, number);
+			break;
 		case KBR_FIELD_S16:
 		case KBR_FIELD_S32:
 		case KBR_FIELD_S64:

@@ -69,6 +69,9 @@ void tls_init(void);
 struct kbr_str build_batches(bool transactional);
 struct kbr_str build_record(void);
 
+/* share.c */
+struct kbr_str build_share_call(void);
+
 /* login.c */
 void login_init(void);
 void login_end(void);

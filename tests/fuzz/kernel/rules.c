@@ -41,6 +41,8 @@ static const struct {
 	[PROBE_GROUPS] = { "groups", 16, 1 << 10, 128, 0, 0, 8 },
 	[PROBE_TXN] = { "txn", 4, 4 << 10, 128, 0, 0, 8 },
 	[PROBE_SERVER] = { "server", 2, 1 << 20, 0, 32 << 10, 1 << 10, 0 },
+	/* The list of a worker's jobs, up to 24 KiB, counts only for its cgroup. */
+	[PROBE_SHARE] = { "share", 16, SLOTS * (25 << 10), 256, 0, 0, 8 },
 };
 
 /* Fetch sessions have a limit of partitions instead of a charge, and an allocation of at most this size for each. */

@@ -217,6 +217,8 @@ static const struct {
 	/* between brokers */
 	{ "DeviceGroup:@(sequence|members|partitions.grant)", "1", NULL },
 	{ "DeviceGroup:readers.comm", "cat", NULL },
+	{ "ShareCalls:calls.call", "call", NULL },
+	{ "ShareCalls:call.queue", NULL, "q q% " GROUPS },
 	{ "GroupView:partition", "-1", NULL },
 
 	{ "*:*topic_id", "id:t", IDS },

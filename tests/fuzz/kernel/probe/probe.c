@@ -23,6 +23,7 @@
 #include "control/net.h"
 #include "groups/group_internal.h"
 #include "server/server.h"
+#include "share/queue.h"
 #include "txn/txn_internal.h"
 #include "probe.h"
 
@@ -460,10 +461,13 @@ static void probe_add_coordinators(struct probe_status *status)
 		struct kbr_groups *groups = probe_coordinators[PROBE_GROUPS][i];
 		struct kbr_txns *txns = probe_coordinators[PROBE_TXN][i];
 
-		if (probe_is_coordinator(groups, PROBE_GROUPS))
+		if (probe_is_coordinator(groups, PROBE_GROUPS)) {
 			status->charged[PROBE_GROUPS] += sizeof(*groups) + atomic64_read(&groups->bytes);
-		else
+			/* Open devices keep the queues of a broker that has stopped. */
+			status->charged[PROBE_SHARE] += atomic64_read(&groups->broker->shares->bytes);
+		} else {
 			probe_coordinators[PROBE_GROUPS][i] = NULL;
+		}
 		if (probe_is_coordinator(txns, PROBE_TXN))
 			status->charged[PROBE_TXN] += sizeof(*txns) + atomic64_read(&txns->bytes);
 		else
@@ -553,6 +557,7 @@ static int probe_find_code(void)
 {
 	return probe_find_folder(&probe_code[PROBE_GROUPS], "groups") &&
 	       probe_find_folder(&probe_code[PROBE_TXN], "txn") &&
+	       probe_find_folder(&probe_code[PROBE_SHARE], "share") &&
 	       probe_find_folder(&probe_code[PROBE_SERVER], "server") ? 0 : -EINVAL;
 }
 

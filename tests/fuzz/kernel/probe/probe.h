@@ -16,7 +16,7 @@
 #define PROBE_BROKERS	{ "a", "b" }
 
 /* Memory counts for the folder whose code has allocated it, and what the codec writes into for the server. */
-enum probe_account { PROBE_OTHER, PROBE_GROUPS, PROBE_TXN, PROBE_SERVER, PROBE_ACCOUNTS };
+enum probe_account { PROBE_OTHER, PROBE_GROUPS, PROBE_TXN, PROBE_SERVER, PROBE_SHARE, PROBE_ACCOUNTS };
 
 /**
  * struct probe_status - PROBE_IOC_STATUS
