@@ -116,6 +116,7 @@ def stuck(name):
         worker.ack(RELEASE, job, HOUR_MS)
         text = kbroker("group", "describe", name)
         say("fill share.partition.max.record.locks" in text, "a partition that is full of failed jobs is stuck", text)
+        say(DEAD + "auto.create.topics.enable" in text and described(name)["configs"], "the configs are shown", text)
 
 
 def changes(name):

@@ -177,7 +177,7 @@ static void print_lag(const struct kb_group_lag *lag)
 	kb_field("lag time", "%s", kb_human_span(lag->ms, text));
 }
 
-static void print_group(const struct kb_group *group, bool hidden)
+static void print_group(struct kb_nl *nl, const struct kb_group *group, bool hidden)
 {
 	bool offsets = group->count && (kb_opt_has("offsets") || (!kb_opt_has("members") && !kb_opt_has("state")));
 	struct kb_group_lag lag;
@@ -194,10 +194,12 @@ static void print_group(const struct kb_group *group, bool hidden)
 	kb_field("generation", "%" PRId32, group->generation);
 	kb_field("since", "%s", kb_human_time(group->state_ms, text));
 	kb_group_sum(group, &lag);
-	if (group->share)
+	if (group->share) {
+		kb_group_configs_print(nl, group->name);
 		kb_queue_print_sums(group);
-	else
+	} else {
 		print_lag(&lag);
+	}
 	if (kb_opt_has("members") && group->shown)
 		print_members(group);
 	if (offsets && group->share)
@@ -271,7 +273,7 @@ static void json_members(struct kb_json *js, const struct kb_group *group)
 	kb_json_array_end(js);
 }
 
-static void json_group(struct kb_json *js, const struct kb_group *group, bool hidden)
+static void json_group(struct kb_nl *nl, struct kb_json *js, const struct kb_group *group, bool hidden)
 {
 	struct kb_group_lag lag;
 
@@ -291,8 +293,10 @@ static void json_group(struct kb_json *js, const struct kb_group *group, bool hi
 	kb_json_s64(js, "lag_ms", lag.ms);
 	kb_json_u64(js, "unread_partitions", lag.unread);
 	kb_json_u64(js, "unknown_partitions", lag.unknown);
-	if (group->share)
+	if (group->share) {
+		kb_group_configs_json(nl, js, group->name);
 		kb_queue_json_sums(js, group);
+	}
 	json_offsets(js, group);
 	if (group->share && !hidden)
 		kb_queue_json_jobs(js, group, SIZE_MAX);
@@ -322,9 +326,9 @@ static int describe(const char *name, void *context)
 	ret = kb_groups_load(&to->nl, name, true, &groups);
 	for (i = 0; i < groups.count && !ret; i++) {
 		if (kb.json)
-			json_group(&to->js, &groups.list[i], groups.hidden);
+			json_group(&to->nl, &to->js, &groups.list[i], groups.hidden);
 		else
-			print_group(&groups.list[i], groups.hidden);
+			print_group(&to->nl, &groups.list[i], groups.hidden);
 	}
 	if (ret)
 		ret = kb_nl_refused(&to->nl, ret, name ? kb_group_hint(ret) : NULL,
