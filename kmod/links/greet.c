@@ -42,7 +42,8 @@ void kbr_link_end_request(struct kbr_link *link, size_t at)
 
 bool kbr_link_speaks(const struct kbr_link *link, s16 key, s16 version)
 {
-	return key < KBR_LINK_KEYS && link->newest[key] >= version;
+	/* Callers know from the cluster's level whether the peer has a request at all. */
+	return !version || (key < KBR_LINK_KEYS && link->newest[key] >= version);
 }
 
 static int kbr_link_say(struct kbr_link *link, const void *bytes, size_t len)
