@@ -26,6 +26,7 @@ struct kbr_partition;
  * @format: enum kbroker_format (READ_ONCE)
  * @uncommitted: it reads open and aborted transactions, too (READ_ONCE)
  * @read_any: it has read (readers only)
+ * @worker: it takes the jobs of a queue, and has no position (READ_ONCE)
  * @lost: records that retention took from it
  * @positions: next offset wanted, one a partition (one only for a partition
  *	node); written by the open under its own lock, read with READ_ONCE
@@ -48,6 +49,7 @@ struct kbr_handle {
 	u32 format;
 	bool uncommitted;
 	bool read_any;
+	bool worker;
 	u64 lost;
 	s64 *positions;
 	unsigned int positions_count;

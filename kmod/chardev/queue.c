@@ -316,6 +316,7 @@ int kbr_jobs_open(struct kbr_open *open, struct kbr_devnode_group *node, struct 
 	}
 	queue->node = node;
 	open->queue = queue;
+	WRITE_ONCE(open->handle.worker, true);
 	/* Both tables hold the same module. */
 	file->f_op = &kbr_jobs_fops;
 	return 0;

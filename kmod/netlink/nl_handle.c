@@ -54,7 +54,7 @@ static int kbr_nl_handle_fill(struct sk_buff *skb, void *obj)
 	    nla_put_u8(skb, KBROKER_A_HANDLE_DIRECTION, direction) ||
 	    nla_put_u8(skb, KBROKER_A_HANDLE_FORMAT, info->format))
 		return -EMSGSIZE;
-	if (!(info->mode & FMODE_READ))
+	if (!(info->mode & FMODE_READ) || info->worker)
 		return 0;
 	if (kbr_nl_put_u64(skb, KBROKER_A_HANDLE_LOST, info->lost) ||
 	    kbr_nl_handle_fill_lag(skb, handle))

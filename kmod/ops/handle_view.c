@@ -73,6 +73,7 @@ bool kbr_handle_next(struct kbr_topic *topic, s32 partition, unsigned int *from,
 		info->mode = handle->mode;
 		info->format = READ_ONCE(handle->format);
 		info->uncommitted = READ_ONCE(handle->uncommitted);
+		info->worker = READ_ONCE(handle->worker);
 		info->lost = READ_ONCE(handle->lost);
 		info->position = kbr_handle_position(handle, partition);
 		found = true;

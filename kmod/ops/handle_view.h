@@ -13,6 +13,7 @@ struct kbr_handle_info {
 	fmode_t mode;
 	u32 format;
 	bool uncommitted;
+	bool worker;
 	u64 lost;
 	s64 position;		/* of the partition asked for; -1 for writers */
 };

@@ -27,6 +27,7 @@ def served(name):
     web = Web()
     equal("the page lists the queue", named(web.get("/state")["queues"], "group", name)["queue"]["working"], 3)
     equal("and its holders", {job["pid"] for job in web.get(f"/group?name={name}")["jobs"]}, {os.getpid()})
+    equal("a worker has no lag of its own", named(web.get("/state")["processes"], "pid", os.getpid())["lag_records"], None)
     web.end()
     web = Web(user=pwd.getpwnam("nobody"))
     group = web.get(f"/group?name={name}")

@@ -1435,7 +1435,7 @@ attribute-sets:
         name: position
         type: s64
         byte-order: big-endian
-        doc: Offset of the next record to be read; readers only.
+        doc: Offset of the next record to be read; readers only. A queue's worker has no position and no lag.
       -
         name: lag-records
         type: u64

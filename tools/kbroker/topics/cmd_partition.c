@@ -244,7 +244,7 @@ static void handle_row(struct kb_table *tab, const struct kb_nl_msg *msg)
 		      dir & KBROKER_DIRECTION_WRITE ? "write" : "");
 	kb_table_cell(tab, "%s%s", kb_attr_word(kb_handle_attrs, msg, KBROKER_A_HANDLE_FORMAT),
 		      msg->attrs[KBROKER_A_HANDLE_ALL] ? " (all)" : "");
-	if (dir & KBROKER_DIRECTION_READ)
+	if (msg->attrs[KBROKER_A_HANDLE_POSITION])
 		kb_table_cell(tab, "%" PRId64, kb_attr_s64(msg->attrs[KBROKER_A_HANDLE_POSITION]));
 	else
 		kb_table_cell(tab, "-");

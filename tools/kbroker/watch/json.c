@@ -375,9 +375,9 @@ static void processes_json(struct kb_json *js, const struct kb_snap *now, const 
 		kb_json_u64(js, "partitions", process->count);
 		kb_json_bool(js, "reads", reads);
 		kb_json_bool(js, "writes", process->direction & KBROKER_DIRECTION_WRITE);
-		kb_json_known(js, "lag_records", reads ? process->records : -1);
-		kb_json_known(js, "lag_bytes", reads ? process->bytes : -1);
-		kb_json_known(js, "lag_ms", reads ? process->lag_ms : -1);
+		kb_json_known(js, "lag_records", process->follows ? process->records : -1);
+		kb_json_known(js, "lag_bytes", process->follows ? process->bytes : -1);
+		kb_json_known(js, "lag_ms", process->follows ? process->lag_ms : -1);
 		kb_json_known(js, "lost", reads ? (int64_t)process->lost : -1);
 		rate_json(js, "records_per_second", process->rate);
 		kb_json_object_end(js);

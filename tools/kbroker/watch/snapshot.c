@@ -274,6 +274,7 @@ static void take_handle(const struct kb_nl_msg *msg, void *arg)
 		.name = text_of(msg->attrs[KBROKER_A_HANDLE_COMM]),
 		.topic = text_of(msg->attrs[KBROKER_A_HANDLE_TOPIC]),
 		.direction = kb_attr_u8(msg->attrs[KBROKER_A_HANDLE_DIRECTION]),
+		.follows = msg->attrs[KBROKER_A_HANDLE_LOST],
 		.count = 1,
 		.position = position ? kb_attr_s64(position) : 0,
 		.records = kb_attr_s64(msg->attrs[KBROKER_A_HANDLE_LAG_RECORDS]),
@@ -317,6 +318,7 @@ static void merge_processes(struct kb_snap *snap)
 			continue;
 		}
 		last->direction |= list[i].direction;
+		last->follows |= list[i].follows;
 		last->count++;
 		last->position += list[i].position;
 		last->records += list[i].records;

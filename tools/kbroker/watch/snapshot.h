@@ -115,6 +115,7 @@ struct kb_snap_topic {
  * @pid: its id
  * @name: its name
  * @topic: the topic
+ * @follows: it has a position and a lag, unlike writers and the workers of queues
  * @direction: enum kbroker_direction, as bits
  * @count: partitions
  * @position: sum of the positions of a reader
@@ -128,6 +129,7 @@ struct kb_snap_process {
 	uint32_t pid;
 	char *name;
 	char *topic;
+	bool follows;
 	uint8_t direction;
 	size_t count;
 	int64_t position;

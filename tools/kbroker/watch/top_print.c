@@ -154,11 +154,11 @@ static void process_row(struct kb_table *tab, const struct kb_snap *now, size_t 
 	kb_table_cell(tab, "%s", process->topic);
 	kb_table_cell(tab, "%s%s%s", reads ? "read" : "", reads && writes ? "+" : "", writes ? "write" : "");
 	rate_cell(tab, process->rate);
-	if (reads)
+	if (process->follows)
 		kb_table_cell(tab, "%" PRId64, process->records);
 	else
 		kb_table_cell(tab, "-");
-	kb_table_span(tab, reads ? process->lag_ms : -1);
+	kb_table_span(tab, process->follows ? process->lag_ms : -1);
 	kb_table_cell(tab, "%" PRIu64, process->lost);
 }
 

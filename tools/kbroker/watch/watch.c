@@ -111,7 +111,7 @@ static void rate_processes(struct kb_snap *now, const struct kb_snap *before, do
 							    sizeof(*old), kb_snap_compare_processes);
 
 		/* one more partition would look like records read */
-		if (old && old->count == process->count && process->direction & KBROKER_DIRECTION_READ)
+		if (old && old->count == process->count && process->follows)
 			process->rate = rate_of(process->position, old->position, seconds);
 	}
 }

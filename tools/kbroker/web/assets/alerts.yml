@@ -94,7 +94,7 @@ groups:
           summary: "A transaction in {{ $labels.topic }}/{{ $labels.partition }} has been open for {{ $value | humanizeDuration }}"
           description: "Readers wait for its end. See kbroker partition describe."
       - alert: KbrokerGroupBehind
-        expr: max by (job, consumergroup, topic) (kafka_consumergroup_lag_seconds) > 600
+        expr: max by (job, consumergroup, topic) (kafka_consumergroup_lag_seconds{consumergroup!~"__redrive:.*"}) > 600
         for: 10m
         labels:
           severity: warning
