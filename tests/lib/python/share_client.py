@@ -14,7 +14,8 @@ from collections import namedtuple
 
 from device_lib import wait_for
 from flexible_lib import ask, nullable, receive, send, structs
-from listener_client import Connection, Reader, take_unsigned
+from listener_client import Connection, Reader, listen, take_unsigned
+from queue_lib import configure
 from txn_client import CONTROL, TAGS, compact, take_signed
 
 METADATA, FIND_COORDINATOR, SHARE_HEARTBEAT, SHARE_FETCH, SHARE_ACKNOWLEDGE = 3, 10, 76, 78, 79
@@ -161,3 +162,21 @@ class ShareConsumer:
         self.acknowledge({}, epoch=CLOSE)
         self.heartbeat(CLOSE)
         self.conn.close()
+
+
+def consumers(name, count, *configs):
+    """Members of the group @name, which reads the topic @name from its start. The broker gets a listener if it has none."""
+    try:
+        Connection().close()
+    except ConnectionRefusedError:
+        listen()
+    configure(name, "share.auto.offset.reset=earliest", *configs)
+    return [ShareConsumer(name, [name]).join() for _ in range(count)]
+
+
+def offsets(jobs):
+    return [job.offset for job in jobs]
+
+
+def counts(jobs):
+    return [(job.offset, job.deliveries) for job in jobs]
