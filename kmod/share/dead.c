@@ -195,7 +195,8 @@ static void kbr_dead_letters_write(struct kbr_queue *queue, struct kbr_share_par
 		struct kbr_dead_write *write = &dead->writes[i];
 		s64 offset = write->job.offset;
 
-		dead->from = offset + 1;
+		/* While the topic is being created the round ends, so that later letters do not overtake. */
+		dead->from = err == -EAGAIN ? KBR_SHARE_NEVER : offset + 1;
 		write->err = err;
 		if (err)
 			continue;
