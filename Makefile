@@ -112,7 +112,7 @@ check-debug: setup-check
 	@tests/run kunit selftest-uml
 
 check-chaos: setup-check
-	@tests/run --verbose simulation clusters chaos machines
+	@tests/run --verbose simulation clusters queue-clusters chaos machines
 
 check-races: setup-races
 	@for kernel in smp kcsan; do \

@@ -28,6 +28,7 @@
  *	sim_outage.c		outages that damage synced records, and the elections after them
  *	sim_undelete.c		topics that come back, and writes that brokers forward
  *	sim_txn.h		lists the files about transactions
+ *	sim_queue.h		and those about queues
  */
 #ifndef _KBR_TESTS_SIM_SIM_H
 #define _KBR_TESTS_SIM_SIM_H
@@ -49,7 +50,9 @@
 #define SIM_REPLICAS	3
 /* In a cluster with transactions the only partition of __transaction_state follows the others */
 #define SIM_TXN_LOG	SIM_PARTS
-#define SIM_LOGS	(SIM_PARTS + 1)
+/* and in one with queues that of __consumer_offsets */
+#define SIM_GROUP_LOG	(SIM_PARTS + 1)
+#define SIM_LOGS	(SIM_PARTS + 2)
 #define SIM_RECORDS_MAX	1024
 #define SIM_EPOCHS_MAX	512
 #define SIM_PENDING_MAX	32
@@ -99,6 +102,8 @@ enum sim_bug {
 	SIM_BUG_ABORTS,		/* a restart forgets which transactions were aborted */
 	SIM_BUG_PRODUCER,	/* a broker forwards to a topic that came back under the producer id that it had */
 	SIM_BUG_UNOWED,		/* a topic that comes back never gets the markers that it has missed */
+	SIM_BUG_UNSTORED,	/* a coordinator answers for the state of a queue that is not committed */
+	SIM_BUG_UNFINISHED,	/* a leader loads the next offset of a queue without the unfinished jobs */
 };
 
 /* Rare things that may happen */
@@ -512,9 +517,10 @@ struct sim_habits {
  * @habits: of this cluster
  * @node: the brokers
  * @part: the partitions
- * @logs: how many of them there are: SIM_PARTS, with transactions SIM_LOGS
+ * @logs: how many of them there are: SIM_PARTS, and one more each for transactions and queues
  * @forwarder: the devices of each node
  * @txns: all about transactions, or NULL
+ * @queues: all about queues, or NULL
  * @calm: nothing goes wrong any more
  * @stalled: the controller decides nothing
  * @cut: @cut[a][b]: what a sends does not reach b
@@ -563,6 +569,7 @@ struct sim {
 	unsigned int logs;
 	struct sim_forwarder forwarder[SIM_NODES];
 	struct sim_txns *txns;
+	struct sim_queues *queues;
 	bool calm;
 	bool stalled;
 	bool cut[SIM_NODES][SIM_NODES];

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Requests about transactions in a simulated cluster; see sim_txn.h. Each has a connection of
+ * Requests about transactions and queues in a simulated cluster; see sim_txn.h. Each has a connection of
  * its own, so they overtake each other. One that is parked goes on only when its handler was
  * woken or its time is over. Once all is calm no time is over, so a lost wake-up shows.
  */
@@ -9,6 +9,9 @@
 
 /* Where the last error code begins in an answer to questions, from its end: four lists of tags follow */
 #define SIM_CALL_LAST_CODE	6
+/* Where the first result of ShareCalls is, behind size, correlation id and count; and that of a call that waits */
+#define SIM_CALL_FIRST_RESULT	12
+#define SIM_CALL_WAITS		9
 
 static void sim_call_delay(struct sim *s, struct sim_call *call, unsigned int events)
 {
@@ -70,13 +73,18 @@ static void sim_call_fail(struct sim *s, struct sim_call *call)
 	sim_call_forget(s, call);
 }
 
-/* What the planted bugs undo: the wait for markers, and the coordinator's refusal. */
+/* What the planted bugs undo: the waits for markers and for the states of queues, and the coordinator's refusal. */
 static void sim_call_spoil(struct sim *s, struct sim_call *call)
 {
 	struct kbr_request *req = &call->tr->req;
 
 	if (s->bug == SIM_BUG_UNMARKED && req->header.key == KBR_API_WRITE_TXN_MARKERS)
 		req->state = KBR_REQUEST_DONE;
+	if (s->bug == SIM_BUG_UNSTORED && req->header.key == KBR_API_SHARE_CALLS &&
+	    req->reply.buf[SIM_CALL_FIRST_RESULT] == SIM_CALL_WAITS) {
+		req->reply.buf[SIM_CALL_FIRST_RESULT] = 0;
+		req->state = KBR_REQUEST_DONE;
+	}
 	if (s->bug == SIM_BUG_UNVERIFIED && req->header.key == KBR_API_ADD_PARTITIONS_TO_TXN &&
 	    call->from < SIM_NODES && req->state == KBR_REQUEST_DONE)
 		memset(req->reply.buf + req->reply.len - SIM_CALL_LAST_CODE, 0, sizeof(s16));
@@ -98,6 +106,8 @@ static void sim_call_run(struct sim *s, struct sim_call *call)
 	} else {
 		call->started = true;
 		call->expires = s->now + 100 + sim_below(s, 2000);
+		if (call->from < SIM_NODES)
+			call->tr->ts->conn.peer_id = call->from + 1;
 		kbr_test_send(call->tr);
 	}
 	kbr_clock_set_error(0);

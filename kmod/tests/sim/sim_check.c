@@ -5,7 +5,7 @@
 
 #include "codec/crc32c.h"
 #include "codec/record.h"
-#include "tests/sim/sim_txn.h"
+#include "tests/sim/sim_queue.h"
 
 void sim_saw(struct sim *s, unsigned int p, s64 base, s64 last, u32 hash, bool acked)
 {
@@ -129,7 +129,7 @@ static void sim_check_replica(struct sim *s, unsigned int i, unsigned int p)
 		return;
 	sim_check_leader(s, i, p);
 	/* Its records are checked by what the coordinators make of them. */
-	if (p == SIM_TXN_LOG)
+	if (p >= SIM_PARTS)
 		return;
 	if (start != rep->gap)
 		sim_check_start(s, p, start);
@@ -239,5 +239,7 @@ void sim_check_end(struct sim *s)
 	for (p = 0; p < SIM_PARTS && !s->what; p++)
 		if (!sim_is_compacted(s, p))
 			sim_check_once(s, p, there);
+	for (p = 0; p < SIM_PARTS && s->queues; p++)
+		sim_workers_check(s, p);
 	bitmap_free(there);
 }

@@ -84,7 +84,7 @@ static enum kbd_refusal sim_create(struct sim *s, unsigned int p, unsigned int f
 	if (s->habits.level >= 1)
 		next.leader_epoch = part->leader_epoch + !!part->replicas.count;
 	*part = next;
-	part->async = s->habits.async && p != SIM_TXN_LOG;
+	part->async = s->habits.async && p < SIM_PARTS;
 	s->part[p].before = replicas;
 	return ret;
 }

@@ -60,19 +60,23 @@ static void sim_outbox_send(struct sim *s, unsigned int i, unsigned int to, stru
 
 /* ---- life ---- */
 
-void sim_coord_start(struct sim *s, unsigned int i)
+void sim_coord_take_over(struct sim *s, unsigned int i, struct kbr_coord *coord)
 {
-	static const s16 keys[SIM_OUTBOXES] = { KBR_API_WRITE_TXN_MARKERS, KBR_API_ADD_PARTITIONS_TO_TXN };
-	struct kbr_coord *coord = &s->node[i].broker->txns->coord;
-	struct sim_outbox *outbox;
-	unsigned int to, n;
-
 	/* It leads nothing yet, so these works find nothing to load. */
 	flush_work(&coord->load);
 	flush_delayed_work(&coord->move);
 	sim_expect(s, coord->state == KBR_COORD_READY, "a coordinator does not start", i, coord->state,
 		   coord->err);
 	coord->wq = s->txns->wq;
+}
+
+void sim_coord_start(struct sim *s, unsigned int i)
+{
+	static const s16 keys[SIM_OUTBOXES] = { KBR_API_WRITE_TXN_MARKERS, KBR_API_ADD_PARTITIONS_TO_TXN };
+	struct sim_outbox *outbox;
+	unsigned int to, n;
+
+	sim_coord_take_over(s, i, &s->node[i].broker->txns->coord);
 	for (to = 0; to < SIM_NODES; to++)
 		for (n = 0; n < SIM_OUTBOXES; n++) {
 			outbox = &s->txns->node[i].outbox[to][n];
@@ -100,7 +104,7 @@ void sim_coord_leave(struct sim *s, unsigned int i)
 /* ---- works ---- */
 
 /* Whether the timer of a work has run out does not count: that would depend on the real time. */
-static void sim_coord_run_delayed(struct delayed_work *dwork)
+void sim_coord_run_delayed(struct delayed_work *dwork)
 {
 	if (delayed_work_pending(dwork) && cancel_delayed_work_sync(dwork))
 		dwork->work.func(&dwork->work);

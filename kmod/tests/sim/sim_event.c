@@ -295,7 +295,7 @@ static void sim_trouble(struct sim *s, unsigned int i, unsigned int busy)
 			sim_node_refuse(s, i);
 		break;
 	case SIM_TROUBLE_DELETE:
-		if (p != SIM_TXN_LOG)
+		if (p < SIM_PARTS)
 			sim_delete_records(s, i, p);
 		break;
 	case SIM_TROUBLE_REASSIGN:
@@ -308,7 +308,7 @@ static void sim_trouble(struct sim *s, unsigned int i, unsigned int busy)
 			sim_balance(s);
 		break;
 	case SIM_TROUBLE_RENEW:
-		if (!s->stalled && s->habits.orderly && !s->habits.mixed && p != SIM_TXN_LOG)
+		if (!s->stalled && s->habits.orderly && !s->habits.mixed && p < SIM_PARTS)
 			sim_renew(s, p);
 		break;
 	case SIM_TROUBLE_ALTER:

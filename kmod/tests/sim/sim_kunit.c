@@ -15,11 +15,13 @@
  *	  do not come back
  *	- readers of committed records get all records of a committed transaction, once and in
  *	  order, and none of any other
+ *	- the workers of a queue get each committed record until they accept it, and never in the
+ *	  same or a later leader epoch once that was reported as stored
  *	- after the last fault all replicas get in sync and accept records, and all transactions end
  *
  * A failure prints its seed. sim_seed=N runs only that seed and logs all events to the
  * kernel's log; sim_seeds=N runs N seeds from sim_first on. With sim_all_txns=1 every cluster
- * has transactions.
+ * has transactions. The seeds above SIM_QUEUE_SEEDS have transactions and queues.
  */
 #include <kunit/test.h>
 #include <linux/mm.h>
@@ -30,7 +32,7 @@
 #include "base/clock.h"
 #include "codec/crc32c.h"
 #include "control/fetcher_ops.h"
-#include "tests/sim/sim_txn.h"
+#include "tests/sim/sim_queue.h"
 
 static unsigned long sim_seed;
 module_param(sim_seed, ulong, 0444);
@@ -63,6 +65,7 @@ MODULE_PARM_DESC(sim_search, "in how many seeds the cluster simulation must find
 
 static const char sim_stuck[] = "the cluster does not come back";
 static const char sim_open[] = "a transaction never ends";
+static const char sim_undone[] = "a queue never finishes its jobs";
 static const char sim_full[] = "a full disk stops a partition's writers";
 
 u32 sim_below(struct sim *s, u32 n)
@@ -216,6 +219,16 @@ static void sim_calm_all(struct sim *s)
 	s->step++;
 }
 
+/* The reason why the cluster is not at rest, or NULL */
+static const char *sim_unrest(struct sim *s)
+{
+	if (!sim_is_calm(s))
+		return sim_stuck;
+	if (s->txns && !sim_txn_is_calm(s))
+		return sim_open;
+	return s->queues && !sim_workers_are_done(s) ? sim_undone : NULL;
+}
+
 static void sim_calm(struct sim *s)
 {
 	unsigned int i, round;
@@ -227,12 +240,11 @@ static void sim_calm(struct sim *s)
 		s->node[i].linked = true;
 	for (round = 0; round < SIM_CALM_ROUNDS && !s->what; round++) {
 		sim_calm_all(s);
-		if (!s->what && sim_is_calm(s) && (!s->txns || sim_txn_is_calm(s)))
+		if (!s->what && !sim_unrest(s))
 			return;
 	}
 	if (!s->what)
-		sim_expect(s, false, sim_is_calm(s) ? sim_open : sim_stuck, s->part[0].decided.leader,
-			   s->part[1].decided.leader, 0);
+		sim_expect(s, false, sim_unrest(s), s->part[0].decided.leader, s->part[1].decided.leader, 0);
 }
 
 /* The disk of the leader of @p is full, others have room: its writers go on before long. */
@@ -350,6 +362,8 @@ static void sim_help_bug(struct sim_habits *habits, enum sim_bug bug)
 	case SIM_BUG_UNVERIFIED:
 	case SIM_BUG_UNLOADED:
 	case SIM_BUG_ABORTS:
+	case SIM_BUG_UNSTORED:
+	case SIM_BUG_UNFINISHED:
 		/* leaders and coordinators that change, and records that stay */
 		habits->often = SIM_TROUBLE_LIFE;
 		habits->eager = true;
@@ -367,6 +381,7 @@ static void sim_help_bug(struct sim_habits *habits, enum sim_bug bug)
 static void sim_draw_habits(struct sim *s)
 {
 	struct sim_habits *habits = &s->habits;
+	bool queues = s->seed > SIM_QUEUE_SEEDS;
 
 	habits->min_isr = 1 + (!!sim_below(s, 4) || s->help);
 	habits->async = !s->help && !sim_below(s, 4);
@@ -381,10 +396,10 @@ static void sim_draw_habits(struct sim *s)
 	habits->hasty = !sim_below(s, 4);
 	habits->eager = !sim_below(s, 4);
 	habits->orderly = sim_below(s, 4) || s->help;
-	habits->mixed = !sim_below(s, 8) && !s->help && !sim_all_txns;
+	habits->mixed = !sim_below(s, 8) && !s->help && !sim_all_txns && !queues;
 	/* what the planted bugs undo is all that there is at level 0 */
 	habits->level = sim_below(s, 4) && !s->help && !habits->mixed;
-	habits->txns = sim_all_txns || (habits->level && s->seed % 6 == 1);
+	habits->txns = sim_all_txns || queues || (habits->level && s->seed % 6 == 1);
 	habits->compact = habits->level && !habits->txns && !(s->seed % 3);
 	/* A transaction needs a cluster that works for some time. */
 	if (habits->txns)
@@ -394,7 +409,7 @@ static void sim_draw_habits(struct sim *s)
 	if (habits->level && s->seed % 5 < 2)
 		habits->level = 5;
 	habits->outages = habits->level >= 5 && !habits->async;
-	habits->undeletes = habits->level && habits->orderly && !habits->compact && s->seed % 5 == 2;
+	habits->undeletes = habits->level && habits->orderly && !habits->compact && !queues && s->seed % 5 == 2;
 	habits->slow = false;
 	habits->often = SIM_TROUBLES;
 	sim_help_bug(habits, s->help);
@@ -412,9 +427,11 @@ static const char *sim_play(struct sim *s)
 	sim_daemons_begin(s);
 	sim_clean_begin(s);
 	sim_outage_begin(s);
-	s->logs = s->habits.txns ? SIM_LOGS : SIM_PARTS;
 	if (s->habits.txns)
 		sim_txn_begin(s);
+	if (s->seed > SIM_QUEUE_SEEDS)
+		sim_queue_begin(s);
+	s->logs = SIM_PARTS + !!s->txns + !!s->queues;
 	for (p = 0; p < s->logs; p++) {
 		memset(s->part[p].leader, -1, sizeof(s->part[p].leader));
 		s->part[p].nth = 1;
@@ -461,6 +478,7 @@ static const char *sim_play(struct sim *s)
  * @rots: outages that damaged synced records
  * @elections: leader epochs
  * @txns: what became of transactions
+ * @jobs: and of jobs
  */
 struct sim_result {
 	const char *what;
@@ -471,6 +489,7 @@ struct sim_result {
 	unsigned int rots;
 	s32 elections;
 	struct sim_txn_counts txns;
+	struct sim_queue_counts jobs;
 };
 
 /* @help: the cluster is one that @bug would harm, if it were there */
@@ -495,6 +514,8 @@ static struct sim_result sim_run(struct kunit *test, u64 seed, enum sim_bug bug,
 	result.what = sim_play(s);
 	if (s->txns)
 		result.txns = sim_txn_end(s);
+	if (s->queues)
+		result.jobs = sim_queue_end(s);
 	kbr_clock_set_fake(NULL);
 	kbr_fetcher_register(follow);
 	result.safe = !result.what || result.what == sim_stuck ||
@@ -518,6 +539,7 @@ static struct sim_result sim_run(struct kunit *test, u64 seed, enum sim_bug bug,
 static void sim_test_seeds(struct kunit *test)
 {
 	unsigned int n, bad = 0, acks = 0, elections = 0, cleaned = 0, rots = 0;
+	struct sim_queue_counts jobs = {};
 	struct sim_txn_counts txns = {};
 	struct sim_result result;
 
@@ -535,6 +557,9 @@ static void sim_test_seeds(struct kunit *test)
 		txns.committed += result.txns.committed;
 		txns.aborted += result.txns.aborted;
 		txns.cuts += result.txns.cuts;
+		jobs.stored += result.jobs.stored;
+		jobs.again += result.jobs.again;
+		jobs.lost += result.jobs.lost;
 		cond_resched();
 	}
 	KUNIT_EXPECT_EQ(test, bad, 0U);
@@ -542,10 +567,13 @@ static void sim_test_seeds(struct kunit *test)
 		   n, acks, elections, cleaned, rots);
 	kunit_info(test, "%u clusters: %u transactions committed, %u aborted, %u power cuts within commits\n",
 		   n, txns.committed, txns.aborted, txns.cuts);
+	if (jobs.stored)
+		kunit_info(test, "%u clusters: %u acceptances stored, %u jobs repeated, %u ShareCalls lost\n",
+			   n, jobs.stored, jobs.again, jobs.lost);
 	/* else it tries nothing */
 	KUNIT_EXPECT_GT(test, acks, n);
 	KUNIT_EXPECT_GT(test, elections, n);
-	KUNIT_EXPECT_TRUE(test, sim_all_txns || cleaned > n / 4);
+	KUNIT_EXPECT_TRUE(test, sim_first > SIM_QUEUE_SEEDS ? jobs.stored > n : sim_all_txns || cleaned > n / 4);
 	/* Few seeds may have no cluster with transactions; sim_test_txns() has some in any case. */
 	if (n < SIM_MANY_SEEDS)
 		return;
@@ -715,6 +743,16 @@ static void sim_test_unowed(struct kunit *test)
 	sim_find(test, SIM_BUG_UNOWED, 3);
 }
 
+static void sim_test_queues(struct kunit *test)
+{
+	const u64 seed = SIM_QUEUE_SEEDS + 1;
+
+	KUNIT_EXPECT_EQ(test, sim_run(test, seed, SIM_BUG_NONE, SIM_BUG_NONE, false).hash,
+			sim_run(test, seed, SIM_BUG_NONE, SIM_BUG_NONE, false).hash);
+	sim_find(test, SIM_BUG_UNSTORED, SIM_QUEUE_SEEDS + 3);
+	sim_find(test, SIM_BUG_UNFINISHED, SIM_QUEUE_SEEDS + 2);
+}
+
 static struct kunit_case sim_cases[] = {
 	KUNIT_CASE_SLOW(sim_test_seeds),
 	KUNIT_CASE(sim_test_again),
@@ -742,6 +780,7 @@ static struct kunit_case sim_cases[] = {
 	KUNIT_CASE_SLOW(sim_test_aborts),
 	KUNIT_CASE_SLOW(sim_test_producer),
 	KUNIT_CASE_SLOW(sim_test_unowed),
+	KUNIT_CASE_SLOW(sim_test_queues),
 	{}
 };
 

@@ -14,8 +14,8 @@
 static const u8 sim_cluster_id[16] = "a simulated one";
 
 /* The topics, and the directories of their logs */
-static const char * const sim_topics[SIM_LOGS] = { "t0", "t1", KBR_TXN_TOPIC };
-static const char * const sim_dirs[SIM_LOGS] = { "t0-0/", "t1-0/", KBR_TXN_TOPIC "-0/" };
+static const char * const sim_topics[SIM_LOGS] = { "t0", "t1", KBR_TXN_TOPIC, KBR_OFFSETS_TOPIC };
+static const char * const sim_dirs[SIM_LOGS] = { "t0-0/", "t1-0/", KBR_TXN_TOPIC "-0/", KBR_OFFSETS_TOPIC "-0/" };
 /* Where a topic's id says which of its name it is */
 #define SIM_ID_NTH	15
 
@@ -115,7 +115,7 @@ static int sim_node_put_compact(struct kbr_config_set *set)
 static int sim_node_put_configs(const struct sim_habits *habits, unsigned int p, u8 min_isr,
 				struct kbr_config_set *set)
 {
-	bool own = p == SIM_TXN_LOG;
+	bool own = p >= SIM_PARTS;
 	const struct {
 		const char *name;
 		s64 value;
@@ -146,14 +146,14 @@ static int sim_node_create_topic(struct sim *s, struct sim_node *node, unsigned 
 		.partitions = 1,
 		.replication_factor = SIM_REPLICAS,
 		.id = id,
-		.internal = p == SIM_TXN_LOG,
+		.internal = p >= SIM_PARTS,
 		.undeleted = back,
 	};
 	u32 op = 0;
 	int err;
 
 	err = sim_node_put_configs(&s->habits, p, min_isr, &params.configs);
-	if ((sim_is_compacted(s, p) || p == SIM_TXN_LOG) && !err)
+	if ((sim_is_compacted(s, p) || p >= SIM_PARTS) && !err)
 		err = sim_node_put_compact(&params.configs);
 	if (!err)
 		err = kbr_topic_create(node->broker, &params, &op, &node->tb->why);

@@ -2,7 +2,7 @@
 /* The events of a simulated cluster with transactions; see sim_txn.h. */
 #include <linux/mm.h>
 
-#include "tests/sim/sim_txn.h"
+#include "tests/sim/sim_queue.h"
 
 /* One event of so many has a round of replication: a transaction needs five commits or more */
 #define SIM_TXN_ROUNDS		3
@@ -69,9 +69,9 @@ void sim_txn_node_start(struct sim *s, unsigned int i)
 
 	sim_txn_connect(&own->clients, &s->node[i]);
 	sim_txn_connect(&own->peers, &s->node[i]);
-	/* The handlers only ask whether it is a broker's connection. */
-	own->peers.conn.peer_id = 0;
 	sim_coord_start(s, i);
+	if (s->queues)
+		sim_queue_node_start(s, i);
 	for (p = 0; p < SIM_PARTS; p++) {
 		sim_reader_open(s, i, p);
 		if (s->bug == SIM_BUG_ABORTS)
@@ -88,6 +88,8 @@ void sim_txn_node_leave(struct sim *s, unsigned int i)
 		if (txns->call[n].tr && txns->call[n].to == i)
 			sim_call_lose(s, &txns->call[n]);
 	sim_coord_leave(s, i);
+	if (s->queues)
+		sim_queue_node_leave(s, i);
 	sim_txn_disconnect(&txns->node[i].clients);
 	sim_txn_disconnect(&txns->node[i].peers);
 }
@@ -120,6 +122,8 @@ static void sim_txn_compact(struct sim *s, unsigned int i)
 	sim_node_upkeep(s, i);
 	if (sim_opened(&s->node[i], SIM_TXN_LOG))
 		sim_clean_node(s, i, SIM_TXN_LOG);
+	if (s->queues && sim_opened(&s->node[i], SIM_GROUP_LOG))
+		sim_clean_node(s, i, SIM_GROUP_LOG);
 }
 
 void sim_txn_event(struct sim *s, unsigned int busy)
@@ -134,6 +138,9 @@ void sim_txn_event(struct sim *s, unsigned int busy)
 	for (n = 0; n < SIM_NODES; n++)
 		if (s->node[n].up && sim_below(s, 2))
 			sim_coord_work(s, n);
+	for (n = 0; n < SIM_NODES && s->queues; n++)
+		if (s->node[n].up && sim_below(s, 2))
+			sim_queue_work(s, n);
 	if (i != busy && s->node[i].up && !sim_below(s, SIM_TXN_CLEANS))
 		sim_txn_compact(s, i);
 	if (i != busy && s->node[i].up && !sim_below(s, SIM_TXN_CUTS) && sim_coord_commits(s))
@@ -151,6 +158,8 @@ void sim_txn_calm(struct sim *s, unsigned int i)
 	for (n = 0; n < SIM_CALLS_MAX; n++)
 		sim_call_step(s, &s->txns->call[n]);
 	sim_coord_work(s, i);
+	if (s->queues)
+		sim_queue_work(s, i);
 }
 
 bool sim_txn_is_calm(struct sim *s)
@@ -163,7 +172,7 @@ bool sim_txn_is_calm(struct sim *s)
 		if (txns->writer[n].step != SIM_WRITER_IDLE || txns->writer[n].owes)
 			return false;
 	for (n = 0; n < SIM_CALLS_MAX; n++)
-		if (txns->call[n].tr)
+		if (txns->call[n].tr && txns->call[n].tr->req.header.key != KBR_API_SHARE_CALLS)
 			return false;
 	for (p = 0; p < SIM_PARTS; p++) {
 		part = s->node[s->part[p].decided.leader - 1].replica[p].part;

@@ -237,6 +237,12 @@ void sim_call_lose(struct sim *s, struct sim_call *call);
 
 /* ---- sim_coord.c ---- */
 
+struct kbr_coord;
+
+/** sim_coord_take_over() - from now on the works of @coord at node @i run only when the simulation calls them */
+void sim_coord_take_over(struct sim *s, unsigned int i, struct kbr_coord *coord);
+/** sim_coord_run_delayed() - call such a work if it is pending */
+void sim_coord_run_delayed(struct delayed_work *dwork);
 /** sim_coord_start() - from now on the coordinator of broker @i works only in sim_coord_work() */
 void sim_coord_start(struct sim *s, unsigned int i);
 /** sim_coord_leave() - broker @i gets no answer to the messages that it has sent */
