@@ -162,7 +162,7 @@ struct kbr_group_member_info {
 	s32 session_timeout_ms;
 	s32 rebalance_timeout_ms;
 	struct kbr_group_member *at;	/* for kbr_group_member_next_locked() */
-	struct kbr_share_member *share;	/* instead, in a share group, whose members have no metadata or assignment here */
+	struct kbr_share_member *share;	/* the same in a share group; it has the assignment */
 };
 
 /** kbr_group_member_locked() - the @n-th member that is a client; false past the end */

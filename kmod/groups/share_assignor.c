@@ -107,7 +107,8 @@ static bool kbr_share_assignor_deal(struct kbr_group *group, const struct kbr_to
 	for (i = 0; i < deal.cards && ok; i++) {
 		while (!kbr_share_deal_offer(&deal, i, hand % deal.hands))
 			hand++;
-		ok = kbr_share_seat_add(group, readers[crowded ? i : deal.hand_of[i]], topic, crowded ? deal.hand_of[i] : i);
+		ok = kbr_share_seat_add(group, readers[crowded ? i : deal.hand_of[i]], topic,
+					crowded ? deal.hand_of[i] : i);
 	}
 	kvfree(deal.hand_of);
 	return ok;

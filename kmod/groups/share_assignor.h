@@ -7,7 +7,7 @@
 
 struct kbr_group;
 
-/** kbr_share_assignor_run_locked() - bring all assignments to the group's epoch, which new topics raise; false on -ENOMEM */
+/** kbr_share_assignor_run_locked() - bring all assignments to the group's epoch, which may rise; false on -ENOMEM */
 bool kbr_share_assignor_run_locked(struct kbr_group *group);
 
 #endif /* _KBR_GROUPS_SHARE_ASSIGNOR_H */

@@ -119,7 +119,14 @@ s64 kbr_share_group_tick_locked(struct kbr_group *group, s64 now)
 static s16 kbr_share_group_start_at(struct kbr_group *group, const u8 topic_id[16], s32 partition, s64 offset)
 {
 	const struct kbr_share_entry *first = kbr_share_entry_find(group, topic_id, 0);
-	struct kbr_share_value value = { .flags = first ? first->value.flags : 0, .leader_epoch = -1, .deleted_ms = -1 };
+	const struct kbr_share_entry *old = kbr_share_entry_find(group, topic_id, partition);
+	struct kbr_share_value value = {
+		.flags = first ? first->value.flags : 0,
+		.leader_epoch = -1,
+		/* A late claim must not make the writes from before a reset valid again. */
+		.seq = old ? old->value.seq : 0,
+		.deleted_ms = -1,
+	};
 	struct kbr_wire_writer w;
 	s16 code;
 
@@ -198,7 +205,7 @@ void kbr_share_group_expire_locked(struct kbr_group *group, s64 now_ms)
 		memcpy(id, entry->part.topic, sizeof(id));
 		deleted_ms = entry->value.deleted_ms;
 		topic = kbr_topic_unless_condemned(kbr_topic_lookup_id(broker, id));
-		if (!topic != (deleted_ms >= 0))
+		if (topic ? deleted_ms >= 0 : deleted_ms < 0)
 			kbr_share_group_set_deleted(group, id, topic ? -1 : now_ms);
 		else if (!topic && keep_ms >= 0 && now_ms - deleted_ms >= keep_ms)
 			kbr_share_group_drop_topic(group, id);

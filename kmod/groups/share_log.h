@@ -9,7 +9,7 @@ struct kbr_group_batch;
 
 /** kbr_share_entry_find() - the entry of a partition, or NULL; a group that has a topic has its partition 0 */
 struct kbr_share_entry *kbr_share_entry_find(struct kbr_group *group, const u8 topic_id[16], s32 partition);
-/** kbr_share_entry_after() - the entry after a partition (@topic_id NULL: the first), or NULL; also of deleted topics */
+/** kbr_share_entry_after() - the entry after a partition (@topic_id NULL: the first), or NULL; of any topic */
 struct kbr_share_entry *kbr_share_entry_after(struct kbr_group *group, const u8 *topic_id, s32 partition);
 /** kbr_share_entry_set() - a partition has a copy of @value, which has to be written; Kafka's error */
 s16 kbr_share_entry_set(struct kbr_group *group, const u8 topic_id[16], s32 partition,
@@ -18,7 +18,7 @@ s16 kbr_share_entry_set(struct kbr_group *group, const u8 topic_id[16], s32 part
 void kbr_share_entry_mark(struct kbr_group *group, struct kbr_share_entry *entry);
 /** kbr_share_entry_bury() - end a partition's @entry, which may be freed at once */
 void kbr_share_entry_bury(struct kbr_group *group, struct kbr_share_entry *entry);
-/** kbr_share_entry_step() - the entry of the topic after the partition @at (-1: the first), which follows it; or NULL */
+/** kbr_share_entry_step() - advance @at (-1 at first) to the topic's next partition; its entry, or NULL */
 struct kbr_share_entry *kbr_share_entry_step(struct kbr_group *group, const u8 topic_id[16], s32 *at);
 
 /** kbr_share_log_alloc_locked() - set kbr_group.share; false: there is no memory */

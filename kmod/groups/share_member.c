@@ -21,7 +21,8 @@ static s16 kbr_share_member_enter(struct kbr_group *group, const struct kbr_cons
 		if (!kbr_str_same(&member->id, &beat->member_id))
 			continue;
 		*found = member;
-		if (beat->epoch <= KBR_CONSUMER_JOIN || beat->epoch == member->epoch || beat->epoch == member->previous_epoch)
+		if (beat->epoch <= KBR_CONSUMER_JOIN || beat->epoch == member->epoch ||
+		    beat->epoch == member->previous_epoch)
 			return 0;
 		*why = "the member has another epoch: it must join again";
 		return KBR_KAFKA_FENCED_MEMBER_EPOCH;
@@ -135,7 +136,8 @@ bool kbr_share_member_beat(struct kbr_group *group, const struct kbr_consumer_be
 	s16 code;
 
 	mutex_lock(&group->lock);
-	code = beat->epoch == KBR_CONSUMER_JOIN ? kbr_share_group_open_locked(group, 0) : kbr_share_group_check_locked(group);
+	code = beat->epoch == KBR_CONSUMER_JOIN ? kbr_share_group_open_locked(group, 0) :
+						  kbr_share_group_check_locked(group);
 	if (!code)
 		code = kbr_share_member_do_beat(group, beat, now, &answer);
 	/* A partition is assigned once its state is on disk. */

@@ -34,7 +34,8 @@ static s16 kbr_share_store_lease(struct kbr_group *group, const struct kbr_share
 	struct kbr_share_lease *lease;
 
 	list_for_each_entry(lease, &share->leases, node)
-		if (lease->broker == workers->node && !memcmp(lease->topic_id, workers->topic_id, sizeof(lease->topic_id)))
+		if (lease->broker == workers->node &&
+		    !memcmp(lease->topic_id, workers->topic_id, sizeof(lease->topic_id)))
 			goto found;
 	if (!workers->count)
 		return 0;
@@ -57,13 +58,13 @@ found:
 
 static s16 kbr_share_store_enter(struct kbr_group *group, const struct kbr_share_workers *workers)
 {
-	struct kbr_topic *topic = kbr_topic_unless_condemned(kbr_topic_lookup_id(group->groups->broker, workers->topic_id));
+	struct kbr_topic *topic = kbr_topic_lookup_id(group->groups->broker, workers->topic_id);
 	u8 flags = workers->flags & KBR_SHARE_MAY_CREATE;
 	struct kbr_share_entry *entry;
 	s32 at = -1;
 	s16 code;
 
-	if (!topic)
+	if (!kbr_topic_unless_condemned(topic))
 		return KBR_KAFKA_UNKNOWN_TOPIC_ID;
 	code = kbr_share_group_open_locked(group, KBR_SHARE_QUEUE) ?:
 	       kbr_share_group_add_locked(group, topic->id, kbr_topic_partitions(topic));

@@ -205,7 +205,8 @@ static bool kbr_beat_run(struct kbr_request *req, struct kbr_group_request *greq
 	/* A member of a consumer group that is gone joins again. */
 	if (!code)
 		group = kbr_group_request_find(req, name, beat->epoch == KBR_CONSUMER_JOIN,
-					       shares ? KBR_KAFKA_GROUP_ID_NOT_FOUND : KBR_KAFKA_UNKNOWN_MEMBER_ID, &code);
+					       shares ? KBR_KAFKA_GROUP_ID_NOT_FOUND : KBR_KAFKA_UNKNOWN_MEMBER_ID,
+					       &code);
 	if (!group) {
 		kbr_beat_refuse(req, code, why ?: shares ? kbr_share_group_why(code) : NULL);
 		return true;
