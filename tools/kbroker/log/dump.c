@@ -13,6 +13,7 @@
 #include "kbroker.h"
 #include "log/committed.h"
 #include "log/dir.h"
+#include "log/share_record.h"
 
 /**
  * struct dump - options and state of the command
@@ -151,6 +152,7 @@ static void record_line(const struct kb_rec *rec)
 		print_quoted(&rec->headers[2 * i + 1]);
 	}
 	putchar('\n');
+	kb_share_record_print(rec);
 }
 
 /* The output of --format has no room for remarks. */
