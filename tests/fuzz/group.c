@@ -29,7 +29,7 @@ static void fuzz_key(const uint8_t *data, size_t size)
 	FUZZ_HOLDS(!w.err && !kbr_group_key_decode(&again, w.buf, w.len));
 	FUZZ_HOLDS(again.kind == key.kind && again.partition == key.partition);
 	FUZZ_HOLDS(same(&again.group, &key.group) && same(&again.topic, &key.topic));
-	FUZZ_HOLDS(same(&again.name, &key.name));
+	FUZZ_HOLDS(same(&again.name, &key.name) && !memcmp(again.topic_id, key.topic_id, sizeof(key.topic_id)));
 	kbr_wire_writer_free(&w);
 }
 
@@ -51,6 +51,19 @@ static void fuzz_offset(const uint8_t *data, size_t size)
 		FUZZ_HOLDS(again.expire_ms == value.expire_ms);
 	else
 		FUZZ_HOLDS(again.leader_epoch == value.leader_epoch && again.expire_ms == -1);
+	kbr_wire_writer_free(&w);
+}
+
+static void fuzz_share(enum kbr_group_record_kind kind, const uint8_t *data, size_t size)
+{
+	struct kbr_share_value value;
+	struct kbr_wire_writer w;
+
+	if (kbr_share_value_decode(&value, kind, data, size))
+		return;
+	kbr_wire_writer_init(&w, SIZE_MAX, false);
+	kbr_share_value_encode(&w, kind, &value);
+	FUZZ_HOLDS(!w.err && w.len == size && !memcmp(w.buf, data, size));
 	kbr_wire_writer_free(&w);
 }
 
@@ -127,6 +140,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		break;
 	case 1:
 		fuzz_offset(data + 1, size - 1);
+		fuzz_share(KBR_GROUP_RECORD_SHARE, data + 1, size - 1);
+		fuzz_share(KBR_GROUP_RECORD_SHARE_STATE, data + 1, size - 1);
 		break;
 	case 3:
 		fuzz_consumer(data + 1, size - 1);

@@ -152,7 +152,7 @@ static const struct {
 	{ "FindCoordinator:@(key|keys.item)", "g", "x " GROUPS },
 	{ "SyncGroup:assignments.member_id", "$member_id%", MEMBERS },
 	{ "SyncGroup:assignments.assignment", "assignment", "x*100000" },
-	{ "ConsumerGroupHeartbeat:member_id", "m#", MEMBERS },
+	{ "*GroupHeartbeat:member_id", "m#", MEMBERS },
 	{ "OffsetFetch:groups.member_id", "null", MEMBERS },
 	{ "*:*member_id", "$member_id", MEMBERS },
 	{ "*:*instance_id", "null", "i i# i%" },
@@ -169,7 +169,7 @@ static const struct {
 	{ "*:server_assignor", NULL, "range uniform" },
 	{ "ConsumerGroupHeartbeat:topic_partitions", "assigned", "null 0 1 2" },
 	{ "*:state?(s)_filter?(s).item", NULL, "Stable Empty PreparingRebalance Ongoing CompleteCommit" },
-	{ "*:types_filter.item", NULL, "classic consumer" },
+	{ "*:types_filter.item", NULL, "classic consumer share" },
 
 	/* transactions */
 	{ "*:@(*transactional_id|transactional_ids.item)", "x", TXNS },
@@ -206,7 +206,7 @@ static const struct {
 	{ "*:@(deletions|upsertions).mechanism", "1", "2" },
 	{ "*:upsertions.iterations", "4096", "16384 16385" },
 	{ "*:upsertions.salt*", "s*32", "s*64" },
-	{ "*:updates.feature", "transaction.version", "metadata.version group.version" },
+	{ "*:updates.feature", "transaction.version", "metadata.version group.version share.version" },
 	{ "*:@(partition_limit|endpoint_type)", "1", NULL },
 	{ "*:dirs.path", ROOT "/disk-a", NULL },
 	{ "DescribeQuorum:topics.name", "__cluster_metadata", TOPICS },

@@ -147,6 +147,15 @@ class Broker:
         values = {"groupId": name, "MemberId": name}
         return values | {"MemberEpoch": self.must("ConsumerGroupHeartbeat", 1, HEARTBEAT | values)["MemberEpoch"]}
 
+    def started(self, name):
+        """A share group that has a start offset"""
+        self.must("AlterShareGroupOffsets", 0, self.known | {"groupId": name})
+        return {"groupId": name}
+
+    def sharing(self, name):
+        values = self.started(name) | {"MemberId": name}
+        return values | {"MemberEpoch": self.must("ShareGroupHeartbeat", 1, HEARTBEAT | values)["MemberEpoch"]}
+
     def producer(self, name):
         response = self.must("InitProducerId", 1, {"transactionalId": name, "TransactionTimeoutMs": 900000})
         return {"transactionalId": name, "groupId": name, "ProducerId": response["ProducerId"], "ProducerEpoch": response["ProducerEpoch"]}
@@ -184,6 +193,8 @@ CASES = {
     "ListGroups": [(Broker.nothing, {"StatesFilter": ["Stable"], "TypesFilter": ["classic"]})],
     "DescribeGroups": [(Broker.nothing, {"IncludeAuthorizedOperations": True})],
     "ConsumerGroupDescribe": [(Broker.nothing, {"groupId": "modern", "IncludeAuthorizedOperations": True})],
+    "ShareGroupDescribe": [(Broker.sharing, {"IncludeAuthorizedOperations": True})],
+    "DescribeShareGroupOffsets": [(Broker.started, {})],
     "OffsetFetch": [(Broker.nothing, {"RequireStable": True})],
     "FindCoordinator": [(Broker.nothing, {"Key": "known", "CoordinatorKeys": ["known"], "KeyType": kind}) for kind in (0, TRANSACTION)],
     "ListTransactions": [(Broker.nothing, {"StateFilters": ["Ongoing"], "TransactionalIdPattern": "kn.*"})],
@@ -218,6 +229,9 @@ CASES = {
     "DeleteGroups": [(Broker.committed, {})],
     "ConsumerGroupHeartbeat": [(Broker.group, HEARTBEAT | {"MemberId": "member", "ServerAssignor": "range", "RackId": "rack"}),
                                (Broker.modern, {"TopicPartitions": None})],
+    "ShareGroupHeartbeat": [(Broker.started, HEARTBEAT | {"MemberId": "member", "RackId": "rack"}), (Broker.sharing, {})],
+    "AlterShareGroupOffsets": [(Broker.group, {"StartOffset": 1})],
+    "DeleteShareGroupOffsets": [(Broker.started, {})],
     "CreateTopics": [(Broker.unused, CREATE)],
     "ShareFetch": [(Broker.holding, SHARE_FETCH | {"AcknowledgeTypes": [1]}), (Broker.released, SHARE_FETCH | {"AcknowledgementBatches": []})],
     "ShareAcknowledge": [(Broker.holding, {"AcknowledgeTypes": [1]}), (Broker.holding, {"AcknowledgeTypes": [4], "IsRenewAck": True})],

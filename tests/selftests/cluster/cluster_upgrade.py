@@ -11,6 +11,7 @@ import os
 from cluster_nodes import PORT, Producer, check_readback, run, whole
 from device_lib import fails, say, txn_begin, wait_for
 from listener_client import Connection, string
+from share_admin import ShareAdmin
 from txn_client import transaction_version
 
 FIND_COORDINATOR = 10
@@ -87,6 +88,7 @@ def main(nodes):
     fails("and a device no transaction", errno.EOPNOTSUPP, txn_begin, fd)
     os.close(fd)
     fails("J2 nor are there queues", errno.EOPNOTSUPP, os.open, f"/dev/{nodes[1].name}/t/+workers", os.O_RDONLY)
+    say(ShareAdmin((nodes[1].address, PORT)).alter("early", "t", {0: 0})[0], "or share groups")
     say(make_offsets(nodes) and not compacted(nodes[0], OFFSETS), "committed offsets are not compacted")
     say(wait_for(lambda: raised(nodes[2])) and "cluster level 6" in cluster(nodes[1], "status"), "it is upgraded")
     say(wait_for(lambda: all(transaction_version((node.address, PORT)) == 2 for node in nodes)), "all announce transaction.version 2")

@@ -179,8 +179,8 @@ def features(c):
         r.last_tags()
         return error, each
     metadata, txn = "metadata.version", "transaction.version"
-    finalized = {metadata: (30, 30), txn: (2, 2)}
-    equal("ApiVersions announces metadata.version", announced(4), [{metadata: (30, 30), txn: (0, 2)}, finalized])
+    finalized = {metadata: (30, 30), txn: (2, 2), "share.version": (1, 1)}
+    equal("ApiVersions announces metadata.version", announced(4), [{metadata: (30, 30), txn: (0, 2), "share.version": (0, 1)}, finalized])
     equal("version 3 cannot list a feature whose lowest level is 0", announced(3), [{metadata: (30, 30)}, finalized])
     equal("UpdateFeatures to the present levels succeeds", [update(version, (txn, 2), (metadata, 30)) for version in range(3)],
           [(0, [(txn, 0), (metadata, 0)])] * 2 + [(0, None)])

@@ -14,7 +14,7 @@ from txn_client import transaction_version
 HOST = "127.0.0.1"
 FULL, LIMITED, ENCRYPTED = 9092, 9094, 9093
 API_VERSIONS, CREATE_TOPICS = 18, 19
-DATA = {0, 1, 2, 3, 8, 9, 10, 11, 12, 13, 14, 17, 18, 22, 23, 24, 25, 26, 28, 36, 68}
+DATA = {0, 1, 2, 3, 8, 9, 10, 11, 12, 13, 14, 17, 18, 22, 23, 24, 25, 26, 28, 36, 68, 76, 78, 79}
 FILE = f"{tls_lib.FOLDER}/broker.conf"
 
 
