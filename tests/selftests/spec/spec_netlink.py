@@ -401,7 +401,8 @@ def check_value(what, payload):
 
 
 # left out only where there is nothing to say
-OPTIONAL = {"cluster-id", "config", "internal", "error", "damaged-offset", "message", "done", "total", "all", "position", "lag-records", "lag-bytes",
+OPTIONAL = {"dead-error", "leader-error", "state-error", "log-error",
+            "cluster-id", "config", "internal", "error", "damaged-offset", "message", "done", "total", "all", "position", "lag-records", "lag-bytes",
             "lag-ms", "lost", "topic", "partition", "pin", "default", "advertised-host", "advertised-port", "certificate", "key", "client-ca", "client-auth", "valid-until-ms", "tls", "subject", "sasl", "principal", "principal-rules", "data-only",
             "protocol-type", "protocol", "leader", "coordinator", "expire-ms", "broker-epoch", "fenced", "controller", "metadata-offset", "rack", "requests",
             "forwarded", "forward-retries", "forward-failed", "daemon", "level", "compacted-end", "compaction-percent", "disk-full", "controller-lost", "agreed-level", "entries",
@@ -671,6 +672,8 @@ def main():
     kbroker("topic", "delete", "gone")
     kbroker("--quiet", "listener", "add", "127.0.0.1:0")
     kbroker("--quiet", "group", "reset-offsets", "readers", "--topic", "two", "--to-latest")
+    kbroker("--quiet", "group", "reset-offsets", "workers", "--queue", "--topic", "two", "--to-latest")
+    kbroker("--quiet", "group", "alter", "workers", "--config", "share.delivery.count.limit=3")
     client = Client()
     for part, again in ((commands, True), (strictness, True), (meaning, True), (replies, True), (dumps, False)):
         began = time.monotonic()
