@@ -335,7 +335,7 @@ int kbr_share_log_load_locked(struct kbr_group *group, const struct kbr_group_ke
 void kbr_share_log_loaded_locked(struct kbr_group *group)
 {
 	/* A version without share groups may have given the name to a consumer group. */
-	if (group->kind == KBR_GROUP_CONSUMER || group->members_count || group->record >= 0)
+	if (group->kind == KBR_GROUP_CONSUMER || group->members_count || group->offsets_count || group->record >= 0)
 		kbr_share_log_free_locked(group);
 	else if (group->share)
 		group->kind = KBR_GROUP_SHARE;

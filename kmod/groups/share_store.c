@@ -66,8 +66,11 @@ static s16 kbr_share_store_enter(struct kbr_group *group, const struct kbr_share
 
 	if (!kbr_topic_unless_condemned(topic))
 		return KBR_KAFKA_UNKNOWN_TOPIC_ID;
-	code = kbr_share_group_open_locked(group, KBR_SHARE_QUEUE) ?:
-	       kbr_share_group_add_locked(group, topic->id, kbr_topic_partitions(topic));
+	code = kbr_share_group_open_locked(group, KBR_SHARE_QUEUE);
+	/* The defaults for a topic are not for a client to choose that has only created the group. */
+	if (!code && !kbr_share_entry_find(group, topic->id, 0))
+		flags |= KBR_SHARE_QUEUE;
+	code = code ?: kbr_share_group_add_locked(group, topic->id, kbr_topic_partitions(topic));
 	kbr_topic_put(topic);
 	while (!code && flags && (entry = kbr_share_entry_step(group, workers->topic_id, &at))) {
 		if (flags & ~entry->value.flags)

@@ -5,6 +5,7 @@
  */
 #include <linux/ctype.h>
 
+#include "broker/cluster.h"
 #include "groups/group_consumer.h"
 #include "groups/share_store.h"
 #include "server/group_request.h"
@@ -43,7 +44,9 @@ static bool kbr_api_is_served(const struct kbr_request *req, const struct kbr_ap
 	if ((api->key == KBR_API_CONSUMER_HEARTBEAT || api->key == KBR_API_CONSUMER_DESCRIBE) &&
 	    !kbr_consumer_supported(kbr_request_broker(req)))
 		return false;
-	if (kbr_api_is_of_share_groups(api->key) && !kbr_share_groups_enabled(kbr_request_broker(req)))
+	/* A broker that has just started does not know the level, and a client would give up for good. */
+	if (kbr_api_is_of_share_groups(api->key) && !kbr_share_groups_enabled(kbr_request_broker(req)) &&
+	    !kbr_cluster_is_waiting(kbr_request_broker(req)))
 		return false;
 	return api->key < KBR_API_PRIVATE && kbr_handler_find(api->key);
 }

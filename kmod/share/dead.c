@@ -63,6 +63,12 @@ struct kbr_dead_letters {
 	struct kbr_dead_write writes[KBR_DEAD_LETTERS_MAX];
 };
 
+/* The widest mode for the letters of @source. ACLs that deny a user its jobs do not cover another name. */
+static umode_t kbr_dead_topic_mode(const struct kbr_topic *source)
+{
+	return READ_ONCE(source->mode) & (READ_ONCE(source->broker->config.acl_enabled) || source->internal ? 0700 : 0777);
+}
+
 /* The topic keeps every letter for good, whatever the broker's defaults are. */
 static int kbr_dead_topic_create(struct kbr_topic *source, const char *name)
 {
@@ -77,15 +83,12 @@ static int kbr_dead_topic_create(struct kbr_topic *source, const char *name)
 		.name = name,
 		.partitions = 1,
 		.replication_factor = READ_ONCE(source->replication_factor),
-		.owner = { true, true, true, READ_ONCE(source->uid), READ_ONCE(source->gid), READ_ONCE(source->mode) },
+		.owner = { true, true, true, READ_ONCE(source->uid), READ_ONCE(source->gid), kbr_dead_topic_mode(source) },
 	};
 	struct kbr_refusal why;
 	int err = 0, i;
 	u32 op_id;
 
-	/* The ACLs that deny users the jobs do not cover the new name. */
-	if (READ_ONCE(source->broker->config.acl_enabled) || source->internal)
-		params.owner.mode &= 0700;
 	for (i = 0; !err && i < ARRAY_SIZE(configs); i++)
 		err = kbr_config_set_put(&params.configs, configs[i][0], configs[i][1]);
 	err = err ?: kbr_hooks.create_topic(source->broker, &params, &op_id, &why);
@@ -96,7 +99,7 @@ static int kbr_dead_topic_create(struct kbr_topic *source, const char *name)
 /* Could a user read @target who cannot read @source? */
 static bool kbr_dead_topic_leaks(const struct kbr_topic *source, const struct kbr_topic *target)
 {
-	umode_t mode = READ_ONCE(target->mode), allowed = READ_ONCE(source->mode);
+	umode_t mode = READ_ONCE(target->mode), allowed = kbr_dead_topic_mode(source);
 	kuid_t uid = READ_ONCE(target->uid);
 
 	if ((allowed & 0044) == 0044)
@@ -111,7 +114,7 @@ static const char *kbr_dead_reason(int err)
 	case -ENOENT:
 		return "it does not exist";
 	case -EACCES:
-		return "its owner, group or mode lets more users read than those of the jobs' topic";
+		return "its owner, group or mode lets more users read than the jobs' topic does; try mode 0600";
 	case -ELOOP:
 		return "it is the topic of the jobs";
 	case -EOPNOTSUPP:

@@ -128,6 +128,7 @@ static void kbr_queue_reported(struct kbr_share_call *call)
 		if (!call->err && !sp->loaded && (sp->store_err == -ENOENT || sp->store_err == -EAGAIN)) {
 			kbr_backoff_reset(&sp->backoff);
 			sp->store_err = 0;
+			sp->call_at = 0;
 		}
 	}
 	kbr_queue_settle(queue);
@@ -185,7 +186,12 @@ struct kbr_share_part *kbr_share_part_find(struct kbr_queue *queue, s32 partitio
 	part = kbr_topic_partition(queue->topic, partition);
 	if (part && !kbr_replica_leads(part))
 		return ERR_PTR(-EREMOTE);
-	if (!part || (sp && sp->store_err == -ENOENT))
+	if (sp && sp->store_err == -ENOENT) {
+		sp->call_at = 0;
+		kbr_share_part_sync(queue, sp);
+		part = NULL;
+	}
+	if (!part)
 		return ERR_PTR(-ENOENT);
 	return ERR_PTR(kbr_partition_is_lost(part) ? -EIO : -EINPROGRESS);
 }
@@ -341,7 +347,8 @@ static void kbr_share_part_fail(struct kbr_queue *queue, struct kbr_share_part *
 	sp->store_err = err;
 	sp->dirty = sp->sent ?: sp->dirty;
 	sp->sent = 0;
-	sp->call_at = 0;
+	/* A group that does not exist is looked for again only when a holder asks. */
+	sp->call_at = err == -ENOENT ? KBR_SHARE_NEVER : 0;
 	kbr_queue_back_off(queue, &sp->backoff);
 	kbr_queue_settle(queue);
 }

@@ -347,7 +347,7 @@ static void nl_privilege(struct kunit *test)
 			    op->cmd == KBROKER_CMD_CLUSTER_GET || op->cmd == KBROKER_CMD_PEER_GET ||
 			    op->cmd == KBROKER_CMD_REQUEST_GET ||
 			    op->cmd == KBROKER_CMD_REPLICA_GET || op->cmd == KBROKER_CMD_QUEUE_GET ||
-			    op->cmd == KBROKER_CMD_DELETED_GET ||
+			    op->cmd == KBROKER_CMD_DELETED_GET || op->cmd == KBROKER_CMD_GROUP_CONFIG_GET ||
 			    op->cmd == KBROKER_CMD_LATENCY_GET;
 
 		KUNIT_EXPECT_EQ_MSG(test, !(op->flags & GENL_ADMIN_PERM), open, "command %u", op->cmd);
