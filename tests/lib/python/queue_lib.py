@@ -78,7 +78,8 @@ class Worker:
                 return os.read(self.fd, size)
             except BlockingIOError:
                 left = end - time.monotonic()
-            if left <= 0 or not self.events(left):
+            # At its end poll() looks once more, which would hide a lost wake-up.
+            if left <= 0 or not self.events(left) or time.monotonic() >= end:
                 raise TimeoutError(errno.ETIMEDOUT, "no job comes")
 
     def jobs(self, size=65536, seconds=60):

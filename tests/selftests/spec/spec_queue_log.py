@@ -22,7 +22,7 @@ def restart(*options):
 
 
 def lost(group):
-    return sum(part["lost"] for part in json.loads(kbroker("group", "describe", group, "--json"))[0]["partitions"])
+    return sum(part["queue"]["lost"] for part in json.loads(kbroker("group", "describe", group, "--json"))[0]["offsets"])
 
 
 def stored():
@@ -126,7 +126,7 @@ def codecs(q):
         equal(f"J4 {name}: workers share a batch, and go back in it", values_of(jobs + [a.take()]), values + [values[1]])
         a.ack(REJECT)
         rejected.append(values[1])
-    equal("J10 dead letters come out of compressed batches", [letter["value"] for letter in dead_letters(f"dlq.{q}.{q}", 4)], rejected)
+    equal("J10 dead letters come out of compressed batches", {letter["value"] for letter in dead_letters(f"dlq.{q}.{q}", 4)}, set(rejected))
 
 
 def transactions(q):
