@@ -1,0 +1,164 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+"""A queue in a cluster: workers at the leader, at a follower and at a node without a replica, dead letters that
+another node leads, and leaders and coordinators that move (J1 and J13 of the ABI text).
+"""
+import errno
+import json
+import os
+import select
+
+from cluster_nodes import Node, metadata, run
+from device_lib import LINES, RECORD, Thread, equal, fails, open_, parse_record, say, set_max_poll, wait_for
+from queue_lib import (ACCEPT, EXPLICIT, NO_PAUSE, REDRIVE, REJECT, RELEASE, RETURN, Worker, brief, numbered, outcome, put,
+                       remaining, values_of)
+
+OFFSETS = "__consumer_offsets"
+Node.configs = ("offsets.topic.num.partitions=1",)
+
+
+def dev(node):
+    return f"/dev/{node.name}"
+
+
+def worker_at(node, *mode, **more):
+    return Worker("t", "g", *mode, dev=dev(node), **more)
+
+
+def place(nodes, name, *replicas, partition=0):
+    """The partition gets these replicas, all in sync, and the first one leads it."""
+    ids = [node.id for node in replicas]
+
+    def placed():
+        told = [metadata(node, [name]).get((name, partition), (-1, [])) for node in nodes]
+        if asked and all(leader == ids[0] and set(isr) == set(ids) for leader, isr in told):
+            return True
+        try:
+            for words in (("reassign", "--replicas", ",".join(map(str, ids))), ("elect",))[bool(asked):]:
+                asked.append(nodes[0].run("cluster", *words, f"{name}/{partition}", "--daemon-dir", nodes[0].daemon_dir))
+        except RuntimeError:
+            pass
+        return False
+
+    asked = []
+    if not wait_for(placed):
+        raise RuntimeError(f"{name}/{partition} does not move to {ids}")
+
+
+def everywhere(nodes):
+    put("t", *numbered(9), dev=dev(nodes[0]))
+    workers = [worker_at(node) for node in nodes]
+    equal("J1 workers at all nodes share a partition", values_of(worker.take() for worker in workers * 3), numbered(9))
+    equal("J12 and store their acceptances", [outcome(worker.sync) for worker in workers], [0] * 3)
+    for worker in workers:
+        os.set_blocking(worker.fd, True)
+    reads = [Thread(worker.take) for worker in workers]
+    say(all(read.sleeps() for read in reads), "J4 they wait")
+    put("t", *numbered(3), dev=dev(nodes[0]))
+    equal("J4 until each gets a job", sorted(read.result().value for read in reads), numbered(3))
+    for worker in workers:
+        worker.sync()
+        worker.close()
+    with open(f"{dev(nodes[0])}/t/@readers", "rb", buffering=0):
+        equal("J2 each node keeps the two kinds of groups apart",
+              {outcome(os.open, f"{dev(node)}/t/{name}", os.O_RDONLY) for node in nodes for name in ("+readers", "@g")}, {"EBUSY"})
+
+
+def remote(leader, node, role):
+    near, far = worker_at(leader), worker_at(node)
+    say(far.idle() and wait_for(lambda: not far.events()), f"a worker at {role} has no job")
+    put("t", b"job", dev=dev(leader))
+    equal("J6 its poll() reports one and does not take it", (far.events(60), brief(near.take())), (select.POLLIN, (b"job", 1)))
+    near.ack(RETURN)
+    job = far.take()
+    far.ack(RELEASE)
+    equal("J8 it releases the job", [brief(job), brief(far.take())], [(b"job", 1), (b"job", 2)])
+    far.close()
+    equal("J7 so does its close()", brief(near.take()), (b"job", 3))
+    near.ack(RETURN)
+    far = worker_at(node)
+    set_max_poll(far.fd, 50)
+    far.take()
+    equal("J7 and the end of its time", (brief(near.take()), outcome(far.ack, ACCEPT)), ((b"job", 4), "ESTALE"))
+    near.sync()
+    equal("J16 it redrives", [outcome(far.ack, REDRIVE, each) for each in (job, job, (0, 99999))], [0, "EALREADY", "ERANGE"])
+    far = worker_at(node)
+    far.take()
+    far.ack(ACCEPT)
+    far.close()
+    put("t", *numbered(300), dev=dev(leader))
+    far = worker_at(node, 1024, EXPLICIT)
+    jobs = far.gather(300)
+    equal("J11 it holds many jobs", values_of(jobs), numbered(300))
+    for job in jobs[:0:-1]:
+        far.ack(ACCEPT, job)
+    far.close()
+    equal("J12 its acceptances count when it leaves", (brief(near.take()), near.idle()), ((b"0", 2), True))
+    large = [os.urandom(size // 2).hex().encode() for size in (3000000, 700000, 700000)]
+    for value in large:
+        put("t", value, dev=dev(leader))
+    far = worker_at(node, 8, form=LINES)
+    say([far.read(4 << 20) for _ in large] == [value + b"\n" for value in large], "J5 it reads large jobs")
+    far.sync()
+
+
+def dead(nodes):
+    one, two, three = nodes
+
+    def buried(value, node):
+        put("t", value, dev=dev(one))
+        with worker_at(node) as worker:
+            job = worker.take(4 << 20)
+            worker.ack(REJECT)
+        path = f"{dev(three)}/dlq.t.g/all"
+        wait_for(lambda: os.path.exists(path))
+        with open(open_(path, os.O_RDONLY, RECORD), "rb", buffering=0) as letters:
+            return job.value == value and Thread(any, (parse_record(letters.read(4 << 20))["value"] == value for _ in range(99))).result() is True
+
+    say(buried(b"first", three), "J10 a job that another node rejects becomes a dead letter")
+    equal("whose topic has as many replicas as the jobs'", json.loads(three.run("topic", "describe", "dlq.t.g", "--json"))[0]["replication_factor"], 2)
+    place(nodes, "dlq.t.g", three, two)
+    say(buried(b"second", one), "J10 also if the jobs' leader has none of them")
+    say(buried(b"x" * 3000000, two), "J10 and if the job is large")
+
+
+def moves(nodes):
+    one, two, three = nodes
+    put("t", *numbered(9), dev=dev(one))
+    workers = [worker_at(node, 3, EXPLICIT) for node in nodes]
+    held = {worker: worker.gather(3) for worker in workers}
+    place(nodes, OFFSETS, three, one, two)
+    equal("J13 workers keep their jobs when the coordinator moves",
+          [(outcome(worker.ack, ACCEPT), outcome(worker.sync)) for worker in workers], [(0, 0)] * 3)
+    place(nodes, "t", two, one)
+    equal("J13 a new leader delivers the jobs that were held, and no others", values_of(remaining("t", "g", dev=dev(three))),
+          [job.value for jobs in held.values() for job in jobs[:2]])
+    equal("J13 their workers have lost them", [outcome(worker.ack, ACCEPT) for worker in workers * 2], ["ESTALE"] * 6)
+    one.run("topic", "alter", "t", "--partitions", "2")
+    place(nodes, "t", three, one, partition=1)
+    for node, worker in zip(nodes, workers):
+        for partition in 0, 1:
+            put("t", b"job", partition=partition, dev=dev(one))
+        equal(f"J4 the one at node {node.id} goes on, also at a new partition's leader", {job.partition for job in worker.gather(2)}, {0, 1})
+    reads = [Thread(worker.read) for worker in workers]
+    one.run("topic", "delete", "t")
+    equal("J17 the topic's end is that of all workers", [read.result() for read in reads], [b""] * 3)
+    fails("J17 and of their acknowledgements", errno.ENODEV, workers[0].ack, ACCEPT)
+
+
+def main(nodes):
+    one, two, three = nodes
+    one.run("group", "alter", "g", "--config", NO_PAUSE)
+    one.run("topic", "create", "t", "--replication-factor", "2", "--config", "max.message.bytes=3100000")
+    place(nodes, "t", one, two)
+    worker_at(three).close()
+    place(nodes, OFFSETS, two, three, one)
+    everywhere(nodes)
+    remote(one, two, "a follower")
+    remote(one, three, "a node without a replica")
+    dead(nodes)
+    moves(nodes)
+
+
+if __name__ == "__main__":
+    run(main)
