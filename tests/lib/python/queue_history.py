@@ -26,6 +26,7 @@ class Account:
         self.delivered = {}     # value: when the last read began that returned it
         self.accepted = set()   # whatever became of the acknowledgement
         self.stored = {}        # value: when its acceptance or rejection was known to be on disk
+        self.confirmed = {}     # the part of delivered that has led to that
 
     def accepts(self, values):
         self.accepted.update(values)
@@ -33,6 +34,7 @@ class Account:
     def stores(self, values):
         for value in values:
             self.stored.setdefault(value, time.monotonic())
+            self.confirmed[value] = self.delivered.get(value, 0)
 
     def take(self, worker):
         """The jobs that come soon"""
@@ -74,11 +76,14 @@ def unfinished(accounts, jobs, dead):
     return set(jobs).difference(dead, *(account.accepted for account in accounts))
 
 
-def judge(accounts, jobs, dead):
-    """What is wrong, once the workers have had time for all @jobs. @dead has the values of the dead letters."""
+def judge(accounts, jobs, dead, former_leaders=False):
+    """What is wrong, once the workers have had time for all @jobs. @dead has the values of the dead letters.
+    @former_leaders may deliver a finished job until they learn of their successors, but cannot finish it again.
+    """
     wrong = [f"{'lost' if verdict(value) == ACCEPT else 'no dead letter'}: {value[:40]}" for value in unfinished(accounts, jobs, dead)]
     for reader in accounts:
+        read = reader.confirmed if former_leaders else reader.delivered
         wrong += [f"invented: {value[:40]}" for value in reader.delivered.keys() - jobs]
-        wrong += [f"again: {value[:40]}, {reader.delivered[value] - when:.3f} s after it was finished" for account in accounts
-                  for value, when in account.stored.items() if reader.delivered.get(value, when) > when]
+        wrong += [f"again: {value[:40]}, {read[value] - when:.3f} s after it was finished" for account in accounts
+                  for value, when in account.stored.items() if read.get(value, when) > when]
     return wrong
