@@ -179,7 +179,8 @@ def outages(stage):
 def leaders(stage):
     while stage.going():
         node, order = stage.node(), ",".join(str(each.id) for each in stage.rng.sample(stage.nodes, len(stage.nodes)))
-        partition = stage.rng.choice(("log/0", "log/1", "txn/0", "txn/1", "keyed/0", "short/0", "__consumer_offsets/0", "__transaction_state/0"))
+        partition = stage.rng.choice(("log/0", "log/1", "txn/0", "txn/1", "keyed/0", "short/0", "jobs/0", "jobs/1", "chores/0",
+                                      "__consumer_offsets/0", "__transaction_state/0"))
         if all(command(node, f"cluster {line} {partition} --daemon-dir {node.daemon_dir}") is not None
                for line in (f"reassign --replicas {order}", "elect")):
             stage.step()
@@ -221,5 +222,7 @@ CAST = {"topics": (commands, "topic create churn --partitions 2", "topic alter c
         "rules": (commands, "topic alter log --config segment.bytes={n}", "acl add bob read topic:other",
                   "quota set --default-user --producer-byte-rate {n}K", "broker alter --config log.retention.ms={n}000",
                   "acl remove bob read topic:other", "quota remove --default-user", "group describe devices"),
+        "queues": (commands, "group describe workers", "group alter workers --config share.partition.max.record.locks=20",
+                   "group list", "group alter workers --config share.partition.max.record.locks=2000"),
         "listeners": (listeners,), "dumps": (dumps,), "hasty": (hasty,), "guest": (guest_member,), "opens": (opens,),
         "outages": (outages,)}

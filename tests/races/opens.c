@@ -36,11 +36,11 @@
 #define ARRAY_SIZE(a)	(sizeof(a) / sizeof((a)[0]))
 
 enum call {
-	JOIN_GROUP, SET_FORMAT, SEEK, SEEK_TIME, SET_ISOLATION, TXN_BEGIN, TXN_JOIN, REOPEN,
+	JOIN_GROUP, SET_FORMAT, SEEK, SEEK_TIME, SET_ISOLATION, TXN_BEGIN, TXN_JOIN, SET_WORKER, REOPEN,
 	CHANGES,
 	READ = CHANGES, WRITE, SYNC, POLL, SPLICE, AIO, URING, SET_ACKS, GET_INFO, GET_POSITION,
 	NEXT, LAST_WRITE, SET_TARGET, COMMIT, SET_MAX_POLL, GET_SHARE, OPEN_PROGRESS, TXN_COMMIT, TXN_ABORT,
-	CALLS
+	ACK, CALLS
 };
 
 struct thread {
@@ -183,6 +183,18 @@ static long note_progress(struct thread *t)
 
 #define IOCTL(name, type, ...) ioctl(device, KBROKER_IOC_##name, &(type) { __VA_ARGS__ })
 
+/* Mostly of a job that this thread has just read, unless another one was quicker */
+static long acknowledge(struct thread *t, int partition)
+{
+	unsigned int type = KBROKER_ACK_ACCEPT + dice(t, KBROKER_ACK_REDRIVE);
+
+	if (dice(t, 4) && (flags & O_NONBLOCK))
+		transfer(t, READ);
+	return IOCTL(ACK, struct kbroker_ack, .type = type, .offset = dice(t, 50),
+		     .partition = type == KBROKER_ACK_REDRIVE ? partition : -1,
+		     .delay_ms = type == KBROKER_ACK_RELEASE ? dice(t, 20) : 0);
+}
+
 static long perform(struct thread *t, enum call call)
 {
 	int partition = (int)dice(t, PARTITIONS + 1) - 1;
@@ -203,6 +215,10 @@ static long perform(struct thread *t, enum call call)
 		return replace(txn, IOCTL(TXN_BEGIN, struct kbroker_txn, .timeout_ms = 2000));
 	case TXN_JOIN:
 		return IOCTL(TXN_JOIN, __s32, dice(t, 3) ? txn : -1);
+	case SET_WORKER:
+		return IOCTL(SET_WORKER, struct kbroker_worker_mode, .jobs = 1 << dice(t, 11), .flags = dice(t, 2));
+	case ACK:
+		return acknowledge(t, partition);
 	case REOPEN:
 		return replace(device, open(path, flags));
 	case SYNC:
@@ -244,7 +260,7 @@ static void choose(struct thread *t)
 {
 	static const struct { const char *node; int flags; } kinds[] = {
 		{ "all", O_RDONLY }, { "all", O_RDONLY }, { "@opens", O_RDONLY }, { "0", O_RDONLY },
-		{ "all", O_RDWR }, { "0", O_RDWR }, { "0", O_WRONLY },
+		{ "all", O_RDWR }, { "0", O_RDWR }, { "0", O_WRONLY }, { "+jobs", O_RDONLY },
 	};
 	unsigned int kind;
 
@@ -256,8 +272,10 @@ static void choose(struct thread *t)
 	t->call = dice(t, CHANGES);
 	changed = false;
 	for (;; usleep(5000)) {
-		/* Only the first kind can join. */
+		/* Only the first kind can join, and only the last is a worker. */
 		kind = t->call == JOIN_GROUP && dice(t, 8) ? 0 : dice(t, ARRAY_SIZE(kinds));
+		if (t->call == SET_WORKER && dice(t, 8))
+			kind = ARRAY_SIZE(kinds) - 1;
 		snprintf(path, sizeof(path), "%s/%s/%s", devices, dice(t, 8) ? "opens" : "churn",
 			 kinds[kind].node);
 		flags = kinds[kind].flags | (dice(t, 4) ? O_NONBLOCK : 0);

@@ -16,6 +16,7 @@ import traceback
 import actors
 import churn
 import ledger
+import workers
 from cluster_nodes import PORT, ROOT, Node, cluster, ip
 from device_lib import RECORD, open_, parse_record, position, wait_for
 
@@ -24,7 +25,8 @@ PR_SET_NAME = 15
 SMALL = "segment.bytes=16384"
 TOPICS = {"log": (actors.PARTITIONS, SMALL), "txn": (actors.PARTITIONS, SMALL),
           "keyed": (1, SMALL, "cleanup.policy=compact", "min.cleanable.dirty.ratio=0", "delete.retention.ms=500", "segment.ms=1000"),
-          "short": (1, SMALL, "retention.bytes=40000"), "opens": (8, SMALL, "retention.bytes=40000"), "bell": (1, SMALL)}
+          "short": (1, SMALL, "retention.bytes=40000"), "opens": (8, SMALL, "retention.bytes=40000"), "bell": (1, SMALL),
+          "jobs": (actors.PARTITIONS, SMALL), "chores": (1, SMALL)}
 # What is left of those 40000 bytes if a follower has to truncate
 KEPT = 30000
 Node.configs = ("log.cleaner.backoff.ms=200", "log.retention.check.interval.ms=500", "group.initial.rebalance.delay.ms=0",
@@ -142,7 +144,7 @@ def unsettled(nodes):
             at = position(device.fileno())
         return at["high_watermark"], at["log_end"]
     try:
-        return [(topic, partition) for topic in ("log", "txn", "keyed", "short") for partition in range(TOPICS[topic][0])
+        return [(topic, partition) for topic in ("log", "txn", "keyed", "short", "jobs") for partition in range(TOPICS[topic][0])
                 if len({end for node in nodes for end in ends(node, topic, partition)}) > 1]
     except OSError as error:
         return [error]
@@ -163,7 +165,7 @@ def check(stage, found):
     stage.wait(lambda: unsettled(stage.nodes), "not settled")
     accounts = {"log": of(actors.device_writer, "log") + of(actors.client_writer),
                 "txn": of(actors.device_transactions) + of(actors.client_transactions)}
-    wrong = []
+    wrong = workers.check(stage, of(workers.device_worker) + of(workers.share_consumer))
     for node in stage.nodes:
         logs = {topic: {partition: [value for _, value in stored(node, topic, partition)] for partition in range(TOPICS[topic][0])}
                 for topic in ("log", "txn", "short")}
@@ -200,7 +202,7 @@ def play(kind, seed, seconds, patience, module, jitter):
     os.makedirs(ROOT)
     ip("link", "add", "kbbr", "up", "type", "bridge")
     ip("addr", "add", "10.99.0.100/24", "dev", "kbbr")
-    cast = actors.CAST | churn.CAST
+    cast = actors.CAST | workers.CAST | churn.CAST
     if kind == "cluster":
         nodes = cluster()
         cast |= {"leaders": (churn.leaders,), "replicas": (churn.replicas,)}
@@ -211,6 +213,7 @@ def play(kind, seed, seconds, patience, module, jitter):
     for topic, (partitions, *configs) in TOPICS.items():
         nodes[0].run("topic", "create", topic, "--partitions", str(partitions), "--replication-factor", str(len(nodes)),
                      *(f"--config={config}" for config in configs))
+    workers.prepare(nodes[0])
     stage = Stage(nodes, seed, patience, cast)
     try:
         times.append(time.monotonic())
