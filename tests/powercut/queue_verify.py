@@ -1,0 +1,101 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+"""Let the module recover each crash state of queues, and finish their jobs (runs in the user-mode kernel).
+
+Each job must be accepted or become a dead letter, also a new one at an offset that the log has lost, and none
+may come again after its fsync(). Prints TAP. The controls remove dead letters and the group's state.
+"""
+import glob
+import json
+import os
+import shutil
+import subprocess
+import sys
+import traceback
+from typing import Any
+
+import device_lib as device
+import queue_history
+import queues
+from compaction_verify import BROKER, mounted
+from queue_lib import EXPLICIT, Worker, dead_letters, put
+from verify import MOUNT
+
+State = dict[str, Any]
+
+
+def noted(state: State, topic: str, what: str) -> set[bytes]:
+    return {value.encode() for ack in state["acks"] if (ack["topic"], ack["what"]) == (topic, what) for value in ack["values"]}
+
+
+def finish(state: State, topic: str, patience: int) -> tuple[list[str], bool]:
+    """What is wrong with a queue, and whether its log has lost finished jobs"""
+    def dead() -> list[bytes]:
+        return [letter["value"] for letter in dead_letters(f"dlq.{topic}.{queues.GROUP}")]
+
+    def finished() -> bool:
+        while account.work(worker, 100, sync=False):
+            pass
+        return not queue_history.unfinished([account], jobs, dead())
+
+    account = queue_history.Account()
+    account.accepts(noted(state, topic, queues.ACCEPTS))
+    account.stores(noted(state, topic, queues.STORED))
+    # These come last, so everything that would come again has come before them.
+    for partition in range(queues.PARTITIONS):
+        put(topic, *(b"new %d.%d" % (partition, number) for number in range(40)), partition=partition)
+    jobs = {record["value"] for record in device.records_of(f"{device.DEV}/{topic}/all")}
+    if queues.TOPICS[topic] == "sync":
+        jobs |= noted(state, topic, queues.WRITTEN)
+    with Worker(topic, queues.GROUP, 64, EXPLICIT) as worker:
+        device.wait_for(finished, patience)
+    return [f"{topic}: {line}" for line in queue_history.judge([account], jobs, dead())], bool(account.stored.keys() - jobs)
+
+
+def check(state: State, patience: int = 60) -> tuple[list[str], bool]:
+    try:
+        device.kbroker("broker", "start", "--dir", BROKER)
+        try:
+            found = [finish(state, topic, patience) for topic in queues.TOPICS]
+        finally:
+            device.kbroker("broker", "stop")
+    except (OSError, RuntimeError, ValueError):
+        return [traceback.format_exc()], False
+    return [line for wrong, _ in found for line in wrong], any(cut for _, cut in found)
+
+
+def empty(topics: str) -> None:
+    """As if nothing of their logs had reached the disk"""
+    for path in glob.glob(f"{BROKER}/{topics}-*/*.log"):
+        os.truncate(path, 0)
+    for path in glob.glob(f"{BROKER}/re*-offset-checkpoint"):
+        os.unlink(path)
+
+
+def main() -> int:
+    share, base = sys.argv[1:3]
+    subprocess.run(["insmod", os.environ["KBROKER_MODULES"] + "/kbroker.ko"], check=True)
+    os.makedirs(MOUNT, exist_ok=True)
+    shutil.copyfile(base, "/run/base.img")
+    with open(os.path.join(share, "states.json"), encoding="utf-8") as text:
+        states = json.load(text)
+    cuts = 0
+    for state in states:
+        with mounted(share, state):
+            wrong, cut = check(state)
+        cuts += cut
+        what = "with part of the pending writes" if state["subset"] else "without the pending writes"
+        device.say(not wrong, f"crash at block write {state['entry']}, {what}", "\n".join(wrong[:10]))
+    device.say(cuts, f"the async log has lost jobs that were finished ({cuts} of {len(states)} times)")
+    for topics, finding in ("dlq.*", "durable: no dead letter"), ("__consumer_offsets", "durable: again"):
+        with mounted(share, states[-1]):
+            empty(topics)
+            wrong, _ = check(states[-1], patience=3)
+        count = sum(line.startswith(finding) for line in wrong)
+        device.say(count, f"control: the loss of {topics} is found ({count} jobs)", "\n".join(wrong[:10]))
+    print(f"1..{len(device.results)}")
+    return 0 if all(device.results) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
