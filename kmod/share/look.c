@@ -82,7 +82,8 @@ static void kbr_look_live(struct kbr_topic *topic, struct kbr_group_queue_told *
 	/* The leader learns of a reset only with its next write. */
 	if (sp && sp->token == told->token && kbr_share_part_live(queue, sp)) {
 		kbr_share_part_trim(queue, sp);
-		kbr_look_count(told, kbr_share_table_start(&sp->table), sp->table.next, sp->table.in, &sp->table.totals);
+		kbr_look_count(told, kbr_share_table_start(&sp->table), sp->table.next, sp->table.in,
+			       &sp->table.totals);
 		KBR_FIGURE(told, LOG_ERROR) = -sp->read_err ?: -1;
 		told->stuck.at = kstrdup(sp->stuck, GFP_KERNEL);
 		told->stuck.len = told->stuck.at ? strlen(told->stuck.at) : 0;

@@ -14,7 +14,6 @@
 
 #include "cluster/redundancy.h"
 #include "codec/dead_letter.h"
-#include "codec/dead_letter.h"
 #include "groups/queue.h"
 #include "kbroker.h"
 #include "watch/watch.h"
@@ -348,7 +347,7 @@ static bool is_behind(const struct kb_snap *now, size_t i)
 	const struct kb_group *group = &now->groups.list[i];
 
 	/* Nobody consumes the group in which "group redrive" keeps its place. */
-	return now->lags[i].ms >= LAG_MS && strncmp(group->name, KBR_REDRIVE_GROUP, strlen(KBR_REDRIVE_GROUP)) && strncmp(group->name, KBR_REDRIVE_GROUP, strlen(KBR_REDRIVE_GROUP)) &&
+	return now->lags[i].ms >= LAG_MS && strncmp(group->name, KBR_REDRIVE_GROUP, strlen(KBR_REDRIVE_GROUP)) &&
 	       (group->members_count || now->at_ms - group->state_ms < GROUP_AGE_MS);
 }
 
