@@ -217,6 +217,7 @@ static void kbr_share_job_ack(struct kbr_share_table *t, struct kbr_share_job *j
 		break;
 	case KBR_SHARE_RETURN:
 		job->deliveries--;
+		t->totals.retries -= job->deliveries > 0;
 		kbr_share_job_set(t, job, KBR_JOB_AVAILABLE, KBR_SHARE_NEVER);
 		break;
 	}
