@@ -3,14 +3,16 @@
 """The configs of share groups, through the command and Kafka's requests: values, bounds, rights, and restarts."""
 import json
 import subprocess
+import time
 
 from config_client import APPEND, DEFAULT, DELETE, GROUP, INVALID_CONFIG, INVALID_REQUEST, SET, STATIC, Configs
-from device_lib import DIR, equal, kbroker, run, say
-from nlclient import K, Client, attr, u32, s64
+from device_lib import DIR, batch, equal, kbroker, run, say, topic
+from nlclient import K, Client, attr, s64, u32
+from queue_lib import Worker, put
 
 OF_GROUP, GROUP_DENIED, CLUSTER_DENIED, POLICY_VIOLATION = 8, 30, 31, 44
 LIMIT, RESET, BACKOFF = "share.delivery.count.limit", "share.auto.offset.reset", "share.retry.backoff.ms"
-HEARTBEAT, SESSION = "share.heartbeat.interval.ms", "share.session.timeout.ms"
+HEARTBEAT, SESSION, LOCKS = "share.heartbeat.interval.ms", "share.session.timeout.ms", "share.partition.max.record.locks"
 DEAD_TOPIC, DEAD, COPY, CREATE = (f"errors.deadletterqueue.{name}" for name in
                                   ("topic.name", "enable", "copy.record.enable", "auto.create.topics.enable"))
 
@@ -32,8 +34,7 @@ def refused(words, *argv):
     say(done.returncode in (1, 2) and words in done.stderr, f"{argv[-1]!r:.60} is refused: {words}", done.stderr)
 
 
-def stop_with(entries):
-    kbroker("broker", "stop")
+def write_entries(entries):
     with open(f"{DIR}/.entries", "w", encoding="ascii") as file:
         file.write("1\n" + entries)
 
@@ -128,11 +129,11 @@ def stored():
     before = listed()
     kbroker("broker", "stop")
     start()
-    equal("a restart keeps the configs, also beyond a new bound", (listed(), len(before)), (before, 6))
-    stop_with(f"group g\t{LIMIT}=x\n")
+    equal("a restart keeps the configs, also beyond a new bound", (listed(), len(before)), (before, 8))
+    kbroker("broker", "stop")
+    write_entries(f"group g\t{LIMIT}=x\n")
     refused("line 2 of .entries", "broker", "start", "--dir", DIR)
-    with open(f"{DIR}/.entries", "w", encoding="ascii") as file:
-        file.write("1\n" + "".join(f"group {number}\t{LIMIT}=2\n" for number in range(2000)))
+    write_entries("".join(f"group {number}\t{LIMIT}=2\n" for number in range(2000)))
     start()
     client = Configs()
     equal("2,000 groups are listed", set(listed()), {str(number) for number in range(2000)})
@@ -141,8 +142,28 @@ def stored():
     equal("until one has none", [client.replace((GROUP, "1"), {}), client.alter((GROUP, "more"), SET, LIMIT, "3")], [0, 0])
 
 
+def in_effect():
+    topic("jobs")
+    put("jobs", b"a", b"b", b"c")
+    kbroker("broker", "alter", "--config", "offsets.topic.num.partitions=1", "--config", f"group.{LOCKS}=1")
+    with Worker("jobs", "q") as one, Worker("jobs", "q") as two, Worker("jobs", "q") as three:
+        equal("a queue obeys the broker's config", (one.take().value, two.idle()), (b"a", True))
+        kbroker("broker", "alter", "--config", f"group.{LOCKS}=2")
+        equal("and its change", (two.take().value, three.idle()), (b"b", True))
+        alter("q", f"{LOCKS}=3")
+        equal("and a change of its own", three.take().value, b"c")
+        equal("Kafka's clients see a queue's defaults", Configs().config((GROUP, "q"), RESET), ("earliest", DEFAULT))
+    topic("aged")
+    for hours in 30, 28.5, 27.5, 1:
+        Configs().produce("aged", 0, batch([b"%g" % hours], timestamp=int((time.time() - 3600 * hours) * 1000)))
+    alter("d", f"{RESET}=by_duration:P1DT2H60M3600.5S")
+    with Worker("aged", "d") as worker:
+        equal("all parts of a duration count", worker.take().value, b"27.5")
+
+
 def level():
-    stop_with("")
+    kbroker("broker", "stop")
+    subprocess.run(("find", DIR, "-mindepth", "1", "-delete"), check=True)
     start()
     kbroker("cluster", "set", "--cluster-id", "AAECAwQFBgcICQoLDA0ODw")
     kbroker("cluster", "set", "--broker-epoch", "5", "--controller", "1")
@@ -156,7 +177,7 @@ def level():
 
 def main():
     kbroker("listener", "add", "127.0.0.1:9092")
-    for part in command, requests, rights, stored, level:
+    for part in command, requests, rights, in_effect, stored, level:
         part()
 
 

@@ -15,6 +15,7 @@
 #include "codec/proto/group_wire.h"
 #include "codec/proto/txn_record.h"
 #include "codec/proto/proto.h"
+#include "codec/share_state.h"
 #include "tests/lib/codec_packed.h"
 #include "tests/lib/codec_vectors.h"
 #include "tests/lib/proto_vectors.h"
@@ -383,6 +384,24 @@ static void save_rights(const char *top)
 		save_text(top, texts[i].target, texts[i].first, texts[i].text);
 }
 
+static void save_share(const char *top)
+{
+	struct kbr_share_job jobs[] = {
+		{ 3, 0, 0, 1, KBR_JOB_AVAILABLE }, { 4, 0, 0, 1, KBR_JOB_AVAILABLE }, { 5, 9000, 0, 2, KBR_JOB_DELAYED },
+		{ 70, 0, 0, 1, KBR_JOB_REJECTED }, { 900, 0, 0, 5, KBR_JOB_EXHAUSTED },
+	};
+	struct kbr_share_table table = { .next = 20000, .jobs = jobs };
+	const struct kbr_share_origin origin = { 1, 2 };
+	struct kbr_wire_writer w;
+
+	for (; table.count <= sizeof(jobs) / sizeof(jobs[0]); table.count++) {
+		kbr_wire_writer_init(&w, 4096, false);
+		kbr_share_state_put(&w, &table, &origin, 1800000000000);
+		save(top, "share", table.count, -1, w.buf, w.len);
+		kbr_wire_writer_free(&w);
+	}
+}
+
 int main(int argc, char **argv)
 {
 	static u8 buf[1 << 16];
@@ -427,6 +446,7 @@ int main(int argc, char **argv)
 	save_regex(argv[1]);
 	save_principal(argv[1]);
 	save_quota(argv[1]);
+	save_share(argv[1]);
 	save_rights(argv[1]);
 	return status;
 }
