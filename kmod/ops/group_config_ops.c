@@ -71,7 +71,8 @@ static int kbr_group_config_check_step(struct kbr_broker *broker, const struct k
 	if (guarded && !admin)
 		return kbr_refuse(why, -EACCES, 0, "a change of %s needs the right to alter the cluster", guarded);
 	if (to->count && !from->count && READ_ONCE(broker->share_configs->count) >= KBR_CONFIGURED_GROUPS_MAX)
-		return kbr_refuse(why, -E2BIG, 0, "at most %d groups can have configs; 'kbroker group configs' lists them",
+		return kbr_refuse(why, -E2BIG, 0,
+				  "at most %d groups can have configs; 'kbroker group configs' lists them",
 				  KBR_CONFIGURED_GROUPS_MAX);
 	if (kbr_config_set_get(to, "share.heartbeat.interval.ms") &&
 	    !kbr_share_config_apply(&config, &broker->config, to, 0))

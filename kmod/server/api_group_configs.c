@@ -75,9 +75,11 @@ s16 kbr_group_configs_begin(struct kbr_request *req, struct kbr_admin *admin, u3
 		if (action == KBR_ALTER_SET)
 			code = kbr_admin_put_config(admin, &change.set, &name, &value, why);
 		else if (action != KBR_ALTER_DELETE)
-			code = kbr_refuse(why, KBR_KAFKA_INVALID_CONFIG, 0, "configs of a group can only be set or deleted");
+			code = kbr_refuse(why, KBR_KAFKA_INVALID_CONFIG, 0,
+					  "configs of a group can only be set or deleted");
 		/* Deleting a config that does not exist succeeds, as in Kafka. */
-		else if (!kbr_str_copy(&name, admin->key, sizeof(admin->key)) && !kbr_share_config_known(admin->key, NULL))
+		else if (!kbr_str_copy(&name, admin->key, sizeof(admin->key)) &&
+			 !kbr_share_config_known(admin->key, NULL))
 			code = kbr_admin_put_config(admin, &change.del, &name, &name, why);
 	}
 	kbr_get_tags(&req->body);

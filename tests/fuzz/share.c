@@ -45,10 +45,12 @@ static void store_again(const struct kbr_share_table *t, const struct kbr_share_
 	kbr_wire_writer_init(&out, KBR_SHARE_STATE_BYTES_MAX, false);
 	kbr_share_state_put(&out, t, origin, WALL_MS);
 	FUZZ_HOLDS(!out.err && load(out.buf, out.len, &again, &sum));
-	FUZZ_HOLDS(again.next == t->next && again.count == t->count && !memcmp(&again.totals, &t->totals, sizeof(t->totals)));
+	FUZZ_HOLDS(again.next == t->next && again.count == t->count);
+	FUZZ_HOLDS(!memcmp(&again.totals, &t->totals, sizeof(t->totals)));
 	for (i = 0; i < t->count; i++)
 		FUZZ_HOLDS(again.jobs[i].offset == t->jobs[i].offset && again.jobs[i].due == t->jobs[i].due &&
-			   again.jobs[i].state == t->jobs[i].state && again.jobs[i].deliveries == t->jobs[i].deliveries);
+			   again.jobs[i].state == t->jobs[i].state &&
+			   again.jobs[i].deliveries == t->jobs[i].deliveries);
 	free(again.jobs);
 	kbr_wire_writer_free(&out);
 }

@@ -19,7 +19,7 @@ struct model {
 };
 
 #define model_for_each(job, m) \
-	for (struct kbr_share_job *job = (m)->cell; job < (m)->cell + MODEL_OFFSETS; job++)
+	for (struct kbr_share_job *(job) = (m)->cell; (job) < (m)->cell + MODEL_OFFSETS; (job)++)
 
 /* The faults of a list of acknowledgements */
 #define MODEL_MALFORMED	1

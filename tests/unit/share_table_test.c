@@ -59,8 +59,8 @@ static bool compare(struct twins *w)
 		if (!n++)
 			start = job->offset;
 	}
-	return expect_eq(t->count, n) && expect_eq(t->next, w->model.next) && expect_eq(kbr_share_table_start(t), start) &&
-	       expect_bytes(t->in, sizeof(in), in, sizeof(in)) &&
+	return expect_eq(t->count, n) && expect_eq(t->next, w->model.next) &&
+	       expect_eq(kbr_share_table_start(t), start) && expect_bytes(t->in, sizeof(in), in, sizeof(in)) &&
 	       expect_bytes(&t->totals, sizeof(t->totals), &w->model.totals, sizeof(t->totals));
 }
 
@@ -190,7 +190,8 @@ static void reload(struct kbr_share_table *t, s64 from_wall, s64 now, s64 to_wal
 	kbr_wire_writer_init(&out, KBR_SHARE_STATE_BYTES_MAX, false);
 	kbr_share_state_put(&out, t, &origin, from_wall);
 	state = (struct kbr_str){ (const char *)out.buf, out.len };
-	if (expect_eq(out.err, 0) && expect_eq(kbr_share_state_check(&state, &sum), 0) && expect_eq(sum.count, t->count)) {
+	if (expect_eq(out.err, 0) && expect_eq(kbr_share_state_check(&state, &sum), 0) &&
+	    expect_eq(sum.count, t->count)) {
 		memset(t->jobs, 0xff, t->count * sizeof(*t->jobs));
 		*t = (struct kbr_share_table){ .jobs = t->jobs, .limit = t->limit, .due = KBR_SHARE_NEVER };
 		kbr_share_state_get(&state, t, now, to_wall);
