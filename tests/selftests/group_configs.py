@@ -169,7 +169,7 @@ def level():
     kbroker("cluster", "set", "--broker-epoch", "5", "--controller", "1")
     netlink = Client()
     netlink.ask(K["KBROKER_CMD_CLUSTER_SET"], u32(K["KBROKER_A_CLUSTER_AGREED_LEVEL"], 5))
-    netlink.ask(K["KBROKER_CMD_ENTRY_SET"], attr(K["KBROKER_A_ENTRY_LIST_RESTART"], b"") + s64(K["KBROKER_A_ENTRY_LIST_INDEX"], 1))
+    netlink.ask(K["KBROKER_CMD_ENTRY_SET"], attr(K["KBROKER_A_ENTRY_LIST_RESTART"], b"\1") + s64(K["KBROKER_A_ENTRY_LIST_INDEX"], 1))
     refused("cluster upgrade", "group", "alter", "g", "--config", f"{LIMIT}=2")
     refused("cluster upgrade", "broker", "alter", "--all-brokers", "--config", f"group.{LIMIT}=2")
     kbroker("broker", "stop", "--now")
