@@ -268,6 +268,9 @@ static s16 kbr_versions_ask(struct kbr_versions_test *vt, const struct kbr_api *
 	kbr_test_ask(tr);
 	r = tr->reply;
 	code = tr->req.slices_count ? 0 : kbr_versions_find_error(&r, api->response, version);
+	/* Its answer has no error: the broker closes the connection of a client. */
+	if (api->key == KBR_API_SHARE_CALLS && tr->req.refused)
+		code = KBR_KAFKA_CLUSTER_AUTHORIZATION;
 	kbr_test_release(tr);
 	return code;
 }

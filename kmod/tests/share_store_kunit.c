@@ -1,0 +1,246 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* The states of a share group at its coordinator: claims, leases, failing disks and allocations, deleted topics. */
+#include <kunit/test.h>
+#include <linux/sched.h>
+
+#include "codec/share_state.h"
+#include "groups/group_offsets.h"
+#include "groups/share_config.h"
+#include "groups/share_group.h"
+#include "groups/share_store.h"
+#include "tests/lib/group_test.h"
+
+/** struct kbr_sst - the leader of t/0, with its @claim; its last one gave it @flags and @start, -1 an empty state */
+struct kbr_sst {
+	struct kbr_group_test *gt;
+	struct kbr_share_claim claim;
+	u8 flags;
+	s64 start;
+};
+
+static s16 kbr_sst_await(s16 code, struct kbr_group_wait *wait)
+{
+	if (!code && wait->group && !kbr_gt_until(kbr_group_delete_again(wait, &code)))
+		code = KBR_KAFKA_TIMED_OUT;
+	kbr_group_wait_drop(wait);
+	return code;
+}
+
+static s16 kbr_sst_workers(struct kbr_sst *st, u32 count, u8 flags)
+{
+	struct kbr_share_workers workers = {
+		.group = st->claim.group, .count = count, .flags = flags, .holder = KBR_HOLDER_NONE,
+	};
+	struct kbr_group_wait wait = {};
+
+	memcpy(workers.topic_id, st->claim.topic_id, sizeof(workers.topic_id));
+	return kbr_sst_await(kbr_share_store_workers(st->gt->broker, &workers, &wait), &wait);
+}
+
+static s16 kbr_sst_claim(struct kbr_sst *st, u64 token)
+{
+	u8 buf[128];
+	struct kbr_wire_writer answer = { .buf = buf, .size = sizeof(buf), .max = sizeof(buf) };
+	struct kbr_group_wait wait = {};
+	struct kbr_share_summary sum;
+	struct kbr_wire_reader r;
+	struct kbr_str state;
+	s16 code;
+
+	st->claim.token = token;
+	code = kbr_share_store_claim(st->gt->broker, &st->claim, &answer, &wait);
+	kbr_wire_reader_init(&r, buf, answer.len, false);
+	st->flags = kbr_get_s8(&r);
+	state = kbr_get_bytes(&r);
+	st->claim.seq = kbr_get_s64(&r);
+	st->start = kbr_share_state_check(&state, &sum) ? -1 : sum.start;
+	return kbr_sst_await(code, &wait);
+}
+
+/* @seq counts from the last claim. With 0 it only checks the claim. */
+static s16 kbr_sst_write(struct kbr_sst *st, u64 token, u64 seq, s64 start)
+{
+	u8 buf[128];
+	struct kbr_wire_writer w = { .buf = buf, .size = sizeof(buf), .max = sizeof(buf) };
+	struct kbr_share_claim claim = st->claim;
+	struct kbr_group_wait wait = {};
+
+	kbr_share_state_put_start(&w, start);
+	claim.token = token;
+	claim.seq += seq;
+	claim.state = (struct kbr_str) { .at = buf, .len = seq ? w.len : -1 };
+	return kbr_sst_await(kbr_share_store_write(st->gt->broker, &claim, &w, &wait), &wait);
+}
+
+static struct kbr_sst kbr_sst_begin(struct kunit *test)
+{
+	struct kbr_sst st = { .gt = kbr_gt_begin(test, "0"), .claim = { .group = kbr_gt_str("g"), .leader_epoch = 5 } };
+	struct kbr_topic *topic = kbr_test_topic(st.gt->tb, "t");
+
+	memcpy(st.claim.topic_id, topic->id, sizeof(topic->id));
+	kbr_topic_put(topic);
+	KUNIT_EXPECT_EQ(test, kbr_sst_claim(&st, 1), KBR_KAFKA_GROUP_ID_NOT_FOUND);
+	KUNIT_ASSERT_EQ(test, kbr_sst_workers(&st, 1, 0), 0);
+	KUNIT_ASSERT_EQ(test, kbr_sst_claim(&st, 1), 0);
+	return st;
+}
+
+static void kbr_sst_test_claims(struct kunit *test)
+{
+	struct kbr_sst st = kbr_sst_begin(test);
+
+	KUNIT_EXPECT_TRUE(test, st.start == -1 && st.flags == KBR_SHARE_QUEUE);
+	KUNIT_EXPECT_EQ(test, kbr_sst_write(&st, 1, 2, 20), 0);
+	KUNIT_EXPECT_EQ(test, kbr_sst_write(&st, 1, 3, -5), KBR_KAFKA_INVALID_REQUEST);
+	KUNIT_EXPECT_EQ(test, kbr_sst_workers(&st, 2, KBR_SHARE_MAY_CREATE), 0);
+	kbr_gt_restart(st.gt, true);
+	/* Neither a repeated claim nor a late write changes the state. */
+	KUNIT_EXPECT_EQ(test, kbr_sst_write(&st, 1, 1, 10), KBR_KAFKA_FENCED_STATE_EPOCH);
+	KUNIT_EXPECT_EQ(test, kbr_sst_claim(&st, 1), 0);
+	/* A standalone broker is not fenced by its own epochs. */
+	st.claim.leader_epoch = 0;
+	KUNIT_EXPECT_EQ(test, kbr_sst_claim(&st, 2), 0);
+	KUNIT_EXPECT_EQ(test, st.start, 20);
+	KUNIT_EXPECT_EQ(test, kbr_sst_write(&st, 1, 4, 40), KBR_KAFKA_FENCED_STATE_EPOCH);
+	st.claim.partition = 9;
+	KUNIT_EXPECT_EQ(test, kbr_sst_claim(&st, 3), 0);
+	KUNIT_EXPECT_TRUE(test, st.start == 0 && st.flags == (KBR_SHARE_QUEUE | KBR_SHARE_MAY_CREATE));
+	kbr_gt_end(st.gt);
+}
+
+static void kbr_sst_test_delete(struct kunit *test)
+{
+	struct kbr_sst st = kbr_sst_begin(test);
+
+	KUNIT_EXPECT_EQ(test, kbr_gt_commit_txn(st.gt, 7, 0, 1), KBR_KAFKA_GROUP_ID_NOT_FOUND);
+	kbr_gt_pass(st.gt, KBR_SHARE_LEASE_MS - 1);
+	KUNIT_EXPECT_EQ(test, kbr_gt_delete(st.gt), KBR_KAFKA_NON_EMPTY_GROUP);
+	kbr_gt_pass(st.gt, 1);
+	KUNIT_EXPECT_EQ(test, kbr_gt_delete(st.gt), 0);
+	KUNIT_EXPECT_EQ(test, atomic64_read(&st.gt->broker->groups->coord.parts[st.gt->group->partition].live), 0);
+	kbr_gt_restart(st.gt, true);
+	KUNIT_EXPECT_EQ(test, kbr_sst_write(&st, 1, 0, 0), KBR_KAFKA_FENCED_STATE_EPOCH);
+	KUNIT_EXPECT_EQ(test, kbr_gt_commit(st.gt, NULL, "t", 0, 1), 0);
+	KUNIT_EXPECT_EQ(test, kbr_sst_workers(&st, 1, 0), KBR_KAFKA_INCONSISTENT_GROUP_PROTOCOL);
+	kbr_gt_end(st.gt);
+}
+
+/* A write or a sync fails. The state that the next request succeeds with outlives a power cut. */
+static void kbr_sst_test_disk(struct kunit *test)
+{
+	struct kbr_sst st = kbr_sst_begin(test);
+	unsigned int step;
+
+	for (step = 1; step <= 2; step++) {
+		KUNIT_ASSERT_TRUE(test, kbr_ram_fail(st.gt->tb->dir, step == 1 ? KBR_RAM_WRITE : KBR_RAM_SYNC, 0, 1,
+						     -EIO, "__consumer_offsets-1/00000000000000000000.log"));
+		KUNIT_EXPECT_EQ(test, kbr_sst_write(&st, 1, step, step), KBR_KAFKA_COORDINATOR_NOT_AVAILABLE);
+		KUNIT_ASSERT_TRUE(test, kbr_gt_until(!kbr_sst_claim(&st, 1)));
+		KUNIT_EXPECT_EQ(test, st.start, step);
+		kbr_gt_restart(st.gt, true);
+		KUNIT_EXPECT_EQ(test, kbr_sst_claim(&st, 1), 0);
+		KUNIT_EXPECT_EQ(test, st.start, step);
+	}
+	kbr_gt_end(st.gt);
+}
+
+/* The fixture's __consumer_offsets is not compacted. Most of it is outdated, and the numbers of appends wrap. */
+static void kbr_sst_test_rewrite(struct kunit *test)
+{
+	struct kbr_sst st = kbr_sst_begin(test);
+
+	kbr_group_lock(st.gt->group);
+	st.gt->group->seq = U32_MAX - 1;
+	kbr_group_unlock(st.gt->group);
+	st.claim.partition = KBR_TOPIC_PARTITIONS_MAX - 1;
+	KUNIT_EXPECT_EQ(test, kbr_sst_claim(&st, 1) ?: kbr_sst_workers(&st, 0, 0) ?: kbr_gt_delete(st.gt), 0);
+	st.claim.partition = 0;
+	KUNIT_EXPECT_EQ(test, kbr_sst_workers(&st, 1, 0) ?: kbr_sst_claim(&st, 2) ?: kbr_sst_write(&st, 2, 1, 7), 0);
+	kbr_groups_upkeep(st.gt->broker, st.gt->now);
+	kbr_gt_restart(st.gt, false);
+	KUNIT_EXPECT_EQ(test, kbr_sst_claim(&st, 3), 0);
+	KUNIT_EXPECT_EQ(test, st.start, 7);
+	kbr_gt_end(st.gt);
+}
+
+/* How many states the group has after @ms and an upkeep; -1: it is gone */
+static int kbr_sst_states_after(struct kbr_sst *st, s64 ms)
+{
+	struct kbr_group_info info;
+
+	kbr_gt_pass(st->gt, ms);
+	kbr_groups_upkeep(st->gt->broker, st->gt->now);
+	kbr_group_lock(st->gt->group);
+	kbr_group_info_locked(st->gt->group, &info);
+	kbr_group_unlock(st->gt->group);
+	return info.kind == KBR_GROUP_SHARE ? info.offsets : -1;
+}
+
+static void kbr_sst_test_expiry(struct kunit *test)
+{
+	struct kbr_sst st = kbr_sst_begin(test);
+	struct kbr_topic *topic = kbr_test_topic(st.gt->tb, "t");
+	const s64 day = 24 * 3600 * 1000;
+
+	/* Only a topic with records can be brought back. */
+	KUNIT_EXPECT_GE(test, kbr_test_produce(kbr_topic_partition(topic, 0), "v", KBR_ACKS_ALL), 0);
+	kbr_topic_put(topic);
+	KUNIT_EXPECT_EQ(test, kbr_sst_states_after(&st, 100 * day), 8);
+	WRITE_ONCE(st.gt->broker->config.deleted_retention_ms, 2 * day);
+	KUNIT_ASSERT_EQ(test, kbr_test_delete(st.gt->tb, "t"), 0);
+	KUNIT_EXPECT_EQ(test, kbr_sst_workers(&st, 1, 0), KBR_KAFKA_UNKNOWN_TOPIC_ID);
+	KUNIT_EXPECT_EQ(test, kbr_sst_states_after(&st, day), 8);
+	kbr_gt_restart(st.gt, false);
+	WRITE_ONCE(st.gt->broker->config.deleted_retention_ms, 2 * day);
+	KUNIT_EXPECT_EQ(test, kbr_sst_states_after(&st, day), 0);
+	kbr_gt_end(st.gt);
+}
+
+#if IS_ENABLED(CONFIG_FAILSLAB)
+static s16 kbr_sst_life(struct kbr_sst *st)
+{
+	return kbr_sst_workers(st, 1, 0) ?: kbr_sst_claim(st, 2) ?: kbr_sst_write(st, 2, 1, 1) ?:
+	       kbr_sst_workers(st, 0, 0) ?: kbr_gt_delete(st->gt);
+}
+
+/* Each allocation fails once. The next attempt succeeds, and nothing stays charged. */
+static void kbr_sst_test_no_memory(struct kunit *test)
+{
+	struct kbr_sst st = kbr_sst_begin(test);
+	unsigned int nth, left = 0;
+	size_t bytes;
+
+	KUNIT_ASSERT_EQ(test, kbr_sst_life(&st), 0);
+	bytes = st.gt->group->bytes;
+	for (nth = 1; !left; nth++) {
+		current->fail_nth = nth;
+		kbr_sst_life(&st);
+		left = current->fail_nth;
+		current->fail_nth = 0;
+		KUNIT_ASSERT_EQ_MSG(test, kbr_sst_life(&st), 0, "after allocation %u", nth);
+		KUNIT_ASSERT_EQ_MSG(test, st.gt->group->bytes, bytes, "after allocation %u", nth);
+	}
+	KUNIT_EXPECT_GT(test, nth, 20U);
+	kbr_gt_end(st.gt);
+}
+#endif
+
+static struct kunit_case kbr_sst_cases[] = {
+	KUNIT_CASE(kbr_sst_test_claims),
+	KUNIT_CASE(kbr_sst_test_delete),
+	KUNIT_CASE(kbr_sst_test_disk),
+	KUNIT_CASE(kbr_sst_test_rewrite),
+	KUNIT_CASE(kbr_sst_test_expiry),
+#if IS_ENABLED(CONFIG_FAILSLAB)
+	KUNIT_CASE(kbr_sst_test_no_memory),
+#endif
+	{}
+};
+
+static struct kunit_suite kbr_sst_suite = {
+	.name = "kbroker_share_store",
+	.exit = kbr_gt_exit,
+	.test_cases = kbr_sst_cases,
+};
+
+kunit_test_suite(kbr_sst_suite);
