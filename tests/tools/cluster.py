@@ -88,7 +88,7 @@ def lost(at, last, isr, elr=()):
 
 DONE = message(ANSWER, u32(A_ERROR, 0))
 STATE = message(
-    ANSWER, u32(A_ERROR, 0), attr(A_EPOCH, struct.pack(">Q", 5)), broker(1, "192.0.2.1", rack="north"), broker(2, "2001:db8::2", fenced=1),
+    ANSWER, u32(A_ERROR, 0), attr(A_EPOCH, struct.pack(">Q", 6)), broker(1, "192.0.2.1", rack="north"), broker(2, "2001:db8::2", fenced=1),
     broker(3, "192.0.2.3", stopping=1),
     nest(A_PARTITION, nest(A_REPLICA, text(REPLICA_TOPIC, "orders"), u32(REPLICA_PARTITION, 4),
                            ids(REPLICA_REPLICAS, 1, 2, 3), ids(REPLICA_ISR, 1, 2)), ids(A_TARGET, 2, 3)),
