@@ -2,6 +2,7 @@
 """Shared by the tests here: starts programs with configuration files of their own, and asks them by HTTP."""
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -19,6 +20,7 @@ from machine import free_port  # noqa: E402,F401
 CACHE = os.path.join(os.environ.get("KBROKER_CACHE") or os.path.join(
     os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "kbroker"), "apps")
 KAFKA = os.path.join(CACHE, "kafka")
+TOOLS = "org.apache.kafka.tools."
 JAVA = ("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx512m", "-Dlog4j2.level=INFO")
 
 
@@ -97,6 +99,38 @@ class Programs:
                 return log.read()
         except FileNotFoundError:
             return ""
+
+
+def tool(name, wanted, *argv, given=""):
+    """What it prints must match. GIVEN is its standard input."""
+    if "--bootstrap-server" not in argv:
+        argv += ("--bootstrap-server", BOOTSTRAP)
+    # their only messages about errors are what they print themselves
+    done = subprocess.run([*JAVA, "-Dlog4j2.level=ERROR", "-cp", f"{KAFKA}/*", *argv], input=given,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=120, check=False)
+    say(re.search(wanted, done.stdout, re.M), name, done.stdout)
+
+
+def franz_tests(pattern, cases, records):
+    """Run those of franz-go's own tests that match, with three brokers. Each of the cases must pass."""
+    with Programs() as programs:
+        try:
+            subprocess.run(["go", "test", "-c", "-vet=off", "-o", programs.path("kgo"),
+                            "github.com/twmb/franz-go/pkg/kgo"],
+                           cwd=f"{HERE}/go", check=True, timeout=280)
+        except (OSError, subprocess.SubprocessError) as error:
+            say(True, f"franz-go # SKIP its tests cannot be built here: {error}")
+            return
+        programs.start("kgo", programs.path("kgo"), "-test.v", f"-test.run={pattern}", "-test.timeout=600s",
+                       KGO_SEEDS=BOOTSTRAP, KGO_TEST_RF="3", KGO_TEST_MAX_TOPIC_PARTS="7",
+                       KGO_TEST_RECORDS=os.environ.get("KGO_TEST_RECORDS", str(records)))
+        status = programs.running["kgo"].wait()
+        log = programs.log("kgo")
+        found = {case: verdict for verdict, case in re.findall(r"--- (\w+): (\S+)", log)}
+        for case in cases:
+            equal(case, found.get(case), "PASS")
+        complaints = re.findall(r"^ +\w+_test\.go:\d+: (?!deleting|FAILED TESTING).*", log, re.MULTILINE)
+        say(status == 0, "no other test fails", "\n".join(complaints))
 
 
 def ask(method, url, document=None, kind="application/json"):

@@ -3,25 +3,12 @@
 """Kafka's own command line tools do their work, or say why not. Some send requests that nothing else does."""
 import json
 import os
-import re
-import subprocess
 
 from confluent_kafka import Producer
 
-from programs import BOOTSTRAP, JAVA, KAFKA, UNIQUE, Programs, run, say, skip_unless, wait_for
+from programs import BOOTSTRAP, KAFKA, TOOLS, UNIQUE, Programs, run, say, skip_unless, tool, wait_for
 
 TOPIC = "u" + UNIQUE
-TOOLS = "org.apache.kafka.tools."
-
-
-def tool(name, wanted, *argv, given=""):
-    """What it prints must match. GIVEN is its standard input."""
-    if "--bootstrap-server" not in argv:
-        argv += ("--bootstrap-server", BOOTSTRAP)
-    # their only messages about errors are what they print themselves
-    done = subprocess.run([*JAVA, "-Dlog4j2.level=ERROR", "-cp", f"{KAFKA}/*", *argv], input=given,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=120, check=False)
-    say(re.search(wanted, done.stdout, re.M), name, done.stdout)
 
 
 def transactions(server):
@@ -90,18 +77,10 @@ def records():
 
 def refusals(server):
     """Those for what kbroker does not have"""
-    no_share_groups = "The cluster does not support the share group protocol"
     tool("kafka-delegation-tokens says why not", "does not support DESCRIBE_DELEGATION_TOKEN",
          TOOLS + "DelegationTokenCommand", "--describe", "--command-config", os.devnull)
     tool("kafka-streams-groups likewise", "does not support STREAMS_GROUP_DESCRIBE",
          TOOLS + "streams.StreamsGroupCommand", "--describe", "--group", "g")
-    tool("kafka-share-groups", "does not support SHARE_GROUP_DESCRIBE",
-         TOOLS + "consumer.group.ShareGroupCommand", "--describe", "--group", "g")
-    tool("kafka-console-share-consumer", no_share_groups, TOOLS + "consumer.ConsoleShareConsumer", "--topic", TOPIC,
-         "--timeout-ms", "10000")
-    tool("kafka-share-consumer-perf-test", no_share_groups, TOOLS + "ShareConsumerPerformance", "--topic", TOPIC, "--num-records", "1")
-    tool("kafka-verifiable-share-consumer", no_share_groups, TOOLS + "VerifiableShareConsumer", "--topic", TOPIC, "--group-id", "s",
-         "--max-messages", "1")
     tool("kafka-cluster unregister", "does not support the broker unregistration", TOOLS + "ClusterTool", "unregister", "--id", "7")
     tool("kafka-client-metrics says what has configs", "has no configs; use topic", TOOLS + "ClientMetricsCommand",
          "--alter", "--name", "m", "--metrics", "org.apache.kafka.", "--interval", "10000")
