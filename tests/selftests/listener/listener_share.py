@@ -150,6 +150,10 @@ def devices(q):
     client.finish(left + jobs[:1])
     client.close()
     equal("and a worker that of the client", [brief(job) for job in remaining(q, q)], [(b"2", 2)])
+    ShareConsumer("theirs", [q]).join()
+    topic("added")
+    put("added", b"old")
+    equal("a topic that a device adds to a client's group begins at the log start", brief(Worker("added", "theirs").take()), (b"old", 1))
 
 
 def quotas(q):
