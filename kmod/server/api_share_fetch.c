@@ -123,7 +123,7 @@ static int kbr_share_request_acquire(struct kbr_request *req, const struct kbr_s
 	int ret = st->err;
 
 	sr->wants = true;
-	if (!ret && (sr->records <= 0 || (sr->bytes <= 0 && req->slices_count)))
+	if (!ret && (sr->records <= 0 || sr->bytes <= 0))
 		return 0;
 	*fetch = (struct kbr_share_fetch) {
 		.records_max = sr->records,
@@ -447,7 +447,7 @@ static bool kbr_share_request_get_limits(struct kbr_request *req)
 	if (req->header.version >= KBR_SHARE_FETCH_RENEWS)
 		sr->mode = kbr_get_s8(r);
 	sr->deadline = ktime_add_ms(req->received, clamp(wait_ms, 0, KBR_REQUEST_TIMEOUT_MS_MAX));
-	sr->records = allowed ? records : 0;
+	sr->records = allowed && bytes > 0 ? records : 0;
 	allowed = min_t(s64, allowed, READ_ONCE(kbr_request_broker(req)->config.fetch_bytes_max));
 	sr->bytes = clamp_t(s64, bytes, 0, allowed);
 	return !(wait_ms | bytes_min | bytes | records);

@@ -114,6 +114,7 @@ def modes(q):
     equal("batch_optimized rounds up to a batch", offsets(a.take(5, mode=BATCH_OPTIMIZED)), list(range(8)))
     first, second = (each.fetch(2).parts[q, 0] for each in (a, b))
     equal("with record_limit two members share a batch", (first.acquired, second.acquired, first.records), ([(8, 9, 1)], [(10, 11, 1)], second.records))
+    equal("a MaxBytes of 0 acquires nothing", a.fetch(size=0).jobs, [])
     equal("there is no third mode", a.fetch(mode=2).error, INVALID_REQUEST)
     topic("wide", 2)
     for partition in 0, 1:
