@@ -25,11 +25,13 @@ def start(name, *where):
 
 def served(name):
     web = Web()
+    wait_for(lambda: web.get("/state")["queues"])
     equal("the page lists the queue", named(web.get("/state")["queues"], "group", name)["queue"]["working"], 3)
     equal("and its holders", {job["pid"] for job in web.get(f"/group?name={name}")["jobs"]}, {os.getpid()})
     equal("a worker has no lag of its own", named(web.get("/state")["processes"], "pid", os.getpid())["lag_records"], None)
     web.end()
     web = Web(user=pwd.getpwnam("nobody"))
+    wait_for(lambda: web.get("/state")["queues"])
     group = web.get(f"/group?name={name}")
     equal("other users see the figures, and no holders", (group["queue"]["working"], "jobs" in group), (3, False))
     text = web.ask("/metrics", Accept="application/openmetrics-text")[1]
@@ -59,7 +61,9 @@ def figures(name):
         say(all(part in text for part in ("waiting\t4\n", f"dlq.{name}.{name}", f"\t{os.getpid()}\tlocal")), "also as text", text)
         text = kbroker("group", "list")
         say(f"{name}\tstable\tshare\t1\t1\t" in text, "the list has the group", text)
-        text = kbroker("top", "-i", "1")
+        screens = []
+        wait_for(lambda: screens.append(kbroker("top", "-i", "1")) or "\t4\t3\t1\t1\t1\t0\t" in screens[-1])
+        text = screens[-1]
         say("\t4\t3\t1\t1\t1\t0\t" in text and f"[{os.getpid()}]" in text, "top has a line for it", text)
         served(name)
         worker.ack(ACCEPT, jobs[3])
@@ -86,10 +90,10 @@ def age(name):
         os.write(fd, record(b"job", timestamp=int(time.time() * 1000) - hours * HOUR_MS))
     start(name, "--to-offset", "1")
     equal("the age is that of the first unfinished job", described(name)["queue"]["oldest_ms"] // HOUR_MS, 2)
-    say(f"Queue {name} has no workers" in attention(), "old jobs need attention")
+    say(wait_for(lambda: f"Queue {name} has no workers" in attention()), "old jobs need attention")
     kbroker("partition", "delete-records", name, "0", "--offset", "2")
     shows("deleted jobs are lost, also without a worker", name, lost=1, waiting=1)
-    say(f"Queue {name} lost 1 job " in attention(), "that needs attention")
+    say(wait_for(lambda: f"Queue {name} lost 1 job " in attention()), "that needs attention")
     with Worker(name, name) as worker:
         worker.take()
         shows("they are counted once", name, lost=1, waiting=0, working=1)

@@ -3,10 +3,12 @@
 """Each node of a cluster shows and changes a queue, whichever brokers coordinate it and have its partitions."""
 import os
 
-from cluster_nodes import leader_of, run
+from cluster_nodes import Node, leader_of, run
 from device_lib import equal, say, wait_for
 from queue_lib import ACCEPT, EXPLICIT, HOUR_MS, RELEASE, Worker, numbered, put
 from queue_view_lib import described, refused, shows
+
+Node.configs = ("offsets.topic.num.partitions=1",)
 
 
 def main(nodes):
@@ -34,6 +36,7 @@ def main(nodes):
                   [(partition, 2, 2, os.getpid(), here.id) for partition in range(3)])
         refused("a queue with a worker is not reset", "has members", other.run, "group", "reset-offsets", "g", "--all-topics", "--to-latest")
     shows("the figures stay without a worker", "g", other.run, waiting=6, working=0, delayed=3, accepted=3)
+    wait_for(lambda: described("g", other.run)["state"] == "empty")
     other.run("group", "reset-offsets", "g", "--all-topics", "--to-earliest")
     shows("a reset reaches all leaders", "g", here.run, waiting=12, delayed=0, accepted=0)
 

@@ -30,7 +30,10 @@ def place(nodes, name, *replicas, partition=0):
     ids = [node.id for node in replicas]
 
     def placed():
-        told = [metadata(node, [name]).get((name, partition), (-1, [])) for node in nodes]
+        try:
+            told = [metadata(node, [name]).get((name, partition), (-1, [])) for node in nodes]
+        except (OSError, EOFError):
+            return False
         if asked and all(leader == ids[0] and set(isr) == set(ids) for leader, isr in told):
             return True
         try:
@@ -161,4 +164,5 @@ def main(nodes):
 
 
 if __name__ == "__main__":
-    run(main)
+    # No node fails here, and a busy one must not lose its partitions.
+    run(main, **{"session.timeout.ms": 10000})

@@ -179,10 +179,13 @@ def acls(c):
 
 def main():
     set_broker("offsets.topic.num.partitions=1")
+    # Their members send no regular heartbeats.
+    for group in "deal", "o":
+        configure(group, "share.session.timeout.ms=600000")
     topic("t", 2)
     listen()
     c = ShareAdmin()
-    assert wait_for(lambda: not c.find("g")[0])
+    assert wait_for(lambda: not c.find("g")[0] and not c.groups()[0])
     for part in members, assignor, name_space, offsets, leaders, stored, memory, acls:
         c = part(c) or c
 
