@@ -160,23 +160,23 @@ static bool is_first(struct source *source, const struct kbroker_message *job)
 	return true;
 }
 
-/* 0 or an errno of J16 */
+/* 0 or a negative errno of J16 */
 static int give_back(struct redrive *r, const struct kbroker_message *job)
 {
 	int64_t give_up = kb_mono_ms() + r->timeout_ms;
 	int err;
 
 	if (!is_first(&r->source, job))
-		return EALREADY;
+		return -EALREADY;
 	if (!r->source.worker)
 		return 0;
 	do {
 		err = -kbroker_worker_ack(r->source.worker, job, KBROKER_ACK_REDRIVE, 0);
 		if ((err != ENOBUFS && err != EAGAIN && err != EALREADY) ||
 		    kb_mono_ms() >= (err == EALREADY ? r->source.settled : give_up))
-			return err;
+			return -err;
 	} while (!kb_poll(NULL, 0, AGAIN_MS));
-	return EINTR;
+	return -EINTR;
 }
 
 static int refused(const struct redrive *r, const struct kbroker_message *job, int err)
@@ -200,7 +200,7 @@ static int redrive_letter(struct redrive *r, struct box *box, const struct kb_le
 
 	if (found < 0)
 		return refused(r, &letter->job, -found);
-	err = found ? give_back(r, &letter->job) : ERANGE;
+	err = found ? -give_back(r, &letter->job) : ERANGE;
 	if (!err)
 		box->redriven++;
 	else if (err == EALREADY)
