@@ -83,6 +83,17 @@ def node():
     say(not re.search("system call|cannot write", read(f"{HOME}/log")), "nothing was refused to them", read(f"{HOME}/log"))
 
 
+def worker():
+    unit("kbroker-work@", re.sub("@SBINDIR@|@CONFDIR@", HOME, read(f"{TOP}/tools/systemd/kbroker-work@.service")))
+    write(f"{HOME}/work/packers.conf", "TOPIC=jobs\nOPTIONS=-j 2 --timeout 10m\n"
+          f"COMMAND=sh -c 'echo $KBROKER_GROUP $(cat) >{HOME}/begun; cat {HOME}/finish >{HOME}/finished'\n")
+    step("kbroker-work@.service runs a job", f"mkfifo {HOME}/begun {HOME}/finish && kbroker topic create jobs && "
+         f"echo one >/dev/kbroker/jobs/0 && systemctl start kbroker-work@packers && timeout 60 grep -x 'packers one' {HOME}/begun")
+    step("its stop waits for the job", "systemctl stop --no-block kbroker-work@packers && "
+         f"timeout 60 sh -c 'until grep \"waiting for 1 job\" {HOME}/log; do sleep 0.1; done; echo yes >{HOME}/finish' && "
+         f"systemctl stop kbroker-work@packers && grep yes {HOME}/finished && ! systemctl is-failed kbroker-work@packers")
+
+
 def hardened():
     unit("app", "[Service]\nType=oneshot\nPrivateDevices=yes\nExecStart=/bin/echo from a service\n" +
          block("StandardError=inherit") + re.sub("BindPaths.*", "", block("DeviceAllow")))
@@ -121,6 +132,7 @@ def main():
             wait_for(lambda: os.path.exists("/run/systemd/private"))
             init = int(read(f"/proc/{outer.pid}/task/{outer.pid}/children"))
             node()
+            worker()
             hardened()
             step("all stop", "systemctl stop kbroker kbrokerd kbroker-tlsd && ! systemctl is-failed kbroker kbrokerd kbroker-tlsd")
         finally:

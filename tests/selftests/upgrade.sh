@@ -81,8 +81,15 @@ if command -v kcat >/dev/null; then
 	check "a client consumes" wait_for 60 grep -q four "$T_TMP/consumed"
 fi
 check "a reader waits" wait_for 60 pid_waits $reader
+topic_create jobs --partitions 1
+echo 600 >/run/devices/jobs/0
+kbroker work jobs --group sleepers -j 2 -- sh -c 'echo begun; sleep "$(cat)"' >"$T_TMP/jobs" 2>&1 &
+worker=$!
+check "a worker is busy" wait_for 60 grep -q begun "$T_TMP/jobs"
 check "the module is replaced" kbroker upgrade --force --json
 cp "$T_TMP/out" "$T_TMP/upgrade"
+check "the worker gets its job again" wait_for 60 awk '/begun/ { n++ } END { exit n != 2 }' "$T_TMP/jobs"
+kill -KILL $worker
 diag "$(tr -d '\n' <"$T_TMP/upgrade")"
 check_equal "by the new build" "$(cat $loaded)" "$(modinfo -F srcversion kbroker)"
 check "it says how long the broker was stopped" grep -qE '"pause_ms": [1-9]' "$T_TMP/upgrade"

@@ -8,33 +8,15 @@ import errno
 import os
 import random
 import select
-import shutil
 import signal
 
 from device_lib import (BATCH, RECORD, Thread, batch, batch_records, equal, gzip_, info, kbroker, open_, position, record, run, say,
                         share, topic, txn_abort, txn_begin, txn_commit, wait_for)
-
-LIBRARY = os.path.join(os.path.dirname(shutil.which("kbroker")), "libkbroker.so.0")
-lib = ctypes.CDLL(LIBRARY)
-
-
-class Message(ctypes.Structure):
-    _fields_ = [("key", ctypes.c_void_p), ("key_len", ctypes.c_size_t), ("value", ctypes.c_void_p),
-                ("value_len", ctypes.c_size_t), ("headers", ctypes.c_void_p), ("headers_len", ctypes.c_size_t),
-                ("headers_count", ctypes.c_uint32), ("partition", ctypes.c_int32), ("offset", ctypes.c_int64),
-                ("timestamp", ctypes.c_int64), ("leader_epoch", ctypes.c_int32)]
+from library_lib import Header, Message, lib, text
 
 
 class Config(ctypes.Structure):
     _fields_ = [("size", ctypes.c_size_t), ("mount", ctypes.c_char_p), ("max_poll_ms", ctypes.c_uint32)]
-
-
-class Header(ctypes.Structure):
-    _fields_ = [("key", ctypes.c_void_p), ("key_len", ctypes.c_size_t), ("value", ctypes.c_void_p), ("value_len", ctypes.c_size_t)]
-
-
-def text(pointer, length):
-    return None if pointer is None else ctypes.string_at(pointer, length)
 
 
 class Member:

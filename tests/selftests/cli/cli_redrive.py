@@ -1,0 +1,129 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+"""The command "kbroker group redrive"."""
+import json
+import os
+import subprocess
+
+from clock_lib import DAY, later
+from device_lib import DEV, DIR, RECORD, Thread, equal, kbroker, lines_of, open_, record, say, topic, wait_for
+from queue_lib import DEAD, REJECT, Worker, brief, configure, numbered, put, remaining, run_parts, values_of
+
+
+def command(group, *options):
+    return subprocess.run(["kbroker", "group", "redrive", group, "--json", *options], capture_output=True, text=True, check=False)
+
+
+def counts(done):
+    return tuple(sum(each[key] for each in json.loads(done.stdout)) for key in ("redriven", "repeated", "gone"))
+
+
+def redrive(group, *options):
+    done = command(group, *options)
+    return done.stderr if done.returncode else counts(done)
+
+
+def reject(name, group, count, box=None):
+    """Returns the jobs, once their letters are written."""
+    def letters():
+        path = f"{DEV}/{box or f'dlq.{name}.{group}'}/all"
+        return lines_of(path).count(b"\n") if os.path.exists(path) else 0
+
+    before, jobs = letters(), []
+    with Worker(name, group) as worker:
+        for _ in range(count):
+            jobs.append(brief(worker.take()))
+            worker.ack(REJECT)
+        wait_for(lambda: letters() >= before + count)
+    return jobs
+
+
+def write(name, value, **fields):
+    fd = open_(f"{DEV}/{name}/0", os.O_WRONLY, RECORD)
+    os.write(fd, record(value, **fields))
+    os.close(fd)
+
+
+def usual(name):
+    write(name, b"a", key=b"k", headers=[(b"__dlq.errors.group", b"other")])
+    put(name, b"b")
+    reject(name, name, 2)
+    remaining(name, "other")
+    equal("--dry-run counts", kbroker("group", "redrive", name, "-n"), f"{name}: 2 jobs would be redriven from dlq.{name}.{name}\n")
+    equal("and changes nothing", (remaining(name, name), "__redrive" in kbroker("group", "list")), ([], False))
+    equal("the letters are redriven", redrive(name), (2, 0, 0))
+    kbroker("broker", "stop")
+    kbroker("broker", "start", "--dir", DIR)
+    equal("the jobs outlast a restart, and begin anew", (reject(name, name, 1), values_of(remaining(name, name))), ([(b"a", 1)], [b"b"]))
+    equal("another group gets nothing", remaining(name, "other"), [])
+    equal("the next run takes only the job that has failed again", (redrive(name), redrive(name)), ((1, 0, 0), (0, 0, 0)))
+    equal("no letter is deleted", lines_of(f"{DEV}/dlq.{name}.{name}/0"), b"a\nb\na\n")
+    kbroker("group", "delete", f"__redrive:{name}:{name}")
+    equal("without its place it reads all letters, and gives each job back once", (redrive(name), values_of(remaining(name, name))),
+          ((1, 2, 0), [b"a", b"b"]))
+
+
+def common(name):
+    topic("box", 2, "message.timestamp.type=LogAppendTime")
+    topic("second", 2)
+    put(name, b"early", b"a")
+    put("second", b"b", partition=1)
+    reject(name, name, 1)
+    configure(name, f"{DEAD}topic.name=box")
+    configure("bare", f"{DEAD}topic.name=box", f"{DEAD}copy.record.enable=false")
+    for source, group, count in (name, name, 1), ("second", name, 1), (name, "bare", 2):
+        reject(source, group, count, "box")
+    put("box", b"no letter")
+    for offset in b"", b"-1", b"9" * 30, None:
+        about = {b"topic": name.encode(), b"group": name.encode(), b"partition": b"0", b"offset": offset}
+        write("box", b"a", headers=[(b"__dlq.errors." + key, value) for key, value in about.items()])
+    equal("--topic picks from a common dead-letter topic", (redrive(name, "-t", "second"), values_of(remaining("second", name, 2))),
+          ((1, 0, 0), [b"b"]))
+    equal("the other topic's letters remain, also in the default topic", redrive(name), (2, 0, 0))
+    equal("so do another group's, which have no copies", (remaining(name, "bare"), redrive("bare")), ([], (2, 0, 0)))
+
+
+def gone(name):
+    put(name, b"a", b"b", b"c")
+    reject(name, name, 3)
+    kbroker("partition", "delete-records", name, "0", "--offset", "1")
+    equal("a record before the log start is gone", redrive(name, "-n"), (2, 0, 1))
+    kbroker("topic", "delete", name, "--now")
+    topic(name)
+    write(name, b"a", timestamp=1)
+    remaining(name, name)
+    done = command(name)
+    equal("other records at the same offsets are not redriven", (counts(done), remaining(name, name)), ((0, 0, 3), []))
+    advice = done.stderr.split("'")[1].replace("-- COMMAND", "--count 3 cat").split()
+    equal("the command that the warning names works on the letters", kbroker(*advice[1:]), "abc")
+
+
+def full(name):
+    configure(name, "share.partition.max.record.locks=3")
+    put(name, *numbered(10))
+    reject(name, name, 10)
+    done = command(name, "--timeout", "1s")
+    say((done.returncode, counts(done)) == (1, (3, 0, 0)) and "max.record.locks" in done.stderr, "a full queue ends the run", done.stderr)
+    rest = Thread(redrive, name)
+    equal("the next one goes on as a worker makes room", sorted(reject(name, name, 10)), [(value, 1) for value in numbered(10)])
+    say(isinstance(rest.result(), tuple), "and ends, although the jobs fail again", rest.result())
+
+
+def names(name):
+    say("cannot redrive group typo" in redrive("typo") and "typo" not in kbroker("group", "list"), "a typo creates no group")
+    kbroker("group", "reset-offsets", "readers", "--topic", name, "--to-earliest")
+    say("is a consumer group" in redrive("readers"), "a consumer group is refused")
+    group = "é " * 83
+    remaining(name, group)
+    equal("a group without letters has nothing to redrive", redrive(group), (0, 0, 0))
+    say("does not work on topic typo" in redrive(group, "--topic", "typo"), "a wrong topic is refused")
+    put(name, b"a")
+    reject(name, group, 1, json.loads(command(group).stdout)[0]["dead_letter_topic"])
+    equal("the longest name works", redrive(group), (1, 0, 0))
+    kbroker("broker", "alter", "--config", "offsets.retention.check.interval.ms=100", "--config", "offsets.retention.minutes=1")
+    with later(120 / DAY):
+        say(wait_for(lambda: "readers" not in kbroker("group", "list")), "the offsets of a consumer group expire")
+        equal("the command's place does not", redrive(group), (0, 0, 0))
+
+
+run_parts(usual, common, gone, full, names)
