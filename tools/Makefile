@@ -98,6 +98,11 @@ $(BUILD)/tests/kbroker-peers: $(TOP)/tests/bench/seconds/targets.c $(TOOL_OBJ) $
 	@mkdir -p $(dir $@)
 	@$(CC) $(TOOL_CFLAGS) $(LDFLAGS) -Wl,--wrap=kb_target_kafka -o $@ $^ $(KB_LIBS)
 
+# The workers of queues, for the same
+$(BUILD)/tests/kbroker-jobs: $(wildcard $(addprefix $(TOP)/tests/bench/seconds/,jobs*.c targets.c)) $(BUILD)/command.a $(ARCHIVES)
+	@mkdir -p $(dir $@)
+	@$(CC) $(TOOL_CFLAGS) $(LDFLAGS) -Wl,--wrap=kb_target_kafka -o $@ $^ $(KB_LIBS)
+
 $(BUILD)/kbrokerd: $(DAEMON_OBJ) $(NETLINK_OBJ) $(ARCHIVES)
 	@echo "  LD      $(notdir $@)"
 	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(DAEMON_LIBS)

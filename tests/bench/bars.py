@@ -33,9 +33,10 @@ def draw(title: str, note: str, groups: dict[str, dict[str, float]], columns: in
         parts.append(text(x + 16, y, name, 'font-weight="bold"'))
         for at, (broker, figure) in enumerate(figures.items()):
             y += LINE
+            colour = THEIRS if at and broker != "kbroker" else OURS
             length = max(1.0, (WIDTH // columns - names - FIGURE) * figure / max(figures.values()))
             parts += [text(x + names - 8, y, broker, 'text-anchor="end"'),
-                      f'<rect x="{x + names}" y="{y - 12}" width="{length:.1f}" height="15" fill="{THEIRS if at else OURS}"/>',
+                      f'<rect x="{x + names}" y="{y - 12}" width="{length:.1f}" height="15" fill="{colour}"/>',
                       text(x + names + length + 6, y, number(figure))]
     return ("<!-- SPDX-License-Identifier: GPL-2.0-only -->\n"
             f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{max(bottoms) + 20}" font-family="sans-serif" font-size="13">\n'

@@ -19,6 +19,10 @@ UNFAIR = (
     "Unfair to both: the machine's memory has huge pages, and its disk is a file that the host has allocated already. The memory "
     "of a peer is that of its process, with Kafka's heap of 1 GiB; kbroker's leaves out the kernel that it runs in.",
 )
+ACKNOWLEDGEMENTS = (
+    "Over the network kbroker answers an acknowledgement when it is on disk, which Kafka does only as 'Kafka, synced'. Workers of "
+    "NATS wait for no answer. Those of the device run in kbroker's machine, and wait for the disk once, at the end of the run."
+)
 
 
 def medians(row: dict[str, Any], figure: str, unit: float = 1) -> dict[str, float]:
@@ -48,6 +52,23 @@ def draw(path: str, title: str, note: str, groups: dict[str, dict[str, float]]) 
             out.write(bars.draw(title, note, groups, columns=2))
 
 
+def show_queues(results: dict[str, Any], folder: str, where: str) -> None:
+    lines, groups = [("load", "server", "jobs/s", "spread")], {}
+    for load, servers in results["queues"].items():
+        groups[load] = medians({"servers": servers}, "jobs_per_second")
+        for number, (name, rate) in enumerate(groups[load].items()):
+            rates = [each["jobs_per_second"] for each in servers[name]]
+            lines.append(("" if number else load, name, bars.number(rate), f"{(max(rates) - min(rates)) / rate:.0%}"))
+    print("\nQueues\n")
+    print_table(lines)
+    print("\n" + textwrap.fill(ACKNOWLEDGEMENTS, 110))
+    draw(f"{folder}/queues-rates.svg", "Queues: jobs of 100 bytes a second (more is better)", where,
+         {load: rates for load, rates in groups.items() if rates})
+    if results["takeovers"]:
+        queue, pipe = (statistics.median(each[key] for each in results["takeovers"]) for key in ("queue_us", "pipe_us"))
+        print(f"\nFrom SIGKILL to the job's next delivery: {queue:,.0f} µs, {queue / pipe:.2f} times a pipe's end of file ({pipe:,.0f} µs).")
+
+
 def show(results: dict[str, Any], folder: str) -> None:
     machine = MACHINES[results["machine"]]
     where = f"One partition. kbroker runs in {machine}, the peers on its host with {results['host']}."
@@ -61,6 +82,8 @@ def show(results: dict[str, Any], folder: str) -> None:
              {row["name"]: medians(row, "records_per_second") for row in rows if not row["rate"]})
         draw(f"{folder}/{part}-latency.svg", f"{title}: ms until 99 % are acknowledged (less is better)", where,
              {row["name"]: tails(row) for row in rows if row["rate"]})
+    if results["queues"]:
+        show_queues(results, folder, where)
     if results["facts"]:
         names = ["kbroker", *results["peers"], "floor"]
         print()

@@ -179,7 +179,11 @@ class Kafka(Server):
                 "replica.fetch.backoff.ms": 10,
                 # The files of one run must be gone before the next.
                 "log.segment.delete.delay.ms": 100, "log.initial.task.delay.ms": 100,
+                # Share groups are measured on one broker, and get their partition at once.
+                "offsets.topic.replication.factor": 1, "share.coordinator.state.topic.replication.factor": 1,
+                "share.coordinator.state.topic.min.isr": 1, "group.share.assignment.interval.ms": 0,
             }
+            shutil.rmtree(f"{path}.logs", ignore_errors=True)
             with open(path, "w", encoding="utf-8") as file:
                 file.writelines(f"{key}={value}\n" for key, value in settings.items())
             call([JAVA, "-XX:TieredStopAtLevel=1", "-cp", f"{JARS}/*", "kafka.tools.StorageTool", "format", "-t",

@@ -12,13 +12,12 @@
 #include "bench/kafka_client.h"
 #include "bench/target.h"
 #include "clients/listener.h"
+#include "nats.h"
 #include "tests/bench/bench_floor.h"
 
 /* About what Kafka's protocol adds to a batch, and what it answers, bytes */
 #define FLOOR_FRAMING	80
 #define FLOOR_ACK	84
-
-#define NATS_REPLY_MAX	8192
 
 /* ---- the floor ---- */
 
@@ -61,8 +60,7 @@ static ssize_t floor_take(struct kb_client *client, const uint8_t *bytes, size_t
 
 /* ---- NATS JetStream; only for producers ---- */
 
-/* Returns the length of the first line or message, 0 if it is incomplete. @payload is NULL for a line. */
-static size_t nats_parse(const char *bytes, size_t len, const char **payload)
+size_t nats_parse(const char *bytes, size_t len, const char **payload)
 {
 	const char *end = memchr(bytes, '\n', len);
 	size_t whole;
@@ -78,8 +76,7 @@ static size_t nats_parse(const char *bytes, size_t len, const char **payload)
 	return whole <= len ? whole : 0;
 }
 
-/* The connection gets the replies that are sent to the subject "r@inbox". */
-static int nats_connect(const struct kb_target *target, int *fd, unsigned int *inbox)
+int nats_connect(const struct kb_target *target, int *fd, unsigned int *inbox)
 {
 	static unsigned int last;
 
@@ -90,8 +87,8 @@ static int nats_connect(const struct kb_target *target, int *fd, unsigned int *i
 	return KB_OK;
 }
 
-static int nats_ask(const struct kb_target *target, const char *verb, const char *stream, const char *request,
-		    char reply[NATS_REPLY_MAX])
+int nats_ask(const struct kb_target *target, const char *verb, const char *stream, const char *request,
+	     char reply[NATS_REPLY_MAX])
 {
 	const char *payload = NULL;
 	size_t len = 0, at = 0, whole = 0;
@@ -101,7 +98,7 @@ static int nats_ask(const struct kb_target *target, const char *verb, const char
 
 	if (nats_connect(target, &fd, &inbox))
 		return KB_REFUSED;
-	dprintf(fd, "PUB $JS.API.STREAM.%s.%s r%u %zu\r\n%s\r\n", verb, stream, inbox, strlen(request), request);
+	dprintf(fd, "PUB $JS.API.%s.%s r%u %zu\r\n%s\r\n", verb, stream, inbox, strlen(request), request);
 	while (!(whole && payload) && got > 0) {
 		whole = nats_parse(reply + at, len - at, &payload);
 		at += whole;
@@ -127,7 +124,7 @@ static int nats_create(struct kb_target *target, const struct kb_load *load)
 	snprintf(request, sizeof(request),
 		 "{\"name\": \"%s\", \"subjects\": [\"s\"], \"storage\": \"file\", \"num_replicas\": %" PRId64 "}",
 		 load->topic, load->replicas);
-	if (nats_ask(target, "CREATE", load->topic, request, reply))
+	if (nats_ask(target, "STREAM.CREATE", load->topic, request, reply))
 		return KB_REFUSED;
 	leader = strstr(reply, "\"leader\":");
 	if (load->replicas > 1 && (!leader || sscanf(leader, "\"leader\":\"%" SCNu16, &address->port) != 1))
@@ -139,7 +136,7 @@ static int nats_remove(struct kb_target *target, const struct kb_load *load)
 {
 	char reply[NATS_REPLY_MAX];
 
-	return nats_ask(target, "DELETE", load->topic, "", reply);
+	return nats_ask(target, "STREAM.DELETE", load->topic, "", reply);
 }
 
 /* The protocol has no batches: a request is as many messages as the batch has records. */

@@ -1,0 +1,18 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* The protocol of NATS, as far as targets.c has it. */
+#ifndef KBROKER_BENCH_NATS_H
+#define KBROKER_BENCH_NATS_H
+
+#include "bench/target.h"
+
+#define NATS_REPLY_MAX	8192
+
+/* Returns the length of the first line or message, 0 if it is incomplete. @payload is NULL for a line. */
+size_t nats_parse(const char *bytes, size_t len, const char **payload);
+/* The connection gets the replies that are sent to the subject "r@inbox". */
+int nats_connect(const struct kb_target *target, int *fd, unsigned int *inbox);
+/* A request to JetStream's API; KB_OK or KB_REFUSED (reported) */
+int nats_ask(const struct kb_target *target, const char *verb, const char *stream, const char *request,
+	     char reply[NATS_REPLY_MAX]);
+
+#endif /* KBROKER_BENCH_NATS_H */

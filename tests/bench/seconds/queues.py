@@ -1,0 +1,80 @@
+# SPDX-License-Identifier: GPL-2.0-only
+"""Queues: the ways to take jobs, one run of each, and where kbroker's machine spends its time in a run."""
+import bisect
+import collections
+import dataclasses
+import json
+import signal
+import subprocess
+import time
+
+from bench_lib import BUILD, call
+from loads import Figures
+from servers import DATA, Kafka, Kbroker, Machine, Server
+
+JOBS_CLIENT = f"{BUILD}/tools/tests/kbroker-jobs"
+# Workers, and the jobs that each takes at a time. Together they stay below the limit of 2,000 unfinished jobs.
+SHAPES = ((1, 1), (64, 1), (1, 500), (64, 25))
+JOBS_MAX = 3_000_000
+KILLS_A_SECOND = 100
+
+
+def shape_name(workers: int, take: int) -> str:
+    return f"{workers} worker{'s' * (workers > 1)}, {take} job{'s' * (take > 1)} at a time"
+
+
+@dataclasses.dataclass
+class Way:
+    """A server, and how kbroker-jobs takes its jobs"""
+    name: str
+    server: Server
+    how: str
+    rates: dict[tuple[int, int], float] = dataclasses.field(default_factory=dict)
+
+    def once(self, workers: int, take: int, jobs: float, seconds: float) -> Figures:
+        numbers = f"{workers} {take} {min(int(jobs) + 1, JOBS_MAX)} {seconds * 1000:.0f}"
+        if isinstance(self.server, Kbroker) and self.how == "device":
+            output = self.server.machine.run(f"{JOBS_CLIENT} device devices {numbers}")
+        else:
+            output = call([JOBS_CLIENT, self.how, self.server.target(False), *numbers.split()])
+        found: Figures = json.loads(output)
+        found["jobs_per_second"] = self.rates[workers, take] = found["jobs"] / found["seconds"]
+        return found
+
+    def run(self, workers: int, take: int, seconds: float) -> Figures:
+        """The queue is filled first, with as many jobs as the run before would have done in that time."""
+        if (workers, take) not in self.rates:
+            self.once(workers, take, min(seconds, 1) * 5000 * take ** 0.5, seconds / 4 + 0.001)
+        return self.once(workers, take, self.rates[workers, take] * seconds, seconds)
+
+
+def ways_of(server: Server) -> list[Way]:
+    if isinstance(server, Kbroker):
+        return [Way("kbroker, device", server, "device"), Way("kbroker", server, "kafka")]
+    if isinstance(server, Kafka):
+        return [Way("Kafka", server, "kafka"), Way("Kafka, synced", server, "kafka-synced")]
+    return [Way("NATS", server, "nats")]
+
+
+def takeover(machine: Machine, seconds: float) -> Figures:
+    return dict(json.loads(machine.run(f"{JOBS_CLIENT} takeover devices 1 1 {int(seconds * KILLS_A_SECOND) + 1} 1")))
+
+
+def profile(machine: Machine, way: Way, workers: int, take: int, seconds: float) -> None:
+    """A user-mode kernel is a program of the host, so the host's perf sees the addresses of its functions."""
+    symbols = sorted((int(line.split()[0], 16), line.split()[2]) for line in machine.run("cat /proc/kallsyms").splitlines())
+    with subprocess.Popen(["perf", "record", "-qaBN", "-e", "cpu-clock", "-k", "realtime", "-o", f"{DATA}/perf"]) as perf:
+        try:
+            time.sleep(1)
+            run = way.run(workers, take, seconds)
+        finally:
+            perf.send_signal(signal.SIGINT)
+    spent: collections.Counter[str] = collections.Counter()
+    for line in call(["perf", "script", "-i", f"{DATA}/perf", "-F", "comm,time,period,ip"]).splitlines():
+        *program, when, ns, address = line.split()
+        if 0 <= run["ended"] - float(when.rstrip(":")) <= run["seconds"]:
+            at = bisect.bisect(symbols, (int(address, 16) + 1, ""))
+            spent[symbols[at - 1][1] if 0 < at < len(symbols) else f"(host: {' '.join(program)})"] += int(ns)
+    print(f"\n{way.name}, {shape_name(workers, take)}: ns a job")
+    for name, total in spent.most_common(30):
+        print(f"{total / run['jobs']:12.1f} {name}")
