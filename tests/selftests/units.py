@@ -85,7 +85,7 @@ def node():
 
 def worker():
     unit("kbroker-work@", re.sub("@SBINDIR@|@CONFDIR@", HOME, read(f"{TOP}/tools/systemd/kbroker-work@.service")))
-    write(f"{HOME}/work/packers.conf", "TOPIC=jobs\nOPTIONS=-j 2 --timeout 10m\n"
+    write(f"{HOME}/workers/packers.conf", "TOPIC=jobs\nOPTIONS=-j 2 --timeout 10m\n"
           f"COMMAND=sh -c 'echo $KBROKER_GROUP $(cat) >{HOME}/begun; cat {HOME}/finish >{HOME}/finished'\n")
     step("kbroker-work@.service runs a job", f"mkfifo {HOME}/begun {HOME}/finish && kbroker topic create jobs && "
          f"echo one >/dev/kbroker/jobs/0 && systemctl start kbroker-work@packers && timeout 60 grep -x 'packers one' {HOME}/begun")
