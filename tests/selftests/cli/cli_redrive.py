@@ -120,7 +120,8 @@ def names(name):
     put(name, b"a")
     reject(name, group, 1, json.loads(command(group).stdout)[0]["dead_letter_topic"])
     equal("the longest name works", redrive(group), (1, 0, 0))
-    kbroker("broker", "alter", "--config", "offsets.retention.check.interval.ms=100", "--config", "offsets.retention.minutes=1")
+    kbroker("broker", "stop")
+    kbroker("broker", "start", "--dir", DIR, "--config", "offsets.retention.check.interval.ms=100", "--config", "offsets.retention.minutes=1")
     with later(120 / DAY):
         say(wait_for(lambda: "readers" not in kbroker("group", "list")), "the offsets of a consumer group expire")
         equal("the command's place does not", redrive(group), (0, 0, 0))

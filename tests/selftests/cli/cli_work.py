@@ -11,7 +11,7 @@ import tempfile
 from pathlib import Path
 
 from device_lib import DEV, DIR, RECORD, equal, kbroker, open_, record, say, wait_for
-from queue_lib import NO_PAUSE, Worker, brief, configure, dead_letters, numbered, put, remaining, run_parts
+from queue_lib import NO_PAUSE, Worker, brief, configure, dead_letters, numbered, outcome, put, remaining, run_parts
 
 # The command prints the pid of a child, and succeeds when that has ended.
 WAITS = "sleep 600 & echo $!; wait"
@@ -157,6 +157,11 @@ def refusals(name):
     with Worker(name, "completed"):
         equal("groups and commands are completed", [kbroker("completion", "words", "--", "work", name, *words)
                                                     for words in (("--group", "compl"), ("--", ""))], ["completed\n", ":command\n"])
+    kbroker("broker", "alter", "--config", "group.memory.max.bytes=65536")
+    workers = []
+    outcome(workers.extend, (Worker(name, f"{number:0200}") for number in range(400)))
+    ends("a lack of memory names the config", start(name, f"--idle 1s --group {'x' * 249}", "true"), 1, "raise group.memory.max.bytes")
+    kbroker("broker", "alter", "--delete-config", "group.memory.max.bytes")
 
 
 def restart(name):

@@ -89,6 +89,7 @@ def main(nodes):
     os.close(fd)
     fails("J2 nor are there queues", errno.EOPNOTSUPP, os.open, f"/dev/{nodes[1].name}/t/+workers", os.O_RDONLY)
     say(ShareAdmin((nodes[1].address, PORT)).alter("early", "t", {0: 0})[0], "or share groups")
+    say(refused(nodes[1], "work", "t", "--group", "workers", "true"), "which a worker explains")
     say(make_offsets(nodes) and not compacted(nodes[0], OFFSETS), "committed offsets are not compacted")
     say(wait_for(lambda: raised(nodes[2])) and "cluster level 6" in cluster(nodes[1], "status"), "it is upgraded")
     say(wait_for(lambda: all(transaction_version((node.address, PORT)) == 2 for node in nodes)), "all announce transaction.version 2")
