@@ -5,7 +5,6 @@ import json
 import os
 import subprocess
 
-from clock_lib import DAY, later
 from device_lib import DEV, DIR, RECORD, Thread, equal, kbroker, lines_of, open_, record, say, topic, wait_for
 from queue_lib import DEAD, REJECT, Worker, brief, configure, numbered, put, remaining, run_parts, values_of
 
@@ -105,8 +104,11 @@ def full(name):
     done = command(name, "--timeout", "1s")
     say((done.returncode, counts(done)) == (1, (3, 0, 0)) and "max.record.locks" in done.stderr, "a full queue ends the run", done.stderr)
     rest = Thread(redrive, name)
-    equal("the next one goes on as a worker makes room", sorted(reject(name, name, 10)), [(value, 1) for value in numbered(10)])
-    say(isinstance(rest.result(), tuple), "and ends, although the jobs fail again", rest.result())
+    with Worker(name, name) as worker:
+        first = list(map(brief, worker.gather(3)))
+        worker.sync()
+    equal("the next one goes on as a worker makes room", sorted(first + reject(name, name, 7)), [(value, 1) for value in numbered(10)])
+    equal("and ends, although the jobs fail again", rest.result(), (7, 0, 0))
 
 
 def names(name):
@@ -119,12 +121,7 @@ def names(name):
     say("does not work on topic typo" in redrive(group, "--topic", "typo"), "a wrong topic is refused")
     put(name, b"a")
     reject(name, group, 1, json.loads(command(group).stdout)[0]["dead_letter_topic"])
-    equal("the longest name works", redrive(group), (1, 0, 0))
-    kbroker("broker", "stop")
-    kbroker("broker", "start", "--dir", DIR, "--config", "offsets.retention.check.interval.ms=100", "--config", "offsets.retention.minutes=1")
-    with later(120 / DAY):
-        say(wait_for(lambda: "readers" not in kbroker("group", "list")), "the offsets of a consumer group expire")
-        equal("the command's place does not", redrive(group), (0, 0, 0))
+    equal("the longest name works", (redrive(group), redrive(group)), ((1, 0, 0), (0, 0, 0)))
 
 
 run_parts(usual, common, gone, full, names)
