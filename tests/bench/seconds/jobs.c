@@ -22,7 +22,8 @@
 #define FILL_AHEAD	32
 #define SETTLE_MS	300
 
-struct kb_state kb;
+static const struct kb_cmd command = { .summary = "measure a queue" };
+struct kb_state kb = { .cmd = &command };
 
 static const struct how {
 	const char *name;

@@ -16,6 +16,8 @@ JOBS_CLIENT = f"{BUILD}/tools/tests/kbroker-jobs"
 # Workers, and the jobs that each takes at a time. Together they stay below the limit of 2,000 unfinished jobs.
 SHAPES = ((1, 1), (64, 1), (1, 500), (64, 25))
 JOBS_MAX = 3_000_000
+# The first requests of all workers come at once, so a run with few of them would underrate a server.
+TURNS_MIN = 20
 KILLS_A_SECOND = 100
 
 
@@ -32,7 +34,7 @@ class Way:
     rates: dict[tuple[int, int], float] = dataclasses.field(default_factory=dict)
 
     def once(self, workers: int, take: int, jobs: float, seconds: float) -> Figures:
-        numbers = f"{workers} {take} {min(int(jobs) + 1, JOBS_MAX)} {seconds * 1000:.0f}"
+        numbers = f"{workers} {take} {min(max(int(jobs), TURNS_MIN * workers * take), JOBS_MAX)} {seconds * 1000:.0f}"
         if isinstance(self.server, Kbroker) and self.how == "device":
             output = self.server.machine.run(f"{JOBS_CLIENT} device devices {numbers}")
         else:
