@@ -164,6 +164,7 @@ int kbr_share_holder_apply(struct kbr_share_holder *holder, s32 partition, const
 	struct kbr_queue *queue = holder->queue;
 	struct kbr_share_part *sp = kbr_share_part_find(queue, partition);
 	int err;
+	u32 at;
 
 	if (ack->type != KBROKER_ACK_REDRIVE)
 		return IS_ERR(sp) || kbr_share_part_ack(holder, sp, ack, 1, 0, lock_ms) ? -ENOLCK : 0;
@@ -171,6 +172,10 @@ int kbr_share_holder_apply(struct kbr_share_holder *holder, s32 partition, const
 		return -EAGAIN;
 	if (ack->first < kbr_log_start(&sp->part->log) || ack->first >= kbr_log_end(&sp->part->log))
 		return -ERANGE;
+	/* A dead letter can be read before its job is finished. */
+	at = kbr_share_table_find(&sp->table, ack->first);
+	if (at < sp->table.count && sp->table.jobs[at].offset == ack->first && sp->table.jobs[at].state >= KBR_JOB_REJECTED)
+		return -EAGAIN;
 	kbr_share_part_reserve(queue, sp, 1);
 	err = kbr_share_table_redrive(&sp->table, ack->first);
 	if (!err)

@@ -149,7 +149,7 @@ def large(q):
         worker.ack(kind, job)
     equal("J10 a job that is too large for the topic does not hold up other dead letters", dead_values("small", 1), [b"fits"])
     equal("J10 if it was released, it is retried", [fail(worker, kind)[1:3] for kind in (RELEASE, ACCEPT)], [(2, 2), (2, 3)])
-    fails("J10 if it was rejected, it is kept", errno.EALREADY, worker.ack, REDRIVE, jobs[1])
+    fails("J10 if it was rejected, it is kept", errno.EAGAIN, worker.ack, REDRIVE, jobs[1])
     worker.sync()
     worker.close()
     kbroker("broker", "stop", "--crash")

@@ -7,7 +7,7 @@
 #include "groups/queue.h"
 
 /* How long a coordinator may take to learn that the last worker has gone, and how often it is asked */
-#define LEAVING_MS	2000
+#define LEAVING_MS	5000
 #define LEAVING_STEP_MS	20
 
 const struct kb_queue_count kb_queue_counts[] = {

@@ -22,8 +22,6 @@
 
 #define READ_BYTES	16384
 #define AGAIN_MS	20
-/* A letter can be read a moment before its job counts as finished. */
-#define SETTLE_MS	1000
 /* The bookmark moves at least after so many letters. */
 #define STEP		1000
 
@@ -62,7 +60,6 @@ struct box {
  * @marker: name of the group that has its bookmarks
  * @marks: that group, if it exists
  * @seen: tree of the jobs that this run has given back
- * @settled: from this time on, an unfinished job does not just wait for its letter
  */
 struct source {
 	struct kb_topic_dev dev;
@@ -71,7 +68,6 @@ struct source {
 	char marker[KBROKER_GROUP_NAME_MAX + 1];
 	struct kb_groups marks;
 	void *seen;
-	int64_t settled;
 };
 
 /**
@@ -172,8 +168,7 @@ static int give_back(struct redrive *r, const struct kbroker_message *job)
 		return 0;
 	do {
 		err = -kbroker_worker_ack(r->source.worker, job, KBROKER_ACK_REDRIVE, 0);
-		if ((err != ENOBUFS && err != EAGAIN && err != EALREADY) ||
-		    kb_mono_ms() >= (err == EALREADY ? r->source.settled : give_up))
+		if ((err != ENOBUFS && err != EAGAIN) || kb_mono_ms() >= give_up)
 			return -err;
 	} while (!kb_poll(NULL, 0, AGAIN_MS));
 	return -EINTR;
@@ -186,6 +181,9 @@ static int refused(const struct redrive *r, const struct kbroker_message *job, i
 	if (err == ENOBUFS) {
 		cause = "the partition has as many unfinished jobs as share.partition.max.record.locks allows";
 		hint = "let workers finish them, then run the command again for the rest";
+	} else if (err == EAGAIN) {
+		cause = "its partition has no leader, or it waits for another dead letter";
+		hint = "'kbroker group describe' says why; then run the command again for the rest";
 	} else if (err == EINTR) {
 		cause = "interrupted";
 		hint = "run the command again for the rest";
@@ -351,7 +349,6 @@ static int redrive_topic(struct redrive *r, const char *topic, const char *confi
 	count = configured && strcmp(configured, usual) ? 2 : 1;
 	for (i = 0; i < count && ret == KB_OK; i++)
 		ret = open_box(r, &boxes[i]);
-	r->source.settled = kb_mono_ms() + SETTLE_MS;
 	for (i = 0; i < count; i++) {
 		if (ret == KB_OK && (boxes[i].reader || i == count - 1))
 			ret = redrive_box(r, &boxes[i]);
@@ -372,6 +369,10 @@ static int redrive_group(struct redrive *r, const struct kb_group *group)
 	for (i = 0; i < group->count && ret == KB_OK; i++) {
 		const struct kb_group_offset *at = &group->offsets[i];
 
+		/* A replica that is behind would make the records of letters look gone. */
+		if (KB_QUEUE(at->queue, LEADER_ERROR) > 0 && (!only || !strcmp(only, at->topic)))
+			return kb_fail(EAGAIN, "run the command again when it does",
+				       "the leader of %s-%" PRId32 " does not answer", at->topic, at->partition);
 		configured = at->queue->dead_topic ?: configured;
 		if (i + 1 < group->count && !strcmp(at->topic, at[1].topic))
 			continue;
