@@ -276,6 +276,7 @@ static long call(int fd, unsigned long command, void *argument)
 		call(fd_of_step(), KBROKER_IOC_##name, &(type) { __VA_ARGS__ }); \
 	}
 #define FLAGS	.flags = ask_number("flags", "0")
+#define JOB	.offset = ask_number("offset", "0"), .partition = ask_number("partition", "-1")
 
 IOCTL(SET_ACKS, __s32, ask_number("acks", "-1"))
 IOCTL(GET_INFO, struct kbroker_info, .size = ask_range("size", "64", 0, sizeof(struct kbroker_info)))
@@ -289,8 +290,7 @@ IOCTL(SET_MAX_POLL, __u64, ask_number("ms", "1000"))
 IOCTL(GET_SHARE, struct kbroker_share, (uintptr_t)buffer_end - 64, ask_number("room", "16"), FLAGS)
 IOCTL(SET_ISOLATION, __u32, ask_number("isolation", "0"))
 IOCTL(SET_WORKER, struct kbroker_worker_mode, ask_number("jobs", "4"), FLAGS)
-IOCTL(ACK, struct kbroker_ack, ask_number("offset", "0"), ask_number("partition", "-1"), ask_number("type", "1"),
-      ask_number("delay_ms", "0"), FLAGS)
+IOCTL(ACK, struct kbroker_ack, JOB, ask_number("type", "1"), ask_number("delay_ms", "0"), FLAGS)
 IOCTL(TXN_JOIN, __s32, ask_choice("what", "transaction none open") == 1 ? -1 :
 		       ask_choice("what", "transaction none open") ? fd_of_step() :
 		       opens[ask_range("of", "0", 0, SLOTS - 1)].txn)

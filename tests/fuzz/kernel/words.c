@@ -12,6 +12,7 @@
 #define TOPICS	"t u n n% t% __consumer_offsets __transaction_state __cluster_metadata a.b a_b .. x*249"
 #define IDS	"id:t id:u id:n id:n% id:__consumer_offsets id:__transaction_state id: null"
 #define GROUPS	"g h g% g# x*249"
+#define QUEUES	"t/+q t/+q t/+g t/+s u/+q n/+q t/+q% t/+x*252 dlq.t.q/all dlq.t.q/+q __consumer_offsets/+q"
 #define TXNS	"x y x# x% null x*1024 x*1025"
 #define MEMBERS	"$member_id $member_id@0 $member_id@1 $member_id@2 $member_id% $leader m# m% m"
 #define USERS	"alice bob u% ANONYMOUS a=3Db a,b"
@@ -43,8 +44,7 @@ static const struct {
 	{ "fail:skip", NULL, "0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 17 20 24 30 40" },
 	{ "fail:count", NULL, "1 1 2 3 10 1000" },
 	{ "@(open|look):node", NULL,
-	  "t/0 t/1 t/all u/0 u/all t/@g t/@h u/@g n/0 n/all n/@g t/7 __consumer_offsets/0 t t/@x*260 "
-	  "t/+q t/+q t/+g t/+s u/+q n/+q t/+q% t/+x*252 dlq.t.q/all dlq.t.q/+q __consumer_offsets/+q" },
+	  "t/0 t/1 t/all u/0 u/all t/@g t/@h u/@g n/0 n/all n/@g t/7 __consumer_offsets/0 t t/@x*260 " QUEUES },
 	{ "SET_WORKER:jobs", NULL, "1 2 100 1024 1025" },
 	{ "ACK:type", NULL, "1 2 3 4 5 6" },
 	{ "ACK:@(partition|offset)", NULL, "-1 0 1 2 %" },
