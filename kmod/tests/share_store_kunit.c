@@ -192,7 +192,9 @@ static void kbr_sst_test_expiry(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_sst_states_after(&st, day), 8);
 	kbr_gt_restart(st.gt, false);
 	WRITE_ONCE(st.gt->broker->config.deleted_retention_ms, 2 * day);
-	KUNIT_EXPECT_EQ(test, kbr_sst_states_after(&st, day), 0);
+	KUNIT_EXPECT_LE(test, kbr_sst_states_after(&st, day), 0);
+	/* The group ends with its last topic, once its tombstone is on disk. */
+	KUNIT_EXPECT_TRUE(test, kbr_gt_until(kbr_sst_states_after(&st, 0) == -1));
 	kbr_gt_end(st.gt);
 }
 
