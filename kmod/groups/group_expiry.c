@@ -246,7 +246,8 @@ static int kbr_group_end_kept(struct kbr_group_ending *ending, const struct kbr_
 		return 0;
 	if (topic) {
 		name = (struct kbr_str) { .at = topic->name, .len = strlen(topic->name) };
-		if (!kbr_group_has_newer(group, entry, &name))
+		/* With offsets, a share group that has the name now would be loaded as a consumer group. */
+		if (!group->share && !kbr_group_has_newer(group, entry, &name))
 			err = kbr_group_rename(ending, entry, topic->id, &name, -1, true);
 		kbr_topic_put(topic);
 	}
