@@ -12,6 +12,7 @@
 
 struct kbr_group;
 struct kbr_group_member;
+struct kbr_group_parts;
 
 /** kbr_consumer_convert_locked() - a classic group, with its members, becomes a consumer group; Kafka's error */
 s16 kbr_consumer_convert_locked(struct kbr_group *group, s64 now, const char **why);
