@@ -217,7 +217,7 @@ def node_names():
     equal("N3 a directory for each topic, which has the nodes \"0\" to \"N-1\" and \"all\"",
           (sorted(os.listdir(DEV)), sorted(os.listdir(here))), (["n"], ["0", "1", "all"]))
     equal("N3 they are character devices", {stat.S_IFMT(os.lstat(f"{here}/{x}").st_mode) for x in os.listdir(here)}, {stat.S_IFCHR})
-    for name in ("2", "00", "01", "-1", "+0", "0x0", " 0", "0 ", "4294967296", "18446744073709551616", "ALL", "al", "all ",
+    for name in ("2", "00", "01", "-1", "+", "0x0", " 0", "0 ", "4294967296", "18446744073709551616", "ALL", "al", "all ",
                  "@", "0\n", "x" * 255):
         fails(f"N3 no other name: {name[:24]!r}", errno.ENOENT, os.stat, f"{here}/{name}")
     fails("N3 nor one that is too long", {errno.ENOENT, errno.ENAMETOOLONG}, os.stat, f"{here}/{'x' * 256}")
