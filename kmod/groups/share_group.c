@@ -212,8 +212,9 @@ void kbr_share_group_expire_locked(struct kbr_group *group, s64 now_ms)
 		kbr_topic_put(topic);
 		cond_resched();
 	}
-	/* Without a topic it has nothing to keep, and only takes a name and memory. */
-	if (group->state == KBR_GROUP_EMPTY && !group->share->self.dead && !kbr_share_entry_after(group, NULL, 0))
+	/* Without a topic it has nothing to keep, and only takes a name. After a load its members may still rejoin. */
+	if (group->state == KBR_GROUP_EMPTY && !group->share->self.dead && !kbr_share_entry_after(group, NULL, 0) &&
+	    now_ms - group->state_ms >= READ_ONCE(broker->config.offsets_check_ms))
 		kbr_share_log_bury_locked(group);
 	kbr_share_log_finish_locked(group, 0, NULL);
 }
