@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * The planner decides which replicas move where. It does no I/O, reads no clock and keeps
+ * nothing between calls, so the same input gives the same plan, in any thread.
+ *
+ * A plan has at most one move for each partition. The caller may start any of them and plan
+ * again: each move is safe by itself, and all of them together fit on the disks.
+ */
+#ifndef _KBROKERD_PLANNER_H
+#define _KBROKERD_PLANNER_H
+
+#include "election.h"
+
+/* No move fills a disk beyond this percentage */
+#define KBD_PLAN_FULL_PERCENT	85
+
+/** enum kbd_plan_state - the state of a broker; only one that is alive gets replicas and leaderships */
+enum kbd_plan_state {
+	KBD_PLAN_ALIVE,
+	KBD_PLAN_SILENT,	/* it is expected back, and keeps its replicas */
+	KBD_PLAN_MAINTENANCE,	/* likewise, whether it runs or not */
+	KBD_PLAN_DRAINING,	/* it gives up all its replicas */
+	KBD_PLAN_GONE,		/* its replicas are made again elsewhere */
+};
+
+/**
+ * struct kbd_plan_broker - a broker
+ * @id: node.id
+ * @rack: its rack; brokers with "" or NULL are in one rack
+ * @state: its state
+ * @newcomer: it gets its share with KBD_PLAN_SHARE
+ * @disk_size: bytes of its file system; 0 if that is not known, which sets no limit
+ * @disk_free: bytes that are free now; the planner subtracts what moves under way add
+ */
+struct kbd_plan_broker {
+	s32 id;
+	const char *rack;
+	enum kbd_plan_state state;
+	bool newcomer;
+	u64 disk_size;
+	u64 disk_free;
+};
+
+/**
+ * struct kbd_plan_partition - a partition
+ * @topic: any number for its topic; the partitions of a topic follow each other
+ * @transactions: the topic is __transaction_state
+ * @factor: number of replicas that it is to have; 0 keeps the number
+ * @leader: node.id of its leader, or KBD_NO_BROKER
+ * @bytes: size of one replica
+ * @replicas: its replicas; during a move the old ones (kbd_partition.from). A broker that is
+ *	not in the input counts as gone
+ * @target: the new replicas during a move; otherwise empty. The planner takes the move as done,
+ *	and replaces it only if a broker of @target is draining or gone
+ * @isr: in-sync replicas
+ */
+struct kbd_plan_partition {
+	u32 topic;
+	bool transactions;
+	u8 factor;
+	s32 leader;
+	u64 bytes;
+	struct kbd_set replicas;
+	struct kbd_set target;
+	struct kbd_set isr;
+};
+
+/** enum kbd_plan_wish - how much the plan does; each includes the first */
+enum kbd_plan_wish {
+	KBD_PLAN_REPAIR,	/* empty the brokers that are draining or gone, and reach the factors */
+	KBD_PLAN_SHARE,		/* move replicas and leaderships to newcomers, and to no others */
+	KBD_PLAN_EVEN,		/* even out racks, replicas, bytes and leaders */
+};
+
+/**
+ * struct kbd_plan_input - what the planner knows
+ * @wish: what it is to do
+ * @brokers: number of brokers, at most KBD_BROKERS_MAX
+ * @broker: the brokers
+ * @partitions: number of partitions
+ * @partition: the partitions
+ */
+struct kbd_plan_input {
+	enum kbd_plan_wish wish;
+	unsigned int brokers;
+	const struct kbd_plan_broker *broker;
+	u32 partitions;
+	const struct kbd_plan_partition *partition;
+};
+
+/** enum kbd_plan_reason - why a partition moves; the most urgent reason is the first */
+enum kbd_plan_reason {
+	KBD_MOVE_HEAL,		/* a replica is on a broker that is gone */
+	KBD_MOVE_FACTOR,	/* it has too few or too many replicas */
+	KBD_MOVE_DRAIN,		/* a replica is on a broker that is draining */
+	KBD_MOVE_RACK,		/* it can be in more racks */
+	KBD_MOVE_BALANCE,	/* brokers have unequal shares */
+	KBD_MOVE_LEADER,	/* only the order of its replicas changes */
+};
+
+/**
+ * struct kbd_plan_move - a reassignment
+ * @partition: index in kbd_plan_input.partition
+ * @reason: why it moves
+ * @copies: number of brokers in @target that have no replica yet; each copies the partition's bytes
+ * @target: for kbd_partition_reassign(). The first is the preferred leader, which the caller elects
+ */
+struct kbd_plan_move {
+	u32 partition;
+	enum kbd_plan_reason reason;
+	u8 copies;
+	struct kbd_set target;
+};
+
+/** enum kbd_plan_obstacle - why a partition cannot be healed, drained or given its factor */
+enum kbd_plan_obstacle {
+	KBD_STUCK_BROKERS,	/* too few brokers are alive */
+	KBD_STUCK_SPACE,	/* no suitable broker has room for it */
+	KBD_STUCK_RACK,		/* it would be in fewer racks until a broker is back or in sync */
+	KBD_STUCK_LEADER,	/* it has no leader to copy from */
+	KBD_STUCK_SILENT,	/* a move would not end, since a replica that stays is silent */
+};
+
+/**
+ * struct kbd_plan_stuck - a partition that the plan leaves short of the wish; it may have a move, too
+ * @partition: index in kbd_plan_input.partition
+ * @reason: KBD_MOVE_HEAL, KBD_MOVE_FACTOR or KBD_MOVE_DRAIN
+ * @obstacle: what is in the way
+ */
+struct kbd_plan_stuck {
+	u32 partition;
+	enum kbd_plan_reason reason;
+	enum kbd_plan_obstacle obstacle;
+};
+
+/**
+ * struct kbd_plan - the result. The wish is fulfilled if it is empty and no move is under way
+ * @moves: number of moves
+ * @move: the moves, urgent ones first
+ * @bytes: what they copy in all
+ * @stucks: number of partitions in @stuck
+ * @stuck: what cannot be done now
+ */
+struct kbd_plan {
+	u32 moves;
+	struct kbd_plan_move *move;
+	u64 bytes;
+	u32 stucks;
+	struct kbd_plan_stuck *stuck;
+};
+
+/** kbd_plan_make() - fill @plan, which the caller frees with kbd_plan_free() */
+void kbd_plan_make(const struct kbd_plan_input *input, struct kbd_plan *plan);
+void kbd_plan_free(struct kbd_plan *plan);
+
+/** kbd_plan_obstacle_text() - the obstacle and what to do about it, for the operator */
+const char *kbd_plan_obstacle_text(enum kbd_plan_obstacle obstacle);
+
+#endif /* _KBROKERD_PLANNER_H */
