@@ -233,6 +233,7 @@ struct kbd_rule {
 #define TEXT(_name, _max)	{ .name = (_name), .form = FORM_TEXT, .max = (_max) }
 #define IDS(_name)		{ .name = (_name), .form = FORM_IDS, .max = 4 * KBD_REPLICAS_MAX }
 #define NEST(_name, _rules)	{ .name = (_name), .form = FORM_NEST, RULES(_rules) }
+#define GOAL_NEST(_name, _rules) { .name = (_name), .form = FORM_NEST, RULES(_rules), .level = KBD_GOALS_LEVEL }
 #define UUID(_name)		NUMBER(_name, 16)
 #define NEW_NUMBER(_level, _name, _size) \
 	{ .name = (_name), .form = FORM_BYTES, .min = (_size), .max = (_size), .level = (_level) }
@@ -347,6 +348,50 @@ static const struct kbd_rule daemon_rules[KBD_DAEMON_END] = {
 	[KBD_DAEMON_LIFE]		= NUMBER("life", 4),
 };
 
+static const struct kbd_rule goal_rules[] = {
+	[KBD_GOAL_KIND]			= NUMBER("goal kind", 1),
+	[KBD_GOAL_OFF]			= NUMBER("goal off", 1),
+	[KBD_GOAL_NODE]			= NUMBER("goal node", 4),
+	[KBD_GOAL_TOPIC]		= TEXT("goal topic", KBROKER_TOPIC_NAME_MAX),
+	[KBD_GOAL_FACTOR]		= NUMBER("goal factor", 2),
+	[KBD_GOAL_RATE]			= NUMBER("goal rate", 8),
+	[KBD_GOAL_AFTER]		= NUMBER("goal after", 8),
+};
+
+static const struct kbd_rule progress_rules[] = {
+	[KBD_PROGRESS_MOVES]		= NUMBER("progress moves", 4),
+	[KBD_PROGRESS_BYTES]		= NUMBER("progress bytes", 8),
+	[KBD_PROGRESS_LEADERS]		= NUMBER("progress leaders", 4),
+	[KBD_PROGRESS_RATE]		= NUMBER("progress rate", 8),
+	[KBD_PROGRESS_HEAL]		= NUMBER("progress heal", 1),
+	[KBD_PROGRESS_AFTER]		= NUMBER("progress after", 8),
+	[KBD_PROGRESS_CANCELLED]	= NUMBER("progress cancelled", 8),
+};
+
+static const struct kbd_rule node_rules[] = {
+	[KBD_NODE_ID]			= NUMBER("node id", 4),
+	[KBD_NODE_FLAGS]		= NUMBER("node flags", 4),
+	[KBD_NODE_SILENT]		= NUMBER("node silent", 8),
+	[KBD_NODE_REPLICAS]		= NUMBER("node replicas", 4),
+	[KBD_NODE_LEADERS]		= NUMBER("node leaders", 4),
+	[KBD_NODE_BYTES]		= NUMBER("node bytes", 8),
+	[KBD_NODE_NEW_REPLICAS]		= NUMBER("node new-replicas", 4),
+	[KBD_NODE_NEW_LEADERS]		= NUMBER("node new-leaders", 4),
+	[KBD_NODE_NEW_BYTES]		= NUMBER("node new-bytes", 8),
+	[KBD_NODE_DISK_SIZE]		= NUMBER("node disk-size", 8),
+	[KBD_NODE_DISK_FREE]		= NUMBER("node disk-free", 8),
+	[KBD_NODE_DIRECTORY]		= UUID("node directory"),
+};
+
+static const struct kbd_rule move_rules[] = {
+	[KBD_MOVE_TOPIC]		= TEXT("move topic", KBROKER_TOPIC_NAME_MAX),
+	[KBD_MOVE_PARTITION]		= NUMBER("move partition", 4),
+	[KBD_MOVE_FROM]			= IDS("move from"),
+	[KBD_MOVE_TO]			= IDS("move to"),
+	[KBD_MOVE_BYTES]		= NUMBER("move bytes", 8),
+	[KBD_MOVE_FLAGS]		= NUMBER("move flags", 4),
+};
+
 static const struct kbd_rule message_rules[KBD_A_END] = {
 	[KBROKER_A_REQUEST_KIND]	= NUMBER("kind", 1),
 	[KBROKER_A_REQUEST_TOPIC]	= TEXT("topic", KBROKER_TOPIC_NAME_MAX),
@@ -395,6 +440,10 @@ static const struct kbd_rule message_rules[KBD_A_END] = {
 	[KBD_A_ENTRIES_INDEX]		= NEW_NUMBER(KBD_ENTRIES_LEVEL, "entries-index", 8),
 	[KBD_A_ENTRIES_FORGOTTEN]	= NEW_NUMBER(KBD_ENTRIES_LEVEL, "entries-forgotten", 8),
 	[KBD_A_LAST]			= NEW_NUMBER(KBD_RECOVER_LEVEL, "last", 1),
+	[KBD_A_GOAL]			= GOAL_NEST("goal", goal_rules),
+	[KBD_A_PROGRESS]		= GOAL_NEST("progress", progress_rules),
+	[KBD_A_NODE]			= GOAL_NEST("node", node_rules),
+	[KBD_A_MOVE]			= GOAL_NEST("move", move_rules),
 	[KBD_A_RECOVERING]		= NEW_NUMBER(KBD_RECOVER_LEVEL, "recovering", 1),
 	[KBD_A_FOUND]			= { .name = "found", .form = FORM_NEST, RULES(found_rules),
 					    .level = KBD_RECOVER_LEVEL },
@@ -560,6 +609,8 @@ static u32 kind_level(const struct kbd_message *msg)
 {
 	u8 request = kbd_u8(&msg->attr[KBROKER_A_REQUEST_KIND]);
 
+	if (msg->kind >= KBD_GOAL && msg->kind <= KBD_STEP)
+		return KBD_GOALS_LEVEL;
 	if (msg->kind == KBD_ISR)
 		return 2;
 	if (msg->kind == KBD_RECOVER || msg->kind == KBD_FOUND)

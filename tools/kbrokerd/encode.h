@@ -28,6 +28,7 @@
 #define KBD_LEVEL	6
 #define KBD_RECOVER_LEVEL 4
 #define KBD_COMPARE_LEVEL 5
+#define KBD_GOALS_LEVEL	6
 #define KBD_HEADER_SIZE	4
 #define KBD_WHY_SIZE	192
 
@@ -78,6 +79,25 @@ enum kbd_kind {
 	 * partition, leader, the present leader-epoch; KBD_A_EPOCH: the leader's broker epoch; KBD_A_UNCLEAN
 	 */
 	KBD_APPOINT,
+	/* level 6: set or cancel a goal; KBD_A_GOAL, see enum kbd_goal_kind. It may be repeated after EAGAIN. */
+	KBD_GOAL,
+	/*
+	 * level 6, never an entry: what the same KBD_GOAL would move, together with the goals that are set. It is
+	 * refused like that one, and answered like KBD_PROGRESS, but with a KBD_A_MOVE for each planned move as
+	 * far as they fit. EINPROGRESS: the controller is asking the brokers for their sizes; repeat it in 200 ms.
+	 */
+	KBD_PLAN,
+	/*
+	 * level 6, never an entry: the answer has KBD_A_PROGRESS, a KBD_A_GOAL for each goal that is not reached
+	 * (never of healing or maintenance), a KBD_A_NODE for each broker, a KBD_A_MOVE for each move under way,
+	 * and KBD_A_MESSAGE if something is stuck: why, and what to do. A command has finished when its goal is no
+	 * longer listed. Below the level the answer is EOPNOTSUPP, and EPROTO from older versions.
+	 */
+	KBD_PROGRESS,
+	/* level 6, never an entry: a broker's disk and logs; KBD_A_NODE: id, disk; KBD_A_MOVE each: partition, bytes */
+	KBD_SIZES,
+	/* level 6: the controller's next step towards the goals (goals.h) */
+	KBD_STEP,
 	KBD_KINDS
 };
 
@@ -116,7 +136,87 @@ enum kbd_attr_type {
 	KBD_A_FOUND,			/* snapshots: nest of KBD_A_PEER and KBD_A_TOPIC, see kbd_state.found */
 	KBD_A_DOUBTED,			/* snapshots: ids, kbd_partition.doubted */
 	KBD_A_UNCLEAN_EPOCH,		/* snapshots: u32, kbd_partition.unclean_epoch */
+	KBD_A_GOAL,			/* nest of enum kbd_goal_attr */
+	KBD_A_PROGRESS,			/* nest of enum kbd_progress_attr */
+	KBD_A_NODE,			/* nest of enum kbd_node_attr */
+	KBD_A_MOVE,			/* nest of enum kbd_move_attr */
 	KBD_A_END
+};
+
+/** enum kbd_goal_kind - what an operator can ask for. The first four take KBD_GOAL_RATE. */
+enum kbd_goal_kind {
+	/*
+	 * Even out the cluster; with KBD_GOAL_FACTOR all topics get at least so many replicas. KBD_GOAL_OFF
+	 * cancels this kind and the next two, and undoes their moves that are under way; ENOENT if there are none.
+	 */
+	KBD_TO_REBALANCE = 1,
+	KBD_TO_REPLICATE,	/* KBD_GOAL_TOPIC gets exactly KBD_GOAL_FACTOR replicas */
+	/* The message has KBD_A_MOVE each: topic, partition, to. They are added to those of earlier messages. */
+	KBD_TO_MOVE,
+	/*
+	 * Drain KBD_GOAL_NODE, alive or not, and remove its broker and then its daemon. Both keep running, but that
+	 * daemon reaches no controller any more. ENOENT: there is no such broker. KBD_GOAL_OFF cancels.
+	 */
+	KBD_TO_LEAVE,
+	KBD_TO_HEAL,		/* switch healing on, or KBD_GOAL_OFF; without KBD_GOAL_AFTER that time stays */
+	KBD_TO_MAINTAIN,	/* begin the maintenance of KBD_GOAL_NODE, or end it with KBD_GOAL_OFF */
+};
+
+/** enum kbd_goal_attr - attributes of a goal */
+enum kbd_goal_attr {
+	KBD_GOAL_KIND = 1,		/* u8: enum kbd_goal_kind */
+	KBD_GOAL_OFF,			/* u8 */
+	KBD_GOAL_NODE,			/* u32: node.id */
+	KBD_GOAL_TOPIC,			/* name */
+	KBD_GOAL_FACTOR,		/* u16 */
+	KBD_GOAL_RATE,			/* u64: bytes per second and broker, until all moves have ended; 0: no limit */
+	KBD_GOAL_AFTER,			/* u64: milliseconds of silence after which a node is replaced */
+	KBD_GOAL_END
+};
+
+/** enum kbd_progress_attr - what is left to do, including the moves under way and those of healing */
+enum kbd_progress_attr {
+	KBD_PROGRESS_MOVES = 1,		/* u32: partitions whose replicas change; missing until there is a plan */
+	KBD_PROGRESS_BYTES,		/* u64: bytes to copy; likewise */
+	KBD_PROGRESS_LEADERS,		/* u32: partitions that only get another preferred leader; likewise */
+	KBD_PROGRESS_RATE,		/* u64: the limit, as KBD_GOAL_RATE */
+	KBD_PROGRESS_HEAL,		/* u8: healing is on */
+	KBD_PROGRESS_AFTER,		/* u64: as KBD_GOAL_AFTER */
+	KBD_PROGRESS_CANCELLED,		/* u64: KBD_A_INDEX of the answer to the last cancellation, or 0 */
+	KBD_PROGRESS_END
+};
+
+/** enum kbd_node_attr - attributes of a broker in KBD_A_NODE */
+enum kbd_node_attr {
+	KBD_NODE_ID = 1,		/* u32 */
+	KBD_NODE_FLAGS,			/* u32: KBD_NODE_IS_* */
+	KBD_NODE_SILENT,		/* u64: milliseconds for which this controller has seen it fenced, if it is */
+	KBD_NODE_REPLICAS,		/* u32: how many it has */
+	KBD_NODE_LEADERS,		/* u32: partitions that it leads */
+	KBD_NODE_BYTES,			/* u64: of its replicas; this and the next three only for KBD_PLAN */
+	KBD_NODE_NEW_REPLICAS,		/* u32: the same three after the plan */
+	KBD_NODE_NEW_LEADERS,		/* u32 */
+	KBD_NODE_NEW_BYTES,		/* u64 */
+	KBD_NODE_DISK_SIZE,		/* u64: only in KBD_SIZES */
+	KBD_NODE_DISK_FREE,		/* u64: likewise */
+	KBD_NODE_DIRECTORY,		/* snapshots: directory.id of a broker that has left */
+	KBD_NODE_END
+};
+
+#define KBD_NODE_IS_LEAVING	0x1	/* it is being drained */
+#define KBD_NODE_IS_MAINTAINED	0x2	/* it is in maintenance */
+#define KBD_NODE_IS_REPLACED	0x4	/* it has been silent for too long: healing makes its replicas elsewhere */
+#define KBD_NODE_IS_NEW		0x8	/* healing has yet to give it its share */
+
+/** enum kbd_move_attr - attributes of a partition in KBD_A_MOVE */
+enum kbd_move_attr {
+	KBD_MOVE_TOPIC = 1,		/* name */
+	KBD_MOVE_PARTITION,		/* u32 */
+	KBD_MOVE_FROM,			/* ids: its replicas before */
+	KBD_MOVE_TO,			/* ids: its replicas afterwards, the preferred leader first */
+	KBD_MOVE_BYTES,			/* u64: bytes left to copy, for all new replicas together */
+	KBD_MOVE_FLAGS,			/* u32: only between daemons */
+	KBD_MOVE_END
 };
 
 /* snapshots: kbd_entry.changed, u64; in nest entry, behind the kernel's attributes */
