@@ -24,6 +24,7 @@
 struct kbr_peer_entry {
 	struct kbr_peer peer;
 	struct kbr_peer_stats stats;
+	struct kbr_route *routes;
 };
 
 /* ---- life ---- */
@@ -64,8 +65,10 @@ void kbr_cluster_free(struct kbr_broker *broker)
 
 	if (!cluster)
 		return;
-	xa_for_each(&cluster->peers, id, entry)
+	xa_for_each(&cluster->peers, id, entry) {
+		kfree(entry->routes);
 		kfree(entry);
+	}
 	xa_destroy(&cluster->peers);
 	WARN_ON_ONCE(!xa_empty(&cluster->requests.open));
 	kfree_sensitive(cluster);
@@ -361,6 +364,27 @@ int kbr_cluster_next_peer(struct kbr_broker *broker, s32 after, struct kbr_peer 
 }
 KBR_EXPORT_IF_KUNIT(kbr_cluster_next_peer);
 
+u16 kbr_cluster_route(struct kbr_broker *broker, s32 id, u32 listener, char host[KBR_HOST_MAX + 1])
+{
+	struct kbr_cluster *cluster = kbr_cluster_of(broker);
+	const struct kbr_peer_entry *entry;
+	const struct kbr_route *route;
+	u16 port = 0;
+
+	if (!cluster || id < 0)
+		return 0;
+	spin_lock(&cluster->lock);
+	entry = xa_load(&cluster->peers, id);
+	for (route = entry ? entry->routes : NULL; route && route->listener && !port; route++) {
+		if (route->listener != listener)
+			continue;
+		strscpy(host, route->host, KBR_HOST_MAX + 1);
+		port = route->port;
+	}
+	spin_unlock(&cluster->lock);
+	return port;
+}
+
 unsigned int kbr_cluster_peers(struct kbr_broker *broker)
 {
 	struct kbr_cluster *cluster = kbr_cluster_of(broker);
@@ -381,7 +405,7 @@ static int kbr_cluster_peer_check(struct kbr_broker *broker, const struct kbr_pe
 
 /* Under @peers_lock: a new entry, or the news into the one there is. */
 static int kbr_cluster_peer_put(struct kbr_cluster *cluster, const struct kbr_peer *peer,
-				struct kbr_refusal *why)
+				struct kbr_route *routes, struct kbr_refusal *why)
 {
 	struct kbr_peer_entry *entry = xa_load(&cluster->peers, peer->id);
 	int err;
@@ -394,7 +418,9 @@ static int kbr_cluster_peer_put(struct kbr_cluster *cluster, const struct kbr_pe
 	if (entry) {
 		spin_lock(&cluster->lock);
 		entry->peer = *peer;
+		swap(entry->routes, routes);
 		spin_unlock(&cluster->lock);
+		kfree(routes);
 		return 0;
 	}
 	if (cluster->peers_count >= KBROKER_BROKERS_MAX)
@@ -404,6 +430,7 @@ static int kbr_cluster_peer_put(struct kbr_cluster *cluster, const struct kbr_pe
 	if (!entry)
 		return -ENOMEM;
 	entry->peer = *peer;
+	entry->routes = routes;
 	err = xa_insert(&cluster->peers, peer->id, entry, GFP_KERNEL);
 	if (err) {
 		kfree(entry);
@@ -421,7 +448,7 @@ static bool kbr_peer_same(const struct kbr_peer *a, const struct kbr_peer *b)
 	       a->advertised_port == b->advertised_port && !strcmp(a->rack, b->rack);
 }
 
-int kbr_cluster_peer_set(struct kbr_broker *broker, const struct kbr_peer *peer,
+int kbr_cluster_peer_set(struct kbr_broker *broker, const struct kbr_peer *peer, struct kbr_route *routes,
 			 struct kbr_refusal *why)
 {
 	struct kbr_cluster *cluster = kbr_cluster_of(broker);
@@ -434,7 +461,7 @@ int kbr_cluster_peer_set(struct kbr_broker *broker, const struct kbr_peer *peer,
 		return err;
 	mutex_lock(&cluster->peers_lock);
 	known = kbr_cluster_peer(broker, peer->id, &before) == 0;
-	err = kbr_cluster_peer_put(cluster, peer, why);
+	err = kbr_cluster_peer_put(cluster, peer, routes, why);
 	mutex_unlock(&cluster->peers_lock);
 	if (err || (known && kbr_peer_same(&before, peer)))
 		return err;
@@ -467,6 +494,7 @@ int kbr_cluster_peer_del(struct kbr_broker *broker, s32 id, struct kbr_refusal *
 		kbr_fetcher()->peer_changed(broker, id);
 	kbr_hooks.peer_changed(broker, id);
 	kbr_cluster_raise_peer(broker, KBR_EVENT_PEER_DEL, &entry->peer);
+	kfree(entry->routes);
 	kfree(entry);
 	return 0;
 }

@@ -164,6 +164,18 @@ struct kbr_peer {
 };
 
 /**
+ * struct kbr_route - where the clients of one of this broker's listeners reach a peer
+ * @listener: id of the listener; 0 ends an array of routes
+ * @port: port that they are told
+ * @host: host that they are told
+ */
+struct kbr_route {
+	u32 listener;
+	u16 port;
+	char host[KBR_HOST_MAX + 1];
+};
+
+/**
  * struct kbr_peer_stats - what the connection to a peer counts
  * @connected: there is a proved connection
  * @fetches: sent to it
@@ -230,8 +242,13 @@ int kbr_cluster_peer(struct kbr_broker *broker, s32 id, struct kbr_peer *copy);
 int kbr_cluster_next_peer(struct kbr_broker *broker, s32 after, struct kbr_peer *copy);
 /** kbr_cluster_peers() - how many there are, this broker included if it was told of itself */
 unsigned int kbr_cluster_peers(struct kbr_broker *broker);
-/** kbr_cluster_peer_set() - add or change one; -EINVAL not a member; -E2BIG; -ENOMEM; -ESTALE older epoch; may sleep */
-int kbr_cluster_peer_set(struct kbr_broker *broker, const struct kbr_peer *peer,
+/** kbr_cluster_route() - the port of broker @id for the clients of @listener, and its @host; 0: it has no route */
+u16 kbr_cluster_route(struct kbr_broker *broker, s32 id, u32 listener, char host[KBR_HOST_MAX + 1]);
+/**
+ * kbr_cluster_peer_set() - add or change one; -EINVAL not a member; -E2BIG; -ENOMEM; -ESTALE older epoch; may sleep
+ * @routes: an array for kfree(), or NULL; taken over unless it fails
+ */
+int kbr_cluster_peer_set(struct kbr_broker *broker, const struct kbr_peer *peer, struct kbr_route *routes,
 			 struct kbr_refusal *why);
 /** kbr_cluster_peer_del() - forget one; -ENOENT; may sleep */
 int kbr_cluster_peer_del(struct kbr_broker *broker, s32 id, struct kbr_refusal *why);

@@ -54,6 +54,7 @@ struct kbr_listener_tls {
 
 /**
  * struct kbr_listener_params - one listener
+ * @name: by which the cluster's daemon finds its like on other brokers, or ""
  * @address: where it listens: AF_INET or AF_INET6, port 0: the kernel chooses
  * @advertised_host: what Metadata tells; "" the address that the client used
  * @advertised_port: likewise; 0 the port that the client used
@@ -64,6 +65,7 @@ struct kbr_listener_tls {
  * @data_only: it serves clients only the requests of producers and consumers
  */
 struct kbr_listener_params {
+	char name[KBROKER_LISTENER_NAME_MAX + 1];
 	struct sockaddr_storage address;
 	char advertised_host[KBR_HOST_MAX + 1];
 	u16 advertised_port;

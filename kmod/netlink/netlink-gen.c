@@ -112,7 +112,7 @@ static const struct nla_policy kbroker_config_get_nl_policy[KBROKER_A_CONFIG_ENT
 	[KBROKER_A_CONFIG_ENTRY_TOPIC] = { .type = NLA_NUL_STRING, .len = KBROKER_TOPIC_NAME_MAX, },
 };
 
-static const struct nla_policy kbroker_listener_new_nl_policy[KBROKER_A_LISTENER_DATA_ONLY + 1] = {
+static const struct nla_policy kbroker_listener_new_nl_policy[KBROKER_A_LISTENER_NAME + 1] = {
 	[KBROKER_A_LISTENER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 	[KBROKER_A_LISTENER_ADDRESS] = { .type = NLA_NUL_STRING, .len = KBROKER_ADDRESS_MAX, },
 	[KBROKER_A_LISTENER_PORT] = { .type = NLA_BE16, },
@@ -127,6 +127,7 @@ static const struct nla_policy kbroker_listener_new_nl_policy[KBROKER_A_LISTENER
 	[KBROKER_A_LISTENER_SASL] = NLA_POLICY_MASK(NLA_U8, 0x7),
 	[KBROKER_A_LISTENER_PRINCIPAL_RULES] = { .type = NLA_NUL_STRING, .len = KBROKER_PRINCIPAL_RULES_MAX, },
 	[KBROKER_A_LISTENER_DATA_ONLY] = { .type = NLA_FLAG, },
+	[KBROKER_A_LISTENER_NAME] = { .type = NLA_NUL_STRING, .len = KBROKER_LISTENER_NAME_MAX, },
 };
 
 static const struct nla_policy kbroker_listener_get_nl_policy[KBROKER_A_LISTENER_ID + 1] = {
@@ -203,7 +204,7 @@ static const struct nla_policy kbroker_cluster_set_nl_policy[KBROKER_A_CLUSTER_V
 	[KBROKER_A_CLUSTER_LACKS_TOPICS] = NLA_POLICY_MAX(NLA_U8, 1),
 };
 
-static const struct nla_policy kbroker_peer_new_nl_policy[KBROKER_A_PEER_RACK + 1] = {
+static const struct nla_policy kbroker_peer_new_nl_policy[KBROKER_A_PEER_ROUTE + 1] = {
 	[KBROKER_A_PEER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
 	[KBROKER_A_PEER_ID] = NLA_POLICY_FULL_RANGE(NLA_BE32, &kbroker_a_peer_id_range),
 	[KBROKER_A_PEER_EPOCH] = { .type = NLA_S64, },
@@ -213,6 +214,7 @@ static const struct nla_policy kbroker_peer_new_nl_policy[KBROKER_A_PEER_RACK + 
 	[KBROKER_A_PEER_ADVERTISED_HOST] = { .type = NLA_NUL_STRING, .len = KBROKER_HOST_MAX, },
 	[KBROKER_A_PEER_ADVERTISED_PORT] = NLA_POLICY_MIN(NLA_BE16, 1),
 	[KBROKER_A_PEER_RACK] = { .type = NLA_NUL_STRING, .len = KBROKER_RACK_MAX, },
+	[KBROKER_A_PEER_ROUTE] = NLA_POLICY_NESTED(kbroker_listener_route_nl_policy),
 };
 
 static const struct nla_policy kbroker_peer_get_nl_policy[KBROKER_A_PEER_ID + 1] = {
@@ -529,7 +531,7 @@ const struct genl_ops kbroker_nl_ops[61] = {
 		.cmd = KBROKER_CMD_LISTENER_NEW,
 		.doit = kbroker_nl_listener_new_doit,
 		.policy = kbroker_listener_new_nl_policy,
-		.maxattr = KBROKER_A_LISTENER_DATA_ONLY,
+		.maxattr = KBROKER_A_LISTENER_NAME,
 		.flags = GENL_ADMIN_PERM,
 	},
 	{
@@ -632,7 +634,7 @@ const struct genl_ops kbroker_nl_ops[61] = {
 		.cmd = KBROKER_CMD_PEER_NEW,
 		.doit = kbroker_nl_peer_new_doit,
 		.policy = kbroker_peer_new_nl_policy,
-		.maxattr = KBROKER_A_PEER_RACK,
+		.maxattr = KBROKER_A_PEER_ROUTE,
 		.flags = GENL_ADMIN_PERM,
 	},
 	{

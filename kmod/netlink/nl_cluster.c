@@ -279,20 +279,63 @@ static int kbr_nl_peer_get_params(struct genl_info *info, struct kbr_peer *peer)
 				  &peer->address, info->extack);
 }
 
+static int kbr_nl_get_route(const struct nlattr *nest, struct kbr_route *route, struct netlink_ext_ack *extack)
+{
+	struct nlattr *tb[ARRAY_SIZE(kbroker_listener_route_nl_policy)];
+	int err = nla_parse_nested(tb, ARRAY_SIZE(tb) - 1, nest, kbroker_listener_route_nl_policy, extack);
+
+	if (err)
+		return err;
+	if (tb[KBROKER_A_LISTENER_ADVERTISED_PORT])
+		route->port = kbr_nl_get_u16(tb[KBROKER_A_LISTENER_ADVERTISED_PORT]);
+	if (!tb[KBROKER_A_LISTENER_ID] || !tb[KBROKER_A_LISTENER_ADVERTISED_HOST] || !route->port)
+		return kbr_nl_refuse(extack, nest, -EINVAL, "a route needs a listener's id, a host and a port");
+	route->listener = kbr_nl_get_u32(tb[KBROKER_A_LISTENER_ID]);
+	return kbr_nl_get_host(tb[KBROKER_A_LISTENER_ADVERTISED_HOST], route->host, extack);
+}
+
+/* *@routes is NULL at first, and then for kfree(), also after an error. */
+static int kbr_nl_get_routes(struct genl_info *info, struct kbr_route **routes)
+{
+	const struct nlattr *attr;
+	struct kbr_route *more;
+	int count = 0, err, rem;
+
+	nlmsg_for_each_attr(attr, info->nlhdr, GENL_HDRLEN, rem) {
+		if (nla_type(attr) != KBROKER_A_PEER_ROUTE)
+			continue;
+		if (count == KBR_LISTENERS_MAX)
+			return kbr_nl_refuse(info->extack, attr, -E2BIG,
+					     "a peer can have at most %u routes", KBR_LISTENERS_MAX);
+		more = krealloc_array(*routes, count + 2, sizeof(*more), GFP_KERNEL);
+		if (!more)
+			return -ENOMEM;
+		*routes = more;
+		memset(&more[count], 0, 2 * sizeof(*more));
+		err = kbr_nl_get_route(attr, &more[count++], info->extack);
+		if (err)
+			return err;
+	}
+	return 0;
+}
+
 /** kbroker_nl_peer_new_doit() - tell of a broker of the cluster */
 int kbroker_nl_peer_new_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct kbr_nl_peer known = kbr_nl_peer_of(info);
+	struct kbr_route *routes = NULL;
 	struct kbr_refusal why = {};
 	int err;
 
-	err = kbr_nl_peer_get_params(info, &known.peer);
-	if (err)
-		return err;
-	err = kbr_cluster_peer_set(known.broker, &known.peer, &why);
-	if (err)
-		return kbr_nl_refused(info, err, &why, NULL, 0);
-	return kbr_nl_reply(info, kbr_nl_peer_fill_id, &known);
+	err = kbr_nl_peer_get_params(info, &known.peer) ?: kbr_nl_get_routes(info, &routes);
+	if (!err) {
+		err = kbr_cluster_peer_set(known.broker, &known.peer, routes, &why);
+		if (!err)
+			return kbr_nl_reply(info, kbr_nl_peer_fill_id, &known);
+		err = kbr_nl_refused(info, err, &why, NULL, 0);
+	}
+	kfree(routes);
+	return err;
 }
 
 /** kbroker_nl_peer_get_doit() - show one broker of the cluster */

@@ -87,6 +87,7 @@ int kbr_nl_listener_fill(struct sk_buff *skb, void *obj)
 	    kbr_nl_put_u64(skb, KBROKER_A_LISTENER_MALFORMED, info->malformed) ||
 	    (params->sasl && nla_put_u8(skb, KBROKER_A_LISTENER_SASL, params->sasl)) ||
 	    (params->data_only && nla_put_flag(skb, KBROKER_A_LISTENER_DATA_ONLY)) ||
+	    (params->name[0] && nla_put_string(skb, KBROKER_A_LISTENER_NAME, params->name)) ||
 	    kbr_nl_listener_put_tls(skb, listener))
 		return -EMSGSIZE;
 	return 0;
@@ -203,6 +204,7 @@ static int kbr_nl_listener_get(struct nlattr **attrs, const struct nlattr *nest,
 			       struct netlink_ext_ack *extack)
 {
 	const struct nlattr *sasl = attrs[KBROKER_A_LISTENER_SASL];
+	const struct nlattr *name = attrs[KBROKER_A_LISTENER_NAME];
 	int err;
 
 	memset(params, 0, sizeof(*params));
@@ -217,9 +219,13 @@ static int kbr_nl_listener_get(struct nlattr **attrs, const struct nlattr *nest,
 				 &params->address, extack);
 	if (!err)
 		err = kbr_nl_get_host(attrs[KBROKER_A_LISTENER_ADVERTISED_HOST],
-				      params->advertised_host, extack);
+				      params->advertised_host, extack) ?: kbr_nl_check_filled(name, extack);
 	if (err)
 		return err;
+	if (name)
+		nla_strscpy(params->name, name, sizeof(params->name));
+	if (params->name[strspn(params->name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-")])
+		return kbr_nl_refuse(extack, name, -EINVAL, "a listener's name consists of A-Z, 0-9, '_' and '-'");
 	if (sasl)
 		params->sasl = nla_get_u8(sasl);
 	if (sasl && !params->sasl)

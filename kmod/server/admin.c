@@ -332,29 +332,6 @@ s32 kbr_admin_each_topic(struct kbr_request *req,
 	return found;
 }
 
-void kbr_peer_address(const struct kbr_request *req, const struct kbr_peer *peer,
-		      struct kbr_address *address)
-{
-	u16 tls_port = kbr_request_tls_port(req);
-	const struct sockaddr_in6 *in6 = (const struct sockaddr_in6 *)&peer->address;
-	const struct sockaddr_in *in = (const struct sockaddr_in *)&peer->address;
-
-	if (peer->address.ss_family == AF_INET6) {
-		snprintf(address->host, sizeof(address->host), "%pI6c", &in6->sin6_addr);
-		address->port = ntohs(in6->sin6_port);
-	} else {
-		snprintf(address->host, sizeof(address->host), "%pI4", &in->sin_addr);
-		address->port = ntohs(in->sin_port);
-	}
-	if (peer->advertised_host[0])
-		strscpy(address->host, peer->advertised_host, sizeof(address->host));
-	if (peer->advertised_port)
-		address->port = peer->advertised_port;
-	/* The cluster knows the brokers' other listeners; those with TLS have the same port everywhere. */
-	if (tls_port)
-		address->port = tls_port;
-}
-
 static void kbr_admin_put_broker(struct kbr_request *req, s32 id, const struct kbr_address *address,
 				 const char *rack, bool fenced)
 {

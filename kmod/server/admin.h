@@ -119,11 +119,7 @@ enum kbr_request_state kbr_admin_resume(struct kbr_request *req, bool expired);
 void kbr_admin_drop(struct kbr_request *req);
 
 struct kbr_cluster_info;
-struct kbr_peer;
 
-/** kbr_peer_address() - where the client of @req is told to reach another broker of the cluster */
-void kbr_peer_address(const struct kbr_request *req, const struct kbr_peer *peer,
-		      struct kbr_address *address);
 /** kbr_admin_code() - Kafka's code of an operation's or its refusal's errno */
 s16 kbr_admin_code(int err);
 /** kbr_admin_entry_code() - the same for changes of ACLs and quotas; to delete what does not exist is no error */

@@ -221,26 +221,22 @@ void kbr_request_close_after(struct kbr_request *req, const char *why)
 	req->refused = why;
 }
 
+/* @host and @port; where they are not set, those of @at */
+static void kbr_address_set(struct kbr_address *address, const char *host, u16 port, const struct sockaddr_storage *at)
+{
+	if (host[0])
+		strscpy(address->host, host, sizeof(address->host));
+	else
+		snprintf(address->host, sizeof(address->host), "%pISc", at);
+	/* The port is in the same place in both kinds of addresses. */
+	address->port = port ?: ntohs(((const struct sockaddr_in *)at)->sin_port);
+}
+
 void kbr_request_address(const struct kbr_request *req, struct kbr_address *address)
 {
 	const struct kbr_listener_params *params = &req->conn->listener->params;
-	const struct sockaddr_storage *local = &req->conn->local;
 
-	if (local->ss_family == AF_INET) {
-		const struct sockaddr_in *in = (const struct sockaddr_in *)local;
-
-		snprintf(address->host, sizeof(address->host), "%pI4", &in->sin_addr);
-		address->port = ntohs(in->sin_port);
-	} else {
-		const struct sockaddr_in6 *in6 = (const struct sockaddr_in6 *)local;
-
-		snprintf(address->host, sizeof(address->host), "%pI6c", &in6->sin6_addr);
-		address->port = ntohs(in6->sin6_port);
-	}
-	if (params->advertised_host[0])
-		strscpy(address->host, params->advertised_host, sizeof(address->host));
-	if (params->advertised_port)
-		address->port = params->advertised_port;
+	kbr_address_set(address, params->advertised_host, params->advertised_port, &req->conn->local);
 }
 
 /* Has the client connected to the listener at which the cluster knows the broker? */
@@ -253,14 +249,19 @@ static noinline bool kbr_request_is_at_member(const struct kbr_request *req)
 	       kbr_listener_is_at(req->conn->listener, &self.address);
 }
 
-u16 kbr_request_tls_port(const struct kbr_request *req)
+void kbr_peer_address(const struct kbr_request *req, const struct kbr_peer *peer, struct kbr_address *address)
 {
-	struct kbr_address address;
+	u16 port = peer->advertised_port;
 
-	if (!req->conn->tls || kbr_request_is_at_member(req))
-		return 0;
-	kbr_request_address(req, &address);
-	return address.port;
+	address->port = kbr_cluster_route(kbr_request_broker(req), peer->id, req->conn->listener->id, address->host);
+	if (address->port)
+		return;
+	/* Without a route, a further listener with TLS is taken to have the same port everywhere. */
+	if (req->conn->tls && !kbr_request_is_at_member(req)) {
+		kbr_request_address(req, address);
+		port = address->port;
+	}
+	kbr_address_set(address, peer->advertised_host, port, &peer->address);
 }
 
 void kbr_request_client_host(const struct kbr_request *req, char *text, size_t size)

@@ -21,6 +21,7 @@
 #include "storage/log.h"
 
 struct kbr_conn;
+struct kbr_peer;
 struct kbr_request;
 
 /**
@@ -191,8 +192,8 @@ bool kbr_request_is_futile(const struct kbr_request *req);
 	for (typeof(left) *__left = &(left); *__left > 0 && !kbr_request_is_futile(req); (*__left)--)
 /** kbr_request_address() - advertised address of the listener, or the one this client connected to */
 void kbr_request_address(const struct kbr_request *req, struct kbr_address *address);
-/** kbr_request_tls_port() - the port of that address at a TLS listener that the cluster does not know; else 0 */
-u16 kbr_request_tls_port(const struct kbr_request *req);
+/** kbr_peer_address() - where the client of @req is told to reach another broker of the cluster */
+void kbr_peer_address(const struct kbr_request *req, const struct kbr_peer *peer, struct kbr_address *address);
 /** kbr_request_fetch_max() - most bytes of records that the quota allows; 0: not even one batch (quota.c) */
 s64 kbr_request_fetch_max(struct kbr_request *req);
 /** kbr_request_check_mutation() - may its client create or delete partitions now? 0, or a code and @why (quota.c) */

@@ -22,10 +22,11 @@ static u16 kbr_self_host(const struct sockaddr_storage *address, char *host, siz
 	return ntohs(v4 ? in->sin_port : in6->sin6_port);
 }
 
-/* PROTOCOL://HOST:PORT and a comma. One on all addresses advertises that which the client has used. */
+/* NAME://HOST:PORT and a comma. One on all addresses advertises that which the client has used. */
 static void kbr_self_listener(const struct kbr_request *req, const struct kbr_listener_params *params,
 			      bool advertised, char *text, size_t size)
 {
+	static const char *const protocols[2][2] = { { "PLAINTEXT", "SSL" }, { "SASL_PLAINTEXT", "SASL_SSL" } };
 	char address[64];
 	u16 port = kbr_self_host(&params->address, address, sizeof(address));
 	const char *host = address;
@@ -38,7 +39,7 @@ static void kbr_self_listener(const struct kbr_request *req, const struct kbr_li
 	if (advertised && params->advertised_port)
 		port = params->advertised_port;
 	v6 = strchr(host, ':');
-	snprintf(text, size, "%s%s://%s%s%s:%u,", params->sasl ? "SASL_" : "", params->tls ? "SSL" : "PLAINTEXT",
+	snprintf(text, size, "%s://%s%s%s:%u,", params->name[0] ? params->name : protocols[!!params->sasl][!!params->tls],
 		 v6 ? "[" : "", host, v6 ? "]" : "", port);
 }
 
@@ -47,7 +48,7 @@ static void kbr_self_listeners(const struct kbr_request *req, bool advertised, c
 {
 	struct kbr_server *server = req->conn->server;
 	const struct kbr_listener *listener;
-	char text[KBR_HOST_MAX + 32];
+	char text[KBROKER_LISTENER_NAME_MAX + KBR_HOST_MAX + 16];
 	size_t len = 0;
 
 	value[0] = '\0';

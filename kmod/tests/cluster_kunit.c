@@ -240,24 +240,24 @@ static void kbr_cluster_test_peers(struct kunit *test)
 
 	peer.address.ss_family = AF_INET;
 	KUNIT_EXPECT_EQ(test, kbr_cluster_peer(broker, 3, &copy), -ENOENT);
-	KUNIT_EXPECT_EQ(test, kbr_cluster_peer_set(broker, &peer, &tb->why), 0);
+	KUNIT_EXPECT_EQ(test, kbr_cluster_peer_set(broker, &peer, NULL, &tb->why), 0);
 	KUNIT_EXPECT_EQ(test, kbr_cluster_peer(broker, 3, &copy), 0);
 	KUNIT_EXPECT_EQ(test, copy.epoch, 9);
 	KUNIT_EXPECT_STREQ(test, copy.rack, "r1");
 	peer.epoch = 8;
-	KUNIT_EXPECT_EQ(test, kbr_cluster_peer_set(broker, &peer, &tb->why), -ESTALE);
+	KUNIT_EXPECT_EQ(test, kbr_cluster_peer_set(broker, &peer, NULL, &tb->why), -ESTALE);
 	peer.epoch = 10;
 	peer.fenced = true;
-	KUNIT_EXPECT_EQ(test, kbr_cluster_peer_set(broker, &peer, &tb->why), 0);
+	KUNIT_EXPECT_EQ(test, kbr_cluster_peer_set(broker, &peer, NULL, &tb->why), 0);
 	KUNIT_EXPECT_EQ(test, kbr_cluster_peer(broker, 3, &copy), 0);
 	KUNIT_EXPECT_TRUE(test, copy.fenced);
 
 	for (id = 4; id < 3 + KBROKER_BROKERS_MAX; id++) {
 		peer.id = id;
-		KUNIT_ASSERT_EQ(test, kbr_cluster_peer_set(broker, &peer, &tb->why), 0);
+		KUNIT_ASSERT_EQ(test, kbr_cluster_peer_set(broker, &peer, NULL, &tb->why), 0);
 	}
 	peer.id = id;
-	KUNIT_EXPECT_EQ(test, kbr_cluster_peer_set(broker, &peer, &tb->why), -E2BIG);
+	KUNIT_EXPECT_EQ(test, kbr_cluster_peer_set(broker, &peer, NULL, &tb->why), -E2BIG);
 	for (id = -1; !kbr_cluster_next_peer(broker, id, &copy); id = copy.id)
 		KUNIT_EXPECT_EQ(test, copy.id, max(id + 1, 3));
 	KUNIT_EXPECT_EQ(test, id, 2 + KBROKER_BROKERS_MAX);
@@ -769,7 +769,7 @@ static void kbr_request_test_join(struct kunit *test)
 	topic = kbr_test_topic(tb, "t");
 	KUNIT_ASSERT_NOT_NULL(test, topic);
 	part = kbr_topic_partition(topic, 0);
-	KUNIT_ASSERT_EQ(test, kbr_cluster_peer_set(broker, &peer, &tb->why), 0);
+	KUNIT_ASSERT_EQ(test, kbr_cluster_peer_set(broker, &peer, NULL, &tb->why), 0);
 	KUNIT_ASSERT_EQ(test, kbr_replica_apply(part, &state, &tb->why), 0);
 	p.buf = kunit_kzalloc(test, 256, GFP_KERNEL);
 	KUNIT_ASSERT_NOT_NULL(test, p.buf);
@@ -924,7 +924,7 @@ static void kbr_request_test_returns(struct kunit *test)
 	struct kbr_test_lead lead;
 
 	kbr_test_lead_begin(test, &lead);
-	KUNIT_ASSERT_EQ(test, kbr_cluster_peer_set(lead.part->topic->broker, &peer, &lead.tb->why), 0);
+	KUNIT_ASSERT_EQ(test, kbr_cluster_peer_set(lead.part->topic->broker, &peer, NULL, &lead.tb->why), 0);
 	KUNIT_ASSERT_EQ(test, kbr_replica_apply(lead.part, &state, &lead.tb->why), 0);
 	lead.fetch.last_epoch = -1;
 	lead.fetch.has_partition_epoch = true;

@@ -494,7 +494,7 @@ static void kbr_sf_join_cluster(struct kunit *test, struct kbr_sf_test *st)
 	KUNIT_ASSERT_EQ(test, kbr_cluster_create(st->gt->broker, "a cluster's id!"), 0);
 	for (i = 0; i < KBR_SF_NODES; i++) {
 		peer.id = st->nodes[i].id;
-		KUNIT_ASSERT_EQ(test, kbr_cluster_peer_set(st->gt->broker, &peer, &why), 0);
+		KUNIT_ASSERT_EQ(test, kbr_cluster_peer_set(st->gt->broker, &peer, NULL, &why), 0);
 	}
 }
 

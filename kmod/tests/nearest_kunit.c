@@ -40,7 +40,7 @@ static void kbr_near_peer(struct kbr_near_test *nt, s32 id, s64 epoch, const cha
 
 	peer.address.ss_family = AF_INET;
 	strscpy(peer.rack, rack, sizeof(peer.rack));
-	KUNIT_ASSERT_EQ(nt->ts->test, kbr_cluster_peer_set(nt->ts->server.broker, &peer, &nt->why),
+	KUNIT_ASSERT_EQ(nt->ts->test, kbr_cluster_peer_set(nt->ts->server.broker, &peer, NULL, &nt->why),
 			0);
 }
 

@@ -86,6 +86,11 @@ definitions:
     doc: Longest host name, bytes.
   -
     type: const
+    name: listener-name-max
+    value: 63
+    doc: Longest name of a listener, bytes.
+  -
+    type: const
     name: group-name-max
     value: 249
     doc: Longest name of a consumer group, bytes.
@@ -1663,6 +1668,14 @@ attribute-sets:
         doc: |
           The listener serves only the requests of producers and consumers. ApiVersions offers
           no others, and a client that sends one is closed. Brokers of the cluster are exempt.
+      -
+        name: name
+        type: string
+        doc: |
+          Name of capital letters, digits, "_" and "-". In a cluster, kbrokerd has the clients of a
+          listener sent to the other brokers' listeners of the same name.
+        checks:
+          max-len: listener-name-max
   -
     name: listener-params
     subset-of: listener
@@ -1694,6 +1707,19 @@ attribute-sets:
         name: principal-rules
       -
         name: data-only
+      -
+        name: name
+  -
+    name: listener-route
+    subset-of: listener
+    doc: The address at which the clients of this broker's listener id reach another broker.
+    attributes:
+      -
+        name: id
+      -
+        name: advertised-host
+      -
+        name: advertised-port
   -
     name: api
     doc: The version in which a client uses an API.
@@ -2653,6 +2679,14 @@ attribute-sets:
         type: u8
         enum: reason
         doc: Reason of the event.
+      -
+        name: route
+        type: nest
+        nested-attributes: listener-route
+        multi-attr: true
+        doc: |
+          What the clients of one listener are told instead of advertised-host and advertised-port,
+          in peer-new. It needs all three attributes. A peer has at most 64.
   -
     name: follower
     doc: A follower of a partition, as its leader knows it.
@@ -4070,6 +4104,7 @@ operations:
             - sasl
             - principal-rules
             - data-only
+            - name
         reply: &listener-reply
           attributes:
             - broker
@@ -4094,6 +4129,7 @@ operations:
             - sasl
             - principal-rules
             - data-only
+            - name
     -
       name: listener-get
       doc: Show one listener, or all listeners in the order of their ids.
@@ -4193,6 +4229,7 @@ operations:
           - sasl
           - principal-rules
           - data-only
+          - name
     -
       name: group-get
       doc: |
@@ -4440,6 +4477,7 @@ operations:
             - advertised-host
             - advertised-port
             - rack
+            - route
         reply:
           attributes: [ broker, id ]
     -

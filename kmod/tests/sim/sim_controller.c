@@ -372,7 +372,7 @@ static void sim_tell_brokers(struct sim *s, struct sim_node *node, const struct 
 		peer.id = i + 1;
 		peer.epoch = msg->state.epoch[i];
 		peer.fenced = msg->state.fenced[i];
-		kbr_cluster_peer_set(node->broker, &peer, &why);
+		kbr_cluster_peer_set(node->broker, &peer, NULL, &why);
 	}
 	err = kbr_cluster_set(node->broker, &change, &op, &why);
 	sim_expect(s, !err && !op, "a broker refuses its epoch", msg->to, err, msg->life);
