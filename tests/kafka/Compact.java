@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
@@ -151,6 +152,8 @@ public class Compact {
             compact.fill(150, true);
             dirty = clean(compact.log, dirty, compact.now + day * (DAY + 1));
         }
+        // Kafka's broker writes this file, and its cleaner alone does not
+        Files.writeString(dir.toPath().resolveSibling("cleaner-offset-checkpoint"), "0\n1\ncompacted 0 " + dirty + "\n");
         // what is not compacted has no aborted records, which readers of the files would see
         compact.fill(20, false);
         scheduler.shutdown();
