@@ -72,15 +72,15 @@ static ssize_t kbr_jobs_try_read(struct kbr_open *open, struct iov_iter *to)
 	if (mutex_lock_interruptible(&open->reader.lock))
 		return -ERESTARTSYS;
 	lines = open->handle.format == KBROKER_FORMAT_LINES;
-	if (!open->queue->explicit)
-		kbr_worker_accept(worker);
 	/* A line that was begun is finished, or a script would take half a job for a whole one. */
 	if (kbr_queue_gone(worker->queue) && !open->reader.done)
 		ret = -ENODEV;
 	else if (limited && kbr_open_poll_quota(open, KBR_QUOTA_FETCH))
 		ret = -EDQUOT;
-	else if (worker->read == worker->count)
-		ret = kbr_worker_take(worker, lines ? 0 : iov_iter_count(to));
+	if (!ret && worker->read == worker->count)
+		ret = kbr_worker_take(worker, lines ? 0 : iov_iter_count(to), !open->queue->explicit);
+	else if (!open->queue->explicit)
+		kbr_worker_accept(worker);
 	if (!ret)
 		ret = lines ? kbr_jobs_copy_line(open, to) : kbr_jobs_copy_records(worker, to);
 	mutex_unlock(&open->reader.lock);

@@ -383,18 +383,27 @@ void kbr_share_part_drop_batches(struct kbr_queue *queue, struct kbr_share_part 
 
 /* ---- for workers ---- */
 
+/* A job in a worker's buffer, or on its way to a guest; headers, key and value follow, each with its length. */
+struct kbr_job_head {
+	__be32 partition;
+	__be32 leader_epoch;
+	__be16 attempt;
+	__be64 offset;
+	__be64 timestamp;
+	__be32 headers_count;
+} __packed;
+
 static int kbr_job_put(struct kbr_wire_writer *w, u32 partition, const struct kbr_share_batch *batch, u16 attempt)
 {
 	const struct kbr_record *rec = &batch->rec;
+	const struct kbr_job_head head = {
+		cpu_to_be32(partition), cpu_to_be32(batch->header.leader_epoch), cpu_to_be16(attempt),
+		cpu_to_be64(rec->offset), cpu_to_be64(rec->timestamp), cpu_to_be32(rec->headers_count),
+	};
 	size_t len = w->len;
 	int err;
 
-	kbr_put_s32(w, partition);
-	kbr_put_s32(w, batch->header.leader_epoch);
-	kbr_put_s16(w, attempt);
-	kbr_put_s64(w, rec->offset);
-	kbr_put_s64(w, rec->timestamp);
-	kbr_put_s32(w, rec->headers_count);
+	kbr_put_raw(w, &head, sizeof(head));
 	kbr_put_bytes(w, rec->headers, rec->headers_len);
 	kbr_put_bytes(w, rec->key, rec->key_len);
 	kbr_put_bytes(w, rec->value, rec->value_len);
@@ -416,14 +425,18 @@ static const u8 *kbr_job_get_bytes(struct kbr_wire_reader *r, u32 *len)
 
 bool kbr_job_get(struct kbr_wire_reader *r, struct kbr_job *job)
 {
+	const struct kbr_job_head *head = (const void *)r->at;
 	struct kbr_record *rec = &job->rec;
 
-	job->partition = kbr_get_s32(r);
-	job->leader_epoch = kbr_get_s32(r);
-	job->attempt = kbr_get_s16(r);
-	rec->offset = kbr_get_s64(r);
-	rec->timestamp = kbr_get_s64(r);
-	rec->headers_count = kbr_get_s32(r);
+	if (kbr_wire_reader_left(r) < sizeof(*head))
+		return false;
+	r->at += sizeof(*head);
+	job->partition = be32_to_cpu(head->partition);
+	job->leader_epoch = be32_to_cpu(head->leader_epoch);
+	job->attempt = be16_to_cpu(head->attempt);
+	rec->offset = be64_to_cpu(head->offset);
+	rec->timestamp = be64_to_cpu(head->timestamp);
+	rec->headers_count = be32_to_cpu(head->headers_count);
 	rec->headers = kbr_job_get_bytes(r, &rec->headers_len);
 	rec->key = kbr_job_get_bytes(r, &rec->key_len);
 	rec->value = kbr_job_get_bytes(r, &rec->value_len);

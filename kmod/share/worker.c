@@ -8,7 +8,6 @@
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 
-#include "base/kunit.h"
 #include "broker/cluster.h"
 #include "groups/share_store.h"
 #include "share/worker.h"
@@ -236,7 +235,6 @@ int kbr_worker_open(struct kbr_worker *worker, struct kbr_topic *topic, const st
 		kbr_worker_close(worker);
 	return err;
 }
-KBR_EXPORT_IF_KUNIT(kbr_worker_open);
 
 void kbr_worker_close(struct kbr_worker *worker)
 {
@@ -260,7 +258,6 @@ void kbr_worker_close(struct kbr_worker *worker)
 	kbr_wire_writer_free(&worker->buf);
 	kvfree(worker->held);
 }
-KBR_EXPORT_IF_KUNIT(kbr_worker_close);
 
 int kbr_worker_resize(struct kbr_worker *worker, u32 jobs)
 {
@@ -276,7 +273,167 @@ int kbr_worker_resize(struct kbr_worker *worker, u32 jobs)
 	WRITE_ONCE(worker->room, jobs);
 	return 0;
 }
-KBR_EXPORT_IF_KUNIT(kbr_worker_resize);
+
+/* ---- acknowledging ---- */
+
+/* Drops the queue's lock to call another leader. */
+static int kbr_worker_apply_locked(struct kbr_worker *worker, const struct kbr_worker_job *job,
+				   const struct kbr_share_ack *ack)
+{
+	struct kbr_share_call *call;
+	int err;
+
+	if (!job->holder || job->holder != kbr_worker_id(worker, job->leader))
+		return -ESTALE;
+	if (job->leader == kbr_worker_node(worker)) {
+		err = kbr_share_holder_apply(worker->holder, job->partition, ack, worker->lock_ms);
+		return err == -ENOLCK ? -ESTALE : err;
+	}
+	kbr_queue_unlock(worker->queue);
+	call = kbr_worker_call(worker, job->leader, KBR_SHARE_OP_ACK);
+	if (call) {
+		kbr_put_s32(&call->body, job->partition);
+		kbr_put_s64(&call->body, ack->first);
+		kbr_put_s64(&call->body, ack->last);
+		kbr_put_s8(&call->body, ack->type);
+		kbr_put_s32(&call->body, ack->delay_ms);
+		kbr_put_s32(&call->body, worker->lock_ms);
+	}
+	err = kbr_worker_ask(worker, job->leader, call);
+	kbr_share_call_put(call);
+	xa_set_mark(&worker->guests, job->leader, XA_MARK_0);
+	kbr_queue_lock(worker->queue);
+	return err == -ENOLCK || err == -ECONNRESET ? -ESTALE : err;
+}
+
+static int kbr_worker_apply(struct kbr_worker *worker, const struct kbr_worker_job *job, const struct kbr_share_ack *ack)
+{
+	int err;
+
+	kbr_queue_lock(worker->queue);
+	err = kbr_worker_apply_locked(worker, job, ack);
+	kbr_queue_unlock(worker->queue);
+	return err;
+}
+
+/* Forget @n jobs that were read, from index @at on. */
+static void kbr_worker_forget(struct kbr_worker *worker, u32 at, u32 n)
+{
+	memmove(worker->held + at, worker->held + at + n, (worker->count - at - n) * sizeof(*worker->held));
+	WRITE_ONCE(worker->count, worker->count - n);
+	WRITE_ONCE(worker->read, worker->read - n);
+}
+
+static void kbr_worker_accept_locked(struct kbr_worker *worker)
+{
+	struct kbr_share_ack ack = { .type = KBR_SHARE_ACCEPT };
+	const struct kbr_worker_job *job;
+	u32 i, n;
+
+	/* They come from one take, and so from one partition. */
+	for (i = 0; i < worker->read; i += n) {
+		job = &worker->held[i];
+		for (n = 1; i + n < worker->read && job[n].offset - n == job->offset; n++)
+			;
+		ack.first = job->offset;
+		ack.last = job[n - 1].offset;
+		if (kbr_worker_apply_locked(worker, job, &ack))
+			worker->lost = true;
+	}
+	if (i)
+		kbr_worker_forget(worker, 0, i);
+}
+
+void kbr_worker_accept(struct kbr_worker *worker)
+{
+	if (!worker->read)
+		return;
+	kbr_queue_lock(worker->queue);
+	kbr_worker_accept_locked(worker);
+	kbr_queue_unlock(worker->queue);
+}
+
+static int kbr_worker_redrive(struct kbr_worker *worker, s32 partition, const struct kbr_share_ack *ack)
+{
+	struct kbr_partition *part = kbr_topic_partition(worker->queue->topic, partition);
+	struct kbr_worker_job job = { .partition = partition };
+	int err;
+
+	if (!part)
+		return -EINVAL;
+	job.leader = kbr_share_leader(part);
+	if (job.leader < 0 || (!kbr_worker_id(worker, job.leader) && kbr_worker_visit(worker, job.leader)))
+		return -EAGAIN;
+	job.holder = kbr_worker_id(worker, job.leader);
+	err = kbr_worker_apply(worker, &job, ack);
+	return err == -ESTALE ? -EAGAIN : err;
+}
+
+int kbr_worker_ack(struct kbr_worker *worker, const struct kbroker_ack *user)
+{
+	struct kbr_share_ack ack = { user->offset, user->offset, NULL, user->type, user->delay_ms };
+	u32 i = worker->read - 1;
+	int err;
+
+	if (kbr_queue_gone(worker->queue))
+		return -ENODEV;
+	if (user->type == KBROKER_ACK_REDRIVE)
+		return kbr_worker_redrive(worker, user->partition, &ack);
+	if (user->partition != -1)
+		for (i = 0; i < worker->read; i++)
+			if (worker->held[i].partition == user->partition && worker->held[i].offset == user->offset)
+				break;
+	if (i >= worker->read)
+		return -ENOENT;
+	ack.first = worker->held[i].offset;
+	ack.last = ack.first;
+	err = kbr_worker_apply(worker, &worker->held[i], &ack);
+	if (err || user->type != KBROKER_ACK_RENEW)
+		kbr_worker_forget(worker, i, 1);
+	return err;
+}
+
+/* Have the other leaders write the worker's acknowledgements; true if none is left to wait for. */
+static bool kbr_worker_sync_there(struct kbr_worker *worker)
+{
+	struct kbr_share_call *call;
+	unsigned long leader;
+	void *id;
+	int err;
+
+	xa_for_each_marked(&worker->guests, leader, id, XA_MARK_0) {
+		call = kbr_worker_call(worker, leader, KBR_SHARE_OP_SYNC);
+		err = kbr_worker_ask(worker, leader, call);
+		kbr_share_call_put(call);
+		if (err == -EINPROGRESS)
+			continue;
+		worker->lost |= !!err;
+		xa_clear_mark(&worker->guests, leader, XA_MARK_0);
+	}
+	return !xa_marked(&worker->guests, XA_MARK_0);
+}
+
+int kbr_worker_sync(struct kbr_worker *worker)
+{
+	unsigned long until = jiffies + msecs_to_jiffies(KBR_QUEUE_PATIENCE_MS);
+	struct kbr_queue *queue = worker->queue;
+	unsigned int tries = 0;
+	int ret;
+
+	while (!kbr_worker_sync_there(worker))
+		if (!kbr_worker_pause(tries++, until))
+			return -ETIMEDOUT;
+	kbr_queue_lock(queue);
+	do {
+		ret = kbr_share_holder_stored_locked(worker->holder) ?: kbr_worker_await(queue, until, true);
+	} while (!ret);
+	kbr_queue_unlock(queue);
+	if (ret == -ESTALE || (ret > 0 && worker->lost)) {
+		worker->lost = false;
+		return -ESTALE;
+	}
+	return min(ret, 0);
+}
 
 /* ---- taking ---- */
 
@@ -394,20 +551,23 @@ static int kbr_worker_take_locked(struct kbr_worker *worker, const struct kbr_sh
 	return ret ?: -EAGAIN;
 }
 
-int kbr_worker_take(struct kbr_worker *worker, size_t bytes)
+int kbr_worker_take(struct kbr_worker *worker, size_t bytes, bool accept)
 {
+	u32 room = worker->room - (accept ? 0 : worker->count);
 	const struct kbr_share_take take = {
-		.jobs_max = bytes ? worker->room - worker->count : 1,
+		.jobs_max = bytes ? room : 1,
 		.bytes_max = min_t(size_t, bytes, KBR_WORKER_BYTES_MAX),
 		.lock_ms = worker->lock_ms,
 	};
 	int ret;
 
-	if (worker->count == worker->room)
+	if (!room)
 		return -ENOBUFS;
 	for (;; cond_resched()) {
 		worker->buf.len = 0;
 		kbr_queue_lock(worker->queue);
+		if (accept)
+			kbr_worker_accept_locked(worker);
 		ret = kbr_queue_gone(worker->queue) ? -ENODEV : kbr_worker_take_locked(worker, &take);
 		kbr_queue_unlock(worker->queue);
 		if (ret != -EAGAIN)
@@ -422,7 +582,6 @@ int kbr_worker_take(struct kbr_worker *worker, size_t bytes)
 	kbr_worker_leave(worker, worker->turn);
 	return -EPROTO;
 }
-KBR_EXPORT_IF_KUNIT(kbr_worker_take);
 
 void kbr_worker_advance(struct kbr_worker *worker)
 {
@@ -432,147 +591,3 @@ void kbr_worker_advance(struct kbr_worker *worker)
 	else if (worker->buf.size > KBR_WORKER_BYTES_MAX)
 		kbr_wire_writer_free(&worker->buf);
 }
-KBR_EXPORT_IF_KUNIT(kbr_worker_advance);
-
-/* ---- acknowledging ---- */
-
-static int kbr_worker_apply(struct kbr_worker *worker, const struct kbr_worker_job *job, const struct kbr_share_ack *ack)
-{
-	struct kbr_share_call *call;
-	int err;
-
-	if (!job->holder || job->holder != kbr_worker_id(worker, job->leader))
-		return -ESTALE;
-	if (job->leader == kbr_worker_node(worker)) {
-		kbr_queue_lock(worker->queue);
-		err = kbr_share_holder_apply(worker->holder, job->partition, ack, worker->lock_ms);
-		kbr_queue_unlock(worker->queue);
-		return err == -ENOLCK ? -ESTALE : err;
-	}
-	call = kbr_worker_call(worker, job->leader, KBR_SHARE_OP_ACK);
-	if (call) {
-		kbr_put_s32(&call->body, job->partition);
-		kbr_put_s64(&call->body, ack->first);
-		kbr_put_s64(&call->body, ack->last);
-		kbr_put_s8(&call->body, ack->type);
-		kbr_put_s32(&call->body, ack->delay_ms);
-		kbr_put_s32(&call->body, worker->lock_ms);
-	}
-	err = kbr_worker_ask(worker, job->leader, call);
-	kbr_share_call_put(call);
-	xa_set_mark(&worker->guests, job->leader, XA_MARK_0);
-	return err == -ENOLCK || err == -ECONNRESET ? -ESTALE : err;
-}
-
-/* Forget @n jobs that were read, from index @at on. */
-static void kbr_worker_forget(struct kbr_worker *worker, u32 at, u32 n)
-{
-	memmove(worker->held + at, worker->held + at + n, (worker->count - at - n) * sizeof(*worker->held));
-	WRITE_ONCE(worker->count, worker->count - n);
-	WRITE_ONCE(worker->read, worker->read - n);
-}
-
-void kbr_worker_accept(struct kbr_worker *worker)
-{
-	struct kbr_share_ack ack = { .type = KBR_SHARE_ACCEPT };
-	const struct kbr_worker_job *job;
-	u32 i, n;
-
-	/* They come from one take, and so from one partition. */
-	for (i = 0; i < worker->read; i += n) {
-		job = &worker->held[i];
-		for (n = 1; i + n < worker->read && job[n].offset - n == job->offset; n++)
-			;
-		ack.first = job->offset;
-		ack.last = job[n - 1].offset;
-		if (kbr_worker_apply(worker, job, &ack))
-			worker->lost = true;
-	}
-	if (i)
-		kbr_worker_forget(worker, 0, i);
-}
-KBR_EXPORT_IF_KUNIT(kbr_worker_accept);
-
-static int kbr_worker_redrive(struct kbr_worker *worker, s32 partition, const struct kbr_share_ack *ack)
-{
-	struct kbr_partition *part = kbr_topic_partition(worker->queue->topic, partition);
-	struct kbr_worker_job job = { .partition = partition };
-	int err;
-
-	if (!part)
-		return -EINVAL;
-	job.leader = kbr_share_leader(part);
-	if (job.leader < 0 || (!kbr_worker_id(worker, job.leader) && kbr_worker_visit(worker, job.leader)))
-		return -EAGAIN;
-	job.holder = kbr_worker_id(worker, job.leader);
-	err = kbr_worker_apply(worker, &job, ack);
-	return err == -ESTALE ? -EAGAIN : err;
-}
-
-int kbr_worker_ack(struct kbr_worker *worker, const struct kbroker_ack *user)
-{
-	struct kbr_share_ack ack = { user->offset, user->offset, NULL, user->type, user->delay_ms };
-	u32 i = worker->read - 1;
-	int err;
-
-	if (kbr_queue_gone(worker->queue))
-		return -ENODEV;
-	if (user->type == KBROKER_ACK_REDRIVE)
-		return kbr_worker_redrive(worker, user->partition, &ack);
-	if (user->partition != -1)
-		for (i = 0; i < worker->read; i++)
-			if (worker->held[i].partition == user->partition && worker->held[i].offset == user->offset)
-				break;
-	if (i >= worker->read)
-		return -ENOENT;
-	ack.first = worker->held[i].offset;
-	ack.last = ack.first;
-	err = kbr_worker_apply(worker, &worker->held[i], &ack);
-	if (err || user->type != KBROKER_ACK_RENEW)
-		kbr_worker_forget(worker, i, 1);
-	return err;
-}
-KBR_EXPORT_IF_KUNIT(kbr_worker_ack);
-
-/* Have the other leaders write the worker's acknowledgements; true if none is left to wait for. */
-static bool kbr_worker_sync_there(struct kbr_worker *worker)
-{
-	struct kbr_share_call *call;
-	unsigned long leader;
-	void *id;
-	int err;
-
-	xa_for_each_marked(&worker->guests, leader, id, XA_MARK_0) {
-		call = kbr_worker_call(worker, leader, KBR_SHARE_OP_SYNC);
-		err = kbr_worker_ask(worker, leader, call);
-		kbr_share_call_put(call);
-		if (err == -EINPROGRESS)
-			continue;
-		worker->lost |= !!err;
-		xa_clear_mark(&worker->guests, leader, XA_MARK_0);
-	}
-	return !xa_marked(&worker->guests, XA_MARK_0);
-}
-
-int kbr_worker_sync(struct kbr_worker *worker)
-{
-	unsigned long until = jiffies + msecs_to_jiffies(KBR_QUEUE_PATIENCE_MS);
-	struct kbr_queue *queue = worker->queue;
-	unsigned int tries = 0;
-	int ret;
-
-	while (!kbr_worker_sync_there(worker))
-		if (!kbr_worker_pause(tries++, until))
-			return -ETIMEDOUT;
-	kbr_queue_lock(queue);
-	do {
-		ret = kbr_share_holder_stored_locked(worker->holder) ?: kbr_worker_await(queue, until, true);
-	} while (!ret);
-	kbr_queue_unlock(queue);
-	if (ret == -ESTALE || (ret > 0 && worker->lost)) {
-		worker->lost = false;
-		return -ESTALE;
-	}
-	return min(ret, 0);
-}
-KBR_EXPORT_IF_KUNIT(kbr_worker_sync);

@@ -83,10 +83,11 @@ void kbr_worker_pass(struct kbr_worker *worker);
 /**
  * kbr_worker_take() - take jobs, after all earlier ones were read
  * @bytes: room for them in the record format; 0: take one
+ * @accept: first accept the earlier ones, which saves a turn at the queue's lock
  *
  * Return: 0 with @worker->next; -EAGAIN there is none; -ENOBUFS; -ENODEV; -ENOMEM; -ERESTARTSYS.
  */
-int kbr_worker_take(struct kbr_worker *worker, size_t bytes);
+int kbr_worker_take(struct kbr_worker *worker, size_t bytes, bool accept);
 /** kbr_worker_advance() - @worker->next was read */
 void kbr_worker_advance(struct kbr_worker *worker);
 /** kbr_worker_accept() - accept the jobs that were read; kbr_worker_sync() reports a failure */
