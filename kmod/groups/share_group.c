@@ -168,7 +168,7 @@ s16 kbr_share_group_add_locked(struct kbr_group *group, const u8 topic_id[16], u
 	return code;
 }
 
-/* A topic that comes back may count its leader epochs anew. */
+/* The leader epochs of an undeleted topic may start again. */
 static void kbr_share_group_set_deleted(struct kbr_group *group, const u8 topic_id[16], s64 deleted_ms)
 {
 	struct kbr_share_entry *entry;

@@ -164,7 +164,7 @@ static bool kbr_session_topic_tidy(struct kbr_share_session *session, struct kbr
 	return any;
 }
 
-/* Remove the marks of the last request, and free everything that is of no more use; with @forget, all partitions. */
+/* Remove the marks of the last request, and free what is unused; with @forget, all partitions. */
 static void kbr_share_session_tidy(struct kbr_share_session *session, bool forget)
 {
 	struct kbr_session_topic *st, *next;

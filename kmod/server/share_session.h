@@ -148,7 +148,7 @@ struct kbr_share_session {
  */
 s16 kbr_share_session_enter(struct kbr_request *req, const struct kbr_str *group, const struct kbr_str *member,
 			    s32 epoch, struct kbr_share_session **entered);
-/** kbr_share_session_leave() - @req waits no more; with @end the session ends, unless @req was displaced */
+/** kbr_share_session_leave() - @req stops waiting; with @end the session ends, unless @req was displaced */
 void kbr_share_session_leave(struct kbr_share_session *session, const struct kbr_request *req, bool end);
 /** kbr_share_sessions_end() - end the sessions that @conn has opened, and release their jobs */
 void kbr_share_sessions_end(struct kbr_conn *conn);

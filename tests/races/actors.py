@@ -213,19 +213,20 @@ def device_reader(stage, topic):
     return seen
 
 
+def blocking_read(fd, polls):
+    if polls:
+        select.select([fd], [], [])
+    return os.read(fd, 4096)
+
+
 def sleeper(stage):
     """Waits without a limit for a record that is the only one to come, so that a lost wake-up is a hang."""
-    def wait(fd, polls):
-        if polls:
-            select.select([fd], [], [])
-        return os.read(fd, 4096)
-
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         while stage.going():
             with attempt() as keep:
                 fd = keep(open_(stage.path("bell", 0), os.O_RDONLY, RECORD))
                 os.lseek(fd, 0, os.SEEK_END)
-                waiting, rung = pool.submit(wait, fd, stage.rng.randrange(2)), False
+                waiting, rung = pool.submit(blocking_read, fd, stage.rng.randrange(2)), False
                 while not rung:
                     with attempt() as keep_writer:
                         rung = os.write(keep_writer(open_(stage.path("bell", 0), os.O_WRONLY, RECORD)), record(b"ring"))

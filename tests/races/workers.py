@@ -11,7 +11,7 @@ import select
 import time
 
 import queue_history
-from actors import PARTITIONS, attempt, values
+from actors import PARTITIONS, attempt, blocking_read, values
 from cluster_nodes import PORT
 from device_lib import records_of, set_max_poll
 from listener_client import Connection
@@ -92,18 +92,13 @@ def share_consumer(stage):
 
 def sleeping_worker(stage):
     """Waits without a limit for a job that is the only one to come, so that a lost wake-up is a hang."""
-    def wait(fd, polls):
-        if polls:
-            select.select([fd], [], [])
-        return os.read(fd, 4096)
-
     with concurrent.futures.ThreadPoolExecutor(1) as pool:
         while stage.going():
             with attempt(errno.ESTALE), Worker("chores", "sleepers", dev=devices(stage)) as worker:
                 while not worker.idle() and not worker.events() & select.POLLHUP:
                     pass
                 os.set_blocking(worker.fd, True)
-                waiting, written = pool.submit(wait, worker.fd, stage.rng.randrange(2)), False
+                waiting, written = pool.submit(blocking_read, worker.fd, stage.rng.randrange(2)), False
                 while not written:
                     with attempt():
                         put("chores", b"job", dev=devices(stage))

@@ -43,7 +43,7 @@
 #define KBR_GROUP_LIST_MAX	1024
 /* Bytes of a process's name */
 #define KBR_GROUP_COMM_MAX	15
-/* Partitions of share groups in one page, and ranges of jobs that are told of each */
+/* Partitions of share groups in one page, and ranges of jobs that are listed for each */
 #define KBR_GROUP_QUEUES_MAX	64
 #define KBR_GROUP_JOBS_MAX	256
 #define KBR_GROUP_STUCK_MAX	1024
