@@ -27,8 +27,8 @@ PAUSE = 0.1     # of each writer after each record: the machines share what this
 class Peer:
     """As much of cluster_nodes.Node as clients need"""
 
-    def __init__(self, number):
-        self.id, self.address = number, f"10.98.0.{number}"
+    def __init__(self, number, net="10.98.0"):
+        self.id, self.address = number, f"{net}.{number}"
 
 
 PEERS = {number: Peer(number) for number in (1, 2, 3)}
@@ -49,10 +49,10 @@ class Tried:
 
     pause = PAUSE
 
-    def __init__(self, kind, partition):
+    def __init__(self, kind, partition, peers):
         self.who = f"{kind}{NUMBER}.{BOOT}.{partition}"
         self.tried, self.book = Book("tried", self.who), Book("acked", self.who)
-        super().__init__(PEERS.values(), "t", partition)
+        super().__init__(peers, "t", partition)
 
     def payload(self, number):
         return f"{self.who} {number}".encode()
@@ -78,8 +78,8 @@ class Seen:
 
     lives = itertools.count(1)
 
-    def __init__(self, kind):
-        super().__init__(PEERS.values(), "t")
+    def __init__(self, kind, peers):
+        super().__init__(peers, "t")
         self.who = f"{kind}{NUMBER}.{BOOT}"
 
     def begins(self):
@@ -208,34 +208,46 @@ def on_node():
         time.sleep(0.5)
     while not all(("t", partition) in told() for partition in PARTITIONS):
         time.sleep(0.5)
+    return devices()
+
+
+def devices():
+    """The writers of this node; its readers begin"""
     for partition in PARTITIONS:
         threading.Thread(target=read, args=(partition,), daemon=True).start()
     return [Writer(partition) for partition in PARTITIONS]
 
 
-def beside():
+def beside(peers):
     """The producers that are installed; consumers begin"""
     while not (SHARE / "topic").exists():
         time.sleep(0.5)
     producers = []
     if shutil.which("kcat"):
-        producers.append(Kcat("k", 0))
-        KcatConsumer("k").start()
+        producers.append(Kcat("k", 0, peers))
+        KcatConsumer("k", peers).start()
     if have_kafkajs():
-        producers.append(Kafkajs("j", 1))
-        KafkajsConsumer("j").start()
+        producers.append(Kafkajs("j", 1, peers))
+        KafkajsConsumer("j", peers).start()
     return producers
 
 
-def main():
-    producers = on_node() if NUMBER in PEERS else beside()
-    for thread in producers + [threading.Thread(target=obey, daemon=True)]:
+def serve(producers, wait):
+    """Run the producers until the share says so, and end the program."""
+    for thread in producers:
         thread.start()
-    until("stop")
+    wait("stop")
     put(f"quiet.{NUMBER}", "well" if all([producer.stop() for producer in producers]) else "not well")
-    until("end")
+    wait("end")
     print("".join(f"{text}\n" for text in Watcher.wrong), flush=True)
     os._exit(1 if Watcher.wrong else 0)
 
 
-main()
+def main():
+    producers = on_node() if NUMBER in PEERS else beside(PEERS.values())
+    threading.Thread(target=obey, daemon=True).start()
+    serve(producers, until)
+
+
+if __name__ == "__main__":
+    main()

@@ -34,7 +34,8 @@ class Page:
         for name in "security", "cluster":
             with open(f"{TOP}/Documentation/{name}.rst", encoding="utf-8") as file:
                 self.text += file.read()
-        parts = re.split(r"^(\S.*)\n[=-]{4,}\n", self.text, flags=re.MULTILINE)
+        # tests/machines/story runs the rest.
+        parts = re.split(r"^(\S.*)\n[=-]{4,}\n", self.text.partition("The life of a cluster\n")[0], flags=re.MULTILINE)
         self.sections = dict(zip(parts[1::2], parts[2::2]))
         self.left = {(title, line) for title in self.sections for lines, _ in self.blocks(title) for line in lines}
 
