@@ -51,7 +51,7 @@ struct kbd_plan_broker {
  * @replicas: its replicas; during a move the old ones (kbd_partition.from). A broker that is
  *	not in the input counts as gone
  * @target: the new replicas during a move; otherwise empty. The planner takes the move as done,
- *	and replaces it only if a broker of @target is draining or gone
+ *	and replaces it only if a broker of @target is draining or gone, and not in sync
  * @isr: in-sync replicas
  */
 struct kbd_plan_partition {
@@ -116,9 +116,10 @@ struct kbd_plan_move {
 enum kbd_plan_obstacle {
 	KBD_STUCK_BROKERS,	/* too few brokers are alive */
 	KBD_STUCK_SPACE,	/* no suitable broker has room for it */
-	KBD_STUCK_RACK,		/* it would be in fewer racks until a broker is back or in sync */
+	KBD_STUCK_RACK,		/* it would be in fewer racks until a broker is back */
 	KBD_STUCK_LEADER,	/* it has no leader to copy from */
 	KBD_STUCK_SILENT,	/* a move would not end, since a replica that stays is silent */
+	KBD_STUCK_WIDE,		/* old and new replicas together would exceed KBD_REPLICAS_MAX */
 };
 
 /**

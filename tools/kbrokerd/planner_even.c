@@ -1,0 +1,576 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/*
+ * The planner's steps that even out a cluster. These are the goals, the weightiest first:
+ *
+ *	1. each partition is in as many racks as it can be
+ *	2. each broker is the preferred leader of a partition of __transaction_state
+ *	3. each topic is spread over the brokers
+ *	4. the brokers have equal numbers of replicas
+ *	5. they have about equal bytes
+ *	6. they are the preferred leaders of equal numbers of partitions
+ *
+ * A step comes closer to one goal, and gives up nothing of a weightier one; from 3 on the measure is the
+ * sum of squares. So the steps end. They end only when a full search finds none, so the result needs no
+ * further plan, unless the moves have made room on a disk. Only goal 5 depends on sizes, and its steps must
+ * gain so much that a small change of sizes does not reverse them.
+ */
+#include <linux/minmax.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "planner_draft.h"
+
+/* Brokers may differ by this percentage of their mean bytes, or by BYTES_SLACK_MIN if that is more */
+#define BYTES_SLACK_PERCENT	10
+#define BYTES_SLACK_MIN		(16 << 20)
+/* A step chooses among SAMPLE_WORK / partitions candidates, but at least SAMPLE_MIN */
+#define SAMPLE_WORK		500000
+#define SAMPLE_MIN		10
+
+/**
+ * struct search - goes through the partitions that one broker can pass to another
+ * @from: the broker that gives
+ * @to: the broker that takes
+ * @lead: it takes the leadership, not the replica
+ * @word: index of the present word of the bitmaps
+ * @left: number of words still to come
+ * @bits: candidates left in the present word
+ */
+struct search {
+	int from;
+	int to;
+	bool lead;
+	u32 word;
+	u32 left;
+	u64 bits;
+};
+
+/* Of 64 partitions, those whose replica the racks and the wish allow to go from @a to @b */
+static inline u64 passable(const struct draft *d, int a, int b, u32 word)
+{
+	const struct draft_broker *from = &d->broker[a], *to = &d->broker[b];
+	u64 bits = d->movable[word] & from->has[word] & ~to->has[word];
+
+	if (from->rack != to->rack)
+		bits &= from->twin[word] | ~to->in_rack[word];
+	/* Any wish allows what copies no more: another place for a new replica, or keeping an old one. */
+	if (!to->welcome)
+		bits &= (d->repaired[word] & ~from->had[word]) | to->synced[word];
+	/* A repair that has dropped a replica out of sync does not get it back. */
+	return bits & ~(d->repaired[word] & to->had[word] & ~to->synced[word]);
+}
+
+/* How many more replicas the plan copies if that of @p goes from @a to @b: -1 to 1 */
+static int cost_of(const struct draft *d, const struct draft_part *p, int a, int b)
+{
+	return draft_bit(d, d->broker[a].had, p) - draft_bit(d, d->broker[b].had, p);
+}
+
+static bool fits(const struct draft *d, const struct draft_part *p, int a, int b)
+{
+	return (p->bytes <= d->broker[b].room || draft_bit(d, d->broker[b].had, p)) &&
+	       (p->spare > 0 || cost_of(d, p, a, b) <= 0) && !draft_pinned(p, a);
+}
+
+static bool may_pass(const struct draft *d, const struct draft_part *p, int a, int b)
+{
+	size_t bit = p - d->part;
+
+	return draft_alive(d, a) && draft_alive(d, b) && passable(d, a, b, bit / 64) >> bit % 64 & 1 &&
+	       fits(d, p, a, b);
+}
+
+static bool may_lead(const struct draft *d, const struct draft_part *p, int b)
+{
+	return (d->broker[b].welcome || p->moved || (p->step && d->broker[b].id == p->in->replicas.id[0])) &&
+	       !draft_pinned(p, p->set.at[0]);
+}
+
+/* Each search begins elsewhere, so that samples differ. */
+static struct search search_begin(struct draft *d, int from, int to, bool lead)
+{
+	return (struct search) { from, to, lead, ++d->searches * 2654435761U % d->words, d->words };
+}
+
+static struct draft_part *search_next(const struct draft *d, struct search *s)
+{
+	const u64 *first = d->broker[s->from].first, *has = d->broker[s->to].has;
+	struct draft_part *p;
+
+	do {
+		u32 word = s->word, left = s->left;
+		u64 bits = s->bits;
+
+		for (; !bits; left--) {
+			if (!left)
+				return NULL;
+			word = word + 1 < d->words ? word + 1 : 0;
+			bits = s->lead ? first[word] & has[word] & d->movable[word] : passable(d, s->from, s->to, word);
+		}
+		p = &d->part[word * 64 + __builtin_ctzll(bits)];
+		s->word = word;
+		s->left = left;
+		s->bits = bits & (bits - 1);
+	} while (s->lead ? !may_lead(d, p, s->to) : !fits(d, p, s->from, s->to));
+	return p;
+}
+
+static u32 sample_size(const struct draft *d)
+{
+	return max_t(u32, SAMPLE_WORK / (d->in->partitions + 1), SAMPLE_MIN);
+}
+
+static void pass_replica(struct draft *d, struct draft_part *p, int a, int b, enum kbd_plan_reason reason)
+{
+	struct draft_set set = p->set;
+
+	set.at[draft_find(&set, a)] = b;
+	draft_assign(d, p, &set, reason);
+}
+
+static void pass_lead(struct draft *d, struct draft_part *p, int b)
+{
+	struct draft_set set = p->set;
+
+	set.at[draft_find(&set, b)] = set.at[0];
+	set.at[0] = b;
+	draft_assign(d, p, &set, KBD_MOVE_LEADER);
+}
+
+/* How much closer to their shares of a topic two brokers come if @a passes one to @b: -3 to 3 */
+static int share_gain(const struct draft_share *share, int a, int b)
+{
+	return 2 * (share->on[b] < share->low) + (share->on[a] > share->high) -
+	       2 * (share->on[a] <= share->low) - (share->on[b] >= share->high);
+}
+
+static bool keeps_spread(const struct draft_part *p, int a, int b)
+{
+	return p->topic->replicas.on[a] > p->topic->replicas.on[b];
+}
+
+/* How good it is to pass a replica: few copies, then replicas out of sync first, then the topic's shares */
+static int merit_of(const struct draft *d, const struct draft_part *p, int a, int b)
+{
+	int lag = !p->lags || p->moved ? 0 : draft_bit(d, d->broker[a].synced, p) ? -1 : 1;
+
+	return -32 * cost_of(d, p, a, b) + 8 * lag + share_gain(&p->topic->replicas, a, b);
+}
+
+/**
+ * struct choice - the best step so far
+ * @p: the partition; NULL if there is no step yet
+ * @from: the broker that gives
+ * @to: the broker that takes
+ * @merit: more is better
+ * @detail: likewise, between steps of equal merit
+ */
+struct choice {
+	struct draft_part *p;
+	int from;
+	int to;
+	int merit;
+	s64 detail;
+};
+
+static void consider(struct choice *best, struct choice step)
+{
+	if (!best->p || step.merit > best->merit || (step.merit == best->merit && step.detail > best->detail))
+		*best = step;
+}
+
+static void consider_pass(const struct draft *d, struct choice *best, struct draft_part *p, int a, int b)
+{
+	if (may_pass(d, p, a, b))
+		consider(best, (struct choice) { p, a, b, merit_of(d, p, a, b),
+						 d->broker[a].replicas - d->broker[b].replicas });
+}
+
+/* ---- racks, transactions and topics ---- */
+
+static void widen_racks(struct draft *d, struct draft_part *p)
+{
+	while (draft_racks(d, &p->set) < min_t(int, p->set.count, d->racks)) {
+		struct choice best = { 0 };
+		int b, i;
+
+		for (i = 0; i < p->set.count; i++) {
+			if (!draft_bit(d, d->broker[p->set.at[i]].twin, p))
+				continue;
+			for (b = 0; b < d->brokers; b++)
+				if (!draft_bit(d, d->broker[b].in_rack, p))
+					consider_pass(d, &best, p, p->set.at[i], b);
+		}
+		if (!best.p)
+			return;
+		pass_replica(d, p, best.from, best.to, KBD_MOVE_RACK);
+	}
+}
+
+/* Make @b the preferred leader of a partition of @topic, if possible of one that it has. */
+static void give_transactions(struct draft *d, const struct draft_topic *topic, int b)
+{
+	struct choice own = { 0 }, other = { 0 };
+	u32 n;
+	int i;
+
+	for (n = 0; n < topic->partitions; n++) {
+		struct draft_part *p = draft_part(d, topic->first + n);
+		int a = p->set.at[0];
+
+		if (!draft_bit(d, d->movable, p) || !may_lead(d, p, b))
+			continue;
+		if (draft_bit(d, d->broker[b].has, p))
+			consider(&own, (struct choice) { p, a, b, p->moved, d->broker[a].leads });
+		for (i = 0; i < p->set.count; i++)
+			consider_pass(d, &other, p, p->set.at[i], b);
+	}
+	if (own.p) {
+		pass_lead(d, own.p, b);
+	} else if (other.p) {
+		pass_replica(d, other.p, other.from, b, KBD_MOVE_BALANCE);
+		pass_lead(d, other.p, b);
+	}
+}
+
+/* Brokers may differ by as many replicas as kbd_place() leaves, and a tenth of their share. */
+static void spread_topic(struct draft *d, const struct draft_topic *topic)
+{
+	int slack = topic->factor + topic->replicas.low / 10, fewest = topic->partitions, b, i;
+	const int *on = topic->replicas.on;
+	u32 n;
+
+	if (fewest <= slack)
+		return;
+	for (b = 0; b < d->brokers; b++)
+		if (draft_alive(d, b))
+			fewest = min(fewest, on[b]);
+	for (n = 0; n < topic->partitions; n++) {
+		struct draft_part *p = draft_part(d, topic->first + n);
+		struct choice best = { 0 };
+
+		for (i = 0; i < p->set.count; i++) {
+			int a = p->set.at[i], below = on[a] - slack;
+
+			for (b = 0; fewest < below && b < d->brokers; b++)
+				if (on[b] < below)
+					consider_pass(d, &best, p, a, b);
+		}
+		if (best.p)
+			pass_replica(d, p, best.from, best.to, KBD_MOVE_BALANCE);
+	}
+}
+
+/* ---- replicas and bytes ---- */
+
+/**
+ * struct scale - something that brokers are to have equally much of
+ * @bytes: it is bytes, not replicas
+ * @slack: by how much two brokers may differ
+ * @least: the fewest bytes that are worth a step
+ * @step: brings broker @a, which has more, and @b closer; false if it cannot
+ */
+struct scale {
+	bool bytes;
+	s64 slack;
+	s64 least;
+	bool (*step)(struct draft *d, const struct scale *scale, int a, int b);
+};
+
+/* Pass a replica, if possible of the size with which the bytes are even once the numbers are. */
+static bool step_replicas(struct draft *d, const struct scale *scale, int a, int b)
+{
+	s64 steps = (d->broker[a].replicas - d->broker[b].replicas) / 2;
+	s64 ideal = (d->broker[a].bytes - d->broker[b].bytes) / 2 / steps;
+	u32 left = steps > scale->slack ? sample_size(d) : d->in->partitions;
+	struct search s = search_begin(d, a, b, false);
+	struct choice best = { 0 };
+	struct draft_part *p;
+
+	while (left && (p = search_next(d, &s))) {
+		if (!keeps_spread(p, a, b))
+			continue;
+		consider(&best, (struct choice) { p, a, b, merit_of(d, p, a, b), -llabs(p->bytes - ideal) });
+		left--;
+	}
+	if (best.p)
+		pass_replica(d, best.p, a, b, KBD_MOVE_BALANCE);
+	return best.p;
+}
+
+/**
+ * struct swap - the best exchange of replicas so far
+ * @a: the broker with more bytes
+ * @b: the other one
+ * @large: goes from @a to @b; NULL if there is no exchange yet
+ * @small: goes from @b to @a; NULL if nothing does
+ * @worth: what it gains, less for each copy
+ */
+struct swap {
+	int a;
+	int b;
+	struct draft_part *large;
+	struct draft_part *small;
+	double worth;
+};
+
+static void consider_swap(const struct draft *d, const struct scale *scale, struct swap *best,
+			  struct draft_part *large, struct draft_part *small)
+{
+	s64 shift = large->bytes - (small ? small->bytes : 0);
+	s64 rest = d->broker[best->a].bytes - d->broker[best->b].bytes - shift;
+	double worth;
+	int cost;
+
+	/* The gap narrows by twice the smaller of the two, which must be worth the copy. */
+	if (shift < scale->least || rest < scale->slack / 2 || min(shift, rest) < large->bytes / 4)
+		return;
+	cost = cost_of(d, large, best->a, best->b) + (small ? cost_of(d, small, best->b, best->a) : 0);
+	worth = (double)shift * rest / (1 + 4 * max(cost, 0));
+	if (worth > best->worth)
+		*best = (struct swap) { best->a, best->b, large, small, worth };
+}
+
+/* Pair @sample replicas of each broker. Return: whether they have more. */
+static bool find_swap(struct draft *d, const struct scale *scale, struct swap *best, u32 sample)
+{
+	int a = best->a, b = best->b;
+	struct search there = search_begin(d, a, b, false), back = search_begin(d, b, a, false);
+	struct draft_part *smallest = NULL, *p;
+	u32 smalls, larges;
+
+	for (smalls = 0; smalls < sample && (p = search_next(d, &back)); smalls++) {
+		if (p->topic->search != d->searches || p->bytes < p->topic->smallest->bytes)
+			p->topic->smallest = p;
+		p->topic->search = d->searches;
+		if ((!smallest || p->bytes < smallest->bytes) && keeps_spread(p, b, a))
+			smallest = p;
+	}
+	for (larges = 0; larges < sample && (p = search_next(d, &there)); larges++) {
+		if (p->bytes < scale->least)
+			continue;
+		if (p->topic->search == d->searches)
+			consider_swap(d, scale, best, p, p->topic->smallest);
+		if (!keeps_spread(p, a, b))
+			continue;
+		if (smallest)
+			consider_swap(d, scale, best, p, smallest);
+		if (d->broker[a].replicas > d->broker[b].replicas)
+			consider_swap(d, scale, best, p, NULL);
+	}
+	return smalls == sample || larges == sample;
+}
+
+static bool step_bytes(struct draft *d, const struct scale *scale, int a, int b)
+{
+	struct swap best = { a, b };
+	u32 sample = 2 * sample_size(d);
+
+	while (find_swap(d, scale, &best, sample) && !best.large)
+		sample *= 16;
+	if (best.large)
+		pass_replica(d, best.large, a, b, KBD_MOVE_BALANCE);
+	if (best.small)
+		pass_replica(d, best.small, b, a, KBD_MOVE_BALANCE);
+	return best.large;
+}
+
+static s64 excess(const struct draft *d, const struct scale *scale, int a, int b)
+{
+	return scale->bytes ? d->broker[a].bytes - d->broker[b].bytes : d->broker[a].replicas - d->broker[b].replicas;
+}
+
+/* The living broker that has most, or with a @sign of -1 least, without those in @skip; or -1 */
+static int extreme(const struct draft *d, const struct scale *scale, const bool *skip, int sign)
+{
+	int best = -1, b;
+
+	for (b = 0; b < d->brokers; b++)
+		if (!skip[b] && draft_alive(d, b) &&
+		    (best < 0 || sign * (excess(d, scale, b, best) ?: d->broker[b].bytes - d->broker[best].bytes) > 0))
+			best = b;
+	return best;
+}
+
+/* The broker that has least takes from the one that has most, or else from the next. */
+static void level(struct draft *d, const struct scale *scale)
+{
+	bool done[KBD_BROKERS_MAX] = { 0 };
+	int a, b;
+
+	memset(d->futile, 0, d->brokers * sizeof(d->futile[0]));
+	while ((b = extreme(d, scale, done, -1)) >= 0) {
+		a = extreme(d, scale, d->futile[b], 1);
+		if (excess(d, scale, a, b) <= scale->slack)
+			done[b] = true;
+		else if (!scale->step(d, scale, a, b))
+			d->futile[b][a] = true;
+	}
+}
+
+static void even_replicas(struct draft *d)
+{
+	level(d, &(struct scale) { .slack = 1, .step = step_replicas });
+}
+
+static void even_bytes(struct draft *d)
+{
+	struct scale scale = { .bytes = true, .step = step_bytes };
+	s64 bytes = 0, replicas = 0;
+	int b;
+
+	for (b = 0; b < d->brokers; b++) {
+		if (draft_alive(d, b)) {
+			bytes += d->broker[b].bytes;
+			replicas += d->broker[b].replicas;
+		}
+	}
+	scale.slack = max_t(s64, bytes / d->alive / 100 * BYTES_SLACK_PERCENT, BYTES_SLACK_MIN);
+	scale.least = bytes / (replicas ?: 1) / 4 + 1;
+	level(d, &scale);
+}
+
+/* ---- leaders ---- */
+
+/* The best of @sample partitions whose leadership can go from @a to @b, or NULL */
+static struct draft_part *find_lead(struct draft *d, int a, int b, u32 sample)
+{
+	struct search s = search_begin(d, a, b, true);
+	struct choice best = { 0 };
+	struct draft_part *p;
+
+	while (sample-- && (p = search_next(d, &s)))
+		consider(&best, (struct choice) { p, a, b, share_gain(&p->topic->leads, a, b),
+						  2 * !!p->step + !p->lags });
+	d->futile[a][b] = !best.p;
+	return best.p;
+}
+
+/*
+ * Find a broker that leads at least two partitions fewer than @source, and to which a chain of brokers
+ * can each pass on a leadership: the nearest that is below @share, or else the one that leads least.
+ * @order has the living brokers, those that lead least first. @before gets the chain.
+ */
+static int find_chain(struct draft *d, const int *order, int source, s64 share, int *before)
+{
+	int queue[KBD_BROKERS_MAX], count = 1, end = -1, n, i;
+	s64 below = d->broker[source].leads - 1;
+
+	memset(before, -1, d->brokers * sizeof(*before));
+	before[source] = source;
+	queue[0] = source;
+	for (n = 0; n < count; n++) {
+		for (i = 0; i < d->alive && d->broker[order[0]].leads < below; i++) {
+			int a = queue[n], b = order[i];
+
+			if (before[b] >= 0 || d->futile[a][b] || !find_lead(d, a, b, 1))
+				continue;
+			before[b] = a;
+			queue[count++] = b;
+			if (d->broker[b].leads >= below)
+				continue;
+			below = d->broker[b].leads;
+			end = b;
+			if (below < share)
+				return end;
+		}
+	}
+	return end;
+}
+
+/* An insertion sort, since a step changes little */
+static void sort_by_leads(const struct draft *d, int *order)
+{
+	int n, i;
+
+	for (n = 1; n < d->alive; n++) {
+		int b = order[n];
+
+		for (i = n; i && d->broker[order[i - 1]].leads > d->broker[b].leads; i--)
+			order[i] = order[i - 1];
+		order[i] = b;
+	}
+}
+
+static void even_leaders(struct draft *d)
+{
+	int order[KBD_BROKERS_MAX], before[KBD_BROKERS_MAX], n = 0, b, i;
+	s64 leads = 0;
+
+	memset(d->futile, 0, d->brokers * sizeof(d->futile[0]));
+	for (b = 0; b < d->brokers; b++) {
+		if (draft_alive(d, b)) {
+			order[n++] = b;
+			leads += d->broker[b].leads;
+		}
+	}
+	/* The brokers from order[n] on have nobody to pass a leadership to. */
+	while (n) {
+		sort_by_leads(d, order);
+		b = find_chain(d, order, order[n - 1], leads / d->alive, before);
+		if (b < 0)
+			n--;
+		for (; b >= 0 && before[b] != b; b = before[b]) {
+			struct draft_part *p = find_lead(d, before[b], b, sample_size(d));
+
+			pass_lead(d, p, b);
+			for (i = 1; i < p->set.count; i++)
+				d->futile[b][p->set.at[i]] = false;
+		}
+	}
+}
+
+/* A partition that moves anyway gets the leader that its topic lacks most. */
+static void spread_leaders(struct draft *d)
+{
+	struct draft_part *p;
+	int i;
+
+	for (p = d->part; p < d->part + d->in->partitions; p++) {
+		const int *on = p->topic->leads.on;
+		int best = p->set.at[0];
+
+		if (!p->moved || !draft_bit(d, d->movable, p))
+			continue;
+		for (i = 1; i < p->set.count; i++)
+			if (draft_alive(d, p->set.at[i]) && on[p->set.at[i]] < on[best])
+				best = p->set.at[i];
+		if (on[p->set.at[0]] > on[best] + 1)
+			pass_lead(d, p, best);
+	}
+}
+
+/* Take steps towards goals 1 to 4. */
+static void even_places(struct draft *d)
+{
+	bool all = d->in->wish == KBD_PLAN_EVEN;
+	u32 i;
+	int b;
+
+	for (i = 0; all && d->racks > 1 && i < d->in->partitions; i++)
+		widen_racks(d, &d->part[i]);
+	for (i = 0; i < d->topics; i++)
+		for (b = 0; d->topic[i].transactions && b < d->brokers; b++)
+			if (draft_alive(d, b) && !d->topic[i].leads.on[b])
+				give_transactions(d, &d->topic[i], b);
+	/* This spreads most topics on the way. */
+	even_replicas(d);
+	for (i = 0; all && i < d->topics; i++)
+		spread_topic(d, &d->topic[i]);
+}
+
+void draft_even(struct draft *d)
+{
+	u32 steps;
+
+	even_places(d);
+	spread_leaders(d);
+	do {
+		steps = d->steps;
+		even_places(d);
+		if (steps == d->steps)
+			even_bytes(d);
+		if (steps == d->steps)
+			even_leaders(d);
+	} while (steps != d->steps);
+}
