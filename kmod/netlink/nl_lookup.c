@@ -192,6 +192,7 @@ static const struct kbr_nl_target kbr_nl_targets[KBROKER_CMD_MAX + 1] = {
 		.missing = "the request needs the id of link-ntf",
 	},
 	[KBROKER_CMD_PEER_NEW] = {
+		.multi = BIT_ULL(KBROKER_A_PEER_ROUTE),
 		.broker = KBROKER_A_PEER_BROKER,
 		.needed = KBROKER_A_PEER_ID,
 		.missing = "the request needs the other broker's id",
