@@ -49,6 +49,7 @@ extern const struct tap_case state_cases[];
 extern const struct tap_case controller_cases[];
 extern const struct tap_case session_cases[];
 extern const struct tap_case voters_cases[];
+extern const struct tap_case listeners_cases[];
 extern const struct tap_case when_cases[];
 
 /* Fails the case that runs, and says why */

@@ -946,6 +946,25 @@ static void apply_forget(struct apply *apply)
 	}
 }
 
+/* A broker's listeners (level 6). They stay when it restarts, until it reports others. */
+static void apply_listen(struct apply *apply)
+{
+	const struct kbd_attr *list = &apply->msg->attr[KBD_A_LISTENERS];
+	struct kbd_attr peer[KBROKER_A_PEER_MAX + 1];
+	struct kbd_state *state = apply->state;
+	const struct kbd_broker *broker;
+
+	kbd_open(&apply->msg->attr[KBD_A_PEER], peer, KBROKER_A_PEER_MAX + 1);
+	broker = kbd_broker_find(&state->brokers, kbd_u32(&peer[KBROKER_A_PEER_ID]));
+	if (state->level < KBD_LISTENERS_LEVEL)
+		return refuse(apply, EOPNOTSUPP, "%s", kbd_level_low);
+	if (!broker || broker->epoch != (s64)kbd_u64(&peer[KBROKER_A_PEER_EPOCH]))
+		return refuse(apply, ESTALE, "the broker has registered again in the meantime");
+	if (list->len > KBD_LISTENERS_BYTES)
+		return refuse(apply, E2BIG, "broker %d reports too many listeners", broker->id);
+	kbd_buf_set(&kbd_member_find(state, broker->id)->listeners, list->data, list->len);
+}
+
 /* Change the configs that all brokers have by default (level 1). */
 static void apply_broker_set(struct apply *apply)
 {
@@ -1341,6 +1360,8 @@ void kbd_apply(struct kbd_state *state, u64 index, const struct kbd_message *msg
 		return apply_upgrade(&apply);
 	case KBD_FORGET:
 		return apply_forget(&apply);
+	case KBD_LISTEN:
+		return apply_listen(&apply);
 	case KBD_ISR:
 		return apply_isrs(&apply);
 	case KBD_RECOVER:

@@ -267,7 +267,7 @@ static void put_losses(struct kbd_controller *ctl, struct kbd_buf *buf, u64 now_
 	}
 }
 
-static void answer_status(struct kbd_controller *ctl, u64 call, u64 now_ms)
+static void answer_status(struct kbd_controller *ctl, u64 call, bool listeners, u64 now_ms)
 {
 	struct kbd_buf buf = { 0 };
 
@@ -275,7 +275,7 @@ static void answer_status(struct kbd_controller *ctl, u64 call, u64 now_ms)
 	kbd_put_u32(&buf, KBD_A_ERROR, 0);
 	kbd_put_u64(&buf, KBD_A_INDEX, ctl->state->index);
 	kbd_put_u64(&buf, KBD_A_EPOCH, ctl->state->level);
-	kbd_state_save_brokers(ctl->state, &buf);
+	kbd_state_save_brokers(ctl->state, listeners, &buf);
 	kbd_state_save_moves(ctl->state, &buf);
 	put_losses(ctl, &buf, now_ms);
 	kbd_contests_describe(&ctl->contests, ctl->state, now_ms, ctl->options.log_wait_ms, &buf);
@@ -695,7 +695,7 @@ void kbd_controller_rpc(struct kbd_controller *ctl, u64 call, const void *data, 
 		heartbeat(ctl, call, &msg, now_ms);
 		return;
 	case KBD_STATUS:
-		answer_status(ctl, call, now_ms);
+		answer_status(ctl, call, msg.attr[KBD_A_LISTENERS].data, now_ms);
 		return;
 	case KBD_TAILS:
 		kbd_contests_hear(&ctl->contests, ctl->state, &msg, now_ms);
@@ -709,6 +709,7 @@ void kbd_controller_rpc(struct kbd_controller *ctl, u64 call, const void *data, 
 	case KBD_REMOVE:
 	case KBD_UPGRADE:
 	case KBD_FORGET:
+	case KBD_LISTEN:
 	case KBD_ISR:
 	case KBD_RECOVER:
 	case KBD_FOUND:

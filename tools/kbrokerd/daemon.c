@@ -367,6 +367,13 @@ static int session_kept(void *arg, struct kbd_kept *kept)
 	return kbd_kernel_kept(daemon->kernel, kept);
 }
 
+static bool session_listeners(void *arg, struct kbd_buf *known)
+{
+	struct kbd_daemon *daemon = arg;
+
+	return kbd_kernel_listeners(daemon->kernel, known);
+}
+
 static int session_found(void *arg, struct kbd_buf *found)
 {
 	struct kbd_daemon *daemon = arg;
@@ -402,6 +409,7 @@ static void session_voters(void *arg, struct kbd_set *voters)
 
 static const struct kbd_session_ops session_ops = {
 	.look = session_look,
+	.listeners = session_listeners,
 	.found = session_found,
 	.tails = session_tails,
 	.known = session_known,

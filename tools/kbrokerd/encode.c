@@ -165,6 +165,18 @@ void kbd_buf_free(struct kbd_buf *buf)
 	memset(buf, 0, sizeof(*buf));
 }
 
+void kbd_buf_set(struct kbd_buf *buf, const void *data, size_t len)
+{
+	buf->len = 0;
+	if (len)
+		kbd_copy(buf, data, len);
+}
+
+bool kbd_buf_equal(const struct kbd_buf *a, const struct kbd_buf *b)
+{
+	return a->len == b->len && (!a->len || !memcmp(a->data, b->data, a->len));
+}
+
 /* ---- the kernel's attributes ---- */
 
 /*
@@ -303,7 +315,24 @@ static const struct kbd_rule replica_rules[] = {
 	[KBROKER_A_REPLICA_LAST_EPOCH]	= NEW_NUMBER(KBD_COMPARE_LEVEL, "last-epoch", 4),
 };
 
+static const struct kbd_rule listener_rules[] = {
+	[KBROKER_A_LISTENER_ID]		= NUMBER("listener id", 4),
+	[KBROKER_A_LISTENER_NAME]	= TEXT("listener name", KBROKER_LISTENER_NAME_MAX),
+	[KBROKER_A_LISTENER_ADDRESS]	= TEXT("listener address", KBROKER_ADDRESS_MAX),
+	[KBROKER_A_LISTENER_PORT]	= NUMBER("listener port", 2),
+	[KBROKER_A_LISTENER_ADVERTISED_HOST] = TEXT("listener advertised-host", KBROKER_HOST_MAX),
+	[KBROKER_A_LISTENER_ADVERTISED_PORT] = NUMBER("listener advertised-port", 2),
+	[KBROKER_A_LISTENER_CLIENT_AUTH] = NUMBER("client-auth", 1),
+	[KBROKER_A_LISTENER_SASL]	= NUMBER("sasl", 1),
+};
+
+static const struct kbd_rule listeners_rules[] = {
+	[KBD_A_LISTENER]		= NEST("listener", listener_rules),
+};
+
 static const struct kbd_rule broker_rules[] = {
+	[KBD_A_LISTENERS]		= { .name = "listeners", .form = FORM_NEST, RULES(listeners_rules),
+					    .level = KBD_LISTENERS_LEVEL },
 	[KBD_A_CLUSTER]			= NEST("cluster", cluster_rules),
 	[KBD_A_PEER]			= NEST("peer", peer_rules),
 	[KBD_A_STOPPING]		= NUMBER("stopping", 1),
@@ -420,6 +449,8 @@ static const struct kbd_rule message_rules[KBD_A_END] = {
 	[KBD_A_TOPIC]			= NEST("topic", topic_rules),
 	[KBD_A_REPLICA]			= NEST("replica", replica_rules),
 	[KBD_A_BROKER]			= NEST("broker", broker_rules),
+	[KBD_A_LISTENERS]		= { .name = "listeners", .form = FORM_NEST, RULES(listeners_rules),
+					    .level = KBD_LISTENERS_LEVEL },
 	[KBD_A_PARTITION]		= NEST("partition", partition_rules),
 	[KBD_A_UNCLEAN]			= NUMBER("unclean", 1),
 	[KBD_A_EPOCH]			= NUMBER("epoch", 8),
@@ -613,6 +644,8 @@ static u32 kind_level(const struct kbd_message *msg)
 		return KBD_GOALS_LEVEL;
 	if (msg->kind == KBD_ISR)
 		return 2;
+	if (msg->kind == KBD_LISTEN)
+		return KBD_LISTENERS_LEVEL;
 	if (msg->kind == KBD_RECOVER || msg->kind == KBD_FOUND)
 		return KBD_RECOVER_LEVEL;
 	if (msg->kind == KBD_TAILS || msg->kind == KBD_APPOINT)

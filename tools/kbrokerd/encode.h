@@ -29,6 +29,7 @@
 #define KBD_RECOVER_LEVEL 4
 #define KBD_COMPARE_LEVEL 5
 #define KBD_GOALS_LEVEL	6
+#define KBD_LISTENERS_LEVEL 6
 #define KBD_HEADER_SIZE	4
 #define KBD_WHY_SIZE	192
 
@@ -98,6 +99,7 @@ enum kbd_kind {
 	KBD_SIZES,
 	/* level 6: the controller's next step towards the goals (goals.h) */
 	KBD_STEP,
+	KBD_LISTEN,		/* level 6: a broker's listeners; KBD_A_PEER: id, epoch; KBD_A_LISTENERS */
 	KBD_KINDS
 };
 
@@ -140,6 +142,9 @@ enum kbd_attr_type {
 	KBD_A_PROGRESS,			/* nest of enum kbd_progress_attr */
 	KBD_A_NODE,			/* nest of enum kbd_node_attr */
 	KBD_A_MOVE,			/* nest of enum kbd_move_attr */
+	/* nest of KBD_A_LISTENER; in KBD_A_BROKER of snapshots, and of the answer to a KBD_STATUS that has it */
+	KBD_A_LISTENERS,
+	KBD_A_LISTENER,			/* nest listener; one with TLS has client-auth */
 	KBD_A_END
 };
 
@@ -266,6 +271,9 @@ void kbd_put_set(struct kbd_buf *buf, u16 type, const struct kbd_set *set);
 size_t kbd_nest(struct kbd_buf *buf, u16 type);
 void kbd_nest_end(struct kbd_buf *buf, size_t nest);
 void kbd_buf_free(struct kbd_buf *buf);
+/** kbd_buf_set() - replace the bytes of @buf, which need not be a message */
+void kbd_buf_set(struct kbd_buf *buf, const void *data, size_t len);
+bool kbd_buf_equal(const struct kbd_buf *a, const struct kbd_buf *b);
 
 /* Netlink has the headers of attributes in the machine's byte order. */
 

@@ -77,11 +77,13 @@ struct listing {
  * @presence: connection that shows the kernel that a daemon is running; likewise
  * @keyed: incarnation of the broker that has the secret; likewise
  * @absent_ms: time before which it does not look for the module again; likewise
+ * @listeners_read: no event has outdated @listeners; likewise
  * @lock: protects all that follows
  * @stop: the netlink thread shall end
  * @tls: enum kbroker_cluster_tls that the broker shall have
  * @err: result of its last look at the broker
  * @kernel: state of the broker then
+ * @listeners: its listeners, as in KBD_A_LISTENERS
  * @queue: updates for the kernel
  * @last: end of @queue
  * @telling: an update that was taken from @queue is being sent
@@ -117,11 +119,13 @@ struct kbd_kernel_io {
 	struct kb_nl presence;
 	u8 keyed[KBD_UUID_SIZE];
 	u64 absent_ms;
+	bool listeners_read;
 	pthread_mutex_t lock;
 	bool stop;
 	u8 tls;
 	int err;
 	struct kbd_kernel kernel;
+	struct kbd_buf listeners;
 	struct told *queue;
 	struct told **last;
 	bool telling;
@@ -156,12 +160,18 @@ static bool stopping(struct kbd_kernel_io *io)
 	return stop;
 }
 
+/* What events were about */
+#define HEARD_REQUESTS	1
+#define HEARD_LISTENERS	2
+
 static void take_event(const struct kb_nl_msg *msg, void *arg)
 {
-	bool *opened = arg;
+	unsigned int *heard = arg;
 
 	if (msg->cmd == KBROKER_CMD_REQUEST_NTF)
-		*opened = true;
+		*heard |= HEARD_REQUESTS;
+	if (msg->cmd == KBROKER_CMD_LISTENER_NTF || msg->cmd == KBROKER_CMD_BROKER_NTF)
+		*heard |= HEARD_LISTENERS;
 }
 
 static void tell_news(struct kbd_kernel_io *io)
@@ -179,17 +189,19 @@ static void wait_news(struct kbd_kernel_io *io, int ms)
 		{ .fd = io->nudge, .events = POLLIN },
 		{ .fd = kb_nl_fd(&io->events), .events = POLLIN },
 	};
-	bool opened = false;
+	unsigned int heard = 0;
 	u64 count;
 
 	if (poll(fds, 2, ms) <= 0)
 		return;
 	if (fds[0].revents && read(io->nudge, &count, sizeof(count)) < 0)
 		return;
-	/* Lost events may have been about requests. */
-	if (fds[1].revents && kb_nl_receive(&io->events, take_event, &opened))
-		opened = true;
-	if (opened)
+	/* Lost events may have been about anything. */
+	if (fds[1].revents && kb_nl_receive(&io->events, take_event, &heard))
+		heard = HEARD_REQUESTS | HEARD_LISTENERS;
+	if (heard & HEARD_LISTENERS)
+		io->listeners_read = false;
+	if (heard & HEARD_REQUESTS)
 		tell_news(io);
 }
 
@@ -217,6 +229,7 @@ static void hear_events(struct kbd_kernel_io *io)
 		kb_nl_close(&io->events);
 	if (io->events.sock)
 		return;
+	io->listeners_read = false;
 	kb_nl_close(&io->presence);
 	if (connect_to(io, &io->events) || kb_nl_subscribe(&io->events, KBROKER_MCGRP_EVENTS) ||
 	    connect_to(io, &io->presence) || kb_nl_be_present(&io->presence, KBROKER_MCGRP_DAEMON))
@@ -474,6 +487,8 @@ static void look_at_broker(struct kbd_kernel_io *io)
 	if (anew) {
 		/* The broker was restarted: all that was read before, and all updates, are outdated. */
 		io->kernel = look.kernel;
+		kbd_buf_free(&io->listeners);
+		io->listeners_read = false;
 		kbd_state_free(io->known);
 		io->known = NULL;
 		drop_kept(io);
@@ -657,22 +672,54 @@ static void find_found(struct kbd_kernel_io *io)
 		io->wake(io->arg);
 }
 
+/* Append a nest of @type with those attributes of @msg that @types names. */
+static void put_some(struct kbd_buf *buf, u16 type, const struct kb_nl_msg *msg, const u16 *types, size_t count)
+{
+	size_t nest = kbd_nest(buf, type), i;
+
+	for (i = 0; i < count; i++)
+		if (msg->attrs[types[i]])
+			kbd_put(buf, types[i], nla_data(msg->attrs[types[i]]), nla_len(msg->attrs[types[i]]));
+	kbd_nest_end(buf, nest);
+}
+
+static void take_listener(const struct kb_nl_msg *msg, void *arg)
+{
+	static const u16 types[] = {
+		KBROKER_A_LISTENER_ID, KBROKER_A_LISTENER_NAME, KBROKER_A_LISTENER_ADDRESS, KBROKER_A_LISTENER_PORT,
+		KBROKER_A_LISTENER_ADVERTISED_HOST, KBROKER_A_LISTENER_ADVERTISED_PORT, KBROKER_A_LISTENER_CLIENT_AUTH,
+		KBROKER_A_LISTENER_SASL,
+	};
+
+	put_some(arg, KBD_A_LISTENER, msg, types, sizeof(types) / sizeof(types[0]));
+}
+
+static void find_listeners(struct kbd_kernel_io *io)
+{
+	struct kbd_buf found = { 0 };
+
+	/* Only this thread changes them. */
+	if (io->listeners_read || io->err)
+		return;
+	io->listeners_read = !dump(io, KBROKER_CMD_LISTENER_GET, KBROKER_A_LISTENER_BROKER, take_listener, &found);
+	if (io->listeners_read) {
+		pthread_mutex_lock(&io->lock);
+		kbd_buf_set(&io->listeners, found.data, found.len);
+		pthread_mutex_unlock(&io->lock);
+		io->wake(io->arg);
+	}
+	kbd_buf_free(&found);
+}
+
 static void take_tail(const struct kb_nl_msg *msg, void *arg)
 {
 	static const u16 types[] = {
 		KBROKER_A_REPLICA_TOPIC_ID, KBROKER_A_REPLICA_PARTITION, KBROKER_A_REPLICA_LEADER_EPOCH,
 		KBROKER_A_REPLICA_LOG_END, KBROKER_A_REPLICA_LAST_EPOCH,
 	};
-	unsigned int i;
-	size_t nest;
 
-	if (!msg->attrs[KBROKER_A_REPLICA_LOG_END])
-		return;
-	nest = kbd_nest(arg, KBD_A_REPLICA);
-	for (i = 0; i < sizeof(types) / sizeof(types[0]); i++)
-		if (msg->attrs[types[i]])
-			kbd_put(arg, types[i], nla_data(msg->attrs[types[i]]), nla_len(msg->attrs[types[i]]));
-	kbd_nest_end(arg, nest);
+	if (msg->attrs[KBROKER_A_REPLICA_LOG_END])
+		put_some(arg, KBD_A_REPLICA, msg, types, sizeof(types) / sizeof(types[0]));
 }
 
 static void find_tails(struct kbd_kernel_io *io)
@@ -841,6 +888,7 @@ static void *talk(void *arg)
 	while (!stopping(io)) {
 		hear_events(io);
 		look_at_broker(io);
+		find_listeners(io);
 		tell_queued(io);
 		pthread_mutex_lock(&io->lock);
 		known = io->want_known && !io->err;
@@ -884,6 +932,18 @@ int kbd_kernel_look(struct kbd_kernel_io *io, struct kbd_kernel *kernel)
 	*kernel = io->kernel;
 	pthread_mutex_unlock(&io->lock);
 	return err;
+}
+
+bool kbd_kernel_listeners(struct kbd_kernel_io *io, struct kbd_buf *known)
+{
+	bool differ;
+
+	pthread_mutex_lock(&io->lock);
+	differ = !kbd_buf_equal(known, &io->listeners);
+	if (differ)
+		kbd_buf_set(known, io->listeners.data, io->listeners.len);
+	pthread_mutex_unlock(&io->lock);
+	return differ;
 }
 
 /* Swaps the empty @state for the one that was read. */
@@ -1067,6 +1127,7 @@ void kbd_kernel_free(struct kbd_kernel_io *io)
 	pthread_join(io->thread, NULL);
 	drop_queue(io);
 	free_open(io->open);
+	kbd_buf_free(&io->listeners);
 	kbd_state_free(io->known);
 	drop_kept(io);
 	kbd_buf_free(&io->found);

@@ -32,6 +32,8 @@ void kbd_kernel_set_tls(struct kbd_kernel_io *io, u8 tls);
 
 /** kbd_kernel_look() - get the state of the broker; -ENODEV: not running, or no member; -EAGAIN: not known yet */
 int kbd_kernel_look(struct kbd_kernel_io *io, struct kbd_kernel *kernel);
+/** kbd_kernel_listeners() - see kbd_session_ops.listeners */
+bool kbd_kernel_listeners(struct kbd_kernel_io *io, struct kbd_buf *known);
 /** kbd_kernel_known() - read topics and peers of the broker into an empty state; -EAGAIN: call it again after @wake */
 int kbd_kernel_known(struct kbd_kernel_io *io, struct kbd_state *state);
 /**

@@ -79,6 +79,7 @@ void kbd_session_free(struct kbd_session *session)
 		return;
 	kbd_state_free(session->told);
 	kbd_buf_free(&session->isrs);
+	kbd_buf_free(&session->routes.own);
 	kbd_buf_free(&session->report.topics);
 	free(session->dirty);
 	free(session);
@@ -592,6 +593,18 @@ static void ask_register(struct kbd_session *session)
 	session->asked_ms = session->now_ms;
 }
 
+static void report_listeners(struct kbd_session *session)
+{
+	struct kbd_buf buf = { 0 };
+
+	if (!kbd_routes_look(session))
+		return;
+	kbd_begin(&buf, KBD_LISTEN);
+	put_self(session, &buf);
+	kbd_put(&buf, KBD_A_LISTENERS, session->routes.own.data, session->routes.own.len);
+	ask(session, &buf);
+}
+
 static void ask_heartbeat(struct kbd_session *session)
 {
 	struct kbd_buf buf = { 0 };
@@ -918,6 +931,8 @@ void kbd_session_tick(struct kbd_session *session, u64 now_ms)
 		tell_controller(session);
 		return;
 	}
+	/* before the heartbeat that ends its fence, after which clients are sent to it */
+	report_listeners(session);
 	if (now_ms - session->asked_ms >= KBD_HEARTBEAT_MS)
 		ask_heartbeat(session);
 	report_found(session);

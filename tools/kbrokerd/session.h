@@ -86,6 +86,8 @@ enum kbd_tell {
  * @log: write a line to the daemon's log
  * @controller: node.id of the present controller as far as this daemon knows, or -1
  * @voters: add the node.ids of the daemons that vote to an empty set
+ * @listeners: if the kernel's listeners, as in KBD_A_LISTENERS, differ from @known, change that and return
+ *	true; may be NULL
  * @kept: read which deleted topics the kernel has kept (deleted-get): begin with NULL, then
  *	get the result. Returns 0, or -EAGAIN while they are being read
  * @found: read what the kernel has on its disk (found-get) into an empty buffer, as a message with a
@@ -102,6 +104,7 @@ struct kbd_session_ops {
 	void (*ask)(void *arg, u64 token, const void *data, size_t len);
 	void (*forget)(void *arg, u64 token);
 	void (*log)(void *arg, const char *text);
+	bool (*listeners)(void *arg, struct kbd_buf *known);
 	int (*kept)(void *arg, struct kbd_kept *kept);
 	s32 (*controller)(void *arg);
 	int (*found)(void *arg, struct kbd_buf *found);

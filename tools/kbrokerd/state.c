@@ -49,6 +49,7 @@ static void topic_free(struct kbd_topic *topic)
 static void member_free(struct kbd_member *member)
 {
 	free(member->replicas.ref);
+	kbd_buf_free(&member->listeners);
 	free(member);
 }
 
@@ -517,7 +518,7 @@ void kbd_topic_derive(struct kbd_topic *topic, u32 first)
 
 /* ---- snapshots ---- */
 
-static void save_broker(const struct kbd_state *state, unsigned int at, struct kbd_buf *buf)
+static void save_broker(const struct kbd_state *state, unsigned int at, bool listeners, struct kbd_buf *buf)
 {
 	const struct kbd_broker *broker = &state->brokers.broker[at];
 	const struct kbd_member *member = state->member[at];
@@ -539,6 +540,8 @@ static void save_broker(const struct kbd_state *state, unsigned int at, struct k
 	kbd_nest_end(buf, inner);
 	kbd_put_u8(buf, KBD_A_STOPPING, broker->stopping);
 	kbd_put_u64(buf, KBD_A_INDEX, member->registered);
+	if (listeners && member->listeners.len)
+		kbd_put(buf, KBD_A_LISTENERS, member->listeners.data, member->listeners.len);
 	kbd_nest_end(buf, nest);
 }
 
@@ -656,12 +659,12 @@ static void save_deleted(const struct kbd_deleted *deleted, struct kbd_buf *buf)
 	save_topic(deleted->topic, buf);
 }
 
-void kbd_state_save_brokers(const struct kbd_state *state, struct kbd_buf *buf)
+void kbd_state_save_brokers(const struct kbd_state *state, bool listeners, struct kbd_buf *buf)
 {
 	unsigned int i;
 
 	for (i = 0; i < state->brokers.count; i++)
-		save_broker(state, i, buf);
+		save_broker(state, i, listeners, buf);
 }
 
 void kbd_state_save_moves(const struct kbd_state *state, struct kbd_buf *buf)
@@ -710,7 +713,7 @@ void kbd_state_save(const struct kbd_state *state, struct kbd_buf *buf)
 		kbd_put_u8(buf, KBD_A_RECOVERING, 1);
 	if (state->found.len)
 		kbd_put_raw(buf, state->found.data, state->found.len);
-	kbd_state_save_brokers(state, buf);
+	kbd_state_save_brokers(state, true, buf);
 	for (i = 0; i < state->topics; i++)
 		save_topic(state->by_name[i], buf);
 	for (i = 0; i < state->deletions; i++)
@@ -751,6 +754,7 @@ static bool load_broker(struct kbd_state *state, const struct kbd_attr *nest)
 		 kbd_text(&peer[KBROKER_A_PEER_ADVERTISED_HOST]));
 	member->host_port = kbd_u16(&peer[KBROKER_A_PEER_ADVERTISED_PORT]);
 	member->registered = kbd_u64(&attr[KBD_A_INDEX]);
+	kbd_buf_set(&member->listeners, attr[KBD_A_LISTENERS].data, attr[KBD_A_LISTENERS].len);
 	return true;
 }
 

@@ -26,6 +26,8 @@
 /* Most deleted topics, and partitions of them, that are remembered */
 #define KBD_DELETED_MAX		10000
 #define KBD_DELETED_PARTITIONS_MAX 50000
+/* Most bytes of a broker's listeners; they must fit into one attribute with the rest of the broker */
+#define KBD_LISTENERS_BYTES	32768
 /* Most configs of a topic; they must fit into one attribute */
 #define KBD_CONFIGS_MAX		48
 /* Value of uid, gid or mode if the topic has none of its own and uses the broker's */
@@ -130,6 +132,8 @@ struct kbd_refs {
  * @host_port: port for clients; 0 if it is @port
  * @registered: Raft index of the registration
  * @replicas: partitions of which it has a replica
+ * @listeners: value of the KBD_A_LISTENERS that it reported last; in a state that describes what a kernel
+ *	knows, the routes that the kernel has for it
  */
 struct kbd_member {
 	u8 incarnation[KBD_UUID_SIZE];
@@ -139,6 +143,7 @@ struct kbd_member {
 	u16 host_port;
 	u64 registered;
 	struct kbd_refs replicas;
+	struct kbd_buf listeners;
 };
 
 /**
@@ -285,8 +290,8 @@ bool kbd_apply_lost(const struct kbd_state *state, const struct kbd_message *msg
 /* The reason for that refusal */
 #define KBD_WHY_LOST		"no other active broker has all committed records"
 
-/** kbd_state_save_brokers() - append a KBD_A_BROKER for each broker */
-void kbd_state_save_brokers(const struct kbd_state *state, struct kbd_buf *buf);
+/** kbd_state_save_brokers() - append a KBD_A_BROKER for each broker, with its @listeners or without */
+void kbd_state_save_brokers(const struct kbd_state *state, bool listeners, struct kbd_buf *buf);
 
 /* No more reassignments are added to an answer of this size */
 #define KBD_MOVES_BYTES		(1U << 20)

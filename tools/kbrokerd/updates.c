@@ -28,7 +28,7 @@ static bool same_broker(const struct kbd_state *a, const struct kbd_state *b, s3
 }
 
 static int tell_peer(struct kbd_session *session, const struct kbd_broker *broker,
-		     const struct kbd_member *member)
+		     const struct kbd_member *member, const struct kbd_buf *routes)
 {
 	struct kbd_member *told = kbd_member_find(session->told, broker->id);
 	struct kbd_buf buf = { 0 };
@@ -47,13 +47,18 @@ static int tell_peer(struct kbd_session *session, const struct kbd_broker *broke
 		kbd_put_u16(&buf, KBROKER_A_PEER_ADVERTISED_PORT, member->host_port);
 	if (*broker->rack)
 		kbd_put_text(&buf, KBROKER_A_PEER_RACK, broker->rack);
+	if (routes->len)
+		kbd_put_raw(&buf, routes->data, routes->len);
 	err = kbd_tell(session, KBD_TELL_PEER, &buf);
 	if (err)
 		return err;
 	if (!told)
 		told = kbd_state_add_broker(session->told, broker->id);
 	none = told->replicas;
+	kbd_buf_free(&told->listeners);
 	*told = *member;
+	told->listeners = (struct kbd_buf){ 0 };
+	kbd_buf_set(&told->listeners, routes->data, routes->len);
 	told->replicas = none;
 	*kbd_broker_find(&session->told->brokers, broker->id) = *broker;
 	return 0;
@@ -66,9 +71,14 @@ int kbd_tell_peers(struct kbd_session *session, const struct kbd_state *state)
 	unsigned int i;
 	int err = 0;
 
-	for (i = 0; !err && i < state->brokers.count; i++)
-		if (!same_broker(state, told, state->brokers.broker[i].id))
-			err = tell_peer(session, &state->brokers.broker[i], state->member[i]);
+	for (i = 0; !err && i < state->brokers.count; i++) {
+		s32 id = state->brokers.broker[i].id;
+
+		kbd_routes_put(session, state, id, &buf);
+		if (!same_broker(state, told, id) || !kbd_buf_equal(&buf, &kbd_member_find(told, id)->listeners))
+			err = tell_peer(session, &state->brokers.broker[i], state->member[i], &buf);
+		kbd_buf_free(&buf);
+	}
 	for (i = told->brokers.count; !err && i--;) {
 		s32 id = told->brokers.broker[i].id;
 

@@ -6,6 +6,7 @@
 #ifndef _KBROKERD_UPDATES_H
 #define _KBROKERD_UPDATES_H
 
+#include "routes.h"
 #include "session.h"
 
 /* Most requests of the kernel that are passed on at the same time */
@@ -87,6 +88,7 @@ struct found_report {
  * @arg: their first argument
  * @ctl: the controller, for the cluster's state
  * @endpoint: the broker's addresses and rack
+ * @routes: its listeners
  * @there: a broker was running at the last check
  * @kernel: its ids at that time
  * @epoch: broker epoch of its registration, or -1
@@ -139,6 +141,7 @@ struct kbd_session {
 	void *arg;
 	const struct kbd_controller *ctl;
 	struct kbd_endpoint endpoint;
+	struct kbd_routes routes;
 	bool there;
 	struct kbd_kernel kernel;
 	s64 epoch;
