@@ -19,13 +19,13 @@ new_build()
 }
 pid_waits() { [ "$(sed 's/.*) //; s/ .*//' "/proc/$1/stat")" = S ]; }
 
-broker_start --listener 127.0.0.1:9092 --advertised-listener localhost:9092 --listener-user daemon --data-only-listener :9092 --mount /run/devices
+broker_start --listener APPS=127.0.0.1:9092 --advertised-listener localhost:9092 --listener-user daemon --data-only-listener :9092 --mount /run/devices
 at_end "mount | grep -q /run/devices && umount /run/devices; rmdir /run/devices"
 # whoever the clients are
 topic_create t --partitions 1 --mode 0666
 node=/run/devices/t/0
 echo one >$node
-listeners() { kbroker listener list | cut -f 2-4,11; }
+listeners() { kbroker listener list | cut -f 2-4,11,12; }
 listeners=$(listeners)
 
 check "the same module is not loaded again" kbroker upgrade

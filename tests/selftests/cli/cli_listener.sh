@@ -37,8 +37,8 @@ check_equal "a start's listeners" \
 	"$(kbroker listener list --json | fields listener address port advertised_host advertised_port connections)" \
 	"1 127.0.0.1 9092 broker.example 19092 0
 2 127.0.0.1 9093 - - 0"
-check_equal "a table for people" "$(kbroker listener list | tr '\t' ' ' | tail -n 2)" "1 127.0.0.1:9092 broker.example:19092 root 0 0 0 0 - - all
-2 127.0.0.1:9093 - root 0 0 0 0 - - all"
+check_equal "a table for people" "$(kbroker listener list | tr '\t' ' ' | tail -n 2)" "1 127.0.0.1:9092 broker.example:19092 root 0 0 0 0 - - all -
+2 127.0.0.1:9093 - root 0 0 0 0 - - all -"
 
 # --- later ---------------------------------------------------------------------
 kbroker monitor --json >"$T_TMP/events" 2>&1 &

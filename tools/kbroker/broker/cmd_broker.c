@@ -31,7 +31,7 @@ static const struct kb_opt start_opts[] = {
 	{ "id", 0, "N", "Kafka's node.id (default: the one stored in the directory, or 1)" },
 	{ "mount", 0, "DIR", "where to mount its devices (default: /dev/NAME)" },
 	{ "no-mount", 0, NULL, "do not mount its devices" },
-	{ "listener", 0, "HOST:PORT", "listen on this address for Kafka clients, with TLS on SSL://HOST:PORT, with users on SASL_SSL://HOST:PORT; repeatable" },
+	{ "listener", 0, "HOST:PORT", "listen on this address for Kafka clients, with TLS on SSL://HOST:PORT, with users on SASL_SSL://HOST:PORT; NAME= before it names it; repeatable" },
 	{ "data-only-listener", 0, "HOST:PORT",
 	  "serve only producers and consumers at this one of the listeners; repeatable" },
 	KB_OPT_ADVERTISED,
@@ -186,32 +186,38 @@ static int check_cluster(const char *name, const char *daemon, const char *dir)
  * A member of a cluster listens again on the address that the other nodes know,
  * which daemon.conf has: without that they could not replicate from it. Listeners
  * of a configuration file come beside it. @advertised: the command line has an address
- * that clients are told. @users: only users are served, also if daemon.conf does not say so.
+ * that clients are told. @file may name the listener, advertise it, and ask for users.
  */
-static void listen_as_member(const char *daemon, bool advertised, bool users)
+static void listen_as_member(const char *daemon, bool advertised, const struct kb_server_file *file)
 {
-	static char listener[KBROKER_HOST_MAX + 40], public[KBROKER_HOST_MAX + 16], user[64];
+	static char listener[KBROKER_LISTENER_NAME_MAX + KBROKER_HOST_MAX + 40];
+	static char public[KBROKER_HOST_MAX + 16], user[64];
 	char host[KBROKER_HOST_MAX + 1], port[8], sasl[4], data_only[4];
+	const char *protocol;
 	size_t used;
+	bool users;
 
 	kb_read_key(daemon, "daemon.conf", "broker.address", host, sizeof(host));
 	kb_read_key(daemon, "daemon.conf", "broker.port", port, sizeof(port));
 	if (!host[0])
 		return;
 	kb_read_key(daemon, "daemon.conf", "broker.sasl", sasl, sizeof(sasl));
-	users = users || atoi(sasl);
+	users = file->sasl || atoi(sasl);
 	if (kb_node_listens_with_tls(daemon))
-		used = snprintf(listener, sizeof(listener), "%s", users ? "SASL_SSL://" : "SSL://");
+		protocol = users ? "SASL_SSL://" : "SSL://";
 	else
-		used = users ? snprintf(listener, sizeof(listener), "SASL_PLAINTEXT://") : 0;
+		protocol = users ? "SASL_PLAINTEXT://" : "";
+	used = snprintf(listener, sizeof(listener), "%s%s", file->first_name, protocol);
 	kb_host_port(listener + used, sizeof(listener) - used, host, atoi(port));
 	kb_read_key(daemon, "daemon.conf", "broker.host", host, sizeof(host));
 	kb_read_key(daemon, "daemon.conf", "broker.host.port", port, sizeof(port));
-	kb_host_port(public, sizeof(public), host, atoi(port));
-	if (host[0] && !advertised)
+	snprintf(public, sizeof(public), "%s", file->first_public);
+	if (host[0] && !public[0])
+		kb_host_port(public, sizeof(public), host, atoi(port));
+	if (public[0] && !advertised)
 		kb_opt_set_first("advertised-listener", public);
 	/* The nth --advertised-listener belongs to the nth --listener. */
-	if (host[0] || advertised)
+	if (public[0] || advertised)
 		kb_opt_set_first("listener", listener);
 	else
 		kb_opt_set("listener", listener);
@@ -265,8 +271,21 @@ static int print_start(void)
 	return kb_out_check();
 }
 
+/* false: none has a name */
+static bool drop_names(struct kb_listeners *listeners)
+{
+	bool named = false;
+	size_t i;
+
+	for (i = 0; i < listeners->count; i++) {
+		named |= listeners->list[i].name[0] != '\0';
+		listeners->list[i].name[0] = '\0';
+	}
+	return named;
+}
+
 static int request_start(struct kb_nl *nl, const char *dir, const char *name, int64_t id,
-			 const struct kb_listeners *listeners, uint32_t *op)
+			 struct kb_listeners *listeners, uint32_t *op)
 {
 	struct nl_msg *msg = kb_nl_request(nl, KBROKER_CMD_BROKER_NEW, 0);
 	struct nlattr *nest;
@@ -287,6 +306,9 @@ static int request_start(struct kb_nl *nl, const char *dir, const char *name, in
 	ret = kb_nl_call(nl, msg, kb_op_take_id, op);
 	if (!ret)
 		return KB_OK;
+	/* An older module knows no names, and has no use for them. */
+	if (ret == -EINVAL && strstr(nl->message, "Unknown attribute") && drop_names(listeners))
+		return request_start(nl, dir, name, id, listeners, op);
 	return kb_nl_refused(nl, ret, start_hint(ret), "cannot start broker %s", name);
 }
 
@@ -326,7 +348,7 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 	if (ret != KB_OK)
 		return ret;
 	if (as_member)
-		listen_as_member(daemon, advertised, file->sasl);
+		listen_as_member(daemon, advertised, file);
 	if (!kb_opt_has("certificate") && kb_listeners_have_tls() && kb_node_has_certificate(daemon))
 		kb_node_lend_certificate(daemon);
 	if (kb_opt_has("dry-run"))

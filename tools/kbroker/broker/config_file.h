@@ -5,6 +5,8 @@
 
 #include <stdbool.h>
 
+#include <linux/kbroker_netlink.h>
+
 #include "properties.h"
 
 /* The file of kbroker.service */
@@ -18,6 +20,8 @@
  * @daemon: directory of the daemon, if the broker belongs to a cluster; or NULL
  * @dir_line: line that the directory is from, 0: none
  * @listeners_line: the same for the listeners
+ * @first_name: "NAME=" of the listener where the cluster expects that broker, or ""
+ * @first_public: address that the file advertises for that one, or ""
  * @sasl: the file asks for SASL where the cluster expects that broker
  * @advertises: the command line has an address to advertise
  * @shared_auth: a TLS listener of the file has no settings of its own for the certificates of clients
@@ -30,6 +34,8 @@ struct kb_server_file {
 	const char *daemon;
 	unsigned int dir_line;
 	unsigned int listeners_line;
+	char first_name[KBROKER_LISTENER_NAME_MAX + 2];
+	char first_public[KBROKER_HOST_MAX + 16];
 	bool sasl;
 	bool advertises;
 	bool shared_auth;

@@ -196,6 +196,29 @@ static const char *prefix_of(const char *as)
 	return sasl ? "SASL_PLAINTEXT://" : "";
 }
 
+static bool is_any_host(const char *host)
+{
+	return !*host || !strcmp(host, "0.0.0.0") || !strcmp(host, "::") || !strcmp(host, "*");
+}
+
+/* Have the hosts @a and @b an address in common? */
+static bool same_host(const char *a, const char *b)
+{
+	struct addrinfo hints = { .ai_socktype = SOCK_STREAM }, *of_a, *of_b, *x, *y;
+	bool same = !strcasecmp(a, b);
+
+	if (same || getaddrinfo(a, NULL, &hints, &of_a))
+		return same;
+	if (!getaddrinfo(b, NULL, &hints, &of_b)) {
+		for (x = of_a; x; x = x->ai_next)
+			for (y = of_b; y; y = y->ai_next)
+				same |= x->ai_family == y->ai_family && !memcmp(x->ai_addr, y->ai_addr, x->ai_addrlen);
+		freeaddrinfo(of_b);
+	}
+	freeaddrinfo(of_a);
+	return same;
+}
+
 /* Does the cluster expect this broker where it would listen on @text, [HOST][:PORT]? */
 static bool is_clusters(const struct kb_server_file *file, const char *text)
 {
@@ -213,7 +236,7 @@ static bool is_clusters(const struct kb_server_file *file, const char *text)
 	text += *text == '[';
 	snprintf(host, sizeof(host), "%.*s", (int)(colon ? colon - text : (long)strlen(text)), text);
 	host[strcspn(host, "]")] = '\0';
-	return !*host || !strcmp(host, "0.0.0.0") || !strcmp(host, "::") || !strcmp(host, address);
+	return is_any_host(host) || is_any_host(address) || same_host(host, address);
 }
 
 /* ---- TLS and SASL ---- */
@@ -404,6 +427,22 @@ static char *protocol_of(const struct kb_server_file *file, const char *name)
 	return mapped(file, "listener.security.protocol.map", name, ":") ?: kb_strdup(name);
 }
 
+/* Is the listener @name where the cluster expects this broker? NULL: is any listener of the file? */
+static bool has_clusters(const struct kb_server_file *file, const char *name)
+{
+	const struct kb_property *prop = setting(file, &all, "listeners");
+	const char *next = prop ? prop->value : "";
+	bool found = false;
+	char *item;
+
+	while (!found && (item = kb_file_item(next, &next))) {
+		found = strstr(item, "://") && (!name || value_of(item, name, "://")) &&
+			is_clusters(file, strstr(item, "://") + 3);
+		free(item);
+	}
+	return found;
+}
+
 /* why the file's listener with the protocol @as is not opened; NULL: it is */
 static const char *unopened(const struct kb_server_file *file, const struct listener *of, const char *as)
 {
@@ -411,15 +450,55 @@ static const char *unopened(const struct kb_server_file *file, const struct list
 		return KB_BY_DAEMON;
 	if (!file->daemon || strcasecmp(as, "PLAINTEXT"))
 		return lacks_for(file, of, as);
-	return kb_node_listens_with_tls(file->daemon) ? "with TLS it listens where its cluster expects it" :
-							"without TLS it listens where its cluster expects it";
+	/* One that is just called PLAINTEXT stands for the cluster's, unless the file has another for that. */
+	if (strcasecmp(of->name, as) ? !has_clusters(file, of->name) || !kb_node_listens_with_tls(file->daemon) :
+				       !has_clusters(file, of->name) && has_clusters(file, NULL))
+		return NULL;
+	if (kb_node_listens_with_tls(file->daemon))
+		return "with TLS it listens where its cluster expects it";
+	return "without TLS it listens where its cluster expects it; a further listener needs a name";
+}
+
+/* Make @prefix "NAME=", or "" if the listener is named after its protocol @as; false: the name is not valid. */
+static bool name_prefix(const struct listener *of, const char *as, char prefix[KBROKER_LISTENER_NAME_MAX + 2])
+{
+	bool valid = kb_listener_name(of->name, strlen(of->name), prefix);
+
+	if (valid && strcasecmp(of->name, as))
+		memcpy(prefix + strlen(prefix), "=", 2);
+	else
+		prefix[0] = '\0';
+	return valid;
+}
+
+/*
+ * The listener where the cluster expects this broker. The address that the file has @given for it counts only with
+ * a name, since others are often left from a broker's time alone, and not with TLS, whose certificate lacks it.
+ */
+static void take_clusters(struct kb_server_file *file, const struct listener *of, const char *as, const char *given)
+{
+	char *public;
+
+	file->sasl |= has_sasl(as);
+	if (file->first_name[0]) {
+		kb_remark("listener %s is the same as %.*s: both are where the cluster expects this broker; give it another port",
+			  of->name, (int)strlen(file->first_name) - 1, file->first_name);
+		return;
+	}
+	public = to_advertise(of, "", false, given);
+	name_prefix(of, as, file->first_name);
+	if (file->first_name[0] && !kb_node_listens_with_tls(file->daemon))
+		snprintf(file->first_public, sizeof(file->first_public), "%s", public ?: "");
+	else if (given)
+		kb_remark("advertised address %s has no effect: the cluster keeps that of this listener", given);
+	free(public);
 }
 
 /* The nth --advertised-listener is for the nth --listener, so those that have one come in the @first round. */
 static int add_listener(struct kb_server_file *file, struct listener *of, const char *as, const char *text, bool first)
 {
 	const char *address = strstr(text, "://") + 3;
-	char host[KBROKER_HOST_MAX + 1], *given, *public = NULL;
+	char host[KBROKER_HOST_MAX + 1], name[KBROKER_LISTENER_NAME_MAX + 2], *given, *public = NULL;
 	int ret = kb_file_check_text(address);
 
 	of->port = has_tls(as) ? KB_PORT_TLS : KB_PORT_DEFAULT;
@@ -428,21 +507,21 @@ static int add_listener(struct kb_server_file *file, struct listener *of, const 
 	if (ret != KB_OK)
 		return ret;
 	given = mapped(file, "advertised.listeners", of->name, "://");
-	if (is_clusters(file, address) &&
-	    (!strcasecmp(as, "SASL_PLAINTEXT") || kb_node_listens_with_tls(file->daemon))) {
-		file->sasl |= has_sasl(as);
-		if (given && !first)
-			kb_remark("advertised address %s has no effect: the cluster keeps that of this listener",
-				  given);
+	if (!name_prefix(of, as, name) && !first)
+		kb_remark("the name of listener %s has no effect: use 1 to %d letters, digits, '_' and '-'", text,
+			  KBROKER_LISTENER_NAME_MAX);
+	if (is_clusters(file, address) && (!has_tls(as) || kb_node_listens_with_tls(file->daemon))) {
+		if (!first)
+			take_clusters(file, of, as, given);
 	} else {
 		if (given || !file->advertises)
 			public = to_advertise(of, host, has_tls(as), given);
 		if (first == !!public)
-			kb_opt_set("listener", kb_asprintf("%s%s", prefix_of(as), address));
+			kb_opt_set("listener", kb_asprintf("%s%s%s", name, prefix_of(as), address));
 	}
 	if (given) {
 		kb_file_where(file, setting(file, &all, "advertised.listeners")->line);
-		ret = public ? kb_file_check_text(given) : KB_OK;
+		ret = public || name[0] ? kb_file_check_text(given) : KB_OK;
 	}
 	if (first && public)
 		kb_opt_set("advertised-listener", kb_strdup(public));
@@ -523,7 +602,7 @@ static bool any_has_sasl(const struct kb_server_file *file)
 	size_t i;
 
 	for (i = 0; (text = kb_opt_nth("listener", i)); i++)
-		if (!strncasecmp(text, "SASL_", 5))
+		if (has_sasl(kb_listener_skip_name(text)))
 			return true;
 	/* a member's own listener is added later */
 	return file->daemon;

@@ -86,12 +86,14 @@ static void listener_row(struct kb_table *tab, const struct kb_nl_msg *msg)
 	sasl_text(msg, buf, sizeof(buf));
 	kb_table_cell(tab, "%s", buf);
 	kb_table_cell(tab, "%s", msg->attrs[KBROKER_A_LISTENER_DATA_ONLY] ? "data" : "all");
+	kb_table_cell(tab, "%s", msg->attrs[KBROKER_A_LISTENER_NAME] ?
+		      kb_attr_text(msg->attrs[KBROKER_A_LISTENER_NAME]) : "-");
 }
 
 static int cmd_list(int argc, char **argv)
 {
 	static const char *const heads[] = { ">ID", "ADDRESS", "ADVERTISED", "USER", ">CONNECTIONS",
-		">ACCEPTED", ">REFUSED", ">MALFORMED", "TLS", "SASL", "REQUESTS" };
+		">ACCEPTED", ">REFUSED", ">MALFORMED", "TLS", "SASL", "REQUESTS", "NAME" };
 	static const struct kb_list listeners = { heads, ARRAY_SIZE(heads), listener_row, NULL,
 		kb_listener_attrs, .of_broker = true };
 
@@ -211,7 +213,7 @@ static int cmd_del(int argc, char **argv)
 
 const struct kb_cmd kb_cmds_listener[] = {
 	{ "list", NULL, "list the broker's listeners", NULL, cmd_list },
-	{ "add", "ADDRESS", "make the broker listen on another address", add_opts, cmd_add },
+	{ "add", "ADDRESS", "make the broker listen on another address; NAME=ADDRESS names the listener", add_opts, cmd_add },
 	{ "del", "ID", "delete a listener and close its connections", NULL, cmd_del },
 	{ 0 }
 };

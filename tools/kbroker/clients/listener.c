@@ -3,6 +3,7 @@
  * Listeners on the command line: parsing their addresses, adding them to
  * requests, and a warning if one gives access that file modes deny.
  */
+#include <ctype.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <arpa/inet.h>
@@ -74,6 +75,27 @@ static bool is_number(const char *host)
 	return host[0] && !host[strspn(host, "0123456789")];
 }
 
+/** kb_listener_name() - whether @len bytes of @text are a valid name of a listener; @name gets it in capitals */
+bool kb_listener_name(const char *text, size_t len, char name[KBROKER_LISTENER_NAME_MAX + 1])
+{
+	size_t i;
+
+	if (!len || len > KBROKER_LISTENER_NAME_MAX)
+		return false;
+	for (i = 0; i < len; i++)
+		name[i] = (char)toupper((unsigned char)text[i]);
+	name[len] = '\0';
+	return strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-") == len;
+}
+
+/** kb_listener_skip_name() - the ADDRESS of a listener [NAME=]ADDRESS */
+const char *kb_listener_skip_name(const char *text)
+{
+	size_t len = strcspn(text, "=:");
+
+	return text[len] == '=' ? text + len + 1 : text;
+}
+
 /* what follows the protocol's name, whose meaning goes to @end; NULL for an unknown protocol (reported) */
 static const char *skip_protocol(const char *text, struct kb_endpoint *end)
 {
@@ -99,7 +121,8 @@ static const char *skip_protocol(const char *text, struct kb_endpoint *end)
 		end->sasl |= protocols[i].sasl;
 		return sep + 3;
 	}
-	kb_usage("'%s': the supported protocols are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL", text);
+	kb_usage("'%s': the supported protocols are PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL; a listener with a name is NAME=PROTOCOL://HOST:PORT",
+		 text);
 	return NULL;
 }
 
@@ -244,7 +267,7 @@ static int check_tls(const struct kb_endpoint *end)
 /**
  * kb_listeners_add() - parse a listener
  * @listeners: gets it; without a HOST these are two entries, for IPv4 and IPv6
- * @text: [PLAINTEXT://|SSL://|SASL_PLAINTEXT://|SASL_SSL://][HOST][:PORT]
+ * @text: [NAME=][PLAINTEXT://|SSL://|SASL_PLAINTEXT://|SASL_SSL://][HOST][:PORT]
  * @advertised: number of its --advertised-listener
  *
  * Return: KB_OK or KB_USAGE (reported).
@@ -256,12 +279,15 @@ int kb_listeners_add(struct kb_listeners *listeners, const char *text, size_t ad
 		.sasl = kb_opt_known("sasl") && kb_opt_has("sasl"),
 		.data_only = kb_opt_known("data-only") && kb_opt_has("data-only"),
 	};
-	const char *address = skip_protocol(text, &end);
+	const char *rest = kb_listener_skip_name(text), *address = skip_protocol(rest, &end);
 	char host[KBROKER_HOST_MAX + 1];
 	int ret;
 
 	if (!address)
 		return KB_USAGE;
+	if (rest != text && !kb_listener_name(text, (size_t)(rest - text - 1), end.name))
+		return kb_usage("'%s': a listener's name has 1 to %d letters, digits, '_' and '-'", text,
+				KBROKER_LISTENER_NAME_MAX);
 	end.port = end.tls ? KB_PORT_TLS : KB_PORT_DEFAULT;
 	if (!split(address, host, sizeof(host), &end.port))
 		return kb_usage("'%s' is not HOST:PORT, [IPV6]:PORT or :PORT", text);
@@ -500,6 +526,8 @@ void kb_listener_put(struct nl_msg *msg, const struct kb_listeners *listeners, s
 {
 	uint32_t uid, gid;
 
+	if (listeners->list[n].name[0])
+		kb_put_text(msg, KBROKER_A_LISTENER_NAME, listeners->list[n].name);
 	kb_put_text(msg, KBROKER_A_LISTENER_ADDRESS, listeners->list[n].address);
 	kb_put_u16(msg, KBROKER_A_LISTENER_PORT, listeners->list[n].port);
 	kb_advertised_put(msg, listeners->advertised[n], KBROKER_A_LISTENER_ADVERTISED_HOST,
@@ -619,8 +647,10 @@ bool kb_listeners_have_tls(void)
 	const char *text;
 	size_t i;
 
-	for (i = 0; (text = kb_opt_nth("listener", i)); i++)
+	for (i = 0; (text = kb_opt_nth("listener", i)); i++) {
+		text = kb_listener_skip_name(text);
 		if (!strncasecmp(text, "SSL://", 6) || !strncasecmp(text, "SASL_SSL://", 11))
 			return true;
+	}
 	return false;
 }

@@ -39,6 +39,7 @@
 
 /**
  * struct kb_endpoint - where to listen
+ * @name: its name in capitals, or ""
  * @address: IPv4 or IPv6 address
  * @port: port
  * @tls: with TLS
@@ -46,6 +47,7 @@
  * @data_only: it serves only producers and consumers
  */
 struct kb_endpoint {
+	char name[KBROKER_LISTENER_NAME_MAX + 1];
 	char address[KBROKER_ADDRESS_MAX + 1];
 	uint16_t port;
 	bool tls;
@@ -65,6 +67,8 @@ struct kb_listeners {
 	size_t count;
 };
 
+bool kb_listener_name(const char *text, size_t len, char name[KBROKER_LISTENER_NAME_MAX + 1]);
+const char *kb_listener_skip_name(const char *text);
 bool kb_listener_split(const char *text, char host[KBROKER_HOST_MAX + 1], uint16_t *port);
 int kb_listeners_add(struct kb_listeners *listeners, const char *text, size_t advertised);
 int kb_listeners_limit(struct kb_listeners *listeners, const char *text);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cluster/daemon.h"
+#include "cluster/listeners_status.h"
 #include "cluster/redundancy.h"
 #include "cluster/replica.h"
 #include "json.h"
@@ -387,12 +388,13 @@ static void json_lost(struct kb_json *js, const struct kbd_message *msg)
 	kb_json_array_end(js);
 }
 
-static void json_warnings(struct kb_json *js, const struct count *count)
+static void json_warnings(struct kb_json *js, const struct kbd_message *msg, const struct count *count)
 {
 	char *text, *remedy, *command;
 	size_t i;
 
 	kb_json_array(js, "warnings");
+	kb_status_warn_listeners(js, msg);
 	for (i = 0; i < KB_OWN_TOPICS; i++) {
 		text = kb_redundancy_warning(&count->own, i, &remedy);
 		if (!text)
@@ -417,6 +419,7 @@ static void show_json(const struct kbd_message *msg, const struct count *count)
 	kb_json_object(&js, NULL);
 	json_brokers(&js, msg, count);
 	json_daemons(&js, msg);
+	kb_status_json_listeners(&js, msg);
 	kb_json_u64(&js, "level", kbd_u64(&msg->attr[KBD_A_EPOCH]));
 	json_moves(&js, msg);
 	json_lost(&js, msg);
@@ -428,7 +431,7 @@ static void show_json(const struct kbd_message *msg, const struct count *count)
 		kb_json_u64(&js, "leaderless", count->leaderless);
 		kb_json_u64(&js, "under_replicated", count->behind);
 		kb_json_object_end(&js);
-		json_warnings(&js, count);
+		json_warnings(&js, msg, count);
 	}
 	kb_json_object_end(&js);
 	kb_json_finish(&js);
@@ -464,7 +467,7 @@ int kb_cluster_status(int argc, char **argv)
 	(void)argv;
 	memset(count, 0, sizeof(*count));
 	kbd_begin(&buf, KBD_STATUS);
-	ret = kb_daemon_ask(&buf, &answer, "cannot show the cluster");
+	ret = kb_daemon_ask(&buf, &answer, "cannot show the cluster") ?: kb_status_add_listeners(&answer);
 	if (ret != KB_OK) {
 		free(count);
 		return ret;
@@ -484,6 +487,7 @@ int kb_cluster_status(int argc, char **argv)
 		print_brokers(&answer.msg, count);
 		printf("\n");
 		print_daemons(&answer.msg);
+		kb_status_print_listeners(&answer.msg);
 		print_level(&answer.msg);
 		if (count->known)
 			printf("\n%u partition%s, %u without a leader, %u under-replicated\n", count->partitions,
@@ -493,6 +497,7 @@ int kb_cluster_status(int argc, char **argv)
 			printf("%s\n", kbd_text(&answer.msg.attr[KBD_A_MESSAGE]));
 		print_moves(&answer.msg);
 		print_lost(&answer.msg);
+		kb_status_warn_listeners(NULL, &answer.msg);
 		print_warnings(count);
 	}
 	kb_answer_free(&answer);

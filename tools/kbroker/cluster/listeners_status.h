@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* The listeners of all brokers in "kbroker cluster status", and which of them some brokers lack. */
+#ifndef KBROKER_TOOL_LISTENERS_STATUS_H
+#define KBROKER_TOOL_LISTENERS_STATUS_H
+
+#include "cluster/daemon.h"
+#include "json.h"
+
+int kb_status_add_listeners(struct kb_answer *status);
+void kb_status_print_listeners(const struct kbd_message *status);
+void kb_status_json_listeners(struct kb_json *js, const struct kbd_message *status);
+void kb_status_warn_listeners(struct kb_json *js, const struct kbd_message *status);
+
+#endif /* KBROKER_TOOL_LISTENERS_STATUS_H */
