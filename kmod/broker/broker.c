@@ -133,6 +133,8 @@ struct kbr_broker *kbr_broker_alloc(struct kbr_net *knet, const struct kbr_broke
 	init_waitqueue_head(&broker->unsynced_wait);
 	kbr_throttle_init(&broker->leader_throttle);
 	kbr_throttle_init(&broker->follower_throttle);
+	kbr_throttle_init(&broker->move_throttle[0]);
+	kbr_throttle_init(&broker->move_throttle[1]);
 	kbr_throttle_init(&broker->cleaner_throttle);
 	broker->memcg = get_mem_cgroup_from_mm(current->mm);
 	generate_random_uuid(broker->incarnation);

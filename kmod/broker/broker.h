@@ -155,6 +155,7 @@ enum kbr_broker_state {
  * @cleaner: compaction
  * @cleaner_topic: topic that is being compacted, "" none (@cleaner)
  * @cleaner_index: partition of it (@cleaner)
+ * @move_throttle: kbr_replica_state.move_rate, for what it fetches and for what it sends
  * @cleaner_throttle: log.cleaner.io.max.bytes.per.second
  * @cleaner_pace: leaves the disk to writers (@cleaner)
  * @memcg: memory cgroup of the process that started the broker; compaction is charged to it
@@ -278,6 +279,7 @@ struct kbr_broker {
 	bool throttled;
 	struct kbr_throttle leader_throttle;
 	struct kbr_throttle follower_throttle;
+	struct kbr_throttle move_throttle[2];
 	struct kbr_producer_ids *producer_ids;
 	struct kbr_forwards *forwards;
 	struct kbr_remotes *remotes;

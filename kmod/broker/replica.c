@@ -463,6 +463,7 @@ void kbr_replica_set_state_locked(struct kbr_replicas *reps, const struct kbr_re
 	WRITE_ONCE(reps->state.unclean_epoch, state->unclean_epoch);
 	WRITE_ONCE(reps->state.replicas.count, state->replicas.count);
 	WRITE_ONCE(reps->state.min_isr, state->min_isr);
+	WRITE_ONCE(reps->state.adding, state->adding);
 	/* The copy may tear, but no longer changes them. */
 	data_race(memcpy(&reps->state, state, sizeof(*state)));
 }

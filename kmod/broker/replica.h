@@ -49,6 +49,7 @@ bool kbr_id_set_has(const struct kbr_id_set *set, s32 id);
  * @removing: which it will remove
  * @added_epoch: leader epoch in which it added the replica here, if it did; 0: not known
  * @unclean_epoch: the last leader epoch whose leader may have lacked committed records; 0: none
+ * @move_rate: bytes per second for the replicas of @adding, together with those of other partitions; 0: no limit
  */
 struct kbr_replica_state {
 	s32 leader;
@@ -62,6 +63,7 @@ struct kbr_replica_state {
 	u16 removing;
 	s32 added_epoch;
 	s32 unclean_epoch;
+	s64 move_rate;
 };
 
 /* What a follower whose disk is full says instead of its partition epoch; it is older than any state */

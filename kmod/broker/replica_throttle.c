@@ -34,21 +34,41 @@ static struct kbr_throttle *kbr_replica_throttle(struct kbr_partition *part, s32
 	return leading ? &broker->leader_throttle : &broker->follower_throttle;
 }
 
+/* The controller's limit, which applies besides the configs if its move adds replica @id */
+static s64 kbr_replica_move_rate(struct kbr_replicas *reps, s32 id)
+{
+	s64 rate = 0;
+	unsigned int i;
+
+	if (likely(!reps || !READ_ONCE(reps->state.adding)))
+		return KBR_THROTTLE_NONE;
+	spin_lock(&reps->lock);
+	for (i = 0; i < reps->state.replicas.count; i++)
+		if (reps->state.replicas.id[i] == id && (reps->state.adding & BIT(i)) &&
+		    !kbr_id_set_has(&reps->state.isr, id))
+			rate = reps->state.move_rate;
+	spin_unlock(&reps->lock);
+	return rate > 0 ? rate : KBR_THROTTLE_NONE;
+}
+
 s64 kbr_replica_throttle_ms(struct kbr_partition *part, s32 id, bool leading)
 {
+	s64 rate = kbr_replica_move_rate(part->replicas, id), ms = 0;
 	struct kbr_throttle *throttle;
-	s64 rate;
 
+	if (rate != KBR_THROTTLE_NONE)
+		ms = kbr_throttle_wait_ms(&part->topic->broker->move_throttle[leading], rate, kbr_clock_mono_ms());
 	throttle = kbr_replica_throttle(part, id, leading, &rate);
-	return throttle ? kbr_throttle_wait_ms(throttle, rate, kbr_clock_mono_ms()) : 0;
+	return throttle && !ms ? kbr_throttle_wait_ms(throttle, rate, kbr_clock_mono_ms()) : ms;
 }
 KBR_EXPORT_IF_KUNIT(kbr_replica_throttle_ms);
 
 void kbr_replica_throttle_take(struct kbr_partition *part, s32 id, bool leading, s64 bytes)
 {
+	s64 rate = kbr_replica_move_rate(part->replicas, id);
 	struct kbr_throttle *throttle;
-	s64 rate;
 
+	kbr_throttle_take(&part->topic->broker->move_throttle[leading], rate, bytes);
 	throttle = kbr_replica_throttle(part, id, leading, &rate);
 	if (throttle)
 		kbr_throttle_take(throttle, rate, bytes);

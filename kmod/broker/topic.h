@@ -60,7 +60,7 @@ struct kbr_handle_counts {
  * @internal: one of the broker's own, see kbr_topic_name_internal()
  * @condemned: its cluster has deleted it, but this broker could not: its name may be another topic's (READ_ONCE)
  * @state: enum kbr_topic_state (READ_ONCE; changed under the broker's topics_sem)
- * @replication_factor: as created
+ * @replication_factor: as created, or as the controller has changed it
  * @latency: how long this broker took, by Kafka's API keys: KBR_API_PRODUCE from the arrival of a
  *	batch to its acknowledgement, KBR_API_FETCH to hand out records that were there
  * @config: effective configs; altered field by field while in use, see
@@ -113,7 +113,7 @@ struct kbr_topic {
  * @name: its name; owned by whoever made the struct
  * @id: UUID
  * @partitions: number of partitions
- * @replication_factor: as created
+ * @replication_factor: as created, or as the controller has changed it
  * @uid: owner, in the initial user namespace
  * @gid: group, in the initial user namespace
  * @mode: 0..0777
@@ -148,6 +148,7 @@ struct kbr_topic_params {
 struct kbr_topic_change {
 	struct kbr_owner owner;
 	s32 partitions;			/* new total, -1: unchanged */
+	u16 replication_factor;		/* as the controller has decided, 0: unchanged */
 	const u8 *id;			/* it must be this topic; a member: the controller has decided so */
 	const __be32 *assignment;	/* of the new partitions, as in kbr_topic_params */
 	size_t assignment_len;

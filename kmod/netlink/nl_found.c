@@ -104,7 +104,7 @@ static void kbr_nl_found_describe(struct kbr_topic *topic, struct kbr_topic_reco
 	record->name = topic->name;
 	memcpy(record->id, topic->id, sizeof(record->id));
 	record->partitions = kbr_topic_partitions(topic);
-	record->replication_factor = topic->replication_factor;
+	record->replication_factor = READ_ONCE(topic->replication_factor);
 	record->uid = from_kuid(&init_user_ns, READ_ONCE(topic->uid));
 	record->gid = from_kgid(&init_user_ns, READ_ONCE(topic->gid));
 	record->mode = READ_ONCE(topic->mode);

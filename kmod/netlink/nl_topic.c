@@ -27,7 +27,7 @@ int kbr_nl_topic_fill(struct sk_buff *skb, void *obj)
 	    nla_put_string(skb, KBROKER_A_TOPIC_NAME, topic->name) ||
 	    nla_put(skb, KBROKER_A_TOPIC_ID, sizeof(topic->id), topic->id) ||
 	    kbr_nl_put_u32(skb, KBROKER_A_TOPIC_PARTITIONS, kbr_topic_partitions(topic)) ||
-	    kbr_nl_put_u16(skb, KBROKER_A_TOPIC_REPLICATION_FACTOR, topic->replication_factor) ||
+	    kbr_nl_put_u16(skb, KBROKER_A_TOPIC_REPLICATION_FACTOR, READ_ONCE(topic->replication_factor)) ||
 	    kbr_nl_put_u32(skb, KBROKER_A_TOPIC_UID, from_kuid(&init_user_ns, READ_ONCE(topic->uid))) ||
 	    kbr_nl_put_u32(skb, KBROKER_A_TOPIC_GID, from_kgid(&init_user_ns, READ_ONCE(topic->gid))) ||
 	    kbr_nl_put_u16(skb, KBROKER_A_TOPIC_MODE, READ_ONCE(topic->mode)) ||
@@ -146,10 +146,16 @@ static int kbr_nl_topic_set_change(struct genl_info *info, struct kbr_topic_chan
 int kbroker_nl_topic_set_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct kbr_topic_change change = { .id = kbr_nl_topic_id(info), .partitions = -1 };
+	const struct nlattr *factor = info->attrs[KBROKER_A_TOPIC_REPLICATION_FACTOR];
 	struct kbr_topic *topic = kbr_nl_topic(info);
 	struct kbr_nl_answer answer;
 	int err;
 
+	change.replication_factor = factor ? kbr_nl_get_u16(factor) : 0;
+	if (factor && (!change.id || !kbr_cluster_is_member(topic->broker) ||
+		       change.replication_factor > KBROKER_REPLICAS_MAX))
+		return kbr_nl_refuse(info->extack, factor, -EINVAL,
+				     "only the controller of a cluster changes a replication factor");
 	err = kbr_nl_topic_set_change(info, &change) ?:
 	      kbr_nl_answer_begin(&answer, info, KBROKER_A_TOPIC_NAME, topic->name);
 	if (err)

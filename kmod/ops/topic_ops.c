@@ -1016,6 +1016,7 @@ static int kbr_topic_alter_one(struct kbr_topic *topic, const struct kbr_topic_c
 		grown = NULL;
 	kbr_metadata_of_topic(topic, &found);
 	found.configs = merged;
+	found.replication_factor = change->replication_factor ?: found.replication_factor;
 	if (grown)
 		found.partitions = grown->count;
 	if (owner->set_uid)
@@ -1036,6 +1037,7 @@ static int kbr_topic_alter_one(struct kbr_topic *topic, const struct kbr_topic_c
 	 * them at once, though it can't record them or make new partitions. After a restart it is
 	 * sent them again before it leads. New partitions wait until they can be recorded.
 	 */
+	WRITE_ONCE(topic->replication_factor, found.replication_factor);
 	if (err && grown) {
 		kbr_topic_drop_grown(grown, before);
 		grown = NULL;

@@ -193,7 +193,7 @@ static s32 kbr_reassign_factor(struct kbr_partition *part)
 	struct kbr_replica_state told;
 
 	if (!kbr_replica_get(part, &told, &role))
-		return part->topic->replication_factor;
+		return READ_ONCE(part->topic->replication_factor);
 	return told.replicas.count - hweight16(told.removing);
 }
 

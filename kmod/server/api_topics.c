@@ -406,7 +406,7 @@ static void kbr_create_topics_put_created(struct kbr_request *req, struct kbr_ad
 
 	if (kbr_client_may_see(&client, topic, KBR_ACL_DESCRIBE_CONFIGS)) {
 		kbr_put_s32(w, (s32)kbr_topic_partitions(topic));
-		kbr_put_s16(w, (s16)topic->replication_factor);
+		kbr_put_s16(w, (s16)READ_ONCE(topic->replication_factor));
 		kbr_create_topics_put_configs(req, admin, topic);
 		kbr_put_tags(w);
 		return;

@@ -2920,6 +2920,14 @@ attribute-sets:
         doc: |
           The last leader epoch whose leader may have lacked committed records. A
           follower sets aside the records of earlier epochs that it has to cut off.
+      -
+        name: move-rate
+        type: u64
+        byte-order: big-endian
+        doc: |
+          Bytes per second that the broker sends, and that it fetches, for replicas
+          that are being added and are not in sync. All partitions with this
+          attribute share the limit.
   -
     name: replica-list
     doc: Several partitions of the cluster.
@@ -3850,12 +3858,13 @@ operations:
         Change owner, group, mode and configs of a topic, or add partitions. A
         config without a value is reset to the broker's value. If the request
         has an id, it must be the topic's; in a cluster it is then the
-        controller's decision, see topic-new.
+        controller's decision, see topic-new. Only such a decision can have
+        replication-factor, which moves no replicas.
       attribute-set: topic
       flags: [ admin-perm ]
       do:
         request:
-          attributes: [ broker, name, id, partitions, uid, gid, mode, config ]
+          attributes: [ broker, name, id, partitions, replication-factor, uid, gid, mode, config ]
         reply:
           attributes: [ name, op-id ]
     -
