@@ -20,7 +20,7 @@ CONFDIR	?= $(if $(filter /usr /usr/local,$(PREFIX)),,$(PREFIX))/etc/kbroker
 
 PKG_CONFIG ?= pkg-config
 RST2MAN	?= rst2man
-PACKAGES := libnl-3.0 libnl-genl-3.0 zlib liblz4 libzstd nettle
+PACKAGES := libnl-3.0 libnl-genl-3.0 zlib liblz4 libzstd nettle jansson
 
 CC	?= gcc
 CCACHE	?= $(shell command -v ccache)

@@ -62,7 +62,7 @@ expand()
 
 # Libraries that the tools are built with, and programs that the tests run in a machine
 cross_libraries=(libc6-dev libnl-genl-3-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libmicrohttpd-dev libgnutls28-dev libpcre2-dev
-		 libseccomp-dev nettle-dev libuv1-dev libraft-dev/bookworm-backports libraft0/bookworm-backports)
+		 libjansson-dev libseccomp-dev nettle-dev libuv1-dev libraft-dev/bookworm-backports libraft0/bookworm-backports)
 cross_programs=(bash busybox-static coreutils dash debianutils diffutils findutils grep gzip hostname libc-bin mawk mount procps sed tar
 		util-linux util-linux-extra xz-utils kmod iproute2 e2fsprogs xfsprogs btrfs-progs dmsetup openssl strace python3 kcat
 		systemd logrotate python3-yaml python3-lz4 python3-snappy python3-zstandard python3-confluent-kafka)

@@ -58,8 +58,8 @@ static char *put_utf8(char *to, uint32_t c)
 	return to;
 }
 
-/* the text without its byte order mark, in UTF-8; NULL without memory */
-static char *to_utf8(const char *text, size_t *size)
+/** kb_to_utf8() - a copy of a text in UTF-8, without its byte order mark; NULL without memory */
+char *kb_to_utf8(const char *text, size_t *size)
 {
 	const unsigned char *from = (const unsigned char *)text;
 	bool little = *size >= 2 && from[0] == 0xff && from[1] == 0xfe;
@@ -244,7 +244,7 @@ const char *kb_properties_parse(struct kb_properties *props, const char *text, s
 	memset(props, 0, sizeof(*props));
 	/* each line gets an end, and the last one may have none yet */
 	props->text = malloc(size + size / 2 + 2);
-	line = to_utf8(text, &size);
+	line = kb_to_utf8(text, &size);
 	in.at = line;
 	in.end = line + size;
 	to = props->text;

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* The JSON files of Kafka's kafka-reassign-partitions.sh. */
+#ifndef KBROKER_TOOL_ASSIGNMENT_H
+#define KBROKER_TOOL_ASSIGNMENT_H
+
+#include "cluster/replica.h"
+
+/**
+ * struct kb_assigned - an entry of a file
+ * @place: the partition
+ * @replicas: its new brokers, the preferred leader first
+ */
+struct kb_assigned {
+	struct kb_place place;
+	struct kb_ids replicas;
+};
+
+/**
+ * struct kb_assignment - the entries of a file
+ * @entry: sorted by topic and partition, malloc()ed
+ * @count: how many, at least one
+ */
+struct kb_assignment {
+	struct kb_assigned *entry;
+	size_t count;
+};
+
+/**
+ * kb_assignment_read() - read a file
+ * @path: "-" is standard input
+ * @all: result; the caller frees its entries, also after an error
+ *
+ * Return: KB_OK or KB_REFUSED (reported).
+ */
+int kb_assignment_read(const char *path, struct kb_assignment *all);
+
+#endif /* KBROKER_TOOL_ASSIGNMENT_H */
