@@ -7,6 +7,7 @@ neither the module nor kbrokerd. Prints TAP.
 import base64
 import json
 import os
+import re
 import shutil
 import signal
 import socket
@@ -15,6 +16,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import types
 
 KBROKER = sys.argv[1]
 CLUSTER = "AAECAwQFBgcICQoLDA0ODw"
@@ -27,6 +29,21 @@ PEER_ID, PEER_EPOCH, PEER_FENCED, PEER_ADDRESS, PEER_PORT, PEER_RACK = 2, 3, 4, 
 REPLICA_TOPIC, REPLICA_PARTITION, REPLICA_REPLICAS, REPLICA_ISR, REPLICA_ELR = 2, 4, 9, 10, 11
 EAGAIN, EBUSY, ENOENT, ENOTCONN, EPROTO = 11, 16, 2, 107, 71
 results = []
+
+
+def constants():
+    """The enums of the daemons' messages, for numbers that no release has fixed yet"""
+    with open(f"{os.path.dirname(os.path.abspath(__file__))}/../../tools/kbrokerd/encode.h", encoding="ascii") as header:
+        source = re.sub(r"/\*.*?\*/", "", header.read(), flags=re.S)
+    found = {}
+    for body in re.findall(r"enum \w+ {(.*?)}", source, re.S):
+        value = -1
+        for name, number, alias in re.findall(r"KBD_(\w+)(?: = (?:(\d+)|KBD_(\w+)))?", body):
+            value = found[name] = int(number) if number else found[alias] if alias else value + 1
+    return types.SimpleNamespace(**found)
+
+
+K = constants()
 
 
 def ok(good, text, *said):
@@ -136,9 +153,9 @@ class Daemon:
                 made = self.answers.pop(0)
                 conn.sendall(made(token, msg) if callable(made) else frame(token, made))
 
-    def run(self, *argv):
+    def run(self, *argv, stdin=subprocess.DEVNULL):
         done = subprocess.run((KBROKER, *argv, "--daemon-dir", self.dir), capture_output=True, text=True, check=False,
-                              stdin=subprocess.DEVNULL, timeout=60)
+                              stdin=stdin, timeout=60)
         # one that was asked nothing still waits for somebody
         with socket.socket(socket.AF_UNIX) as waker:
             waker.connect_ex(f"{self.dir}/socket")
@@ -178,13 +195,13 @@ def exchange(name, answers, argv, status=0, says="", asked=None):
 
 def status():
     ask = message(STATUS)
-    done, _ = exchange("status asks for the state", [STATE], ["cluster", "status"], asked=[ask])
+    done, _ = exchange("status asks for the state", [STATE, DONE], ["cluster", "status"], asked=[ask, message(K.PROGRESS)])
     lines = done.stdout.splitlines()
     for line in ("1\t192.0.2.1:9092\tnorth\t11\talive\t-\t-", "2\t[2001:db8::2]:9092\t-\t12\tfenced\t-\t-",
                  "3\t192.0.2.3:9092\t-\t13\tstopping\t-\t-", "1\t192.0.2.1:9094\tcontroller",
                  "2\t[2001:db8::2]:9094\tvoter", "3\t192.0.2.3:9094\tobserver", "cluster level 6", "orders\t4\t2,3\t1,2,3\t1,2"):
         ok(line in lines, f"a line {' '.join(line.split())}", *lines)
-    done, _ = exchange("status --json", [STATE], ["cluster", "status", "--json"])
+    done, _ = exchange("status --json", [STATE, DONE], ["cluster", "status", "--json"])
     state = json.loads(done.stdout)
     ok([b["state"] for b in state["brokers"]] == ["alive", "fenced", "stopping"] and
        [d["role"] for d in state["daemons"]] == ["controller", "voter", "spare"] and state["level"] == 6 and
@@ -266,27 +283,31 @@ def partitions():
 # --- nodes ---------------------------------------------------------------------
 
 def nodes():
-    ask = message(STATUS)
+    """With a controller of version 0.2.0, which cannot drain a node"""
+    ask, progress, old = message(STATUS), message(K.PROGRESS), refusal(EPROTO, "the kind is not known")
 
-    def known(*brokers):
-        return message(ANSWER, u32(A_ERROR, 0), *brokers)
+    def known(*brokers, daemons=(3, 7)):
+        return message(ANSWER, u32(A_ERROR, 0), *brokers, *(daemon(number, f"192.0.2.{number}:9094") for number in daemons))
 
     remove = message(REMOVE, nest(A_PEER, u32(PEER_ID, 7)))
     leave = message(LEAVE, nest(A_DAEMON, u32(1, 7)))
-    there = known(broker(3, "192.0.2.3"), broker(7, "192.0.2.7", fenced=1))
-    exchange("remove a node", [there, DONE, DONE], ["cluster", "leave", "--id", "7"], asked=[ask, remove, leave])
-    exchange("that has replicas", [there, refusal(EBUSY, "broker 7 has replicas of 3 partitions")],
-             ["cluster", "leave", "--id", "7"], 1, "broker 7 has replicas of 3 partitions", [ask, remove])
-    exchange("a witness", [known(broker(3, "192.0.2.3")), DONE], ["cluster", "leave", "--id", "7"], asked=[ask, leave])
-    exchange("one that there is not", [known(), refusal(ENOENT, "no daemon 7")], ["cluster", "leave", "--id", "7"], 1,
-             "no daemon 7")
-    exchange("without a controller", [refusal(ENOTCONN, "there is no controller")], ["cluster", "leave", "--id", "7"], 1,
-             "cannot remove a node from the cluster: there is no controller", [ask])
+    both = broker(3, "192.0.2.3"), broker(7, "192.0.2.7", fenced=1)
+    seven = ["cluster", "leave", "--id", "7"]
+    exchange("remove a node", [old, known(*both), DONE, DONE], seven, asked=[progress, ask, remove, leave])
+    exchange("that has replicas", [old, known(*both), refusal(EBUSY, "broker 7 has replicas of 3 partitions")],
+             seven, 1, "broker 7 has replicas of 3 partitions", [progress, ask, remove])
+    exchange("a dry run removes nothing", [old, known(*both), old], [*seven, "--dry-run"], 1, "kbroker cluster upgrade")
+    exchange("a broker without a daemon", [old, known(*both, daemons=[3]), DONE], seven, asked=[progress, ask, remove])
+    exchange("a witness", [old, known(both[0]), DONE], seven, asked=[progress, ask, leave])
+    exchange("stays in a dry run", [old, known(both[0])], [*seven, "--dry-run"], 0, "no broker", [progress, ask])
+    exchange("one that there is not", [old, known(daemons=[3]), refusal(ENOENT, "no daemon 7")], seven, 1, "no daemon 7")
+    exchange("without a controller", [refusal(ENOTCONN, "there is no controller")], seven, 1,
+             "cannot remove a node from the cluster: there is no controller", [progress])
     remove = message(REMOVE, nest(A_PEER, u32(PEER_ID, 3)))
     leave = message(LEAVE, nest(A_DAEMON, u32(1, 3)))
     alive, fenced = known(broker(3, "192.0.2.3")), known(broker(3, "192.0.2.3", fenced=1))
-    exchange("leave, once the session is over", [alive, alive, fenced, DONE, DONE], ["cluster", "leave"],
-             asked=[ask, ask, ask, remove, leave])
+    exchange("leave, once the session is over", [old, alive, alive, fenced, DONE, DONE], ["cluster", "leave"],
+             asked=[progress, ask, ask, ask, remove, leave])
 
 
 # --- levels --------------------------------------------------------------------
@@ -441,12 +462,13 @@ def joining():
     node.end()
 
 
-status()
-garbage()
-partitions()
-nodes()
-levels()
-directory()
-joining()
-print(f"1..{len(results)}")
-sys.exit(0 if all(results) else 1)
+if __name__ == "__main__":
+    status()
+    garbage()
+    partitions()
+    nodes()
+    levels()
+    directory()
+    joining()
+    print(f"1..{len(results)}")
+    sys.exit(0 if all(results) else 1)

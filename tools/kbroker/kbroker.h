@@ -132,6 +132,7 @@ void kb_opt_set_first(const char *name, const char *val);
 void kb_opts_release(void);
 
 /* values.c */
+bool kb_read_size(const char *text, int64_t *val);
 int kb_opt_s64(const char *name, int64_t min, int64_t max, int64_t *val);
 int kb_opt_size(const char *name, int64_t min, int64_t max, int64_t *val);
 int kb_opt_ms(const char *name, int64_t min, int64_t max, int64_t *ms);

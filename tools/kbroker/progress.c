@@ -5,6 +5,7 @@
  */
 #include <inttypes.h>
 #include <stdarg.h>
+#include <string.h>
 #include <sys/ioctl.h>
 #include <time.h>
 #include <unistd.h>
@@ -70,14 +71,16 @@ void kb_progress_update(struct kb_progress *pr, uint64_t done, uint64_t total, c
 	va_end(ap);
 	width = ws.ws_col - 1;
 	if (total) {
-		int bar = width > 70 ? 24 : 10;
+		int bar = width > 70 && width > (int)strlen(text) + 40 ? 24 : 10;
 		int full = (int)((double)done / (double)total * bar);
 
 		if (full > bar)
 			full = bar;
+		/* A line that wraps cannot be erased. */
+		width -= (int)strlen(pr->what) + bar + (int)strlen(" [] 100% ");
 		fprintf(stderr, "\r\033[K%s [%.*s%*s] %3d%% %.*s", pr->what, full,
 			"########################", bar - full, "",
-			(int)((double)done / (double)total * 100), width > 40 ? width - 40 : 8, text);
+			(int)((double)done / (double)total * 100), width > 0 ? width : 0, text);
 	} else {
 		fprintf(stderr, "\r\033[K%s %.*s", pr->what, width > 24 ? width - 24 : 8, text);
 	}

@@ -11,7 +11,7 @@
 #include "when.h"
 
 /* "100", "64k", "1.5M", "2 GiB": powers of 1024; false if it is malformed or too large */
-static bool read_size(const char *text, int64_t *val)
+bool kb_read_size(const char *text, int64_t *val)
 {
 	static const char letters[] = "kmgt";
 	unsigned int shift = 0;
@@ -82,7 +82,7 @@ int kb_opt_size(const char *name, int64_t min, int64_t max, int64_t *val)
 
 	if (!text)
 		return KB_OK;
-	if (!read_size(text, &n))
+	if (!kb_read_size(text, &n))
 		return kb_usage("--%s: '%s' is not a size like 100, 64k or 2M", name, text);
 	if (n < min || n > max)
 		return kb_usage("--%s: %s is outside the range %" PRId64 "..%" PRId64, name, text, min, max);
@@ -138,7 +138,7 @@ const char *kb_config_plain(const char *name, const char *text, char buf[24])
 
 	if (!text[strspn(text, "-0123456789")] ||
 	    !((ends_with(name, ".ms") && kb_when_read_span(text, &n)) ||
-	      (ends_with(name, ".bytes") && read_size(text, &n))))
+	      (ends_with(name, ".bytes") && kb_read_size(text, &n))))
 		return text;
 	snprintf(buf, 24, "%" PRId64, n);
 	return buf;

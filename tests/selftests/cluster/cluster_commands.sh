@@ -224,8 +224,6 @@ ok "and lead"
 says "not TOPIC/PARTITION" cluster 1 elect orders
 ok "a partition is TOPIC/PARTITION"
 
-refuses cluster 2 leave
-ok "a node that runs can't leave"
 node 2 broker stop 2>/dev/null
 ok "its broker stops"
 cluster 2 leave 2>/dev/null
@@ -235,7 +233,7 @@ ok "two daemons are left"
 [ ! -e $top/daemon2 ]
 ok "its own is gone"
 refuses cluster 3 leave
-ok "one with replicas can't leave"
+ok "one whose replicas have nowhere to go can't leave"
 
 cluster 2 join 10.98.0.1 --token "$token" --witness 2>/dev/null
 ok "a witness comes in its place"

@@ -28,6 +28,8 @@ for i in 1 2 3; do
 done
 
 join=$(cluster 1 init --dir $top/1 --address 10.97.0.1 2>/dev/null) || bail "no cluster"
+# as in a cluster that was upgraded
+cluster 1 heal off --quiet
 node 1 broker alter --config offsets.topic.num.partitions=3 --config transaction.state.log.num.partitions=3
 node 1 topic create t --config delivery.timeout.ms=3000
 echo a | node 1 produce t --transaction
@@ -40,7 +42,7 @@ for i in 2 3; do
 	cluster $i join 10.97.0.1 --token "${join##* }" --dir $top/$i 2>/dev/null || bail "node $i does not join"
 done
 for topic in __consumer_offsets __transaction_state; do
-	remedy="cluster reassign --replicas 1,2,3 --all-partitions $topic"
+	remedy="topic alter $topic --replication-factor 3"
 	check "cluster status warns of $topic" wait_for 60 says "$topic has only 1 replica" cluster 2 status
 	check "with the remedy" says "$remedy" cluster 2 status
 	check "in JSON" says "$remedy" cluster 2 status --json
@@ -51,8 +53,10 @@ done
 check "then the warning ends" wait_for 60 lacks "only 1 replica" cluster 2 status
 check "in top, too" lacks "only 1 replica" node 2 top --count 1 --interval 50
 for topic in __consumer_offsets __transaction_state; do
+	check "min.insync.replicas of $topic has grown with it" wait_for 60 lacks "$topic has min.insync" cluster 2 status
+	node 2 topic alter $topic --config min.insync.replicas=1
 	remedy="topic alter $topic --config min.insync.replicas=2"
-	check "one replica in sync is still enough for $topic" wait_for 60 says "$remedy" cluster 2 status
+	check "a warning if one replica in sync is enough for $topic" wait_for 60 says "$remedy" cluster 2 status
 	check "says top, too" wait_for 60 says "$remedy" node 2 top --count 1 --interval 50
 	# shellcheck disable=SC2086 # words
 	check_fails "nothing else of it can be changed" reserved node 2 $remedy --config retention.ms=1

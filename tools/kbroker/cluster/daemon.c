@@ -93,17 +93,16 @@ int kb_daemon_check(const char *dir)
 	return ret;
 }
 
-static int open_socket(const char *dir)
+/* Return: a socket or a negative errno. */
+static int connect_to(const char *dir)
 {
 	struct sockaddr_un at = { .sun_family = AF_UNIX };
 	struct timeval limit = { .tv_sec = ANSWER_S };
 	int fd, err;
 
 	if ((size_t)snprintf(at.sun_path, sizeof(at.sun_path), "%s/%s", dir, KBD_SOCKET) >=
-	    sizeof(at.sun_path)) {
-		kb_fail(ENAMETOOLONG, NULL, "the path of the daemon's directory is too long: %s", dir);
-		return -1;
-	}
+	    sizeof(at.sun_path))
+		return -ENAMETOOLONG;
 	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	err = fd < 0 || connect(fd, (struct sockaddr *)&at, sizeof(at)) ? errno : 0;
 	if (!err) {
@@ -112,10 +111,21 @@ static int open_socket(const char *dir)
 	}
 	if (fd >= 0)
 		close(fd);
+	return -err;
+}
+
+static int open_socket(const char *dir)
+{
+	int fd = connect_to(dir), err = -fd;
+
+	if (fd >= 0)
+		return fd;
 	if (err == ENOENT && kb_daemon_check(dir) != KB_OK)
 		return -1;
 	if (err == ENOENT || err == ECONNREFUSED)
 		kb_fail(err, "'kbroker cluster start' starts it", "the daemon of %s is not running", dir);
+	else if (err == ENAMETOOLONG)
+		kb_fail(err, NULL, "the path of the daemon's directory is too long: %s", dir);
 	else
 		kb_fail(err, err == EACCES ? "run this as root" : NULL, "cannot connect to the daemon of %s: %s",
 			dir, strerror(err));
@@ -218,8 +228,27 @@ int kb_daemon_ask(struct kbd_buf *request, struct kb_answer *answer, const char 
 		kb_answer_free(answer);
 		return kb_fail(-err, NULL, "%s: %s", what, *why ? why : strerror(-err));
 	}
-	if (!refused)
-		return KB_OK;
+	return refused ? kb_answer_refused(answer, what) : KB_OK;
+}
+
+int kb_daemon_try(const struct kbd_buf *request, struct kb_answer *answer)
+{
+	char why[KBD_WHY_SIZE], *dir = kb_daemon_dir();
+	int fd = connect_to(dir), err;
+
+	free(dir);
+	answer->data = NULL;
+	if (fd < 0)
+		return fd;
+	err = exchange(fd, request, answer, why);
+	close(fd);
+	return err ?: (int)kbd_u32(&answer->msg.attr[KBD_A_ERROR]);
+}
+
+int kb_answer_refused(struct kb_answer *answer, const char *what)
+{
+	uint32_t refused = kbd_u32(&answer->msg.attr[KBD_A_ERROR]);
+
 	kb_fail((int)refused,
 		refused == ENOTCONN ? "a majority of the cluster's daemons must be running: check the other nodes" :
 		refused == EPROTO ? "another node, which has the controller, runs an older version: upgrade it first" :

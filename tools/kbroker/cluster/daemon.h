@@ -41,6 +41,16 @@ int kb_daemon_check(const char *dir);
  * Return: KB_OK or KB_REFUSED (reported).
  */
 int kb_daemon_ask(struct kbd_buf *request, struct kb_answer *answer, const char *what);
+
+/**
+ * kb_daemon_try() - send a request once, and report nothing
+ * @answer: result; always free it
+ *
+ * Return: 0, the errno of a refusal, or a negative errno if this node's daemon did not answer.
+ */
+int kb_daemon_try(const struct kbd_buf *request, struct kb_answer *answer);
+/* Report the refusal in @answer, free it, and return KB_REFUSED */
+int kb_answer_refused(struct kb_answer *answer, const char *what);
 void kb_answer_free(struct kb_answer *answer);
 
 /**
@@ -66,6 +76,9 @@ extern const struct kb_opt kb_cluster_recover_opts[];
 extern const struct kb_opt kb_cluster_rekey_opts[];
 extern const struct kb_opt kb_cluster_start_opts[];
 extern const struct kb_opt kb_cluster_leave_opts[];
+extern const struct kb_opt kb_cluster_rebalance_opts[];
+extern const struct kb_opt kb_cluster_heal_opts[];
+extern const struct kb_opt kb_cluster_maintenance_opts[];
 extern const struct kb_opt kb_cluster_reassign_opts[];
 extern const struct kb_opt kb_cluster_elect_opts[];
 extern const struct kb_opt kb_cluster_tls_opts[];
@@ -76,6 +89,9 @@ int kb_cluster_rekey(int argc, char **argv);
 int kb_cluster_start(int argc, char **argv);
 int kb_cluster_stop(int argc, char **argv);
 int kb_cluster_leave(int argc, char **argv);
+int kb_cluster_rebalance(int argc, char **argv);
+int kb_cluster_heal(int argc, char **argv);
+int kb_cluster_maintenance(int argc, char **argv);
 int kb_cluster_status(int argc, char **argv);
 int kb_cluster_reassign(int argc, char **argv);
 int kb_cluster_elect(int argc, char **argv);

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* "kbroker cluster leave": remove this node from its cluster, or another node that is lost. */
+/* "kbroker cluster leave": drain a node, and remove it from its cluster. */
+#include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
+#include "cluster/goal.h"
 #include "cluster/setup.h"
 #include "records/device.h"
 
@@ -12,7 +14,11 @@
 #define FENCED_STEPS	30
 
 const struct kb_opt kb_cluster_leave_opts[] = {
-	{ "id", 0, "N", "remove this other node, which is lost for good (default: this node)" },
+	{ "id", 0, "N", "the node to remove, running or lost (default: this node)" },
+	KB_OPT_RATE,
+	KB_OPT_PLAN,
+	KB_OPT_BEGIN,
+	{ "cancel", 0, NULL, "keep a node that is still leaving" },
 	KB_OPT_DAEMON_DIR,
 	{ 0 }
 };
@@ -38,11 +44,13 @@ static int ask_id(enum kbd_kind kind, int nest_type, int id_type, uint32_t id, c
  * struct member - a broker as the controller knows it
  * @found: it is registered
  * @fenced: it is fenced
+ * @has_daemon: its daemon is a member
  * @daemons: daemons of the whole cluster
  */
 struct member {
 	bool found;
 	bool fenced;
+	bool has_daemon;
 	unsigned int daemons;
 };
 
@@ -60,7 +68,11 @@ static int find_broker(uint32_t id, struct member *member)
 	if (ret != KB_OK)
 		return ret;
 	while (kbd_each(answer.msg.body, answer.msg.len, &pos, &attr)) {
-		member->daemons += attr.type == KBD_A_DAEMON;
+		if (attr.type == KBD_A_DAEMON) {
+			kbd_open(&attr, attrs, KBD_DAEMON_END);
+			member->has_daemon |= kbd_u32(&attrs[KBD_DAEMON_ID]) == id;
+			member->daemons++;
+		}
 		if (attr.type != KBD_A_BROKER)
 			continue;
 		kbd_open(&attr, attrs, KBD_A_END);
@@ -91,42 +103,130 @@ static int await_fenced(uint32_t id, struct member *member)
 	return ret;
 }
 
+/* Remove a node that needs no draining. This works at all levels, and during a recovery. */
+static int remove_node(const struct kb_goal *goal, const struct member *member)
+{
+	int ret = KB_OK;
+
+	/* A witness has no broker; and the last attempt may have removed it already. */
+	if (member->found)
+		ret = ask_id(KBD_REMOVE, KBD_A_PEER, KBROKER_A_PEER_ID, goal->node,
+			     "cannot remove the broker from the cluster");
+	/* After a rescue, a lost node has only a broker. */
+	if (member->found && !member->has_daemon)
+		return ret;
+	/* With its last daemon the cluster ends, and there is nobody to ask. */
+	if (ret == KB_OK && !(goal->own && member->daemons == 1))
+		ret = ask_id(KBD_LEAVE, KBD_A_DAEMON, KBD_DAEMON_ID, goal->node,
+			     "cannot remove the daemon from the cluster");
+	return ret;
+}
+
+/* Stop broker and daemon of this node, which is no member any more. */
+static int shut_down(void)
+{
+	char *dir = kb_daemon_dir(), name[KBROKER_BROKER_NAME_MAX + 1], logs[PATH_MAX];
+	const char *const stop[] = { "kbroker", "--quiet", "--broker", name, "broker", "stop", "--now", NULL };
+	struct kb_running running = { 0 };
+	int ret;
+
+	kb_read_key(dir, "daemon.conf", "broker", name, sizeof(name));
+	kb_read_key(dir, "daemon.conf", "broker.dir", logs, sizeof(logs));
+	if (name[0])
+		kb_running_get(name, &running);
+	ret = running.member ? kb_run_self(stop) : KB_OK;
+	if (ret == KB_OK && kb_daemon_pid(dir))
+		ret = kb_daemon_stop(dir);
+	if (ret == KB_OK) {
+		kb_daemon_dir_remove(dir, true);
+		kb_note("this node has left the cluster, and is stopped%s%s", logs[0] ?
+			"; before its broker can join another one, empty " : "", logs);
+		kb_note("if systemd starts it at boot, run 'systemctl disable kbroker kbrokerd'");
+	}
+	free(dir);
+	return ret;
+}
+
+static int drain(const struct kb_goal *goal, const struct member *member)
+{
+	/* Without a broker, the controller is about to remove the daemon. */
+	int ret = member->found ? kb_goal_run(goal) : kb_goal_wait(goal, 0);
+
+	if (ret != KB_OK || kb_opt_has("dry-run"))
+		return ret;
+	if (kb_opt_has("no-wait") && !member->fenced)
+		kb_remark("afterwards, 'kbroker cluster leave' on node %u stops its broker and daemon", goal->node);
+	if (kb_opt_has("no-wait"))
+		return KB_OK;
+	if (goal->own)
+		return shut_down();
+	kb_remark("node %u has left the cluster; %s", goal->node, member->fenced ?
+		  "if it comes back, empty the directories of its broker and daemon" :
+		  "run 'kbroker cluster leave' there to stop its broker and daemon");
+	return KB_OK;
+}
+
+/* @outlook: NULL if the cluster cannot drain a node */
+static int leave(const struct kb_goal *goal, const struct kb_outlook *outlook)
+{
+	bool dry_run = kb_opt_has("dry-run"), busy = false;
+	struct kbd_attr node[KBD_NODE_END];
+	struct member member;
+	int ret = goal->own ? await_fenced(goal->node, &member) : find_broker(goal->node, &member);
+
+	if (ret != KB_OK)
+		return ret;
+	if (outlook && kb_outlook_node(outlook, goal->node, node))
+		busy = !member.fenced || kbd_u32(&node[KBD_NODE_REPLICAS]);
+	if (busy && goal->own && member.daemons == 1)
+		return kb_fail(EBUSY,
+			       "to end the cluster, run 'kbroker broker stop' and 'kbroker cluster stop', and empty both directories",
+			       "node %u is the last one, so no other can take over from it", goal->node);
+	if (dry_run && !member.found && member.has_daemon) {
+		kb_remark("node %u has no broker, so nothing would move", goal->node);
+		return KB_OK;
+	}
+	if (dry_run)
+		return kb_goal_run(goal);
+	if (busy || (outlook && kb_goal_listed(goal, outlook)))
+		return drain(goal, &member);
+	ret = remove_node(goal, &member);
+	return ret == KB_OK && goal->own ? shut_down() : ret;
+}
+
+static int stay(struct kb_goal *goal)
+{
+	int ret;
+
+	goal->off = true;
+	goal->failure = "cannot cancel";
+	ret = kb_goal_set(goal, NULL);
+	if (ret == KB_OK)
+		kb_remark("node %u stays; 'kbroker cluster rebalance' gives it its share again", goal->node);
+	return ret;
+}
+
 /** kb_cluster_leave() - "cluster leave" */
 int kb_cluster_leave(int argc, char **argv)
 {
-	struct member member = { 0 };
-	char *dir = kb_daemon_dir(), own[16], logs[PATH_MAX];
-	bool is_own;
-	int64_t id;
-	int ret;
+	struct kb_goal goal = { .kind = KBD_TO_LEAVE, .failure = "cannot remove the node" };
+	struct kb_outlook outlook;
+	int ret, err;
 
 	(void)argc;
 	(void)argv;
-	kb_read_key(dir, "daemon.conf", "node.id", own, sizeof(own));
-	id = own[0] ? atoi(own) : -1;
-	ret = kb_opt_s64("id", 0, KBROKER_ID_MAX, &id);
-	if (ret == KB_OK)
-		ret = kb_daemon_check(dir);
-	is_own = own[0] && id == atoi(own);
-	if (ret == KB_OK)
-		ret = is_own ? await_fenced((uint32_t)id, &member) : find_broker((uint32_t)id, &member);
-	/* A witness has no broker; and the last attempt may have removed it already. */
-	if (ret == KB_OK && member.found)
-		ret = ask_id(KBD_REMOVE, KBD_A_PEER, KBROKER_A_PEER_ID, (uint32_t)id,
-			     "cannot remove the broker from the cluster");
-	/* With its last daemon the cluster ends, and there is nobody to ask. */
-	if (ret == KB_OK && !(is_own && member.daemons == 1))
-		ret = ask_id(KBD_LEAVE, KBD_A_DAEMON, KBD_DAEMON_ID, (uint32_t)id,
-			     "cannot remove the daemon from the cluster");
-	if (ret == KB_OK && is_own) {
-		ret = kb_daemon_pid(dir) ? kb_daemon_stop(dir) : KB_OK;
-		if (ret == KB_OK) {
-			kb_read_key(dir, "daemon.conf", "broker.dir", logs, sizeof(logs));
-			kb_daemon_dir_remove(dir, true);
-			kb_note("this node has left the cluster%s%s", logs[0] ?
-				"; before its broker can join another one, empty " : "", logs);
-		}
-	}
-	free(dir);
+	ret = kb_goal_opt_alone("cancel") ?: kb_goal_opt_rate(&goal) ?: kb_goal_opt_node(&goal);
+	if (ret != KB_OK)
+		return ret;
+	if (kb_opt_has("cancel"))
+		return stay(&goal);
+	err = kb_outlook_try(&outlook);
+	if (err == EIDRM && goal.own && !kb_opt_has("dry-run"))
+		ret = shut_down();
+	else if (err == EIDRM || err == ENOTCONN || err == EAGAIN)
+		ret = kb_answer_refused(&outlook.answer, "cannot remove a node from the cluster");
+	else
+		ret = leave(&goal, err ? NULL : &outlook);
+	kb_outlook_free(&outlook);
 	return ret;
 }

@@ -4,6 +4,7 @@
 
 #include "cluster/redundancy.h"
 #include "kbroker.h"
+#include "kbrokerd/encode.h"
 
 #define REPLICAS_WANTED	3
 
@@ -45,8 +46,11 @@ char *kb_redundancy_warning(const struct kb_redundancy *found, size_t n, char **
 	}
 	if (!fewest || fewest >= found->brokers.count)
 		return NULL;
-	*remedy = kb_asprintf("cluster reassign --replicas %s --all-partitions %s", kb_ids_text(&found->brokers, ids),
-			      own[n].name);
+	if (found->level >= KBD_GOALS_LEVEL)
+		*remedy = kb_asprintf("topic alter %s --replication-factor %zu", own[n].name, found->brokers.count);
+	else
+		*remedy = kb_asprintf("cluster reassign --replicas %s --all-partitions %s",
+				      kb_ids_text(&found->brokers, ids), own[n].name);
 	return kb_asprintf("Topic %s has only %zu replica%s of some partitions: %s stop when %s.", own[n].name, fewest,
 			   fewest == 1 ? "" : "s", own[n].needed_by,
 			   fewest == 1 || found->min_isr[n] >= fewest ? "one broker does" : "two brokers do");

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
  * The broker creates its own topics with a replica on each of up to three brokers that the cluster has
- * at that time, and they do not grow with it. "top" and "cluster status" warn of that in the same words.
+ * at that time, and they grow with it only while healing is on.
+ * "top" and "cluster status" warn of that in the same words.
  */
 #ifndef KBROKER_TOOL_REDUNDANCY_H
 #define KBROKER_TOOL_REDUNDANCY_H
@@ -14,11 +15,13 @@
 
 /**
  * struct kb_redundancy - what was noted; zero it to start
+ * @level: the cluster's level
  * @brokers: the first three brokers
  * @fewest: for each of the broker's own topics, the fewest replicas of a partition; 0 it has none
  * @min_isr: likewise, how many must be in sync; 0 it is not known
  */
 struct kb_redundancy {
+	uint32_t level;
 	struct kb_ids brokers;
 	size_t fewest[KB_OWN_TOPICS];
 	size_t min_isr[KB_OWN_TOPICS];

@@ -108,3 +108,18 @@ struct nl_msg *kb_replica_request(struct kb_nl *nl, const char *topic, int64_t p
 		kb_put_u32(msg, KBROKER_A_REPLICA_PARTITION, (uint32_t)partition);
 	return msg;
 }
+
+bool kb_replicas_each(void (*take)(const struct kb_nl_msg *msg, void *arg), void *arg)
+{
+	struct nl_msg *msg;
+	struct kb_nl nl;
+	int err;
+
+	if (kb_nl_connect(&nl))
+		return false;
+	msg = kb_nl_request(&nl, KBROKER_CMD_REPLICA_GET, NLM_F_DUMP);
+	kb_put_text(msg, KBROKER_A_REPLICA_BROKER, kb_broker_name());
+	err = kb_nl_call(&nl, msg, take, arg);
+	kb_nl_close(&nl);
+	return !err;
+}

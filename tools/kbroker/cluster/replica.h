@@ -37,5 +37,7 @@ const char *kb_ids_attr_text(const struct nlattr *attr, char buf[KB_IDS_TEXT]);
 
 /* request for the replicas of @partition (-1: of all partitions) of @topic (NULL: of all topics) */
 struct nl_msg *kb_replica_request(struct kb_nl *nl, const char *topic, int64_t partition);
+/* pass each partition that this node's broker knows to @take; false, without a report, if it lists none */
+bool kb_replicas_each(void (*take)(const struct kb_nl_msg *msg, void *arg), void *arg);
 
 #endif /* KBROKER_TOOL_REPLICA_H */

@@ -6,6 +6,7 @@
 
 #include "cluster/daemon.h"
 #include "cluster/listeners_status.h"
+#include "cluster/outlook.h"
 #include "cluster/redundancy.h"
 #include "cluster/replica.h"
 #include "json.h"
@@ -60,19 +61,6 @@ static void take_replica(const struct kb_nl_msg *msg, void *arg)
 		for (i = 0; i < replicas.count; i++)
 			count->replicas[broker] += replicas.id[i] == id;
 	}
-}
-
-static void count_replicas(struct count *count)
-{
-	struct nl_msg *msg;
-	struct kb_nl nl;
-
-	if (kb_nl_connect(&nl))
-		return;
-	msg = kb_nl_request(&nl, KBROKER_CMD_REPLICA_GET, NLM_F_DUMP);
-	kb_put_text(msg, KBROKER_A_REPLICA_BROKER, kb_broker_name());
-	count->known = !kb_nl_call(&nl, msg, take_replica, count);
-	kb_nl_close(&nl);
 }
 
 /**
@@ -210,14 +198,6 @@ static void print_level(const struct kbd_message *msg)
 	       ": when all nodes have this version of kbroker, run 'kbroker cluster upgrade'" : "");
 }
 
-static const char *ids_text(const struct kbd_attr *attr, char buf[KB_IDS_TEXT])
-{
-	struct kb_ids ids;
-
-	kb_ids_decode(attr->data, attr->len, &ids);
-	return kb_ids_text(&ids, buf);
-}
-
 static void print_moves(const struct kbd_message *msg)
 {
 	static const char *const heads[] = { "REASSIGNED", "PARTITION", "TO", "REPLICAS", "ISR" };
@@ -231,9 +211,9 @@ static void print_moves(const struct kbd_message *msg)
 			tab = kb_table_new(heads, ARRAY_SIZE(heads));
 		kb_table_cell(tab, "%s", kbd_text(&part.replica[KBROKER_A_REPLICA_TOPIC]));
 		kb_table_cell(tab, "%" PRIu32, kbd_u32(&part.replica[KBROKER_A_REPLICA_PARTITION]));
-		kb_table_cell(tab, "%s", ids_text(&part.target, ids));
-		kb_table_cell(tab, "%s", ids_text(&part.replica[KBROKER_A_REPLICA_REPLICAS], ids));
-		kb_table_cell(tab, "%s", ids_text(&part.replica[KBROKER_A_REPLICA_ISR], ids));
+		kb_table_cell(tab, "%s", kb_brokers_text(&part.target, ids));
+		kb_table_cell(tab, "%s", kb_brokers_text(&part.replica[KBROKER_A_REPLICA_REPLICAS], ids));
+		kb_table_cell(tab, "%s", kb_brokers_text(&part.replica[KBROKER_A_REPLICA_ISR], ids));
 	}
 	if (tab) {
 		printf("\n");
@@ -259,9 +239,9 @@ static void print_lost(const struct kbd_message *msg)
 		kb_table_cell(tab, "%" PRIu32, kbd_u32(&part.lost));
 		kb_table_cell(tab, "%s", part.state);
 		waiting |= !strcmp(part.state, "waiting");
-		kb_table_cell(tab, "%s", ids_text(&part.replica[KBROKER_A_REPLICA_REPLICAS], ids));
-		kb_table_cell(tab, "%s", ids_text(&part.replica[KBROKER_A_REPLICA_ISR], ids));
-		kb_table_cell(tab, "%s", ids_text(&part.replica[KBROKER_A_REPLICA_ELR], ids));
+		kb_table_cell(tab, "%s", kb_brokers_text(&part.replica[KBROKER_A_REPLICA_REPLICAS], ids));
+		kb_table_cell(tab, "%s", kb_brokers_text(&part.replica[KBROKER_A_REPLICA_ISR], ids));
+		kb_table_cell(tab, "%s", kb_brokers_text(&part.replica[KBROKER_A_REPLICA_ELR], ids));
 	}
 	if (!tab)
 		return;
@@ -290,7 +270,8 @@ static void print_warnings(const struct count *count)
 
 /* ---- JSON ---- */
 
-static void json_brokers(struct kb_json *js, const struct kbd_message *msg, const struct count *count)
+static void json_brokers(struct kb_json *js, const struct kbd_message *msg, const struct count *count,
+			 const struct kb_outlook *outlook)
 {
 	struct member member;
 	struct kbd_attr attr;
@@ -309,6 +290,8 @@ static void json_brokers(struct kb_json *js, const struct kbd_message *msg, cons
 		kb_json_string(js, "rack", kbd_text(&member.peer[KBROKER_A_PEER_RACK]));
 		kb_json_u64(js, "epoch", kbd_u64(&member.peer[KBROKER_A_PEER_EPOCH]));
 		kb_json_string(js, "state", state_of(&member));
+		if (outlook)
+			kb_outlook_json_node(js, outlook, count->id[at]);
 		if (count->known) {
 			kb_json_u64(js, "leads", count->leads[at]);
 			kb_json_u64(js, "replicas", count->replicas[at]);
@@ -338,18 +321,6 @@ static void json_daemons(struct kb_json *js, const struct kbd_message *msg)
 	kb_json_array_end(js);
 }
 
-static void json_ids(struct kb_json *js, const char *key, const struct kbd_attr *attr)
-{
-	struct kb_ids ids;
-	size_t i;
-
-	kb_ids_decode(attr->data, attr->len, &ids);
-	kb_json_array(js, key);
-	for (i = 0; i < ids.count; i++)
-		kb_json_s64(js, NULL, ids.id[i]);
-	kb_json_array_end(js);
-}
-
 static void json_moves(struct kb_json *js, const struct kbd_message *msg)
 {
 	struct partition part;
@@ -360,9 +331,9 @@ static void json_moves(struct kb_json *js, const struct kbd_message *msg)
 		kb_json_object(js, NULL);
 		kb_json_string(js, "topic", kbd_text(&part.replica[KBROKER_A_REPLICA_TOPIC]));
 		kb_json_u64(js, "partition", kbd_u32(&part.replica[KBROKER_A_REPLICA_PARTITION]));
-		json_ids(js, "to", &part.target);
-		json_ids(js, "replicas", &part.replica[KBROKER_A_REPLICA_REPLICAS]);
-		json_ids(js, "isr", &part.replica[KBROKER_A_REPLICA_ISR]);
+		kb_brokers_json(js, "to", &part.target);
+		kb_brokers_json(js, "replicas", &part.replica[KBROKER_A_REPLICA_REPLICAS]);
+		kb_brokers_json(js, "isr", &part.replica[KBROKER_A_REPLICA_ISR]);
 		kb_json_object_end(js);
 	}
 	kb_json_array_end(js);
@@ -380,9 +351,9 @@ static void json_lost(struct kb_json *js, const struct kbd_message *msg)
 		kb_json_u64(js, "partition", kbd_u32(&part.replica[KBROKER_A_REPLICA_PARTITION]));
 		kb_json_u64(js, "broker", kbd_u32(&part.lost));
 		kb_json_string(js, "state", part.state);
-		json_ids(js, "replicas", &part.replica[KBROKER_A_REPLICA_REPLICAS]);
-		json_ids(js, "isr", &part.replica[KBROKER_A_REPLICA_ISR]);
-		json_ids(js, "eligible", &part.replica[KBROKER_A_REPLICA_ELR]);
+		kb_brokers_json(js, "replicas", &part.replica[KBROKER_A_REPLICA_REPLICAS]);
+		kb_brokers_json(js, "isr", &part.replica[KBROKER_A_REPLICA_ISR]);
+		kb_brokers_json(js, "eligible", &part.replica[KBROKER_A_REPLICA_ELR]);
 		kb_json_object_end(js);
 	}
 	kb_json_array_end(js);
@@ -411,16 +382,20 @@ static void json_warnings(struct kb_json *js, const struct kbd_message *msg, con
 	kb_json_array_end(js);
 }
 
-static void show_json(const struct kbd_message *msg, const struct count *count)
+static void show_json(const struct kbd_message *msg, const struct count *count, const struct kb_outlook *outlook)
 {
 	struct kb_json js;
 
 	kb_json_init(&js, stdout, true);
 	kb_json_object(&js, NULL);
-	json_brokers(&js, msg, count);
+	json_brokers(&js, msg, count, outlook);
 	json_daemons(&js, msg);
 	kb_status_json_listeners(&js, msg);
 	kb_json_u64(&js, "level", kbd_u64(&msg->attr[KBD_A_EPOCH]));
+	if (outlook) {
+		kb_outlook_json_healing(&js, "healing", outlook);
+		kb_outlook_json_work(&js, "rebalance", outlook);
+	}
 	json_moves(&js, msg);
 	json_lost(&js, msg);
 	if (msg->attr[KBD_A_MESSAGE].data)
@@ -456,10 +431,12 @@ static void note_brokers(const struct kbd_message *msg, struct kb_redundancy *ow
 int kb_cluster_status(int argc, char **argv)
 {
 	struct count *count = kb_alloc(sizeof(*count));
+	struct kb_outlook outlook = { 0 };
 	struct kbd_buf buf = { 0 };
 	struct kb_answer answer;
 	struct member member;
 	struct kbd_attr attr;
+	bool has_outlook;
 	size_t pos = 0;
 	int ret;
 
@@ -480,15 +457,21 @@ int kb_cluster_status(int argc, char **argv)
 	}
 	note_brokers(&answer.msg, &count->own, false);
 	note_brokers(&answer.msg, &count->own, true);
-	count_replicas(count);
+	count->known = kb_replicas_each(take_replica, count);
+	count->own.level = (uint32_t)kbd_u64(&answer.msg.attr[KBD_A_EPOCH]);
+	has_outlook = count->own.level >= KBD_GOALS_LEVEL && !kb_outlook_try(&outlook);
 	if (kb.json) {
-		show_json(&answer.msg, count);
+		show_json(&answer.msg, count, has_outlook ? &outlook : NULL);
 	} else {
 		print_brokers(&answer.msg, count);
 		printf("\n");
 		print_daemons(&answer.msg);
 		kb_status_print_listeners(&answer.msg);
 		print_level(&answer.msg);
+		if (has_outlook) {
+			kb_outlook_print_healing(&outlook);
+			kb_outlook_print_work(&outlook);
+		}
 		if (count->known)
 			printf("\n%u partition%s, %u without a leader, %u under-replicated\n", count->partitions,
 			       count->partitions == 1 ? "" : "s",
@@ -500,6 +483,7 @@ int kb_cluster_status(int argc, char **argv)
 		kb_status_warn_listeners(NULL, &answer.msg);
 		print_warnings(count);
 	}
+	kb_outlook_free(&outlook);
 	kb_answer_free(&answer);
 	free(count);
 	return kb_out_check();

@@ -5,7 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster/goal.h"
 #include "cluster/replica.h"
+#include "cluster/setup.h"
 #include "configs.h"
 #include "kbroker.h"
 #include "objects.h"
@@ -61,6 +63,10 @@ static const struct kb_opt describe_opts[] = {
 
 static const struct kb_opt alter_opts[] = {
 	KB_OPT_PARTITIONS,
+	{ "replication-factor", 'r', "N", "number of replicas of each partition, in a cluster" },
+	KB_OPT_RATE,
+	{ "dry-run", 0, NULL, "print the plan for --replication-factor, and change nothing" },
+	KB_OPT_DAEMON_DIR,
 	KB_OPT_CONFIG,
 	KB_OPT_DELETE_CONFIG,
 	KB_OPT_OWNER,
@@ -470,18 +476,53 @@ static int cmd_describe(int argc, char **argv)
 	return ret;
 }
 
+/* The first option with a change that the broker makes, or NULL */
+static const char *broker_change(void)
+{
+	static const char *const names[] = { "partitions", "config", "delete-config", "owner", "group", "mode" };
+	size_t i;
+
+	for (i = 0; i < ARRAY_SIZE(names); i++)
+		if (kb_opt_has(names[i]))
+			return names[i];
+	return NULL;
+}
+
 static int check_changes(void)
 {
-	const struct kb_opt *opt;
+	bool factor = kb_opt_has("replication-factor"), dry_run = kb_opt_has("dry-run");
+	const char *other = broker_change();
 
-	for (opt = alter_opts; opt->name; opt++)
-		if (strcmp(opt->name, "no-wait") && strcmp(opt->name, "id") && kb_opt_has(opt->name))
-			return KB_OK;
-	return kb_usage("nothing to change: give --partitions, --config, --delete-config, --owner, --group or --mode");
+	if (!factor && !other)
+		return kb_usage("nothing to change: give --partitions, --replication-factor, --config, --delete-config, --owner, --group or --mode");
+	if (!factor && (dry_run || kb_opt_has("rate")))
+		return kb_usage("--%s is only for --replication-factor", dry_run ? "dry-run" : "rate");
+	if (factor && kb_opt_has("id"))
+		return kb_usage("--replication-factor does not go with --id");
+	if (factor && other && (dry_run || kb_opt_has("no-wait")))
+		return kb_usage("with --%s, give --replication-factor and --%s in two commands",
+				dry_run ? "dry-run" : "no-wait", other);
+	return KB_OK;
+}
+
+static int read_factor(struct kb_goal *goal)
+{
+	int ret = kb_goal_opt_factor(goal) ?: kb_goal_opt_rate(goal);
+	struct kb_running running;
+
+	if (ret != KB_OK || !goal->factor)
+		return ret;
+	kb_running_get(kb_broker_name(), &running);
+	if (running.found && !running.member)
+		return kb_fail(EOPNOTSUPP,
+			       "'kbroker cluster init' makes a cluster of this broker and its topics; then let more nodes join",
+			       "%s: this broker is not in a cluster, so each topic has one replica", goal->failure);
+	return KB_OK;
 }
 
 static int cmd_alter(int argc, char **argv)
 {
+	struct kb_goal goal = { .kind = KBD_TO_REPLICATE, .failure = "cannot change the replication factor" };
 	struct options options = { 0 };
 	const char *topic = argv[0];
 	uint32_t op = 0;
@@ -489,16 +530,19 @@ static int cmd_alter(int argc, char **argv)
 	int ret;
 
 	(void)argc;
-	ret = read_options(topic, false, &options);
+	goal.topic = topic;
+	ret = read_options(topic, false, &options) ?: check_changes() ?: read_factor(&goal);
 	if (ret != KB_OK)
 		return ret;
-	ret = check_changes();
-	if (ret != KB_OK)
-		return ret;
+	if (!broker_change())
+		return kb_goal_run(&goal);
 	if (kb_nl_open(&nl))
 		return KB_REFUSED;
 	ret = kb_nl_call(&nl, change_request(&nl, KBROKER_CMD_TOPIC_SET, topic, &options), kb_op_take_id, &op);
 	ret = kb_op_result(&nl, ret, op, topic_hint(&nl, ret), "cannot alter topic %s", topic);
+	goal.failure = "made the other changes, but cannot change the replication factor";
+	if (ret == KB_OK && goal.factor)
+		ret = kb_goal_run(&goal);
 	if (ret == KB_OK && kb_opt_has("config") && !kb_opt_has("no-wait"))
 		check_min_insync(&nl, topic);
 	if (ret == KB_OK)
@@ -515,7 +559,7 @@ const struct kb_cmd kb_cmds_topic[] = {
 	{ "undelete", "TOPIC", "bring a deleted topic back with its records", undelete_opts, cmd_undelete },
 	{ "list", NULL, "list the topics", list_opts, cmd_list },
 	{ "describe", "TOPIC...", "show topics with their partitions", describe_opts, cmd_describe },
-	{ "alter", "TOPIC", "change a topic's configs, owner, group or mode, or add partitions", alter_opts,
-	  cmd_alter },
+	{ "alter", "TOPIC", "change a topic's configs, replication factor or permissions, or add partitions",
+	  alter_opts, cmd_alter },
 	{ 0 }
 };

@@ -318,7 +318,7 @@ static void check_asides(struct kb_watch *watch)
 static void check_redundancy(struct kb_watch *watch)
 {
 	const struct kb_snap *now = &watch->now;
-	struct kb_redundancy found = { 0 };
+	struct kb_redundancy found = { .level = now->cluster.level };
 	char *text, *remedy;
 	size_t i;
 	int fenced;

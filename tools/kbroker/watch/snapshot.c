@@ -64,6 +64,7 @@ static void take_cluster(const struct kb_nl_msg *msg, void *arg)
 	snap->cluster = (struct kb_snap_cluster){
 		.member = state != KBROKER_CLUSTER_STATE_STANDALONE,
 		.state = state,
+		.level = kb_attr_u32(msg->attrs[KBROKER_A_CLUSTER_AGREED_LEVEL]),
 		.controller = msg->attrs[KBROKER_A_CLUSTER_CONTROLLER] ?
 			      kb_attr_s32(msg->attrs[KBROKER_A_CLUSTER_CONTROLLER]) : -1,
 		.controller_lost = kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_CONTROLLER_LOST]),
@@ -234,6 +235,7 @@ static void take_replica(const struct kb_nl_msg *msg, void *arg)
 	part = bsearch(&key, taking->snap->parts, taking->snap->parts_count, sizeof(key), compare_parts);
 	if (!part)
 		return;
+	part->adding = kb_attr_u16(msg->attrs[KBROKER_A_REPLICA_ADDING]);
 	part->min_isr = kb_attr_u32(msg->attrs[KBROKER_A_REPLICA_MIN_INSYNC_REPLICAS]);
 	/* nor does the leader want more than there are */
 	if (part->min_isr > part->replicas)

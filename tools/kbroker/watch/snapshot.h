@@ -44,6 +44,7 @@ struct kb_snap_times {
  * @replica: node.ids of its replicas, the preferred leader first
  * @replicas: how many
  * @isr: a bit for each entry of @replica that is in sync
+ * @adding: likewise for those that a move adds
  * @min_isr: replicas that must be in sync for writes, 0 unknown
  * @start: log start
  * @high: high watermark
@@ -62,6 +63,7 @@ struct kb_snap_part {
 	int32_t replica[KBROKER_REPLICAS_MAX];
 	uint8_t replicas;
 	uint16_t isr;
+	uint16_t adding;
 	uint32_t min_isr;
 	int64_t start;
 	int64_t high;
@@ -264,6 +266,7 @@ struct kb_snap_broker {
  * struct kb_snap_cluster - the broker's membership
  * @member: it is in a cluster
  * @state: enum kbroker_cluster_state
+ * @level: the cluster's level
  * @controller: node.id of the controller, -1 unknown
  * @controller_lost: the daemon of this node finds none
  * @daemon: a daemon runs on this node
@@ -272,6 +275,7 @@ struct kb_snap_broker {
 struct kb_snap_cluster {
 	bool member;
 	uint8_t state;
+	uint32_t level;
 	int32_t controller;
 	bool controller_lost;
 	bool daemon;

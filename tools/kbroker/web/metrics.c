@@ -228,6 +228,7 @@ enum part_value {
 	REPLICAS,
 	IN_SYNC,
 	BEHIND,
+	ADDING,
 	SIZE,
 };
 
@@ -243,6 +244,7 @@ static const struct {
 	[REPLICAS] = { "kafka_topic_partition_replicas", "Replicas of the partition." },
 	[IN_SYNC] = { "kafka_topic_partition_in_sync_replica", "Replicas that are in sync." },
 	[BEHIND] = { "kafka_topic_partition_under_replicated_partition", "1 if a replica is not in sync." },
+	[ADDING] = { "kbroker_partition_adding_replicas", "Replicas that a move is adding; absent without one." },
 	[SIZE] = { "kafka_log_log_size", "Size of this broker's replica in bytes." },
 };
 
@@ -270,6 +272,9 @@ static bool part_value(const struct metrics *m, const struct kb_snap_part *part,
 	case REPLICAS:
 		*value = part->replicas;
 		break;
+	case ADDING:
+		*value = __builtin_popcount(part->adding);
+		return part->adding;
 	case IN_SYNC:
 		*value = kb_snap_in_sync(part);
 		break;

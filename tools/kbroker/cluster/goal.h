@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * A goal is a state that the operator asks of the cluster. The daemons store it and the controller works
+ * towards it, so a command only sets it and watches.
+ */
+#ifndef KBROKER_TOOL_GOAL_H
+#define KBROKER_TOOL_GOAL_H
+
+#include "cluster/assignment.h"
+#include "cluster/outlook.h"
+
+#define KB_OPT_RATE	{ "rate", 0, "BYTES", "bytes per second that each broker may copy, like 20M; 0 sets no limit" }
+#define KB_OPT_PLAN	{ "dry-run", 0, NULL, "print the plan, and change nothing" }
+#define KB_OPT_BEGIN	{ "no-wait", 0, NULL, "return once the cluster has begun" }
+
+/**
+ * struct kb_goal - a goal; what its kind does not use is zero
+ * @kind: its kind
+ * @failure: the beginning of an error message ("cannot rebalance")
+ * @off: cancel it, or switch it off
+ * @node: node.id
+ * @own: that is this node
+ * @topic: name of a topic
+ * @factor: replication factor
+ * @has_rate: @rate was given
+ * @rate: bytes per second and broker; 0 sets no limit
+ * @after_ms: silence after which healing replaces a node
+ * @moves: entries of a reassignment file
+ */
+struct kb_goal {
+	enum kbd_goal_kind kind;
+	const char *failure;
+	bool off;
+	uint32_t node;
+	bool own;
+	const char *topic;
+	int64_t factor;
+	bool has_rate;
+	int64_t rate;
+	int64_t after_ms;
+	struct kb_assignment moves;
+};
+
+/* All that return int return enum kb_exit, and report their errors. */
+
+/* These read --rate, --replication-factor, --id, and the argument "on" or "off". */
+int kb_goal_opt_rate(struct kb_goal *goal);
+int kb_goal_opt_factor(struct kb_goal *goal);
+int kb_goal_opt_node(struct kb_goal *goal);
+int kb_goal_arg_switch(struct kb_goal *goal, const char *word);
+/** kb_goal_opt_alone() - refuse option @name beside any of the command's others but --id and --daemon-dir */
+int kb_goal_opt_alone(const char *name);
+
+/** kb_goal_set() - send a goal; @index, unless NULL, gets its place in the daemons' log */
+int kb_goal_set(const struct kb_goal *goal, uint64_t *index);
+/** kb_goal_run() - print the plan, set the goal and wait for it, as far as --dry-run and --no-wait allow */
+int kb_goal_run(const struct kb_goal *goal);
+
+/* goal_wait.c */
+
+/** kb_goal_listed() - whether the cluster still works towards a goal */
+bool kb_goal_listed(const struct kb_goal *goal, const struct kb_outlook *outlook);
+/** kb_goal_wait() - show the progress until the goal that was set at @index is reached */
+int kb_goal_wait(const struct kb_goal *goal, uint64_t index);
+/** kb_goal_hint() - how to watch and cancel a goal; to be freed */
+char *kb_goal_hint(const struct kb_goal *goal);
+
+#endif /* KBROKER_TOOL_GOAL_H */
