@@ -15,6 +15,7 @@
 #include "base/host.h"
 #include "base/kunit.h"
 #include "broker/broker.h"
+#include "broker/cluster.h"
 #include "control/config_set.h"
 #include "storage/checkpoint.h"
 
@@ -252,6 +253,9 @@ int kbr_acls_load(struct kbr_broker *broker, struct kbr_refusal *why)
 	int err;
 
 	kbr_acls_configure(broker);
+	/* A member may still have the file, if it was standalone once. */
+	if (kbr_cluster_is_member(broker))
+		return 0;
 	err = kbr_checkpoint_read(broker->dir, KBR_ACLS_FILE, KBR_ACLS_BYTES_MAX, &text, &len);
 	if (err == -ENOENT)
 		return 0;

@@ -420,6 +420,9 @@ int kbr_users_load(struct kbr_broker *broker, struct kbr_refusal *why)
 	char *text;
 	int err;
 
+	/* A member may still have the file, if it was standalone once. */
+	if (kbr_cluster_is_member(broker))
+		return 0;
 	err = kbr_checkpoint_read(broker->dir, KBR_USERS_FILE, KBR_USERS_BYTES_MAX, &text, &len);
 	if (err == -ENOENT)
 		return 0;

@@ -478,9 +478,11 @@ static int kbr_topic_restore_logs(struct kbr_topic *topic, const struct kbr_topi
 		kbr_broker_save_epoch(broker);
 	if (err)
 		kbr_topic_remove_logs(topic, array, 0, kept);
+	/* No log is missed that a broker dropped while it was standalone, because it was empty. */
 	for (i = 0; i < min(array->count, back->partitions) && !err; i++)
 		if (!array->part[i]->opened && kbr_partition_state(array->part[i]) != KBR_PARTITION_FAILED)
-			array->part[i]->replicas->absent = true;
+			array->part[i]->replicas->absent = i >= count || back->logs[i].there ||
+							   topic->replication_factor > 1;
 	return err;
 }
 
