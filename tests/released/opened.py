@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import time
 
+from adopt_lib import Machine
 from content import FAR_FUTURE_MS, OPEN, PASSWORD, alone, connect, content, coordinator, differences
 import cluster_nodes
 import device_lib
@@ -173,6 +174,38 @@ def run_alone(version, name):
         undelete(name, wanted, kbroker)
         write_and_read(name, kbroker, "/dev/kbroker")
     device_lib.run(main)
+
+
+def run_adopted(version, name):
+    """The test of a standalone broker's directory that becomes a cluster"""
+    def with_retention(lines):
+        """The topics get that of the broker."""
+        for line in lines:
+            if line.startswith("topic "):
+                _, topic, text = line.split(" ", 2)
+                fields = json.loads(text)
+                fields["configs"].setdefault("retention.ms", "-1")
+                line = f"topic {topic} {json.dumps(fields, sort_keys=True)}"
+            yield line
+
+    def main(nodes):
+        node, = nodes
+        wanted = unpack(version, name, node.dir)
+        with hour_later(wanted):
+            equal(f"{name}: a cluster begins", node.set_up("init", "--no-sasl")[0], 0)
+            test(node, list(with_retention(wanted)))
+
+    def test(node, wanted):
+        def leader(topic, partition):
+            return node.address, cluster_nodes.PORT
+        compare(f"{name}: all is there", wanted, node.run, 60)
+        go_on(name, wanted, leader)
+        end_transactions(name, wanted, node.run, [node], leader)
+        if of_kind(wanted, "user"):
+            log_in(name, wanted, node.run, node.address)
+        undelete(name, wanted, node.run)
+        write_and_read(name, node.run, f"/dev/{node.name}")
+    cluster_nodes.run(main, lambda: [Machine(1)])
 
 
 def run_cluster(version, name):

@@ -157,6 +157,9 @@ int kb_check_offset(const char *option, int64_t offset, int64_t end);
 /* args.c */
 int kb_each_arg(int argc, char **argv, int (*one)(const char *arg, void *context), void *context);
 
+/* confirm.c */
+bool kb_confirm(const char *question);
+
 /* error.c */
 int kb_usage(const char *fmt, ...) kb_printf(1, 2);
 int kb_fail(int err, const char *hint, const char *fmt, ...) kb_printf(3, 4);

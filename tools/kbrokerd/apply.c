@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "adopt.h"
 #include "recover.h"
 #include "state.h"
 
@@ -1364,6 +1365,8 @@ void kbd_apply(struct kbd_state *state, u64 index, const struct kbd_message *msg
 		return apply_listen(&apply);
 	case KBD_ISR:
 		return apply_isrs(&apply);
+	case KBD_ADOPT:
+		return kbd_adopt_begin(state, msg, result);
 	case KBD_RECOVER:
 		return apply_recover(&apply);
 	case KBD_FOUND:

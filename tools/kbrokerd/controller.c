@@ -711,6 +711,7 @@ void kbd_controller_rpc(struct kbd_controller *ctl, u64 call, const void *data, 
 	case KBD_FORGET:
 	case KBD_LISTEN:
 	case KBD_ISR:
+	case KBD_ADOPT:
 	case KBD_RECOVER:
 	case KBD_FOUND:
 		if (!refuse_lost(ctl, call, &msg, now_ms))

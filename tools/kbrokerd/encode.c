@@ -642,6 +642,8 @@ static u32 kind_level(const struct kbd_message *msg)
 
 	if (msg->kind >= KBD_GOAL && msg->kind <= KBD_STEP)
 		return KBD_GOALS_LEVEL;
+	if (msg->kind == KBD_ADOPT)
+		return KBD_ADOPT_LEVEL;
 	if (msg->kind == KBD_ISR)
 		return 2;
 	if (msg->kind == KBD_LISTEN)

@@ -28,6 +28,7 @@
 #define KBD_LEVEL	6
 #define KBD_RECOVER_LEVEL 4
 #define KBD_COMPARE_LEVEL 5
+#define KBD_ADOPT_LEVEL	6
 #define KBD_GOALS_LEVEL	6
 #define KBD_LISTENERS_LEVEL 6
 #define KBD_HEADER_SIZE	4
@@ -100,6 +101,11 @@ enum kbd_kind {
 	/* level 6: the controller's next step towards the goals (goals.h) */
 	KBD_STEP,
 	KBD_LISTEN,		/* level 6: a broker's listeners; KBD_A_PEER: id, epoch; KBD_A_LISTENERS */
+	/*
+	 * level 6: take over the topics of the first broker (adopt.h); KBD_A_TOPIC: the configs that they have
+	 * from it; KBD_A_EPOCH_FLOOR: its highest leader epoch
+	 */
+	KBD_ADOPT,
 	KBD_KINDS
 };
 

@@ -24,6 +24,7 @@
 #include <unistd.h>
 
 #include "ask.h"
+#include "ask_login.h"
 #include "base/base64.h"
 #include "daemon.h"
 #include "tls_files.h"
@@ -36,6 +37,7 @@
 static const char usage[] =
 	"usage: kbrokerd --dir DIR [--daemon]\n"
 	"       kbrokerd --ask ADDRESS:PORT --cluster-id UUID --secret-file FILE [--tls-conf FILE]\n"
+	"       kbrokerd --ask-login[-tls] ADDRESS:PORT\n"
 	"       kbrokerd --dir DIR --probe [--tls-conf FILE] [ADDRESS:PORT]...\n"
 	"\n"
 	"The controller daemon of a cluster of kbroker brokers. The daemons of all nodes elect\n"
@@ -49,6 +51,10 @@ static const char usage[] =
 	"                           daemons, and print them\n"
 	"      --cluster-id UUID    with --ask: the cluster's id\n"
 	"      --secret-file FILE   with --ask: file with the cluster's secret\n"
+	"      --ask-login ADDRESS:PORT\n"
+	"                           print whether a broker's listener asks clients to log in\n"
+	"      --ask-login-tls ADDRESS:PORT\n"
+	"                           the same for a listener with TLS\n"
 	"      --probe              check this node's certificate, and print whether the daemons at\n"
 	"                           the addresses use TLS\n"
 	"      --tls-conf FILE      with --ask or --probe: use the settings for TLS in this file\n"
@@ -307,6 +313,19 @@ static int ask(const char *address, const char *cluster, const char *file, const
 	return (tls ? use_tls(&conf, tls, false) : 0) ?: confine_client() ?: kbd_ask_status(&conf.self, address);
 }
 
+static int ask_login(const char *address, bool tls)
+{
+	struct sockaddr_storage at;
+
+	if (kbd_address(address, &at)) {
+		fprintf(stderr, "kbrokerd: '%s' is not ADDRESS:PORT\n", address);
+		return 2;
+	}
+	signal(SIGPIPE, SIG_IGN);
+	kt_sandbox_prepare();
+	return confine_client() ?: kbd_ask_login(&at, tls);
+}
+
 static int probe(const char *dir, const char *tls, char *const addresses[], unsigned int count)
 {
 	char why[KBD_WHY_CONF], path[256];
@@ -326,6 +345,8 @@ int main(int argc, char **argv)
 		{ "dir", required_argument, NULL, 'd' },
 		{ "daemon", no_argument, NULL, 'D' },
 		{ "ask", required_argument, NULL, 'a' },
+		{ "ask-login", required_argument, NULL, 'l' },
+		{ "ask-login-tls", required_argument, NULL, 'L' },
 		{ "cluster-id", required_argument, NULL, 'c' },
 		{ "secret-file", required_argument, NULL, 's' },
 		{ "probe", no_argument, NULL, 'p' },
@@ -348,6 +369,9 @@ int main(int argc, char **argv)
 		case 'a':
 			address = optarg;
 			break;
+		case 'l':
+		case 'L':
+			return ask_login(optarg, opt == 'L');
 		case 'c':
 			cluster = optarg;
 			break;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "adopt.h"
 #include "recover.h"
 
 /* Size of a log in the attribute "logs": partition, leader epoch, end */
@@ -278,7 +279,7 @@ static void topic_build(struct kbd_state *state, const struct found *found)
 	const struct kbd_set none = { 0 };
 	struct kbd_topic *topic;
 	struct copies *copies;
-	bool deleted, some = false;
+	bool deleted, some = kbd_adopting(state);
 	struct kbd_tail tail;
 	unsigned int i;
 	size_t pos;
@@ -305,6 +306,14 @@ static void topic_build(struct kbd_state *state, const struct found *found)
 	topic = kbd_state_add_topic(state, newest->name, newest->id);
 	kbd_topic_grow(state, topic, newest->partitions);
 	kbd_topic_load(topic, &newest->nest);
+	if (kbd_adopting(state)) {
+		const struct kbd_set only = { .count = 1, .id = { newest->broker } };
+
+		kbd_adopt_configs(state, topic);
+		/* A standalone broker has not noted how far the logs of deleted topics go. */
+		for (number = 0; number < topic->partitions; number++)
+			copies[number] = (struct copies) { .all = only, .best = only, .whole = 1 };
+	}
 	/* A broker at which it is deleted is to use what it has kept. */
 	topic->undeleted = topic->partitions;
 	for (number = 0; number < topic->partitions; number++) {

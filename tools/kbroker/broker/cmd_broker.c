@@ -17,6 +17,7 @@
 #include "broker/mounts.h"
 #include "clients/listener.h"
 #include "clients/tls.h"
+#include "cluster/adopt.h"
 #include "cluster/daemon.h"
 #include "cluster/node_tls.h"
 #include "configs.h"
@@ -173,6 +174,9 @@ static int check_cluster(const char *name, const char *daemon, const char *dir)
 	kb_read_key(dir, "meta.properties", "cluster.id", cluster, sizeof(cluster));
 	if (!daemon || cluster[0])
 		return KB_OK;
+	if (kb_adopt_is_unfinished(daemon))
+		return kb_fail(EBUSY, "run it again: it starts the broker, with all its topics",
+			       "cannot start broker %s: 'kbroker cluster init' has not finished", name);
 	kb_read_key(daemon, "daemon.conf", "node.id", id, sizeof(id));
 	hint = kb_asprintf(DISK_HINT, daemon, id);
 	kb_fail(ENOTEMPTY, hint,

@@ -24,6 +24,7 @@ static void take_running(const struct kb_nl_msg *msg, void *arg)
 	running->found = true;
 	running->id = kb_attr_u32(msg->attrs[KBROKER_A_CLUSTER_ID]);
 	running->state = kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_STATE]);
+	running->level = kb_attr_u32(msg->attrs[KBROKER_A_CLUSTER_LEVEL]);
 	running->knows_tls = msg->attrs[KBROKER_A_CLUSTER_TLS];
 	running->tls = kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_TLS]);
 	running->member = cluster && nla_len((struct nlattr *)cluster) == KB_UUID_SIZE;
@@ -76,12 +77,13 @@ int kb_running_check_tls(const struct kb_running *running, const struct kb_node_
 		       "the module that is loaded has no TLS between brokers");
 }
 
-static int check_topics(const struct kb_running *running)
+static int check_topics(const struct kb_setup *setup, const struct kb_running *running)
 {
-	if (running->member || !running->topics)
+	if (!setup->member[0] || running->member || !running->topics)
 		return KB_OK;
 	/* Deleting them does not help: the one with the offsets of groups stays. */
-	return kb_fail(EBUSY, "stop it with 'kbroker broker stop', then give an empty directory with --dir",
+	return kb_fail(EBUSY,
+		       "stop it with 'kbroker broker stop', then give an empty directory with --dir; only 'kbroker cluster init' keeps a broker's topics",
 		       "broker %s cannot join a cluster, because it already has %u topics", kb_broker_name(),
 		       running->topics);
 }
@@ -105,7 +107,7 @@ int kb_setup_check_broker(const struct kb_setup *setup, const struct kb_running 
 	if (setup->id >= 0 && setup->id != running->id)
 		return kb_fail(EEXIST, NULL, "--id: broker %s is running with node.id %u", kb_broker_name(),
 			       running->id);
-	if (check_topics(running) != KB_OK || kb_running_check_tls(running, &setup->tls) != KB_OK)
+	if (check_topics(setup, running) != KB_OK || kb_running_check_tls(running, &setup->tls) != KB_OK)
 		return KB_REFUSED;
 	if (running->member && (!setup->member[0] || memcmp(running->cluster, setup->token.cluster, KB_UUID_SIZE))) {
 		kbr_base64_print(running->cluster, KB_UUID_SIZE, cluster);
@@ -191,7 +193,7 @@ void kb_setup_stop_broker(void)
  *
  * The listener is added once the broker is a member: until then it would create
  * topics that the cluster's clients ask for. A broker that has topics of its own
- * is stopped again.
+ * and is to join a cluster is stopped again.
  *
  * Return: KB_OK, or the exit status of what failed (reported).
  */
@@ -211,7 +213,7 @@ int kb_setup_start_broker(const struct kb_setup *setup)
 	if (ret != KB_OK)
 		return ret;
 	kb_running_get(kb_broker_name(), &running);
-	ret = check_topics(&running) ?: kb_running_check_tls(&running, &setup->tls);
+	ret = check_topics(setup, &running) ?: kb_running_check_tls(&running, &setup->tls);
 	if (ret != KB_OK)
 		kb_setup_stop_broker();
 	return ret;

@@ -9,14 +9,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cluster/setup.h"
+#include "cluster/adopt.h"
 #include "records/device.h"
 
 #define NEW_SECRET	"secret.new"
 
-/* Files of a daemon's directory */
+/* Files of a daemon's directory, in the order in which they are removed */
 static const char *const names[] = { "daemon.conf", "secret", "pid", "socket", "log", "joined", "raft",
-				     NEW_SECRET, KBD_TLS_CONF, KBD_TLS_NODE, KBD_TLS_AUTHORITY };
+				     NEW_SECRET, KBD_TLS_CONF, KBD_TLS_NODE, KBD_TLS_AUTHORITY,
+				     KB_ADOPT_JOURNAL };
 
 /* Also takes copies that somebody has kept, like "log.1" */
 static bool is_daemons(const char *name)

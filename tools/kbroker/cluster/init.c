@@ -11,7 +11,7 @@
 #include "broker/config_file.h"
 #include "broker/modprobe.h"
 #include "clients/listener.h"
-#include "cluster/setup.h"
+#include "cluster/adopt.h"
 #include "objects.h"
 #include "records/device.h"
 
@@ -28,6 +28,7 @@
 	{ "daemon-port", 0, "N", "port of the daemon (default: 9094)" }, \
 	{ "listener-user", 0, "USER", "user that Kafka clients act as (default: the broker's owner)" }, \
 	{ "sasl", 0, NULL, "serve only clients that authenticate as a user (see 'kbroker user')" }, \
+	{ "no-sasl", 0, NULL, "serve clients without a password, even if they need one elsewhere" }, \
 	{ "tls", 0, NULL, "encrypt the connections between the nodes, and those of Kafka clients" }, \
 	{ "plaintext-clients", 0, NULL, "with --tls: encrypt only the connections between the nodes" }, \
 	KB_OPTS_NODE_TLS, \
@@ -35,6 +36,7 @@
 	KB_OPT_DAEMON_DIR
 
 const struct kb_opt kb_cluster_init_opts[] = {
+	{ "yes", 'y', NULL, "restart a broker with topics without asking, even if programs read its devices" },
 	SETUP_OPTS,
 	{ 0 }
 };
@@ -80,8 +82,8 @@ static bool done(const struct kb_setup *setup)
 	return running.state == KBROKER_CLUSTER_STATE_ACTIVE;
 }
 
-/* Wait until the cluster has accepted the daemon, and the broker is an active member. */
-static int wait_member(const struct kb_setup *setup)
+/** kb_setup_wait_member() - wait until the cluster has accepted the daemon, and the broker is an active member */
+int kb_setup_wait_member(const struct kb_setup *setup)
 {
 	struct timespec step = { 0, KB_STEP_NS };
 	int64_t end = kb_mono_ms() + MEMBER_MS;
@@ -98,7 +100,8 @@ static int wait_member(const struct kb_setup *setup)
 			 setup->listener_tls ? "'kbroker broker stop' and 'kbroker cluster start'" :
 			 setup->sasl ? "'kbroker listener add --sasl'" : "'kbroker listener add'");
 		if (kb_daemon_pid(setup->dir))
-			return kb_fail(ETIMEDOUT, hint, "this node has not joined the cluster yet: %s", message);
+			return kb_fail(ETIMEDOUT, kb_adopt_is_unfinished(setup->dir) ? NULL : hint,
+				       "this node has not joined the cluster yet: %s", message);
 		return kb_fail(ECONNREFUSED, NULL, "cannot join the cluster: %s", message);
 	}
 	return KB_OK;
@@ -151,6 +154,8 @@ static int ask_cluster(struct kb_setup *setup)
 			      "cannot join the cluster: %.*s", (int)strcspn(out, "\n"), out);
 	else if (setup->id < 0)
 		setup->id = free_id(out);
+	if (ret == KB_OK)
+		kb_setup_find_login(setup, out);
 	free(out);
 	free(tls);
 	free(file);
@@ -173,9 +178,10 @@ static int check_tls(struct kb_setup *setup)
 static int check_setup(struct kb_setup *setup)
 {
 	const char *user = kb_opt_get("listener-user");
-	char *path;
 	int ret;
 
+	if (kb_opt_has("sasl") && kb_opt_has("no-sasl"))
+		return kb_usage("--sasl and --no-sasl cannot be used together");
 	ret = kb_check_rack();
 	if (ret == KB_OK)
 		ret = kb_listener_check_user();
@@ -197,8 +203,17 @@ static int check_setup(struct kb_setup *setup)
 	if (ret != KB_OK)
 		return ret;
 	setup->dir = kb_daemon_dir();
-	path = kb_asprintf("%s/daemon.conf", setup->dir);
-	if (!access(path, F_OK))
+	return KB_OK;
+}
+
+static int check_new(const struct kb_setup *setup)
+{
+	char *path = kb_asprintf("%s/daemon.conf", setup->dir);
+	int ret = KB_OK;
+
+	if (kb_adopt_is_unfinished(setup->dir))
+		ret = kb_fail(EEXIST, "run it again", "'kbroker cluster init' has not finished on this node");
+	else if (!access(path, F_OK))
 		ret = kb_fail(EEXIST, kb_daemon_pid(setup->dir) ?
 			      "'kbroker cluster status' shows the cluster, 'kbroker cluster leave' leaves it" :
 			      "'kbroker cluster start' starts this node's daemon; if its disk was lost, remove this file's directory and join again",
@@ -234,6 +249,8 @@ static int prepare_broker(struct kb_setup *setup, const struct kb_running *runni
 
 	if (setup->witness)
 		return KB_OK;
+	/* A command that may yet be refused opens no listener. */
+	*missing = setup->login || kb_adopt_is_needed(running);
 	if (running->found)
 		return kb_setup_find_listener(setup, missing);
 	ret = kb_setup_try_listener(setup);
@@ -254,11 +271,13 @@ static int write_tls(const struct kb_setup *setup)
 	return setup->tls.mode ? kb_node_tls_write(setup->dir, KBD_TLS_CONF, &setup->tls) : KB_OK;
 }
 
-/* Can the node use its certificate? And clients speak one protocol with all brokers of a cluster. */
-static int check_certificate(struct kb_setup *setup)
+/** kb_setup_check_certificate() - can the node use its certificate, and will clients use TLS as at the others? */
+int kb_setup_check_certificate(struct kb_setup *setup)
 {
 	char *member = setup->member, *line, clients[16] = "";
 
+	if (!setup->tls.mode)
+		return KB_OK;
 	if (kb_node_tls_probe(setup->dir, KBD_TLS_CONF, &member, !!member[0], &line) != KB_OK)
 		return KB_REFUSED;
 	sscanf(line, "%*s %*s %*s %15s", clients);
@@ -280,6 +299,21 @@ static void warn_of_file(const struct kb_setup *setup)
 			KB_SERVICE_FILE, name);
 }
 
+/* @missing: the broker's listener is still to be added */
+static int make_member(struct kb_setup *setup, bool missing)
+{
+	struct kb_running running = { 0 };
+	int ret;
+
+	if (!setup->member[0])
+		kb_running_get(kb_broker_name(), &running);
+	if (kb_adopt_is_needed(&running))
+		return kb_adopt(setup, missing);
+	ret = kb_setup_write_conf(setup) ?: kb_setup_check_certificate(setup) ?: kb_setup_check_login(setup) ?:
+	      kb_daemon_start(setup->dir) ?: kb_setup_wait_member(setup);
+	return ret == KB_OK && missing ? kb_setup_add_listener(setup) : ret;
+}
+
 /* What both commands do once they have the token */
 static int set_up(struct kb_setup *setup)
 {
@@ -299,21 +333,12 @@ static int set_up(struct kb_setup *setup)
 	if (ret == KB_OK)
 		ret = prepare_broker(setup, &running, &started, &missing);
 	if (ret == KB_OK)
-		ret = kb_setup_write_conf(setup);
-	if (ret == KB_OK && setup->tls.mode)
-		ret = check_certificate(setup);
+		ret = make_member(setup, missing);
 	if (ret == KB_OK)
-		ret = kb_daemon_start(setup->dir);
-	if (ret == KB_OK) {
-		ret = wait_member(setup);
-		if (ret == KB_OK) {
-			warn_of_file(setup);
-			return missing ? kb_setup_add_listener(setup) : KB_OK;
-		}
-		/* The daemon keeps trying. */
-		if (kb_daemon_pid(setup->dir))
-			return ret;
-	}
+		warn_of_file(setup);
+	/* The daemon keeps trying, or the next command goes on. */
+	if (ret == KB_OK || kb_daemon_pid(setup->dir) || kb_adopt_is_unfinished(setup->dir))
+		return ret;
 	if (started)
 		kb_setup_stop_broker();
 	kb_daemon_dir_remove(setup->dir, false);
@@ -330,24 +355,26 @@ void kb_setup_release(struct kb_setup *setup)
 	free(setup->dir);
 }
 
+static int make_token(struct kb_setup *setup)
+{
+	if (getrandom(&setup->token, sizeof(setup->token), 0) != sizeof(setup->token))
+		return kb_fail(errno, NULL, "cannot read random numbers: %s", strerror(errno));
+	/* a random UUID (version 4 of RFC 4122), like Kafka's */
+	setup->token.cluster[6] = (setup->token.cluster[6] & 0x0f) | 0x40;
+	setup->token.cluster[8] = (setup->token.cluster[8] & 0x3f) | 0x80;
+	return KB_OK;
+}
+
 /** kb_cluster_init() - "cluster init" */
 int kb_cluster_init(int argc, char **argv)
 {
 	struct kb_setup setup = { 0 };
+	bool complete = false;
 	int ret;
 
-	(void)argc;
-	(void)argv;
-	ret = check_setup(&setup);
-	if (ret == KB_OK)
-		ret = kb_setup_find_address(&setup);
-	if (ret == KB_OK && getrandom(&setup.token, sizeof(setup.token), 0) != sizeof(setup.token))
-		ret = kb_fail(errno, NULL, "cannot read random numbers: %s", strerror(errno));
-	/* a random UUID (version 4 of RFC 4122), like Kafka's */
-	setup.token.cluster[6] = (setup.token.cluster[6] & 0x0f) | 0x40;
-	setup.token.cluster[8] = (setup.token.cluster[8] & 0x3f) | 0x80;
-	if (ret == KB_OK)
-		ret = set_up(&setup);
+	ret = check_setup(&setup) ?: kb_adopt_resume(&setup, &complete);
+	if (ret == KB_OK && !complete)
+		ret = check_new(&setup) ?: kb_setup_find_address(&setup) ?: make_token(&setup) ?: set_up(&setup);
 	if (ret == KB_OK && setup.listener_tls) {
 		char *authority = kb_node_tls_authority(setup.dir, &setup.tls);
 
@@ -357,8 +384,7 @@ int kb_cluster_init(int argc, char **argv)
 	if (ret == KB_OK) {
 		kb_note("created a cluster with node %" PRId64 "; to add a node, run this on another machine:",
 			setup.id);
-		kb_setup_print_join(&setup);
-		ret = kb_out_check();
+		ret = kb_cluster_token(argc, argv);
 	}
 	kb_setup_release(&setup);
 	return ret;
@@ -371,7 +397,7 @@ int kb_cluster_join(int argc, char **argv)
 	int ret;
 
 	(void)argc;
-	ret = check_setup(&setup);
+	ret = check_setup(&setup) ?: check_new(&setup);
 	if (ret == KB_OK)
 		ret = kb_setup_find_token(&setup);
 	if (ret == KB_OK && kb_opt_get("address"))

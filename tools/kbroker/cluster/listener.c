@@ -84,7 +84,6 @@ static void take_listener(const struct kb_nl_msg *msg, void *arg)
  */
 int kb_setup_add_listener(const struct kb_setup *setup)
 {
-	const char *user = kb_opt_get("listener-user");
 	char listener[KB_HOST_PORT_SIZE];
 	char *certificate = kb_node_tls_file(setup->dir, &setup->tls);
 	const char *argv[16] = { "kbroker", "--broker", kb_broker_name(), "listener", "add", listener };
@@ -101,9 +100,9 @@ int kb_setup_add_listener(const struct kb_setup *setup)
 		argv[n++] = "--key";
 		argv[n++] = setup->tls.key[0] ? setup->tls.key : certificate;
 	}
-	if (user) {
+	if (setup->user[0]) {
 		argv[n++] = "--listener-user";
-		argv[n] = user;
+		argv[n] = setup->user;
 	}
 	ret = kb_run_self(argv);
 	free(certificate);
@@ -143,7 +142,8 @@ int kb_setup_try_listener(const struct kb_setup *setup)
 /**
  * kb_setup_find_listener() - find the running broker's listener for the other nodes
  * @setup: address to look for; gets port, user, and advertised host and port
- * @missing: set if the listener is to be added later, when the daemon has made its certificate
+ * @missing: set if the listener is to be added later, when the daemon has made its certificate;
+ *	if it is set already, none is added now
  *
  * Adds a listener if the broker has none on the address, or none on the --port.
  *
@@ -152,9 +152,11 @@ int kb_setup_try_listener(const struct kb_setup *setup)
 int kb_setup_find_listener(struct kb_setup *setup, bool *missing)
 {
 	struct listening at = { .setup = setup };
+	bool later = *missing || setup->listener_tls;
 	struct kb_nl nl;
 	int ret;
 
+	*missing = false;
 	if (kb_nl_open(&nl))
 		return KB_REFUSED;
 	ret = kb_nl_call(&nl, kb_nl_request(&nl, KBROKER_CMD_LISTENER_GET, NLM_F_DUMP), take_listener, &at);
@@ -168,7 +170,7 @@ int kb_setup_find_listener(struct kb_setup *setup, bool *missing)
 			return kb_fail(EEXIST, "delete it with 'kbroker listener delete', or give another --port",
 				       "listener %" PRIu32 " of the broker on port %" PRId64 " has %s", at.in_the_way,
 				       setup->port, setup->listener_tls ? "no TLS, or not that of this node" : "TLS");
-		*missing = setup->listener_tls;
+		*missing = later;
 		return *missing ? kb_setup_try_listener(setup) : kb_setup_add_listener(setup);
 	}
 	if (setup->sasl && !at.sasl)

@@ -35,6 +35,7 @@
  * @host_port: port advertised to clients
  * @user: user that the listener's clients act as, "" for the broker's owner
  * @sasl: the listener serves only clients that authenticate
+ * @login: why it should, or NULL
  * @data_only: it serves only producers and consumers
  * @listener_tls: the listener has TLS
  * @tls: TLS between the nodes
@@ -56,6 +57,7 @@ struct kb_setup {
 	uint16_t host_port;
 	char user[KB_USER_SIZE];
 	bool sasl;
+	const char *login;
 	bool data_only;
 	bool listener_tls;
 	struct kb_node_tls tls;
@@ -73,6 +75,7 @@ struct kb_setup {
  * @member: it belongs to a cluster
  * @cluster: that cluster's UUID
  * @state: enum kbroker_cluster_state
+ * @level: highest level of a cluster that its module supports
  * @knows_tls: its module has TLS between brokers
  * @tls: enum kbroker_cluster_tls
  * @topics: number of its topics
@@ -84,6 +87,7 @@ struct kb_running {
 	bool member;
 	unsigned char cluster[KB_UUID_SIZE];
 	uint8_t state;
+	uint32_t level;
 	bool knows_tls;
 	uint8_t tls;
 	uint32_t topics;
@@ -92,7 +96,13 @@ struct kb_running {
 
 /* init.c */
 void kb_daemon_last_message(const char *dir, char *line, size_t size);
+int kb_setup_wait_member(const struct kb_setup *setup);
+int kb_setup_check_certificate(struct kb_setup *setup);
 void kb_setup_release(struct kb_setup *setup);
+
+/* login.c */
+void kb_setup_find_login(struct kb_setup *setup, const char *lines);
+int kb_setup_check_login(const struct kb_setup *setup);
 
 /* token.c */
 int kb_setup_find_token(struct kb_setup *setup);

@@ -1,0 +1,327 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * The steps of an adoption; see adopt.h. The cluster's id in the broker's meta.properties decides:
+ * before it is written an interrupted adoption is undone, afterwards it is completed.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "broker/modprobe.h"
+#include "broker/mounts.h"
+#include "clients/tls.h"
+#include "cluster/adopt.h"
+#include "kbrokerd/opener.h"
+#include "objects.h"
+#include "records/device.h"
+
+/* How long a new daemon may take to create the cluster */
+#define BEGIN_MS	60000
+
+static const struct timespec step = { 0, KB_STEP_NS };
+
+/** kb_adopt_is_needed() - whether @running is a standalone broker that has something to keep */
+bool kb_adopt_is_needed(const struct kb_running *running)
+{
+	return running->found && !running->member && (running->topics || kb_adopt_dir_has_more(running->dir));
+}
+
+/* ---- checks ---- */
+
+/**
+ * struct readers - the programs that read devices
+ * @pids: their ids
+ * @count: how many
+ */
+struct readers {
+	uint32_t *pids;
+	size_t count;
+};
+
+static void take_reader(const struct kb_nl_msg *msg, void *arg)
+{
+	uint32_t pid = kb_attr_u32(msg->attrs[KBROKER_A_HANDLE_PID]);
+	struct readers *readers = arg;
+	char comm[32];
+	size_t i;
+
+	if (!(kb_attr_u8(msg->attrs[KBROKER_A_HANDLE_DIRECTION]) & KBROKER_DIRECTION_READ))
+		return;
+	for (i = 0; i < readers->count; i++)
+		if (readers->pids[i] == pid)
+			return;
+	readers->pids = kb_realloc(readers->pids, (readers->count + 1) * sizeof(pid));
+	readers->pids[readers->count++] = pid;
+	snprintf(comm, sizeof(comm), "%s", kb_attr_text(msg->attrs[KBROKER_A_HANDLE_COMM]));
+	kb_warn("%s (pid %" PRIu32 ") reads topic %s, and gets an end of file when the broker restarts",
+		kb_disarm(comm), pid, kb_attr_text(msg->attrs[KBROKER_A_HANDLE_TOPIC]));
+}
+
+static int check_readers(struct kb_nl *nl)
+{
+	struct readers readers = { 0 };
+	int err = kb_nl_call(nl, kb_request(nl, KBROKER_CMD_HANDLE_GET, NLM_F_DUMP), take_reader, &readers);
+
+	free(readers.pids);
+	if (kb_opt_has("yes"))
+		return KB_OK;
+	if (err)
+		return kb_nl_refused(nl, err, "--yes goes on without the list", "cannot list the open devices");
+	if (!readers.count || kb_confirm("Restart the broker?"))
+		return KB_OK;
+	return kb_fail(EBUSY, "stop these programs, or add --yes and start them again afterwards",
+		       KB_ADOPT_FAILS ": the broker must restart, and programs read its devices");
+}
+
+static bool asks_for_certificates(const struct kb_restart *broker)
+{
+	size_t i;
+
+	for (i = 0; i < broker->listener_count; i++)
+		if (nla_find(broker->listeners[i].data, (int)broker->listeners[i].len, KBROKER_A_LISTENER_CLIENT_CA))
+			return true;
+	return false;
+}
+
+/* Find out all that can be known while the broker serves its clients. */
+static int prepare(struct kb_nl *nl, struct kb_setup *setup, struct kb_adoption *adoption, bool missing)
+{
+	const char *dir = adoption->broker.dir;
+	struct kb_setup daemon = { .port = setup->daemon_port };
+	struct kb_running running;
+
+	kb_running_get(kb_broker_name(), &running);
+	if (running.level < KBD_ADOPT_LEVEL)
+		return kb_fail(EOPNOTSUPP, "run 'kbroker upgrade' first",
+			       "the module that is loaded cannot take its topics and users into a cluster");
+	if (kb_restart_prepare(&adoption->broker))
+		return KB_REFUSED;
+	kb_read_key(dir, "meta.properties", "directory.id", adoption->id, sizeof(adoption->id));
+	if (kb_uuid_parse(adoption->id, setup->token.cluster))
+		return kb_fail(ENOENT, "run this where the broker's directory is mounted",
+			       "cannot read directory.id in %s/meta.properties", dir);
+	if (missing && (kb_adopt_dir_has_users(dir) || asks_for_certificates(&adoption->broker)))
+		setup->login = "its broker has users, or asks for certificates";
+	memcpy(daemon.address, setup->address, sizeof(daemon.address));
+	return kb_setup_check_login(setup) ?: kb_setup_try_listener(&daemon) ?: kb_adopt_check_configs(nl, adoption) ?:
+	       check_readers(nl);
+}
+
+/* ---- the broker ---- */
+
+/* Its devices stay mounted, so that no program creates a file in the place of one. */
+static int stop_broker(struct kb_nl *nl)
+{
+	uint32_t op = 0;
+	int err = kb_nl_call(nl, kb_request(nl, KBROKER_CMD_BROKER_DEL, 0), kb_op_take_id, &op);
+
+	return kb_op_result(nl, err, op, NULL, "cannot stop the broker");
+}
+
+static void take_state(const struct kb_nl_msg *msg, void *arg)
+{
+	*(int *)arg = kb_attr_u8(msg->attrs[KBROKER_A_BROKER_STATE]);
+}
+
+/* A command that was interrupted may have begun to start or to stop it. */
+static int start_broker(struct kb_nl *nl, const struct kb_restart *broker)
+{
+	int state, ret = KB_OK;
+	size_t i;
+
+	for (;; nanosleep(&step, NULL)) {
+		state = KBROKER_BROKER_STATE_STOPPED;
+		kb_nl_call(nl, kb_request(nl, KBROKER_CMD_BROKER_GET, 0), take_state, &state);
+		if (state >= KBROKER_BROKER_STATE_STOPPED)
+			return kb_restart_start(broker);
+		if (state == KBROKER_BROKER_STATE_RUNNING)
+			break;
+	}
+	kb_tls_settle(nl);
+	for (i = 0; ret == KB_OK && i < broker->mount_count; i++)
+		ret = kb_mount(broker->name, broker->mounts[i]);
+	return ret;
+}
+
+/* ---- the steps ---- */
+
+static void remove_file(const char *dir, const char *name)
+{
+	char *path = kb_asprintf("%s/%s", dir, name);
+
+	unlink(path);
+	free(path);
+}
+
+/* The directory is new, and so may its parents be. Without it a member's topics would be out of reach. */
+static int sync_daemon_dir(const char *dir)
+{
+	int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	int ret = fd < 0 || syncfs(fd) ? kb_fail_errno(errno, "cannot sync %s", dir) : KB_OK;
+
+	if (fd >= 0)
+		close(fd);
+	return ret;
+}
+
+/* Wait for the first entry of the daemon's log, which sets the cluster's level. */
+static int wait_begun(void)
+{
+	int64_t end = kb_mono_ms() + BEGIN_MS;
+	struct kbd_buf request = { 0 };
+	struct kb_answer answer;
+	uint64_t level;
+
+	for (; kb_mono_ms() < end; nanosleep(&step, NULL)) {
+		kbd_begin(&request, KBD_STATUS);
+		if (kb_daemon_ask(&request, &answer, KB_ADOPT_FAILS))
+			return KB_REFUSED;
+		level = kbd_u64(&answer.msg.attr[KBD_A_EPOCH]);
+		kb_answer_free(&answer);
+		if (level)
+			return KB_OK;
+	}
+	return kb_fail(ETIMEDOUT, "check the disk of its directory", KB_ADOPT_FAILS ": the daemon writes no log");
+}
+
+/* The daemon starts after the stop: it would try to make the running broker a member. */
+static int hand_over(struct kb_nl *nl, struct kb_setup *setup, const struct kb_adoption *adoption)
+{
+	struct kbd_buf defaults = { 0 }, adopt = { 0 };
+	int ret;
+
+	/* With the notes of an earlier attempt's daemon, this one would take its log for an old copy. */
+	remove_file(adoption->broker.dir, KBD_KEEPER_FILE);
+	ret = kb_setup_write_conf(setup) ?: kb_setup_check_certificate(setup) ?: sync_daemon_dir(setup->dir) ?:
+	      kb_adopt_move_policies(nl, adoption) ?: kb_adopt_read_configs(nl, adoption, &defaults, &adopt) ?:
+	      stop_broker(nl) ?: kb_daemon_start(setup->dir) ?: wait_begun() ?:
+	      kb_adopt_dir_hand_over(adoption, setup->id, &defaults, &adopt);
+	kbd_buf_free(&defaults);
+	kbd_buf_free(&adopt);
+	return ret;
+}
+
+static int is_member(const struct kb_adoption *adoption, bool *member)
+{
+	char cluster[24], directory[24];
+
+	kb_read_key(adoption->broker.dir, "meta.properties", "directory.id", directory, sizeof(directory));
+	kb_read_key(adoption->broker.dir, "meta.properties", "cluster.id", cluster, sizeof(cluster));
+	*member = cluster[0];
+	if (!strcmp(directory, adoption->id))
+		return KB_OK;
+	return kb_fail(ENOENT, "mount the broker's disk, and run 'kbroker cluster init' again",
+		       KB_ADOPT_FAILS ": %s does not contain the broker's data", adoption->broker.dir);
+}
+
+static int undo(struct kb_nl *nl, const char *daemon, const struct kb_adoption *adoption)
+{
+	int ret = kb_daemon_pid(daemon) ? kb_daemon_stop(daemon) : KB_OK;
+
+	ret = ret ?: start_broker(nl, &adoption->broker) ?: kb_adopt_restore_policies(nl, adoption);
+	if (ret == KB_OK)
+		kb_daemon_dir_remove(daemon, true);
+	return ret;
+}
+
+static int complete_member(struct kb_nl *nl, struct kb_setup *setup, const struct kb_adoption *adoption)
+{
+	int ret = kb_daemon_pid(setup->dir) ? KB_OK : kb_daemon_start(setup->dir);
+	bool missing = true;
+
+	ret = ret ?: start_broker(nl, &adoption->broker) ?: kb_setup_wait_member(setup) ?:
+	      kb_setup_find_listener(setup, &missing);
+	if (ret == KB_OK && missing)
+		ret = kb_setup_add_listener(setup);
+	ret = ret ?: kb_adopt_dir_tidy(adoption->broker.dir);
+	if (ret == KB_OK)
+		remove_file(setup->dir, KB_ADOPT_JOURNAL);
+	return ret;
+}
+
+/**
+ * kb_adopt() - create a cluster that has all that the running broker has
+ * @setup: the node, with its secret in its directory; gets the cluster's id
+ * @missing: the broker has no listener for the other nodes yet
+ *
+ * After a failure the broker runs standalone again, unless kb_adopt_is_unfinished().
+ */
+int kb_adopt(struct kb_setup *setup, bool missing)
+{
+	struct kb_adoption adoption = { 0 };
+	struct kb_nl nl;
+	bool member;
+	int ret;
+
+	if (kb_nl_open(&nl))
+		return KB_REFUSED;
+	ret = prepare(&nl, setup, &adoption, missing) ?: kb_adopt_journal_write(setup->dir, &adoption);
+	if (ret == KB_OK) {
+		ret = hand_over(&nl, setup, &adoption);
+		if (ret == KB_OK)
+			ret = complete_member(&nl, setup, &adoption);
+		else if (is_member(&adoption, &member) == KB_OK && !member)
+			undo(&nl, setup->dir, &adoption);
+	}
+	if (kb_adopt_is_unfinished(setup->dir))
+		kb_remark("nothing is lost: run the same command again to go on");
+	kb_adoption_free(&adoption);
+	kb_nl_close(&nl);
+	return ret;
+}
+
+static int64_t conf_number(const struct kb_setup *setup, const char *key)
+{
+	char text[24];
+
+	kb_read_key(setup->dir, "daemon.conf", key, text, sizeof(text));
+	return strtoll(text, NULL, 10);
+}
+
+/* The options of the command that was interrupted count. */
+static int resume_member(struct kb_nl *nl, struct kb_setup *setup, const struct kb_adoption *adoption)
+{
+	setup->id = conf_number(setup, "node.id");
+	setup->port = conf_number(setup, "broker.port");
+	setup->sasl = conf_number(setup, "broker.sasl");
+	setup->listener_tls = kb_node_listens_with_tls(setup->dir);
+	kb_read_key(setup->dir, "daemon.conf", "broker.address", setup->address, sizeof(setup->address));
+	kb_read_key(setup->dir, "daemon.conf", "broker.user", setup->user, sizeof(setup->user));
+	kb_node_tls_read(setup->dir, &setup->tls);
+	return complete_member(nl, setup, adoption);
+}
+
+/**
+ * kb_adopt_resume() - complete or undo an adoption that was interrupted, if there is one
+ * @setup: has the daemon's directory; if @complete, it gets the node's settings
+ * @complete: set if the cluster exists
+ */
+int kb_adopt_resume(struct kb_setup *setup, bool *complete)
+{
+	struct kb_adoption adoption = { 0 };
+	char cluster[24];
+	struct kb_nl nl;
+	int ret;
+
+	if (!kb_adopt_is_unfinished(setup->dir))
+		return KB_OK;
+	ret = kb_adopt_journal_read(setup->dir, &adoption) ?: is_member(&adoption, complete) ?: kb_modprobe() ?:
+	      kb_nl_open(&nl);
+	if (ret == KB_OK) {
+		kb_remark("going on with a 'cluster init' that was interrupted");
+		kb_read_key(setup->dir, "daemon.conf", "cluster.id", cluster, sizeof(cluster));
+		if (*complete)
+			ret = resume_member(&nl, setup, &adoption);
+		else if (cluster[0])
+			ret = undo(&nl, setup->dir, &adoption);
+		else
+			kb_daemon_dir_remove(setup->dir, true);	/* It has not touched the broker. */
+		kb_nl_close(&nl);
+	}
+	kb_adoption_free(&adoption);
+	return ret;
+}
