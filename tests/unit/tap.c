@@ -17,7 +17,7 @@ static const struct tap_case * const tap_tables[] = {
 	random_cases, partitioner_cases, properties_cases, proof_cases, scram_cases, quota_cases, share_table_cases,
 	decide_cases, encode_cases, state_cases,
 	controller_cases, session_cases, library_cases, wire_cases, proto_cases, group_record_cases, group_wire_cases,
-	regex_cases, acl_cases, consumer_record_cases,
+	regex_cases, acl_cases, consumer_record_cases, planner_cases,
 	txn_record_cases,
 	voters_cases, listeners_cases, when_cases, principal_cases,
 };

@@ -43,6 +43,7 @@ extern const struct tap_case scram_cases[];
 extern const struct tap_case principal_cases[];
 extern const struct tap_case quota_cases[];
 extern const struct tap_case share_table_cases[];
+extern const struct tap_case planner_cases[];
 extern const struct tap_case decide_cases[];
 extern const struct tap_case encode_cases[];
 extern const struct tap_case state_cases[];

@@ -235,9 +235,9 @@ static void repair_all(struct draft *d, struct kbd_plan *plan)
 	}
 	for (i = 0; i < d->in->partitions; i++) {
 		const struct draft_part *p = draft_part(d, i);
+		bool stays = p->in->target.count || (p->in->pinned && d->in->wish == KBD_PLAN_SHARE);
 
-		draft_mark(d, d->movable, p,
-			   !p->in->target.count && p->in->leader != KBD_NO_BROKER && can_end(d, p, &p->set));
+		draft_mark(d, d->movable, p, !stays && p->in->leader != KBD_NO_BROKER && can_end(d, p, &p->set));
 	}
 }
 
@@ -310,6 +310,7 @@ void kbd_plan_make(const struct kbd_plan_input *input, struct kbd_plan *plan)
 	if (d->alive && (d->steps || input->wish != KBD_PLAN_REPAIR))
 		draft_even(d);
 	list_moves(d, plan);
+	plan->batch = draft_batch(d, plan);
 	draft_free(d);
 }
 

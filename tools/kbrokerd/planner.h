@@ -3,8 +3,8 @@
  * The planner decides which replicas move where. It does no I/O, reads no clock and keeps
  * nothing between calls, so the same input gives the same plan, in any thread.
  *
- * A plan has at most one move for each partition. The caller may start any of them and plan
- * again: each move is safe by itself, and all of them together fit on the disks.
+ * A plan has at most one move for each partition. Each move is safe by itself, and all of them
+ * together fit on the disks. The caller starts them in their order, and need not start all.
  */
 #ifndef _KBROKERD_PLANNER_H
 #define _KBROKERD_PLANNER_H
@@ -45,6 +45,7 @@ struct kbd_plan_broker {
  * struct kbd_plan_partition - a partition
  * @topic: any number for its topic; the partitions of a topic follow each other
  * @transactions: the topic is __transaction_state
+ * @pinned: the operator has placed it, so KBD_PLAN_SHARE leaves it alone
  * @factor: number of replicas that it is to have; 0 keeps the number
  * @leader: node.id of its leader, or KBD_NO_BROKER
  * @bytes: size of one replica
@@ -57,6 +58,7 @@ struct kbd_plan_broker {
 struct kbd_plan_partition {
 	u32 topic;
 	bool transactions;
+	bool pinned;
 	u8 factor;
 	s32 leader;
 	u64 bytes;
@@ -138,6 +140,8 @@ struct kbd_plan_stuck {
  * struct kbd_plan - the result. The wish is fulfilled if it is empty and no move is under way
  * @moves: number of moves
  * @move: the moves, urgent ones first
+ * @batch: how many of the first moves make the cluster better together; one alone may be half of an
+ *	exchange. A caller that plans again before it has started these may go in circles
  * @bytes: what they copy in all
  * @stucks: number of partitions in @stuck
  * @stuck: what cannot be done now
@@ -145,6 +149,7 @@ struct kbd_plan_stuck {
 struct kbd_plan {
 	u32 moves;
 	struct kbd_plan_move *move;
+	u32 batch;
 	u64 bytes;
 	u32 stucks;
 	struct kbd_plan_stuck *stuck;

@@ -75,6 +75,7 @@ static void account(struct draft *d, struct draft_part *p, int sign)
 
 		broker->replicas += sign;
 		broker->bytes += sign * p->bytes;
+		d->squares += 2 * sign * p->topic->replicas.on[b] + 1;
 		p->topic->replicas.on[b] += sign;
 		if (!draft_bit(d, broker->had, p)) {
 			p->spare -= sign;
@@ -89,6 +90,10 @@ static void account(struct draft *d, struct draft_part *p, int sign)
 		broker->leads += sign;
 		p->topic->leads.on[b] += sign;
 		draft_mark(d, broker->first, p, sign > 0);
+		if (p->topic->transactions) {
+			broker->txn_leads += sign;
+			broker->txn_kept += sign * (p->in->replicas.id[0] == broker->id);
+		}
 	}
 }
 
@@ -102,7 +107,7 @@ void draft_assign(struct draft *d, struct draft_part *p, const struct draft_set 
 	p->moved = set->count != had || p->spare != KBD_REPLICAS_MAX - had;
 	p->reason = min_t(u8, p->reason, reason);
 	d->steps++;
-	if (!p->step)
+	if (reason != KBD_MOVE_LEADER || !p->moved)
 		p->step = d->steps;
 }
 

@@ -63,7 +63,7 @@ struct draft_set {
  * @moved: @set has other brokers than in the input
  * @reason: the most urgent reason of its steps, an enum kbd_plan_reason
  * @set: its replicas in the draft
- * @step: number of its first step; 0 if there was none
+ * @step: number of its last step, or if it has @moved, of the last that moved a replica; 0 if there was none
  * @in: the partition in the input
  */
 struct draft_part {
@@ -86,6 +86,8 @@ struct draft_part {
  * @rack: the first broker of its rack
  * @replicas: number of its replicas
  * @leads: number of partitions of which it is the preferred leader
+ * @txn_leads: those of them that belong to __transaction_state
+ * @txn_kept: those of these that prefer it in the input, too
  * @bytes: size of its replicas
  * @room: bytes that it can still take. Replicas that leave do not count, since they may leave last
  * @had: bitmap: it has a replica in the input
@@ -102,6 +104,8 @@ struct draft_broker {
 	int rack;
 	s64 replicas;
 	s64 leads;
+	int txn_leads;
+	int txn_kept;
 	s64 bytes;
 	s64 room;
 	u64 *had;
@@ -128,6 +132,7 @@ struct draft_broker {
  * @movable: bitmap: a move of the partition can begin and end. The other bitmaps follow it in memory
  * @repaired: bitmap: the partition moves to be healed, drained or given its factor
  * @counts: memory of the topics' shares
+ * @squares: sum of the squares of the replicas that each broker has of each topic
  * @steps: number of steps so far
  * @searches: number of searches for a partition so far
  * @futile: pairs of brokers between which the present pass has found no step
@@ -147,6 +152,7 @@ struct draft {
 	u64 *movable;
 	u64 *repaired;
 	int *counts;
+	s64 squares;
 	u32 steps;
 	u32 searches;
 	bool futile[KBD_BROKERS_MAX][KBD_BROKERS_MAX];
@@ -181,10 +187,16 @@ static inline bool draft_leaves(const struct draft *d, int b)
 	return d->broker[b].state == KBD_PLAN_DRAINING || d->broker[b].state == KBD_PLAN_GONE;
 }
 
-/* Whether @p is the only partition of __transaction_state that prefers broker @b as its leader (T14) */
-static inline bool draft_pinned(const struct draft_part *p, int b)
+/*
+ * Whether @p is the only partition of __transaction_state that prefers broker @b as its leader (T14),
+ * in the draft or while the moves that give it others have not ended
+ */
+static inline bool draft_needed(const struct draft *d, const struct draft_part *p, int b)
 {
-	return p->set.at[0] == b && p->topic->transactions && p->topic->leads.on[b] == 1;
+	const struct draft_broker *broker = &d->broker[b];
+
+	return p->set.at[0] == b && p->topic->transactions &&
+	       (broker->txn_leads == 1 || (broker->txn_kept == 1 && p->in->replicas.id[0] == broker->id));
 }
 
 void *draft_array(size_t count, size_t size);
@@ -202,5 +214,7 @@ void draft_assign(struct draft *d, struct draft_part *p, const struct draft_set 
 
 /* Take the steps that even out the brokers, as far as the wish allows (planner_even.c) */
 void draft_even(struct draft *d);
+/* Find kbd_plan.batch. Afterwards the draft has only those moves. */
+u32 draft_batch(struct draft *d, const struct kbd_plan *plan);
 
 #endif /* _KBROKERD_PLANNER_DRAFT_H */

@@ -11,9 +11,11 @@
  *
  * A step comes closer to one goal, and gives up nothing of a weightier one; from 3 on the measure is the
  * sum of squares. So the steps end. They end only when a full search finds none, so the result needs no
- * further plan, unless the moves have made room on a disk. Only goal 5 depends on sizes, and its steps must
- * gain so much that a small change of sizes does not reverse them.
+ * further plan, unless the moves have made room on a disk, or have given a second partition of
+ * __transaction_state to a broker whose only one was in the way. Only goal 5 depends on sizes, and its steps
+ * must gain so much that a small change of sizes does not reverse them.
  */
+#include <limits.h>
 #include <linux/minmax.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,9 +25,10 @@
 /* Brokers may differ by this percentage of their mean bytes, or by BYTES_SLACK_MIN if that is more */
 #define BYTES_SLACK_PERCENT	10
 #define BYTES_SLACK_MIN		(16 << 20)
-/* A step chooses among SAMPLE_WORK / partitions candidates, but at least SAMPLE_MIN */
-#define SAMPLE_WORK		500000
-#define SAMPLE_MIN		10
+/* A step chooses among SAMPLE_WORK / (partitions + steps so far) candidates, but at least SAMPLE_MIN */
+#define SAMPLE_WORK		600000
+#define SAMPLE_MIN		4
+#define MEASURES		5
 
 /**
  * struct search - goes through the partitions that one broker can pass to another
@@ -69,7 +72,7 @@ static int cost_of(const struct draft *d, const struct draft_part *p, int a, int
 static bool fits(const struct draft *d, const struct draft_part *p, int a, int b)
 {
 	return (p->bytes <= d->broker[b].room || draft_bit(d, d->broker[b].had, p)) &&
-	       (p->spare > 0 || cost_of(d, p, a, b) <= 0) && !draft_pinned(p, a);
+	       (p->spare > 0 || cost_of(d, p, a, b) <= 0) && !draft_needed(d, p, a);
 }
 
 static bool may_pass(const struct draft *d, const struct draft_part *p, int a, int b)
@@ -83,7 +86,7 @@ static bool may_pass(const struct draft *d, const struct draft_part *p, int a, i
 static bool may_lead(const struct draft *d, const struct draft_part *p, int b)
 {
 	return (d->broker[b].welcome || p->moved || (p->step && d->broker[b].id == p->in->replicas.id[0])) &&
-	       !draft_pinned(p, p->set.at[0]);
+	       !draft_needed(d, p, p->set.at[0]);
 }
 
 /* Each search begins elsewhere, so that samples differ. */
@@ -117,7 +120,7 @@ static struct draft_part *search_next(const struct draft *d, struct search *s)
 
 static u32 sample_size(const struct draft *d)
 {
-	return max_t(u32, SAMPLE_WORK / (d->in->partitions + 1), SAMPLE_MIN);
+	return max_t(u32, SAMPLE_WORK / (d->in->partitions + d->steps + 1), SAMPLE_MIN);
 }
 
 static void pass_replica(struct draft *d, struct draft_part *p, int a, int b, enum kbd_plan_reason reason)
@@ -375,20 +378,26 @@ static bool step_bytes(struct draft *d, const struct scale *scale, int a, int b)
 	return best.large;
 }
 
-static s64 excess(const struct draft *d, const struct scale *scale, int a, int b)
+static s64 load_of(const struct draft *d, const struct scale *scale, int b)
 {
-	return scale->bytes ? d->broker[a].bytes - d->broker[b].bytes : d->broker[a].replicas - d->broker[b].replicas;
+	return scale->bytes ? d->broker[b].bytes : d->broker[b].replicas;
 }
 
 /* The living broker that has most, or with a @sign of -1 least, without those in @skip; or -1 */
 static int extreme(const struct draft *d, const struct scale *scale, const bool *skip, int sign)
 {
+	s64 most = LLONG_MIN, tie = 0;
 	int best = -1, b;
 
-	for (b = 0; b < d->brokers; b++)
-		if (!skip[b] && draft_alive(d, b) &&
-		    (best < 0 || sign * (excess(d, scale, b, best) ?: d->broker[b].bytes - d->broker[best].bytes) > 0))
+	for (b = 0; b < d->brokers; b++) {
+		s64 bytes = sign * d->broker[b].bytes, load = sign * load_of(d, scale, b);
+
+		if (((load > most) | ((load == most) & (bytes > tie))) && !skip[b] && draft_alive(d, b)) {
+			most = load;
+			tie = bytes;
 			best = b;
+		}
+	}
 	return best;
 }
 
@@ -401,7 +410,7 @@ static void level(struct draft *d, const struct scale *scale)
 	memset(d->futile, 0, d->brokers * sizeof(d->futile[0]));
 	while ((b = extreme(d, scale, done, -1)) >= 0) {
 		a = extreme(d, scale, d->futile[b], 1);
-		if (excess(d, scale, a, b) <= scale->slack)
+		if (load_of(d, scale, a) - load_of(d, scale, b) <= scale->slack)
 			done[b] = true;
 		else if (!scale->step(d, scale, a, b))
 			d->futile[b][a] = true;
@@ -530,7 +539,7 @@ static void spread_leaders(struct draft *d)
 		const int *on = p->topic->leads.on;
 		int best = p->set.at[0];
 
-		if (!p->moved || !draft_bit(d, d->movable, p))
+		if (!p->moved || !draft_bit(d, d->movable, p) || draft_needed(d, p, best))
 			continue;
 		for (i = 1; i < p->set.count; i++)
 			if (draft_alive(d, p->set.at[i]) && on[p->set.at[i]] < on[best])
@@ -573,4 +582,51 @@ void draft_even(struct draft *d)
 		if (steps == d->steps)
 			even_leaders(d);
 	} while (steps != d->steps);
+}
+
+/* How far the draft is from goals 2 to 6 */
+static void measure(const struct draft *d, double *distance)
+{
+	const struct draft_broker *broker;
+
+	memset(distance, 0, MEASURES * sizeof(*distance));
+	distance[1] = d->squares;
+	for (broker = d->broker; broker < d->broker + d->brokers; broker++) {
+		distance[0] += !broker->txn_leads;
+		distance[2] += broker->replicas * broker->replicas;
+		distance[3] += (double)broker->bytes * broker->bytes;
+		distance[4] += broker->leads * broker->leads;
+	}
+}
+
+static void replay(struct draft *d, const struct kbd_plan_move *move, bool back)
+{
+	struct draft_part *p = draft_part(d, move->partition);
+	struct draft_set set;
+
+	draft_set_of(d, back ? &p->in->replicas : &move->target, &set);
+	draft_assign(d, p, &set, move->reason);
+}
+
+/* A move joins all steps of its partition, so unlike a step it need not be a gain by itself. */
+u32 draft_batch(struct draft *d, const struct kbd_plan *plan)
+{
+	double before[MEASURES], after[MEASURES];
+	u32 n;
+	int i;
+
+	if (plan->moves && plan->move[0].reason < KBD_MOVE_BALANCE)
+		return 1;
+	for (n = 0; n < plan->moves; n++)
+		replay(d, &plan->move[n], true);
+	measure(d, before);
+	for (n = 0; n < plan->moves; n++) {
+		replay(d, &plan->move[n], false);
+		measure(d, after);
+		for (i = 0; i < MEASURES - 1 && after[i] == before[i];)
+			i++;
+		if (after[i] < before[i])
+			return n + 1;
+	}
+	return n;
 }
