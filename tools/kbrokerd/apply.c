@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "adopt.h"
+#include "goals.h"
 #include "recover.h"
 #include "state.h"
 
@@ -62,12 +63,20 @@ static void refuse_decision(struct apply *apply, enum kbd_refusal refusal)
 		refuse(apply, why[refusal].err, "%s", why[refusal].text);
 }
 
-/* Refuse the command if a broker in @replicas is not registered. Return: false if refused. */
-static bool all_known(struct apply *apply, const struct kbd_set *replicas)
+/*
+ * Refuse the command if a broker in @replicas is not registered, or is leaving and not in @had.
+ * Return: false if refused.
+ */
+static bool all_known(struct apply *apply, const struct kbd_set *replicas, const struct kbd_set *had)
 {
 	int i;
 
 	for (i = 0; i < replicas->count; i++) {
+		if ((kbd_goals_flags(apply->state, replicas->id[i]) & KBD_NODE_IS_LEAVING) &&
+		    !kbd_set_has(had, replicas->id[i])) {
+			refuse(apply, EHOSTUNREACH, "broker %d is leaving: choose another one", replicas->id[i]);
+			return false;
+		}
 		if (kbd_member_find(apply->state, replicas->id[i]))
 			continue;
 		refuse(apply, EHOSTUNREACH, "broker %d does not exist", replicas->id[i]);
@@ -82,9 +91,7 @@ static bool all_known(struct apply *apply, const struct kbd_set *replicas)
 static void touched(struct apply *apply, struct kbd_topic *topic, u32 number,
 		    const struct kbd_set *before)
 {
-	kbd_refs_add(&apply->state->touched.refs, topic, number);
-	if (!kbd_set_equal(before, &topic->partition[number].replicas))
-		kbd_state_index(apply->state, topic, number, before);
+	kbd_state_touch(apply->state, topic, number, before);
 }
 
 /* Note that the command creates, deletes or alters a topic; it does so to one at most. */
@@ -117,6 +124,18 @@ static void update_configs(struct apply *apply, struct kbd_topic *topic, u32 num
 		return;
 	part->partition_epoch++;
 	touched(apply, topic, number, &part->replicas);
+}
+
+void kbd_apply_configs(struct kbd_state *state, struct kbd_topic *topic)
+{
+	struct apply apply = { .state = state };
+	u8 min_isr = topic->partition[0].min_isr;
+	u32 i;
+
+	kbd_topic_derive(topic, 0);
+	for (i = 0; i < topic->partitions; i++)
+		update_configs(&apply, topic, i, min_isr);
+	touched_topic(&apply, topic);
 }
 
 /**
@@ -190,6 +209,11 @@ static void update_deleted(struct kbd_state *state, s32 id, enum trust trust)
 
 /* ---- brokers ---- */
 
+void kbd_apply_broker(struct kbd_state *state, s32 id)
+{
+	update_broker(&(struct apply) { .state = state }, id, TRUST);
+}
+
 /* From now on the kernels can be told that they have all entries, even if there are none. */
 static void begin_entries(struct kbd_state *state)
 {
@@ -210,6 +234,7 @@ static void apply_init(struct apply *apply)
 	memcpy(apply->state->cluster_id, attr[KBROKER_A_CLUSTER_CLUSTER_ID].data, KBD_UUID_SIZE);
 	kbd_state_set_level(apply->state, kbd_u32(&apply->msg->attr[KBD_A_LEVEL]));
 	begin_entries(apply->state);
+	apply->state->goals.heal = apply->state->level >= KBD_GOALS_LEVEL;
 	apply->state->touched.brokers = true;
 }
 
@@ -317,6 +342,8 @@ static void apply_register(struct apply *apply)
 		return refuse(apply, EINVAL, "the broker's registration lacks an id");
 	if (memcmp(reg.cluster, state->cluster_id, KBD_UUID_SIZE))
 		return refuse(apply, EXDEV, "broker %d belongs to another cluster", reg.id);
+	if (kbd_goals_departed(state, reg.id))
+		return refuse(apply, EIDRM, "node %d has left the cluster: stop it, or let it join again", reg.id);
 	if (state->recovering && reg.previous >= state->next_epoch && reg.previous < BROKER_EPOCH_MAX)
 		state->next_epoch = reg.previous + 1;
 	/* The broker may have topics that this old state lacks, and would delete them. */
@@ -343,6 +370,8 @@ static void apply_register(struct apply *apply)
 				      KBD_BROKERS_MAX);
 		member = kbd_state_add_broker(state, reg.id);
 		broker = kbd_broker_find(&state->brokers, reg.id);
+		if (state->goals.heal && state->topics)
+			broker->flags = KBD_NODE_IS_NEW;
 	} else if (memcmp(broker->directory_id, reg.directory, KBD_UUID_SIZE)) {
 		trust = TRUST_NOT;
 	} else if (!reg.clean || reg.previous != broker->epoch) {
@@ -384,12 +413,23 @@ static void apply_sessions(struct apply *apply)
 		    count == KBD_BROKERS_MAX)
 			continue;
 		broker->fenced = !broker->fenced;
+		/* A node that healing has replaced comes back as a newcomer. */
+		if (broker->flags & KBD_NODE_IS_REPLACED)
+			broker->flags = (broker->flags & ~KBD_NODE_IS_REPLACED) | KBD_NODE_IS_NEW;
 		changed[count++] = broker->id;
 	}
 	/* Only now, so that no broker is elected that the same command fences. */
 	for (i = 0; i < count; i++)
 		update_broker(apply, changed[i], TRUST);
 	apply->state->touched.brokers = count;
+}
+
+void kbd_apply_remove(struct kbd_state *state, s32 id)
+{
+	update_deleted(state, id, TRUST_NOT);
+	kbd_state_del_broker(state, id);
+	state->touched.brokers = true;
+	kbd_recover_try_end(state);
 }
 
 static void apply_remove(struct apply *apply)
@@ -408,10 +448,7 @@ static void apply_remove(struct apply *apply)
 	if (kbd_member_find(apply->state, id)->replicas.count)
 		return refuse(apply, EBUSY, "broker %d still has replicas of %u partitions: reassign them first",
 			      id, kbd_member_find(apply->state, id)->replicas.count);
-	update_deleted(apply->state, id, TRUST_NOT);
-	kbd_state_del_broker(apply->state, id);
-	apply->state->touched.brokers = true;
-	kbd_recover_try_end(apply->state);
+	kbd_apply_remove(apply->state, id);
 }
 
 /* ---- recovery from an old copy (level 4) ---- */
@@ -533,6 +570,9 @@ static void configs_set(struct apply *apply, struct kbd_topic *topic)
 		kbd_topic_set_config(topic, kbd_text(&config[KBROKER_A_CONFIG_NAME]),
 				     config[KBROKER_A_CONFIG_VALUE].data ?
 				     kbd_text(&config[KBROKER_A_CONFIG_VALUE]) : NULL);
+		if (apply->state->level >= KBD_GOALS_LEVEL &&
+		    !strcmp(kbd_text(&config[KBROKER_A_CONFIG_NAME]), "min.insync.replicas"))
+			topic->own_minimum = config[KBROKER_A_CONFIG_VALUE].data;
 	}
 }
 
@@ -569,11 +609,10 @@ static bool assignment_next(const struct kbd_attr *attr, size_t *pos, struct kbd
 /* Number of brokers that can get new partitions */
 static unsigned int usable(const struct kbd_brokers *brokers)
 {
-	unsigned int count = 0, i;
+	struct kbd_order order;
 
-	for (i = 0; i < brokers->count; i++)
-		count += kbd_broker_may_lead(brokers, brokers->broker[i].id);
-	return count;
+	kbd_place_order(brokers, &order);
+	return order.count;
 }
 
 /* Make the first partitions of different topics start at different brokers, the same on every daemon. */
@@ -609,7 +648,7 @@ static bool partitions_make(struct apply *apply, struct kbd_partition *part, u32
 			       factor, usable(brokers));
 			return false;
 		}
-		if (refusal == KBD_OK && !all_known(apply, &replicas))
+		if (refusal == KBD_OK && !all_known(apply, &replicas, &part[i].replicas))
 			return false;
 		if (refusal == KBD_OK)
 			refusal = kbd_partition_init(&part[i], brokers, &replicas, 1);
@@ -618,6 +657,8 @@ static bool partitions_make(struct apply *apply, struct kbd_partition *part, u32
 			return false;
 		}
 		part[i].leader_epoch = apply->state->epoch_floor;
+		if (assignment->data && apply->state->level >= KBD_GOALS_LEVEL)
+			part[i].flags = KBD_PART_PINNED;
 	}
 	if (assignment->data && pos != assignment->len) {
 		refuse(apply, EINVAL, "the replica assignment must list brokers for %u partitions", count);
@@ -685,6 +726,7 @@ static void apply_topic_new(struct apply *apply)
 	unsigned int factor = kbd_u16(&attr[KBROKER_A_REQUEST_REPLICATION_FACTOR]);
 	u32 count = kbd_u32(&attr[KBROKER_A_REQUEST_PARTITIONS]);
 	u32 assigned = assignment_count(&attr[KBROKER_A_REQUEST_ASSIGNMENT], &factor);
+	unsigned int staying = kbd_goals_staying(apply->state, KBD_NO_BROKER);
 	int configs = configs_check(apply);
 	struct kbd_partition *part;
 	struct kbd_topic *topic;
@@ -711,6 +753,9 @@ static void apply_topic_new(struct apply *apply)
 		count = 1;
 	if (!factor)
 		factor = default_factor(&apply->state->brokers);
+	/* The kernel, which asks for these, also counts brokers that are leaving. */
+	if (kbd_topic_is_internal(name) && staying < apply->state->brokers.count && factor > staying)
+		factor = staying;
 	if (!room_for(apply, count, 0))
 		return;
 	part = calloc(count, sizeof(*part));
@@ -722,8 +767,8 @@ static void apply_topic_new(struct apply *apply)
 		owner_set(apply, topic);
 		configs_set(apply, topic);
 		/* Store it as a config of the topic, so that kernels and clients see it. */
-		if (factor >= 3 && !kbd_topic_config(topic, "min.insync.replicas")) {
-			snprintf(majority, sizeof(majority), "%u", factor / 2 + 1);
+		if (kbd_default_minimum(factor) > 1 && !kbd_topic_config(topic, "min.insync.replicas")) {
+			snprintf(majority, sizeof(majority), "%u", kbd_default_minimum(factor));
 			kbd_topic_set_config(topic, "min.insync.replicas", majority);
 		}
 		compact_offsets(apply->state, topic);
@@ -735,11 +780,10 @@ static void apply_topic_new(struct apply *apply)
 static void apply_topic_set(struct apply *apply)
 {
 	const struct kbd_attr *attr = apply->msg->attr;
-	u32 count = kbd_u32(&attr[KBROKER_A_REQUEST_PARTITIONS]), i, had;
+	u32 count = kbd_u32(&attr[KBROKER_A_REQUEST_PARTITIONS]), had;
 	struct kbd_topic *topic = request_topic(apply, attr);
 	int configs = configs_check(apply);
 	struct kbd_partition *part = NULL;
-	u8 min_isr;
 
 	if (!topic || configs < 0)
 		return;
@@ -762,10 +806,8 @@ static void apply_topic_set(struct apply *apply)
 	}
 	owner_set(apply, topic);
 	configs_set(apply, topic);
-	min_isr = topic->partition[0].min_isr;
-	kbd_topic_derive(topic, 0);
-	for (i = 0; configs && i < had; i++)
-		update_configs(apply, topic, i, min_isr);
+	if (configs)
+		kbd_apply_configs(apply->state, topic);
 	if (part)
 		partitions_add(apply, topic, part, count - had);
 	free(part);
@@ -1227,6 +1269,11 @@ static void elect(struct apply *apply, struct kbd_topic *topic, u32 number, bool
 		touched(apply, topic, number, &before);
 }
 
+void kbd_apply_preferred(struct kbd_state *state, const struct kbd_ref *ref)
+{
+	elect(&(struct apply) { .state = state }, ref->topic, ref->partition, false);
+}
+
 /* Refuse the command if a partition that it named did not get the leader that it asked for. */
 static void check_elected(struct apply *apply, const struct kbd_partition *part, bool unclean)
 {
@@ -1239,8 +1286,9 @@ static void check_elected(struct apply *apply, const struct kbd_partition *part,
 	else if (!unclean && part->target.count)
 		refuse(apply, EBUSY, "the partition is being reassigned");
 	else if (!unclean && part->leader != part->replicas.id[0])
-		refuse(apply, EHOSTUNREACH, "the preferred leader, broker %d, is not active or not in sync",
-		       part->replicas.id[0]);
+		refuse(apply, EHOSTUNREACH, "the preferred leader, broker %d, is %s", part->replicas.id[0],
+		       kbd_goals_flags(apply->state, part->replicas.id[0]) & KBD_NODE_IS_MAINTAINED ?
+		       "in maintenance" : "not active or not in sync");
 }
 
 static void apply_elect(struct apply *apply)
@@ -1320,11 +1368,15 @@ static void apply_reassign(struct apply *apply)
 		return;
 	if (!kbd_ids(&replica[KBROKER_A_REPLICA_REPLICAS], &target))
 		return refuse_decision(apply, KBD_INVALID);
-	if (!all_known(apply, &target))
+	if (!all_known(apply, &target, &topic->partition[number].replicas))
 		return;
 	before = topic->partition[number].replicas;
 	refusal = kbd_partition_reassign(&topic->partition[number], &apply->state->brokers,
 					 &target, apply->state->level);
+	if (refusal == KBD_OK && apply->state->level >= KBD_GOALS_LEVEL) {
+		topic->partition[number].flags = KBD_PART_PINNED;
+		topic->partition[number].wanted.count = 0;
+	}
 	if (refusal == KBD_OK)
 		touched(apply, topic, number, &before);
 	refuse_decision(apply, refusal);
@@ -1371,6 +1423,9 @@ void kbd_apply(struct kbd_state *state, u64 index, const struct kbd_message *msg
 		return apply_recover(&apply);
 	case KBD_FOUND:
 		return apply_found(&apply);
+	case KBD_GOAL:
+	case KBD_STEP:
+		return kbd_goals_apply(state, msg, result);
 	case KBD_APPOINT:
 		return apply_appoint(&apply);
 	default:

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "daemon.h"
+#include "goals.h"
 
 /* Most accepted connections, and most requests from all of them */
 #define CONNS_MAX	512
@@ -185,6 +186,7 @@ static void above_linked(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer
 	struct kbd_daemon *daemon = arg;
 
 	daemon->above_link = NULL;
+	daemon->above_wrong = status || peer->id != daemon->above_id;
 	if (status)
 		return;
 	if (peer->id != daemon->above_id) {
@@ -195,12 +197,32 @@ static void above_linked(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer
 	kbd_calls_tick(daemon);
 }
 
+/*
+ * Nobody tells a node that has left who the controller is, but its command waits to hear that it may stop
+ * this daemon. So try the other voters in turn.
+ */
+static s32 guess_controller(struct kbd_daemon *daemon, const char **address)
+{
+	struct kbd_raft_member member, best = { .id = -1 };
+	u32 first = (u32)daemon->above_id + daemon->above_wrong;
+	unsigned int at;
+
+	for (at = 0; kbd_raft_member(daemon->raft, at, &member); at++)
+		if (member.role == KBD_RAFT_VOTER && member.id != daemon->conf.self.id &&
+		    (best.id < 0 || member.id - first < best.id - first))
+			best = member;
+	*address = best.address;
+	return best.id;
+}
+
 /* Connect to the present controller. Return: false if there is no connection yet. */
 static bool reach(struct kbd_daemon *daemon)
 {
 	const char *address = NULL;
 	s32 leader = daemon->raft ? kbd_raft_leader(daemon->raft, &address) : -1;
 
+	if (daemon->raft && kbd_goals_departed(kbd_controller_state(daemon->ctl), daemon->conf.self.id))
+		leader = guess_controller(daemon, &address);
 	if (leader == daemon->conf.self.id || leader < 0 || !address)
 		return false;
 	if (leader != daemon->above_id) {
@@ -211,6 +233,7 @@ static bool reach(struct kbd_daemon *daemon)
 			kbd_link_cancel(daemon->above_link);
 		daemon->above_id = leader;
 	}
+	daemon->above_wrong = false;
 	if (daemon->above)
 		return true;
 	if (!daemon->above_link)
@@ -247,6 +270,7 @@ static void above_frame(void *arg, struct kbd_frames *conn, u64 token, u8 flags,
 	if (kbd_u32(&msg.attr[KBD_A_ERROR]) == ENOTCONN) {
 		struct kbd_call *call = call_find(daemon, token);
 
+		daemon->above_wrong |= conn == daemon->above;
 		if (call && call->above == conn && !call->session) {
 			call->sent = false;
 			call->above = NULL;
@@ -271,7 +295,7 @@ static void above_closed(void *arg, struct kbd_frames *conn, int status)
 		call->above = NULL;
 		if (call->session)
 			lose(daemon, call);
-		else if (call->kind == KBD_STATUS || call->kind == KBD_JOIN)
+		else if (call->kind == KBD_STATUS || call->kind == KBD_PROGRESS || call->kind == KBD_JOIN)
 			call->sent = false;
 		else
 			kbd_calls_refuse(daemon, call->id, EAGAIN,

@@ -12,6 +12,7 @@
 #include "compare.h"
 #include "controller.h"
 #include "state.h"
+#include "tend.h"
 
 /* Most requests whose log entries are not applied yet */
 #define CALLS_MAX	4096
@@ -86,6 +87,7 @@ struct loss {
  * @losses: number of lost logs in @loss
  * @loss: logs that were reported as lost
  * @contests: partitions whose logs are being compared, while this daemon leads
+ * @tend: the work towards the goals
  * @token: the last one that was given to an entry
  * @ticked_ms: when kbd_controller_tick() or a heartbeat last set the time
  * @balance_ms: when preferred leaders are next elected
@@ -103,6 +105,7 @@ struct kbd_controller {
 	unsigned int losses;
 	struct loss loss[LOSSES_MAX];
 	struct kbd_contests contests;
+	struct kbd_tend tend;
 	u64 token;
 	u64 ticked_ms;
 	u64 balance_ms;
@@ -126,6 +129,9 @@ struct kbd_controller *kbd_controller_new(const struct kbd_controller_ops *ops, 
 	ctl->arg = arg;
 	ctl->options = options ? *options : defaults;
 	ctl->state = kbd_state_new();
+	ctl->tend.ops = ops;
+	ctl->tend.arg = arg;
+	ctl->tend.token = &ctl->token;
 	return ctl;
 }
 
@@ -134,6 +140,7 @@ void kbd_controller_free(struct kbd_controller *ctl)
 	if (!ctl)
 		return;
 	kbd_contests_clear(&ctl->contests);
+	kbd_tend_free(&ctl->tend);
 	kbd_state_free(ctl->state);
 	free(ctl);
 }
@@ -157,7 +164,8 @@ static void say(struct kbd_controller *ctl, const char *fmt, ...)
 
 /* ---- answers ---- */
 
-static void answer(struct kbd_controller *ctl, u64 call, int err, s64 epoch, const char *text)
+/* @sizes: ask the broker for its sizes */
+static void answer_with(struct kbd_controller *ctl, u64 call, int err, s64 epoch, const char *text, bool sizes)
 {
 	struct kbd_buf buf = { 0 };
 
@@ -165,11 +173,18 @@ static void answer(struct kbd_controller *ctl, u64 call, int err, s64 epoch, con
 	kbd_put_u32(&buf, KBD_A_ERROR, err);
 	if (err)
 		kbd_put_text(&buf, KBD_A_MESSAGE, text);
+	if (sizes)
+		kbd_nest(&buf, KBD_A_PROGRESS);
 	if (epoch >= 0)
 		kbd_put_u64(&buf, KBD_A_EPOCH, epoch);
 	kbd_put_u64(&buf, KBD_A_INDEX, ctl->state->index);
 	ctl->ops->reply(ctl->arg, call, buf.data, buf.len);
 	kbd_buf_free(&buf);
+}
+
+static void answer(struct kbd_controller *ctl, u64 call, int err, s64 epoch, const char *text)
+{
+	answer_with(ctl, call, err, epoch, text, false);
 }
 
 /* ---- lost logs ---- */
@@ -463,7 +478,7 @@ static void heartbeat(struct kbd_controller *ctl, u64 call, const struct kbd_mes
 	if (broker->fenced &&
 	    kbd_u64(&msg->attr[KBD_A_INDEX]) >= kbd_member_find(ctl->state, id)->registered)
 		unfence(ctl, broker, session);
-	answer(ctl, call, 0, broker->epoch, NULL);
+	answer_with(ctl, call, 0, broker->epoch, NULL, now_ms < ctl->tend.sizes_ms);
 }
 
 /* ---- preferred leaders ---- */
@@ -541,6 +556,7 @@ int kbd_controller_apply(struct kbd_controller *ctl, u64 index, const void *entr
 		return -EPROTO;
 	}
 	kbd_apply(ctl->state, index, &msg, &result);
+	kbd_tend_applied(&ctl->tend, ctl->state, &msg, result.err, token, now_ms);
 	ctl->contests.current = false;
 	if (ctl->leads && msg.kind == KBD_SESSIONS)
 		sessions_applied(ctl, &msg, now_ms);
@@ -582,6 +598,8 @@ int kbd_controller_restore(struct kbd_controller *ctl, const void *data, size_t 
 	}
 	kbd_state_free(ctl->state);
 	ctl->state = state;
+	/* Brokers may have come and gone unseen. */
+	ctl->tend.watches = 0;
 	ctl->contests.current = false;
 	ctl->ops->applied(ctl->arg, state->index, NULL);
 	return 0;
@@ -593,6 +611,7 @@ void kbd_controller_lead(struct kbd_controller *ctl, bool leads, u64 now_ms)
 
 	ctl->leads = leads;
 	ctl->sessions = 0;
+	kbd_tend_lead(&ctl->tend);
 	kbd_contests_clear(&ctl->contests);
 	ctl->losses = 0;
 	ctl->ticked_ms = now_ms;
@@ -620,6 +639,7 @@ void kbd_controller_silent(struct kbd_controller *ctl, s32 id, u64 silent_ms, u6
 unsigned int kbd_controller_tick(struct kbd_controller *ctl, u64 now_ms)
 {
 	take_time(ctl, now_ms);
+	kbd_tend_tick(&ctl->tend, ctl->state, ctl->leads, now_ms);
 	if (!ctl->leads)
 		return TICK_MS;
 	fence_silent(ctl, now_ms);
@@ -676,6 +696,18 @@ static void command(struct kbd_controller *ctl, u64 call, const struct kbd_messa
 	kbd_buf_free(&buf);
 }
 
+static void answer_progress(struct kbd_controller *ctl, u64 call, const struct kbd_message *msg, u64 now_ms)
+{
+	struct kbd_result result;
+
+	if (ctl->state->level < KBD_GOALS_LEVEL)
+		answer(ctl, call, EOPNOTSUPP, -1, kbd_level_low);
+	else if (msg->kind == KBD_PROGRESS)
+		kbd_tend_answer(&ctl->tend, ctl->state, call, NULL, now_ms);
+	else if (!kbd_tend_try(&ctl->tend, ctl->state, call, msg, now_ms, &result))
+		answer(ctl, call, result.err, -1, result.text);
+}
+
 void kbd_controller_rpc(struct kbd_controller *ctl, u64 call, const void *data, size_t len,
 			u64 now_ms)
 {
@@ -701,6 +733,15 @@ void kbd_controller_rpc(struct kbd_controller *ctl, u64 call, const void *data, 
 		kbd_contests_hear(&ctl->contests, ctl->state, &msg, now_ms);
 		answer(ctl, call, 0, -1, NULL);
 		return;
+	case KBD_SIZES:
+		kbd_sizes_hear(&ctl->tend.sizes, ctl->state, &msg, now_ms);
+		answer(ctl, call, 0, -1, NULL);
+		return;
+	case KBD_PLAN:
+	case KBD_PROGRESS:
+		answer_progress(ctl, call, &msg, now_ms);
+		return;
+	case KBD_GOAL:
 	case KBD_INIT:
 	case KBD_REGISTER:
 	case KBD_REQUEST:

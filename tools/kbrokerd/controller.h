@@ -35,6 +35,10 @@ struct kbd_touched;
  *	@touched is what it changed, or NULL for everything (a snapshot)
  * @random: fill @buf with random bytes, for topic ids
  * @log: write a line to the daemon's log; it has no newline
+ * @work: call @fn with @job in another thread. If this is NULL, the controller calls it itself
+ * @has_daemon: whether node @id is a member of the Raft group, or that is being changed; NULL: none is
+ * @dismiss: begin to remove that member; it is called again until the member is gone. Returns false
+ *	if the others would have no majority
  */
 struct kbd_controller_ops {
 	int (*propose)(void *arg, const void *entry, size_t len, u64 token);
@@ -42,6 +46,9 @@ struct kbd_controller_ops {
 	void (*applied)(void *arg, u64 index, const struct kbd_touched *touched);
 	void (*random)(void *arg, void *buf, size_t len);
 	void (*log)(void *arg, const char *text);
+	void (*work)(void *arg, void (*fn)(void *job), void *job);
+	bool (*has_daemon)(void *arg, s32 id);
+	bool (*dismiss)(void *arg, s32 id);
 };
 
 /**

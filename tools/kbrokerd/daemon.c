@@ -271,7 +271,43 @@ static void ctl_applied(void *arg, u64 index, const struct kbd_touched *touched)
 	daemon->news = true;
 }
 
+/**
+ * struct work - a job of the controller for another thread
+ * @request: for libuv
+ * @fn: what to call with its data
+ */
+struct work {
+	uv_work_t request;
+	void (*fn)(void *job);
+};
+
+static void work_run(uv_work_t *request)
+{
+	((struct work *)request)->fn(request->data);
+}
+
+static void work_done(uv_work_t *request, int status)
+{
+	(void)status;
+	free(request);
+}
+
+static void ctl_work(void *arg, void (*fn)(void *job), void *job)
+{
+	struct work *work = malloc(sizeof(*work));
+	struct kbd_daemon *daemon = arg;
+
+	if (!work)
+		abort();
+	work->request.data = job;
+	work->fn = fn;
+	uv_queue_work(&daemon->loop, &work->request, work_run, work_done);
+}
+
 static const struct kbd_controller_ops ctl_ops = {
+	.work = ctl_work,
+	.has_daemon = kbd_members_has,
+	.dismiss = kbd_members_dismiss,
 	.propose = ctl_propose,
 	.reply = ctl_reply,
 	.applied = ctl_applied,
@@ -388,6 +424,13 @@ static int session_tails(void *arg, struct kbd_buf *tails)
 	return kbd_kernel_tails(daemon->kernel, tails);
 }
 
+static int session_sizes(void *arg, struct kbd_buf *sizes)
+{
+	struct kbd_daemon *daemon = arg;
+
+	return kbd_kernel_sizes(daemon->kernel, sizes);
+}
+
 static s32 session_controller(void *arg)
 {
 	struct kbd_daemon *daemon = arg;
@@ -412,6 +455,7 @@ static const struct kbd_session_ops session_ops = {
 	.listeners = session_listeners,
 	.found = session_found,
 	.tails = session_tails,
+	.sizes = session_sizes,
 	.known = session_known,
 	.requests = session_requests,
 	.busy = session_busy,

@@ -76,6 +76,7 @@ struct kbd_report {
  * @above: connection to the controller, or NULL
  * @above_link: the same while it is being authenticated, or NULL
  * @above_id: node.id of that controller
+ * @above_wrong: it could not be reached, or was not the controller
  * @change: the member that is being added or removed, or NULL
  * @promoted: the member whose role was last to change
  * @promoted_ms: when the next one may
@@ -125,6 +126,7 @@ struct kbd_daemon {
 	struct kbd_frames *above;
 	struct kbd_link *above_link;
 	s32 above_id;
+	bool above_wrong;
 	struct kbd_change *change;
 	s32 promoted;
 	u64 promoted_ms;
@@ -196,6 +198,9 @@ int kbd_members_level(const struct kbd_daemon *daemon);
 void kbd_members_heard(struct kbd_daemon *daemon, u64 call, const struct kbd_message *msg);
 /** kbd_members_upgrade() - handle KBD_UPGRADE on the controller: raise the level if all members support it */
 void kbd_members_upgrade(struct kbd_daemon *daemon, u64 call);
+/* See has_daemon and dismiss in struct kbd_controller_ops; @arg is the daemon */
+bool kbd_members_has(void *arg, s32 id);
+bool kbd_members_dismiss(void *arg, s32 id);
 /** kbd_members_put() - append a KBD_A_DAEMON for each member */
 void kbd_members_put(struct kbd_daemon *daemon, struct kbd_buf *buf);
 /** kbd_members_tick() - report this daemon's level; on the controller, make new members voters */

@@ -115,6 +115,14 @@ bool kbd_broker_may_lead(const struct kbd_brokers *brokers, s32 id)
 	return broker && kbd_broker_is_usable(broker);
 }
 
+/* A broker in maintenance leads only what no other one can. */
+static bool kbd_broker_should_lead(const struct kbd_brokers *brokers, s32 id)
+{
+	const struct kbd_broker *broker = kbd_broker_get(brokers, id);
+
+	return broker && kbd_broker_is_usable(broker) && !(broker->flags & KBD_NODE_IS_MAINTAINED);
+}
+
 /* ---- in-sync replicas ---- */
 
 static unsigned int kbd_min_isr(const struct kbd_partition *part)
@@ -198,19 +206,24 @@ bool kbd_partition_doubt(struct kbd_partition *part, s32 id)
 
 /* ---- election ---- */
 
-/* The first replica in @set that may lead and is not @not */
+/* The first replica in @set that should lead, or else may, and is not @not */
 static s32 kbd_partition_pick(const struct kbd_partition *part, const struct kbd_brokers *brokers,
 			      const struct kbd_set *set, s32 not)
 {
+	s32 reserve = KBD_NO_BROKER;
 	int i;
 
 	for (i = 0; i < part->replicas.count; i++) {
 		s32 id = part->replicas.id[i];
 
-		if (id != not && kbd_set_has(set, id) && kbd_broker_may_lead(brokers, id))
+		if (id == not || !kbd_set_has(set, id))
+			continue;
+		if (kbd_broker_should_lead(brokers, id))
 			return id;
+		if (kbd_broker_may_lead(brokers, id) && (reserve == KBD_NO_BROKER || id == part->leader))
+			reserve = id;
 	}
-	return KBD_NO_BROKER;
+	return reserve;
 }
 
 /* No replica in sync is left: make @id the leader and the only one in sync. */
@@ -248,7 +261,7 @@ static void kbd_partition_elect(struct kbd_partition *part, const struct kbd_bro
 	s32 id;
 	int i;
 
-	if (kbd_set_has(&part->isr, part->leader) && kbd_broker_may_lead(brokers, part->leader))
+	if (kbd_set_has(&part->isr, part->leader) && kbd_broker_should_lead(brokers, part->leader))
 		return;
 	id = kbd_partition_pick(part, brokers, &part->isr, KBD_NO_BROKER);
 	if (id != KBD_NO_BROKER) {
@@ -480,7 +493,7 @@ enum kbd_refusal kbd_partition_init(struct kbd_partition *part, const struct kbd
 			kbd_set_add(&part->isr, replicas->id[i]);
 	if (!part->isr.count)
 		return KBD_INELIGIBLE;
-	part->leader = part->isr.id[0];
+	part->leader = kbd_partition_pick(part, brokers, &part->isr, KBD_NO_BROKER);
 	return KBD_OK;
 }
 
@@ -668,12 +681,17 @@ s32 kbd_partition_preferred(const struct kbd_partition *part, const struct kbd_b
 	s32 id = part->replicas.id[0];
 
 	if (part->target.count || part->leader == id || !kbd_set_has(&part->isr, id) ||
-	    !kbd_broker_may_lead(brokers, id))
+	    !kbd_broker_should_lead(brokers, id))
 		return KBD_NO_BROKER;
 	return id;
 }
 
 /* ---- placement ---- */
+
+static bool kbd_broker_takes_replicas(const struct kbd_broker *broker)
+{
+	return kbd_broker_is_usable(broker) && !(broker->flags & KBD_NODE_IS_LEAVING);
+}
 
 void kbd_place_order(const struct kbd_brokers *brokers, struct kbd_order *order)
 {
@@ -685,11 +703,11 @@ void kbd_place_order(const struct kbd_brokers *brokers, struct kbd_order *order)
 		const struct kbd_broker *broker = &brokers->broker[i];
 
 		before[i] = 0;
-		if (!kbd_broker_is_usable(broker))
+		if (!kbd_broker_takes_replicas(broker))
 			continue;
 		usable++;
 		for (j = i; j--;) {
-			if (!kbd_broker_is_usable(&brokers->broker[j]) ||
+			if (!kbd_broker_takes_replicas(&brokers->broker[j]) ||
 			    strcmp(brokers->broker[j].rack, broker->rack))
 				continue;
 			before[i] = before[j] + 1;
@@ -699,7 +717,7 @@ void kbd_place_order(const struct kbd_brokers *brokers, struct kbd_order *order)
 	order->count = 0;
 	for (turn = 0; order->count < usable; turn++)
 		for (i = 0; i < brokers->count; i++)
-			if (before[i] == turn && kbd_broker_is_usable(&brokers->broker[i]))
+			if (before[i] == turn && kbd_broker_takes_replicas(&brokers->broker[i]))
 				order->at[order->count++] = i;
 }
 

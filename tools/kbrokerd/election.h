@@ -35,6 +35,16 @@
 
 #define KBD_NO_BROKER		(-1)
 
+/* Flags of a broker */
+#define KBD_NODE_IS_LEAVING	0x1	/* it is being drained */
+#define KBD_NODE_IS_MAINTAINED	0x2	/* it is in maintenance */
+#define KBD_NODE_IS_REPLACED	0x4	/* it has been silent for too long: healing makes its replicas elsewhere */
+#define KBD_NODE_IS_NEW		0x8	/* healing has yet to give it its share */
+
+/* Flags of a partition */
+#define KBD_PART_PACED		0x1	/* the controller has begun its last move, and has yet to elect its leader */
+#define KBD_PART_PINNED		0x2	/* the operator has chosen its replicas */
+
 /**
  * struct kbd_broker - a registered broker
  * @id: node.id
@@ -43,6 +53,7 @@
  * @rack: its rack, or ""
  * @fenced: it has no session, so it leads no partition and is in no ISR
  * @stopping: it is shutting down, so it does not become leader of any partition
+ * @flags: KBD_NODE_IS_*; none below level 6
  */
 struct kbd_broker {
 	s32 id;
@@ -51,6 +62,7 @@ struct kbd_broker {
 	char rack[KBD_RACK_MAX + 1];
 	bool fenced;
 	bool stopping;
+	u32 flags;
 };
 
 /**
@@ -95,6 +107,8 @@ struct kbd_set {
  * @async: flush.policy=async: after an unclean stop, a broker may lack records that it
  *	had acknowledged
  * @unclean: unclean.leader.election.enable
+ * @flags: KBD_PART_*; none below level 6
+ * @wanted: the replicas in a list of moves (goals.h), until it has them; otherwise empty
  */
 struct kbd_partition {
 	struct kbd_set replicas;
@@ -111,6 +125,8 @@ struct kbd_partition {
 	u8 min_isr;
 	bool async;
 	bool unclean;
+	u8 flags;
+	struct kbd_set wanted;
 };
 
 /** enum kbd_refusal - why a change is refused */
@@ -347,7 +363,7 @@ void kbd_place_order(const struct kbd_brokers *brokers, struct kbd_order *order)
  * @replicas: set to the result
  *
  * Successive partitions get successive brokers as leaders. Their followers are in other
- * racks as far as possible. Fenced and stopping brokers are not used.
+ * racks as far as possible. Fenced, stopping and leaving brokers are not used.
  *
  * Return: KBD_OK or KBD_TOO_FEW.
  */

@@ -385,6 +385,7 @@ static const struct kbd_rule goal_rules[] = {
 	[KBD_GOAL_FACTOR]		= NUMBER("goal factor", 2),
 	[KBD_GOAL_RATE]			= NUMBER("goal rate", 8),
 	[KBD_GOAL_AFTER]		= NUMBER("goal after", 8),
+	[KBD_GOAL_OWN_MINIMUM]		= NUMBER("goal own-minimum", 1),
 };
 
 static const struct kbd_rule progress_rules[] = {
@@ -395,6 +396,7 @@ static const struct kbd_rule progress_rules[] = {
 	[KBD_PROGRESS_HEAL]		= NUMBER("progress heal", 1),
 	[KBD_PROGRESS_AFTER]		= NUMBER("progress after", 8),
 	[KBD_PROGRESS_CANCELLED]	= NUMBER("progress cancelled", 8),
+	[KBD_PROGRESS_INDEX]		= NUMBER("progress index", 8),
 };
 
 static const struct kbd_rule node_rules[] = {
@@ -409,7 +411,6 @@ static const struct kbd_rule node_rules[] = {
 	[KBD_NODE_NEW_BYTES]		= NUMBER("node new-bytes", 8),
 	[KBD_NODE_DISK_SIZE]		= NUMBER("node disk-size", 8),
 	[KBD_NODE_DISK_FREE]		= NUMBER("node disk-free", 8),
-	[KBD_NODE_DIRECTORY]		= UUID("node directory"),
 };
 
 static const struct kbd_rule move_rules[] = {

@@ -96,7 +96,10 @@ enum kbd_kind {
 	 * longer listed. Below the level the answer is EOPNOTSUPP, and EPROTO from older versions.
 	 */
 	KBD_PROGRESS,
-	/* level 6, never an entry: a broker's disk and logs; KBD_A_NODE: id, disk; KBD_A_MOVE each: partition, bytes */
+	/*
+	 * level 6, never an entry: a broker's disk and logs (sizes.h); KBD_A_NODE: id, disk; KBD_A_MOVE each: topic,
+	 * partition, bytes; KBD_A_INDEX: number of the message in its report, from 0; KBD_A_LAST: the end
+	 */
 	KBD_SIZES,
 	/* level 6: the controller's next step towards the goals (goals.h) */
 	KBD_STEP,
@@ -165,8 +168,8 @@ enum kbd_goal_kind {
 	/* The message has KBD_A_MOVE each: topic, partition, to. They are added to those of earlier messages. */
 	KBD_TO_MOVE,
 	/*
-	 * Drain KBD_GOAL_NODE, alive or not, and remove its broker and then its daemon. Both keep running, but that
-	 * daemon reaches no controller any more. ENOENT: there is no such broker. KBD_GOAL_OFF cancels.
+	 * Drain KBD_GOAL_NODE, alive or not, and remove its broker and then its daemon. Both keep running, and that
+	 * daemon still passes on requests. ENOENT: there is no such broker. KBD_GOAL_OFF cancels.
 	 */
 	KBD_TO_LEAVE,
 	KBD_TO_HEAL,		/* switch healing on, or KBD_GOAL_OFF; without KBD_GOAL_AFTER that time stays */
@@ -182,6 +185,7 @@ enum kbd_goal_attr {
 	KBD_GOAL_FACTOR,		/* u16 */
 	KBD_GOAL_RATE,			/* u64: bytes per second and broker, until all moves have ended; 0: no limit */
 	KBD_GOAL_AFTER,			/* u64: milliseconds of silence after which a node is replaced */
+	KBD_GOAL_OWN_MINIMUM,		/* snapshots: u8, kbd_topic.own_minimum */
 	KBD_GOAL_END
 };
 
@@ -194,6 +198,7 @@ enum kbd_progress_attr {
 	KBD_PROGRESS_HEAL,		/* u8: healing is on */
 	KBD_PROGRESS_AFTER,		/* u64: as KBD_GOAL_AFTER */
 	KBD_PROGRESS_CANCELLED,		/* u64: KBD_A_INDEX of the answer to the last cancellation, or 0 */
+	KBD_PROGRESS_INDEX,		/* snapshots: u64, kbd_goals.index */
 	KBD_PROGRESS_END
 };
 
@@ -210,14 +215,8 @@ enum kbd_node_attr {
 	KBD_NODE_NEW_BYTES,		/* u64 */
 	KBD_NODE_DISK_SIZE,		/* u64: only in KBD_SIZES */
 	KBD_NODE_DISK_FREE,		/* u64: likewise */
-	KBD_NODE_DIRECTORY,		/* snapshots: directory.id of a broker that has left */
 	KBD_NODE_END
 };
-
-#define KBD_NODE_IS_LEAVING	0x1	/* it is being drained */
-#define KBD_NODE_IS_MAINTAINED	0x2	/* it is in maintenance */
-#define KBD_NODE_IS_REPLACED	0x4	/* it has been silent for too long: healing makes its replicas elsewhere */
-#define KBD_NODE_IS_NEW		0x8	/* healing has yet to give it its share */
 
 /** enum kbd_move_attr - attributes of a partition in KBD_A_MOVE */
 enum kbd_move_attr {
@@ -226,7 +225,7 @@ enum kbd_move_attr {
 	KBD_MOVE_FROM,			/* ids: its replicas before */
 	KBD_MOVE_TO,			/* ids: its replicas afterwards, the preferred leader first */
 	KBD_MOVE_BYTES,			/* u64: bytes left to copy, for all new replicas together */
-	KBD_MOVE_FLAGS,			/* u32: only between daemons */
+	KBD_MOVE_FLAGS,			/* snapshots: u32, kbd_partition.flags */
 	KBD_MOVE_END
 };
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* The thread that exchanges netlink messages with the kernel; see kernel.h. */
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -8,6 +9,7 @@
 #include <string.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
+#include <sys/vfs.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -97,6 +99,8 @@ struct listing {
  * @found: that; empty until it is read
  * @want_tails: the main thread wants to know how far the logs of partitions without a leader go
  * @tails: that; empty until it is read
+ * @want_sizes: the main thread wants the sizes of the disk and the logs
+ * @sizes: these; empty until they are read
  * @want_open: the main thread wants the kernel's open requests
  * @listed: @open has all of them
  * @open: open requests
@@ -139,6 +143,8 @@ struct kbd_kernel_io {
 	struct kbd_buf found;
 	bool want_tails;
 	struct kbd_buf tails;
+	bool want_sizes;
+	struct kbd_buf sizes;
 	bool want_open;
 	bool listed;
 	struct open *open;
@@ -548,6 +554,7 @@ static void take_topic(const struct kb_nl_msg *msg, void *arg)
 	if (!id || nla_len(id) != KBD_UUID_SIZE || kbd_topic_find(state, name))
 		return;
 	topic = kbd_state_add_topic(state, name, nla_data(id));
+	topic->factor = kb_attr_u16(msg->attrs[KBROKER_A_TOPIC_REPLICATION_FACTOR]);
 	topic->uid = msg->attrs[KBROKER_A_TOPIC_UID] ?
 		     kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_UID]) : KBD_UNSET;
 	topic->gid = msg->attrs[KBROKER_A_TOPIC_GID] ?
@@ -739,6 +746,56 @@ static void find_tails(struct kbd_kernel_io *io)
 	io->wake(io->arg);
 }
 
+static void take_disk(const struct kb_nl_msg *msg, void *arg)
+{
+	int dir = open(kb_attr_text(msg->attrs[KBROKER_A_BROKER_DIR]), O_PATH | O_DIRECTORY | O_CLOEXEC);
+	size_t nest = kbd_nest(arg, KBD_A_NODE);
+	struct statfs fs;
+
+	kbd_put_u32(arg, KBD_NODE_ID, kb_attr_u32(msg->attrs[KBROKER_A_BROKER_ID]));
+	if (dir >= 0 && !fstatfs(dir, &fs)) {
+		kbd_put_u64(arg, KBD_NODE_DISK_SIZE, (u64)fs.f_blocks * fs.f_frsize);
+		kbd_put_u64(arg, KBD_NODE_DISK_FREE, (u64)fs.f_bavail * fs.f_frsize);
+	}
+	if (dir >= 0)
+		close(dir);
+	kbd_nest_end(arg, nest);
+}
+
+static void take_size(const struct kb_nl_msg *msg, void *arg)
+{
+	u64 bytes = kb_attr_u64(msg->attrs[KBROKER_A_PARTITION_BYTES]);
+	size_t nest;
+
+	if (!bytes)
+		return;
+	nest = kbd_nest(arg, KBD_A_MOVE);
+	kbd_put_text(arg, KBD_MOVE_TOPIC, kb_attr_text(msg->attrs[KBROKER_A_PARTITION_TOPIC]));
+	kbd_put_u32(arg, KBD_MOVE_PARTITION, kb_attr_u32(msg->attrs[KBROKER_A_PARTITION_INDEX]));
+	kbd_put_u64(arg, KBD_MOVE_BYTES, bytes);
+	kbd_nest_end(arg, nest);
+}
+
+static void find_sizes(struct kbd_kernel_io *io)
+{
+	struct kbd_buf sizes = { 0 };
+	char why[KB_NL_REASON_SIZE];
+
+	kbd_begin(&sizes, KBD_SIZES);
+	if (send_request(io, broker_request(io, KBROKER_CMD_BROKER_GET, 0, KBROKER_A_BROKER_NAME, 0),
+			 take_disk, &sizes, why) || sizes.len == KBD_HEADER_SIZE ||
+	    dump(io, KBROKER_CMD_PARTITION_GET, KBROKER_A_PARTITION_BROKER, take_size, &sizes)) {
+		kbd_buf_free(&sizes);
+		return;
+	}
+	pthread_mutex_lock(&io->lock);
+	kbd_buf_free(&io->sizes);
+	io->sizes = sizes;
+	io->want_sizes = false;
+	pthread_mutex_unlock(&io->lock);
+	io->wake(io->arg);
+}
+
 /* The request is passed on unchanged, except for attributes that only matter to this kernel. */
 static void take_open(const struct kb_nl_msg *msg, void *arg)
 {
@@ -882,7 +939,7 @@ static void tell_queued(struct kbd_kernel_io *io)
 static void *talk(void *arg)
 {
 	struct kbd_kernel_io *io = arg;
-	bool known, kept, found, tails, open;
+	bool known, kept, found, tails, sizes, open;
 	unsigned int asked;
 
 	while (!stopping(io)) {
@@ -896,6 +953,7 @@ static void *talk(void *arg)
 		asked = io->kept_asked;
 		found = io->want_found && !io->err;
 		tails = io->want_tails && !io->err;
+		sizes = io->want_sizes && !io->err;
 		open = io->want_open && !io->err;
 		pthread_mutex_unlock(&io->lock);
 		if (known)
@@ -908,6 +966,8 @@ static void *talk(void *arg)
 			find_tails(io);
 		if (open)
 			find_open(io);
+		if (sizes)
+			find_sizes(io);
 		wait_news(io, LOOK_MS);
 	}
 	return NULL;
@@ -990,26 +1050,34 @@ int kbd_kernel_kept(struct kbd_kernel_io *io, struct kbd_kept *kept)
 	return read ? 0 : -EAGAIN;
 }
 
-int kbd_kernel_found(struct kbd_kernel_io *io, struct kbd_buf *found)
+/* Take what the thread has @read, or ask for it. */
+static int fetch(struct kbd_kernel_io *io, struct kbd_buf *read, bool *want, struct kbd_buf *to)
 {
 	pthread_mutex_lock(&io->lock);
-	*found = io->found;
-	memset(&io->found, 0, sizeof(io->found));
-	io->want_found = !found->len;
+	*to = *read;
+	memset(read, 0, sizeof(*read));
+	*want = !to->len;
 	pthread_mutex_unlock(&io->lock);
-	return found->len ? 0 : -EAGAIN;
+	return to->len ? 0 : -EAGAIN;
+}
+
+int kbd_kernel_found(struct kbd_kernel_io *io, struct kbd_buf *found)
+{
+	return fetch(io, &io->found, &io->want_found, found);
 }
 
 int kbd_kernel_tails(struct kbd_kernel_io *io, struct kbd_buf *tails)
 {
-	pthread_mutex_lock(&io->lock);
-	*tails = io->tails;
-	memset(&io->tails, 0, sizeof(io->tails));
-	io->want_tails = !tails->len;
-	pthread_mutex_unlock(&io->lock);
-	if (!tails->len)
+	int err = fetch(io, &io->tails, &io->want_tails, tails);
+
+	if (err)
 		nudge(io);
-	return tails->len ? 0 : -EAGAIN;
+	return err;
+}
+
+int kbd_kernel_sizes(struct kbd_kernel_io *io, struct kbd_buf *sizes)
+{
+	return fetch(io, &io->sizes, &io->want_sizes, sizes);
 }
 
 void kbd_kernel_requests(struct kbd_kernel_io *io)
@@ -1132,6 +1200,7 @@ void kbd_kernel_free(struct kbd_kernel_io *io)
 	drop_kept(io);
 	kbd_buf_free(&io->found);
 	kbd_buf_free(&io->tails);
+	kbd_buf_free(&io->sizes);
 	kb_nl_close(&io->requests);
 	kb_nl_close(&io->events);
 	kb_nl_close(&io->presence);

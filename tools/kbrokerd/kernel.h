@@ -47,6 +47,8 @@ int kbd_kernel_kept(struct kbd_kernel_io *io, struct kbd_kept *kept);
 int kbd_kernel_found(struct kbd_kernel_io *io, struct kbd_buf *found);
 /** kbd_kernel_tails() - see kbd_session_ops.tails; -EAGAIN: call it again after @wake */
 int kbd_kernel_tails(struct kbd_kernel_io *io, struct kbd_buf *tails);
+/** kbd_kernel_sizes() - see kbd_session_ops.sizes; -EAGAIN: call it again after @wake */
+int kbd_kernel_sizes(struct kbd_kernel_io *io, struct kbd_buf *sizes);
 /** kbd_kernel_requests() - read the open requests, which kbd_kernel_handle() then passes to the session */
 void kbd_kernel_requests(struct kbd_kernel_io *io);
 /** kbd_kernel_tell() - queue an update for the kernel */

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "daemon.h"
+#include "goals.h"
 #include "kernel.h"
 #include "state.h"
 #include "voters.h"
@@ -139,6 +140,7 @@ void kbd_members_join(struct kbd_daemon *daemon, u64 call, const struct kbd_mess
 {
 	struct kbd_attr cluster[KBROKER_A_CLUSTER_MAX + 1], attrs[KBD_DAEMON_END];
 	const struct kbd_attr *id = &cluster[KBROKER_A_CLUSTER_CLUSTER_ID];
+	const struct kbd_departed *departed;
 	struct kbd_raft_member member;
 	struct kbd_change *change;
 	struct sockaddr_storage at;
@@ -168,7 +170,8 @@ void kbd_members_join(struct kbd_daemon *daemon, u64 call, const struct kbd_mess
 				 "this node has an older version of kbroker than the cluster: install the version of the other nodes");
 		return;
 	}
-	if (daemon->change) {
+	departed = kbd_goals_departed(kbd_controller_state(daemon->ctl), number);
+	if (daemon->change || (departed && (departed->flags & KBD_NODE_IS_LEAVING))) {
 		kbd_calls_refuse(daemon, call, EBUSY, words(-EBUSY));
 		return;
 	}
@@ -353,6 +356,38 @@ void kbd_members_upgrade(struct kbd_daemon *daemon, u64 call)
 	kbd_put_u32(&buf, KBD_A_LEVEL, KBD_LEVEL);
 	kbd_controller_rpc(daemon->ctl, call, buf.data, buf.len, uv_now(&daemon->loop));
 	kbd_buf_free(&buf);
+}
+
+/* ---- nodes that have been drained ---- */
+
+bool kbd_members_has(void *arg, s32 id)
+{
+	struct kbd_daemon *daemon = arg;
+	struct kbd_raft_member member;
+
+	return find(daemon, id, &member) || (daemon->change && daemon->change->id == id);
+}
+
+bool kbd_members_dismiss(void *arg, s32 id)
+{
+	unsigned int voters = 0, heard = 0, at;
+	struct kbd_daemon *daemon = arg;
+	struct kbd_raft_member member;
+	struct kbd_report *from;
+
+	for (at = 0; kbd_raft_member(daemon->raft, at, &member); at++) {
+		if (member.id == id || member.role != KBD_RAFT_VOTER)
+			continue;
+		from = report_find(daemon, member.id);
+		voters++;
+		heard += member.id == daemon->conf.self.id ||
+			 (from && uv_now(&daemon->loop) - from->at_ms < REPORT_MS * 3 / 2);
+	}
+	if (2 * heard <= voters)
+		return false;
+	if (!daemon->change)
+		remove_member(change_new(daemon, 0, id));
+	return true;
 }
 
 /* ---- voters ---- */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "adopt.h"
+#include "goals.h"
 #include "recover.h"
 
 /* Size of a log in the attribute "logs": partition, leader epoch, end */
@@ -90,6 +91,7 @@ void kbd_recover_begin(struct kbd_state *state)
 	for (i = state->deletions; i--;)
 		if (!state->deleted[i].purge)
 			kbd_state_forget_deleted(state, &state->deleted[i]);
+	kbd_goals_drop(state);
 	state->recovering = true;
 }
 

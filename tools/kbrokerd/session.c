@@ -6,7 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "goals.h"
 #include "request.h"
+#include "sizes.h"
 #include "updates.h"
 
 /* Milliseconds until a refused or lost registration is sent again, and one without an answer */
@@ -559,6 +561,47 @@ static void report_tails(struct kbd_session *session)
 	kbd_buf_free(&tails);
 }
 
+/* ---- moves ---- */
+
+static void report_sizes(struct kbd_session *session)
+{
+	struct kbd_buf sizes = { 0 }, buf = { 0 };
+	size_t pos = KBD_HEADER_SIZE;
+	struct kbd_attr node, attr;
+	u64 number = 0;
+
+	if (!session->sizes_due || session->ops->sizes(session->arg, &sizes))
+		return;
+	session->sizes_due = false;
+	session->sizes_ms = session->now_ms;
+	kbd_each(sizes.data, sizes.len, &pos, &node);
+	do {
+		kbd_begin(&buf, KBD_SIZES);
+		kbd_put(&buf, node.type, node.data, node.len);
+		while (buf.len < FOUND_BYTES && kbd_each(sizes.data, sizes.len, &pos, &attr))
+			kbd_put(&buf, attr.type, attr.data, attr.len);
+		kbd_put_u64(&buf, KBD_A_INDEX, number++);
+		kbd_put_u8(&buf, KBD_A_LAST, pos >= sizes.len);
+		ask(session, &buf);
+	} while (pos < sizes.len);
+	kbd_buf_free(&sizes);
+}
+
+/* The broker of a node that has left is fenced, so that it stops without asking the controller. */
+static bool has_left(struct kbd_session *session)
+{
+	const struct kbd_state *state = kbd_controller_state(session->ctl);
+	bool left = kbd_goals_departed(state, session->kernel.id);
+
+	if (left && !session->left && session->told_epoch) {
+		session->ops->log(session->arg,
+				  "this node has left the cluster: run 'kbroker broker stop' and 'kbroker cluster stop'");
+		kbd_tell_left(session);
+	}
+	session->left = left;
+	return left;
+}
+
 /* ---- requests to the controller ---- */
 
 static void ask_register(struct kbd_session *session)
@@ -825,6 +868,9 @@ void kbd_session_answer(struct kbd_session *session, u64 token, const void *data
 	/* Also the answer to an earlier heartbeat: it may take longer than their interval. */
 	if (!kbd_u32(&msg.attr[KBD_A_ERROR]))
 		session->heard_ms = session->now_ms;
+	if (msg.attr[KBD_A_PROGRESS].data &&
+	    session->now_ms - session->sizes_ms >= kbd_sizes_interval(kbd_controller_state(session->ctl)))
+		session->sizes_due = true;
 	if (token == session->report.token) {
 		answered_report(session, &msg);
 		return;
@@ -923,7 +969,7 @@ void kbd_session_tick(struct kbd_session *session, u64 now_ms)
 	    begin(session, &kernel))
 		return;
 	session->kernel.full = kernel.full;
-	if (is_too_old(session))
+	if (is_too_old(session) || has_left(session))
 		return;
 	if (session->epoch < 0) {
 		if (now_ms - session->asked_ms >= (session->registering ? ASK_AGAIN_MS : ASK_MS))
@@ -938,6 +984,7 @@ void kbd_session_tick(struct kbd_session *session, u64 now_ms)
 	report_found(session);
 	tell_all(session);
 	report_tails(session);
+	report_sizes(session);
 	answer_requests(session);
 	tell_complete(session);
 	tell_controller(session);

@@ -94,6 +94,8 @@ enum kbd_tell {
  *	KBD_A_TOPIC for each answer. Returns 0, or -EAGAIN while that is being read
  * @tails: read how far the logs of partitions without a leader go (replica-get) into an empty buffer, as a
  *	message with the KBD_A_REPLICA of KBD_TAILS. Returns 0, or -EAGAIN while that is being read
+ * @sizes: read the sizes of the disk and the logs (partition-get) into an empty buffer, as a message with the
+ *	KBD_A_NODE and then the KBD_A_MOVE of KBD_SIZES. Returns 0, or -EAGAIN while that is being read
  */
 struct kbd_session_ops {
 	int (*look)(void *arg, struct kbd_kernel *kernel);
@@ -110,6 +112,7 @@ struct kbd_session_ops {
 	int (*found)(void *arg, struct kbd_buf *found);
 	void (*voters)(void *arg, struct kbd_set *voters);
 	int (*tails)(void *arg, struct kbd_buf *tails);
+	int (*sizes)(void *arg, struct kbd_buf *sizes);
 };
 
 /**

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "goals.h"
 #include "state.h"
 
 /* Without memory the daemon ends, and another one takes over. */
@@ -34,7 +35,11 @@ static void *zeroed(size_t size)
 
 struct kbd_state *kbd_state_new(void)
 {
-	return zeroed(sizeof(struct kbd_state));
+	struct kbd_state *state = zeroed(sizeof(*state));
+
+	state->goals.rate = KBD_MOVE_RATE;
+	state->goals.after_ms = KBD_HEAL_AFTER_MS;
+	return state;
 }
 
 static void topic_free(struct kbd_topic *topic)
@@ -137,6 +142,25 @@ void kbd_state_index(struct kbd_state *state, struct kbd_topic *topic, u32 parti
 			kbd_refs_add(&member->replicas, topic, partition);
 		}
 	}
+}
+
+void kbd_state_touch(struct kbd_state *state, struct kbd_topic *topic, u32 partition, const struct kbd_set *before)
+{
+	kbd_refs_add(&state->touched.refs, topic, partition);
+	if (!kbd_set_equal(before, &topic->partition[partition].replicas))
+		kbd_state_index(state, topic, partition, before);
+}
+
+struct kbd_partition *kbd_state_walk(const struct kbd_state *state, struct kbd_walk *walk)
+{
+	if (walk->ref.topic && ++walk->ref.partition == walk->ref.topic->partitions) {
+		walk->topic++;
+		walk->ref.partition = 0;
+	}
+	if (walk->topic >= state->topics)
+		return NULL;
+	walk->ref.topic = state->by_name[walk->topic];
+	return &walk->ref.topic->partition[walk->ref.partition];
 }
 
 /* ---- brokers ---- */
@@ -406,7 +430,9 @@ void kbd_state_keep_topic(struct kbd_state *state, struct kbd_topic *topic, bool
 	deleted = deleted_put(state, topic);
 	deleted->index = state->index;
 	deleted->purge = purge;
+	topic->wanted = 0;
 	for (number = 0; number < topic->partitions; number++) {
+		topic->partition[number].wanted.count = 0;
 		set = &topic->partition[number].replicas;
 		for (i = 0; i < set->count; i++)
 			add_holder(deleted, set->id[i]);
@@ -646,6 +672,7 @@ static void save_topic(const struct kbd_topic *topic, struct kbd_buf *buf)
 	kbd_nest_end(buf, nest);
 	for (number = 0; number < topic->partitions; number++)
 		save_partition(&topic->partition[number], NULL, number, buf);
+	kbd_goals_save_topic(topic, buf);
 }
 
 static void save_deleted(const struct kbd_deleted *deleted, struct kbd_buf *buf)
@@ -714,6 +741,8 @@ void kbd_state_save(const struct kbd_state *state, struct kbd_buf *buf)
 	if (state->found.len)
 		kbd_put_raw(buf, state->found.data, state->found.len);
 	kbd_state_save_brokers(state, true, buf);
+	if (state->level >= KBD_GOALS_LEVEL)
+		kbd_goals_save(state, buf);
 	for (i = 0; i < state->topics; i++)
 		save_topic(state->by_name[i], buf);
 	for (i = 0; i < state->deletions; i++)
@@ -934,6 +963,12 @@ static bool load_all(struct kbd_state *state, const struct kbd_message *msg)
 			break;
 		case KBD_A_BROKER:
 			ok = load_broker(state, &attr);
+			break;
+		case KBD_A_GOAL:
+		case KBD_A_PROGRESS:
+		case KBD_A_NODE:
+		case KBD_A_MOVE:
+			ok = kbd_goals_load(state, topic, &attr);
 			break;
 		case KBD_A_DELETED:
 			deletion = attr;

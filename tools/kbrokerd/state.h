@@ -68,6 +68,8 @@ struct kbd_places {
  *	describes what a kernel knows have these, and they have no @partition and no @place
  * @undeleted: number of partitions that it had when it was last brought back after its deletion:
  *	brokers may have had a log of these before; 0: never
+ * @wanted: the factor that it is to get (goals.h), or 0
+ * @own_minimum: a request at level 6 or above has set its min.insync.replicas
  */
 struct kbd_topic {
 	u8 id[KBD_UUID_SIZE];
@@ -83,6 +85,8 @@ struct kbd_topic {
 	struct kbd_places *place;
 	s32 *applied;
 	u32 undeleted;
+	u16 wanted;
+	bool own_minimum;
 };
 
 /**
@@ -164,6 +168,40 @@ struct kbd_touched {
 };
 
 /**
+ * struct kbd_departed - a node that has left. Its broker may still run, and is not registered until it joins again
+ * @id: node.id
+ * @flags: KBD_NODE_HAS_LEFT, with KBD_NODE_IS_LEAVING until its daemon is removed
+ */
+struct kbd_departed {
+	s32 id;
+	u32 flags;
+};
+
+/**
+ * struct kbd_goals - the goals that belong to no broker or topic (goals.h)
+ * @index: Raft index at which any goal was last set or cancelled
+ * @cancelled: the same for cancellations alone
+ * @rebalance: the cluster is to be evened out
+ * @factor: with that, all topics get at least so many replicas
+ * @rate: bytes per second that each broker sends, and fetches, for moves; 0: no limit
+ * @heal: healing is on
+ * @after_ms: silence after which it replaces a node
+ * @departures: number of nodes in @departed
+ * @departed: the last nodes that have left
+ */
+struct kbd_goals {
+	u64 index;
+	u64 cancelled;
+	bool rebalance;
+	u16 factor;
+	u64 rate;
+	bool heal;
+	u64 after_ms;
+	unsigned int departures;
+	struct kbd_departed departed[KBD_BROKERS_MAX];
+};
+
+/**
  * struct kbd_state - the state of a cluster
  * @cluster_id: UUID of the cluster; zeros before KBD_INIT
  * @level: the cluster's level
@@ -185,6 +223,7 @@ struct kbd_touched {
  * @deleted_partitions: number of their partitions
  * @recovering: the topics are not known until all brokers have reported theirs (recover.h)
  * @found: the reports until then, as attributes KBD_A_FOUND; one without a topic ends a broker's report
+ * @goals: what the controller works towards
  * @touched: what the last command changed
  */
 struct kbd_state {
@@ -206,6 +245,7 @@ struct kbd_state {
 	u32 deleted_partitions;
 	bool recovering;
 	struct kbd_buf found;
+	struct kbd_goals goals;
 	struct kbd_touched touched;
 };
 
@@ -235,6 +275,19 @@ struct kbd_member *kbd_member_find(const struct kbd_state *state, s32 id);
 struct kbd_deleted *kbd_deleted_find(const struct kbd_state *state, const char *name, const u8 *id);
 bool kbd_deleted_holds(const struct kbd_deleted *deleted, s32 id);
 
+/**
+ * struct kbd_walk - a loop over all partitions; it begins with zeros
+ * @topic: index of the topic in kbd_state.by_name
+ * @ref: the partition
+ */
+struct kbd_walk {
+	unsigned int topic;
+	struct kbd_ref ref;
+};
+
+/** kbd_state_walk() - the next partition; NULL at the end */
+struct kbd_partition *kbd_state_walk(const struct kbd_state *state, struct kbd_walk *walk);
+
 /* Functions for apply.c and for reading snapshots; they do not check their arguments */
 struct kbd_member *kbd_state_add_broker(struct kbd_state *state, s32 id);
 void kbd_state_del_broker(struct kbd_state *state, s32 id);
@@ -259,6 +312,8 @@ void kbd_topic_know(struct kbd_state *state, struct kbd_topic *topic, u32 count)
 /* Update the brokers' lists after the replicas of a partition changed from @before */
 void kbd_state_index(struct kbd_state *state, struct kbd_topic *topic, u32 partition,
 		     const struct kbd_set *before);
+/* Note that a command has changed a partition, whose replicas were @before */
+void kbd_state_touch(struct kbd_state *state, struct kbd_topic *topic, u32 partition, const struct kbd_set *before);
 /* Set a config, or delete it if @value is NULL; false if there would be too many */
 bool kbd_topic_set_config(struct kbd_topic *topic, const char *name, const char *value);
 const char *kbd_topic_config(const struct kbd_topic *topic, const char *name);
@@ -275,6 +330,14 @@ void kbd_refs_add(struct kbd_refs *refs, struct kbd_topic *topic, u32 partition)
  */
 void kbd_apply(struct kbd_state *state, u64 index, const struct kbd_message *msg,
 	       struct kbd_result *result);
+
+/* Parts of commands, for goals.c. Update the partitions after a change of a broker, or of a topic's configs: */
+void kbd_apply_broker(struct kbd_state *state, s32 id);
+void kbd_apply_configs(struct kbd_state *state, struct kbd_topic *topic);
+/* Elect the preferred leader if it can lead */
+void kbd_apply_preferred(struct kbd_state *state, const struct kbd_ref *ref);
+/* Remove a broker without replicas */
+void kbd_apply_remove(struct kbd_state *state, s32 id);
 
 /**
  * kbd_apply_lost() - whether @msg reports a lost log that no other replica can replace

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "goals.h"
 #include "updates.h"
 
 /* Size of an update with entries at which the next one begins */
@@ -118,6 +119,17 @@ int kbd_tell_cluster(struct kbd_session *session, const struct kbd_state *state)
 		session->told_level = level;
 	}
 	return err;
+}
+
+void kbd_tell_left(struct kbd_session *session)
+{
+	struct kbd_buf buf = { 0 };
+
+	kbd_begin(&buf, KBD_ANSWER);
+	kbd_put_u8(&buf, KBROKER_A_CLUSTER_FENCED, 1);
+	kbd_put(&buf, KBROKER_A_CLUSTER_INCARNATION, session->kernel.incarnation, KBD_UUID_SIZE);
+	kbd_tell(session, KBD_TELL_CLUSTER, &buf);
+	session->told_epoch = false;
 }
 
 int kbd_tell_lacking(struct kbd_session *session, bool lacking)
@@ -257,6 +269,12 @@ int kbd_tell_entries(struct kbd_session *session, const struct kbd_state *state)
 	return 0;
 }
 
+/* Has the factor changed? Only from level 6 on can it, and can the kernel be told. */
+static bool new_factor(const struct kbd_session *session, const struct kbd_topic *topic, const struct kbd_topic *told)
+{
+	return session->kernel.level >= KBD_GOALS_LEVEL && topic->factor != told->factor;
+}
+
 static bool same_topic(const struct kbd_topic *a, const struct kbd_topic *b)
 {
 	return a->partitions == b->partitions && a->uid == b->uid && a->gid == b->gid &&
@@ -332,7 +350,7 @@ static int tell_vital(struct kbd_session *session, const struct kbd_topic *topic
 	put_configs(session, &buf, topic, told, true);
 	if (all)
 		put_configs(session, &buf, topic, told, false);
-	if (!told)
+	if (!told || new_factor(session, topic, told))
 		kbd_put_u16(&buf, KBROKER_A_TOPIC_REPLICATION_FACTOR, topic->factor);
 	if (!told && topic->undeleted)
 		kbd_put_u32(&buf, KBROKER_A_TOPIC_UNDELETED, topic->undeleted);
@@ -370,7 +388,7 @@ static int tell_topic(struct kbd_session *session, const struct kbd_topic *topic
 		session->growing = true;
 		err = kbd_tell_lacking(session, true);
 	}
-	if (!err && (!apart || !told || !same_vital(topic, told)))
+	if (!err && (!apart || !told || !same_vital(topic, told) || new_factor(session, topic, told)))
 		err = tell_vital(session, topic, told, !apart);
 	if (apart && !err)
 		err = tell_others(session, topic, told);
@@ -378,6 +396,7 @@ static int tell_topic(struct kbd_session *session, const struct kbd_topic *topic
 		return err;
 	if (!told)
 		told = kbd_state_add_topic(session->told, topic->name, topic->id);
+	told->factor = topic->factor;
 	told->uid = topic->uid;
 	told->gid = topic->gid;
 	told->mode = topic->mode;
@@ -417,7 +436,7 @@ static int tell_if_other(struct kbd_session *session, const struct kbd_state *st
 	const struct kbd_topic *topic = kbd_topic_by_id(state, id);
 	struct kbd_topic *told = kbd_topic_by_id(session->told, id);
 
-	if (!topic || (told && same_topic(topic, told)))
+	if (!topic || (told && same_topic(topic, told) && !new_factor(session, topic, told)))
 		return 0;
 	/* A kernel of the first release would take it for a new one, and its empty logs for whole ones. */
 	if (!told && topic->undeleted && session->kernel.level < 1)
@@ -501,6 +520,8 @@ static void put_reassignment(const struct kbd_session *session, struct kbd_buf *
 	}
 	kbd_put_u16(buf, KBROKER_A_REPLICA_ITEM_ADDING, adding);
 	kbd_put_u16(buf, KBROKER_A_REPLICA_ITEM_REMOVING, removing);
+	if (kbd_partition_is_paced(part))
+		kbd_put_u64(buf, KBROKER_A_REPLICA_ITEM_MOVE_RATE, kbd_controller_state(session->ctl)->goals.rate);
 	if (session->kernel.level >= 2 && kbd_partition_added(part, session->kernel.id) > 0)
 		kbd_put_u32(buf, KBROKER_A_REPLICA_ITEM_ADDED_EPOCH,
 			    kbd_partition_added(part, session->kernel.id));

@@ -126,6 +126,9 @@ struct found_report {
  * @waits_index: Raft index of the state in which that was found
  * @tails_ms: when the logs were last reported
  * @tails_index: Raft index of the state at that time
+ * @sizes_due: the controller has asked for the sizes of the logs since they were last reported
+ * @sizes_ms: when that was
+ * @left: the node has left the cluster, which was logged
  * @now_ms: time of the last kbd_session_tick()
  * @token: the last one that was used for a message to the controller
  * @registering: token of the registration that waits for its answer, or 0
@@ -179,6 +182,9 @@ struct kbd_session {
 	u64 waits_index;
 	u64 tails_ms;
 	u64 tails_index;
+	bool sizes_due;
+	u64 sizes_ms;
+	bool left;
 	u64 now_ms;
 	u64 token;
 	u64 registering;
@@ -205,6 +211,8 @@ int kbd_tell_defaults(struct kbd_session *session, const struct kbd_state *state
 int kbd_tell_entries(struct kbd_session *session, const struct kbd_state *state);
 int kbd_tell_topics(struct kbd_session *session, const struct kbd_state *state);
 int kbd_tell_replicas(struct kbd_session *session, const struct kbd_state *state);
+/** kbd_tell_left() - fence the broker, which the cluster has removed */
+void kbd_tell_left(struct kbd_session *session);
 /** kbd_tell_lacking() - tell the kernel if it has changed whether it may lack topics; 0, or as kbd_tell() */
 int kbd_tell_lacking(struct kbd_session *session, bool lacking);
 

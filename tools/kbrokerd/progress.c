@@ -1,0 +1,224 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* The answers to KBD_PROGRESS and KBD_PLAN: what is left to do, and what is in the way. */
+#include <stdio.h>
+
+#include "tend.h"
+
+/* Time after which the operator hears of moves that gain nothing, and of a broker that reports no sizes */
+#define STALLED_MS	60000
+#define UNREPORTED_MS	10000
+#define MESSAGE_SIZE	256
+
+/**
+ * struct share - what a broker has
+ * @replicas: number of replicas
+ * @leaders: number of leaderships
+ * @bytes: size of the replicas
+ */
+struct share {
+	u32 replicas;
+	u32 leaders;
+	u64 bytes;
+};
+
+/* Add a partition to the shares of its brokers, or with a @sign of -1 take it away. */
+static void count(struct share *shares, const struct kbd_state *state, const struct kbd_set *replicas, s32 leader,
+		  u64 bytes, int sign)
+{
+	int at, i;
+
+	for (i = 0; i < replicas->count; i++) {
+		at = kbd_broker_place(state, replicas->id[i]);
+		if (at < 0)
+			continue;
+		shares[at].replicas += sign;
+		shares[at].bytes += sign * bytes;
+		if (replicas->id[i] == leader)
+			shares[at].leaders += sign;
+	}
+}
+
+/* The same for what a partition of @trial comes to if the plan has no move for it */
+static void count_unmoved(struct share *shares, const struct kbd_state *state, const struct kbd_forecast *trial,
+			  u32 at, int sign)
+{
+	const struct kbd_plan_partition *part = &trial->partition[at];
+	const struct kbd_set *replicas = part->target.count ? &part->target : &part->replicas;
+	bool elected = part->target.count ||
+		       (trial->input.wish == KBD_PLAN_EVEN && kbd_set_has(&part->isr, replicas->id[0]) &&
+			!(kbd_goals_flags(state, replicas->id[0]) & KBD_NODE_IS_MAINTAINED));
+
+	count(shares, state, replicas, elected ? replicas->id[0] : part->leader, part->bytes, sign);
+}
+
+static void count_trial(struct share *now, struct share *then, const struct kbd_state *state,
+			const struct kbd_forecast *trial)
+{
+	u32 i;
+
+	for (i = 0; i < trial->input.partitions; i++) {
+		const struct kbd_plan_partition *part = &trial->partition[i];
+
+		count(now, state, &part->replicas, part->leader, part->bytes, 1);
+		count_unmoved(then, state, trial, i, 1);
+	}
+	for (i = 0; i < trial->plan.moves; i++) {
+		const struct kbd_plan_move *move = &trial->plan.move[i];
+
+		count_unmoved(then, state, trial, move->partition, -1);
+		count(then, state, &move->target, move->target.id[0], trial->partition[move->partition].bytes, 1);
+	}
+}
+
+static void put_nodes(struct kbd_buf *buf, const struct kbd_tend *tend, const struct kbd_state *state,
+		      const struct kbd_forecast *trial, u64 now_ms)
+{
+	struct share now[KBD_BROKERS_MAX] = { 0 }, then[KBD_BROKERS_MAX] = { 0 };
+	const struct kbd_partition *part;
+	struct kbd_walk walk = { 0 };
+	unsigned int i;
+
+	if (trial)
+		count_trial(now, then, state, trial);
+	while (!trial && (part = kbd_state_walk(state, &walk)))
+		count(now, state, &part->replicas, part->leader, 0, 1);
+	for (i = 0; i < state->brokers.count; i++) {
+		size_t nest = kbd_nest(buf, KBD_A_NODE);
+
+		kbd_put_u32(buf, KBD_NODE_ID, state->brokers.broker[i].id);
+		kbd_put_u32(buf, KBD_NODE_FLAGS, state->brokers.broker[i].flags);
+		if (tend->watch[i].fenced)
+			kbd_put_u64(buf, KBD_NODE_SILENT, now_ms - tend->watch[i].since_ms);
+		kbd_put_u32(buf, KBD_NODE_REPLICAS, now[i].replicas);
+		kbd_put_u32(buf, KBD_NODE_LEADERS, now[i].leaders);
+		if (trial) {
+			kbd_put_u64(buf, KBD_NODE_BYTES, now[i].bytes);
+			kbd_put_u32(buf, KBD_NODE_NEW_REPLICAS, then[i].replicas);
+			kbd_put_u32(buf, KBD_NODE_NEW_LEADERS, then[i].leaders);
+			kbd_put_u64(buf, KBD_NODE_NEW_BYTES, then[i].bytes);
+		}
+		kbd_nest_end(buf, nest);
+	}
+}
+
+static void put_goals(struct kbd_buf *buf, const struct kbd_state *state, const struct kbd_survey *survey)
+{
+	const struct kbd_goals *goals = &state->goals;
+	unsigned int i;
+
+	if (goals->rebalance)
+		kbd_goal_put(buf, KBD_TO_REBALANCE, KBD_NO_BROKER, NULL, goals->factor);
+	if (survey->listed)
+		kbd_goal_put(buf, KBD_TO_MOVE, KBD_NO_BROKER, NULL, 0);
+	for (i = 0; i < state->brokers.count; i++)
+		if (state->brokers.broker[i].flags & KBD_NODE_IS_LEAVING)
+			kbd_goal_put(buf, KBD_TO_LEAVE, state->brokers.broker[i].id, NULL, 0);
+	for (i = 0; i < goals->departures; i++)
+		if (goals->departed[i].flags & KBD_NODE_IS_LEAVING)
+			kbd_goal_put(buf, KBD_TO_LEAVE, goals->departed[i].id, NULL, 0);
+	for (i = 0; i < state->topics && buf->len < 3 * KBD_MOVES_BYTES; i++)
+		if (state->by_name[i]->wanted)
+			kbd_goal_put(buf, KBD_TO_REPLICATE, KBD_NO_BROKER, state->by_name[i], state->by_name[i]->wanted);
+}
+
+static void put_left(struct kbd_buf *buf, const struct kbd_survey *survey, const struct kbd_forecast *cast)
+{
+	u32 moves = survey->moving, leaders = 0, i;
+	u64 bytes = survey->lacking;
+
+	for (i = 0; cast && i < cast->plan.moves; i++) {
+		const struct kbd_plan_move *move = &cast->plan.move[i];
+
+		leaders += move->reason == KBD_MOVE_LEADER;
+		moves += move->reason != KBD_MOVE_LEADER;
+		bytes += move->copies * cast->partition[move->partition].bytes;
+	}
+	kbd_put_u32(buf, KBD_PROGRESS_MOVES, moves);
+	kbd_put_u32(buf, KBD_PROGRESS_LEADERS, leaders);
+	kbd_put_u64(buf, KBD_PROGRESS_BYTES, bytes);
+}
+
+static void put_moves(struct kbd_buf *buf, const struct kbd_tend *tend, const struct kbd_state *state,
+		      const struct kbd_forecast *trial)
+{
+	const struct kbd_partition *part;
+	struct kbd_walk walk = { 0 };
+	struct kbd_move move;
+	u32 i;
+
+	while (buf->len < KBD_MOVES_BYTES && (part = kbd_state_walk(state, &walk))) {
+		if (!kbd_partition_is_paced(part))
+			continue;
+		move = (struct kbd_move) { .ref = walk.ref, .from = part->from, .to = part->target };
+		for (i = 0; i < move.to.count; i++)
+			move.bytes += kbd_sizes_lacking(&tend->sizes, &move.ref, move.to.id[i]);
+		kbd_move_put(buf, &move);
+	}
+	for (i = 0; trial && i < trial->plan.moves && buf->len < 3 * KBD_MOVES_BYTES; i++)
+		if (kbd_forecast_move(trial, state, &trial->plan.move[i], &move))
+			kbd_move_put(buf, &move);
+}
+
+/* Write what is in the way to @text, which has MESSAGE_SIZE bytes and stays as it is if there is nothing. */
+static void explain(char *text, const struct kbd_tend *tend, const struct kbd_state *state,
+		    const struct kbd_survey *survey, const struct kbd_forecast *cast, u64 now_ms)
+{
+	s32 unreported = now_ms < tend->sizes_ms && now_ms - tend->asked_ms >= UNREPORTED_MS ?
+			 kbd_sizes_awaited(&tend->sizes, state, now_ms) : KBD_NO_BROKER;
+	s32 silent = survey->blocked.topic ? survey->blocker :
+		     cast && cast->input.wish == KBD_PLAN_EVEN ? survey->aims.silent : KBD_NO_BROKER;
+	struct kbd_ref ref;
+
+	if (cast && cast->plan.stucks && kbd_forecast_find(cast, state, cast->plan.stuck[0].partition, &ref))
+		snprintf(text, MESSAGE_SIZE, "%.50s/%u%s cannot move: %s", ref.topic->name, ref.partition,
+			 cast->plan.stucks > 1 ? " and others" : "", kbd_plan_obstacle_text(cast->plan.stuck[0].obstacle));
+	else if (silent != KBD_NO_BROKER)
+		snprintf(text, MESSAGE_SIZE,
+			 "broker %d is silent: start it, or remove it with 'kbroker cluster leave --id %d'", silent, silent);
+	else if (survey->blocked.topic)
+		snprintf(text, MESSAGE_SIZE, "%.50s/%u cannot move: %s", survey->blocked.topic->name,
+			 survey->blocked.partition, kbd_plan_obstacle_text(KBD_STUCK_LEADER));
+	else if (tend->outvoted)
+		snprintf(text, MESSAGE_SIZE,
+			 "without the leaving node's daemon the others would have no majority: start or remove the silent nodes");
+	else if (state->goals.heal && survey->aims.outage)
+		snprintf(text, MESSAGE_SIZE,
+			 "healing waits while several nodes are silent: start them, or remove them with 'kbroker cluster leave --id N'");
+	else if (unreported != KBD_NO_BROKER)
+		snprintf(text, MESSAGE_SIZE, "broker %d does not report its sizes: look at its disk and its daemon's log",
+			 unreported);
+	else if (survey->moving && tend->lacking != UINT64_MAX && now_ms - tend->gained_ms >= STALLED_MS)
+		snprintf(text, MESSAGE_SIZE,
+			 "the new replicas do not catch up: raise --rate above what the producers write, and check the brokers' disks");
+}
+
+void kbd_tend_answer(struct kbd_tend *tend, const struct kbd_state *state, u64 call, const struct kbd_forecast *trial,
+		     u64 now_ms)
+{
+	const struct kbd_forecast *cast = trial ?: tend->cast;
+	char text[MESSAGE_SIZE] = "";
+	struct kbd_buf buf = { 0 };
+	struct kbd_survey survey;
+	size_t nest;
+
+	kbd_tend_survey(tend, state, now_ms, &survey);
+	kbd_begin(&buf, KBD_ANSWER);
+	kbd_put_u32(&buf, KBD_A_ERROR, 0);
+	kbd_put_u64(&buf, KBD_A_INDEX, state->index);
+	nest = kbd_nest(&buf, KBD_A_PROGRESS);
+	if (cast || (!survey.repairs && survey.aims.wish == KBD_PLAN_REPAIR))
+		put_left(&buf, &survey, cast);
+	kbd_put_u64(&buf, KBD_PROGRESS_RATE, trial ? tend->trial_rate : state->goals.rate);
+	kbd_put_u8(&buf, KBD_PROGRESS_HEAL, state->goals.heal);
+	kbd_put_u64(&buf, KBD_PROGRESS_AFTER, state->goals.after_ms);
+	kbd_put_u64(&buf, KBD_PROGRESS_CANCELLED, state->goals.cancelled);
+	kbd_nest_end(&buf, nest);
+	put_nodes(&buf, tend, state, trial, now_ms);
+	put_goals(&buf, state, &survey);
+	put_moves(&buf, tend, state, trial);
+	explain(text, tend, state, &survey, cast, now_ms);
+	if (*text)
+		kbd_put_text(&buf, KBD_A_MESSAGE, text);
+	tend->ops->reply(tend->arg, call, buf.data, buf.len);
+	kbd_buf_free(&buf);
+}

@@ -1,0 +1,498 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* The controller's rounds of work towards the goals; see tend.h. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "tend.h"
+
+#define ROUND_MS	200
+/* A broker sends so many copies at a time, and fetches as many; more while they have less than a few seconds to go */
+#define COPIES_FEW	2
+#define COPIES_MANY	64
+#define COPIES_SECONDS	4
+/* Most moves that begin in a round, and most topics that get their new factor */
+#define ROUND_MOVES	256
+#define ROUND_TOPICS	64
+/* Shortest time between two plans for the same goals, and the age at which a plan is replaced: disks fill up */
+#define PAUSE_MS	1000
+#define PLAN_MS		30000
+/* Nodes that join one after the other get their shares in one go. */
+#define NEWCOMER_MS	5000
+/* Time for a leaving node to hear that it has no replicas, and again that its broker was removed */
+#define FAREWELL_MS	1000
+/* How long the brokers go on reporting their sizes after these were last needed */
+#define SIZES_MS	1000
+
+/**
+ * struct round - a round of work
+ * @tend: the controller's part
+ * @state: the cluster's state
+ * @now_ms: the time
+ * @survey: what the partitions need
+ * @step: the entry that is being written
+ */
+struct round {
+	struct kbd_tend *tend;
+	const struct kbd_state *state;
+	u64 now_ms;
+	struct kbd_survey survey;
+	struct kbd_buf step;
+};
+
+/* ---- brokers over time ---- */
+
+static void watch_brokers(struct kbd_tend *tend, const struct kbd_state *state, u64 now_ms)
+{
+	struct kbd_watch old[KBD_BROKERS_MAX];
+	unsigned int at = 0, i;
+
+	memcpy(old, tend->watch, tend->watches * sizeof(old[0]));
+	for (i = 0; i < state->brokers.count; i++) {
+		const struct kbd_broker *broker = &state->brokers.broker[i];
+
+		while (at < tend->watches && old[at].id < broker->id)
+			at++;
+		if (at < tend->watches && old[at].id == broker->id && old[at].fenced == broker->fenced)
+			tend->watch[i] = old[at];
+		else
+			tend->watch[i] = (struct kbd_watch) { broker->id, broker->fenced, now_ms, now_ms };
+		if (state->member[i]->replicas.count || !(broker->flags & KBD_NODE_IS_LEAVING))
+			tend->watch[i].used_ms = now_ms;
+	}
+	if (tend->watches != state->brokers.count)
+		tend->changed_ms = now_ms;
+	tend->watches = state->brokers.count;
+}
+
+static void find_aims(struct kbd_tend *tend, const struct kbd_state *state, const struct kbd_goal *extra, u64 now_ms,
+		      struct kbd_aims *aims)
+{
+	bool share = true;
+	unsigned int i;
+
+	watch_brokers(tend, state, now_ms);
+	for (i = 0; i < tend->watches; i++)
+		if ((state->brokers.broker[i].flags & KBD_NODE_IS_NEW) &&
+		    now_ms - tend->watch[i].since_ms < NEWCOMER_MS)
+			share = false;
+	kbd_aims_find(aims, state, extra, share);
+}
+
+/* Ask the brokers for their sizes. Return: true if all have reported. */
+static bool need_sizes(struct kbd_tend *tend, const struct kbd_state *state, u64 now_ms)
+{
+	if (now_ms >= tend->sizes_ms) {
+		kbd_sizes_clear(&tend->sizes);
+		tend->asked_ms = now_ms;
+	}
+	tend->sizes_ms = now_ms + SIZES_MS;
+	return kbd_sizes_awaited(&tend->sizes, state, now_ms) == KBD_NO_BROKER;
+}
+
+/* ---- what the partitions need ---- */
+
+static void add_copy(struct kbd_survey *survey, const struct kbd_state *state, s32 from, s32 to, u64 bytes)
+{
+	struct kbd_load *out = &survey->out[kbd_broker_place(state, from)];
+	struct kbd_load *in = &survey->in[kbd_broker_place(state, to)];
+
+	out->count++;
+	out->bytes += bytes;
+	in->count++;
+	in->bytes += bytes;
+}
+
+static void note_blocked(struct kbd_survey *survey, const struct kbd_state *state, const struct kbd_ref *ref,
+			 const struct kbd_set *target)
+{
+	s32 blocker = KBD_NO_BROKER;
+	int i;
+
+	for (i = 0; i < target->count; i++)
+		if (!kbd_broker_may_lead(&state->brokers, target->id[i]))
+			blocker = target->id[i];
+	if (blocker == KBD_NO_BROKER && ref->topic->partition[ref->partition].leader != KBD_NO_BROKER)
+		return;
+	survey->blocked = *ref;
+	survey->blocker = blocker;
+}
+
+/* Copies that stand still do not keep others waiting. */
+static void survey_move(struct kbd_survey *survey, const struct kbd_state *state, const struct kbd_sizes *sizes,
+			const struct kbd_ref *ref)
+{
+	const struct kbd_partition *part = &ref->topic->partition[ref->partition];
+	int i;
+
+	survey->moving++;
+	note_blocked(survey, state, ref, &part->target);
+	for (i = 0; i < part->target.count; i++) {
+		s32 id = part->target.id[i];
+		u64 bytes = kbd_sizes_lacking(sizes, ref, id);
+
+		survey->lacking += bytes;
+		if (!kbd_set_has(&part->isr, id) && part->leader != KBD_NO_BROKER &&
+		    kbd_broker_may_lead(&state->brokers, id))
+			add_copy(survey, state, part->leader, id, bytes);
+	}
+}
+
+static bool needs_repair(const struct kbd_aims *aims, const struct kbd_state *state, const struct kbd_ref *ref)
+{
+	const struct kbd_partition *part = &ref->topic->partition[ref->partition];
+	const struct kbd_set *replicas = kbd_goals_replicas(part);
+	int i;
+
+	for (i = 0; aims->emptied && i < replicas->count; i++)
+		if (aims->state[kbd_broker_place(state, replicas->id[i])] >= KBD_PLAN_DRAINING)
+			return true;
+	return kbd_goals_is_listed(part) || replicas->count != kbd_aims_factor(aims, ref->topic, part);
+}
+
+void kbd_tend_survey(struct kbd_tend *tend, const struct kbd_state *state, u64 now_ms, struct kbd_survey *survey)
+{
+	const struct kbd_aims *aims = &survey->aims;
+	const struct kbd_partition *part;
+	struct kbd_walk walk = { 0 };
+
+	memset(survey, 0, sizeof(*survey));
+	find_aims(tend, state, NULL, now_ms, &survey->aims);
+	if (tend->idle_index == state->index)
+		return;
+	while ((part = kbd_state_walk(state, &walk))) {
+		if (kbd_partition_is_paced(part))
+			survey_move(survey, state, &tend->sizes, &walk.ref);
+		else if (part->flags & KBD_PART_PACED)
+			survey->ended = true;
+		if (part->wanted.count) {
+			survey->listed = true;
+			note_blocked(survey, state, &walk.ref, &part->wanted);
+		}
+		survey->repairs = survey->repairs || needs_repair(aims, state, &walk.ref);
+		survey->short_of |= walk.ref.topic->factor < aims->least || part->replicas.count < aims->least;
+	}
+	if (!survey->moving && !survey->ended && !survey->listed && !survey->repairs && !survey->short_of)
+		tend->idle_index = state->index;
+}
+
+/* ---- plans ---- */
+
+static void drop_plan(struct kbd_tend *tend)
+{
+	kbd_forecast_free(tend->cast);
+	tend->cast = NULL;
+	tend->outdated = true;
+	tend->pause_ms = PAUSE_MS;
+}
+
+static void run(struct kbd_tend *tend, struct kbd_forecast *cast)
+{
+	if (tend->ops->work)
+		tend->ops->work(tend->arg, kbd_forecast_run, cast);
+	else
+		kbd_forecast_run(cast);
+}
+
+static void take_plan(struct kbd_tend *tend, u64 now_ms)
+{
+	struct kbd_forecast *next = tend->next;
+
+	if (!next || !atomic_load(&next->ready))
+		return;
+	tend->next = NULL;
+	if (tend->outdated) {
+		kbd_forecast_free(next);
+		return;
+	}
+	kbd_forecast_free(tend->cast);
+	tend->cast = next;
+	tend->skipped = false;
+	tend->planned_ms = now_ms;
+	tend->pause_ms = 2 * tend->pause_ms < PLAN_MS ? 2 * tend->pause_ms : PLAN_MS;
+}
+
+/* A plan for balance is carried out once: the sizes keep changing, so another one might never be empty. */
+static bool plan_is_due(const struct round *round)
+{
+	const struct kbd_tend *tend = round->tend;
+	u64 age_ms = round->now_ms - tend->planned_ms;
+
+	if (!tend->cast)
+		return true;
+	if (tend->cast->plan.moves)
+		return age_ms >= PLAN_MS;
+	return (round->survey.repairs || tend->skipped) && age_ms >= tend->pause_ms;
+}
+
+static void renew_plan(struct round *round)
+{
+	const struct kbd_survey *survey = &round->survey;
+	bool needed = survey->repairs || survey->aims.wish != KBD_PLAN_REPAIR;
+	struct kbd_tend *tend = round->tend;
+
+	if (!needed || (tend->cast && tend->cast->input.wish != survey->aims.wish))
+		drop_plan(tend);
+	if (!needed || tend->next || !plan_is_due(round) || !need_sizes(tend, round->state, round->now_ms))
+		return;
+	tend->outdated = false;
+	tend->next = kbd_forecast_new(round->state, &survey->aims, &tend->sizes, NULL);
+	run(tend, tend->next);
+}
+
+/* ---- steps ---- */
+
+static void propose_step(struct round *round)
+{
+	struct kbd_tend *tend = round->tend;
+
+	kbd_put_u64(&round->step, KBD_A_INDEX, round->state->goals.index);
+	if (tend->ops->propose(tend->arg, round->step.data, round->step.len, ++*tend->token))
+		tend->skipped = true;
+	else
+		tend->proposed++;
+	kbd_begin(&round->step, KBD_STEP);
+}
+
+static bool has_room(const struct kbd_load *load, u64 bytes, u64 rate)
+{
+	return load->count < COPIES_FEW ||
+	       (load->count < COPIES_MANY && (load->bytes + bytes) / COPIES_SECONDS <= (rate ?: KBD_MOVE_RATE));
+}
+
+/* Can the brokers take the copies of a move to @target, each of @bytes, besides those under way? */
+static bool fits(const struct round *round, const struct kbd_partition *part, const struct kbd_set *target, u64 bytes)
+{
+	const struct kbd_state *state = round->state;
+	int from = kbd_broker_place(state, part->leader), to, i;
+
+	for (i = 0; from >= 0 && i < target->count; i++) {
+		to = kbd_set_has(&part->replicas, target->id[i]) ? -1 : kbd_broker_place(state, target->id[i]);
+		if (to >= 0 && (!has_room(&round->survey.out[from], bytes, state->goals.rate) ||
+				!has_room(&round->survey.in[to], bytes, state->goals.rate)))
+			return false;
+	}
+	return true;
+}
+
+/* Return: false if the move has to wait for others, and stays in the plan. */
+static bool begin_move(struct round *round, const struct kbd_plan_move *planned)
+{
+	struct kbd_tend *tend = round->tend;
+	u64 bytes = tend->cast->partition[planned->partition].bytes;
+	const struct kbd_partition *part;
+	struct kbd_move move;
+	int i;
+
+	part = kbd_forecast_move(tend->cast, round->state, planned, &move);
+	if (part && !fits(round, part, &move.to, bytes))
+		return false;
+	if (!part || part->leader == KBD_NO_BROKER || !kbd_set_equal(&move.from, kbd_goals_replicas(part)) ||
+	    !kbd_goals_can_move(round->state, part, &move.to)) {
+		tend->skipped = true;
+		return true;
+	}
+	for (i = 0; i < move.to.count; i++)
+		if (!kbd_set_has(&part->replicas, move.to.id[i]))
+			add_copy(&round->survey, round->state, part->leader, move.to.id[i], bytes);
+	kbd_move_put(&round->step, &move);
+	tend->pause_ms = PAUSE_MS;
+	tend->lacking = UINT64_MAX;
+	return true;
+}
+
+static void begin_moves(struct round *round)
+{
+	struct kbd_plan *plan = &round->tend->cast->plan;
+	u32 kept = 0, i;
+
+	for (i = 0; i < plan->moves; i++)
+		if (i - kept == ROUND_MOVES || !begin_move(round, &plan->move[i]))
+			plan->move[kept++] = plan->move[i];
+	plan->moves = kept;
+}
+
+/* An entry can alter only one topic. Return: true if there were any. */
+static bool settle_topics(struct round *round)
+{
+	unsigned int count = 0, i;
+
+	for (i = 0; i < round->state->topics && count < ROUND_TOPICS; i++) {
+		const struct kbd_topic *topic = round->state->by_name[i];
+		unsigned int factor = kbd_aims_factor(&round->survey.aims, topic, NULL);
+
+		if ((!topic->wanted && factor == topic->factor) || !kbd_goals_can_settle(topic, factor))
+			continue;
+		kbd_goal_put(&round->step, KBD_TO_REPLICATE, KBD_NO_BROKER, topic, factor);
+		propose_step(round);
+		count++;
+	}
+	return count;
+}
+
+static void put_node(struct round *round, s32 id, u32 flags, const char *news)
+{
+	char text[KBD_WHY_SIZE];
+
+	kbd_node_put(&round->step, id, flags);
+	snprintf(text, sizeof(text), "node %d %s", id, news);
+	round->tend->ops->log(round->tend->arg, text);
+}
+
+/* @balanced: a plan for balance has been carried out */
+static void tend_brokers(struct round *round, bool balanced)
+{
+	const struct kbd_aims *aims = &round->survey.aims;
+	const struct kbd_state *state = round->state;
+	unsigned int i;
+
+	for (i = 0; i < state->brokers.count; i++) {
+		const struct kbd_broker *broker = &state->brokers.broker[i];
+		const struct kbd_watch *watch = &round->tend->watch[i];
+
+		if (round->now_ms - watch->used_ms >= FAREWELL_MS)
+			put_node(round, broker->id, KBD_NODE_HAS_LEFT, "has no replicas left: removing its broker");
+		else if (balanced && aims->state[i] == KBD_PLAN_ALIVE && (broker->flags & KBD_NODE_IS_NEW))
+			put_node(round, broker->id, broker->flags & ~KBD_NODE_IS_NEW, "has got its share");
+		else if (state->goals.heal && !aims->outage && broker->fenced && !(broker->flags & ~KBD_NODE_IS_NEW) &&
+			 state->member[i]->replicas.count && round->now_ms - watch->since_ms >= state->goals.after_ms)
+			put_node(round, broker->id, KBD_NODE_IS_REPLACED,
+				 "has been silent for too long: making its replicas again on other brokers");
+	}
+}
+
+static void tend_departed(struct round *round)
+{
+	const struct kbd_goals *goals = &round->state->goals;
+	struct kbd_tend *tend = round->tend;
+	unsigned int i;
+
+	tend->outvoted = false;
+	for (i = 0; i < goals->departures; i++) {
+		s32 id = goals->departed[i].id;
+		bool member = tend->ops->has_daemon && tend->ops->has_daemon(tend->arg, id);
+
+		if (!(goals->departed[i].flags & KBD_NODE_IS_LEAVING)) {
+			if (member)
+				put_node(round, id, 0, "has joined again");
+		} else if (!member) {
+			put_node(round, id, KBD_NODE_HAS_LEFT, "has left the cluster");
+		} else if (round->now_ms - tend->changed_ms >= FAREWELL_MS) {
+			tend->outvoted |= !tend->ops->dismiss(tend->arg, id);
+		}
+	}
+}
+
+static bool is_balanced(const struct round *round)
+{
+	const struct kbd_survey *survey = &round->survey;
+	const struct kbd_tend *tend = round->tend;
+
+	return survey->aims.wish != KBD_PLAN_REPAIR && tend->cast && !tend->cast->plan.moves && !tend->skipped &&
+	       !survey->moving && !survey->short_of && survey->aims.silent == KBD_NO_BROKER;
+}
+
+static void work(struct kbd_tend *tend, const struct kbd_state *state, u64 now_ms)
+{
+	struct round round = { .tend = tend, .state = state, .now_ms = now_ms };
+	const struct kbd_survey *survey = &round.survey;
+	bool balanced, settled;
+
+	kbd_tend_survey(tend, state, now_ms, &round.survey);
+	if (!survey->moving || !need_sizes(tend, state, now_ms) || survey->ended) {
+		tend->lacking = UINT64_MAX;
+		tend->gained_ms = now_ms;
+	} else if (survey->lacking < tend->lacking) {
+		tend->lacking = survey->lacking;
+		tend->gained_ms = now_ms;
+	}
+	if (survey->ended)
+		tend->pause_ms = PAUSE_MS;
+	renew_plan(&round);
+	balanced = is_balanced(&round);
+	kbd_begin(&round.step, KBD_STEP);
+	settled = settle_topics(&round);
+	/* The next plan would not know of moves that begin now. */
+	if (tend->cast && !tend->next)
+		begin_moves(&round);
+	tend_brokers(&round, balanced);
+	tend_departed(&round);
+	if (balanced && state->goals.rebalance) {
+		kbd_goal_put(&round.step, KBD_TO_REBALANCE, KBD_NO_BROKER, NULL, 0);
+		tend->ops->log(tend->arg, "the rebalance has ended");
+	}
+	if (round.step.len > KBD_HEADER_SIZE || survey->ended || settled) {
+		kbd_put_u8(&round.step, KBD_A_LAST, 1);
+		propose_step(&round);
+	}
+	kbd_buf_free(&round.step);
+}
+
+/* ---- functions for the controller ---- */
+
+void kbd_tend_tick(struct kbd_tend *tend, const struct kbd_state *state, bool leads, u64 now_ms)
+{
+	watch_brokers(tend, state, now_ms);
+	take_plan(tend, now_ms);
+	if (tend->trial && atomic_load(&tend->trial->ready)) {
+		kbd_tend_answer(tend, state, tend->trial_call, tend->trial, now_ms);
+		kbd_forecast_free(tend->trial);
+		tend->trial = NULL;
+	}
+	if (!leads || state->level < KBD_GOALS_LEVEL || tend->proposed || now_ms < tend->round_ms)
+		return;
+	tend->round_ms = now_ms + ROUND_MS;
+	work(tend, state, now_ms);
+}
+
+void kbd_tend_applied(struct kbd_tend *tend, const struct kbd_state *state, const struct kbd_message *msg, int err,
+		      bool own, u64 now_ms)
+{
+	if (state->touched.brokers)
+		watch_brokers(tend, state, now_ms);
+	if (state->touched.brokers || state->goals.index == state->index || msg->attr[KBD_A_NODE].data)
+		drop_plan(tend);
+	if (msg->kind != KBD_STEP || !own || !tend->proposed)
+		return;
+	tend->proposed--;
+	tend->skipped |= !!err;
+}
+
+bool kbd_tend_try(struct kbd_tend *tend, const struct kbd_state *state, u64 call, const struct kbd_message *msg,
+		  u64 now_ms, struct kbd_result *result)
+{
+	struct kbd_aims aims;
+	struct kbd_goal goal;
+
+	if (!kbd_goals_check(state, msg, result))
+		return false;
+	if (!need_sizes(tend, state, now_ms) || tend->trial) {
+		result->err = EINPROGRESS;
+		snprintf(result->text, sizeof(result->text), "the brokers have not reported their sizes yet; try again");
+		return false;
+	}
+	kbd_goal_read(state, &msg->attr[KBD_A_GOAL], &goal);
+	find_aims(tend, state, &goal, now_ms, &aims);
+	tend->trial_call = call;
+	tend->trial_rate = goal.attr[KBD_GOAL_RATE].data ? kbd_u64(&goal.attr[KBD_GOAL_RATE]) : state->goals.rate;
+	tend->trial = kbd_forecast_new(state, &aims, &tend->sizes, goal.kind == KBD_TO_MOVE && !goal.off ? msg : NULL);
+	run(tend, tend->trial);
+	return true;
+}
+
+void kbd_tend_lead(struct kbd_tend *tend)
+{
+	drop_plan(tend);
+	kbd_sizes_clear(&tend->sizes);
+	tend->sizes_ms = 0;
+	tend->proposed = 0;
+	tend->lacking = UINT64_MAX;
+	tend->outvoted = false;
+}
+
+void kbd_tend_free(struct kbd_tend *tend)
+{
+	kbd_tend_lead(tend);
+	kbd_forecast_free(tend->next);
+	kbd_forecast_free(tend->trial);
+}
