@@ -52,7 +52,7 @@ TOOL_SRC := $(wildcard $(TOP)/tools/kbroker/*.c $(TOP)/tools/kbroker/*/*.c)
 TOOL_OBJ := $(patsubst $(TOP)/tools/kbroker/%.c,$(BUILD)/obj/%.o,$(TOOL_SRC))
 # What the daemon and the command have in common
 MSG_OBJ	:= $(patsubst %,$(BUILD)/daemon/%.o,tools/kbrokerd/encode tools/kbrokerd/election tools/kbrokerd/secret tools/tlsd/text \
-	   tools/kbrokerd/listeners kmod/base/base64 kmod/base/error)
+	   tools/kbrokerd/hosts tools/kbrokerd/listeners kmod/base/base64 kmod/base/error)
 UNITS	:= $(notdir $(wildcard $(TOP)/tools/systemd/*.service))
 MAN_SRC	:= $(wildcard $(TOP)/tools/man/*.rst)
 MAN	:= $(patsubst $(TOP)/tools/man/%.rst,$(BUILD)/man/%,$(MAN_SRC))

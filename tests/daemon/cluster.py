@@ -449,18 +449,19 @@ def run():
             ok(False, f"sanitizers or the filter: {daemon.log()}")
 
 
-try:
-    if FOREIGN:
-        mixed(1, PROGRAM, FOREIGN[0], "a native daemon begins")
-        mixed(3, FOREIGN[0], PROGRAM, "a foreign daemon begins")
-    else:
-        run()
-        levels()
-        observers()
-        old_copies()
-        snapshots()
-finally:
-    print(f"1..{len(results)}", flush=True)
-    # whoever reads the results waits for the daemons, which have the same output
-    subprocess.run(("pkill", "-KILL", "-P", str(os.getpid())), check=False)
-sys.exit(0 if all(results) else 1)
+if __name__ == "__main__":
+    try:
+        if FOREIGN:
+            mixed(1, PROGRAM, FOREIGN[0], "a native daemon begins")
+            mixed(3, FOREIGN[0], PROGRAM, "a foreign daemon begins")
+        else:
+            run()
+            levels()
+            observers()
+            old_copies()
+            snapshots()
+    finally:
+        print(f"1..{len(results)}", flush=True)
+        # whoever reads the results waits for the daemons, which have the same output
+        subprocess.run(("pkill", "-KILL", "-P", str(os.getpid())), check=False)
+    sys.exit(0 if all(results) else 1)

@@ -80,6 +80,11 @@ def node():
          f"-CAfile {NODE}/kbroker/tls-ca.pem -verify_return_error -brief")
     step("the daemons' units have /etc read-only, and no devices", "for unit in kbrokerd kbroker-tlsd; do "
          "root=/proc/$(systemctl show -P MainPID $unit)/root; [ -e $root/etc -a ! -w $root/etc -a ! -e $root/dev/kmsg ] || exit 1; done")
+    in_unit = f"[ $(systemctl show -P MainPID kbrokerd) = $(cat {NODE}/kbroker/pid) ] && systemctl is-active kbroker"
+    step("a node with a new address stays in its units", f"kbroker cluster address 127.0.0.2 && {in_unit}")
+    step("units that have failed for a lost address start with a name", "systemctl stop kbroker kbrokerd && "
+         f"sed -i s/127.0.0.2/192.0.2.1/ {NODE}/kbroker/daemon.conf && ! systemctl start kbroker && "
+         f"kbroker cluster address localhost && {in_unit} && kbroker cluster status | grep localhost:9094")
     say(not re.search("system call|cannot write", read(f"{HOME}/log")), "nothing was refused to them", read(f"{HOME}/log"))
 
 

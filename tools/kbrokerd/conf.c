@@ -51,13 +51,8 @@ static bool text(const char *value, char *to, size_t size)
 
 static bool address(const char *value, char *to)
 {
-	struct sockaddr_storage parsed;
-
-	return text(value, to, KBD_DAEMON_ADDRESS_MAX + 1) && !kbd_address(value, &parsed);
+	return text(value, to, KBD_DAEMON_ADDRESS_MAX + 1) && kbd_is_address(value);
 }
-
-/* Takes a line into @arg. false: the value is invalid; @known is cleared for an unknown key */
-typedef bool (*taker)(void *arg, const char *key, const char *value, bool *known);
 
 static bool take_tls(void *arg, const char *key, const char *value, bool *known)
 {
@@ -92,7 +87,7 @@ static bool take_node(void *arg, const char *key, const char *value, bool *known
 	if (!strcmp(key, "broker"))
 		return text(value, conf->broker, sizeof(conf->broker));
 	if (!strcmp(key, "listen"))
-		return address(value, conf->listen);
+		return address(value, conf->listen) && !kbd_address(value, &(struct sockaddr_storage){ 0 });
 	if (!strcmp(key, "advertised"))
 		return address(value, conf->self.address);
 	if (!strcmp(key, "join"))
@@ -150,7 +145,7 @@ static char *trim(char *words)
 	return words + strspn(words, " \t");
 }
 
-static int take_line(taker take, void *conf, char *line, const char *path, unsigned int at, char *why)
+static int take_line(kbd_taker take, void *conf, char *line, const char *path, unsigned int at, char *why)
 {
 	static const char bom[] = "\xef\xbb\xbf";
 	bool known = true;
@@ -173,7 +168,7 @@ static int take_line(taker take, void *conf, char *line, const char *path, unsig
 }
 
 /* Read and close @file. */
-static int take_lines(taker take, void *conf, FILE *file, const char *path, char *why)
+static int take_lines(kbd_taker take, void *conf, FILE *file, const char *path, char *why)
 {
 	unsigned int at = 0;
 	char *line = NULL;
@@ -187,6 +182,15 @@ static int take_lines(taker take, void *conf, FILE *file, const char *path, char
 	free(line);
 	fclose(file);
 	return err;
+}
+
+int kbd_conf_read_lines(kbd_taker take, void *arg, const char *path, char *why)
+{
+	FILE *file = fopen(path, "re");
+
+	if (file)
+		return take_lines(take, arg, file, path, why);
+	return errno == ENOENT ? 0 : refuse(why, -errno, "cannot read %s: %s", path, strerror(errno));
 }
 
 int kbd_conf_read_tls(struct kbd_tls_conf *conf, const char *path, char *why)

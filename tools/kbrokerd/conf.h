@@ -70,4 +70,9 @@ int kbd_conf_read(struct kbd_conf *conf, const char *dir, char *why);
 /** kbd_conf_read_tls() - the same for the file @path; if there is none, TLS is off */
 int kbd_conf_read_tls(struct kbd_tls_conf *conf, const char *path, char *why);
 
+/* Takes a line into @arg. false: the value is invalid; @known is cleared for an unknown key */
+typedef bool (*kbd_taker)(void *arg, const char *key, const char *value, bool *known);
+/** kbd_conf_read_lines() - pass each line of another such file to @take; the file may be missing */
+int kbd_conf_read_lines(kbd_taker take, void *arg, const char *path, char *why);
+
 #endif /* _KBROKERD_CONF_H */

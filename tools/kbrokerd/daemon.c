@@ -17,9 +17,11 @@
 #include "base/base64.h"
 #include "broker_links.h"
 #include "daemon.h"
+#include "finder.h"
 #include "guests.h"
 #include "kernel.h"
 #include "opener.h"
+#include "resolver.h"
 #include "state.h"
 
 #define BACKLOG		1024
@@ -179,6 +181,13 @@ static void raft_old_member(void *arg, const char *address)
 	add_door(arg, address);
 }
 
+static const char *raft_locate(void *arg, s32 id, u32 life)
+{
+	struct kbd_daemon *daemon = arg;
+
+	return kbd_finder_address(daemon->finder, id, life);
+}
+
 static const struct kbd_raft_ops raft_ops = {
 	.apply = raft_apply_entry,
 	.snapshot = raft_snapshot_state,
@@ -186,6 +195,7 @@ static const struct kbd_raft_ops raft_ops = {
 	.lead = raft_lead,
 	.silent = raft_silent,
 	.member = raft_old_member,
+	.locate = raft_locate,
 	.log = log_line,
 };
 
@@ -704,7 +714,8 @@ static int listen_all(struct kbd_daemon *daemon)
 		err = uv_tcp_bind(&daemon->listener, (struct sockaddr *)&at, 0) ?:
 		      uv_listen((uv_stream_t *)&daemon->listener, BACKLOG, daemon_comes);
 	if (err) {
-		kbd_log("cannot listen on %s: %s", daemon->conf.listen, uv_strerror(err));
+		kbd_log("cannot listen on %s: %s%s", daemon->conf.listen, uv_strerror(err),
+			err == UV_EADDRNOTAVAIL && daemon->noted ? "; " KBD_HINT_MOVED : "");
 		return err;
 	}
 	snprintf(path, sizeof(path), "%s/" KBD_SOCKET, daemon->conf.dir);
@@ -732,6 +743,7 @@ static void ticked(uv_timer_t *timer)
 	if (!daemon->raft)
 		join(daemon);
 	kbd_controller_tick(daemon->ctl, now(daemon));
+	kbd_finder_tick(daemon->finder);
 	kbd_calls_tick(daemon);
 	kbd_members_tick(daemon);
 	if (daemon->leads && !daemon->begun && !daemon->stopping)
@@ -797,6 +809,8 @@ static int init(struct kbd_daemon *daemon)
 	unsigned int i;
 
 	add_door(daemon, daemon->conf.join);
+	daemon->finder = kbd_finder_new(daemon);
+	kbd_finder_each(daemon->finder, raft_old_member);
 	if (find_member(daemon))
 		return -EIO;
 	if (!daemon->member && !*daemon->conf.join) {
@@ -866,6 +880,7 @@ int kbd_daemon_run(const struct kbd_conf *conf, void (*ready)(void *arg), void *
 
 	if (!daemon)
 		abort();
+	err = err ?: kbd_resolver_start(kbd_log);
 	if (err) {
 		kbd_log("cannot start a second process: %s", strerror(-err));
 		return 1;

@@ -23,9 +23,10 @@ struct kbd_broker_links;
 struct kbd_call;
 struct kbd_guest;
 struct kbd_kernel_io;
+struct kbd_finder;
 
 /* Most addresses that a daemon tries in turn to join its cluster again */
-#define KBD_DOORS_MAX	8
+#define KBD_DOORS_MAX	16
 /* Most daemons whose levels the controller remembers */
 #define KBD_REPORTS_MAX	(2 * KBD_BROKERS_MAX)
 
@@ -53,6 +54,7 @@ struct kbd_report {
  * @signals: handlers of the signals that stop the daemon
  * @transport: connections of the Raft library
  * @raft: the replicated log; NULL until the daemon has joined the cluster
+ * @finder: where its members are now
  * @ctl: the controller
  * @session: the session of the kernel's broker; NULL on a witness
  * @kernel: the connection to the kernel
@@ -103,6 +105,7 @@ struct kbd_daemon {
 	uv_signal_t signals[2];
 	struct kbd_transport *transport;
 	struct kbd_raft *raft;
+	struct kbd_finder *finder;
 	struct kbd_controller *ctl;
 	struct kbd_session *session;
 	struct kbd_kernel_io *kernel;
@@ -184,6 +187,8 @@ void kbd_calls_work(struct kbd_daemon *daemon);
 
 /* ---- members.c ---- */
 
+/** kbd_members_find() - get the member with node.id @id; false if there is none */
+bool kbd_members_find(struct kbd_daemon *daemon, s32 id, struct kbd_raft_member *member);
 /** kbd_members_join() - handle KBD_JOIN on the controller */
 void kbd_members_join(struct kbd_daemon *daemon, u64 call, const struct kbd_message *msg);
 /** kbd_members_leave() - handle KBD_LEAVE on the controller */

@@ -235,15 +235,17 @@ enum kbd_move_attr {
 /** enum kbd_daemon_attr - attributes of a daemon, which is a member of the Raft group */
 enum kbd_daemon_attr {
 	KBD_DAEMON_ID = 1,		/* u32: node.id */
-	KBD_DAEMON_ADDRESS,		/* address for other daemons, "ADDRESS:PORT" */
+	KBD_DAEMON_ADDRESS,		/* address for other daemons, "HOST:PORT" */
 	KBD_DAEMON_VOTER,		/* u8: it votes */
 	KBD_DAEMON_LEADER,		/* u8: it is the controller */
 	KBD_DAEMON_LIFE,		/* u32: life of its directory; see raft.h */
 	KBD_DAEMON_END
 };
 
-/* "[" IPv6 address "]:" port */
-#define KBD_DAEMON_ADDRESS_MAX	(KBROKER_ADDRESS_MAX + 8)
+/* Longest host name of a node, and "HOST:PORT". Daemons below KBD_NAMES_LEVEL know only IP addresses. */
+#define KBD_NAME_MAX		200
+#define KBD_DAEMON_ADDRESS_MAX	(KBD_NAME_MAX + 8)
+#define KBD_NAMES_LEVEL		6
 
 /**
  * struct kbd_buf - a message that is being written

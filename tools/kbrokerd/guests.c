@@ -5,7 +5,9 @@
 
 #include "broker_links.h"
 #include "daemon.h"
+#include "finder.h"
 #include "guests.h"
+#include "resolver.h"
 
 /* Most guests: all; those from other addresses than the members'; and those from one such address */
 #define GUESTS_MAX	1024
@@ -27,15 +29,15 @@ struct kbd_guest {
 };
 
 /*
- * With TLS, the certificate was checked against the address that the other side names. That must be the
- * address of the member that it claims to be. For Raft, another life is another member.
+ * The address that the other side names must be that of the member that it claims to be, so that a copy of a
+ * member cannot vote, too. With TLS, its certificate was checked against it. For Raft, another life is another member.
  */
 static bool is_impostor(struct kbd_daemon *daemon, const struct kbd_proved *peer)
 {
 	struct kbd_raft_member member;
 	unsigned int i;
 
-	if (!*peer->cipher || peer->purpose == KBD_FOR_REQUESTS)
+	if (peer->purpose == KBD_FOR_REQUESTS || peer->purpose == KBD_FOR_FINDER)
 		return false;
 	for (i = 0; daemon->raft && kbd_raft_member(daemon->raft, i, &member); i++)
 		if (member.id == peer->id && (peer->purpose == KBD_FOR_BROKER || member.life == peer->life))
@@ -50,8 +52,8 @@ static bool is_welcome(struct kbd_daemon *daemon, const struct kbd_proved *peer)
 		return false;
 	if (!is_impostor(daemon, peer))
 		return true;
-	kbd_log_rarely("refused node %d: this daemon knows no such member with the address of its certificate",
-		       peer->id);
+	kbd_log_rarely("refused node %d: this daemon knows no such member at %s", peer->id,
+		       kbd_is_address(peer->address) ? peer->address : "its address");
 	return false;
 }
 
@@ -66,24 +68,27 @@ static void link_done(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer, i
 	free(guest);
 	if (status)
 		return;
+	kbd_finder_accepted(daemon->finder, tcp, peer);
 	if (!is_welcome(daemon, peer))
 		uv_close((uv_handle_t *)tcp, (uv_close_cb)free);
 	else if (peer->purpose == KBD_FOR_BROKER)
 		kbd_broker_links_accepted(daemon->links, tcp, peer);
 	else if (peer->purpose == KBD_FOR_RAFT)
 		kbd_transport_accepted(daemon->transport, tcp, peer);
+	else if (peer->purpose == KBD_FOR_FINDER)
+		kbd_finder_answer(daemon->finder, tcp);
 	else
 		kbd_calls_accept(daemon, (uv_stream_t *)tcp);
 }
 
 static bool is_members(struct kbd_daemon *daemon, const char *host)
 {
-	char other[KBD_DAEMON_ADDRESS_MAX + 1];
+	char other[INET6_ADDRSTRLEN];
 	struct kbd_raft_member member;
 	unsigned int i;
 
 	for (i = 0; daemon->raft && kbd_raft_member(daemon->raft, i, &member); i++)
-		if (!strcmp(kbd_host(member.address, other), host))
+		if (!kbd_resolve(member.address, other) && !strcmp(other, host))
 			return true;
 	return false;
 }

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "handshake.h"
+#include "hosts.h"
 #include "tlsd/ktls.h"
 
 /* Longest message of a handshake, bytes: a chain of certificates */
@@ -21,7 +22,7 @@
  * @fd: a second descriptor of the socket, since libuv has one watcher for each
  * @creds: a reference
  * @session: the library's
- * @host: the server's address; "" on the server
+ * @host: the server's name or address; "" on the server
  * @began: the other side has sent something
  * @shaken: only the server's byte is left
  * @status: what is wrong with the other side's certificate
@@ -34,7 +35,7 @@ struct kbd_handshake {
 	int fd;
 	struct kt_creds *creds;
 	gnutls_session_t session;
-	char host[INET6_ADDRSTRLEN];
+	char host[KBD_DAEMON_ADDRESS_MAX + 1];
 	bool began;
 	bool shaken;
 	unsigned int status;
@@ -62,14 +63,14 @@ static gnutls_alert_description_t describe(unsigned int status, const char *host
 		{ GNUTLS_CERT_PURPOSE_MISMATCH, GNUTLS_A_UNSUPPORTED_CERTIFICATE,
 		  "is not one for both servers and clients (extendedKeyUsage)" },
 		{ GNUTLS_CERT_UNEXPECTED_OWNER, GNUTLS_A_BAD_CERTIFICATE,
-		  "is not for the node's address: it needs subjectAltName=IP:%s" },
+		  "is not for the node's address: it needs subjectAltName=%s:%s" },
 		{ ~0U, GNUTLS_A_BAD_CERTIFICATE, "is invalid" },
 	};
 	size_t i = 0;
 
 	while (!(status & faults[i].status))
 		i++;
-	snprintf(fault, KBD_FAULT_SIZE, faults[i].text, host);
+	snprintf(fault, KBD_FAULT_SIZE, faults[i].text, kbd_is_name(host) ? "DNS" : "IP", host);
 	return faults[i].alert;
 }
 

@@ -46,7 +46,7 @@ typedef void (*kbd_handshake_done)(void *arg, struct kbd_secured *secured, const
 /**
  * kbd_handshake_start() - begin a handshake
  * @fd: a connected socket, which stays the caller's
- * @host: for a client, the server's IP address; NULL for a server
+ * @host: for a client, the server's name or IP address; NULL for a server
  * @mode: the byte that a server sends
  * @done: called after this function has returned
  *
@@ -59,7 +59,7 @@ void kbd_handshake_cancel(struct kbd_handshake *hs);
 
 /**
  * kbd_handshake_check_own() - would a node that trusts the same authorities accept @creds?
- * @host: this node's IP address, or ""
+ * @host: this node's name or IP address, or ""
  * @fault: gets what is wrong, such as "has expired"
  *
  * Return: 0 or -1.

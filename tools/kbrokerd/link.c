@@ -11,11 +11,14 @@
 
 #include "codec/auth/peer_auth.h"
 #include "link.h"
+#include "resolver.h"
 #include "tlsd/ktls.h"
 
 /* Size of the client's second message without its address: MAC, purpose, length */
 #define FINISH_SIZE	(KBR_PROOF_MAC_SIZE + 2)
 #define BUF_SIZE	256
+/* Interval of looks for the first address of a name */
+#define RESOLVE_MS	10
 /* The server's byte at the end of a handshake of TLS: its enum kbroker_cluster_tls, and a flag */
 #define MODE_MASK	0x03
 #define MODE_CLIENTS	0x04
@@ -26,8 +29,9 @@
  * @tcp: the socket; NULL once @done has taken it over
  * @timer: ends the attempt after KBD_LINK_MS
  * @connecting: request to connect, on the client
- * @to: the server's address, on the client
- * @host: the other side's IP address
+ * @address: the server's "HOST:PORT", on the client
+ * @looks: number of looks for its IP address
+ * @host: the other side's name or IP address
  * @handshake: of TLS, while it goes on
  * @certificate: of the other side, once the connection has TLS
  * @key: key of the proof
@@ -52,7 +56,8 @@ struct kbd_link {
 	uv_tcp_t *tcp;
 	uv_timer_t timer;
 	uv_connect_t connecting;
-	struct sockaddr_storage to;
+	char address[KBD_DAEMON_ADDRESS_MAX + 1];
+	unsigned int looks;
 	char host[KBD_DAEMON_ADDRESS_MAX + 1];
 	struct kbd_handshake *handshake;
 	gnutls_x509_crt_t certificate;
@@ -89,44 +94,6 @@ int kbd_link_key(const void *secret, size_t len, u8 key[32])
 	static const char label[] = "kbrokerd";
 
 	return hmac(secret, len, label, sizeof(label) - 1, key);
-}
-
-int kbd_address(const char *text, struct sockaddr_storage *address)
-{
-	struct sockaddr_in6 *in6 = (struct sockaddr_in6 *)address;
-	struct sockaddr_in *in = (struct sockaddr_in *)address;
-	char host[KBD_DAEMON_ADDRESS_MAX + 1];
-	const char *colon = strrchr(text, ':');
-	unsigned long port;
-	char *end;
-	size_t len;
-
-	memset(address, 0, sizeof(*address));
-	if (!colon || (size_t)(colon - text) >= sizeof(host) || colon[1] < '0' || colon[1] > '9')
-		return -EINVAL;
-	port = strtoul(colon + 1, &end, 10);
-	if (*end || !port || port > 65535)
-		return -EINVAL;
-	len = colon - text;
-	memcpy(host, text, len);
-	host[len] = '\0';
-	if (len > 2 && host[0] == '[' && host[len - 1] == ']') {
-		host[len - 1] = '\0';
-		in6->sin6_family = AF_INET6;
-		in6->sin6_port = htons(port);
-		return inet_pton(AF_INET6, host + 1, &in6->sin6_addr) == 1 ? 0 : -EINVAL;
-	}
-	in->sin_family = AF_INET;
-	in->sin_port = htons(port);
-	return inet_pton(AF_INET, host, &in->sin_addr) == 1 ? 0 : -EINVAL;
-}
-
-const char *kbd_host(const char *address, char host[KBD_DAEMON_ADDRESS_MAX + 1])
-{
-	const char *start = address + (*address == '[');
-
-	snprintf(host, KBD_DAEMON_ADDRESS_MAX + 1, "%.*s", (int)strcspn(start, *address == '[' ? "]" : ":"), start);
-	return host;
 }
 
 const char *kbd_link_host(const struct kbd_link *link)
@@ -188,7 +155,8 @@ static void end(struct kbd_link *link, int status)
 	if (status) {
 		if (status != -EKEYREJECTED)
 			snprintf(link->peer.why, sizeof(link->peer.why), "%s",
-				 status == -EACCES ? "it has a different cluster id or secret" : uv_strerror(status));
+				 status == -EACCES ? "it has a different cluster id or secret" :
+				 status == -ENXIO ? "its name cannot be resolved" : uv_strerror(status));
 		done(link->arg, NULL, &link->peer, status);
 		uv_close((uv_handle_t *)tcp, tcp_closed);
 		return;
@@ -462,7 +430,7 @@ static int server_address(struct kbd_link *link)
 		return -EPROTO;
 	link->peer.purpose = link->in[KBR_PROOF_MAC_SIZE];
 	if (link->peer.purpose != KBD_FOR_REQUESTS && link->peer.purpose != KBD_FOR_RAFT &&
-	    (link->peer.purpose != KBD_FOR_BROKER || !link->certificate))
+	    link->peer.purpose != KBD_FOR_FINDER && (link->peer.purpose != KBD_FOR_BROKER || !link->certificate))
 		return -EPROTO;
 	if (check_name(link))
 		return -EKEYREJECTED;
@@ -555,9 +523,32 @@ static int set_options(uv_tcp_t *tcp)
 
 static int dial(struct kbd_link *link)
 {
+	u16 port = kbd_port(link->address);
+	struct sockaddr_storage to;
+	char ip[INET6_ADDRSTRLEN];
+	int err = kbd_resolve(link->address, ip);
+
+	if (err)
+		return err;
+	err = strchr(ip, ':') ? uv_ip6_addr(ip, port, (struct sockaddr_in6 *)&to) :
+				uv_ip4_addr(ip, port, (struct sockaddr_in *)&to);
 	link->connecting.data = link;
-	return uv_tcp_connect(&link->connecting, link->tcp, (struct sockaddr *)&link->to, connected) ?:
+	return err ?: uv_tcp_connect(&link->connecting, link->tcp, (struct sockaddr *)&to, connected) ?:
 	       set_options(link->tcp);
+}
+
+/* Connect once the server's name has an address. */
+static void dial_name(uv_timer_t *timer)
+{
+	struct kbd_link *link = timer->data;
+	int err = dial(link);
+
+	if (!err)
+		uv_timer_start(timer, too_late, KBD_LINK_MS, 0);
+	else if (err != -EAGAIN)
+		end(link, err);
+	else if (++link->looks > KBD_LINK_MS / RESOLVE_MS)
+		too_late(timer);
 }
 
 static struct kbd_link *link_new(uv_loop_t *loop, const struct kbd_identity *self,
@@ -595,19 +586,20 @@ struct kbd_link *kbd_link_connect(uv_loop_t *loop, const struct kbd_identity *se
 				  const char *address, enum kbd_purpose purpose,
 				  kbd_link_done done, void *arg)
 {
-	struct sockaddr_storage to;
 	struct kbd_link *link;
 
-	if (kbd_address(address, &to))
+	if (!kbd_is_address(address))
 		return NULL;
 	link = link_new(loop, self, done, arg);
 	if (!link)
 		return NULL;
 	link->purpose = purpose;
 	link->peer.purpose = purpose;
-	link->to = to;
-	kbd_host(address, link->host);
-	return dial(link) ? give_up(link) : link;
+	strcpy(link->address, address);
+	if (!kbd_is_name(kbd_host(address, link->host)))
+		return dial(link) ? give_up(link) : link;
+	uv_timer_start(&link->timer, dial_name, 0, RESOLVE_MS);
+	return link;
 }
 
 struct kbd_link *kbd_link_accept(uv_stream_t *listener, const struct kbd_identity *self,

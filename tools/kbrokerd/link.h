@@ -32,6 +32,7 @@
 
 #include "encode.h"
 #include "handshake.h"
+#include "hosts.h"
 
 /* Most time for connecting and authenticating */
 #define KBD_LINK_MS	3000
@@ -43,6 +44,7 @@ enum kbd_purpose {
 	KBD_FOR_REQUESTS = 1,	/* frames of rpc.h */
 	KBD_FOR_RAFT,		/* the Raft library's own messages */
 	KBD_FOR_BROKER,		/* the brokers get it (broker_links.h); only with TLS */
+	KBD_FOR_FINDER,		/* the server sends one frame with the members' addresses (finder.h) */
 };
 
 /**
@@ -106,16 +108,11 @@ typedef void (*kbd_link_done)(void *arg, uv_tcp_t *tcp, const struct kbd_proved 
 /** kbd_link_key() - derive the key from a cluster's secret; 0 or -EIO */
 int kbd_link_key(const void *secret, size_t len, u8 key[32]);
 
-/** kbd_address() - parse "ADDRESS:PORT" or "[ADDRESS]:PORT"; 0 or -EINVAL */
-int kbd_address(const char *text, struct sockaddr_storage *address);
-
-/** kbd_host() - the IP address in "ADDRESS:PORT" or "[ADDRESS]:PORT", as text in @host */
-const char *kbd_host(const char *address, char host[KBD_DAEMON_ADDRESS_MAX + 1]);
 /** kbd_tcp_fd() - the descriptor of a connection, or -1 */
 int kbd_tcp_fd(const uv_tcp_t *tcp);
 
 /**
- * kbd_link_connect() - connect to the daemon at @address
+ * kbd_link_connect() - connect to the daemon at @address, "HOST:PORT"
  * @done: called once, after this function has returned
  *
  * Return: the connection, or NULL if @address is invalid or it cannot be opened.
@@ -132,7 +129,7 @@ struct kbd_link *kbd_link_connect(uv_loop_t *loop, const struct kbd_identity *se
 struct kbd_link *kbd_link_accept(uv_stream_t *listener, const struct kbd_identity *self,
 				 kbd_link_done done, void *arg);
 
-/** kbd_link_host() - the other side's IP address */
+/** kbd_link_host() - the other side's IP address, for an accepted connection */
 const char *kbd_link_host(const struct kbd_link *link);
 
 /** kbd_link_cancel() - give up; @done is called with -ECANCELED before this returns */

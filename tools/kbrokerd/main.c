@@ -27,6 +27,7 @@
 #include "ask_login.h"
 #include "base/base64.h"
 #include "daemon.h"
+#include "resolver.h"
 #include "tls_files.h"
 
 /* A message that repeats the last one is logged once in this time */
@@ -285,8 +286,11 @@ static int use_tls(struct kbd_conf *conf, const char *path, bool wherever)
 static int confine_client(void)
 {
 	struct kt_sandbox sandbox = { 0 };
+	int err = kbd_resolver_start(NULL);
 
-	return !!kbd_confine(&sandbox);
+	if (err)
+		fprintf(stderr, "kbrokerd: cannot start a second process: %s\n", strerror(-err));
+	return err || kbd_confine(&sandbox);
 }
 
 static int ask(const char *address, const char *cluster, const char *file, const char *tls)

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "daemon.h"
+#include "finder.h"
 #include "goals.h"
 #include "kernel.h"
 #include "state.h"
@@ -113,7 +114,7 @@ static void remove_member(struct kbd_change *change)
 		finish(change, err, words(err));
 }
 
-static bool find(struct kbd_daemon *daemon, s32 id, struct kbd_raft_member *member)
+bool kbd_members_find(struct kbd_daemon *daemon, s32 id, struct kbd_raft_member *member)
 {
 	unsigned int at;
 
@@ -136,6 +137,53 @@ static struct kbd_change *change_new(struct kbd_daemon *daemon, u64 call, s32 id
 	return change;
 }
 
+/* Answer @call if node @id cannot join at @address. */
+static bool refuse_address(struct kbd_daemon *daemon, u64 call, s32 id, const char *address)
+{
+	char host[KBD_DAEMON_ADDRESS_MAX + 1], text[KBD_WHY_SIZE] = "";
+	struct kbd_raft_member member;
+	unsigned int at;
+
+	if (kbd_is_name(kbd_host(address, host)) && kbd_controller_state(daemon->ctl)->level < KBD_NAMES_LEVEL) {
+		kbd_calls_refuse(daemon, call, EINVAL,
+				 "the cluster's level is too low for host names: run 'kbroker cluster upgrade', or give an IP address");
+		return true;
+	}
+	for (at = 0; !*text && kbd_raft_member(daemon->raft, at, &member); at++) {
+		bool same = !strcmp(member.address, address);
+
+		if (member.id == id ? id == daemon->conf.self.id : same)
+			snprintf(text, sizeof(text), "%s", words(-EEXIST));
+		else if (member.id == id && !same && !kbd_finder_is_given(daemon->finder, &member, address))
+			snprintf(text, sizeof(text),
+				 "node %d is at %.50s; if it has moved here, run 'kbroker cluster address %d=HOST' on the other nodes, and join again",
+				 id, member.address, id);
+	}
+	if (*text)
+		kbd_calls_refuse(daemon, call, EEXIST, text);
+	return *text;
+}
+
+/*
+ * The library refuses an address that the log still has for a member that has moved away. Zeros before the port
+ * make another text of it, and the daemons learn the usual one like any new address.
+ */
+static void set_address(struct kbd_change *change, const char *address)
+{
+	char *port = strrchr(strcpy(change->address, address), ':') + 1;
+	struct kbd_raft_member member;
+	unsigned int at = 0;
+
+	while (strlen(change->address) < KBD_DAEMON_ADDRESS_MAX &&
+	       kbd_raft_member(change->daemon->raft, at++, &member)) {
+		if (member.id == change->id || strcmp(member.joined_at, change->address))
+			continue;
+		memmove(port + 1, port, strlen(port) + 1);
+		*port = '0';
+		at = 0;
+	}
+}
+
 void kbd_members_join(struct kbd_daemon *daemon, u64 call, const struct kbd_message *msg)
 {
 	struct kbd_attr cluster[KBROKER_A_CLUSTER_MAX + 1], attrs[KBD_DAEMON_END];
@@ -143,7 +191,6 @@ void kbd_members_join(struct kbd_daemon *daemon, u64 call, const struct kbd_mess
 	const struct kbd_departed *departed;
 	struct kbd_raft_member member;
 	struct kbd_change *change;
-	struct sockaddr_storage at;
 	const char *address;
 	u32 number, life;
 	bool there;
@@ -153,8 +200,7 @@ void kbd_members_join(struct kbd_daemon *daemon, u64 call, const struct kbd_mess
 	address = kbd_text(&attrs[KBD_DAEMON_ADDRESS]);
 	number = kbd_u32(&attrs[KBD_DAEMON_ID]);
 	life = kbd_u32(&attrs[KBD_DAEMON_LIFE]);
-	if (!id->data || !attrs[KBD_DAEMON_ID].data || number > KBROKER_ID_MAX ||
-	    kbd_address(address, &at)) {
+	if (!id->data || !attrs[KBD_DAEMON_ID].data || number > KBROKER_ID_MAX || !kbd_is_address(address)) {
 		kbd_calls_refuse(daemon, call, EINVAL,
 				 "the request to join lacks the cluster's id, or the daemon's id or address");
 		return;
@@ -175,11 +221,9 @@ void kbd_members_join(struct kbd_daemon *daemon, u64 call, const struct kbd_mess
 		kbd_calls_refuse(daemon, call, EBUSY, words(-EBUSY));
 		return;
 	}
-	there = find(daemon, number, &member);
-	if ((s32)number == daemon->conf.self.id || (there && strcmp(member.address, address))) {
-		kbd_calls_refuse(daemon, call, EEXIST, words(-EEXIST));
+	if (refuse_address(daemon, call, number, address))
 		return;
-	}
+	there = kbd_members_find(daemon, number, &member);
 	/* It was added already, but the answer was lost. */
 	if (there && life && member.life == life) {
 		kbd_calls_refuse(daemon, call, 0, NULL);
@@ -187,7 +231,7 @@ void kbd_members_join(struct kbd_daemon *daemon, u64 call, const struct kbd_mess
 	}
 	change = change_new(daemon, call, number);
 	change->life = life;
-	strcpy(change->address, address);
+	set_address(change, address);
 	if (there)
 		remove_member(change);
 	else
@@ -202,7 +246,7 @@ void kbd_members_leave(struct kbd_daemon *daemon, u64 call, const struct kbd_mes
 
 	kbd_open(&msg->attr[KBD_A_DAEMON], attrs, KBD_DAEMON_END);
 	id = kbd_u32(&attrs[KBD_DAEMON_ID]);
-	if (!attrs[KBD_DAEMON_ID].data || !find(daemon, id, &member)) {
+	if (!attrs[KBD_DAEMON_ID].data || !kbd_members_find(daemon, id, &member)) {
 		kbd_calls_refuse(daemon, call, ENOENT, words(-ENOENT));
 		return;
 	}
@@ -365,7 +409,7 @@ bool kbd_members_has(void *arg, s32 id)
 	struct kbd_daemon *daemon = arg;
 	struct kbd_raft_member member;
 
-	return find(daemon, id, &member) || (daemon->change && daemon->change->id == id);
+	return kbd_members_find(daemon, id, &member) || (daemon->change && daemon->change->id == id);
 }
 
 bool kbd_members_dismiss(void *arg, s32 id)

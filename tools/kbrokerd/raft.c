@@ -93,6 +93,12 @@ static s32 node_id(raft_id id)
 	return (s32)((u32)id - 1);
 }
 
+/* Where a member is now; @address if it has not moved */
+static const char *locate(const struct kbd_raft *log, raft_id id, const char *address)
+{
+	return (log->ops->locate ? log->ops->locate(log->arg, node_id(id), id >> 32) : NULL) ?: address;
+}
+
 static int raft_errno(int error)
 {
 	switch (error) {
@@ -297,6 +303,7 @@ static int send_message(struct raft_io *io, struct raft_io_send *request, const 
 	struct kbd_raft *log = log_of(io);
 	struct raft_message copy = *message;
 
+	copy.server_address = locate(log, copy.server_id, copy.server_address);
 	if (log->old_term && copy.type == RAFT_APPEND_ENTRIES_RESULT)
 		copy.append_entries_result.last_log_index = 0;
 	return must(log, log->inner.send(io, request, &copy, done));
@@ -836,7 +843,8 @@ bool kbd_raft_member(struct kbd_raft *log, unsigned int at, struct kbd_raft_memb
 		return false;
 	member->id = node_id(members->servers[at].id);
 	member->life = members->servers[at].id >> 32;
-	member->address = members->servers[at].address;
+	member->joined_at = members->servers[at].address;
+	member->address = locate(log, members->servers[at].id, member->joined_at);
 	member->role = members->servers[at].role == RAFT_VOTER ? KBD_RAFT_VOTER :
 		       members->servers[at].role == RAFT_STANDBY ? KBD_RAFT_STANDBY : KBD_RAFT_SPARE;
 	return true;

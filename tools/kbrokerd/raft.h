@@ -49,6 +49,7 @@ static inline u64 kbd_raft_id(s32 id, u32 life)
  *	@id for at least @silent_ms
  * @member: the log is an old copy; called for each other member that it names, before
  *	kbd_raft_start() returns -ESTALE
+ * @locate: the present address of a member, or NULL for the one that the log has; may be NULL
  * @log: write a line to the daemon's log
  */
 struct kbd_raft_ops {
@@ -58,6 +59,7 @@ struct kbd_raft_ops {
 	void (*lead)(void *arg, bool leads);
 	void (*silent)(void *arg, s32 id, u64 silent_ms);
 	void (*member)(void *arg, const char *address);
+	const char *(*locate)(void *arg, s32 id, u32 life);
 	void (*log)(void *arg, const char *text);
 };
 
@@ -147,12 +149,14 @@ int kbd_raft_remove(struct kbd_raft *log, s32 id, void (*done)(void *arg, int st
  * @id: node.id
  * @life: life of its directory
  * @address: address for other daemons; valid until the loop continues
+ * @joined_at: the address that the log has for it, valid as long
  * @role: its role
  */
 struct kbd_raft_member {
 	s32 id;
 	u32 life;
 	const char *address;
+	const char *joined_at;
 	enum kbd_raft_role role;
 };
 

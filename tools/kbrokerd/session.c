@@ -117,6 +117,14 @@ void kbd_session_applied(struct kbd_session *session, const struct kbd_touched *
 		add_dirty(session, touched->refs.ref[i].topic->id, touched->refs.ref[i].partition);
 }
 
+void kbd_session_set_address(struct kbd_session *session, const char *address)
+{
+	if (!strcmp(session->endpoint.address, address))
+		return;
+	snprintf(session->endpoint.address, sizeof(session->endpoint.address), "%s", address);
+	session->moved_ms = 1;
+}
+
 void kbd_session_event(struct kbd_session *session)
 {
 	session->event = true;
@@ -648,6 +656,21 @@ static void report_listeners(struct kbd_session *session)
 	ask(session, &buf);
 }
 
+/* Register again until the state has the broker's new address. It keeps its epoch and its leaderships. */
+static void ask_moved(struct kbd_session *session)
+{
+	const struct kbd_state *state = kbd_controller_state(session->ctl);
+	const struct kbd_member *member;
+
+	if (!session->moved_ms || session->now_ms < session->moved_ms || state->index < session->registered)
+		return;
+	member = kbd_member_find(state, session->kernel.id);
+	if (!member || !strcmp(member->address, session->endpoint.address))
+		return;
+	session->moved_ms = session->now_ms + ASK_AGAIN_MS;
+	ask_register(session);
+}
+
 static void ask_heartbeat(struct kbd_session *session)
 {
 	struct kbd_buf buf = { 0 };
@@ -981,6 +1004,7 @@ void kbd_session_tick(struct kbd_session *session, u64 now_ms)
 	report_listeners(session);
 	if (now_ms - session->asked_ms >= KBD_HEARTBEAT_MS)
 		ask_heartbeat(session);
+	ask_moved(session);
 	report_found(session);
 	tell_all(session);
 	report_tails(session);

@@ -136,6 +136,8 @@ struct kbd_session *kbd_session_new(const struct kbd_session_ops *ops, void *arg
 				    const struct kbd_controller *ctl,
 				    const struct kbd_endpoint *endpoint);
 void kbd_session_free(struct kbd_session *session);
+/** kbd_session_set_address() - change the IP address at which other brokers reach the broker */
+void kbd_session_set_address(struct kbd_session *session, const char *address);
 /** kbd_session_applied() - the state has changed; the next tick updates the kernel */
 void kbd_session_applied(struct kbd_session *session, const struct kbd_touched *touched);
 /** kbd_session_event() - the kernel has new requests, or some of its events were lost */

@@ -51,7 +51,8 @@ static int save(const char *dir, const char *name, const gnutls_datum_t *data, c
 static struct kt_creds *issue(struct kbd_tls *tls, const struct kbd_conf *conf, bool saves, char *why)
 {
 	char address[KBD_DAEMON_ADDRESS_MAX + 1], machine[HOST_NAME_MAX + 1] = "";
-	const char *const names[] = { kbd_host(conf->self.address, address), conf->endpoint.address,
+	const char *const names[] = { kbd_host(conf->self.address, address),
+				      kbd_is_wildcard(conf->endpoint.address) ? "" : conf->endpoint.address,
 				      conf->endpoint.host, machine, NULL };
 	struct kt_files files = files_of(&tls->conf);
 	struct kt_creds *creds = NULL;

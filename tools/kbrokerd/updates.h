@@ -89,6 +89,7 @@ struct found_report {
  * @ctl: the controller, for the cluster's state
  * @endpoint: the broker's addresses and rack
  * @routes: its listeners
+ * @moved_ms: from when on a change of its address may be registered; 0 if there never was one
  * @there: a broker was running at the last check
  * @kernel: its ids at that time
  * @epoch: broker epoch of its registration, or -1
@@ -145,6 +146,7 @@ struct kbd_session {
 	const struct kbd_controller *ctl;
 	struct kbd_endpoint endpoint;
 	struct kbd_routes routes;
+	u64 moved_ms;
 	bool there;
 	struct kbd_kernel kernel;
 	s64 epoch;

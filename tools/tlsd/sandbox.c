@@ -71,6 +71,13 @@ static int limit_writes(const char *const *dirs)
 	return err;
 }
 
+int kt_sandbox_read_only(void)
+{
+	int err = kt_sandbox_keep(0) ?: limit_writes(NULL);
+
+	return err == -EOPNOTSUPP ? 0 : err;
+}
+
 /* ---- system calls ---- */
 
 /* What all daemons may call. Some names exist only on other architectures. */

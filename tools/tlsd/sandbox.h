@@ -41,6 +41,13 @@ void kt_sandbox_prepare(void);
 int kt_sandbox_keep(uint32_t capabilities);
 
 /**
+ * kt_sandbox_read_only() - drop all capabilities and, with Landlock, the rights to change files and run programs
+ *
+ * Return: 0 or a negative errno.
+ */
+int kt_sandbox_read_only(void);
+
+/**
  * kt_sandbox_enter() - confine this process, which must have one thread
  *
  * Return: 0 or a negative errno.

@@ -12,8 +12,13 @@
 #include "tools/kbrokerd/conf.h"
 #include "tools/kbrokerd/tls_files.h"
 
-/* conf.c needs these three for daemon.conf alone. */
+/* conf.c needs these four for daemon.conf alone. */
 int kbd_address(const char *text, struct sockaddr_storage *address)
+{
+	abort();
+}
+
+bool kbd_is_address(const char *text)
 {
 	abort();
 }

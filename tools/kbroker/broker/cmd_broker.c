@@ -20,6 +20,7 @@
 #include "cluster/adopt.h"
 #include "cluster/daemon.h"
 #include "cluster/node_tls.h"
+#include "cluster/setup.h"
 #include "configs.h"
 #include "kbroker.h"
 #include "objects.h"
@@ -332,6 +333,15 @@ static int mount_devices(const char *name)
 	return ret;
 }
 
+static void explain_address(const char *daemon)
+{
+	char address[KBROKER_ADDRESS_MAX + 1];
+
+	kb_read_key(daemon, "daemon.conf", "broker.address", address, sizeof(address));
+	if (kb_try_listen(address, 0) == EADDRNOTAVAIL)
+		kb_remark(KBD_HINT_MOVED);
+}
+
 static int start_checked(const char *name, const char *daemon, struct kb_server_file *file)
 {
 	bool as_member = daemon && !kb_opt_has("listener"), advertised = kb_opt_has("advertised-listener");
@@ -377,6 +387,8 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 		ret = kb_op_finish(&nl, op, what);
 		free(what);
 	}
+	if (ret != KB_OK && as_member)
+		explain_address(daemon);
 	if (ret == KB_OK)
 		ret = mount_devices(name);
 	if (ret == KB_OK && !kb_opt_has("no-wait")) {

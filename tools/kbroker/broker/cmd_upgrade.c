@@ -272,16 +272,6 @@ static bool is_outdated(int pid)
 	return !strcmp(target + len - strlen(deleted), deleted);
 }
 
-/* whether systemd has started a process as kbrokerd.service */
-static bool is_unit(int pid)
-{
-	char *cgroup = kb_cgroup_of(pid);
-	bool found = strstr(cgroup, "/kbrokerd.service");
-
-	free(cgroup);
-	return found;
-}
-
 /* A daemon that returns within half a second does not cost its broker the leaderships. */
 static int restart_daemon(const char *dir)
 {
@@ -289,9 +279,6 @@ static int restart_daemon(const char *dir)
 
 	if (!pid || !is_outdated(pid))
 		return KB_OK;
-	if (is_unit(pid))
-		return system("systemctl restart kbrokerd.service") ?
-		       kb_fail(0, NULL, "cannot restart kbrokerd.service") : KB_OK;
 	return kb_daemon_restart(dir);
 }
 

@@ -49,6 +49,7 @@ static void take_listener(const struct kb_nl_msg *msg, void *arg)
 	}
 	restart->listeners = kb_realloc(restart->listeners,
 					(restart->listener_count + 1) * sizeof(*restart->listeners));
+	restart->listeners[restart->listener_count].id = kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_ID]);
 	restart->listeners[restart->listener_count].data = data;
 	restart->listeners[restart->listener_count++].len = len;
 }

@@ -14,6 +14,7 @@
  * @uid: its owner
  * @gid: its group
  * @listeners: one for each listener: its attributes as netlink encodes them
+ * @listeners.id: its present id
  * @listeners.data: attributes
  * @listeners.len: their bytes
  * @listener_count: how many
@@ -26,6 +27,7 @@ struct kb_restart {
 	uint32_t uid;
 	uint32_t gid;
 	struct {
+		uint32_t id;
 		void *data;
 		size_t len;
 	} *listeners;

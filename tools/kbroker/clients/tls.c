@@ -58,6 +58,15 @@ static int rouse_daemon(void)
 	return kb_daemon_run(argv, NULL) ? KB_REFUSED : KB_OK;
 }
 
+void kb_tls_renew(void)
+{
+	struct stat netns;
+	int pid = stat("/proc/self/ns/net", &netns) ? 0 : find_daemon(&netns);
+
+	if (pid)
+		kill(pid, SIGHUP);
+}
+
 /* ---- listeners ---- */
 
 /**

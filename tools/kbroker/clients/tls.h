@@ -28,5 +28,7 @@ int kb_tls_wait(struct kb_nl *nl, struct kb_tls_verdict *verdict);
 
 /** kb_tls_settle() - the same for all TLS listeners of a broker that was started; warns of each that is not open */
 void kb_tls_settle(struct kb_nl *nl);
+/** kb_tls_renew() - have the TLS daemon, if it runs, read the certificates now */
+void kb_tls_renew(void);
 
 #endif /* KBROKER_TOOL_TLS_H */

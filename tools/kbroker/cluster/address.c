@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Addresses of a cluster's nodes: this node's, and that of the node to join through. */
 #include <arpa/inet.h>
+#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <netdb.h>
@@ -10,6 +11,9 @@
 #include <unistd.h>
 
 #include "cluster/setup.h"
+
+/* Debian gives the name of the machine this address in /etc/hosts. */
+#define OWN_NAME_IP	"127.0.1.1"
 
 /* The local address for packets to @to. Connecting a datagram socket sends nothing. */
 static int own_address(const struct sockaddr *to, socklen_t len, char text[INET6_ADDRSTRLEN])
@@ -37,6 +41,97 @@ static int resolve(const char *host, const char *port, struct addrinfo **list)
 	return KB_OK;
 }
 
+/* Cut HOST, HOST:PORT or [HOST]:PORT down to HOST in lower case. KB_OK or KB_USAGE (reported) */
+static int split(char **text, int64_t *port)
+{
+	char *host = *text, *colon = strrchr(host, ':'), *at;
+	int ret = KB_OK;
+
+	if (colon && (strchr(host, ':') == colon || (*host == '[' && colon[-1] == ']'))) {
+		*colon = '\0';
+		ret = kb_arg_s64("port", colon + 1, 1, 65535, port);
+	}
+	for (at = host; *at && *at != '%'; at++)
+		*at = (char)tolower((unsigned char)*at);
+	at += strlen(at);
+	if (*host == '[' && at[-1] == ']') {
+		at[-1] = '\0';
+		++*text;
+	}
+	return ret;
+}
+
+/**
+ * kb_host_parse() - read the address or name of a node
+ * @what: the option or argument, for messages
+ * @text: HOST, HOST:PORT or [HOST]:PORT
+ * @host: gets HOST in one spelling, since daemons and listeners are compared as text
+ * @port: gets PORT, if there is one
+ *
+ * Return: KB_OK or KB_USAGE (reported).
+ */
+int kb_host_parse(const char *what, const char *text, char host[KB_HOST_PORT_SIZE], int64_t *port)
+{
+	char *copy = kb_strdup(text + strspn(text, " \t")), *name = copy;
+	size_t len = strlen(copy);
+	unsigned char parsed[16];
+	int family, ret;
+
+	/* Certificates have names without the dot of the root. */
+	while (len && strchr(" \t\r\n,.", copy[len - 1]))
+		copy[--len] = '\0';
+	ret = strchr(name, '/') ? KB_OK : split(&name, port);
+	family = strchr(name, ':') ? AF_INET6 : AF_INET;
+	if (inet_pton(family, name, parsed) == 1)
+		inet_ntop(family, parsed, host, KB_HOST_PORT_SIZE);
+	else if (kbd_is_name(name))
+		strcpy(host, name);
+	else if (ret == KB_OK)
+		ret = kb_usage("%s: '%s' is neither an IP address nor a host name of up to %d letters, digits, '-' and '.'",
+			       what, text, KBD_NAME_MAX);
+	if (ret == KB_OK && kbd_is_wildcard(host))
+		ret = kb_usage("%s: '%s' stands for all addresses; give one that other nodes can reach", what, text);
+	free(copy);
+	return ret;
+}
+
+/**
+ * kb_setup_take_host() - give this node an address or a name
+ * @setup: gets the name, and the address to listen on. For a name that is a wildcard, since its address may change.
+ * @host: from kb_host_parse()
+ *
+ * Return: KB_OK, or KB_REFUSED for an unknown name (reported).
+ */
+int kb_setup_take_host(struct kb_setup *setup, const char *host)
+{
+	int err = kbd_is_name(host) ? kbd_look_up(host, setup->address) : 0;
+
+	if (err)
+		return kb_fail(EHOSTUNREACH, "add the name to DNS, or to /etc/hosts of all nodes and clients",
+			       "cannot resolve '%s': %s", host, gai_strerror(err));
+	if (!kbd_is_name(host)) {
+		snprintf(setup->address, sizeof(setup->address), "%.*s", INET6_ADDRSTRLEN - 1, host);
+		return KB_OK;
+	}
+	strcpy(setup->name, host);
+	if (kbd_is_loopback(setup->address) && strcmp(setup->address, OWN_NAME_IP)) {
+		kb_remark("%s has the address %s here, so other machines cannot reach this node", host, setup->address);
+		return KB_OK;
+	}
+	if (!kbd_is_loopback(setup->address) && kb_try_listen(setup->address, 0) == EADDRNOTAVAIL)
+		kb_warn("%s has the address %s, which this machine does not have: other nodes will connect to that one",
+			host, setup->address);
+	strcpy(setup->address, strchr(setup->address, ':') ? "::" : "0.0.0.0");
+	kb_remark("a node with a name listens on all addresses of its machine");
+	return KB_OK;
+}
+
+/** kb_setup_host() - the name or address at which other nodes reach this one */
+const char *kb_setup_host(const struct kb_setup *setup)
+{
+	return setup->name[0] ? setup->name : setup->address;
+}
+
 /**
  * kb_setup_find_member() - find the daemon to join through
  * @setup: gets its address; and this node's own address, as that daemon sees it,
@@ -48,22 +143,13 @@ static int resolve(const char *host, const char *port, struct addrinfo **list)
  */
 int kb_setup_find_member(struct kb_setup *setup, const char *text)
 {
-	char *host = kb_strdup(text), *colon = strrchr(host, ':'), *port = NULL, *name = host;
-	char address[INET6_ADDRSTRLEN];
-	struct addrinfo *list;
+	char *host = kb_strdup(text), *name = host, address[INET6_ADDRSTRLEN];
 	int64_t number = KB_DAEMON_PORT;
-	int ret = KB_OK;
+	int ret = split(&name, &number);
+	struct addrinfo *list;
 
-	if (colon && (strchr(host, ':') == colon || (*host == '[' && colon[-1] == ']'))) {
-		*colon = '\0';
-		port = colon + 1;
-	}
-	if (*name == '[' && name[strlen(name) - 1] == ']') {
-		name[strlen(name) - 1] = '\0';
-		name++;
-	}
-	if (port)
-		ret = kb_arg_s64("port", port, 1, 65535, &number);
+	if (kbd_is_name(name))
+		kb_host_port(setup->member_name, sizeof(setup->member_name), name, number);
 	if (ret == KB_OK)
 		ret = resolve(name, "9094", &list);
 	if (ret == KB_OK) {
@@ -82,6 +168,23 @@ int kb_setup_find_member(struct kb_setup *setup, const char *text)
 	return ret;
 }
 
+/**
+ * kb_setup_try_name() - go on with the name of the daemon to join through, if the cluster may know it by that
+ * @setup: has that name, if one was given
+ * @failed: the daemon could not be asked at its IP address, which its certificate may lack
+ * @out: its answer otherwise
+ *
+ * Return: whether to ask again.
+ */
+bool kb_setup_try_name(struct kb_setup *setup, bool failed, const char *out)
+{
+	if (!setup->member_name[0] || (!failed && !strstr(out, setup->member_name)))
+		return false;
+	strcpy(setup->member, setup->member_name);
+	setup->member_name[0] = '\0';
+	return failed;
+}
+
 /** kb_no_address() - report that this node's address can't be found; KB_REFUSED */
 int kb_no_address(void)
 {
@@ -91,7 +194,7 @@ int kb_no_address(void)
 
 /**
  * kb_setup_find_address() - find the address at which other nodes reach this one
- * @setup: gets --address as the kernel writes it, else the address of the default route
+ * @setup: gets --address, else the address of the default route
  *
  * Return: KB_OK, KB_USAGE for an invalid --address, or KB_REFUSED if there is no
  * address (reported).
@@ -101,21 +204,15 @@ int kb_setup_find_address(struct kb_setup *setup)
 	/* 192.0.2.0/24 is reserved for documentation, so packets to it take the default route */
 	struct sockaddr_in away = { .sin_family = AF_INET, .sin_port = htons(9) };
 	const char *text = kb_opt_get("address");
-	static const unsigned char any[16];
-	unsigned char parsed[16] = { 0 };
-	int family;
+	char host[KB_HOST_PORT_SIZE];
+	int64_t port = 0;
 
-	if (text) {
-		family = strchr(text, ':') ? AF_INET6 : AF_INET;
-		if (inet_pton(family, text, parsed) != 1)
-			return kb_usage("--address: '%s' is neither an IPv4 nor an IPv6 address", text);
-		if (!memcmp(parsed, any, sizeof(any)))
-			return kb_usage("--address: '%s' stands for all addresses; give one that other nodes can reach",
-					text);
-		/* Others compare it as text: with the kernel's listeners, and with addresses of daemons. */
-		inet_ntop(family, parsed, setup->address, sizeof(setup->address));
-		return KB_OK;
-	}
+	if (text && kb_host_parse("--address", text, host, &port))
+		return KB_USAGE;
+	if (port)
+		return kb_usage("--address takes no port: give --port or --daemon-port");
+	if (text)
+		return kb_setup_take_host(setup, host);
 	inet_pton(AF_INET, "192.0.2.1", &away.sin_addr);
 	if (!setup->member[0] && own_address((struct sockaddr *)&away, sizeof(away), setup->address))
 		return kb_no_address();

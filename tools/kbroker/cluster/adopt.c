@@ -235,8 +235,7 @@ static int complete_member(struct kb_nl *nl, struct kb_setup *setup, const struc
 
 	ret = ret ?: start_broker(nl, &adoption->broker) ?: kb_setup_wait_member(setup) ?:
 	      kb_setup_find_listener(setup, &missing);
-	if (ret == KB_OK && missing)
-		ret = kb_setup_add_listener(setup);
+	ret = ret ?: kb_setup_finish_listener(setup, missing);
 	ret = ret ?: kb_adopt_dir_tidy(adoption->broker.dir);
 	if (ret == KB_OK)
 		remove_file(setup->dir, KB_ADOPT_JOURNAL);
@@ -289,6 +288,8 @@ static int resume_member(struct kb_nl *nl, struct kb_setup *setup, const struct 
 	setup->port = conf_number(setup, "broker.port");
 	setup->sasl = conf_number(setup, "broker.sasl");
 	setup->listener_tls = kb_node_listens_with_tls(setup->dir);
+	kb_read_key(setup->dir, "daemon.conf", "advertised", setup->name, sizeof(setup->name));
+	setup->name[strcspn(setup->name, ":")] = '\0';
 	kb_read_key(setup->dir, "daemon.conf", "broker.address", setup->address, sizeof(setup->address));
 	kb_read_key(setup->dir, "daemon.conf", "broker.user", setup->user, sizeof(setup->user));
 	kb_node_tls_read(setup->dir, &setup->tls);

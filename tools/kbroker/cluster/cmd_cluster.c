@@ -190,6 +190,8 @@ const struct kb_cmd kb_cmds_cluster[] = {
 	{ "status", NULL, "show the brokers and daemons of the cluster", kb_cluster_daemon_opts, kb_cluster_status },
 	{ "token", NULL, "print the command with which another machine joins the cluster", kb_cluster_daemon_opts,
 	  kb_cluster_token },
+	{ "address", "HOST...", "give this node a new address or name, or several nodes with ID=HOST",
+	  kb_cluster_address_opts, kb_cluster_address },
 	{ "rekey", NULL, "replace the token of a node that is stopped", kb_cluster_rekey_opts, kb_cluster_rekey },
 	{ "start", NULL, "start this node's daemon and broker, as after a boot", kb_cluster_start_opts,
 	  kb_cluster_start },

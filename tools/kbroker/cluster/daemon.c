@@ -27,6 +27,9 @@
 #define PAUSE_US	100000
 #define OUT_MAX		(1 << 20)
 
+#define HINT_MAJORITY \
+	"a majority of the cluster's daemons must be running: check the other nodes; if their addresses have changed, see 'kbroker cluster address'"
+
 char *kb_daemon_dir_of(const char *broker)
 {
 	return kb_asprintf("%s/%s", KBD_DIR, broker);
@@ -250,7 +253,7 @@ int kb_answer_refused(struct kb_answer *answer, const char *what)
 	uint32_t refused = kbd_u32(&answer->msg.attr[KBD_A_ERROR]);
 
 	kb_fail((int)refused,
-		refused == ENOTCONN ? "a majority of the cluster's daemons must be running: check the other nodes" :
+		refused == ENOTCONN ? HINT_MAJORITY :
 		refused == EPROTO ? "another node, which has the controller, runs an older version: upgrade it first" :
 		NULL, "%s: %s", what, kbd_text(&answer->msg.attr[KBD_A_MESSAGE]));
 	kb_answer_free(answer);

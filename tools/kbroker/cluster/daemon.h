@@ -71,6 +71,7 @@ int kb_daemon_pid(const char *dir);
 /* cluster_*.c: commands of "cluster" */
 extern const struct kb_opt kb_cluster_init_opts[];
 extern const struct kb_opt kb_cluster_join_opts[];
+extern const struct kb_opt kb_cluster_address_opts[];
 extern const struct kb_opt kb_cluster_daemon_opts[];
 extern const struct kb_opt kb_cluster_recover_opts[];
 extern const struct kb_opt kb_cluster_rekey_opts[];
@@ -84,6 +85,7 @@ extern const struct kb_opt kb_cluster_elect_opts[];
 extern const struct kb_opt kb_cluster_tls_opts[];
 int kb_cluster_init(int argc, char **argv);
 int kb_cluster_join(int argc, char **argv);
+int kb_cluster_address(int argc, char **argv);
 int kb_cluster_token(int argc, char **argv);
 int kb_cluster_rekey(int argc, char **argv);
 int kb_cluster_start(int argc, char **argv);

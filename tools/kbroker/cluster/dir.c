@@ -17,7 +17,7 @@
 /* Files of a daemon's directory, in the order in which they are removed */
 static const char *const names[] = { "daemon.conf", "secret", "pid", "socket", "log", "joined", "raft",
 				     NEW_SECRET, KBD_TLS_CONF, KBD_TLS_NODE, KBD_TLS_AUTHORITY,
-				     KB_ADOPT_JOURNAL };
+				     KBD_ADDRESSES, KBD_ADDRESSES_CONF, KB_ADOPT_JOURNAL };
 
 /* Also takes copies that somebody has kept, like "log.1" */
 static bool is_daemons(const char *name)
@@ -82,7 +82,7 @@ int kb_daemon_dir_make(const char *path)
 /**
  * kb_daemon_address() - where other daemons reach a daemon
  * @dir: its directory
- * @address: gets "ADDRESS:PORT", or "" if the directory is none of a daemon
+ * @address: gets "HOST:PORT", or "" if the directory is none of a daemon
  */
 void kb_daemon_address(const char *dir, char address[KB_HOST_PORT_SIZE])
 {
@@ -136,6 +136,56 @@ int kb_daemon_file_rename(const char *dir, const char *from, const char *to)
 	return ret;
 }
 
+static bool has_key(const char *line, const char *const pairs[])
+{
+	size_t len;
+
+	line += strspn(line, " \t\xef\xbb\xbf");
+	len = strcspn(line, " \t=");
+	for (; *pairs; pairs += 2)
+		if (strlen(*pairs) == len && !strncmp(line, *pairs, len))
+			return true;
+	return false;
+}
+
+/**
+ * kb_daemon_conf_set() - change lines KEY=VALUE of a file, all or none, and keep the others
+ * @dir: the daemon's directory
+ * @name: the file, which may be missing
+ * @pairs: keys and values in turn, up to a NULL; the value "" removes the key
+ *
+ * Return: KB_OK or KB_REFUSED (reported).
+ */
+int kb_daemon_conf_set(const char *dir, const char *name, const char *const pairs[])
+{
+	char *path = kb_asprintf("%s/%s", dir, name), *new = kb_asprintf("%s.new", name), *line = NULL, *text = NULL;
+	size_t room = 0, len;
+	FILE *out = open_memstream(&text, &len), *in = fopen(path, "re");
+	int err = in || errno == ENOENT ? 0 : errno, ret;
+
+	if (!out)
+		abort();
+	while (in && getline(&line, &room, in) >= 0)
+		if (!has_key(line, pairs))
+			fprintf(out, "%s%s", line, strchr(line, '\n') ? "" : "\n");
+	if (in) {
+		err = feof(in) ? 0 : errno;
+		fclose(in);
+	}
+	for (; *pairs; pairs += 2)
+		if (*pairs[1])
+			fprintf(out, "%s=%s\n", pairs[0], pairs[1]);
+	if (fclose(out))
+		err = errno;
+	ret = err ? kb_fail(err, NULL, "cannot read %s: %s", path, strerror(err)) :
+	      kb_daemon_file_write(dir, new, text) ?: kb_daemon_file_rename(dir, new, name);
+	free(text);
+	free(line);
+	free(new);
+	free(path);
+	return ret;
+}
+
 /**
  * kb_setup_write_secret() - write the cluster's secret to the daemon's directory, or replace it
  * @setup: has both
@@ -173,6 +223,20 @@ static char *broker_conf(const struct kb_setup *setup)
 			   setup->data_only ? "broker.data.only=1\n" : "");
 }
 
+/* The lines about what other daemons and clients connect to, if that is not where the node listens */
+static char *host_conf(const struct kb_setup *setup)
+{
+	const char *host = setup->host[0] || setup->witness ? setup->host : setup->name;
+	char *clients = !*host ? kb_strdup("") : kb_asprintf("broker.host=%s\nbroker.host.port=%" PRId64 "\n", host,
+							     setup->host[0] ? setup->host_port : setup->port), *both;
+
+	if (!setup->name[0])
+		return clients;
+	both = kb_asprintf("%sadvertised=%s:%" PRId64 "\n", clients, setup->name, setup->daemon_port);
+	free(clients);
+	return both;
+}
+
 /**
  * kb_setup_write_conf() - write daemon.conf to the daemon's directory
  * @setup: complete setup, with a running broker
@@ -186,8 +250,7 @@ int kb_setup_write_conf(const struct kb_setup *setup)
 
 	kb_host_port(daemon, sizeof(daemon), setup->address, setup->daemon_port);
 	kbr_base64_print(setup->token.cluster, KB_UUID_SIZE, cluster);
-	host = setup->host[0] ? kb_asprintf("broker.host=%s\nbroker.host.port=%u\n", setup->host, setup->host_port) :
-	       kb_strdup("");
+	host = host_conf(setup);
 	text = kb_asprintf("# written by \"kbroker cluster\"; see kbrokerd(8)\ncluster.id=%s\nnode.id=%" PRId64
 			   "\nlisten=%s\n%s%s%s%s%s%s%s%s", cluster, setup->id, daemon, broker, host,
 			   kb_opt_get("rack") ? "rack=" : "", kb_opt_get("rack") ? kb_opt_get("rack") : "",

@@ -23,7 +23,7 @@
 	{ "dir", 'd', "DIR", \
 	  "directory of the broker's logs, unless the broker is running (default: /var/lib/kbroker)" }, \
 	{ "id", 0, "N", "node.id, unless the broker is running" }, \
-	{ "address", 0, "ADDRESS", "IPv4 or IPv6 address at which the other nodes reach this one" }, \
+	{ "address", 0, "HOST", "host name or IP address at which the other nodes reach this one" }, \
 	{ "port", 0, "N", "port of the broker's listener (default: 9092)" }, \
 	{ "daemon-port", 0, "N", "port of the daemon (default: 9094)" }, \
 	{ "listener-user", 0, "USER", "user that Kafka clients act as (default: the broker's owner)" }, \
@@ -149,12 +149,14 @@ static int ask_cluster(struct kb_setup *setup)
 	status = kb_daemon_run(argv, &out);
 	if (status < 0)
 		ret = KB_REFUSED;
+	else if (kb_setup_try_name(setup, status, out))
+		ret = ask_cluster(setup);
 	else if (status)
 		ret = kb_fail(ECONNREFUSED, join_hint(setup),
 			      "cannot join the cluster: %.*s", (int)strcspn(out, "\n"), out);
 	else if (setup->id < 0)
 		setup->id = free_id(out);
-	if (ret == KB_OK)
+	if (!status)
 		kb_setup_find_login(setup, out);
 	free(out);
 	free(tls);
@@ -215,8 +217,8 @@ static int check_new(const struct kb_setup *setup)
 		ret = kb_fail(EEXIST, "run it again", "'kbroker cluster init' has not finished on this node");
 	else if (!access(path, F_OK))
 		ret = kb_fail(EEXIST, kb_daemon_pid(setup->dir) ?
-			      "'kbroker cluster status' shows the cluster, 'kbroker cluster leave' leaves it" :
-			      "'kbroker cluster start' starts this node's daemon; if its disk was lost, remove this file's directory and join again",
+			      "'kbroker cluster status' shows the cluster, 'kbroker cluster address' changes the node's address, 'kbroker cluster leave' leaves the cluster" :
+			      "'kbroker cluster start' starts this node, 'kbroker cluster address' does so at a new address; if its disk was lost, remove this file's directory and join again",
 			      "this node already belongs to a cluster: %s exists", path);
 	free(path);
 	return ret;

@@ -84,13 +84,17 @@ static void take_listener(const struct kb_nl_msg *msg, void *arg)
  */
 int kb_setup_add_listener(const struct kb_setup *setup)
 {
-	char listener[KB_HOST_PORT_SIZE];
+	char listener[KB_HOST_PORT_SIZE], public[KB_HOST_PORT_SIZE];
 	char *certificate = kb_node_tls_file(setup->dir, &setup->tls);
-	const char *argv[16] = { "kbroker", "--broker", kb_broker_name(), "listener", "add", listener };
+	const char *argv[20] = { "kbroker", "--broker", kb_broker_name(), "listener", "add", listener };
 	unsigned int n = 6;
 	int ret;
 
 	kb_host_port(listener, sizeof(listener), setup->address, setup->port);
+	if (setup->name[0]) {
+		argv[n++] = "--advertised-listener";
+		argv[n++] = kb_host_port(public, sizeof(public), setup->name, setup->port);
+	}
 	if (setup->sasl)
 		argv[n++] = "--sasl";
 	if (setup->listener_tls) {
@@ -110,6 +114,41 @@ int kb_setup_add_listener(const struct kb_setup *setup)
 }
 
 /**
+ * kb_setup_finish_listener() - complete the listener of a broker that has become a member
+ * @setup: the node
+ * @missing: from kb_setup_find_listener(). A listener that is there tells clients the node's name from now on.
+ *
+ * Return: KB_OK, or the exit status of what failed (reported).
+ */
+int kb_setup_finish_listener(const struct kb_setup *setup, bool missing)
+{
+	if (missing)
+		return kb_setup_add_listener(setup);
+	return setup->name[0] && !setup->witness ? kb_listeners_follow(setup, setup->address, "") : KB_OK;
+}
+
+/** kb_try_listen() - 0 if this machine can listen on an IP address and a port (0: any), else an errno */
+int kb_try_listen(const char *ip, int64_t port)
+{
+	struct addrinfo hints = { .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM };
+	struct addrinfo *at;
+	char service[24];
+	int fd, err = 0;
+
+	snprintf(service, sizeof(service), "%" PRId64, port);
+	if (getaddrinfo(ip, service, &hints, &at))
+		return EINVAL;
+	fd = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof(int)) ||
+	    bind(fd, at->ai_addr, at->ai_addrlen) || listen(fd, 1))
+		err = errno;
+	if (fd >= 0)
+		close(fd);
+	freeaddrinfo(at);
+	return err;
+}
+
+/**
  * kb_setup_try_listener() - check that the broker will be able to listen
  * @setup: address and port
  *
@@ -119,23 +158,10 @@ int kb_setup_add_listener(const struct kb_setup *setup)
  */
 int kb_setup_try_listener(const struct kb_setup *setup)
 {
-	struct addrinfo hints = { .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM };
-	char port[16], listener[KB_HOST_PORT_SIZE];
-	struct addrinfo *at;
-	int fd, err;
+	int err = kb_try_listen(setup->address, setup->port);
+	char listener[KB_HOST_PORT_SIZE];
 
 	kb_host_port(listener, sizeof(listener), setup->address, setup->port);
-	snprintf(port, sizeof(port), "%" PRId64, setup->port);
-	err = getaddrinfo(setup->address, port, &hints, &at);
-	if (err)
-		return kb_fail(EINVAL, NULL, "cannot listen on %s: %s", listener, gai_strerror(err));
-	fd = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof(int)) ||
-	    bind(fd, at->ai_addr, at->ai_addrlen) || listen(fd, 1))
-		err = errno;
-	if (fd >= 0)
-		close(fd);
-	freeaddrinfo(at);
 	return err ? kb_fail(err, NULL, "cannot listen on %s: %s", listener, strerror(err)) : KB_OK;
 }
 
@@ -157,7 +183,7 @@ int kb_setup_find_listener(struct kb_setup *setup, bool *missing)
 	int ret;
 
 	*missing = false;
-	if (kb_nl_open(&nl))
+	if ((setup->name[0] && kb_listeners_follow(setup, setup->address, NULL)) || kb_nl_open(&nl))
 		return KB_REFUSED;
 	ret = kb_nl_call(&nl, kb_nl_request(&nl, KBROKER_CMD_LISTENER_GET, NLM_F_DUMP), take_listener, &at);
 	if (ret)

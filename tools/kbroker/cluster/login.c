@@ -28,6 +28,9 @@ void kb_setup_find_login(struct kb_setup *setup, const char *lines)
 		others = true;
 		if (answered && strcmp(state, "alive"))
 			continue;
+		/* The first node may know its name only as 127.0.1.1. */
+		if (kbd_is_loopback(host) && strncmp(setup->member, "127.", 4))
+			kbd_look_up(kbd_host(setup->member, at), host);
 		kb_host_port(at, sizeof(at), host, port);
 		out = NULL;
 		if (!kb_daemon_run(argv, &out)) {

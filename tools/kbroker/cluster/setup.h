@@ -12,13 +12,14 @@
 #include "base/base64.h"
 #include "cluster/daemon.h"
 #include "cluster/node_tls.h"
+#include "kbrokerd/hosts.h"
 #include "kbrokerd/secret.h"
 
 /* The usual port of a daemon */
 #define KB_DAEMON_PORT		9094
 #define KB_UUID_SIZE		16
-/* "[ADDRESS]:PORT" and the NUL */
-#define KB_HOST_PORT_SIZE	(INET6_ADDRSTRLEN + 8)
+/* "HOST:PORT" and the NUL */
+#define KB_HOST_PORT_SIZE	(KBD_DAEMON_ADDRESS_MAX + 1)
 #define KB_USER_SIZE		64
 /* Time between two checks while waiting */
 #define KB_STEP_NS		100000000L
@@ -26,7 +27,8 @@
 /**
  * struct kb_setup - the node being set up
  * @dir: the daemon's directory, malloc()ed
- * @address: this node's address as text, "" until it is known
+ * @address: IP address on which this node listens, "" until it is known
+ * @name: host name by which others reach it, "" if they use @address
  * @port: port of the broker, 1 to 65535
  * @daemon_port: port of the daemon, 1 to 65535
  * @id: node.id, -1 until it is known
@@ -40,6 +42,7 @@
  * @listener_tls: the listener has TLS
  * @tls: TLS between the nodes
  * @member: "ADDRESS:PORT" of the daemon through which it joins, "" for a new cluster
+ * @member_name: its "NAME:PORT" if a name was given and is still to be tried, else ""
  * @token: what a node needs to join
  * @token.cluster: UUID of the cluster
  * @token.secret: its secret
@@ -49,6 +52,7 @@
 struct kb_setup {
 	char *dir;
 	char address[INET6_ADDRSTRLEN];
+	char name[KB_HOST_PORT_SIZE];
 	int64_t port;
 	int64_t daemon_port;
 	int64_t id;
@@ -62,6 +66,7 @@ struct kb_setup {
 	bool listener_tls;
 	struct kb_node_tls tls;
 	char member[KB_HOST_PORT_SIZE];
+	char member_name[KB_HOST_PORT_SIZE];
 	struct {
 		unsigned char cluster[KB_UUID_SIZE];
 		unsigned char secret[KBD_SECRET_SIZE];
@@ -110,7 +115,11 @@ void kb_setup_print_join(const struct kb_setup *setup);
 
 /* address.c */
 int kb_setup_find_member(struct kb_setup *setup, const char *text);
+bool kb_setup_try_name(struct kb_setup *setup, bool failed, const char *out);
 int kb_no_address(void);
+int kb_host_parse(const char *what, const char *text, char host[KB_HOST_PORT_SIZE], int64_t *port);
+int kb_setup_take_host(struct kb_setup *setup, const char *host);
+const char *kb_setup_host(const struct kb_setup *setup);
 int kb_setup_find_address(struct kb_setup *setup);
 
 /* broker.c */
@@ -123,9 +132,14 @@ int kb_setup_check_logs(const struct kb_setup *setup);
 int kb_setup_start_broker(const struct kb_setup *setup);
 void kb_setup_stop_broker(void);
 
+/* relisten.c */
+int kb_listeners_follow(const struct kb_setup *node, const char *old_ip, const char *old_host);
+
 /* listener.c */
+int kb_try_listen(const char *ip, int64_t port);
 int kb_setup_try_listener(const struct kb_setup *setup);
 int kb_setup_add_listener(const struct kb_setup *setup);
+int kb_setup_finish_listener(const struct kb_setup *setup, bool missing);
 int kb_setup_find_listener(struct kb_setup *setup, bool *missing);
 
 /* dir.c */
@@ -133,6 +147,7 @@ int kb_daemon_dir_make(const char *path);
 void kb_daemon_dir_remove(const char *dir, bool log);
 int kb_daemon_file_write(const char *dir, const char *name, const char *text);
 int kb_daemon_file_rename(const char *dir, const char *from, const char *to);
+int kb_daemon_conf_set(const char *dir, const char *name, const char *const pairs[]);
 void kb_daemon_address(const char *dir, char address[KB_HOST_PORT_SIZE]);
 int kb_setup_write_secret(const struct kb_setup *setup);
 int kb_setup_write_conf(const struct kb_setup *setup);
@@ -141,5 +156,8 @@ int kb_setup_write_conf(const struct kb_setup *setup);
 int kb_daemon_start(const char *dir);
 int kb_daemon_stop(const char *dir);
 int kb_daemon_restart(const char *dir);
+bool kb_daemon_is_unit(int pid);
+char *kb_node_config(const char *name);
+int kb_node_start(const char *dir);
 
 #endif /* KBROKER_TOOL_CLUSTER_SETUP_H */

@@ -9,11 +9,14 @@
 #include <unistd.h>
 
 #include "broker/config_file.h"
+#include "broker/container.h"
 #include "cluster/setup.h"
 #include "kbrokerd/rpc.h"
 
 /* The broker of kbroker.service */
 #define SERVICE_BROKER	"kbroker"
+#define UNIT_IN_USE \
+	"exec 2>/dev/null; systemctl -q is-enabled %s || systemctl is-active %s | grep -qE '^(activ|failed)'"
 
 const struct kb_opt kb_cluster_start_opts[] = {
 	{ "config", 0, "FILE", "the broker's configuration file (default: that of kbroker.service, for its broker)" },
@@ -79,6 +82,35 @@ int kb_daemon_stop(const char *dir)
 	return ret;
 }
 
+/** kb_daemon_is_unit() - has systemd started the process @pid as kbrokerd.service? */
+bool kb_daemon_is_unit(int pid)
+{
+	char *cgroup = kb_cgroup_of(pid);
+	bool found = strstr(cgroup, "/kbrokerd.service");
+
+	free(cgroup);
+	return found;
+}
+
+static int restart_unit(const char *unit)
+{
+	char *command = kb_asprintf("systemctl restart %s", unit);
+	int ret = system(command) ? kb_fail(0, NULL, "cannot restart %s", unit) : KB_OK;
+
+	free(command);
+	return ret;
+}
+
+/* Is @unit in charge of the node in @dir? It is if it is enabled, or was started and not stopped, even if it failed. */
+static bool has_unit(const char *dir, const char *unit)
+{
+	char *command = kb_asprintf(UNIT_IN_USE, unit, unit);
+	bool has = !strcmp(dir, KBD_DIR "/" SERVICE_BROKER) && !access("/run/systemd/system", F_OK) && !system(command);
+
+	free(command);
+	return has;
+}
+
 /**
  * kb_daemon_restart() - replace a daemon that runs by the installed one
  * @dir: its directory
@@ -87,15 +119,23 @@ int kb_daemon_stop(const char *dir)
  */
 int kb_daemon_restart(const char *dir)
 {
-	int next, ret = end_daemon(dir, &next);
+	int next, ret;
 
+	if (kb_daemon_is_unit(kb_daemon_pid(dir)))
+		return restart_unit("kbrokerd.service");
+	ret = end_daemon(dir, &next);
 	return ret == KB_OK && !next ? kb_daemon_start(dir) : ret;
 }
 
-/* Without its file a broker may serve clients that the file keeps out. Return: a path to be freed, or NULL. */
-static char *find_config(const char *name)
+/**
+ * kb_node_config() - the configuration file of a node's broker, without which it may serve clients that it should not
+ * @name: the broker
+ *
+ * Return: a path to be freed, or NULL.
+ */
+char *kb_node_config(const char *name)
 {
-	if (kb_opt_has("config"))
+	if (kb_opt_known("config") && kb_opt_has("config"))
 		return kb_full_path(kb_opt_get("config"));
 	if (kb_opt_has("daemon-dir") || strcmp(name, SERVICE_BROKER) ||
 	    (access(KB_SERVICE_FILE, F_OK) && errno == ENOENT))
@@ -104,7 +144,7 @@ static char *find_config(const char *name)
 }
 
 /* Start the broker with the directory that it had when this node joined the cluster; a witness has none. */
-static int start_broker(const char *daemon)
+static int start_broker(const char *daemon, bool by_unit)
 {
 	char name[KBROKER_BROKER_NAME_MAX + 1], dir[PATH_MAX], *file;
 	struct kb_running running;
@@ -117,13 +157,30 @@ static int start_broker(const char *daemon)
 	kb_running_get(name, &running);
 	if (running.found)
 		return KB_OK;
-	file = find_config(name);
+	if (by_unit && has_unit(daemon, "kbroker.service"))
+		return restart_unit("kbroker.service");
+	file = kb_node_config(name);
 	ret = kb_run_self((const char *const[]){
 		"kbroker", "broker", "start", "--name", name, "--dir", dir, "--daemon-dir", daemon,
 		file ? "--config" : NULL, file, NULL
 	});
 	free(file);
 	return ret;
+}
+
+/**
+ * kb_node_start() - start a node's daemon and broker unless they run, through systemd if that is in charge of them
+ * @dir: the daemon's directory
+ *
+ * Return: KB_OK, or the exit status of what failed (reported).
+ */
+int kb_node_start(const char *dir)
+{
+	int ret = KB_OK;
+
+	if (!kb_daemon_pid(dir))
+		ret = has_unit(dir, "kbrokerd.service") ? restart_unit("kbrokerd.service") : kb_daemon_start(dir);
+	return ret ?: start_broker(dir, true);
 }
 
 /** kb_cluster_start() - "cluster start" */
@@ -140,7 +197,7 @@ int kb_cluster_start(int argc, char **argv)
 			kb_note("the daemon of %s is already running", dir);
 		else
 			ret = kb_daemon_start(dir);
-		broker = kb_opt_has("no-broker") ? KB_OK : start_broker(dir);
+		broker = kb_opt_has("no-broker") ? KB_OK : start_broker(dir, false);
 		if (ret == KB_OK)
 			ret = broker;
 	}

@@ -80,9 +80,9 @@ void kb_setup_print_join(const struct kb_setup *setup)
 
 	kbr_base64_print(&setup->token, sizeof(setup->token), token);
 	if (setup->daemon_port == KB_DAEMON_PORT)
-		snprintf(at, sizeof(at), "%s", setup->address);
+		snprintf(at, sizeof(at), "%s", kb_setup_host(setup));
 	else
-		kb_host_port(at, sizeof(at), setup->address, setup->daemon_port);
+		kb_host_port(at, sizeof(at), kb_setup_host(setup), setup->daemon_port);
 	printf("kbroker cluster join %s%s", at, setup->sasl ? " --sasl" : "");
 	print_tls(setup);
 	printf(" --token %s\n", token);
@@ -95,21 +95,6 @@ static int read_secret(const char *dir, unsigned char secret[KBD_SECRET_SIZE])
 
 	free(path);
 	return err ? kb_fail(err, err == EACCES ? "run this as root" : NULL, "%s", why) : KB_OK;
-}
-
-/* "ADDRESS:PORT" or "[ADDRESS]:PORT" into @setup */
-static void split_address(char *text, struct kb_setup *setup)
-{
-	char *colon = strrchr(text, ':');
-
-	if (!colon)
-		return;
-	*colon = '\0';
-	setup->daemon_port = atoi(colon + 1);
-	if (*text == '[')
-		text++;
-	text[strcspn(text, "]")] = '\0';
-	snprintf(setup->address, sizeof(setup->address), "%.*s", INET6_ADDRSTRLEN - 1, text);
 }
 
 static int read_token(struct kb_setup *setup)
@@ -139,7 +124,8 @@ int kb_cluster_token(int argc, char **argv)
 	setup.sasl = atoi(sasl);
 	kb_node_tls_read(setup.dir, &setup.tls);
 	setup.listener_tls = kb_node_listens_with_tls(setup.dir);
-	split_address(listen, &setup);
+	kbd_host(listen, setup.name);
+	setup.daemon_port = kbd_port(listen);
 	ret = read_token(&setup);
 	if (ret == KB_OK) {
 		kb_setup_print_join(&setup);
