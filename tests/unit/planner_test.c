@@ -28,17 +28,9 @@ static int below(int limit)
 	return tap_random_below(limit);
 }
 
-/* The seeds count up from $KBROKER_SEED, or from 1. $KBROKER_PLANNER_SCALE multiplies their number. */
 static void for_clusters(int count, void (*test)(void))
 {
-	const char *first = getenv("KBROKER_SEED"), *scale = getenv("KBROKER_PLANNER_SCALE");
-	unsigned long long seed = first ? strtoull(first, NULL, 0) : 1;
-
-	for (count *= scale ? atoi(scale) : 1; count > 0; count--, seed++) {
-		tap_seed(seed);
-		tap_context("seed %llu", seed);
-		test();
-	}
+	tap_for_seeds(count, test);
 	if (second_plans)
 		printf("# %d of %d clusters needed a second plan\n", second_plans, plans);
 	plans = 0;
@@ -604,7 +596,7 @@ static void scales(void)
 	large("one of 50 brokers leaves", KBD_PLAN_REPAIR, 50, 1, 100);
 	large("49 brokers become 50", KBD_PLAN_EVEN, 49, 1, 10);
 	large("25 brokers become 50", KBD_PLAN_EVEN, 25, 1, 100);
-	if (!getenv("KBROKER_PLANNER_SCALE"))
+	if (!getenv("KBROKER_SCALE"))
 		return;
 	large("40 become 50, in 3 racks", KBD_PLAN_EVEN, 40, 3, 1000);
 	large("40 become 50, in 4 racks", KBD_PLAN_EVEN, 40, 4, 50);

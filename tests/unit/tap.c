@@ -17,7 +17,7 @@ static const struct tap_case * const tap_tables[] = {
 	random_cases, partitioner_cases, properties_cases, proof_cases, scram_cases, quota_cases, share_table_cases,
 	decide_cases, encode_cases, state_cases,
 	controller_cases, session_cases, library_cases, wire_cases, proto_cases, group_record_cases, group_wire_cases,
-	regex_cases, acl_cases, consumer_record_cases, planner_cases,
+	regex_cases, acl_cases, consumer_record_cases, planner_cases, moves_cases,
 	txn_record_cases,
 	voters_cases, listeners_cases, when_cases, principal_cases,
 };
@@ -84,6 +84,18 @@ uint64_t tap_random(void)
 void tap_seed(uint64_t seed)
 {
 	tap_state = seed;
+}
+
+void tap_for_seeds(int count, void (*test)(void))
+{
+	const char *first = getenv("KBROKER_SEED"), *scale = getenv("KBROKER_SCALE");
+	unsigned long long seed = first ? strtoull(first, NULL, 0) : 1;
+
+	for (count *= scale ? atoi(scale) : 1; count > 0; count--, seed++) {
+		tap_seed(seed);
+		tap_context("seed %llu", seed);
+		test();
+	}
 }
 
 uint64_t tap_random_below(uint64_t below)

@@ -44,6 +44,7 @@ extern const struct tap_case principal_cases[];
 extern const struct tap_case quota_cases[];
 extern const struct tap_case share_table_cases[];
 extern const struct tap_case planner_cases[];
+extern const struct tap_case moves_cases[];
 extern const struct tap_case decide_cases[];
 extern const struct tap_case encode_cases[];
 extern const struct tap_case state_cases[];
@@ -78,6 +79,8 @@ bool tap_bytes(const char *file, int line, const char *what, const void *got, si
 uint64_t tap_random(void);
 /* Numbers that are the same in each run, for the rest of the case */
 void tap_seed(uint64_t seed);
+/* Runs @test with @count seeds, or $KBROKER_SCALE times as many; they count up from $KBROKER_SEED, or from 1 */
+void tap_for_seeds(int count, void (*test)(void));
 /* 0 .. below - 1 */
 uint64_t tap_random_below(uint64_t below);
 
