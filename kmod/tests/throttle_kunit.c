@@ -212,10 +212,38 @@ static void kbr_throttle_test_waits(struct kunit *test)
 	kbr_thr_end(&tt);
 }
 
+/* The rate of a move holds for the replica that it adds, and not for one that has fallen behind. */
+static void kbr_throttle_test_move(struct kunit *test)
+{
+	struct kbr_replica_state state = {
+		.leader = 1,
+		.partition_epoch = 1,
+		.replicas = { 3, { 1, 2, 3 } },
+		.isr = { 1, { 1 } },
+		.adding = BIT(1),
+		.move_rate = KBR_THR_RATE,
+	};
+	struct kbr_thr_test tt;
+	struct kbr_refusal why;
+
+	kbr_thr_begin(test, &tt);
+	WRITE_ONCE(tt.ts->server.broker->config.leader_throttle_rate, KBR_THROTTLE_NONE);
+	KUNIT_EXPECT_EQ(test, kbr_replica_apply(tt.part, &state, &why), 0);
+	KUNIT_EXPECT_GT(test, kbr_thr_fetch(&tt, 2, 0), 0);
+	KUNIT_EXPECT_EQ(test, kbr_thr_fetch(&tt, 2, 0), 0);
+	KUNIT_EXPECT_GT(test, kbr_thr_fetch(&tt, 3, 0), 0);
+	state.partition_epoch++;
+	state.move_rate = 0;
+	KUNIT_EXPECT_EQ(test, kbr_replica_apply(tt.part, &state, &why), 0);
+	KUNIT_EXPECT_GT(test, kbr_thr_fetch(&tt, 2, 0), 0);
+	kbr_thr_end(&tt);
+}
+
 static struct kunit_case kbr_throttle_cases[] = {
 	KUNIT_CASE(kbr_throttle_test_rate),
 	KUNIT_CASE(kbr_throttle_test_leader),
 	KUNIT_CASE(kbr_throttle_test_waits),
+	KUNIT_CASE(kbr_throttle_test_move),
 	{}
 };
 

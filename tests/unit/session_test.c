@@ -363,8 +363,9 @@ static void daemon_voters(void *arg, struct kbd_set *voters)
 }
 
 static const struct kbd_session_ops session_ops = {
-	kernel_look, kernel_known, kernel_requests, kernel_busy, kernel_tell, daemon_ask,
-	daemon_forget, fake_log, kernel_kept, daemon_controller, NULL, daemon_voters, NULL,
+	.look = kernel_look, .known = kernel_known, .requests = kernel_requests, .busy = kernel_busy,
+	.tell = kernel_tell, .ask = daemon_ask, .forget = daemon_forget, .log = fake_log, .kept = kernel_kept,
+	.controller = daemon_controller, .voters = daemon_voters,
 };
 
 /* @ms pass in steps of 50; whatever is under way arrives in each. */

@@ -50,6 +50,7 @@ extern const struct tap_case encode_cases[];
 extern const struct tap_case state_cases[];
 extern const struct tap_case controller_cases[];
 extern const struct tap_case session_cases[];
+extern const struct tap_case goals_cases[];
 extern const struct tap_case voters_cases[];
 extern const struct tap_case listeners_cases[];
 extern const struct tap_case when_cases[];

@@ -1373,8 +1373,10 @@ static void apply_reassign(struct apply *apply)
 	before = topic->partition[number].replicas;
 	refusal = kbd_partition_reassign(&topic->partition[number], &apply->state->brokers,
 					 &target, apply->state->level);
-	if (refusal == KBD_OK && apply->state->level >= KBD_GOALS_LEVEL) {
-		topic->partition[number].flags = KBD_PART_PINNED;
+	if (refusal == KBD_OK)
+		topic->partition[number].flags = 0;
+	if ((refusal == KBD_OK || refusal == KBD_NOTHING) && apply->state->level >= KBD_GOALS_LEVEL) {
+		topic->partition[number].flags |= KBD_PART_PINNED;
 		topic->partition[number].wanted.count = 0;
 	}
 	if (refusal == KBD_OK)

@@ -180,6 +180,7 @@ struct kbd_forecast *kbd_forecast_new(const struct kbd_state *state, const struc
 		cast->partition[at] = (struct kbd_plan_partition) {
 			.topic = walk.topic,
 			.transactions = !strcmp(walk.ref.topic->name, KBD_TXN_TOPIC),
+			.pinned = part->flags & KBD_PART_PINNED,
 			.factor = kbd_aims_factor(aims, walk.ref.topic, part),
 			.leader = part->leader,
 			.bytes = kbd_sizes_partition(sizes, &walk.ref),

@@ -221,7 +221,7 @@ static bool plan_is_due(const struct round *round)
 	if (!tend->cast)
 		return true;
 	if (tend->cast->plan.moves)
-		return age_ms >= PLAN_MS;
+		return age_ms >= PLAN_MS && !tend->cast->plan.batch;
 	return (round->survey.repairs || tend->skipped) && age_ms >= tend->pause_ms;
 }
 
@@ -275,6 +275,24 @@ static bool fits(const struct round *round, const struct kbd_partition *part, co
 	return true;
 }
 
+/* Has a disk that is to get a copy filled up since the planner saw it? */
+static bool overfills(const struct round *round, const struct kbd_partition *part, const struct kbd_move *move)
+{
+	const struct kbd_tend *tend = round->tend;
+	int i;
+
+	for (i = 0; round->now_ms - tend->planned_ms >= PLAN_MS && i < move->to.count; i++) {
+		const struct kbd_disk *disk = kbd_sizes_disk(&tend->sizes, move->to.id[i]);
+		u64 coming = round->survey.in[kbd_broker_place(round->state, move->to.id[i])].bytes +
+			     kbd_sizes_partition(&tend->sizes, &move->ref);
+
+		if (disk && disk->size && !kbd_set_has(&part->replicas, move->to.id[i]) &&
+		    disk->free < coming + disk->size / 100 * (100 - KBD_PLAN_FULL_PERCENT))
+			return true;
+	}
+	return false;
+}
+
 /* Return: false if the move has to wait for others, and stays in the plan. */
 static bool begin_move(struct round *round, const struct kbd_plan_move *planned)
 {
@@ -288,7 +306,7 @@ static bool begin_move(struct round *round, const struct kbd_plan_move *planned)
 	if (part && !fits(round, part, &move.to, bytes))
 		return false;
 	if (!part || part->leader == KBD_NO_BROKER || !kbd_set_equal(&move.from, kbd_goals_replicas(part)) ||
-	    !kbd_goals_can_move(round->state, part, &move.to)) {
+	    !kbd_goals_can_move(round->state, part, &move.to) || overfills(round, part, &move)) {
 		tend->skipped = true;
 		return true;
 	}
@@ -304,11 +322,15 @@ static bool begin_move(struct round *round, const struct kbd_plan_move *planned)
 static void begin_moves(struct round *round)
 {
 	struct kbd_plan *plan = &round->tend->cast->plan;
-	u32 kept = 0, i;
+	u32 kept = 0, batch = 0, i;
 
-	for (i = 0; i < plan->moves; i++)
-		if (i - kept == ROUND_MOVES || !begin_move(round, &plan->move[i]))
-			plan->move[kept++] = plan->move[i];
+	for (i = 0; i < plan->moves; i++) {
+		if (i - kept < ROUND_MOVES && begin_move(round, &plan->move[i]))
+			continue;
+		plan->move[kept++] = plan->move[i];
+		batch += i < plan->batch;
+	}
+	plan->batch = batch;
 	plan->moves = kept;
 }
 

@@ -1,0 +1,709 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * The rules for goals and healing, one at a time, on a controller with brokers that the test plays. A second
+ * controller starts from a snapshot before each entry, and must come to the same state.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "controller.h"
+#include "goals.h"
+#include "tap.h"
+
+#define NODES		8
+#define QUEUED_MAX	128
+#define GIB		(1ULL << 30)
+#define OFFSETS		"__consumer_offsets"
+#define SET(...)	(&(struct kbd_set) { sizeof((s32[]) { __VA_ARGS__ }) / sizeof(s32), { __VA_ARGS__ } })
+#define GOAL(...)	wish(KBD_GOAL, &(struct wish) { .kind = __VA_ARGS__ })
+#define PLAN(...)	wish(KBD_PLAN, &(struct wish) { .kind = __VA_ARGS__ })
+
+struct wish {
+	u8 kind;
+	bool off;
+	s32 node;
+	const char *topic;
+	u16 factor;
+	u64 rate;
+	u64 after;
+	const struct kbd_set *to;
+};
+
+static struct world {
+	struct kbd_controller *ctl;
+	const struct kbd_state *state;
+	struct kbd_buf queue[QUEUED_MAX];
+	u64 token[QUEUED_MAX];
+	unsigned int queued;
+	u64 now;
+	struct kbd_buf reply;
+	struct kbd_message answer;
+	struct {
+		bool alive;
+		bool daemon;
+		bool full;
+		s64 epoch;
+	} node[NODES];
+	u64 bytes;		/* of each partition */
+	bool frozen;		/* no replica catches up */
+	bool outvoted;
+	unsigned int reports;
+} w;
+
+static int on_propose(void *arg, const void *entry, size_t len, u64 token)
+{
+	(void)arg;
+	w.token[w.queued] = token;
+	kbd_copy(&w.queue[w.queued++], entry, len);
+	return 0;
+}
+
+static void on_reply(void *arg, u64 call, const void *data, size_t len)
+{
+	char why[KBD_WHY_SIZE];
+
+	(void)arg;
+	(void)call;
+	kbd_copy(&w.reply, data, len);
+	expect_eq(kbd_decode(&w.answer, w.reply.data, len, why), 0);
+}
+
+static void on_applied(void *arg, u64 index, const struct kbd_touched *touched)
+{
+	(void)arg;
+	(void)touched;
+	expect(index);
+}
+
+static void on_random(void *arg, void *buf, size_t len)
+{
+	(void)arg;
+	while (len--)
+		((u8 *)buf)[len] = tap_random();
+}
+
+static void on_log(void *arg, const char *text)
+{
+	(void)arg;
+	expect(!strchr(text, '\n'));
+}
+
+static bool on_has_daemon(void *arg, s32 id)
+{
+	(void)arg;
+	return w.node[id].daemon;
+}
+
+static bool on_dismiss(void *arg, s32 id)
+{
+	(void)arg;
+	expect(!kbd_member_find(w.state, id));
+	w.node[id].daemon = w.outvoted;
+	return !w.outvoted;
+}
+
+static const struct kbd_controller_ops ops = {
+	.propose = on_propose, .reply = on_reply, .applied = on_applied, .random = on_random, .log = on_log,
+	.has_daemon = on_has_daemon, .dismiss = on_dismiss,
+};
+
+static void apply(const struct kbd_buf *entry, u64 token)
+{
+	struct kbd_buf ours = { 0 }, theirs = { 0 };
+	struct kbd_result result;
+	struct kbd_state *other;
+	struct kbd_message msg;
+
+	kbd_state_save(w.state, &ours);
+	other = kbd_state_load(ours.data, ours.len, result.text);
+	expect_eq(kbd_controller_apply(w.ctl, w.state->index + 1, entry->data, entry->len, token, w.now), 0);
+	if (expect(other) && !kbd_decode(&msg, entry->data, entry->len, result.text)) {
+		kbd_apply(other, w.state->index, &msg, &result);
+		kbd_state_save(other, &theirs);
+		kbd_state_save(w.state, &ours);
+		expect_bytes(theirs.data, theirs.len, ours.data, ours.len);
+	}
+	kbd_state_free(other);
+	kbd_buf_free(&ours);
+	kbd_buf_free(&theirs);
+}
+
+static void commit(void)
+{
+	unsigned int i;
+
+	for (i = 0; i < w.queued; i++) {
+		apply(&w.queue[i], w.token[i]);
+		kbd_buf_free(&w.queue[i]);
+	}
+	w.queued = 0;
+}
+
+/* Return: the errno of the answer. */
+static int ask(struct kbd_buf *buf)
+{
+	kbd_controller_rpc(w.ctl, 1, buf->data, buf->len, w.now);
+	if (buf->data[1] == KBD_PLAN)
+		kbd_controller_tick(w.ctl, w.now);
+	commit();
+	kbd_buf_free(buf);
+	return kbd_u32(&w.answer.attr[KBD_A_ERROR]);
+}
+
+static bool says(const char *words)
+{
+	return strstr(kbd_text(&w.answer.attr[KBD_A_MESSAGE]), words);
+}
+
+/* ---- the brokers ---- */
+
+static void begin_as(struct kbd_buf *buf, enum kbd_kind kind, s32 id)
+{
+	size_t nest;
+
+	kbd_begin(buf, kind);
+	nest = kbd_nest(buf, KBD_A_PEER);
+	kbd_put_u32(buf, KBROKER_A_PEER_ID, id);
+	kbd_put_u64(buf, KBROKER_A_PEER_EPOCH, w.node[id].epoch);
+	kbd_nest_end(buf, nest);
+}
+
+/* A report has two messages. */
+static void report(s32 id)
+{
+	const struct kbd_partition *part;
+	struct kbd_walk walk = { 0 };
+	struct kbd_buf buf = { 0 };
+	size_t nest;
+	int last;
+
+	for (last = 0; last < 2; last++) {
+		kbd_begin(&buf, KBD_SIZES);
+		nest = kbd_nest(&buf, KBD_A_NODE);
+		kbd_put_u32(&buf, KBD_NODE_ID, id);
+		kbd_put_u64(&buf, KBD_NODE_DISK_SIZE, 1000 * GIB);
+		kbd_put_u64(&buf, KBD_NODE_DISK_FREE, (w.node[id].full ? 100 : 900) * GIB);
+		kbd_nest_end(&buf, nest);
+		while (!last && (part = kbd_state_walk(w.state, &walk)))
+			if (kbd_set_has(&part->isr, id))
+				kbd_move_put(&buf, &(struct kbd_move) { .ref = walk.ref, .bytes = w.bytes });
+		kbd_put_u64(&buf, KBD_A_INDEX, last);
+		kbd_put_u8(&buf, KBD_A_LAST, last);
+		expect_eq(ask(&buf), 0);
+	}
+	w.reports++;
+}
+
+static void catch_up(const struct kbd_ref *ref, s32 id)
+{
+	const struct kbd_partition *part = &ref->topic->partition[ref->partition];
+	u8 epochs[KBD_REPLICAS_MAX][8] = { 0 };
+	struct kbd_set isr = part->isr;
+	struct kbd_buf buf = { 0 };
+	int i;
+
+	if (part->leader == KBD_NO_BROKER || !kbd_set_has(&part->replicas, id) || !kbd_set_add(&isr, id))
+		return;
+	for (i = 0; i < isr.count; i++)
+		epochs[i][7] = w.node[isr.id[i]].epoch;
+	begin_as(&buf, KBD_REQUEST, part->leader);
+	kbd_put_u8(&buf, KBROKER_A_REQUEST_KIND, KBROKER_REQUEST_KIND_ISR);
+	kbd_put_text(&buf, KBROKER_A_REQUEST_TOPIC, ref->topic->name);
+	kbd_put_u32(&buf, KBROKER_A_REQUEST_PARTITION, ref->partition);
+	kbd_put_u32(&buf, KBROKER_A_REQUEST_LEADER_EPOCH, part->leader_epoch);
+	kbd_put_u32(&buf, KBROKER_A_REQUEST_PARTITION_EPOCH, part->partition_epoch);
+	kbd_put_set(&buf, KBROKER_A_REQUEST_ISR, &isr);
+	kbd_put(&buf, KBROKER_A_REQUEST_ISR_EPOCHS, epochs, 8 * isr.count);
+	expect_eq(ask(&buf), 0);
+}
+
+static void live(s32 id)
+{
+	struct kbd_walk walk = { 0 };
+	struct kbd_buf buf = { 0 };
+
+	begin_as(&buf, KBD_HEARTBEAT, id);
+	kbd_put_u64(&buf, KBD_A_INDEX, w.state->index);
+	if (ask(&buf))
+		return;
+	if (w.answer.attr[KBD_A_PROGRESS].data)
+		report(id);
+	while (!w.frozen && kbd_state_walk(w.state, &walk))
+		catch_up(&walk.ref, id);
+}
+
+static void pass(unsigned int seconds)
+{
+	u64 end = w.now + 1000 * seconds;
+	s32 id;
+
+	while (w.now < end) {
+		w.now += 250;
+		for (id = 1; id < NODES; id++)
+			if (w.node[id].alive)
+				live(id);
+		kbd_controller_tick(w.ctl, w.now);
+		commit();
+	}
+}
+
+static void put_cluster(struct kbd_buf *buf, s32 id)
+{
+	u8 uuid[KBD_UUID_SIZE] = { 1 };
+	size_t nest = kbd_nest(buf, KBD_A_CLUSTER);
+
+	kbd_put(buf, KBROKER_A_CLUSTER_CLUSTER_ID, uuid, sizeof(uuid));
+	uuid[1] = id;
+	kbd_put(buf, KBROKER_A_CLUSTER_DIRECTORY_ID, uuid, sizeof(uuid));
+	on_random(NULL, uuid, sizeof(uuid));
+	kbd_put(buf, KBROKER_A_CLUSTER_INCARNATION, uuid, sizeof(uuid));
+	kbd_nest_end(buf, nest);
+}
+
+static int boot(s32 id, const char *rack)
+{
+	struct kbd_buf buf = { 0 };
+	size_t nest, peer;
+	int err;
+
+	kbd_begin(&buf, KBD_REGISTER);
+	nest = kbd_nest(&buf, KBD_A_BROKER);
+	put_cluster(&buf, id);
+	peer = kbd_nest(&buf, KBD_A_PEER);
+	kbd_put_u32(&buf, KBROKER_A_PEER_ID, id);
+	kbd_put_text(&buf, KBROKER_A_PEER_RACK, rack);
+	kbd_nest_end(&buf, peer);
+	kbd_nest_end(&buf, nest);
+	err = ask(&buf);
+	if (err)
+		return err;
+	w.node[id].epoch = kbd_u64(&w.answer.attr[KBD_A_EPOCH]);
+	w.node[id].alive = true;
+	w.node[id].daemon = true;
+	live(id);
+	return 0;
+}
+
+/* ---- the operator ---- */
+
+static void set_level(enum kbd_kind kind, u32 level)
+{
+	struct kbd_buf buf = { 0 };
+
+	kbd_begin(&buf, kind);
+	put_cluster(&buf, 0);
+	kbd_put_u32(&buf, KBD_A_LEVEL, level);
+	expect_eq(ask(&buf), 0);
+}
+
+static void begin(u32 level, int nodes)
+{
+	w = (struct world) { .ctl = kbd_controller_new(&ops, NULL, NULL), .now = 1000000, .bytes = GIB };
+	w.state = kbd_controller_state(w.ctl);
+	kbd_controller_lead(w.ctl, true, w.now);
+	set_level(KBD_INIT, level);
+	while (nodes)
+		boot(nodes--, "");
+}
+
+static void end(void)
+{
+	kbd_controller_free(w.ctl);
+	kbd_buf_free(&w.reply);
+}
+
+static struct kbd_topic *create(const char *name, u32 partitions, u16 factor, const char *minimum)
+{
+	struct kbd_buf buf = { 0 };
+	size_t nest;
+
+	kbd_begin(&buf, KBD_REQUEST);
+	kbd_put_u8(&buf, KBROKER_A_REQUEST_KIND, KBROKER_REQUEST_KIND_TOPIC_NEW);
+	kbd_put_text(&buf, KBROKER_A_REQUEST_TOPIC, name);
+	kbd_put_u32(&buf, KBROKER_A_REQUEST_PARTITIONS, partitions);
+	kbd_put_u16(&buf, KBROKER_A_REQUEST_REPLICATION_FACTOR, factor);
+	if (minimum) {
+		nest = kbd_nest(&buf, KBROKER_A_REQUEST_CONFIG);
+		kbd_put_text(&buf, KBROKER_A_CONFIG_NAME, "min.insync.replicas");
+		kbd_put_text(&buf, KBROKER_A_CONFIG_VALUE, minimum);
+		kbd_nest_end(&buf, nest);
+	}
+	expect_eq(ask(&buf), 0);
+	return kbd_topic_find(w.state, name);
+}
+
+static int reassign(const char *name, u32 number, const struct kbd_set *to)
+{
+	struct kbd_buf buf = { 0 };
+	size_t nest;
+
+	kbd_begin(&buf, KBD_REASSIGN);
+	nest = kbd_nest(&buf, KBD_A_REPLICA);
+	kbd_put_text(&buf, KBROKER_A_REPLICA_TOPIC, name);
+	kbd_put_u32(&buf, KBROKER_A_REPLICA_PARTITION, number);
+	kbd_put_set(&buf, KBROKER_A_REPLICA_REPLICAS, to);
+	kbd_nest_end(&buf, nest);
+	return ask(&buf);
+}
+
+static int wish(enum kbd_kind kind, const struct wish *goal)
+{
+	struct kbd_buf buf = { 0 };
+	size_t nest;
+
+	kbd_begin(&buf, kind);
+	nest = kbd_nest(&buf, KBD_A_GOAL);
+	kbd_put_u8(&buf, KBD_GOAL_KIND, goal->kind);
+	kbd_put_u8(&buf, KBD_GOAL_OFF, goal->off);
+	kbd_put_u32(&buf, KBD_GOAL_NODE, goal->node);
+	kbd_put_text(&buf, KBD_GOAL_TOPIC, goal->topic ?: "");
+	kbd_put_u16(&buf, KBD_GOAL_FACTOR, goal->factor);
+	if (goal->rate)
+		kbd_put_u64(&buf, KBD_GOAL_RATE, goal->rate);
+	if (goal->after)
+		kbd_put_u64(&buf, KBD_GOAL_AFTER, goal->after);
+	kbd_nest_end(&buf, nest);
+	if (goal->to)
+		kbd_move_put(&buf, &(struct kbd_move) { .ref.topic = w.state->by_name[0], .to = *goal->to });
+	return ask(&buf);
+}
+
+/* How many attributes of @type the progress has */
+static unsigned int listed(u16 type)
+{
+	struct kbd_buf buf = { 0 };
+	unsigned int count = 0;
+	struct kbd_attr attr;
+	size_t pos = 0;
+
+	kbd_begin(&buf, KBD_PROGRESS);
+	expect_eq(ask(&buf), 0);
+	while (kbd_each(w.answer.body, w.answer.len, &pos, &attr))
+		count += attr.type == type;
+	return count;
+}
+
+static u64 bytes_left(void)
+{
+	struct kbd_attr attr[KBD_PROGRESS_END];
+
+	kbd_open(&w.answer.attr[KBD_A_PROGRESS], attr, KBD_PROGRESS_END);
+	return kbd_u64(&attr[KBD_PROGRESS_BYTES]);
+}
+
+static unsigned int replicas(s32 id)
+{
+	return kbd_member_find(w.state, id)->replicas.count;
+}
+
+static unsigned int leaders(s32 id)
+{
+	const struct kbd_partition *part;
+	struct kbd_walk walk = { 0 };
+	unsigned int count = 0;
+
+	while ((part = kbd_state_walk(w.state, &walk)))
+		count += part->leader == id;
+	return count;
+}
+
+/* An upgraded cluster with an empty fourth node */
+static void begin_uneven(void)
+{
+	begin(KBD_GOALS_LEVEL - 1, 3);
+	create("t", 12, 3, NULL);
+	expect_eq(GOAL(KBD_TO_REBALANCE), EOPNOTSUPP);
+	set_level(KBD_UPGRADE, KBD_GOALS_LEVEL);
+	boot(4, "");
+}
+
+/* ---- cases ---- */
+
+static void upgraded(void)
+{
+	struct kbd_topic *offsets;
+
+	begin_uneven();
+	offsets = create(OFFSETS, 4, 1, NULL);
+	w.node[1].alive = false;
+	pass(1000);
+	expect(replicas(4) == 1 && offsets->factor == 1);
+	expect_eq(w.reports, 0);
+	expect_eq(GOAL(KBD_TO_HEAL), 0);
+	pass(30);
+	expect_eq(replicas(1), 1);
+	expect(listed(KBD_A_MESSAGE) && says(OFFSETS));
+	end();
+}
+
+static void rebalance(void)
+{
+	u64 index;
+
+	begin_uneven();
+	index = w.state->index;
+	expect_eq(PLAN(KBD_TO_REBALANCE), EINPROGRESS);
+	w.now += 100;
+	for (s32 id = 1; id <= 4; id++)
+		live(id);
+	expect_eq(PLAN(KBD_TO_REBALANCE), 0);
+	expect_eq(bytes_left(), 9 * GIB);
+	expect_eq(w.state->index, index);
+	w.frozen = true;
+	expect_eq(GOAL(KBD_TO_REBALANCE, .rate = 1000), 0);
+	pass(5);
+	expect_eq(listed(KBD_A_MOVE), 2);
+	expect_eq(bytes_left(), 9 * GIB);
+	kbd_controller_lead(w.ctl, true, w.now);
+	pass(100);
+	expect(listed(KBD_A_MOVE) == 2 && says("--rate"));
+	expect_eq(w.state->goals.rate, 1000);
+	w.frozen = false;
+	pass(10);
+	expect_eq(listed(KBD_A_GOAL), 0);
+	expect(replicas(4) == 9 && leaders(4) == 3);
+	expect_eq(w.state->goals.rate, KBD_MOVE_RATE);
+	w.reports = 0;
+	index = w.state->index;
+	pass(60);
+	expect(!w.reports && w.state->index == index);
+	end();
+}
+
+static void cancel(void)
+{
+	begin_uneven();
+	w.frozen = true;
+	w.bytes = 1000;
+	GOAL(KBD_TO_REBALANCE, .rate = GIB);
+	pass(2);
+	expect_eq(listed(KBD_A_MOVE), 9);
+	expect_eq(GOAL(KBD_TO_REBALANCE, .off = true), 0);
+	expect_eq(w.state->goals.cancelled, w.state->index);
+	expect_eq(w.state->goals.rate, KBD_MOVE_RATE);
+	pass(5);
+	expect_eq(replicas(4), 0);
+	expect_eq(GOAL(KBD_TO_REBALANCE, .off = true), ENOENT);
+	end();
+}
+
+static void list(void)
+{
+	struct kbd_ref ref = { 0 };
+	struct kbd_partition *part;
+
+	begin(KBD_LEVEL, 2);
+	GOAL(KBD_TO_HEAL, .off = true);
+	ref.topic = create("t", 1, 2, NULL);
+	part = ref.topic->partition;
+	boot(3, "");
+	expect_eq(GOAL(KBD_TO_MOVE, .to = SET(3, 4)), EHOSTUNREACH);
+	expect_eq(GOAL(KBD_TO_MOVE, .to = SET(3, 3)), EINVAL);
+	boot(4, "");
+	w.frozen = true;
+	expect_eq(GOAL(KBD_TO_MOVE, .to = SET(3, 4)), 0);
+	w.node[1].alive = false;
+	pass(5);
+	expect(kbd_partition_is_paced(part) && listed(KBD_A_GOAL));
+	catch_up(&ref, 3);
+	GOAL(KBD_TO_REBALANCE, .off = true);
+	expect_eq(part->isr.count, 2);
+	w.frozen = false;
+	for (int again = 0; again < 2; again++) {
+		GOAL(KBD_TO_MOVE, .to = SET(4, 3));
+		pass(5);
+		expect(kbd_set_equal(&part->replicas, SET(4, 3)) && part->leader == 4 && !listed(KBD_A_GOAL));
+	}
+	end();
+}
+
+static void leave(void)
+{
+	begin(KBD_LEVEL, 4);
+	create("t", 8, 3, NULL);
+	w.frozen = true;
+	expect_eq(GOAL(KBD_TO_LEAVE, .node = 4), 0);
+	expect_eq(GOAL(KBD_TO_LEAVE, .node = 3), ENOLINK);
+	create("u", 8, 3, NULL);
+	expect_eq(replicas(4), 6);
+	expect_eq(reassign("u", 0, SET(4)), EHOSTUNREACH);
+	pass(3);
+	expect_eq(GOAL(KBD_TO_REBALANCE, .off = true), ENOENT);
+	expect(listed(KBD_A_MOVE));
+	expect_eq(GOAL(KBD_TO_LEAVE, .node = 4, .off = true), 0);
+	expect_eq(listed(KBD_A_MOVE), 0);
+	w.frozen = false;
+	w.outvoted = true;
+	GOAL(KBD_TO_LEAVE, .node = 4);
+	pass(10);
+	expect(listed(KBD_A_GOAL) && says("majority"));
+	expect_eq(GOAL(KBD_TO_LEAVE, .node = 4), 0);
+	w.outvoted = false;
+	pass(1);
+	expect(!listed(KBD_A_GOAL) && !w.node[4].daemon);
+	expect_eq(boot(4, ""), EIDRM);
+	w.node[4].daemon = true;
+	pass(1);
+	expect_eq(boot(4, ""), 0);
+	w.node[1].alive = false;
+	GOAL(KBD_TO_LEAVE, .node = 1);
+	pass(20);
+	expect(!w.node[1].daemon && replicas(4) == 16);
+	end();
+}
+
+static void factor(void)
+{
+	struct kbd_topic *topic, *own;
+
+	begin(KBD_LEVEL, 5);
+	topic = create("t", 5, 1, NULL);
+	own = create("own", 5, 3, "2");
+	expect_eq(GOAL(KBD_TO_REPLICATE, .topic = "t", .factor = 6), ENOLINK);
+	expect_eq(GOAL(KBD_TO_REPLICATE, .topic = "own", .factor = 1), EINVAL);
+	expect_eq(GOAL(KBD_TO_REPLICATE, .topic = "none", .factor = 1), ENOENT);
+	w.frozen = true;
+	GOAL(KBD_TO_REBALANCE, .factor = 5);
+	pass(5);
+	expect(listed(KBD_A_MOVE) && topic->partition[0].min_isr == 1);
+	w.frozen = false;
+	pass(10);
+	expect(topic->factor == 5 && topic->partition[0].min_isr == 3);
+	expect(own->factor == 5 && own->partition[0].min_isr == 2);
+	expect_eq(GOAL(KBD_TO_REPLICATE, .topic = "t", .factor = 2), 0);
+	pass(5);
+	expect(topic->factor == 2 && topic->partition[4].replicas.count == 2 && !topic->configs);
+	expect_eq(listed(KBD_A_GOAL), 0);
+	end();
+}
+
+static void internal(void)
+{
+	struct kbd_topic *topic;
+	s32 id;
+
+	begin(KBD_LEVEL, 1);
+	topic = create(OFFSETS, 8, 1, NULL);
+	for (id = 2; id <= 4; id++) {
+		boot(id, "");
+		pass(15);
+		expect_eq(topic->factor, id < 3 ? id : 3);
+		expect(leaders(id) >= 2);
+	}
+	expect_eq(topic->partition[0].min_isr, 2);
+	for (id = 1; id <= 3; id++) {
+		expect_eq(GOAL(KBD_TO_LEAVE, .node = id), 0);
+		pass(15);
+		expect(topic->factor == 4 - id && !w.node[id].daemon);
+	}
+	expect_eq(topic->partition[0].min_isr, 1);
+	expect_eq(GOAL(KBD_TO_LEAVE, .node = 4), EBUSY);
+	end();
+}
+
+static void heal(void)
+{
+	begin(KBD_LEVEL, 4);
+	create("t", 8, 3, NULL);
+	w.node[4].alive = false;
+	pass(890);
+	expect_eq(replicas(4), 6);
+	kbd_controller_lead(w.ctl, true, w.now);
+	w.node[1].full = true;
+	pass(20);
+	expect(replicas(1) == 6 && replicas(4) == 2 && listed(KBD_A_MESSAGE));
+	w.node[1].full = false;
+	pass(40);
+	expect_eq(replicas(4), 0);
+	boot(4, "");
+	pass(15);
+	expect(replicas(4) == 6 && leaders(4) == 2 && !kbd_goals_flags(w.state, 4));
+	end();
+}
+
+static void outage(void)
+{
+	static const char *const racks[] = { "a", "b", "c" };
+	s32 id;
+
+	begin(KBD_LEVEL, 0);
+	for (id = 1; id <= 6; id++)
+		boot(id, racks[id % 3]);
+	create("t", 12, 3, NULL);
+	expect_eq(GOAL(KBD_TO_HEAL, .after = 10), EINVAL);
+	GOAL(KBD_TO_HEAL, .after = 5000);
+	w.node[1].alive = false;
+	w.node[2].alive = false;
+	pass(30);
+	expect(!w.reports && listed(KBD_A_MESSAGE) && says("several"));
+	w.node[4].alive = false;
+	pass(1);
+	w.node[2].alive = true;
+	pass(30);
+	expect_eq(replicas(1) + replicas(4), 0);
+	end();
+}
+
+static void pinned(void)
+{
+	struct kbd_topic *topic;
+	u32 i;
+
+	begin(KBD_LEVEL, 2);
+	topic = create("t", 6, 1, NULL);
+	for (i = 0; i < topic->partitions; i++)
+		reassign("t", i, SET(1));
+	boot(3, "");
+	pass(15);
+	expect(replicas(1) == 6 && !kbd_goals_flags(w.state, 3));
+	GOAL(KBD_TO_REBALANCE);
+	pass(10);
+	expect_eq(replicas(1), 2);
+	end();
+}
+
+static void maintenance(void)
+{
+	begin(KBD_LEVEL, 4);
+	create("t", 8, 3, NULL);
+	create("single", 4, 1, NULL);
+	GOAL(KBD_TO_HEAL, .after = 1000);
+	expect_eq(GOAL(KBD_TO_MAINTAIN, .node = 7), ENOENT);
+	GOAL(KBD_TO_MAINTAIN, .node = 1);
+	create("later", 4, 4, NULL);
+	expect_eq(leaders(1), 1);
+	w.node[1].alive = false;
+	pass(20);
+	boot(1, "");
+	pass(310);
+	expect(replicas(1) == 11 && leaders(1) == 1);
+	GOAL(KBD_TO_MAINTAIN, .node = 1, .off = true);
+	expect_eq(leaders(1), 4);
+	/* It also gets back what it catches up with only afterwards. */
+	GOAL(KBD_TO_MAINTAIN, .node = 1);
+	w.frozen = true;
+	boot(1, "");
+	GOAL(KBD_TO_MAINTAIN, .node = 1, .off = true);
+	pass(2);
+	w.frozen = false;
+	pass(300);
+	expect_eq(leaders(1), 4);
+	end();
+}
+
+const struct tap_case goals_cases[] = {
+	{ "goals: an upgraded cluster moves nothing until healing is on", upgraded },
+	{ "goals: a rebalance makes a few large moves at a time, and its rate ends with it", rebalance },
+	{ "goals: small moves run together, and can be cancelled", cancel },
+	{ "goals: a listed move is made, and its cancellation costs no in-sync replica", list },
+	{ "goals: living and dead nodes leave, and can join again", leave },
+	{ "goals: a default minimum follows the factor once the replicas are in sync", factor },
+	{ "goals: internal topics grow and shrink with the cluster", internal },
+	{ "goals: healing waits, spares full disks, and takes a node back", heal },
+	{ "goals: healing replaces a rack, but no nodes of several", outage },
+	{ "goals: a newcomer gets nothing that the operator has placed", pinned },
+	{ "goals: a node in maintenance leads only what no other can", maintenance },
+	{ }
+};
