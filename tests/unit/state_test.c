@@ -1208,6 +1208,42 @@ static void test_recover(void)
 	end(&world);
 }
 
+/* The adoption passes through a snapshot, and the broker's log counts although its end is not known. */
+static void test_adopt(void)
+{
+	struct kbd_buf buf = { 0 };
+	struct kbd_topic *topic;
+	struct world world;
+	size_t nest, inner;
+
+	topic_three(&world);
+	expect_eq(bare(&world, KBD_ADOPT), EINVAL);
+	expect(kbd_topic_find(world.state, "logs"));
+	end(&world);
+
+	begin(&world);
+	kbd_begin(&buf, KBD_ADOPT);
+	kbd_put_u32(&buf, KBD_A_EPOCH_FLOOR, 5000);
+	nest = kbd_nest(&buf, KBD_A_TOPIC);
+	inner = kbd_nest(&buf, KBROKER_A_TOPIC_CONFIG);
+	kbd_put_text(&buf, KBROKER_A_CONFIG_NAME, "retention.ms");
+	kbd_put_text(&buf, KBROKER_A_CONFIG_VALUE, "-1");
+	kbd_nest_end(&buf, inner);
+	kbd_nest_end(&buf, nest);
+	run(&world, &buf);
+	kbd_buf_free(&buf);
+	start(&world, 1, 0, -1);
+	found(&world, 1, 6, true, -1, -1, false);
+	found(&world, 1, 7, false, -1, -1, true);
+	unfence(&world, 1);
+	topic = kbd_topic_find(world.state, "logs");
+	expect(topic && topic->partition[0].leader == 1 && topic->partition[0].leader_epoch > 5000);
+	expect(topic && kbd_topic_config(topic, "retention.ms"));
+	expect_eq(world.state->deletions, 1);
+	expect(kbd_broker_find(&world.state->brokers, 1)->epoch > 1000);
+	end(&world);
+}
+
 /* One whole log of three may lack what the other two had acknowledged. */
 static void test_recover_missing(void)
 {
@@ -1650,6 +1686,7 @@ const struct tap_case state_cases[] = {
 	{ "state: configs of all brokers", test_defaults },
 	{ "state: after a recovery the log that goes furthest leads", test_recover },
 	{ "state: after a recovery no log leads that may lack records", test_recover_missing },
+	{ "state: a new cluster adopts the topics of a broker", test_adopt },
 	{ "state: a deleted topic comes back", test_undelete },
 	{ "state: only who has the records of a deleted topic leads it", test_undelete_holders },
 	{ "state: a replica that was being added does not come back with its topic", test_undelete_moving },

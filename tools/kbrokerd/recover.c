@@ -314,10 +314,10 @@ static void topic_build(struct kbd_state *state, const struct found *found)
 		kbd_adopt_configs(state, topic);
 		/* A standalone broker has not noted how far the logs of deleted topics go. */
 		for (number = 0; number < topic->partitions; number++)
-			copies[number] = (struct copies) { .all = only, .best = only, .whole = 1 };
+			copies[number] = (struct copies) { .all = only, .best = only, .whole = topic->factor };
 	}
 	/* A broker at which it is deleted is to use what it has kept. */
-	topic->undeleted = topic->partitions;
+	topic->undeleted = kbd_adopting(state) ? 0 : topic->partitions;
 	for (number = 0; number < topic->partitions; number++) {
 		partition_build(state, topic, number, &copies[number]);
 		kbd_state_index(state, topic, number, &none);
