@@ -66,7 +66,7 @@ static struct {
 	int ended, replaced, cancelled, left, healed, takeovers;
 } seen;
 
-#define must(cond) (w.failed |= !expect(cond))
+#define must(cond) ((cond) ? (void)0 : (w.failed = true, tap_fail(__FILE__, __LINE__, "%s", #cond)))
 
 static int dice(int sides)
 {
@@ -646,7 +646,7 @@ static void simulate(void)
 static void clusters(void)
 {
 	tap_for_seeds(30, simulate);
-	printf("# %d moves ended, %d got another target, %d were undone; %d nodes left, %d were replaced; %d takeovers\n",
+	printf("# %d moves ended, %d changed course, %d were undone; %d nodes left, %d were replaced; %d takeovers\n",
 	       seen.ended, seen.replaced, seen.cancelled, seen.left, seen.healed, seen.takeovers);
 	expect(seen.ended && seen.replaced && seen.cancelled && seen.left && seen.healed && seen.takeovers);
 }

@@ -109,7 +109,8 @@ static void grown_cluster(enum kbd_plan_wish wish, int racks)
 		broker[i].newcomer = true;
 	add_topic(2 * brokers, 3, old, 0);
 	for (i = 1 + below(12); i; i--)
-		add_topic(1 + below(below(2) ? 3 : 16), 1 + below(4), below(4) ? old : 1 + below(old), MIB << below(12));
+		add_topic(1 + below(below(2) ? 3 : 16), 1 + below(4), below(4) ? old : 1 + below(old),
+			  MIB << below(12));
 	for (i = below(10); i; i--) {
 		struct kbd_plan_partition *p = &part[below(in.partitions)];
 

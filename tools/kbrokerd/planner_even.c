@@ -184,9 +184,10 @@ static void consider(struct choice *best, struct choice step)
 
 static void consider_pass(const struct draft *d, struct choice *best, struct draft_part *p, int a, int b)
 {
+	s64 gap = d->broker[a].replicas - d->broker[b].replicas;
+
 	if (may_pass(d, p, a, b))
-		consider(best, (struct choice) { p, a, b, merit_of(d, p, a, b),
-						 d->broker[a].replicas - d->broker[b].replicas });
+		consider(best, (struct choice) { p, a, b, merit_of(d, p, a, b), gap });
 }
 
 /* ---- racks, transactions and topics ---- */
@@ -392,7 +393,7 @@ static int extreme(const struct draft *d, const struct scale *scale, const bool 
 	for (b = 0; b < d->brokers; b++) {
 		s64 bytes = sign * d->broker[b].bytes, load = sign * load_of(d, scale, b);
 
-		if (((load > most) | ((load == most) & (bytes > tie))) && !skip[b] && draft_alive(d, b)) {
+		if ((load > most || (load == most && bytes > tie)) && !skip[b] && draft_alive(d, b)) {
 			most = load;
 			tie = bytes;
 			best = b;
@@ -448,9 +449,11 @@ static struct draft_part *find_lead(struct draft *d, int a, int b, u32 sample)
 	struct choice best = { 0 };
 	struct draft_part *p;
 
-	while (sample-- && (p = search_next(d, &s)))
-		consider(&best, (struct choice) { p, a, b, share_gain(&p->topic->leads, a, b),
-						  2 * !!p->step + !p->lags });
+	while (sample-- && (p = search_next(d, &s))) {
+		int ease = 2 * !!p->step + !p->lags;
+
+		consider(&best, (struct choice) { p, a, b, share_gain(&p->topic->leads, a, b), ease });
+	}
 	d->futile[a][b] = !best.p;
 	return best.p;
 }
