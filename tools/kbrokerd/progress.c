@@ -163,8 +163,8 @@ static void put_moves(struct kbd_buf *buf, const struct kbd_tend *tend, const st
 static void explain(char *text, const struct kbd_tend *tend, const struct kbd_state *state,
 		    const struct kbd_survey *survey, const struct kbd_forecast *cast, u64 now_ms)
 {
-	s32 unreported = now_ms < tend->sizes_ms && now_ms - tend->asked_ms >= UNREPORTED_MS ?
-			 kbd_sizes_awaited(&tend->sizes, state, now_ms) : KBD_NO_BROKER;
+	bool late = now_ms < tend->sizes_ms && now_ms - tend->asked_ms >= kbd_sizes_interval(state) + UNREPORTED_MS;
+	s32 unreported = late ? kbd_sizes_awaited(&tend->sizes, state, now_ms) : KBD_NO_BROKER;
 	s32 silent = survey->blocked.topic ? survey->blocker :
 		     cast && cast->input.wish == KBD_PLAN_EVEN ? survey->aims.silent : KBD_NO_BROKER;
 	struct kbd_ref ref;

@@ -22,7 +22,7 @@
 /* Time for a leaving node to hear that it has no replicas, and again that its broker was removed */
 #define FAREWELL_MS	1000
 /* How long the brokers go on reporting their sizes after these were last needed */
-#define SIZES_MS	1000
+#define SIZES_MS	3000
 
 /**
  * struct round - a round of work
@@ -343,6 +343,9 @@ static bool settle_topics(struct round *round)
 		const struct kbd_topic *topic = round->state->by_name[i];
 		unsigned int factor = kbd_aims_factor(&round->survey.aims, topic, NULL);
 
+		/* A pinned partition keeps an internal topic from growing further than the rebalance asks. */
+		if (!topic->wanted && topic->factor < round->survey.aims.least && !kbd_goals_can_settle(topic, factor))
+			factor = round->survey.aims.least;
 		if ((!topic->wanted && factor == topic->factor) || !kbd_goals_can_settle(topic, factor))
 			continue;
 		kbd_goal_put(&round->step, KBD_TO_REPLICATE, KBD_NO_BROKER, topic, factor);
