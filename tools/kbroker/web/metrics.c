@@ -195,13 +195,15 @@ static void replica_metrics(const struct metrics *m)
 		if (part->leader != m->now->broker.id)
 			continue;
 		leads++;
-		behind += kb_snap_in_sync(part) < part->replicas;
+		/* A rebalance raises no alert. */
+		behind += __builtin_popcount(part->isr | part->adding) < part->replicas;
 		refuse += kb_snap_in_sync(part) < part->min_isr;
 	}
 	one(m, "kafka_server_replicamanager_partitioncount", "gauge", "Replicas on this broker.", (double)held);
 	one(m, "kafka_server_replicamanager_leadercount", "gauge", "Partitions that this broker leads.", (double)leads);
 	one(m, "kafka_server_replicamanager_underreplicatedpartitions", "gauge",
-	    "Partitions led by this broker with replicas that are not in sync.", (double)behind);
+	    "Partitions led by this broker with replicas that are not in sync, other than those that a move adds.",
+	    (double)behind);
 	one(m, "kafka_server_replicamanager_underminisrpartitioncount", "gauge",
 	    "Partitions led by this broker that refuse writes with acks=all: too few replicas are in sync.",
 	    (double)refuse);
