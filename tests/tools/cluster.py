@@ -195,13 +195,14 @@ def exchange(name, answers, argv, status=0, says="", asked=None):
 
 def status():
     ask = message(STATUS)
-    done, _ = exchange("status asks for the state", [STATE, DONE], ["cluster", "status"], asked=[ask, message(K.PROGRESS)])
+    done, _ = exchange("status asks for the state", [STATE, STATE, DONE], ["cluster", "status"],
+                       asked=[ask, message(STATUS, attr(K.A_LISTENERS, b"")), message(K.PROGRESS)])
     lines = done.stdout.splitlines()
     for line in ("1\t192.0.2.1:9092\tnorth\t11\talive\t-\t-", "2\t[2001:db8::2]:9092\t-\t12\tfenced\t-\t-",
                  "3\t192.0.2.3:9092\t-\t13\tstopping\t-\t-", "1\t192.0.2.1:9094\tcontroller",
                  "2\t[2001:db8::2]:9094\tvoter", "3\t192.0.2.3:9094\tobserver", "cluster level 6", "orders\t4\t2,3\t1,2,3\t1,2"):
         ok(line in lines, f"a line {' '.join(line.split())}", *lines)
-    done, _ = exchange("status --json", [STATE, DONE], ["cluster", "status", "--json"])
+    done, _ = exchange("status --json", [STATE, STATE, DONE], ["cluster", "status", "--json"])
     state = json.loads(done.stdout)
     ok([b["state"] for b in state["brokers"]] == ["alive", "fenced", "stopping"] and
        [d["role"] for d in state["daemons"]] == ["controller", "voter", "spare"] and state["level"] == 6 and

@@ -10,7 +10,7 @@ import struct
 import sys
 import tempfile
 
-from cluster import DONE, STATE, Daemon, K, attr, exchange, ids, message, nest, ok, refusal, results, text, u32
+from cluster import DONE, STATE, Daemon, K, attr, daemon, exchange, ids, message, nest, ok, refusal, results, text, u32
 
 MIB = 1 << 20
 REBALANCE = ["cluster", "rebalance"]
@@ -81,13 +81,14 @@ def waits():
     exchange("unless it was for another goal", [PLAN, SET, outlook(1, EVEN, cancelled=51), outlook(0, cancelled=51)], REBALANCE)
     exchange("--no-wait says how to cancel", [PLAN, SET], [*REBALANCE, "--no-wait"], says="rebalance --cancel")
     exchange("a node that is still there has not left", [PLAN, STATE, PLAN, SET, PLAN], ["cluster", "leave", "--id", "1"], 1, "cancelled")
-    for options, stays in ((), False), (("--dry-run",), True), (("--id", "1"), True):
-        fake = Daemon(refusal(errno.EIDRM, "this node has left"))
-        fake.run("cluster", "leave", *options)
-        ok(os.path.exists(f"{fake.dir}/secret") == stays, f"leave {options} on a node that has left: its files {'stay' if stays else 'go'}")
+    for name, options, other, stays in (("loses its files", (), 1, False), ("but not in a dry run", ("--dry-run",), 1, True),
+                                        ("and does not remove a new node with its id", (), 3, True)):
+        fake = Daemon(IDLE, DONE + daemon(other, "192.0.2.9:9094"))
+        done = fake.run("cluster", "leave", *options)
+        ok(os.path.exists(f"{fake.dir}/secret") == stays and done.returncode == (other == 3), f"a node that has left {name}", done.stderr)
         fake.end()
     silent = outlook(0, node(2, 0, 0, u64(K.NODE_SILENT, 1200000)))
-    exchange("status says what to do about a silent node", [STATE, silent], ["cluster", "status"],
+    exchange("status says what to do about a silent node", [STATE, STATE, silent], ["cluster", "status"],
              says="silent for 20 min and has no replicas; if it is gone for good, run 'kbroker cluster leave --id 2'")
 
 

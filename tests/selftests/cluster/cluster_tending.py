@@ -5,6 +5,8 @@
 """Moves in a cluster with two racks, while a producer writes: the bandwidth limit, commands that are
 interrupted, killed and cancelled, a controller that dies, healing and maintenance.
 """
+import http.client
+import json
 import os
 import pty
 import re
@@ -45,6 +47,18 @@ def outlasts(one, silent):
     return wait_for(lambda: (brokers(one)[silent.id]["silent_ms"] or 0) > 2 * AFTER_MS) and layout(one) == before
 
 
+def metrics(node):
+    with subprocess.Popen(("kbroker", "--netns", node.net, "--broker", node.name, "web", "--listen", f"{node.address}:9100", "--json"),
+                          stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as web:
+        try:
+            token = json.loads(web.stdout.readline())["token"]
+            connection = http.client.HTTPConnection(node.address, 9100, timeout=60)
+            connection.request("GET", "/metrics", headers={"Authorization": f"Bearer {token}"})
+            return connection.getresponse().read().decode()
+        finally:
+            web.kill()
+
+
 def interrupt(one):
     """On a terminal, until the bar has a time"""
     master, slave = pty.openpty()
@@ -65,11 +79,14 @@ def interrupt(one):
     os.close(slave)
 
 
-def cancel(one):
+def cancel(one, nodes):
     before = shares(one, "t")
     interrupt(one)
     say(copying(one), "it does go on")
     does("status shows it", one, "cluster status", "the cluster is rebalancing")
+    text = "".join(map(metrics, nodes[:3]))
+    say("kbroker_partition_adding_replicas{" in text and re.findall(r"^\w+_underreplicatedpartitions\S* (\d+)", text, re.M) == ["0"] * 3,
+        "so do the metrics, without an alert", text)
     waiting = begin(one, "cluster rebalance --rate 5k")
     say(wait_for(lambda: progress(one)["rate"] == 5120), "the same command changes the rate")
     does("it is cancelled", one, "cluster rebalance --cancel")
@@ -166,7 +183,7 @@ def main(nodes):
     does("healing is switched off", one, "cluster heal off")
     four = grow(nodes)
     say(settles(one, lambda: not shares(one)[4]), "then a new node stays empty")
-    cancel(one)
+    cancel(one, nodes)
     producer = Producer(nodes, "live", 0)
     producer.start()
     limit(one)

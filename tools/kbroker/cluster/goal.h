@@ -9,7 +9,7 @@
 #include "cluster/assignment.h"
 #include "cluster/outlook.h"
 
-#define KB_OPT_RATE	{ "rate", 0, "BYTES", "bytes per second that each broker may copy, like 20M; 0 sets no limit" }
+#define KB_OPT_RATE	{ "rate", 0, "BYTES", "bytes per second that a broker may copy; 0: no limit (default: 50M)" }
 #define KB_OPT_PLAN	{ "dry-run", 0, NULL, "print the plan, and change nothing" }
 #define KB_OPT_BEGIN	{ "no-wait", 0, NULL, "return once the cluster has begun" }
 

@@ -50,7 +50,7 @@ char *kb_goal_hint(const struct kb_goal *goal)
 
 	if (goal->kind == KBD_TO_LEAVE)
 		snprintf(command, sizeof(command), "leave --id %u", goal->node);
-	return kb_asprintf("'kbroker cluster rebalance --status' shows the progress, 'kbroker cluster %s --cancel' cancels",
+	return kb_asprintf("'kbroker cluster rebalance --status' shows more, 'kbroker cluster %s --cancel' cancels",
 			   command);
 }
 
@@ -166,11 +166,6 @@ static int give_up(struct waiter *waiter, int err, const char *why)
 static int take_error(struct waiter *waiter, int err)
 {
 	clear_bar(waiter);
-	if (err == EIDRM && waiter->goal->own)
-		return KB_OK;
-	if (err == EIDRM)
-		return kb_fail(err, "repeat the command on another node to wait again",
-			       "this node has left the cluster, which goes on moving replicas");
 	if (!waiter->silent_ms) {
 		waiter->silent_ms = kb_mono_ms();
 		kb_remark("waiting for %s", err < 0 ? "this node's daemon" : "a controller");

@@ -44,13 +44,13 @@ static int ask_id(enum kbd_kind kind, int nest_type, int id_type, uint32_t id, c
  * struct member - a broker as the controller knows it
  * @found: it is registered
  * @fenced: it is fenced
- * @has_daemon: its daemon is a member
+ * @daemon: address of its daemon; "" if that is no member
  * @daemons: daemons of the whole cluster
  */
 struct member {
 	bool found;
 	bool fenced;
-	bool has_daemon;
+	char daemon[KB_HOST_PORT_SIZE];
 	unsigned int daemons;
 };
 
@@ -70,7 +70,9 @@ static int find_broker(uint32_t id, struct member *member)
 	while (kbd_each(answer.msg.body, answer.msg.len, &pos, &attr)) {
 		if (attr.type == KBD_A_DAEMON) {
 			kbd_open(&attr, attrs, KBD_DAEMON_END);
-			member->has_daemon |= kbd_u32(&attrs[KBD_DAEMON_ID]) == id;
+			if (kbd_u32(&attrs[KBD_DAEMON_ID]) == id)
+				snprintf(member->daemon, sizeof(member->daemon), "%s",
+					 kbd_text(&attrs[KBD_DAEMON_ADDRESS]));
 			member->daemons++;
 		}
 		if (attr.type != KBD_A_BROKER)
@@ -112,8 +114,8 @@ static int remove_node(const struct kb_goal *goal, const struct member *member)
 	if (member->found)
 		ret = ask_id(KBD_REMOVE, KBD_A_PEER, KBROKER_A_PEER_ID, goal->node,
 			     "cannot remove the broker from the cluster");
-	/* After a rescue, a lost node has only a broker. */
-	if (member->found && !member->has_daemon)
+	/* After a rescue, a lost node has only a broker. This node has neither if it has left already. */
+	if (!member->daemon[0] && (member->found || goal->own))
 		return ret;
 	/* With its last daemon the cluster ends, and there is nobody to ask. */
 	if (ret == KB_OK && !(goal->own && member->daemons == 1))
@@ -166,6 +168,20 @@ static int drain(const struct kb_goal *goal, const struct member *member)
 	return KB_OK;
 }
 
+/* After this node has left, another one may have joined with its id. */
+static int check_identity(const struct kb_goal *goal, const struct member *member)
+{
+	char *dir = kb_daemon_dir(), own[KB_HOST_PORT_SIZE];
+
+	kb_daemon_address(dir, own);
+	free(dir);
+	if (kb_opt_has("id") || !member->daemon[0] || !strcasecmp(own, member->daemon))
+		return KB_OK;
+	return kb_fail(EEXIST,
+		       "if this machine has left, stop its broker and daemon and empty their directories; otherwise add --id",
+		       "the cluster's node %u is at %s, but this one is at %s", goal->node, member->daemon, own);
+}
+
 /* @outlook: NULL if the cluster cannot drain a node */
 static int leave(const struct kb_goal *goal, const struct kb_outlook *outlook)
 {
@@ -174,6 +190,8 @@ static int leave(const struct kb_goal *goal, const struct kb_outlook *outlook)
 	struct member member;
 	int ret = goal->own ? await_fenced(goal->node, &member) : find_broker(goal->node, &member);
 
+	if (ret == KB_OK)
+		ret = check_identity(goal, &member);
 	if (ret != KB_OK)
 		return ret;
 	if (outlook && kb_outlook_node(outlook, goal->node, node))
@@ -182,7 +200,7 @@ static int leave(const struct kb_goal *goal, const struct kb_outlook *outlook)
 		return kb_fail(EBUSY,
 			       "to end the cluster, run 'kbroker broker stop' and 'kbroker cluster stop', and empty both directories",
 			       "node %u is the last one, so no other can take over from it", goal->node);
-	if (dry_run && !member.found && member.has_daemon) {
+	if (dry_run && !member.found && (member.daemon[0] || goal->own)) {
 		kb_remark("node %u has no broker, so nothing would move", goal->node);
 		return KB_OK;
 	}
@@ -221,9 +239,7 @@ int kb_cluster_leave(int argc, char **argv)
 	if (kb_opt_has("cancel"))
 		return stay(&goal);
 	err = kb_outlook_try(&outlook);
-	if (err == EIDRM && goal.own && !kb_opt_has("dry-run"))
-		ret = shut_down();
-	else if (err == EIDRM || err == ENOTCONN || err == EAGAIN)
+	if (err == ENOTCONN || err == EAGAIN)
 		ret = kb_answer_refused(&outlook.answer, "cannot remove a node from the cluster");
 	else
 		ret = leave(&goal, err ? NULL : &outlook);

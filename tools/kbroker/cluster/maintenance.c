@@ -146,7 +146,7 @@ static void warn(const struct impact *impact)
 		kb_warn("%u partition%s will refuse writes with acks=all while node %d is down, for example %s",
 			stuck->count, KB_PLURAL(stuck->count), impact->id, stuck->first);
 	if (lost->count || stuck->count)
-		kb_remark("to avoid that, wait until the other nodes are in sync and out of maintenance, or add replicas with 'kbroker topic alter TOPIC --replication-factor N'");
+		kb_remark("first bring other nodes back in sync, or use 'kbroker topic alter --replication-factor'");
 }
 
 static void print_json(const struct impact *impact)

@@ -494,7 +494,7 @@ static int check_changes(void)
 	const char *other = broker_change();
 
 	if (!factor && !other)
-		return kb_usage("nothing to change: give --partitions, --replication-factor, --config, --delete-config, --owner, --group or --mode");
+		return kb_usage("nothing to change: give an option like --partitions, --replication-factor or --config");
 	if (!factor && (dry_run || kb_opt_has("rate")))
 		return kb_usage("--%s is only for --replication-factor", dry_run ? "dry-run" : "rate");
 	if (factor && kb_opt_has("id"))
