@@ -82,12 +82,12 @@ static int kbr_nl_cluster_fill_get(struct sk_buff *skb, void *obj)
 
 	kbr_cluster_describe(broker, &info);
 	err = kbr_nl_cluster_fill_info(skb, broker, &info) ?:
+	      kbr_nl_put_u32(skb, KBROKER_A_CLUSTER_LEVEL, KBR_CLUSTER_LEVEL) ?:
 	      nla_put_u8(skb, KBROKER_A_CLUSTER_TLS, kbr_cluster_tls(broker));
 	if (err || info.state == KBR_CLUSTER_STANDALONE)
 		return err;
 	return nla_put_u8(skb, KBROKER_A_CLUSTER_DAEMON,
 			  kbr_event_has_daemon(broker->knet, KBR_DAEMON_CONTROLLER)) ?:
-	       kbr_nl_put_u32(skb, KBROKER_A_CLUSTER_LEVEL, KBR_CLUSTER_LEVEL) ?:
 	       nla_put_u8(skb, KBROKER_A_CLUSTER_DISK_FULL, READ_ONCE(broker->disk_full)) ?:
 	       nla_put_u8(skb, KBROKER_A_CLUSTER_CONTROLLER_LOST, info.controller_lost) ?:
 	       kbr_nl_put_u32(skb, KBROKER_A_CLUSTER_AGREED_LEVEL, kbr_cluster_level(broker)) ?:

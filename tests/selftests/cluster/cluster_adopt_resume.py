@@ -89,7 +89,7 @@ def main(nodes):
     for user in "alice", "bob":
         one.add_user(user)
     failures(one)
-    one.run("user", "delete", "bob")
+    one.run("user", "remove", "bob")
     one.run("topic", "create", "late")
     one.write("lines/0", "b\n")
 
