@@ -118,7 +118,8 @@ static void put_goals(struct kbd_buf *buf, const struct kbd_state *state, const 
 			kbd_goal_put(buf, KBD_TO_LEAVE, goals->departed[i].id, NULL, 0);
 	for (i = 0; i < state->topics && buf->len < 3 * KBD_MOVES_BYTES; i++)
 		if (state->by_name[i]->wanted)
-			kbd_goal_put(buf, KBD_TO_REPLICATE, KBD_NO_BROKER, state->by_name[i], state->by_name[i]->wanted);
+			kbd_goal_put(buf, KBD_TO_REPLICATE, KBD_NO_BROKER, state->by_name[i],
+				     state->by_name[i]->wanted);
 }
 
 static void put_left(struct kbd_buf *buf, const struct kbd_survey *survey, const struct kbd_forecast *cast)
@@ -171,10 +172,12 @@ static void explain(char *text, const struct kbd_tend *tend, const struct kbd_st
 
 	if (cast && cast->plan.stucks && kbd_forecast_find(cast, state, cast->plan.stuck[0].partition, &ref))
 		snprintf(text, MESSAGE_SIZE, "%.50s/%u%s cannot move: %s", ref.topic->name, ref.partition,
-			 cast->plan.stucks > 1 ? " and others" : "", kbd_plan_obstacle_text(cast->plan.stuck[0].obstacle));
+			 cast->plan.stucks > 1 ? " and others" : "",
+			 kbd_plan_obstacle_text(cast->plan.stuck[0].obstacle));
 	else if (silent != KBD_NO_BROKER)
 		snprintf(text, MESSAGE_SIZE,
-			 "broker %d is silent: start it, or remove it with 'kbroker cluster leave --id %d'", silent, silent);
+			 "broker %d is silent: start it, or remove it with 'kbroker cluster leave --id %d'",
+			 silent, silent);
 	else if (survey->blocked.topic)
 		snprintf(text, MESSAGE_SIZE, "%.50s/%u cannot move: %s", survey->blocked.topic->name,
 			 survey->blocked.partition, kbd_plan_obstacle_text(KBD_STUCK_LEADER));
@@ -185,8 +188,8 @@ static void explain(char *text, const struct kbd_tend *tend, const struct kbd_st
 		snprintf(text, MESSAGE_SIZE,
 			 "healing waits while several nodes are silent: start them, or remove them with 'kbroker cluster leave --id N'");
 	else if (unreported != KBD_NO_BROKER)
-		snprintf(text, MESSAGE_SIZE, "broker %d does not report its sizes: look at its disk and its daemon's log",
-			 unreported);
+		snprintf(text, MESSAGE_SIZE,
+			 "broker %d does not report its sizes: look at its disk and its daemon's log", unreported);
 	else if (survey->moving && tend->lacking != UINT64_MAX && now_ms - tend->gained_ms >= STALLED_MS)
 		snprintf(text, MESSAGE_SIZE,
 			 "the new replicas do not catch up: raise --rate above what the producers write, and check the brokers' disks");

@@ -493,7 +493,7 @@ bool kbd_tend_try(struct kbd_tend *tend, const struct kbd_state *state, u64 call
 		return false;
 	if (!need_sizes(tend, state, now_ms) || tend->trial) {
 		result->err = EINPROGRESS;
-		snprintf(result->text, sizeof(result->text), "the brokers have not reported their sizes yet; try again");
+		snprintf(result->text, sizeof(result->text), "the brokers have not reported their sizes; try again");
 		return false;
 	}
 	kbd_goal_read(state, &msg->attr[KBD_A_GOAL], &goal);
