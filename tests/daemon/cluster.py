@@ -11,6 +11,7 @@ With FOREIGN, a kbrokerd of another architecture, the only test is a cluster of 
 import contextlib
 import glob
 import os
+import pathlib
 import random
 import re
 import shutil
@@ -353,6 +354,50 @@ def snapshots():
             ok(False, f"sanitizers or the filter: {daemon.log()}")
 
 
+def files_in(path):
+    return {file.name: file.read_bytes() for file in pathlib.Path(path).iterdir()}
+
+
+def crashes(daemon, sync):
+    """Start it with an order for a rescue, and kill that at a sync. It exits afterwards, since its port is taken."""
+    host, port = daemon.address.split(":")
+    with socket.create_server((host, int(port))):
+        subprocess.run(("strace", "-f", "-o", "/dev/null", "-e", "trace=fsync", "-e", f"inject=fsync:signal=KILL:when={sync}",
+                        PROGRAM, "--dir", daemon.dir), stderr=subprocess.DEVNULL, check=False, timeout=DEADLINE)
+    return os.path.exists(f"{daemon.dir}/raft.rescue")
+
+
+def rescue():
+    lost = Daemon(51).write(bootstrap=1, level=0).start()
+    left = Daemon(52).write(join=lost.address).start()
+    wait_for(lambda: members(left)[0] == {51, 52})
+    lost.end(signal.SIGKILL)
+    left.end(signal.SIGTERM)
+    old = files_in(f"{left.dir}/raft")
+    survey = subprocess.check_output((PROGRAM, "--dir", left.dir, "--survey"), text=True)
+    ok(f"node 51 {lost.address} voter witness silent lost" in survey and files_in(f"{left.dir}/raft") == old,
+       "a survey finds the lost daemon, and leaves the log alone")
+    secret_file(f"{left.dir}/secret.rescue", WRONG)
+    pathlib.Path(left.dir, "raft.rescue").write_text("1 52\n", encoding="ascii")
+    shutil.copytree(left.dir, f"{TOP}/ordered", ignore=shutil.ignore_patterns("socket"))
+    sync, crashed, good = 0, True, True
+    while crashed and good:
+        sync += 1
+        shutil.rmtree(left.dir)
+        shutil.copytree(f"{TOP}/ordered", left.dir)
+        crashed = crashes(left, sync)
+        left.start()
+        good = wait_for(lambda: members(left) == ({52}, 52)) and files_in(f"{left.dir}/raft.before-rescue.1") == old and \
+            ask(left, secret=f"{lost.dir}/secret").returncode
+        left.end(signal.SIGKILL)
+    ok(good and sync > 10, f"after a crash at each of {sync} syncs, a rescue ends with the new secret and keeps the old log")
+    new = Daemon(53).write(join=left.address)
+    secret_file(f"{new.dir}/secret", WRONG)
+    daemons = [daemon.start() for daemon in (left, lost, new)]
+    ok(wait_for(lambda: members(new)[0] == {52, 53}), "a new daemon joins, and the old one stays out")
+    ok(not any([daemon.end(signal.SIGTERM) for daemon in daemons]), "they end")
+
+
 def mixed(number, first, second, name):
     """Two programs send each other a snapshot, entries and requests, and then open each other's directory."""
     one = Daemon(number).write(bootstrap=1, level=0)
@@ -460,6 +505,7 @@ if __name__ == "__main__":
             observers()
             old_copies()
             snapshots()
+            rescue()
     finally:
         print(f"1..{len(results)}", flush=True)
         # whoever reads the results waits for the daemons, which have the same output

@@ -48,6 +48,7 @@ extern const struct tap_case moves_cases[];
 extern const struct tap_case decide_cases[];
 extern const struct tap_case encode_cases[];
 extern const struct tap_case state_cases[];
+extern const struct tap_case rescue_cases[];
 extern const struct tap_case controller_cases[];
 extern const struct tap_case session_cases[];
 extern const struct tap_case goals_cases[];

@@ -142,6 +142,9 @@ void kbd_calls_refuse(struct kbd_daemon *daemon, u64 id, int err, const char *te
 	kbd_put_u32(&buf, KBD_A_ERROR, err);
 	if (err)
 		kbd_put_text(&buf, KBD_A_MESSAGE, text);
+	/* A rescue should begin at the survivor that has heard most. */
+	if (err == ENOTCONN)
+		kbd_put_u64(&buf, KBD_A_INDEX, kbd_controller_state(daemon->ctl)->index);
 	kbd_calls_reply(daemon, id, buf.data, buf.len);
 	kbd_buf_free(&buf);
 }

@@ -211,6 +211,21 @@ int kbd_conf_read_tls(struct kbd_tls_conf *conf, const char *path, char *why)
 	return err;
 }
 
+bool kbd_conf_read_life(const char *dir, u32 *life)
+{
+	char path[256];
+	FILE *file;
+
+	snprintf(path, sizeof(path), "%s/" KBD_JOINED, dir);
+	file = fopen(path, "re");
+	if (!file || fscanf(file, "%u", life) != 1)
+		*life = 0;
+	if (!file)
+		return false;
+	fclose(file);
+	return true;
+}
+
 int kbd_conf_read(struct kbd_conf *conf, const char *dir, char *why)
 {
 	static const u8 none[sizeof(conf->self.cluster)];

@@ -16,6 +16,8 @@
 #include "session.h"
 
 #define KBD_PORT	9094
+/* File that is written when the daemon has joined; it holds the life of its directory (raft.h) */
+#define KBD_JOINED	"joined"
 
 /**
  * struct kbd_conf - daemon.conf and secret
@@ -62,6 +64,9 @@ struct kbd_tls_conf {
 	char key[KBROKER_TLS_PATH_MAX + 1];
 	char ca[KBROKER_TLS_PATH_MAX + 1];
 };
+
+/** kbd_conf_read_life() - read KBD_JOINED in @dir; false if there is none, and @life is 0 then */
+bool kbd_conf_read_life(const char *dir, u32 *life);
 
 #define KBD_WHY_CONF	512
 

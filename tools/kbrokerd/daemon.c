@@ -29,8 +29,6 @@
 #define JOIN_MS		1000
 /* Interval of looks at the settings and certificates for TLS */
 #define TLS_MS		1000
-/* File that is written when the daemon has joined; it holds the life of its directory (raft.h) */
-#define JOINED		"joined"
 
 static u64 now(struct kbd_daemon *daemon)
 {
@@ -511,17 +509,10 @@ static int find_member(struct kbd_daemon *daemon)
 	struct kbd_conf *conf = &daemon->conf;
 	char path[256];
 	bool there;
-	FILE *file;
 
 	snprintf(path, sizeof(path), "%s/raft", conf->dir);
 	there = kbd_raft_there(path);
-	snprintf(path, sizeof(path), "%s/" JOINED, conf->dir);
-	file = fopen(path, "re");
-	daemon->noted = file;
-	if (file && fscanf(file, "%u", &conf->self.life) != 1)
-		conf->self.life = 0;
-	if (file)
-		fclose(file);
+	daemon->noted = kbd_conf_read_life(conf->dir, &conf->self.life);
 	daemon->member = conf->bootstrap || (daemon->noted && there);
 	if (conf->bootstrap && daemon->noted && !there) {
 		kbd_log("%s/raft is missing: this daemon must join the cluster again, see kbrokerd(8)",
@@ -538,12 +529,12 @@ static int note_member(struct kbd_daemon *daemon)
 {
 	const int how = O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC;
 	int dir = open(daemon->conf.dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	int file = dir < 0 ? -1 : openat(dir, JOINED, how, 0600);
+	int file = dir < 0 ? -1 : openat(dir, KBD_JOINED, how, 0600);
 	int err = 0;
 
 	if (file < 0 || dprintf(file, "%u\n", daemon->conf.self.life) < 0 || fsync(file) ||
 	    fsync(dir)) {
-		kbd_log("cannot write %s/" JOINED ": %s", daemon->conf.dir, strerror(errno));
+		kbd_log("cannot write %s/" KBD_JOINED ": %s", daemon->conf.dir, strerror(errno));
 		err = -EIO;
 	}
 	if (file >= 0)

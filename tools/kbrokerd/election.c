@@ -125,11 +125,19 @@ static bool kbd_broker_should_lead(const struct kbd_brokers *brokers, s32 id)
 
 /* ---- in-sync replicas ---- */
 
+u8 kbd_partition_minimum(const struct kbd_partition *part)
+{
+	if (part->target.count && part->keeps_min && part->from.count < part->min_isr)
+		return part->from.count;
+	return part->min_isr;
+}
+
 static unsigned int kbd_min_isr(const struct kbd_partition *part)
 {
-	unsigned int min = part->min_isr < part->replicas.count ? part->min_isr :
-								  part->replicas.count;
+	unsigned int min = kbd_partition_minimum(part);
 
+	if (min > part->replicas.count)
+		min = part->replicas.count;
 	return min ? min : 1;
 }
 
@@ -449,6 +457,8 @@ enum kbd_refusal kbd_partition_reassign(struct kbd_partition *part,
 	for (i = 0; i < target->count; i++)
 		if (!kbd_broker_get(brokers, target->id[i]))
 			return KBD_INELIGIBLE;
+	if (!part->target.count)
+		next.keeps_min = level >= 6;
 	next.from = *from;
 	next.target = *target;
 	if (kbd_set_within(from, target) && from->count == target->count) {

@@ -104,6 +104,7 @@ struct kbd_set {
  * @unclean_epoch: the last leader epoch that began with an unclean election, or without the logs that were
  *	awaited; or 0
  * @min_isr: min.insync.replicas of its topic, at most the number of replicas
+ * @keeps_min: during a reassignment: only the replicas of @from count for that limit (level 6)
  * @async: flush.policy=async: after an unclean stop, a broker may lack records that it
  *	had acknowledged
  * @unclean: unclean.leader.election.enable
@@ -123,6 +124,7 @@ struct kbd_partition {
 	s32 partition_epoch;
 	s32 unclean_epoch;
 	u8 min_isr;
+	bool keeps_min;
 	bool async;
 	bool unclean;
 	u8 flags;
@@ -152,6 +154,13 @@ bool kbd_set_equal(const struct kbd_set *a, const struct kbd_set *b);
 struct kbd_broker *kbd_broker_find(struct kbd_brokers *brokers, s32 id);
 /** kbd_broker_may_lead() - whether a broker is registered and neither fenced nor stopping */
 bool kbd_broker_may_lead(const struct kbd_brokers *brokers, s32 id);
+
+/**
+ * kbd_partition_minimum() - min.insync.replicas for the brokers, which limit it to the number of replicas
+ *
+ * A partition with fewer replicas than that, as after a rescue, stays writable while it gets more.
+ */
+u8 kbd_partition_minimum(const struct kbd_partition *part);
 
 /**
  * kbd_partition_init() - set up a new partition

@@ -154,6 +154,8 @@ enum kbd_attr_type {
 	/* nest of KBD_A_LISTENER; in KBD_A_BROKER of snapshots, and of the answer to a KBD_STATUS that has it */
 	KBD_A_LISTENERS,
 	KBD_A_LISTENER,			/* nest listener; one with TLS has client-auth */
+	KBD_A_RESCUING,			/* snapshots: u8, kbd_state.rescuing */
+	KBD_A_KEEPS_MIN,		/* snapshots: u8, kbd_partition.keeps_min */
 	KBD_A_END
 };
 

@@ -256,14 +256,19 @@ void kbd_finder_each(struct kbd_finder *finder, void (*take)(void *daemon, const
 	}
 }
 
+bool kbd_finder_given(struct kbd_finder *finder, s32 id, const char *like, char given[ADDRESS_SIZE])
+{
+	struct place *place = find(finder, id);
+
+	return place && complete(place->address[GIVEN], like, given);
+}
+
 bool kbd_finder_is_given(struct kbd_finder *finder, const struct kbd_raft_member *member, const char *address)
 {
 	char given[ADDRESS_SIZE];
-	struct place *place;
 
 	read_given(finder);
-	place = find(finder, member->id);
-	return place && complete(place->address[GIVEN], member->address, given) && !strcmp(given, address);
+	return kbd_finder_given(finder, member->id, member->address, given) && !strcmp(given, address);
 }
 
 /* ---- searching for a member ---- */

@@ -22,6 +22,8 @@ void kbd_finder_tick(struct kbd_finder *finder);
 
 /** kbd_finder_address() - the address of a member, or NULL if it has never moved */
 const char *kbd_finder_address(struct kbd_finder *finder, s32 id, u32 life);
+/** kbd_finder_given() - the operator's address for node @id, with the port of @like by default; false if none */
+bool kbd_finder_given(struct kbd_finder *finder, s32 id, const char *like, char given[KBD_DAEMON_ADDRESS_MAX + 1]);
 /** kbd_finder_is_given() - does the operator say that @member is at @address? */
 bool kbd_finder_is_given(struct kbd_finder *finder, const struct kbd_raft_member *member, const char *address);
 

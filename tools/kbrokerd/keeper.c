@@ -137,9 +137,7 @@ static void give_up(struct kbd_keeper *keeper, struct raft_snapshot *snapshot, s
 		    size_t n_entries)
 {
 	struct raft_configuration members;
-	void *batch = NULL;
 	size_t i = n_entries;
-	unsigned int n;
 
 	while (i && entries[i - 1].type != RAFT_CHANGE)
 		i--;
@@ -149,6 +147,15 @@ static void give_up(struct kbd_keeper *keeper, struct raft_snapshot *snapshot, s
 	} else if (snapshot) {
 		name_members(keeper, &snapshot->configuration, keeper->self);
 	}
+	kbd_loaded_free(snapshot, entries, n_entries);
+}
+
+void kbd_loaded_free(struct raft_snapshot *snapshot, struct raft_entry *entries, size_t n_entries)
+{
+	void *batch = NULL;
+	unsigned int n;
+	size_t i;
+
 	for (i = 0; i < n_entries; i++) {
 		if (entries[i].batch != batch)
 			raft_free(entries[i].batch);

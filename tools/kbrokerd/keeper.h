@@ -5,7 +5,7 @@
  * a daemon that starts from an old copy of its directory finds out, and does not vote.
  *
  * The keeper stands between the Raft library and its functions for the disk. Only raft.c
- * uses it.
+ * has one.
  */
 #ifndef _KBROKERD_KEEPER_H
 #define _KBROKERD_KEEPER_H
@@ -83,5 +83,8 @@ struct kbd_keeper {
  * The caller has set all members from @loop to @fresh.
  */
 void kbd_keeper_init(struct kbd_keeper *keeper);
+
+/** kbd_loaded_free() - free what the library has loaded from the disk; @snapshot may be NULL */
+void kbd_loaded_free(struct raft_snapshot *snapshot, struct raft_entry *entries, size_t n_entries);
 
 #endif /* _KBROKERD_KEEPER_H */

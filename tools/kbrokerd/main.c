@@ -5,6 +5,7 @@
  *	kbrokerd --dir DIR [--daemon]
  *	kbrokerd --ask ADDRESS:PORT --cluster-id UUID --secret-file FILE [--tls-conf FILE]
  *	kbrokerd --dir DIR --probe [--tls-conf FILE] [ADDRESS:PORT]...
+ *	kbrokerd --dir DIR --survey [ID,...]
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -28,6 +29,7 @@
 #include "base/base64.h"
 #include "daemon.h"
 #include "resolver.h"
+#include "survivor.h"
 #include "tls_files.h"
 
 /* A message that repeats the last one is logged once in this time */
@@ -40,6 +42,7 @@ static const char usage[] =
 	"       kbrokerd --ask ADDRESS:PORT --cluster-id UUID --secret-file FILE [--tls-conf FILE]\n"
 	"       kbrokerd --ask-login[-tls] ADDRESS:PORT\n"
 	"       kbrokerd --dir DIR --probe [--tls-conf FILE] [ADDRESS:PORT]...\n"
+	"       kbrokerd --dir DIR --survey [ID,...]\n"
 	"\n"
 	"The controller daemon of a cluster of kbroker brokers. The daemons of all nodes elect\n"
 	"a controller, which elects the leaders of partitions and keeps the cluster's topics;\n"
@@ -58,6 +61,8 @@ static const char usage[] =
 	"                           the same for a listener with TLS\n"
 	"      --probe              check this node's certificate, and print whether the daemons at\n"
 	"                           the addresses use TLS\n"
+	"      --survey             print which nodes answer, and what a rescue of these or of the\n"
+	"                           named ones may lose\n"
 	"      --tls-conf FILE      with --ask or --probe: use the settings for TLS in this file\n"
 	"  -h, --help               show this text\n";
 
@@ -250,9 +255,14 @@ static int serve(const char *dir, bool background)
 		close(ready[0]);
 		setsid();
 	}
-	status = take_pid_file(full);
+	status = take_pid_file(full) ?: kbd_survivor_obey(&conf);
 	if (status)
 		return status;
+	/* A rescue may have replaced the secret. */
+	if (kbd_conf_read(&conf, full, why)) {
+		fprintf(stderr, "kbrokerd: %s\n", why);
+		return 1;
+	}
 	setvbuf(stderr, NULL, _IOLBF, 0);
 	start.waiter = background ? ready[1] : reach_systemd();
 	if (background) {
@@ -343,6 +353,22 @@ static int probe(const char *dir, const char *tls, char *const addresses[], unsi
 	return use_tls(&conf, tls ?: path, !tls) ?: confine_client() ?: kbd_ask_tls(&conf.self, addresses, count);
 }
 
+static int survey(const char *dir, const char *survivors)
+{
+	char why[KBD_WHY_CONF], full[PATH_MAX];
+	struct kbd_conf conf;
+
+	if (!realpath(dir, full) || chdir(full)) {
+		fprintf(stderr, "cannot open directory %s: %s\n", dir, strerror(errno));
+		return 1;
+	}
+	if (kbd_conf_read(&conf, full, why)) {
+		fprintf(stderr, "%s\n", why);
+		return 1;
+	}
+	return use_tls(&conf, KBD_TLS_CONF, false) ?: kbd_survivor_survey(&conf, survivors, confine_client);
+}
+
 int main(int argc, char **argv)
 {
 	static const struct option options[] = {
@@ -354,12 +380,13 @@ int main(int argc, char **argv)
 		{ "cluster-id", required_argument, NULL, 'c' },
 		{ "secret-file", required_argument, NULL, 's' },
 		{ "probe", no_argument, NULL, 'p' },
+		{ "survey", no_argument, NULL, 'S' },
 		{ "tls-conf", required_argument, NULL, 't' },
 		{ "help", no_argument, NULL, 'h' },
 		{ 0 }
 	};
 	const char *dir = NULL, *address = NULL, *cluster = NULL, *file = NULL, *tls = NULL;
-	bool background = false, probes = false;
+	bool background = false, probes = false, surveys = false;
 	int opt;
 
 	while ((opt = getopt_long(argc, argv, "d:h", options, NULL)) >= 0) {
@@ -385,6 +412,9 @@ int main(int argc, char **argv)
 		case 'p':
 			probes = true;
 			break;
+		case 'S':
+			surveys = true;
+			break;
 		case 't':
 			tls = optarg;
 			break;
@@ -396,7 +426,8 @@ int main(int argc, char **argv)
 			return 2;
 		}
 	}
-	if (!dir == !address || (probes ? !dir : optind < argc || (dir && tls))) {
+	if (!dir == !address || (surveys && (!dir || probes)) ||
+	    (probes ? !dir : optind + surveys < argc || (dir && tls))) {
 		fputs(usage, stderr);
 		return 2;
 	}
@@ -407,6 +438,8 @@ int main(int argc, char **argv)
 		fprintf(stderr, "kbrokerd: cannot read %s: %s\n", tls, strerror(errno));
 		return 1;
 	}
+	if (surveys)
+		return survey(dir, argv[optind]);
 	if (probes)
 		return probe(dir, tls, argv + optind, argc - optind);
 	return dir ? serve(dir, background) : ask(address, cluster, file, tls);

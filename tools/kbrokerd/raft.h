@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The log that the daemons of a cluster replicate. Only raft.c knows which Raft
- * library is used.
+ * The log that the daemons of a cluster replicate. Only raft.c and stored.c know which
+ * Raft library is used.
  *
  * All calls and all operations are on the thread of one libuv loop. No operation
  * may call kbd_raft_stop(). The process ignores SIGPIPE.

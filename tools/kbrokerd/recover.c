@@ -11,12 +11,12 @@
 #define LOG_BYTES	16
 /* Leader epochs that are left out: clients may have seen later ones than those of the last records. */
 #define EPOCH_GAP	1000
-/* Higher leader epochs would leave no room for new ones. */
-#define EPOCH_MAX	(3 << 29)
+/* In the place of a broker's index: the report comes from the log that a rescue has replaced. */
+#define OLD_LOG		KBD_BROKERS_MAX
 
 /**
  * struct report - what a broker says about some partitions of a topic
- * @broker: node.id
+ * @broker: node.id; KBD_NO_BROKER for the old log of a rescue, which has no logs
  * @nest: all attributes
  * @id: UUID of the topic
  * @name: its name
@@ -71,7 +71,7 @@ static void *zeroed_array(size_t count, size_t size)
 
 static void pass_epoch(struct kbd_state *state, s32 epoch)
 {
-	if (epoch < EPOCH_MAX && epoch + EPOCH_GAP > state->epoch_floor)
+	if (epoch < KBD_RECOVER_EPOCH_MAX && epoch + EPOCH_GAP > state->epoch_floor)
 		state->epoch_floor = epoch + EPOCH_GAP;
 }
 
@@ -138,7 +138,7 @@ static bool report_next_log(const struct report *report, size_t *pos, u32 *numbe
 
 /*
  * The next part of a report; its @topic has no data if it is the end. What a broker said before
- * it registered again does not count. Return: the index of the broker, or -1 after the last report.
+ * it registered again does not count. Return: the index of the broker, OLD_LOG, or -1 after the last report.
  */
 static int found_next(const struct kbd_state *state, size_t *pos, struct kbd_attr *topic)
 {
@@ -152,13 +152,15 @@ static int found_next(const struct kbd_state *state, size_t *pos, struct kbd_att
 		*topic = attr[KBD_A_TOPIC];
 		if (broker && broker->epoch == (s64)kbd_u64(&peer[KBROKER_A_PEER_EPOCH]))
 			return broker - state->brokers.broker;
+		if (state->rescuing && (s32)kbd_u32(&peer[KBROKER_A_PEER_ID]) == KBD_NO_BROKER)
+			return OLD_LOG;
 	}
 	return -1;
 }
 
 s32 kbd_recover_awaited(const struct kbd_state *state)
 {
-	bool complete[KBD_BROKERS_MAX] = { false };
+	bool complete[OLD_LOG + 1] = { false };
 	struct kbd_attr topic;
 	unsigned int i;
 	size_t pos = 0;
@@ -199,7 +201,7 @@ static struct report *reports_collect(const struct kbd_state *state, size_t *cou
 	*count = 0;
 	for (pos = 0; (at = found_next(state, &pos, &topic)) >= 0;)
 		if (report_read(&topic, &reports[*count]))
-			reports[(*count)++].broker = state->brokers.broker[at].id;
+			reports[(*count)++].broker = at == OLD_LOG ? KBD_NO_BROKER : state->brokers.broker[at].id;
 	qsort(reports, *count, sizeof(*reports), compare_reports);
 	return reports;
 }
@@ -223,6 +225,17 @@ static void copies_add(struct copies *copies, s32 id, const struct kbd_tail *tai
 		kbd_set_add(&copies->best, id);
 }
 
+/* The brokers with logs become @replicas. The best ones come first, and take turns as the preferred leader. */
+static void copies_place(const struct copies *copies, unsigned int turn, struct kbd_set *replicas)
+{
+	unsigned int i;
+
+	for (i = 0; i < copies->best.count; i++)
+		kbd_set_add(replicas, copies->best.id[(turn + i) % copies->best.count]);
+	for (i = 0; i < copies->all.count; i++)
+		kbd_set_add(replicas, copies->all.id[i]);
+}
+
 /*
  * An acknowledged record is on at least min.insync.replicas of the replicas. If as many logs are
  * missing, it may have been on those alone: then no replica is in sync, and only an unclean election
@@ -237,16 +250,34 @@ static void partition_build(const struct kbd_state *state, struct kbd_topic *top
 	bool known = copies->whole + (min ? min : 1) > topic->factor;
 	unsigned int turn = topic->id[0] + number, wanted = known ? topic->factor : 1, i;
 
-	for (i = 0; i < copies->best.count; i++)
-		kbd_set_add(&part->replicas, copies->best.id[(turn + i) % copies->best.count]);
-	for (i = 0; i < copies->all.count; i++)
-		kbd_set_add(&part->replicas, copies->all.id[i]);
+	copies_place(copies, turn, &part->replicas);
 	/* Other brokers take the place of missing logs. */
 	for (i = 0; i < brokers->count && part->replicas.count < wanted; i++)
 		kbd_set_add(&part->replicas, brokers->broker[(turn + i) % brokers->count].id);
 	if (known)
 		part->isr = copies->best;
 	kbd_partition_restore(part, brokers, state->epoch_floor);
+}
+
+/*
+ * In a rescue the operator has accepted the loss of the missing logs. The best log leads, or else a damaged or an
+ * empty one. No broker takes the place of a missing log, since writers would wait for its copy.
+ */
+static void partition_rescue(const struct kbd_state *state, struct kbd_topic *topic, u32 number,
+			     const struct copies *copies)
+{
+	const struct kbd_brokers *brokers = &state->brokers;
+	struct kbd_partition *part = &topic->partition[number];
+	unsigned int turn = topic->id[0] + number;
+
+	copies_place(copies, turn, &part->replicas);
+	if (!part->replicas.count)
+		kbd_set_add(&part->replicas, brokers->broker[turn % brokers->count].id);
+	part->isr = copies->best;
+	kbd_set_add(&part->isr, part->replicas.id[0]);
+	kbd_partition_restore(part, brokers, state->epoch_floor);
+	/* Followers set aside the records that the leader lacks. */
+	part->unclean_epoch = part->leader_epoch;
 }
 
 /* ---- topics ---- */
@@ -271,7 +302,23 @@ static bool report_is_newer(const struct report *a, const struct report *b)
 
 	if (a->partitions != b->partitions)
 		return a->partitions > b->partitions;
-	return kbd_tail_compare(&x, &y) > 0;
+	/* The old log has all that its own broker was told. */
+	return b->broker != KBD_NO_BROKER && kbd_tail_compare(&x, &y) > 0;
+}
+
+static void topic_rescue(const struct kbd_state *state, struct kbd_topic *topic, const struct found *found)
+{
+	size_t i;
+
+	/* New partitions must find brokers. The minimum stays, for the time when the replicas are back. */
+	topic->own_minimum = kbd_topic_config(topic, "min.insync.replicas");
+	if (topic->factor > state->brokers.count)
+		topic->factor = state->brokers.count;
+	/* A broker that has never heard of the topic must not miss its logs. */
+	topic->undeleted = 0;
+	for (i = 0; i < found->count; i++)
+		if (found->report[i].deleted && found->report[i].logs.len)
+			topic->undeleted = topic->partitions;
 }
 
 /* Add @found to the state, as a topic or a deleted one. */
@@ -318,8 +365,10 @@ static void topic_build(struct kbd_state *state, const struct found *found)
 	}
 	/* A broker at which it is deleted is to use what it has kept. */
 	topic->undeleted = kbd_adopting(state) ? 0 : topic->partitions;
+	if (state->rescuing)
+		topic_rescue(state, topic, found);
 	for (number = 0; number < topic->partitions; number++) {
-		partition_build(state, topic, number, &copies[number]);
+		(state->rescuing ? partition_rescue : partition_build)(state, topic, number, &copies[number]);
 		kbd_state_index(state, topic, number, &none);
 	}
 	free(copies);
@@ -358,7 +407,7 @@ static void topics_build(struct kbd_state *state, const struct report *reports, 
 		topic_build(state, &found[i]);
 	free(found);
 	/* Topics that come back, and new ones, begin above these. */
-	if (state->epoch_floor < EPOCH_MAX + EPOCH_GAP)
+	if (state->epoch_floor < KBD_RECOVER_EPOCH_MAX + EPOCH_GAP)
 		state->epoch_floor++;
 }
 
@@ -375,11 +424,16 @@ void kbd_recover_try_end(struct kbd_state *state)
 	 * Only now is the next epoch above those that any broker had, and ids of producers are made of
 	 * epochs. The daemons register again when their heartbeats are refused. A broker that was
 	 * removed has not reported its epoch.
+	 *
+	 * A rescue has begun with new epochs. Its brokers are active at once, or an unclean election
+	 * could take the first one that is back for the best one.
 	 */
 	state->next_epoch += EPOCH_GAP;
 	for (i = 0; i < state->brokers.count; i++) {
+		state->brokers.broker[i].fenced = !state->rescuing;
+		if (state->rescuing)
+			continue;
 		state->brokers.broker[i].epoch = state->next_epoch++;
-		state->brokers.broker[i].fenced = true;
 		state->member[i]->registered = state->index;
 	}
 	state->touched.brokers = true;
@@ -387,4 +441,5 @@ void kbd_recover_try_end(struct kbd_state *state)
 	free(reports);
 	kbd_buf_free(&state->found);
 	state->recovering = false;
+	state->rescuing = false;
 }

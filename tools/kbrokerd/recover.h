@@ -15,6 +15,8 @@
 /* Most bytes of all reports, and of a topic in one of them */
 #define KBD_FOUND_BYTES_MAX	(128U << 20)
 #define KBD_FOUND_TOPIC_MAX	(48U << 10)
+/* Higher leader epochs would leave no room for new ones. */
+#define KBD_RECOVER_EPOCH_MAX	(3 << 29)
 
 /** kbd_recover_begin() - forget the topics, and wait for reports */
 void kbd_recover_begin(struct kbd_state *state);

@@ -594,6 +594,8 @@ static void put_partition(const struct kbd_partition *part, const char *topic, u
 	}
 	if (!topic && part->doubted.count)
 		kbd_put_set(buf, KBD_A_DOUBTED, &part->doubted);
+	if (!topic && part->target.count && part->keeps_min)
+		kbd_put_u8(buf, KBD_A_KEEPS_MIN, 1);
 	if (!topic && part->unclean_epoch)
 		kbd_put_u32(buf, KBD_A_UNCLEAN_EPOCH, part->unclean_epoch);
 	/* Below level 2 there are none, and other messages may go to older versions. */
@@ -651,11 +653,8 @@ static void save_entries(const struct kbd_entries *entries, struct kbd_buf *buf)
 	}
 }
 
-static void save_topic(const struct kbd_topic *topic, struct kbd_buf *buf)
+void kbd_topic_save(const struct kbd_topic *topic, struct kbd_buf *buf)
 {
-	size_t nest = kbd_nest(buf, KBD_A_TOPIC);
-	u32 number;
-
 	kbd_put_text(buf, KBROKER_A_TOPIC_NAME, topic->name);
 	kbd_put(buf, KBROKER_A_TOPIC_ID, topic->id, KBD_UUID_SIZE);
 	kbd_put_u32(buf, KBROKER_A_TOPIC_PARTITIONS, topic->partitions);
@@ -669,6 +668,14 @@ static void save_topic(const struct kbd_topic *topic, struct kbd_buf *buf)
 	if (topic->undeleted)
 		kbd_put_u32(buf, KBROKER_A_TOPIC_UNDELETED, topic->undeleted);
 	save_configs(topic, KBROKER_A_TOPIC_CONFIG, buf);
+}
+
+static void save_topic(const struct kbd_topic *topic, struct kbd_buf *buf)
+{
+	size_t nest = kbd_nest(buf, KBD_A_TOPIC);
+	u32 number;
+
+	kbd_topic_save(topic, buf);
 	kbd_nest_end(buf, nest);
 	for (number = 0; number < topic->partitions; number++)
 		save_partition(&topic->partition[number], NULL, number, buf);
@@ -738,6 +745,8 @@ void kbd_state_save(const struct kbd_state *state, struct kbd_buf *buf)
 		save_entries(&state->entries, buf);
 	if (state->recovering)
 		kbd_put_u8(buf, KBD_A_RECOVERING, 1);
+	if (state->rescuing)
+		kbd_put_u8(buf, KBD_A_RESCUING, 1);
 	if (state->found.len)
 		kbd_put_raw(buf, state->found.data, state->found.len);
 	kbd_state_save_brokers(state, true, buf);
@@ -918,6 +927,7 @@ static bool load_partition(struct kbd_state *state, struct kbd_topic *topic, boo
 	part->leader_epoch = kbd_u32(&replica[KBROKER_A_REPLICA_LEADER_EPOCH]);
 	part->partition_epoch = kbd_u32(&replica[KBROKER_A_REPLICA_PARTITION_EPOCH]);
 	part->unclean_epoch = kbd_u32(&attr[KBD_A_UNCLEAN_EPOCH]);
+	part->keeps_min = kbd_u8(&attr[KBD_A_KEEPS_MIN]);
 	/* Its brokers may have left the cluster since. */
 	if (deleted)
 		return true;
@@ -948,6 +958,7 @@ static bool load_all(struct kbd_state *state, const struct kbd_message *msg)
 	kbd_state_set_level(state, kbd_u32(&msg->attr[KBD_A_LEVEL]));
 	state->epoch_floor = kbd_u32(&msg->attr[KBD_A_EPOCH_FLOOR]);
 	state->recovering = kbd_u8(&msg->attr[KBD_A_RECOVERING]);
+	state->rescuing = kbd_u8(&msg->attr[KBD_A_RESCUING]);
 	state->entries.index = kbd_u64(&msg->attr[KBD_A_ENTRIES_INDEX]);
 	state->entries.forgotten = kbd_u64(&msg->attr[KBD_A_ENTRIES_FORGOTTEN]);
 	while (ok && kbd_each(msg->body, msg->len, &pos, &attr)) {

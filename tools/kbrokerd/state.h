@@ -222,6 +222,7 @@ struct kbd_goals {
  * @deleted: these, the last one to be deleted at the end
  * @deleted_partitions: number of their partitions
  * @recovering: the topics are not known until all brokers have reported theirs (recover.h)
+ * @rescuing: that recovery follows the loss of the majority (rescue.h, level 6)
  * @found: the reports until then, as attributes KBD_A_FOUND; one without a topic ends a broker's report
  * @goals: what the controller works towards
  * @touched: what the last command changed
@@ -244,6 +245,7 @@ struct kbd_state {
 	struct kbd_deleted *deleted;
 	u32 deleted_partitions;
 	bool recovering;
+	bool rescuing;
 	struct kbd_buf found;
 	struct kbd_goals goals;
 	struct kbd_touched touched;
@@ -303,6 +305,8 @@ bool kbd_state_drop_holder(struct kbd_state *state, struct kbd_deleted *deleted,
 void kbd_state_forget_deleted(struct kbd_state *state, struct kbd_deleted *deleted);
 /* Add to @state->found what broker @id has reported in @epoch: nest @topic, or without data the end */
 void kbd_state_add_found(struct kbd_state *state, s32 id, s64 epoch, const struct kbd_attr *topic);
+/* Append the attributes of such a nest: all that the state has about @topic but its partitions */
+void kbd_topic_save(const struct kbd_topic *topic, struct kbd_buf *buf);
 /* Take replication factor, owner and configs from a nest of topic attributes; false if a config is invalid */
 bool kbd_topic_load(struct kbd_topic *topic, const struct kbd_attr *nest);
 /* Increase the number of partitions to @count; the new ones are all zeros */

@@ -559,7 +559,7 @@ static int chunk_add(struct chunk *chunk, struct kbd_topic *topic, u32 number)
 	kbd_put_set(&chunk->buf, KBROKER_A_REPLICA_ITEM_ISR, &part->isr);
 	kbd_put_set(&chunk->buf, KBROKER_A_REPLICA_ITEM_ELR, &part->elr);
 	if (chunk->minimum)
-		kbd_put_u32(&chunk->buf, KBROKER_A_REPLICA_ITEM_MIN_INSYNC_REPLICAS, part->min_isr);
+		kbd_put_u32(&chunk->buf, KBROKER_A_REPLICA_ITEM_MIN_INSYNC_REPLICAS, kbd_partition_minimum(part));
 	if (chunk->session->kernel.level >= 1 && part->target.count)
 		put_reassignment(chunk->session, &chunk->buf, part);
 	if (part->unclean_epoch)

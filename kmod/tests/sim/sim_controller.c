@@ -445,7 +445,8 @@ static int sim_tell_parts(struct sim *s, struct sim_node *node, const struct sim
 		sim_copy_set(&items[p].state.replicas, &part->replicas);
 		sim_copy_set(&items[p].state.isr, &part->isr);
 		sim_copy_set(&items[p].state.elr, &part->elr);
-		items[p].state.min_isr = s->habits.level >= 1 && s->bug != SIM_BUG_CONFIG ? part->min_isr : 0;
+		items[p].state.min_isr = s->habits.level >= 1 && s->bug != SIM_BUG_CONFIG ?
+					 kbd_partition_minimum(part) : 0;
 		sim_tell_added(s, part, node->tb->id, &items[p].state);
 	}
 	err = kbr_replica_set(node->broker, items, s->logs, &op, &node->tb->why);
