@@ -159,7 +159,9 @@ const char *kb_errno_name(int err)
 	return name ? name : "unknown";
 }
 
-#define SEE_CLUSTER "'kbroker cluster status' shows which nodes are missing; without a majority no leader is elected"
+#define SEE_CLUSTER \
+	"'kbroker cluster status' shows which nodes are missing; without a majority no leader is elected; " \
+	KB_HINT_RESCUE
 
 /** kb_errno_cause() - strerror() for an error of a device or an operation, of either sign */
 const char *kb_errno_cause(int err)

@@ -161,6 +161,7 @@ int kb_each_arg(int argc, char **argv, int (*one)(const char *arg, void *context
 bool kb_confirm(const char *question);
 
 /* error.c */
+#define KB_HINT_RESCUE "if most nodes are lost for good, see 'kbroker cluster rescue'"
 int kb_usage(const char *fmt, ...) kb_printf(1, 2);
 int kb_fail(int err, const char *hint, const char *fmt, ...) kb_printf(3, 4);
 void kb_warn(const char *fmt, ...) kb_printf(1, 2);

@@ -68,7 +68,8 @@ static int failed(const struct progress *p, const char *what)
 	else if (p->error == EIO)
 		hint = "see the kernel's log (dmesg) for the disk's error";
 	else if (p->error == ETIMEDOUT)
-		hint = "a change needs a majority of the cluster's daemons: see 'kbroker cluster status'";
+		hint = "a change needs a majority of the cluster's daemons: see 'kbroker cluster status'; "
+		       KB_HINT_RESCUE;
 	return kb_fail(p->error, hint, "%s: %s", what, p->message[0] ? p->message : kb_errno_cause(p->error));
 }
 

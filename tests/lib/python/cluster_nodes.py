@@ -353,9 +353,9 @@ def check_readback(node, producer):
     return good
 
 
-def cluster(count=3, witness=False, disk=0, **more):
+def cluster(count=3, witness=False, disk=0, kind=None, **more):
     """Nodes with brokers and daemons that all have a session; @more is for the first daemon.conf"""
-    nodes = [Node(number, witness and number == count, disk) for number in range(1, count + 1)]
+    nodes = [(kind or Node)(number, witness and number == count, disk) for number in range(1, count + 1)]
     for node in nodes:
         if not node.witness:
             node.start_broker()

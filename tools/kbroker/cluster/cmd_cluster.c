@@ -214,6 +214,8 @@ const struct kb_cmd kb_cmds_cluster[] = {
 	  kb_cluster_daemon_opts, kb_cluster_upgrade },
 	{ "recover", NULL, "learn the topics from the brokers after the daemons' log was restored",
 	  kb_cluster_recover_opts, kb_cluster_recover },
+	{ "rescue", NULL, "make a cluster of the nodes that are left after the loss of the majority",
+	  kb_cluster_rescue_opts, kb_cluster_rescue },
 	{ "show", NULL, "show the broker's membership of its cluster", NULL, cmd_show },
 	{ "set", NULL, "set by hand what the cluster's daemon normally sends to the broker", set_opts, cmd_set },
 	{ 0 }

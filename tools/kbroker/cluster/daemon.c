@@ -25,10 +25,11 @@
 /* Requests that a change of the controller may interrupt; the daemon holds each until there is a new one */
 #define TRIES		5
 #define PAUSE_US	100000
-#define OUT_MAX		(1 << 20)
+#define OUT_MAX		(1 << 27)
 
 #define HINT_MAJORITY \
-	"a majority of the cluster's daemons must be running: check the other nodes; if their addresses have changed, see 'kbroker cluster address'"
+	"a majority of the cluster's daemons must be running: check the other nodes; if their addresses have changed, see 'kbroker cluster address'; " \
+	KB_HINT_RESCUE
 
 char *kb_daemon_dir_of(const char *broker)
 {

@@ -194,6 +194,12 @@ int kb_daemon_conf_set(const char *dir, const char *name, const char *const pair
  */
 int kb_setup_write_secret(const struct kb_setup *setup)
 {
+	return kb_setup_write_secret_as(setup, "secret");
+}
+
+/** kb_setup_write_secret_as() - the same to the file @name there */
+int kb_setup_write_secret_as(const struct kb_setup *setup, const char *name)
+{
 	char text[2 * KBD_SECRET_SIZE + 2];
 	unsigned int i;
 	int ret;
@@ -202,7 +208,7 @@ int kb_setup_write_secret(const struct kb_setup *setup)
 		snprintf(text + 2 * i, 3, "%02x", setup->token.secret[i]);
 	strcat(text, "\n");
 	ret = kb_daemon_file_write(setup->dir, NEW_SECRET, text) ?:
-	      kb_daemon_file_rename(setup->dir, NEW_SECRET, "secret");
+	      kb_daemon_file_rename(setup->dir, NEW_SECRET, name);
 	explicit_bzero(text, sizeof(text));
 	return ret;
 }

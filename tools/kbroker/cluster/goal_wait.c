@@ -174,7 +174,7 @@ static int take_error(struct waiter *waiter, int err)
 		return WAITING;
 	return give_up(waiter, ETIMEDOUT, err < 0 ?
 		       "this node's daemon does not answer: 'kbroker cluster start' starts it" :
-		       "there is no controller: the moves go on once most daemons are running");
+		       "there is no controller: the moves go on once most daemons are running; " KB_HINT_RESCUE);
 }
 
 int kb_goal_wait(const struct kb_goal *goal, uint64_t index)

@@ -136,21 +136,40 @@ static const char *join_hint(const struct kb_setup *setup)
 	return "run 'kbroker cluster token' on a node whose daemon is running, and repeat the command that it prints";
 }
 
-/* Ask the cluster whether this node could join, before a broker is started for it. */
-static int ask_cluster(struct kb_setup *setup)
+/**
+ * kb_setup_ask() - ask the daemon at @setup->member for the nodes of its cluster
+ * @secret: file in the daemon's directory with the cluster's secret
+ * @out: gets the lines that kbrokerd/ask.h describes, or an error; to be freed
+ *
+ * Return: as kb_daemon_run().
+ */
+int kb_setup_ask(struct kb_setup *setup, const char *secret, char **out)
 {
-	char *file = kb_asprintf("%s/secret", setup->dir), cluster[24], *out = NULL;
+	char *file = kb_asprintf("%s/%s", setup->dir, secret), cluster[24];
 	char *tls = kb_asprintf("%s/" KBD_TLS_CONF, setup->dir);
 	char *const argv[] = { "kbrokerd", "--ask", setup->member, "--cluster-id", cluster,
 			       "--secret-file", file, setup->tls.mode ? "--tls-conf" : NULL, tls, NULL };
-	int status, ret = KB_OK;
+	int status;
 
 	kbr_base64_print(setup->token.cluster, KB_UUID_SIZE, cluster);
-	status = kb_daemon_run(argv, &out);
+	*out = NULL;
+	status = kb_daemon_run(argv, out);
+	free(tls);
+	free(file);
+	if (status < 0 || !kb_setup_try_name(setup, status, *out))
+		return status;
+	free(*out);
+	return kb_setup_ask(setup, secret, out);
+}
+
+/* Ask the cluster whether this node could join, before a broker is started for it. */
+static int ask_cluster(struct kb_setup *setup)
+{
+	char *out;
+	int status = kb_setup_ask(setup, "secret", &out), ret = KB_OK;
+
 	if (status < 0)
 		ret = KB_REFUSED;
-	else if (kb_setup_try_name(setup, status, out))
-		ret = ask_cluster(setup);
 	else if (status)
 		ret = kb_fail(ECONNREFUSED, join_hint(setup),
 			      "cannot join the cluster: %.*s", (int)strcspn(out, "\n"), out);
@@ -159,8 +178,6 @@ static int ask_cluster(struct kb_setup *setup)
 	if (!status)
 		kb_setup_find_login(setup, out);
 	free(out);
-	free(tls);
-	free(file);
 	return ret;
 }
 

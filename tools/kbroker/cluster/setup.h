@@ -103,6 +103,7 @@ struct kb_running {
 void kb_daemon_last_message(const char *dir, char *line, size_t size);
 int kb_setup_wait_member(const struct kb_setup *setup);
 int kb_setup_check_certificate(struct kb_setup *setup);
+int kb_setup_ask(struct kb_setup *setup, const char *secret, char **out);
 void kb_setup_release(struct kb_setup *setup);
 
 /* login.c */
@@ -111,7 +112,9 @@ int kb_setup_check_login(const struct kb_setup *setup);
 
 /* token.c */
 int kb_setup_find_token(struct kb_setup *setup);
+int kb_setup_read(struct kb_setup *setup);
 void kb_setup_print_join(const struct kb_setup *setup);
+void kb_setup_print_rescue(const struct kb_setup *setup);
 
 /* address.c */
 int kb_setup_find_member(struct kb_setup *setup, const char *text);
@@ -150,6 +153,7 @@ int kb_daemon_file_rename(const char *dir, const char *from, const char *to);
 int kb_daemon_conf_set(const char *dir, const char *name, const char *const pairs[]);
 void kb_daemon_address(const char *dir, char address[KB_HOST_PORT_SIZE]);
 int kb_setup_write_secret(const struct kb_setup *setup);
+int kb_setup_write_secret_as(const struct kb_setup *setup, const char *name);
 int kb_setup_write_conf(const struct kb_setup *setup);
 
 /* start.c */
@@ -159,5 +163,6 @@ int kb_daemon_restart(const char *dir);
 bool kb_daemon_is_unit(int pid);
 char *kb_node_config(const char *name);
 int kb_node_start(const char *dir);
+int kb_node_start_daemon(const char *dir, bool was_unit);
 
 #endif /* KBROKER_TOOL_CLUSTER_SETUP_H */

@@ -176,11 +176,15 @@ static int start_broker(const char *daemon, bool by_unit)
  */
 int kb_node_start(const char *dir)
 {
-	int ret = KB_OK;
+	return kb_node_start_daemon(dir, false) ?: start_broker(dir, true);
+}
 
-	if (!kb_daemon_pid(dir))
-		ret = has_unit(dir, "kbrokerd.service") ? restart_unit("kbrokerd.service") : kb_daemon_start(dir);
-	return ret ?: start_broker(dir, true);
+/** kb_node_start_daemon() - the same for the daemon alone; @was_unit: it has just run as kbrokerd.service */
+int kb_node_start_daemon(const char *dir, bool was_unit)
+{
+	if (kb_daemon_pid(dir))
+		return KB_OK;
+	return was_unit || has_unit(dir, "kbrokerd.service") ? restart_unit("kbrokerd.service") : kb_daemon_start(dir);
 }
 
 /** kb_cluster_start() - "cluster start" */

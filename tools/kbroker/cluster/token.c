@@ -70,6 +70,13 @@ static void print_tls(const struct kb_setup *setup)
 		}
 }
 
+static const char *daemon_text(const struct kb_setup *setup, char at[KB_HOST_PORT_SIZE])
+{
+	if (setup->daemon_port == KB_DAEMON_PORT)
+		return kb_setup_host(setup);
+	return kb_host_port(at, KB_HOST_PORT_SIZE, kb_setup_host(setup), setup->daemon_port);
+}
+
 /**
  * kb_setup_print_join() - print the command that makes another node join the cluster
  * @setup: token, address and port of this node's daemon, and how it uses SASL and TLS
@@ -79,13 +86,18 @@ void kb_setup_print_join(const struct kb_setup *setup)
 	char token[TOKEN_LEN + 1], at[KB_HOST_PORT_SIZE];
 
 	kbr_base64_print(&setup->token, sizeof(setup->token), token);
-	if (setup->daemon_port == KB_DAEMON_PORT)
-		snprintf(at, sizeof(at), "%s", kb_setup_host(setup));
-	else
-		kb_host_port(at, sizeof(at), kb_setup_host(setup), setup->daemon_port);
-	printf("kbroker cluster join %s%s", at, setup->sasl ? " --sasl" : "");
+	printf("kbroker cluster join %s%s", daemon_text(setup, at), setup->sasl ? " --sasl" : "");
 	print_tls(setup);
 	printf(" --token %s\n", token);
+}
+
+/** kb_setup_print_rescue() - the same for another survivor of a rescue */
+void kb_setup_print_rescue(const struct kb_setup *setup)
+{
+	char token[TOKEN_LEN + 1], at[KB_HOST_PORT_SIZE];
+
+	kbr_base64_print(&setup->token, sizeof(setup->token), token);
+	printf("kbroker cluster rescue --join %s --token %s\n", daemon_text(setup, at), token);
 }
 
 static int read_secret(const char *dir, unsigned char secret[KBD_SECRET_SIZE])
@@ -109,24 +121,31 @@ static int read_token(struct kb_setup *setup)
 	return read_secret(setup->dir, setup->token.secret);
 }
 
+/** kb_setup_read() - read from @setup->dir what kb_setup_print_join() needs; KB_OK or KB_REFUSED (reported) */
+int kb_setup_read(struct kb_setup *setup)
+{
+	char listen[KB_HOST_PORT_SIZE], sasl[4];
+
+	kb_daemon_address(setup->dir, listen);
+	kb_read_key(setup->dir, "daemon.conf", "broker.sasl", sasl, sizeof(sasl));
+	setup->sasl = atoi(sasl);
+	kb_node_tls_read(setup->dir, &setup->tls);
+	setup->listener_tls = kb_node_listens_with_tls(setup->dir);
+	kbd_host(listen, setup->name);
+	setup->daemon_port = kbd_port(listen);
+	return read_token(setup);
+}
+
 /** kb_cluster_token() - "cluster token" */
 int kb_cluster_token(int argc, char **argv)
 {
-	char listen[KB_HOST_PORT_SIZE], sasl[4];
 	struct kb_setup setup = { 0 };
 	int ret;
 
 	(void)argc;
 	(void)argv;
 	setup.dir = kb_daemon_dir();
-	kb_daemon_address(setup.dir, listen);
-	kb_read_key(setup.dir, "daemon.conf", "broker.sasl", sasl, sizeof(sasl));
-	setup.sasl = atoi(sasl);
-	kb_node_tls_read(setup.dir, &setup.tls);
-	setup.listener_tls = kb_node_listens_with_tls(setup.dir);
-	kbd_host(listen, setup.name);
-	setup.daemon_port = kbd_port(listen);
-	ret = read_token(&setup);
+	ret = kb_setup_read(&setup);
 	if (ret == KB_OK) {
 		kb_setup_print_join(&setup);
 		ret = kb_out_check();

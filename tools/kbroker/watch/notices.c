@@ -243,7 +243,7 @@ static void check_membership(struct kb_watch *watch)
 		    "This broker has no session with the controller: it cannot lead partitions.");
 	else if (cluster->controller_lost)
 		add(watch, KB_NOTICE_ERROR, kbroker("cluster status"),
-		    "The daemon of this node finds no controller: the node is cut off, or most of the cluster's daemons are missing.");
+		    "The daemon of this node finds no controller: the node is cut off, or most of the cluster's daemons are missing. If they are lost for good, see 'kbroker cluster rescue'.");
 }
 
 static void check_peers(struct kb_watch *watch)

@@ -1,0 +1,77 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+# kernels: uml
+# timeout: 900
+# long
+"""Three nodes of five with TLS are lost. The rescue begins on a survivor that was stopped and has missed records
+and a topic, and keeps those of the other survivor, which has a new address.
+"""
+import os
+import pathlib
+
+from cluster_moves import ask, does
+from cluster_nodes import ip, run, whole
+from cluster_rescue_lib import Survivor, lose, printed
+from device_lib import equal, say, wait_for
+
+
+def fall_apart(nodes):
+    one, two, three, four, five = nodes
+    does("healing is switched off", one, "cluster heal off")
+    ip("-n", one.net, "addr", "add", "10.99.0.11/24", "dev", "eth0")
+    one.address = "10.99.0.11"
+    does("a node gets a new address", one, f"cluster address {one.address}")
+    wait_for(lambda: len(two.alive()) == 5)
+    for topic, ids in {"both": (1, 2, 3), "first": (1, 3, 4), "second": (2, 3, 4)}.items():
+        three.place(topic, *ids)
+        three.write(topic, "a")
+    two.stop_broker()
+    wait_for(lambda: three.in_sync("second") == {3, 4})
+    three.place("unheard", 3)
+    two.kill_daemon()
+    does("a stopped node sees that the others have a majority", two, "cluster rescue --yes", "has a majority", 1)
+    three.place("later", 1, 3, 4)
+    for topic in ("both", "first", "second", "later"):
+        three.write(topic, "b")
+    lose(three, four, five)
+
+
+def main(nodes):
+    one, two, three = nodes[:3]
+    fall_apart(nodes)
+    authority = pathlib.Path(two.daemon_dir, "tls-ca.pem")
+    old = authority.read_bytes()
+    survey = ask(two, "cluster rescue --dry-run")
+    equal("it finds the other survivor, which has heard more",
+          {node["id"]: node["daemon"] for node in survey["nodes"] if node["survives"]}, {1: "ahead", 2: "self"})
+    equal("and lists what neither has in sync", {each["topic"]: each["has_replica"] for each in survey["at_risk"]},
+          {"second": True, "unheard": False})
+
+    # The broker cannot start, as if the machine had crashed before that step.
+    os.rename(two.dir, two.dir + ".away")
+    does("a rescue is interrupted", two, "cluster rescue --yes --survivors 1,2", str(authority), 1)
+    os.rename(two.dir + ".away", two.dir)
+    follow = printed(does("it goes on, and waits for the other survivor", two, "cluster rescue", "have followed: 1"))
+    say(authority.read_bytes() != old, "the authority is a new one")
+    does("that one begins no second cluster", one, "cluster rescue --yes", "run the command that it printed", 1)
+    does("a node that was given up cannot follow", three, follow, "does not wait for node 3", 1)
+    does("the survivor follows", one, follow, "cluster join")
+    does("which can be repeated", one, follow, "has begun before")
+    say(whole((one, two), "both"), "both come to be in sync")
+    for topic, values in {"both": "abc", "first": "abc", "second": "ac", "later": "bc", "unheard": "c"}.items():
+        two.write(topic, "c")
+        say(wait_for(lambda: one.values(topic) == two.values(topic) == list(values)), f"topic {topic} has the records {values}")
+
+    wait_for(lambda: "voter" in two.status().get(("daemon", 1), ()))
+    lose(two)
+    does("a rescued cluster is rescued again", one, "cluster rescue --yes", "raft.before-rescue.2")
+    one.write("both", "d")
+    equal("with its records", one.values("both"), list("abcd"))
+
+    does("the rescue of two old nodes begins", three, "cluster rescue --yes --survivors 4", "have followed: 4")
+    does("the second one is given up after all", three, "cluster leave --id 4")
+    say(wait_for(lambda: three.values("second") == ["a", "b"]), "the first one goes on alone")
+
+
+Survivor.tls = True
+run(main, kind=Survivor, count=5)
