@@ -230,7 +230,10 @@ static int kbr_fetch_map_replica(struct kbr_request *req, struct kbr_fetch_part 
 		err = kbr_partition_check_epoch(fp->part, fp->leader_epoch);
 	if (err)
 		return err;
-	if (fp->diverges || kbr_fetch_throttle(req->priv, fp))
+	/* The last few bytes of a turn are not worth the sync of another file. */
+	fp->waits = fp->turn ? req->slices_bytes > max : !list_empty(&fp->behind);
+	fp->throttled = fp->waits;
+	if (fp->diverges || fp->waits || kbr_fetch_throttle(req->priv, fp))
 		return kbr_partition_get_bounds(fp->part, &fp->now);
 	return kbr_partition_map_replica(fp->part, &fp->pos, max, slice, &fp->now);
 }
@@ -312,7 +315,9 @@ static int kbr_fetch_map_committed(struct kbr_fetch_part *fp, size_t max,
 static int kbr_fetch_map(struct kbr_request *req, struct kbr_fetch_answer *answer,
 			 struct kbr_fetch_part *fp, struct kbr_log_slice *slice)
 {
-	s64 max = min_t(s64, max(fp->max_bytes, 0), answer->left);
+	/* The partitions of a turn come first, and share the limit of one. */
+	s64 share = fp->max_bytes - (fp->turn ? (s64)req->slices_bytes : 0);
+	s64 max = min_t(s64, max(share, 0LL), answer->left);
 	struct kbr_fetch_state *state = req->priv;
 	int ret;
 
@@ -475,6 +480,7 @@ static int kbr_fetch_partition(struct kbr_request *req, struct kbr_fetch_answer 
 	fp->served = false;
 	fp->nearest = -1;
 	fp->throttled = false;
+	fp->waits = false;
 	if (!kbr_fetch_is_replica(req))
 		fp->diverges = false;
 	fp->now = KBR_PARTITION_NO_BOUNDS;
@@ -488,9 +494,9 @@ static int kbr_fetch_partition(struct kbr_request *req, struct kbr_fetch_answer 
 	/* A follower has records above the watermark, and wants to know of this alone, too. */
 	fp->watch = kbr_fetch_is_replica(req) ? fp->now.hw : max(fp->now.hw, fp->offset);
 	if (watches) {
-		fp->again = kbr_fetch_again(fp, ret);
+		fp->again = fp->turn_end || (!fp->waits && kbr_fetch_again(fp, ret));
 		if (fp->throttled)
-			kbr_watch_expect(&fp->watched, S64_MAX, S64_MAX, S64_MAX);
+			kbr_watch_expect(&fp->watched, S64_MAX, fp->waits ? fp->offset + fp->slack : S64_MAX, S64_MAX);
 		else
 			kbr_watch_expect(&fp->watched, fp->offset, fp->watch, fp->now.start);
 	}
@@ -541,6 +547,8 @@ static int kbr_fetch_answer(struct kbr_request *req, struct kbr_fetch_answer *an
 		.left = state->max_bytes,
 	};
 	state->throttled_ms = S64_MAX;
+	if (kbr_fetch_is_replica(req) && !state->refused && (state->session || state->want_session))
+		state->throttled_ms = kbr_fetch_turn_plan(state->parts, state->replica);
 	kbr_put_s32(w, 0);	/* throttle_time_ms */
 	if (req->header.version >= 7) {
 		kbr_put_s16(w, kbr_error_to_kafka(state->err));
@@ -609,6 +617,8 @@ static void kbr_fetch_told(struct kbr_request *req, const struct kbr_fetch_answe
 		fp->told = fp->now;
 		fp->cleaned_told = fp->cleaned_now;
 		if (fp->served) {
+			if (fp->turn)
+				kbr_fetch_turn_taken(state->parts, fp, req->slices[slice].slice.next);
 			fp->pos = req->slices[slice++].slice.next_pos;
 			/* Behind the others, so that these get their share next time. */
 			list_move_tail(&fp->node, &served);

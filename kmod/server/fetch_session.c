@@ -61,6 +61,7 @@ void kbr_fetch_parts_init(struct kbr_fetch_parts *parts)
 {
 	INIT_LIST_HEAD(&parts->list);
 	INIT_LIST_HEAD(&parts->due);
+	INIT_LIST_HEAD(&parts->behind);
 	parts->tree = RB_ROOT;
 	parts->count = 0;
 }
@@ -116,6 +117,8 @@ void kbr_fetch_parts_add(struct kbr_fetch_parts *parts, struct kbr_fetch_part *f
 	rb_insert_color(&fp->by_name, &parts->tree);
 	list_add_tail(&fp->node, &parts->list);
 	list_add_tail(&fp->due, &parts->due);
+	INIT_LIST_HEAD(&fp->behind);
+	fp->slack = S64_MAX;
 	parts->count++;
 }
 
@@ -125,6 +128,9 @@ static void kbr_fetch_parts_move(struct kbr_fetch_parts *to, struct kbr_fetch_pa
 	list_replace(&from->list, &to->list);
 	INIT_LIST_HEAD(&to->due);
 	list_splice(&from->due, &to->due);
+	INIT_LIST_HEAD(&to->behind);
+	list_splice(&from->behind, &to->behind);
+	to->turn_ms = from->turn_ms;
 	to->tree = from->tree;
 	to->count = from->count;
 	kbr_fetch_parts_init(from);
@@ -384,6 +390,7 @@ void kbr_fetch_session_del(struct kbr_fetch_session *session, struct kbr_fetch_p
 	rb_erase(&fp->by_name, &session->parts.tree);
 	list_del(&fp->node);
 	list_del(&fp->due);
+	list_del(&fp->behind);
 	session->parts.count--;
 	if (session->cache)
 		session->cache->parts -= session->replica < 0;

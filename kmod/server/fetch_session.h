@@ -27,6 +27,7 @@
  * struct kbr_fetch_part - one partition of a Fetch
  * @node: in the list of a struct kbr_fetch_parts
  * @due: in kbr_fetch_parts.due, or empty
+ * @behind: in kbr_fetch_parts.behind, or empty
  * @by_name: in the tree of a struct kbr_fetch_parts, by topic and index
  * @topic: a reference, NULL while there is none of that name
  * @part: the partition, NULL while there is none
@@ -57,6 +58,10 @@
  * @cleaned_now: a follower's: up to where all replicas are compacted, as the present answer
  *	says; -1 it does not
  * @cleaned_told: the same in the last one
+ * @slack: a follower's: how many committed records it may lack while it waits for a turn
+ * @turn_end: a follower's: where the records of its turn end, until it has synced them; else 0
+ * @turn: a follower's: the present answer is its turn
+ * @waits: a follower's: it is @throttled because it waits for a turn
  * @served: records of it are in the present answer
  * @again: a follower's: the next request has to look at it, too
  * @name: the topic's name, or what stands for it
@@ -64,6 +69,7 @@
 struct kbr_fetch_part {
 	struct list_head node;
 	struct list_head due;
+	struct list_head behind;
 	struct rb_node by_name;
 	struct kbr_topic *topic;
 	struct kbr_partition *part;
@@ -93,6 +99,10 @@ struct kbr_fetch_part {
 	struct kbr_partition_bounds told;
 	s64 cleaned_now;
 	s64 cleaned_told;
+	s64 slack;
+	s64 turn_end;
+	bool turn;
+	bool waits;
 	bool served;
 	bool again;
 	char name[];
@@ -104,12 +114,16 @@ struct kbr_fetch_part {
  * @due: those that the present request looks at, in this order
  * @tree: the same by name
  * @count: of them
+ * @behind: a follower's: those that wait for a turn, in this order (fetch_turns.c)
+ * @turn_ms: when the last turn began (kbr_clock_mono_ms())
  */
 struct kbr_fetch_parts {
 	struct list_head list;
 	struct list_head due;
 	struct rb_root tree;
 	unsigned int count;
+	struct list_head behind;
+	s64 turn_ms;
 };
 
 void kbr_fetch_parts_init(struct kbr_fetch_parts *parts);
@@ -127,6 +141,15 @@ static inline void kbr_fetch_parts_due(struct kbr_fetch_parts *parts, struct kbr
 
 /** kbr_fetch_parts_add() - @fp, which is not among them, is taken over and served last */
 void kbr_fetch_parts_add(struct kbr_fetch_parts *parts, struct kbr_fetch_part *fp);
+
+/**
+ * kbr_fetch_turn_plan() - before an answer to follower @replica: choose the partitions whose turn it is
+ *
+ * Return: ms after which the turn that is still under way ends; S64_MAX: none is.
+ */
+s64 kbr_fetch_turn_plan(struct kbr_fetch_parts *parts, s32 replica);
+/** kbr_fetch_turn_taken() - the records of @fp below @end are sent in its turn */
+void kbr_fetch_turn_taken(struct kbr_fetch_parts *parts, struct kbr_fetch_part *fp, s64 end);
 
 /**
  * struct kbr_fetch_session - one session
