@@ -72,6 +72,8 @@ def node():
     os.chmod(LOGS, 0o750)
     step("the daemon is ready when its unit has started", f"systemctl start kbrokerd && grep -q 'is listening' {HOME}/log && "
          "[ $(systemctl show -P Type kbrokerd) = notify ]")
+    step("it has priority, beside system.slice", "pid=$(systemctl show -P MainPID kbrokerd); [ $(ps -o nice= $pid) = -10 ] && "
+         f"grep -x 0::/kbrokerd.service /proc/$pid/cgroup && ! grep priority {HOME}/log")
     step("it is ordered after the disks", "systemctl show -P After kbrokerd | grep -w var-lib-kbroker.mount && "
          f"systemctl show -P RequiresMountsFor kbrokerd | grep {NODE}")
     step("the broker starts", "systemctl start kbroker && kbroker topic create logs")

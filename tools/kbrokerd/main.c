@@ -28,6 +28,7 @@
 #include "ask_login.h"
 #include "base/base64.h"
 #include "daemon.h"
+#include "priority.h"
 #include "resolver.h"
 #include "survivor.h"
 #include "tls_files.h"
@@ -172,11 +173,13 @@ static int await_child(int fd, pid_t child)
  * @waiter: leads to the process that waits for the start
  * @log: DIR/log, in the background
  * @null: /dev/null, in the background
+ * @lacks: a line for the log on the priority that the daemon did not get, or NULL
  */
 struct start {
 	int waiter;
 	int log;
 	int null;
+	const char *lacks;
 };
 
 /* The socket at which systemd waits, or -1; see sd_notify(3). */
@@ -214,6 +217,8 @@ static void started(void *arg)
 		dup2(start->null, STDOUT_FILENO);
 		close(start->null);
 	}
+	if (start->lacks)
+		kbd_log("%s", start->lacks);
 	if (start->waiter < 0)
 		return;
 	if (write(start->waiter, ready, strlen(ready)) < 0)
@@ -224,7 +229,7 @@ static void started(void *arg)
 static int serve(const char *dir, bool background)
 {
 	char why[KBD_WHY_CONF], *full = realpath(dir, NULL);
-	struct start start = { -1, -1, -1 };
+	struct start start = { -1, -1, -1, NULL };
 	int ready[2] = { -1, -1 };
 	struct kbd_conf conf;
 	pid_t child;
@@ -269,6 +274,7 @@ static int serve(const char *dir, bool background)
 		start.log = open("log", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
 		start.null = open("/dev/null", O_RDWR | O_CLOEXEC);
 	}
+	start.lacks = kbd_priority_raise();
 	return kbd_daemon_run(&conf, started, &start);
 }
 

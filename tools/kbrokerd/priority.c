@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* The daemon's priority; see priority.h. */
+#include <stdbool.h>
+#include <stdio.h>
+#include <sys/mman.h>
+#include <sys/resource.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include <linux/ioprio.h>
+
+#include "priority.h"
+
+/* Not a real-time policy: strangers can keep the daemon busy with handshakes. */
+#define NICE		(-10)
+/* Not -1000: a daemon that takes nearly all memory must still be killed. */
+#define OOM_SCORE	(-900)
+#define OOM_FILE	"/proc/self/oom_score_adj"
+
+static bool write_number(const char *path, int number)
+{
+	FILE *file = fopen(path, "we");
+
+	if (!file)
+		return false;
+	fprintf(file, "%d\n", number);
+	return !fclose(file);
+}
+
+static bool raise_processor(void)
+{
+	/* Another value than 0 is the administrator's choice. */
+	if (getpriority(PRIO_PROCESS, 0))
+		return true;
+	/* With autogroups a nice value counts only within a session, which has one of its own: sched(7). */
+	if (getsid(0) == getpid())
+		write_number("/proc/self/autogroup", NICE);
+	return !setpriority(PRIO_PROCESS, 0, NICE);
+}
+
+static bool raise_disk(void)
+{
+	long now = syscall(SYS_ioprio_get, IOPRIO_WHO_PROCESS, 0);
+
+	if (now >= 0 && (IOPRIO_PRIO_CLASS(now) == IOPRIO_CLASS_RT || IOPRIO_PRIO_CLASS(now) == IOPRIO_CLASS_IDLE))
+		return true;
+	/* The scheduler mq-deadline tells only classes apart. */
+	if (!syscall(SYS_ioprio_set, IOPRIO_WHO_PROCESS, 0, IOPRIO_PRIO_VALUE(IOPRIO_CLASS_RT, 7)))
+		return true;
+	syscall(SYS_ioprio_set, IOPRIO_WHO_PROCESS, 0, IOPRIO_PRIO_VALUE(IOPRIO_CLASS_BE, 0));
+	return false;
+}
+
+/* Only without a limit, at which allocations would fail once the capabilities are dropped. */
+static bool lock_memory(void)
+{
+	const struct rlimit none = { RLIM_INFINITY, RLIM_INFINITY };
+
+	return !setrlimit(RLIMIT_MEMLOCK, &none) && !mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT);
+}
+
+static bool avoid_oom_killer(void)
+{
+	FILE *file = fopen(OOM_FILE, "re");
+	bool safe;
+	int score;
+
+	if (!file)
+		return false;
+	safe = fscanf(file, "%d", &score) == 1 && score <= OOM_SCORE;
+	fclose(file);
+	return safe || write_number(OOM_FILE, OOM_SCORE);
+}
+
+const char *kbd_priority_raise(void)
+{
+	static char text[256];
+	char lacks[96];
+
+	if (!snprintf(lacks, sizeof(lacks), "%s%s%s%s", raise_processor() ? "" : ", nice value",
+		      raise_disk() ? "" : ", I/O class", lock_memory() ? "" : ", locked memory",
+		      avoid_oom_killer() ? "" : ", OOM score"))
+		return NULL;
+	snprintf(text, sizeof(text),
+		 "the daemon may not raise its priority (%s), so a busy machine can delay its heartbeats: see PRIORITY in kbrokerd(8)",
+		 lacks + 2);
+	return text;
+}
