@@ -330,7 +330,7 @@ static int make_member(struct kb_setup *setup, bool missing)
 		return kb_adopt(setup, missing);
 	ret = kb_setup_write_conf(setup) ?: kb_setup_check_certificate(setup) ?: kb_setup_check_login(setup) ?:
 	      kb_daemon_start(setup->dir) ?: kb_setup_wait_member(setup);
-	return ret == KB_OK && missing ? kb_setup_add_listener(setup) : ret;
+	return ret ?: kb_setup_finish_listener(setup, missing);
 }
 
 /* What both commands do once they have the token */
