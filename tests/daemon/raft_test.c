@@ -36,6 +36,7 @@ struct node {
 	struct state state;
 	u64 index;
 	u64 tokens;
+	u64 stopped_ms;
 	unsigned int restored;
 	s32 id;
 	u32 life;
@@ -109,6 +110,10 @@ static void silent(void *arg, s32 id, u64 silent_ms)
 
 	expect(node->leads);
 	expect(id != node->id && silent_ms >= KBD_RAFT_ELECTION_MS && silent_ms < DEADLINE_MS);
+	/* All of the silence counts, also the random part of the election timeout. */
+	for (node = nodes; node < nodes + NODES; node++)
+		if (node->id == id && !node->log && node->stopped_ms)
+			expect(silent_ms >= uv_now(&loop) - node->stopped_ms);
 }
 
 static void old_member(void *arg, const char *address)
@@ -324,8 +329,15 @@ static void stopped(void *arg)
 
 static void stop(struct node *node)
 {
+	unsigned int i;
+
+	node->stopped_ms = 0;
 	kbd_raft_stop(node->log, stopped);
 	until(!node->log);
+	/* The others read its last messages. */
+	for (i = 0; i < 100; i++)
+		uv_run(&loop, UV_RUN_NOWAIT);
+	node->stopped_ms = uv_now(&loop);
 }
 
 static bool propose_to(struct node *node, u64 value)

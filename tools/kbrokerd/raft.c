@@ -62,9 +62,9 @@ struct kbd_raft {
 	bool untold;
 	bool elected;
 	bool leads;
-	/* the last leader, and when this daemon gave it up (0: it has not) */
+	/* the last leader, and when this daemon last heard from it */
 	raft_id followed;
-	u64 lost_ms;
+	u64 heard_ms;
 	unsigned int election_ms;
 	void (*stopped)(void *arg);
 };
@@ -403,6 +403,8 @@ static void receive(struct raft_io *io, struct raft_message *message)
 {
 	struct kbd_raft *log = log_of(io);
 
+	if (message->server_id == log->followed)
+		log->heard_ms = uv_now(log->keeper.loop);
 	if (message->type == RAFT_APPEND_ENTRIES)
 		receive_entries(log, message);
 	else if (message->type == RAFT_INSTALL_SNAPSHOT)
@@ -450,15 +452,15 @@ static void wrap_io(struct kbd_raft *log)
 static void barrier_passed(struct raft_barrier *request, int status)
 {
 	struct kbd_raft *log = request->data;
+	u64 silent_ms = uv_now(log->watch.loop) - log->heard_ms;
 
 	log->barrier_waits = false;
 	if (status || !log->elected || log->stopped)
 		return;
 	log->leads = true;
 	log->ops->lead(log->arg, true);
-	if (log->followed && log->followed != log->raft.id)
-		log->ops->silent(log->arg, node_id(log->followed),
-				 uv_now(log->watch.loop) - log->lost_ms + log->election_ms);
+	if (log->followed && log->followed != log->raft.id && silent_ms >= log->election_ms)
+		log->ops->silent(log->arg, node_id(log->followed), silent_ms);
 }
 
 static void notice_committed(struct raft_barrier *request, int status)
@@ -486,18 +488,16 @@ static void tell_committed(struct kbd_raft *log)
 	log->notice_waits = !raft_barrier(&log->raft, &log->notice, notice_committed);
 }
 
-/* Note the leader, and when this follower gave it up after the election timeout. */
+/* Note a new leader, whose first message has just come. */
 static void watch_leader(struct kbd_raft *log)
 {
 	const char *address;
 	raft_id id = 0;
 
 	raft_leader(&log->raft, &id, &address);
-	if (id) {
+	if (id && id != log->followed) {
 		log->followed = id;
-		log->lost_ms = 0;
-	} else if (!log->lost_ms) {
-		log->lost_ms = uv_now(log->watch.loop);
+		log->heard_ms = uv_now(log->watch.loop);
 	}
 }
 
