@@ -238,10 +238,13 @@ static void hear_events(struct kbd_kernel_io *io)
 	io->listeners_read = false;
 	kb_nl_close(&io->presence);
 	if (connect_to(io, &io->events) || kb_nl_subscribe(&io->events, KBROKER_MCGRP_EVENTS) ||
-	    connect_to(io, &io->presence) || kb_nl_be_present(&io->presence, KBROKER_MCGRP_DAEMON))
+	    connect_to(io, &io->presence) || kb_nl_be_present(&io->presence, KBROKER_MCGRP_DAEMON)) {
 		kb_nl_close(&io->events);
-	else
-		tell_news(io);
+		return;
+	}
+	/* A failover has one for each partition, and each would wake this thread. */
+	kb_nl_ignore(&io->events, KBROKER_CMD_PARTITION_NTF);
+	tell_news(io);
 }
 
 /* ---- netlink thread: requests ---- */

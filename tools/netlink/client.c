@@ -1,12 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* The client of the netlink family; see client.h. */
 #include <errno.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <linux/filter.h>
 #include <netlink/errno.h>
 #include <netlink/genl/ctrl.h>
 #include <netlink/genl/genl.h>
@@ -326,6 +328,19 @@ int kb_nl_subscribe(struct kb_nl *nl, const char *group)
 	if (id < 0 || nl_socket_add_membership(nl->sock, id) < 0 || nl_socket_set_nonblocking(nl->sock) < 0)
 		return -EIO;
 	return 0;
+}
+
+void kb_nl_ignore(struct kb_nl *nl, uint8_t cmd)
+{
+	struct sock_filter code[] = {
+		BPF_STMT(BPF_LD | BPF_B | BPF_ABS, NLMSG_HDRLEN + offsetof(struct genlmsghdr, cmd)),
+		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, cmd, 0, 1),
+		BPF_STMT(BPF_RET | BPF_K, 0),
+		BPF_STMT(BPF_RET | BPF_K, UINT32_MAX),
+	};
+	const struct sock_fprog filter = { .len = sizeof(code) / sizeof(code[0]), .filter = code };
+
+	setsockopt(kb_nl_fd(nl), SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter));
 }
 
 int kb_nl_be_present(struct kb_nl *nl, const char *group)

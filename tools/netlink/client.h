@@ -109,6 +109,9 @@ const char *kb_nl_reason(const struct kb_nl *nl, int err, char buf[KB_NL_REASON_
  */
 int kb_nl_subscribe(struct kb_nl *nl, const char *group);
 
+/** kb_nl_ignore() - have the kernel drop the events with command @cmd; if it cannot, they still arrive */
+void kb_nl_ignore(struct kb_nl *nl, uint8_t cmd);
+
 /** kb_nl_be_present() - as kb_nl_subscribe(), and so that the kernel takes the socket for that of a daemon */
 int kb_nl_be_present(struct kb_nl *nl, const char *group);
 

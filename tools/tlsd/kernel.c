@@ -76,6 +76,7 @@ static int connect_all(void)
 	if (!err)
 		err = kb_nl_subscribe(&events.nl, KBROKER_MCGRP_EVENTS);
 	if (!err) {
+		kb_nl_ignore(&events.nl, KBROKER_CMD_PARTITION_NTF);
 		events.source.fd = kb_nl_fd(&events.nl);
 		events.source.ready = hear;
 		err = kt_loop_watch(&events.source, false);
