@@ -290,7 +290,7 @@ static void found(struct place *place, const char *before, const char *address)
 		strcpy(place->address[KNOWN], address);
 		save(place->finder);
 	} else if (*place->address[CLAIMED] && strcmp(place->address[CLAIMED], address)) {
-		kbd_log_rarely("daemon %d still answers at %s: the one at %s has a copy of its directory, and is refused",
+		kbd_log_rarely("daemon %d still answers at %s: the one at %s has a copy of its files, and is refused",
 			       place->id, address, place->address[CLAIMED]);
 	}
 	*place->address[CLAIMED] = '\0';

@@ -155,7 +155,7 @@ static void take_answers(void)
 	if (len)
 		return;
 	if (report)
-		report("the process that resolves names has ended: names keep their addresses until the daemon restarts");
+		report("kbrokerd-names has ended: names keep their addresses until the daemon restarts");
 	close(channel);
 	channel = -1;
 }

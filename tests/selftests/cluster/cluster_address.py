@@ -163,6 +163,7 @@ def own_certificate(node):
                  "--ca", tls_lib.path("ca.pem"))
     say(node.refuses(f"subjectAltName=DNS:{node.own_name}", "address", node.own_name) and f"join {node.address} " in node.cluster("token")[1],
         "a node whose own certificate lacks the name keeps its address")
+    shutil.rmtree(tls_lib.FOLDER)
 
 
 def secure(nodes):

@@ -338,7 +338,7 @@ static void explain_address(const char *daemon)
 	char address[KBROKER_ADDRESS_MAX + 1];
 
 	kb_read_key(daemon, "daemon.conf", "broker.address", address, sizeof(address));
-	if (kb_try_listen(address, 0) == EADDRNOTAVAIL)
+	if (kb_try_listen(address, 0) == -EADDRNOTAVAIL)
 		kb_remark(KBD_HINT_MOVED);
 }
 

@@ -87,7 +87,7 @@ int kb_host_parse(const char *what, const char *text, char host[KB_HOST_PORT_SIZ
 	else if (kbd_is_name(name))
 		strcpy(host, name);
 	else if (ret == KB_OK)
-		ret = kb_usage("%s: '%s' is neither an IP address nor a host name of up to %d letters, digits, '-' and '.'",
+		ret = kb_usage("%s: '%s' is neither an IP address nor a host name (up to %d of a-z, 0-9, '-', '.')",
 			       what, text, KBD_NAME_MAX);
 	if (ret == KB_OK && kbd_is_wildcard(host))
 		ret = kb_usage("%s: '%s' stands for all addresses; give one that other nodes can reach", what, text);
@@ -118,7 +118,7 @@ int kb_setup_take_host(struct kb_setup *setup, const char *host)
 		kb_remark("%s has the address %s here, so other machines cannot reach this node", host, setup->address);
 		return KB_OK;
 	}
-	if (!kbd_is_loopback(setup->address) && kb_try_listen(setup->address, 0) == EADDRNOTAVAIL)
+	if (!kbd_is_loopback(setup->address) && kb_try_listen(setup->address, 0) == -EADDRNOTAVAIL)
 		kb_warn("%s has the address %s, which this machine does not have: other nodes will connect to that one",
 			host, setup->address);
 	strcpy(setup->address, strchr(setup->address, ':') ? "::" : "0.0.0.0");

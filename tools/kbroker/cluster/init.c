@@ -234,7 +234,7 @@ static int check_new(const struct kb_setup *setup)
 		ret = kb_fail(EEXIST, "run it again", "'kbroker cluster init' has not finished on this node");
 	else if (!access(path, F_OK))
 		ret = kb_fail(EEXIST, kb_daemon_pid(setup->dir) ?
-			      "'kbroker cluster status' shows the cluster, 'kbroker cluster address' changes the node's address, 'kbroker cluster leave' leaves the cluster" :
+			      "see 'kbroker cluster status', 'kbroker cluster address' and 'kbroker cluster leave'" :
 			      "'kbroker cluster start' starts this node, 'kbroker cluster address' does so at a new address; if its disk was lost, remove this file's directory and join again",
 			      "this node already belongs to a cluster: %s exists", path);
 	free(path);

@@ -127,7 +127,7 @@ int kb_setup_finish_listener(const struct kb_setup *setup, bool missing)
 	return setup->name[0] && !setup->witness ? kb_listeners_follow(setup, setup->address, "") : KB_OK;
 }
 
-/** kb_try_listen() - 0 if this machine can listen on an IP address and a port (0: any), else an errno */
+/** kb_try_listen() - 0 if this machine can listen on an IP address and a port (0: any), else a negative errno */
 int kb_try_listen(const char *ip, int64_t port)
 {
 	struct addrinfo hints = { .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM };
@@ -137,11 +137,11 @@ int kb_try_listen(const char *ip, int64_t port)
 
 	snprintf(service, sizeof(service), "%" PRId64, port);
 	if (getaddrinfo(ip, service, &hints, &at))
-		return EINVAL;
+		return -EINVAL;
 	fd = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof(int)) ||
 	    bind(fd, at->ai_addr, at->ai_addrlen) || listen(fd, 1))
-		err = errno;
+		err = -errno;
 	if (fd >= 0)
 		close(fd);
 	freeaddrinfo(at);
@@ -158,7 +158,7 @@ int kb_try_listen(const char *ip, int64_t port)
  */
 int kb_setup_try_listener(const struct kb_setup *setup)
 {
-	int err = kb_try_listen(setup->address, setup->port);
+	int err = -kb_try_listen(setup->address, setup->port);
 	char listener[KB_HOST_PORT_SIZE];
 
 	kb_host_port(listener, sizeof(listener), setup->address, setup->port);

@@ -89,7 +89,7 @@ static int parse(int argc, char **argv, int64_t self, struct given *list)
 			if (list[j].id == list[i].id)
 				return kb_usage("node %s is given twice", list[i].key);
 			if (!strcmp(list[j].text, list[i].text))
-				return kb_usage("nodes %s and %s both have the address %s; if they share a machine, add the ports of their daemons",
+				return kb_usage("nodes %s and %s both have the address %s; on one machine, add ports",
 						list[j].key, list[i].key, list[i].text);
 		}
 	}
@@ -186,7 +186,7 @@ static int check_certificate(const struct kb_setup *node)
 		free(lines);
 		return KB_OK;
 	}
-	kb_remark("the node keeps its address; put a certificate for the new one into that file, and repeat the command");
+	kb_remark("the node keeps its address; put a certificate for the new one into that file, and try again");
 	return KB_REFUSED;
 }
 
@@ -201,7 +201,7 @@ static int check_host(struct kb_setup *node, const struct given *own, const char
 	if (kb_setup_take_host(node, own->host))
 		return KB_REFUSED;
 	/* The daemon may still have its port. */
-	err = kb_try_listen(node->address, node->daemon_port == kbd_port(old) ? 0 : node->daemon_port);
+	err = -kb_try_listen(node->address, node->daemon_port == kbd_port(old) ? 0 : node->daemon_port);
 	if (!err)
 		return KB_OK;
 	return kb_fail(err,
