@@ -29,6 +29,10 @@ def grow(nodes):
     return join(nodes, rack=RACKS[len(nodes) + 1])
 
 
+def controller(nodes):
+    return next(nodes[daemon["id"] - 1] for daemon in ask(nodes[0], "cluster status")["daemons"] if daemon["role"] == "controller")
+
+
 def settles(node, condition):
     return wait_for(lambda: condition() and progress(node)["state"] == "idle")
 
@@ -110,7 +114,7 @@ def limit(one):
 
 
 def controller_dies(nodes, topic):
-    dead = next(node for node in nodes if "controller" in nodes[0].status()["daemon", node.id])
+    dead = controller(nodes)
     other = next(node for node in nodes if node is not dead)
     waiting = begin(other, "cluster rebalance --replication-factor 3 --rate 64k")
     say(copying(other), "all topics are to get three replicas")
@@ -172,7 +176,7 @@ def drain(one, four):
 def main(nodes):
     one = grow(nodes)
     equal("a new cluster heals after 15 minutes", ask(one, "cluster heal"), {"on": True, "after_ms": 900000})
-    two = grow(nodes)
+    grow(nodes)
     topic = Filled(one, "t", 6, 2, 384)
     one.run("consume", "t", "--group", "g", "--count", "1")
     one.run("topic", "create", "live", "--replication-factor", "2")
@@ -194,8 +198,13 @@ def main(nodes):
     does("healing is switched on", one, "cluster heal on")
     heal(nodes)
     drain(one, four)
-    say(producer.writes() and producer.stop() and check_readback(two, producer), "no acknowledged record is lost, doubled or reordered")
-    say(topic.intact(two) and topic.replicated(nodes), "each replica has all records")
+    does("a topic makes do with two replicas", one, "topic alter live --replication-factor 2")
+    last = controller(nodes)
+    rest = [node for node in nodes[:3] if node is not last]
+    does("the controller's own node leaves", last, "cluster leave", "has left the cluster")
+    say(wait_for(lambda: factors(rest[0]) == {2}), "internal topics have shrunk with the cluster")
+    say(producer.writes() and producer.stop() and check_readback(rest[0], producer), "no acknowledged record is lost, doubled or reordered")
+    say(topic.intact(rest[0]) and topic.replicated(rest), "each replica has all records")
 
 
 # Small fetches, so that the limit shows with little data

@@ -141,8 +141,8 @@ static int shut_down(void)
 		ret = kb_daemon_stop(dir);
 	if (ret == KB_OK) {
 		kb_daemon_dir_remove(dir, true);
-		kb_note("this node has left the cluster, and is stopped%s%s", logs[0] ?
-			"; before its broker can join another one, empty " : "", logs);
+		kb_remark("this node has left the cluster, and is stopped%s%s", logs[0] ?
+			  "; before its broker can join another one, empty " : "", logs);
 		kb_note("if systemd starts it at boot, run 'systemctl disable kbroker kbrokerd'");
 	}
 	free(dir);
