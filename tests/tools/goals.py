@@ -87,9 +87,11 @@ def waits():
         done = fake.run("cluster", "leave", *options)
         ok(os.path.exists(f"{fake.dir}/secret") == stays and done.returncode == (other == 3), f"a node that has left {name}", done.stderr)
         fake.end()
+    exchange("a cluster whose new node waits for its share is not idle", [outlook(0, node(2, 0, 0, u32(K.NODE_FLAGS, 8)))],
+             [*REBALANCE, "--status", "--json"], says='"moving"')
     silent = outlook(0, node(2, 0, 0, u64(K.NODE_SILENT, 1200000)))
     exchange("status says what to do about a silent node", [STATE, STATE, silent], ["cluster", "status"],
-             says="silent for 20 min and has no replicas; if it is gone for good, run 'kbroker cluster leave --id 2'")
+             says="silent for 20 min and has no replicas; start it, or if it is gone for good, run 'kbroker cluster leave --id 2'")
 
 
 def files(path):

@@ -109,7 +109,7 @@ def limit(one):
     took, copied = time.monotonic() - began, shares(one, "t")[4] * 384000
     # A second's worth goes at once.
     say(took >= copied / RATE - 1.5, f"within the limit: {copied} bytes for node 4 in {took:.1f} s")
-    equal("the bytes are even", shares(one, "t"), {1: 3, 2: 3, 3: 3, 4: 3})
+    equal("the replicas are even", sorted(shares(one).values()), [5, 6, 6, 6])
     say(in_both_racks(one), "and each partition is in both racks")
 
 

@@ -209,6 +209,8 @@ static int leave(const struct kb_goal *goal, const struct kb_outlook *outlook)
 	if (busy || (outlook && kb_goal_listed(goal, outlook)))
 		return drain(goal, &member);
 	ret = remove_node(goal, &member);
+	if (ret == KB_OK && !goal->own)
+		kb_note("node %u has left the cluster", goal->node);
 	return ret == KB_OK && goal->own ? shut_down() : ret;
 }
 

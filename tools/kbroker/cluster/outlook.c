@@ -111,8 +111,14 @@ bool kb_outlook_node(const struct kb_outlook *outlook, uint32_t id, struct kbd_a
 bool kb_outlook_busy(const struct kb_outlook *outlook)
 {
 	const struct kbd_attr *attr = outlook->answer.msg.attr;
+	struct kbd_attr node[KBD_NODE_END];
+	size_t pos = 0;
 
-	return outlook->moves || outlook->leaders || attr[KBD_A_GOAL].data || attr[KBD_A_MOVE].data;
+	while (kb_outlook_next(outlook, &pos, KBD_A_NODE, node, KBD_NODE_END))
+		if (kbd_u32(&node[KBD_NODE_FLAGS]) == KBD_NODE_IS_NEW && !node[KBD_NODE_SILENT].data)
+			return true;
+	return !outlook->planned || outlook->moves || outlook->leaders || attr[KBD_A_GOAL].data ||
+	       attr[KBD_A_MOVE].data;
 }
 
 /* The part of the listed moves' bytes that broker @id sends or receives, whichever is more */

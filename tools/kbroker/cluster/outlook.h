@@ -13,7 +13,7 @@
 /**
  * struct kb_outlook - an answer
  * @answer: the whole of it
- * @planned: the controller has a plan; otherwise the next three are 0
+ * @planned: the controller has a plan, or needs none; otherwise the next three are 0
  * @moves: partitions whose replicas change
  * @leaders: partitions that only get another preferred leader
  * @bytes: bytes to copy
@@ -50,7 +50,7 @@ bool kb_outlook_next(const struct kb_outlook *outlook, size_t *pos, int type, st
 		     unsigned int count);
 /** kb_outlook_node() - find a broker; false if there is none */
 bool kb_outlook_node(const struct kb_outlook *outlook, uint32_t id, struct kbd_attr node[KBD_NODE_END]);
-/** kb_outlook_busy() - whether there is a goal or a move */
+/** kb_outlook_busy() - whether there is a goal or a move, or healing is about to make one */
 bool kb_outlook_busy(const struct kb_outlook *outlook);
 /** kb_outlook_time_ms() - how long the copies take at the limit; -1 if that is not known */
 int64_t kb_outlook_time_ms(const struct kb_outlook *outlook);

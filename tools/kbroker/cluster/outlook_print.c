@@ -29,7 +29,7 @@ const char *kb_outlook_left(const struct kb_outlook *outlook, int64_t time_ms, c
 	if (!outlook->planned)
 		return "the controller is making a plan";
 	if (!count)
-		return outlook->obstacle[0] ? "nothing can move now" : "finishing";
+		return "no move is under way";
 	snprintf(buf, KB_LEFT_TEXT, "%u partition%s, %s%s%s left", count, KB_PLURAL(count),
 		 kb_human_bytes(outlook->bytes, bytes), time_ms < 0 ? "" : ", about ",
 		 time_ms < 0 ? "" : rough_span(time_ms, span));
@@ -145,7 +145,7 @@ static void print_node(const struct kbd_attr *node)
 		if (flags & KBD_NODE_IS_REPLACED && replicas)
 			printf(" and is being replaced: %u replica%s left", replicas, KB_PLURAL(replicas));
 		else if (!(flags & KBD_NODE_IS_LEAVING))
-			printf("%s; if it is gone for good, run 'kbroker cluster leave --id %u'",
+			printf("%s; start it, or if it is gone for good, run 'kbroker cluster leave --id %u'",
 			       replicas ? "" : " and has no replicas", id);
 		putchar('\n');
 	} else if (flags & KBD_NODE_IS_NEW) {
@@ -224,7 +224,7 @@ void kb_brokers_json(struct kb_json *js, const char *key, const struct kbd_attr 
 /* The list has the keys of Kafka's reassignment files. */
 static void json_moves(struct kb_json *js, const struct kb_outlook *outlook)
 {
-	bool known = outlook->planned || !kb_outlook_busy(outlook);
+	bool known = outlook->planned;
 	struct kbd_attr move[KBD_MOVE_END];
 	size_t pos = 0;
 
