@@ -8,10 +8,12 @@ join, and have it too when the first one is gone.
 import json
 import os
 import pty
+import shutil
+import subprocess
 import threading
 
 from adopt_lib import Machine
-from cluster_nodes import METADATA, PORT, Producer, check_readback, metadata, run
+from cluster_nodes import METADATA, PORT, ROOT, Producer, check_readback, metadata, run
 from cluster_tls_lib import cluster_command
 from device_lib import RECORD, Thread, equal, open_, parse_record, say, wait_for
 from listener_client import Connection, array
@@ -82,6 +84,20 @@ def write_on(fd, written, ended):
     return True
 
 
+def follow(node):
+    """A member of a group, with librdkafka; or None"""
+    if not shutil.which("kcat"):
+        return None
+    with open(f"{ROOT}/followed", "wb") as out:
+        return subprocess.Popen(("kcat", "-b", f"{node.address}:{PORT}", "-quE", "-X", "auto.offset.reset=earliest",
+                                 "-G", "followers", "device"), stdout=out, stderr=subprocess.DEVNULL)
+
+
+def followed():
+    with open(f"{ROOT}/followed", encoding="ascii") as file:
+        return file.read().split()
+
+
 def init(node, answer):
     terminal, stdin = pty.openpty()
     os.write(terminal, answer)
@@ -99,7 +115,7 @@ def adopt(one):
     equal("after a yes the broker becomes a cluster", status, 0)
     equal("the reader gets an end of file", os.read(reader, 2), b"")
     os.close(reader)
-    return said.splitlines()[-1].split()[2:]
+    return said[said.rindex("join "):].split()
 
 
 def check(node, before, turn):
@@ -122,13 +138,18 @@ def main(nodes):
     producer.start()
     writer = Thread(write_on, os.open(f"/dev/{one.name}/device/0", os.O_WRONLY), written, ended)
     say(producer.writes(5) and wait_for(lambda: written), "a Kafka client and a program write")
+    kcat = follow(one)
+    wait_for(lambda: not kcat or followed())
 
     join = adopt(one)
     count = len(written)
     say(producer.writes(5) and wait_for(lambda: len(written) > count + 3), "both go on")
     ended.set()
     equal("without an error", (producer.stop(), writer.result()), (True, True))
-    equal("so does the transaction", (txn.produce(("txn", 0), None, [b"after"], 60)[0], txn.end(True, 60)), (0, 0))
+    if kcat:
+        say(wait_for(lambda: followed() == written), "a member of a group has read each record once")
+        kcat.kill()
+    equal("the transaction goes on", (txn.produce(("txn", 0), None, [b"after"], 60)[0], txn.end(True, 60)), (0, 0))
     say(Connection((one.address, PORT)).producer_id()[1] > 1 << 37, "producer ids are new ones")
     say(json.loads(one.run("replica", "list", "secret/0", "--json"))[0]["leader_epoch"] > EPOCH, "leader epochs rise")
     equal("a user logs in at the second listener", try_login((one.address, 9093), "alice b", "secret"), None)

@@ -1,7 +1,5 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-# long
-# timeout: 600
 """The "cluster init" of a broker with topics fails, or is killed at one step after the other. The broker
 loses nothing, and the same command goes on. No node serves clients without a password by mistake.
 """
@@ -70,7 +68,8 @@ def logins(one, two, three):
     three.add_user("carol")
     three.stop_broker()
     status, said = three.set_up(*INIT, "--tls")
-    say(not status and "with node 3" in said and "carol" in three.run("user", "list"), "a stopped broker with only a user gets TLS")
+    say(not status and "id\t3\n" in three.run("broker", "describe") and "carol" in three.run("user", "list"),
+        "a stopped broker with only a user gets TLS")
     one.dir, one.daemon_dir = f"{ROOT}/new", f"{ROOT}/daemon-new"
     say(refuses(one, "brokers require a login", *(word for word in said.splitlines()[-1].split()[2:] if word != "--sasl")),
         "its cluster refuses a node without --sasl")
