@@ -239,7 +239,7 @@ int kb_adopt_move_policies(struct kb_nl *nl, const struct kb_adoption *adoption)
 		    alter_broker(nl, KBROKER_A_BROKER_DEFAULT, of_topics[i].broker, NULL) ||
 		    alter_broker(nl, KBROKER_A_BROKER_CONFIG, of_topics[i].broker, NULL))
 			return KB_REFUSED;
-		kb_remark("a cluster cannot have %s=%s, in a configuration file either: the topics keep it, new ones need --config %s=%s",
+		kb_remark("a cluster cannot have %s=%s: the topics keep it, and new ones need --config %s=%s",
 			  of_topics[i].broker, adoption->policy[i], of_topics[i].topic, adoption->policy[i]);
 	}
 	return KB_OK;
