@@ -87,6 +87,14 @@ def node():
     step("units that have failed for a lost address start with a name", "systemctl stop kbroker kbrokerd && "
          f"sed -i s/127.0.0.2/192.0.2.1/ {NODE}/kbroker/daemon.conf && ! systemctl start kbroker && "
          f"kbroker cluster address localhost && {in_unit} && kbroker cluster status | grep localhost:9094")
+    witness = f"--daemon-dir {HOME}/witness"
+    lose = f"$(kbroker cluster token) --witness --address 127.0.0.1 --daemon-port 9095 {witness} && " \
+        "timeout 60 sh -c 'until kbroker cluster status | grep 9095.*voter; do sleep 0.1; done' && " \
+        f"kbroker cluster stop {witness} && rm -r {HOME}/witness"
+    step("a rescued node stays in its units", f"{lose} && kbroker cluster rescue --yes && {in_unit} && "
+         f"openssl s_client -connect 127.0.0.1:9093 -CAfile {NODE}/kbroker/tls-ca.pem -verify_return_error -brief")
+    step("a stopped one starts in them", f"{lose} && systemctl stop kbroker kbrokerd && systemctl enable --runtime kbroker kbrokerd && "
+         f"kbroker cluster rescue --yes && {in_unit}")
     say(not re.search("system call|cannot write", read(f"{HOME}/log")), "nothing was refused to them", read(f"{HOME}/log"))
 
 

@@ -12,7 +12,7 @@ from device_lib import wait_for
 
 class Survivor(cluster_nodes.Node):
     def configure(self, join=None, **more):
-        super().configure(join, **more, **{"broker.dir": self.dir})
+        super().configure(join, **more, **{"broker.dir": self.dir, "log.wait.ms": 1000})
 
     def kill_daemon(self, *how):
         super().kill_daemon(*how)

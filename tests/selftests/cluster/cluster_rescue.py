@@ -28,8 +28,8 @@ def settings(node):
     return [node.run(what, "list") for what in ("user", "acl", "quota")]
 
 
-def group_reads(node):
-    return node.run("consume", "jobs", "--group", "g", "--from-beginning", "--exit").split()
+def group_reads(node, count):
+    return node.run("consume", "jobs", "--group", "g", "--from-beginning", "--count", str(count)).split()
 
 
 def fill(one):
@@ -37,10 +37,10 @@ def fill(one):
     for topic in ("load", "jobs", "txn"):
         one.place(topic, 2, 3, 1)
     one.place("elsewhere", 2, 3)
+    one.run("topic", "alter", "elsewhere", "--config", "min.insync.replicas=2")
     one.write("elsewhere", "lost")
     one.write("jobs", "a", "b")
-    wait_for(lambda: one.values("jobs") == ["a", "b"])
-    equal("a group reads", group_reads(one), ["a", "b"])
+    equal("a group reads", group_reads(one, 2), ["a", "b"])
     subprocess.run(("kbroker", "--netns", one.net, "--broker", one.name, "user", "add", "alice", "--password-file", "-"),
                    input=b"secret", check=True)
     one.run("acl", "add", "alice", "read", "topic:jobs")
@@ -86,6 +86,7 @@ def main(nodes):
     load = Producer(nodes, "load", 0)
     load.start()
     say(load.writes(), "a producer writes")
+    device = os.open(f"/dev/{one.name}/jobs/0", os.O_WRONLY)
     refusals(nodes)
 
     join = printed(ends("the rescue says to wipe the lost nodes", answered(one, b"Yes\n"), "Wipe the lost nodes"))
@@ -93,8 +94,9 @@ def main(nodes):
     say(load.writes() and load.stop() and check_readback(one, load), "the producer goes on, and has lost nothing")
     say(not txn.produce(("txn", 0), None, [b"after"], 60)[0] and not txn.end(True, 60) and
         wait_for(lambda: one.values("txn") == ["before", "after"]), "the transaction is committed")
-    one.write("jobs", "c")
-    equal("the group goes on at its offset", group_reads(one), ["c"])
+    say(os.write(device, b"c\n") == 2, "a device that was open takes a record")
+    os.close(device)
+    equal("the group goes on at its offset", group_reads(one, 1), ["c"])
     one.write("elsewhere", "new")
     equal("the partition without a replica begins anew", one.values("elsewhere"), ["new"])
     equal("users, ACLs and quotas are kept", settings(one), before)
@@ -109,6 +111,13 @@ def main(nodes):
         shutil.rmtree(node.dir)
         shutil.rmtree(node.daemon_dir)
         does("a wiped node joins", node, f"{join} --dir {node.dir}")
+    nodes[2].stop_broker()
+    does("a move to a stopped broker begins", one, "cluster reassign elsewhere/0 --replicas 1,3")
+    wait_for(lambda: factors(one, "elsewhere") == {2})
+    one.write("elsewhere", "moving")
+    equal("the partition stays writable", one.values("elsewhere"), ["new", "moving"])
+    does("that broker starts", nodes[2], "cluster start")
+    wait_for(lambda: one.in_sync("elsewhere") == {1, 3})
     does("a rebalance restores the replicas", one, "cluster rebalance --replication-factor 3")
     say(wait_for(lambda: factors(one) == {3}) and whole(nodes, "load") and
         wait_for(lambda: all(node.log("load", 0) == one.log("load", 0) for node in nodes)), "of all topics")

@@ -4,15 +4,33 @@
 # timeout: 900
 # long
 """Three nodes of five with TLS are lost. The rescue begins on a survivor that was stopped and has missed records
-and a topic, and keeps those of the other survivor, which has a new address.
+and a topic, and keeps those of the other survivor, which has a new address. The first one has a name.
 """
+import ctypes
 import os
 import pathlib
+import subprocess
 
 from cluster_moves import ask, does
-from cluster_nodes import ip, run, whole
+from cluster_nodes import ROOT, cluster, ip, run, whole
 from cluster_rescue_lib import Survivor, lose, printed
 from device_lib import equal, say, wait_for
+
+CLONE_NEWNS = 0x20000
+
+
+def give_name(address):
+    if ctypes.CDLL(None).unshare(CLONE_NEWNS):
+        raise OSError("no mount namespace for the test's /etc/hosts")
+    subprocess.run(("mount", "--make-rprivate", "/"), check=True)
+    for name, text in {"hosts": f"{address} two.test\n", "nsswitch.conf": "passwd: files\ngroup: files\nhosts: files\n"}.items():
+        pathlib.Path(ROOT, name).write_text(text, encoding="ascii")
+        subprocess.run(("mount", "--bind", f"{ROOT}/{name}", f"/etc/{name}"), check=True)
+
+
+def begin():
+    give_name("10.99.0.2")
+    return cluster(5, kind=Survivor)
 
 
 def fall_apart(nodes):
@@ -21,6 +39,8 @@ def fall_apart(nodes):
     ip("-n", one.net, "addr", "add", "10.99.0.11/24", "dev", "eth0")
     one.address = "10.99.0.11"
     does("a node gets a new address", one, f"cluster address {one.address}")
+    does("and another one a name", two, "cluster address two.test")
+    two.address = "two.test"
     wait_for(lambda: len(two.alive()) == 5)
     for topic, ids in {"both": (1, 2, 3), "first": (1, 3, 4), "second": (2, 3, 4)}.items():
         three.place(topic, *ids)
@@ -74,4 +94,4 @@ def main(nodes):
 
 
 Survivor.tls = True
-run(main, kind=Survivor, count=5)
+run(main, begin)
