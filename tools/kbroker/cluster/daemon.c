@@ -28,7 +28,8 @@
 #define OUT_MAX		(1 << 27)
 
 #define HINT_MAJORITY \
-	"a majority of the cluster's daemons must be running: check the other nodes; if their addresses have changed, see 'kbroker cluster address'; " \
+	"a majority of the cluster's daemons must be running: check the other nodes; " \
+	"if their addresses have changed, see 'kbroker cluster address'; " \
 	KB_HINT_RESCUE
 
 char *kb_daemon_dir_of(const char *broker)

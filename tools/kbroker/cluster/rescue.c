@@ -234,7 +234,8 @@ static int check_module(const struct rescue *rescue)
 /* A stop ends the connections that have proved the old secret, and only a broker that has started reports its logs. */
 static int stop_node(const struct rescue *rescue, struct kb_restart *restart)
 {
-	const char *const stop[] = { "kbroker", "--quiet", "--broker", rescue->broker, "broker", "stop", "--now", NULL };
+	const char *const stop[] = { "kbroker", "--quiet", "--broker", rescue->broker, "broker", "stop", "--now",
+				     NULL };
 	struct kb_running running = { 0 };
 	int ret = kb_daemon_pid(rescue->node.dir) ? kb_daemon_stop(rescue->node.dir) : KB_OK;
 
