@@ -505,11 +505,19 @@ void kb_server_file_note(const struct kb_server_file *file, const char *broker)
 int kb_server_file_of(struct kb_server_file *file, const char *broker)
 {
 	char *path = kb_asprintf(RUN_DIR "/%s.conf", broker);
+	int ret = kb_server_file_read(file, path);
+
+	free(path);
+	return ret;
+}
+
+/** kb_server_file_read() - the same for the file @path */
+int kb_server_file_read(struct kb_server_file *file, const char *path)
+{
 	int ret;
 
 	memset(file, 0, sizeof(*file));
 	file->path = realpath(path, NULL);
-	free(path);
 	ret = file->path ? read_file(file) : KB_REFUSED;
 	kb_file_where(file, 0);
 	return ret;

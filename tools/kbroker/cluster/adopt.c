@@ -84,7 +84,29 @@ static bool asks_for_certificates(const struct kb_restart *broker)
 	for (i = 0; i < broker->listener_count; i++)
 		if (nla_find(broker->listeners[i].data, (int)broker->listeners[i].len, KBROKER_A_LISTENER_CLIENT_CA))
 			return true;
-	return false;
+	return !broker->listener_count && kb_adopt_file_asks_for_certificates(broker->name);
+}
+
+/* Clients that go on for now may lose their way in at the next boot, or when partitions move to other nodes. */
+static void warn_of_clients(struct kb_nl *nl, const struct kb_setup *setup, const struct kb_restart *broker)
+{
+	static const char name[] = "listeners.require.authentication";
+	char *required = kb_config_value(nl, NULL, name), at[KB_HOST_PORT_SIZE];
+	bool elsewhere = false;
+	struct nlattr *ip;
+	size_t i;
+
+	for (i = 0; !elsewhere && i < broker->listener_count; i++) {
+		ip = nla_find(broker->listeners[i].data, (int)broker->listeners[i].len, KBROKER_A_LISTENER_ADDRESS);
+		elsewhere = strcmp(kb_attr_text(ip), setup->address);
+	}
+	if (elsewhere)
+		kb_warn("give Kafka clients the address %s: at later starts the broker may not listen on its other ones, such as localhost; see kbroker-cluster(8)",
+			kb_host_port(at, sizeof(at), kb_setup_host(setup), setup->port));
+	if (!setup->sasl && required && !strcmp(required, "true"))
+		kb_warn("new nodes get %s=true, so they refuse Kafka clients that do not authenticate; 'kbroker broker alter --all-brokers --config %s=false' lets them in",
+			name, name);
+	free(required);
 }
 
 /* Find out all that can be known while the broker serves its clients. */
@@ -237,8 +259,10 @@ static int complete_member(struct kb_nl *nl, struct kb_setup *setup, const struc
 	      kb_setup_find_listener(setup, &missing);
 	ret = ret ?: kb_setup_finish_listener(setup, missing);
 	ret = ret ?: kb_adopt_dir_tidy(adoption->broker.dir);
-	if (ret == KB_OK)
+	if (ret == KB_OK) {
 		remove_file(setup->dir, KB_ADOPT_JOURNAL);
+		warn_of_clients(nl, setup, &adoption->broker);
+	}
 	return ret;
 }
 

@@ -37,6 +37,7 @@ int kb_adopt(struct kb_setup *setup, bool missing);
 int kb_adopt_resume(struct kb_setup *setup, bool *complete);
 
 /* adopt_configs.c */
+bool kb_adopt_file_asks_for_certificates(const char *broker);
 int kb_adopt_check_configs(struct kb_nl *nl, struct kb_adoption *adoption);
 int kb_adopt_move_policies(struct kb_nl *nl, const struct kb_adoption *adoption);
 int kb_adopt_restore_policies(struct kb_nl *nl, const struct kb_adoption *adoption);

@@ -119,12 +119,38 @@ int kb_adopt_read_configs(struct kb_nl *nl, const struct kb_adoption *adoption, 
 		       requests.count, KBD_CONFIGS_MAX);
 }
 
+/* A broker that was stopped has been started without its file, but its next start has that of the node. */
+static bool read_brokers_file(struct kb_server_file *file, const char *broker)
+{
+	char *path = kb_node_config(broker);
+	int ret = kb_server_file_of(file, broker);
+
+	if (!file->path && path)
+		ret = kb_server_file_read(file, path);
+	free(path);
+	return ret == KB_OK;
+}
+
+/** kb_adopt_file_asks_for_certificates() - whether the configuration file of @broker has ssl.client.auth */
+bool kb_adopt_file_asks_for_certificates(const char *broker)
+{
+	struct kb_server_file file;
+	bool has_file = read_brokers_file(&file, broker), asks = false;
+	size_t i;
+
+	for (i = 0; has_file && i < file.props.count; i++)
+		asks |= !fnmatch("*ssl.client.auth", file.props.list[i].name, 0) &&
+			strcasecmp(file.props.list[i].value, "none");
+	kb_server_file_free(&file);
+	return asks;
+}
+
 /** kb_adopt_check_configs() - fill in @adoption->policy, and check that the broker's file suits a member */
 int kb_adopt_check_configs(struct kb_nl *nl, struct kb_adoption *adoption)
 {
 	const struct kb_property *line;
 	struct kb_server_file file;
-	bool has_file = kb_server_file_of(&file, adoption->broker.name) == KB_OK;
+	bool has_file = read_brokers_file(&file, adoption->broker.name);
 	int ret = KB_OK;
 	char *value;
 	size_t i;
