@@ -481,7 +481,7 @@ static void take_clusters(struct kb_server_file *file, const struct listener *of
 
 	file->sasl |= has_sasl(as);
 	if (file->first_name[0]) {
-		kb_remark("listener %s is the same as %.*s: both are where the cluster expects this broker; give it another port",
+		kb_remark("listener %s is the same as %.*s: both are the cluster's; give it another port",
 			  of->name, (int)strlen(file->first_name) - 1, file->first_name);
 		return;
 	}

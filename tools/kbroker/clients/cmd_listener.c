@@ -213,7 +213,8 @@ static int cmd_del(int argc, char **argv)
 
 const struct kb_cmd kb_cmds_listener[] = {
 	{ "list", NULL, "list the broker's listeners", NULL, cmd_list },
-	{ "add", "ADDRESS", "make the broker listen on another address; NAME=ADDRESS names the listener", add_opts, cmd_add },
+	{ "add", "ADDRESS", "make the broker listen on another address; NAME=ADDRESS names the listener",
+	  add_opts, cmd_add },
 	{ "del", "ID", "delete a listener and close its connections", NULL, cmd_del },
 	{ 0 }
 };

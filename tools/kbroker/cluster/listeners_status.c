@@ -122,7 +122,8 @@ static void warn(struct kb_json *js, uint32_t lacker, uint32_t owner, const stru
 				 lacker, one->name, owner);
 	bool named = strcmp(one->name, one->protocol);
 	char *command = kb_asprintf("kbroker listener add %s%s%s://HOST:%u%s", named ? one->name : "", named ? "=" : "",
-				    one->protocol, one->port, strstr(one->protocol, "SSL") ? " --certificate FILE" : "");
+				    one->protocol, one->port,
+				    strstr(one->protocol, "SSL") ? " --certificate FILE" : "");
 
 	if (js) {
 		kb_json_object(js, NULL);
