@@ -73,6 +73,6 @@ def main():
 try:
     socket.create_server(("::1", 0), family=socket.AF_INET6).close()
 except OSError:
-    print("1..0 # SKIP this kernel has no IPv6")
+    print("1..0 # SKIP this kernel has no IPv6", flush=True)
     os._exit(0)
 run(main)
