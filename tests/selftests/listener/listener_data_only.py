@@ -106,7 +106,7 @@ def main():
         kbroker("listener", "add", f"{HOST}:{FULL}")
         kbroker("listener", "add", f"{HOST}:{LIMITED}", "--data-only")
         equal("the list shows which listener is limited", limited(), {FULL: False, LIMITED: True})
-        equal("for people, too", [line.split("\t")[-1] for line in kbroker("listener", "list").splitlines()[-2:]], ["all", "data"])
+        equal("for people, too", [line.split("\t")[-2] for line in kbroker("listener", "list").splitlines()[-2:]], ["all", "data"])
         refusals()
         clients()
         encrypted()

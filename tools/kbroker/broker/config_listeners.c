@@ -427,20 +427,54 @@ static char *protocol_of(const struct kb_server_file *file, const char *name)
 	return mapped(file, "listener.security.protocol.map", name, ":") ?: kb_strdup(name);
 }
 
-/* Is the listener @name where the cluster expects this broker? NULL: is any listener of the file? */
-static bool has_clusters(const struct kb_server_file *file, const char *name)
+/* Is the listener @name, or any if that is NULL, where the cluster expects this broker? @sasl: and has it SASL? */
+static bool has_clusters(const struct kb_server_file *file, const char *name, bool sasl)
 {
 	const struct kb_property *prop = setting(file, &all, "listeners");
 	const char *next = prop ? prop->value : "";
+	char *item, *called, *as;
 	bool found = false;
-	char *item;
 
 	while (!found && (item = kb_file_item(next, &next))) {
-		found = strstr(item, "://") && (!name || value_of(item, name, "://")) &&
+		called = name_of(item);
+		as = protocol_of(file, called);
+		found = strstr(item, "://") && (!name || !strcasecmp(called, name)) && (!sasl || has_sasl(as)) &&
 			is_clusters(file, strstr(item, "://") + 3);
+		free(as);
+		free(called);
 		free(item);
 	}
 	return found;
+}
+
+/* Would the listener @name take the address of the node's daemon? */
+static bool is_daemons(const struct kb_server_file *file, const char *name)
+{
+	char text[KBROKER_HOST_MAX + 16], host[KBROKER_HOST_MAX + 1], other[KBROKER_HOST_MAX + 1];
+	char *address = mapped(file, "listeners", name, "://");
+	uint16_t port = KB_PORT_DEFAULT, taken = 0;
+	bool same;
+
+	kb_read_key(file->daemon, "daemon.conf", "listen", text, sizeof(text));
+	same = address && kb_listener_split(address, host, &port) && kb_listener_split(text, other, &taken) &&
+	       taken && port == taken && (is_any_host(host) || is_any_host(other) || same_host(host, other));
+	free(address);
+	return same;
+}
+
+/* Why a node opens no further listener @name without TLS and SASL; NULL: it does. Earlier versions opened none. */
+static const char *unopened_plain(const struct kb_server_file *file, const char *name)
+{
+	const struct kb_property *require = setting(file, &all, "listeners.require.authentication");
+	char sasl[4];
+
+	if (is_daemons(file, name))
+		return "kbrokerd has that port; give the listener another one";
+	kb_read_key(file->daemon, "daemon.conf", "broker.sasl", sasl, sizeof(sasl));
+	if ((atoi(sasl) || kb_node_listens_with_tls(file->daemon) || has_clusters(file, NULL, true)) &&
+	    (!require || strcasecmp(require->value, "false")))
+		return "it would bypass this node's SASL or TLS; listeners.require.authentication=false allows that";
+	return NULL;
 }
 
 /* why the file's listener with the protocol @as is not opened; NULL: it is */
@@ -451,11 +485,12 @@ static const char *unopened(const struct kb_server_file *file, const struct list
 	if (!file->daemon || strcasecmp(as, "PLAINTEXT"))
 		return lacks_for(file, of, as);
 	/* One that is just called PLAINTEXT stands for the cluster's, unless the file has another for that. */
-	if (strcasecmp(of->name, as) ? !has_clusters(file, of->name) || !kb_node_listens_with_tls(file->daemon) :
-				       !has_clusters(file, of->name) && has_clusters(file, NULL))
-		return NULL;
+	if (!has_clusters(file, of->name, false) && (strcasecmp(of->name, as) || has_clusters(file, NULL, false)))
+		return unopened_plain(file, of->name);
 	if (kb_node_listens_with_tls(file->daemon))
 		return "with TLS it listens where its cluster expects it";
+	if (strcasecmp(of->name, as))
+		return NULL;
 	return "without TLS it listens where its cluster expects it; a further listener needs a name";
 }
 
@@ -473,10 +508,13 @@ static bool name_prefix(const struct listener *of, const char *as, char prefix[K
 
 /*
  * The listener where the cluster expects this broker. The address that the file has @given for it counts only with
- * a name, since others are often left from a broker's time alone, and not with TLS, whose certificate lacks it.
+ * a name and for other machines, since others are often left from a broker's time alone. It does not count with TLS,
+ * whose certificate lacks it.
  */
 static void take_clusters(struct kb_server_file *file, const struct listener *of, const char *as, const char *given)
 {
+	bool local = given && (!strncasecmp(given, "localhost", 9) || !strncmp(given, "127.", 4) ||
+			       !strncmp(given, "[::1]", 5));
 	char *public;
 
 	file->sasl |= has_sasl(as);
@@ -487,7 +525,7 @@ static void take_clusters(struct kb_server_file *file, const struct listener *of
 	}
 	public = to_advertise(of, "", false, given);
 	name_prefix(of, as, file->first_name);
-	if (file->first_name[0] && !kb_node_listens_with_tls(file->daemon))
+	if (file->first_name[0] && !local && !kb_node_listens_with_tls(file->daemon))
 		snprintf(file->first_public, sizeof(file->first_public), "%s", public ?: "");
 	else if (given)
 		kb_remark("advertised address %s has no effect: the cluster keeps that of this listener", given);
