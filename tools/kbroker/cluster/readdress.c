@@ -173,6 +173,26 @@ static void warn_of_file(const char *broker, const char *old_host)
 	free(item);
 }
 
+/* The file asks for SASL at the node's listener only while it has that listener's address. */
+static int check_file(const struct kb_setup *node, const char *broker, const char *old_host)
+{
+	char listeners[4096] = "", protocols[4096] = "", at[KB_HOST_PORT_SIZE];
+	char *item = kb_asprintf("/%s", kb_host_port(at, sizeof(at), old_host, node->port));
+	char *file = kb_node_config(broker);
+	int ret = KB_OK;
+
+	if (file && !kbd_is_wildcard(node->address) && !read_number(node->dir, "broker.sasl")) {
+		kb_read_key("", file, "listeners", listeners, sizeof(listeners));
+		kb_read_key("", file, "listener.security.protocol.map", protocols, sizeof(protocols));
+	}
+	if (strcasestr(listeners, item) && (strcasestr(listeners, "SASL_") || strcasestr(protocols, "SASL_")))
+		ret = kb_fail(EINVAL, "give it the new address there, and repeat the command",
+			      "%s has a listener at %s, whose protocol would not apply to the new address", file, at);
+	free(file);
+	free(item);
+	return ret;
+}
+
 /* ---- this node ---- */
 
 /* The cluster's authority issues a certificate for any address, but the operator's must fit. */
@@ -226,7 +246,13 @@ static int move_node(struct kb_setup *node, const struct given *own)
 	node->port = read_number(node->dir, "broker.port");
 	if (!node->witness)
 		kb_running_get(broker, &running);
+	/* An older daemon could not reach this one, even as its controller. */
+	if (kbd_is_name(own->host) && running.agreed_level && running.agreed_level < KBD_NAMES_LEVEL)
+		return kb_fail(EOPNOTSUPP, "run 'kbroker cluster upgrade', or give an IP address",
+			       "the cluster's level is too low for host names");
 	ret = check_host(node, own, old);
+	if (ret == KB_OK && !node->witness && strcmp(old_host, own->host))
+		ret = check_file(node, broker, old_host);
 	if (ret != KB_OK)
 		return ret;
 	after = before;

@@ -83,6 +83,7 @@ struct kb_setup {
  * @level: highest level of a cluster that its module supports
  * @knows_tls: its module has TLS between brokers
  * @tls: enum kbroker_cluster_tls
+ * @agreed_level: its cluster's level, or 0 if it was not told
  * @topics: number of its topics
  * @dir: directory of its logs
  */
@@ -95,6 +96,7 @@ struct kb_running {
 	uint32_t level;
 	bool knows_tls;
 	uint8_t tls;
+	uint16_t agreed_level;
 	uint32_t topics;
 	char dir[PATH_MAX];
 };
