@@ -44,6 +44,7 @@ static struct world {
 		bool alive;
 		bool daemon;
 		bool full;
+		bool wiped;
 		s64 epoch;
 	} node[NODES];
 	u64 bytes;		/* of each partition */
@@ -256,6 +257,7 @@ static void put_cluster(struct kbd_buf *buf, s32 id)
 
 	kbd_put(buf, KBROKER_A_CLUSTER_CLUSTER_ID, uuid, sizeof(uuid));
 	uuid[1] = id;
+	uuid[2] = w.node[id].wiped;
 	kbd_put(buf, KBROKER_A_CLUSTER_DIRECTORY_ID, uuid, sizeof(uuid));
 	on_random(NULL, uuid, sizeof(uuid));
 	kbd_put(buf, KBROKER_A_CLUSTER_INCARNATION, uuid, sizeof(uuid));
@@ -554,6 +556,37 @@ static void leave(void)
 	end();
 }
 
+static void only_copy(void)
+{
+	struct kbd_buf buf = { 0 };
+	struct kbd_partition *part;
+	size_t nest;
+	s32 id;
+
+	begin(KBD_LEVEL, 3);
+	part = create("t", 1, 1, NULL)->partition;
+	id = part->leader;
+	w.node[id].alive = false;
+	pass(5);
+	expect_eq(GOAL(KBD_TO_LEAVE, .node = id), 0);
+	pass(60);
+	expect(listed(KBD_A_GOAL) && says("lost for good"));
+	w.node[id].wiped = true;
+	expect_eq(boot(id, ""), 0);
+	pass(60);
+	expect(listed(KBD_A_GOAL) && part->leader == KBD_NO_BROKER);
+	kbd_begin(&buf, KBD_ELECT);
+	kbd_put_u8(&buf, KBD_A_UNCLEAN, 1);
+	nest = kbd_nest(&buf, KBD_A_REPLICA);
+	kbd_put_text(&buf, KBROKER_A_REPLICA_TOPIC, "t");
+	kbd_put_u32(&buf, KBROKER_A_REPLICA_PARTITION, 0);
+	kbd_nest_end(&buf, nest);
+	expect_eq(ask(&buf), 0);
+	pass(40);
+	expect(!listed(KBD_A_GOAL) && !w.node[id].daemon && part->leader != KBD_NO_BROKER);
+	end();
+}
+
 static void factor(void)
 {
 	struct kbd_topic *topic, *own;
@@ -664,6 +697,22 @@ static void pinned(void)
 	end();
 }
 
+static void late_share(void)
+{
+	begin(KBD_LEVEL, 3);
+	create("t", 8, 3, NULL);
+	w.node[3].alive = false;
+	pass(5);
+	expect(!listed(KBD_A_MESSAGE));
+	boot(4, "");
+	pass(15);
+	expect(!replicas(4) && listed(KBD_A_MESSAGE) && says("broker 3 is silent"));
+	w.node[3].alive = true;
+	pass(15);
+	expect(replicas(4) == 6 && !listed(KBD_A_MESSAGE));
+	end();
+}
+
 static void maintenance(void)
 {
 	begin(KBD_LEVEL, 4);
@@ -699,11 +748,13 @@ const struct tap_case goals_cases[] = {
 	{ "goals: small moves run together, and can be cancelled", cancel },
 	{ "goals: a listed move is made, and its cancellation costs no in-sync replica", list },
 	{ "goals: living and dead nodes leave, and can join again", leave },
+	{ "goals: a lost node with the only copy leaves once the operator gives that up", only_copy },
 	{ "goals: a default minimum follows the factor once the replicas are in sync", factor },
 	{ "goals: internal topics grow and shrink with the cluster", internal },
 	{ "goals: healing waits, spares full disks, and takes a node back", heal },
 	{ "goals: healing replaces a rack, but no nodes of several", outage },
 	{ "goals: a newcomer gets nothing that the operator has placed", pinned },
+	{ "goals: a newcomer waits for a silent node, and the operator hears why", late_share },
 	{ "goals: a node in maintenance leads only what no other can", maintenance },
 	{ }
 };

@@ -160,6 +160,16 @@ static void put_moves(struct kbd_buf *buf, const struct kbd_tend *tend, const st
 			kbd_move_put(buf, &move);
 }
 
+static bool share_waits(const struct kbd_state *state, const struct kbd_aims *aims)
+{
+	unsigned int i;
+
+	for (i = 0; i < state->brokers.count; i++)
+		if (aims->state[i] == KBD_PLAN_ALIVE && (state->brokers.broker[i].flags & KBD_NODE_IS_NEW))
+			return aims->silent != KBD_NO_BROKER;
+	return false;
+}
+
 /* Write what is in the way to @text, which has MESSAGE_SIZE bytes and stays as it is if there is nothing. */
 static void explain(char *text, const struct kbd_tend *tend, const struct kbd_state *state,
 		    const struct kbd_survey *survey, const struct kbd_forecast *cast, u64 now_ms)
@@ -192,7 +202,11 @@ static void explain(char *text, const struct kbd_tend *tend, const struct kbd_st
 			 "broker %d does not report its sizes: look at its disk and its daemon's log", unreported);
 	else if (survey->moving && tend->lacking != UINT64_MAX && now_ms - tend->gained_ms >= STALLED_MS)
 		snprintf(text, MESSAGE_SIZE,
-			 "the new replicas do not catch up: raise --rate above what the producers write, and check the brokers' disks");
+			 "the new replicas do not catch up: raise --rate above what the producers write (for healing: 'kbroker cluster rebalance --rate'), and check the brokers' disks");
+	else if (!cast && !survey->repairs && !survey->moving && share_waits(state, &survey->aims))
+		snprintf(text, MESSAGE_SIZE,
+			 "new nodes get no share while broker %d is silent: start it, or remove it with 'kbroker cluster leave --id %d'",
+			 survey->aims.silent, survey->aims.silent);
 }
 
 void kbd_tend_answer(struct kbd_tend *tend, const struct kbd_state *state, u64 call, const struct kbd_forecast *trial,

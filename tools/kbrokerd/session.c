@@ -603,7 +603,7 @@ static bool has_left(struct kbd_session *session)
 
 	if (left && !session->left && session->told_epoch) {
 		session->ops->log(session->arg,
-				  "this node has left the cluster: run 'kbroker broker stop' and 'kbroker cluster stop'");
+				  "this node has left the cluster: 'kbroker cluster leave' stops its broker and daemon");
 		kbd_tell_left(session);
 	}
 	session->left = left;
