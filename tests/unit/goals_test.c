@@ -656,6 +656,26 @@ static void heal(void)
 	end();
 }
 
+static void hurry(void)
+{
+	begin(KBD_LEVEL, 4);
+	create("t", 8, 3, NULL);
+	GOAL(KBD_TO_HEAL, .after = 1000);
+	w.node[4].alive = false;
+	w.frozen = true;
+	pass(25);
+	expect_eq(w.state->goals.rate, KBD_MOVE_RATE);
+	pass(50);
+	expect_eq(w.state->goals.rate, 4 * KBD_MOVE_RATE);
+	GOAL(KBD_TO_REBALANCE, .rate = 1000);
+	pass(70);
+	expect_eq(w.state->goals.rate, 1000);
+	w.frozen = false;
+	pass(60);
+	expect(!replicas(4) && w.state->goals.rate == KBD_MOVE_RATE);
+	end();
+}
+
 static void outage(void)
 {
 	static const char *const racks[] = { "a", "b", "c" };
@@ -752,6 +772,7 @@ const struct tap_case goals_cases[] = {
 	{ "goals: a default minimum follows the factor once the replicas are in sync", factor },
 	{ "goals: internal topics grow and shrink with the cluster", internal },
 	{ "goals: healing waits, spares full disks, and takes a node back", heal },
+	{ "goals: healing raises its rate while it gains nothing", hurry },
 	{ "goals: healing replaces a rack, but no nodes of several", outage },
 	{ "goals: a newcomer gets nothing that the operator has placed", pinned },
 	{ "goals: a newcomer waits for a silent node, and the operator hears why", late_share },

@@ -552,6 +552,8 @@ static void apply_step(struct kbd_state *state, const struct kbd_message *msg, s
 	kbd_goal_read(state, &msg->attr[KBD_A_GOAL], &goal);
 	if (goal.kind == KBD_TO_REPLICATE)
 		settle(state, goal.topic, goal.factor);
+	if (goal.kind == KBD_TO_HEAL)
+		set_rate(state, 2 * state->goals.rate);
 	if (goal.kind == KBD_TO_REBALANCE) {
 		state->goals.rebalance = false;
 		state->goals.factor = 0;

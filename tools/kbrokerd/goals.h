@@ -8,7 +8,7 @@
  *	KBD_A_INDEX: kbd_goals.index as the controller saw it; with another one the step is refused
  *	KBD_A_MOVE each: a move to start; "from" is what kbd_goals_replicas() must still be
  *	KBD_A_NODE each: id and new flags
- *	KBD_A_GOAL: a rebalance has ended, or a topic has all replicas of its new factor
+ *	KBD_A_GOAL: a rebalance has ended, a topic has all replicas of its new factor, or healing doubles its rate
  *	KBD_A_LAST: elect the preferred leaders of the moves that have ended
  */
 #ifndef _KBROKERD_GOALS_H

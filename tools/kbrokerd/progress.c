@@ -202,7 +202,7 @@ static void explain(char *text, const struct kbd_tend *tend, const struct kbd_st
 			 "broker %d does not report its sizes: look at its disk and its daemon's log", unreported);
 	else if (survey->moving && tend->lacking != UINT64_MAX && now_ms - tend->gained_ms >= STALLED_MS)
 		snprintf(text, MESSAGE_SIZE,
-			 "the new replicas do not catch up: raise --rate above what the producers write (for healing: 'kbroker cluster rebalance --rate'), and check the brokers' disks");
+			 "the new replicas do not catch up: raise --rate above what the producers write, and check the brokers' disks");
 	else if (!cast && !survey->repairs && !survey->moving && share_waits(state, &survey->aims))
 		snprintf(text, MESSAGE_SIZE,
 			 "new nodes get no share while broker %d is silent: start it, or remove it with 'kbroker cluster leave --id %d'",

@@ -23,6 +23,9 @@
 #define FAREWELL_MS	1000
 /* How long the brokers go on reporting their sizes after these were last needed */
 #define SIZES_MS	3000
+/* Healing doubles its rate, up to a limit, whenever its copies have gained nothing for this time. */
+#define HURRY_MS	30000
+#define HURRY_RATE_MAX	(64 * KBD_MOVE_RATE)
 
 /**
  * struct round - a round of work
@@ -408,6 +411,33 @@ static void tend_departed(struct round *round)
 	}
 }
 
+static bool is_healing(const struct kbd_state *state)
+{
+	unsigned int i;
+
+	for (i = 0; i < state->brokers.count; i++)
+		if ((state->brokers.broker[i].flags & KBD_NODE_IS_REPLACED) && state->member[i]->replicas.count)
+			return true;
+	return false;
+}
+
+/* Nobody watches healing, so producers that outrun it must not stall it. The rate of an operator's goal stays. */
+static void hurry(struct round *round)
+{
+	const struct kbd_survey *survey = &round->survey;
+	const struct kbd_state *state = round->state;
+	struct kbd_tend *tend = round->tend;
+
+	if (round->now_ms - tend->gained_ms < HURRY_MS || survey->blocked.topic ||
+	    !state->goals.rate || state->goals.rate >= HURRY_RATE_MAX || state->goals.rebalance || survey->listed ||
+	    kbd_goals_staying(state, KBD_NO_BROKER) < state->brokers.count || !is_healing(state))
+		return;
+	tend->ops->log(tend->arg, "healing does not catch up with the producers: doubling its rate");
+	tend->lacking = UINT64_MAX;
+	kbd_goal_put(&round->step, KBD_TO_HEAL, KBD_NO_BROKER, NULL, 0);
+	propose_step(round);
+}
+
 static bool is_balanced(const struct round *round)
 {
 	const struct kbd_survey *survey = &round->survey;
@@ -436,6 +466,7 @@ static void work(struct kbd_tend *tend, const struct kbd_state *state, u64 now_m
 	renew_plan(&round);
 	balanced = is_balanced(&round);
 	kbd_begin(&round.step, KBD_STEP);
+	hurry(&round);
 	settled = settle_topics(&round);
 	/* The next plan would not know of moves that begin now. */
 	if (tend->cast && !tend->next)
