@@ -68,9 +68,8 @@ check "and groups commit" node 2 group reset-offsets g --topic t --to-earliest
 preferred() { [ "$(node 2 partition list __transaction_state | grep -oE '[123],[123],[123]' | cut -c 1 | sort -u | wc -l)" = 3 ]; }
 check "each broker is preferred for a partition" wait_for 60 preferred
 
-# Node 2 has no replica of these topics, and neither has the group's coordinator.
-cluster 2 reassign --replicas 2,3 --all-partitions __consumer_offsets
-check "a lag that is not known here" wait_for 60 says "not counted.1 partition without" node 2 group describe far
+# Node 2 has no replica of these topics. If node 1 coordinates the group, it reports the end of two/0.
+check "a lag that is not known here" says "not counted.(1 partition|2 partitions) without" node 2 group describe far
 check "is marked in top" says "far.*0\+" node 2 top --count 1 --interval 50
 mkfifo "$T_TMP/go"
 node 1 transaction run sh -c "echo open | kbroker --broker kbo1 produce t; read -r _ <$T_TMP/go" &
