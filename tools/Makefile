@@ -29,6 +29,7 @@ WARN	:= -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wformat
 	   -Wno-format-nonliteral -Wno-missing-field-initializers
 # The codec is the module's own, compiled over stand-ins for the kernel's headers
 COMPAT	:= $(TOP)/tools/lib/kernel-compat
+# The rules add -MT: with a base directory ccache would write relative targets, and make would miss changed headers.
 KB_CFLAGS = $(CFLAGS) $(WARN) -std=gnu11 -D_GNU_SOURCE -D_FORTIFY_SOURCE=2 -fstack-protector-strong \
 	   -MMD -MP -I$(COMPAT) -I$(TOP)/uapi -I$(TOP)/kmod -I$(TOP)/tools/lib
 # libnl comes first: kmod/ has a netlink/netlink.h as well
@@ -114,12 +115,12 @@ $(BUILD)/kbroker-tlsd: $(TLSD_OBJ) $(NETLINK_OBJ)
 $(BUILD)/tlsd/%.o: $(TOP)/tools/tlsd/%.c | packages
 	@mkdir -p $(dir $@)
 	@echo "  CC      $(notdir $@)"
-	@$(CCACHE) $(CC) $(TOOL_CFLAGS) -c -o $@ $<
+	@$(CCACHE) $(CC) $(TOOL_CFLAGS) -MT $@ -c -o $@ $<
 
 $(BUILD)/daemon/%.o: $(TOP)/%.c | packages
 	@mkdir -p $(dir $@)
 	@echo "  CC      $(notdir $@)"
-	@$(CCACHE) $(CC) $(NL_CFLAGS) $(KB_CFLAGS) -I$(TOP)/tools/kbrokerd -I$(TOP)/tools $(RAFT_CFLAGS) -c -o $@ $<
+	@$(CCACHE) $(CC) $(NL_CFLAGS) $(KB_CFLAGS) -I$(TOP)/tools/kbrokerd -I$(TOP)/tools $(RAFT_CFLAGS) -MT $@ -c -o $@ $<
 
 $(BUILD)/libkbroker.a: $(LIB_OBJ)
 $(BUILD)/codec.a: $(CODEC_OBJ)
@@ -137,17 +138,17 @@ $(BUILD)/libkbroker.so.0: $(LIB_OBJ) $(TOP)/tools/lib/libkbroker.map
 $(BUILD)/lib/%.o: $(TOP)/%.c | packages
 	@mkdir -p $(dir $@)
 	@echo "  CC      $(notdir $@)"
-	@$(CCACHE) $(CC) $(KB_CFLAGS) -Wno-sign-compare -fPIC -c -o $@ $<
+	@$(CCACHE) $(CC) $(KB_CFLAGS) -Wno-sign-compare -fPIC -MT $@ -c -o $@ $<
 
 $(BUILD)/obj/%.o: $(TOP)/tools/kbroker/%.c $(GEN) | packages
 	@mkdir -p $(dir $@)
 	@echo "  CC      $(notdir $@)"
-	@$(CCACHE) $(CC) $(TOOL_CFLAGS) -c -o $@ $<
+	@$(CCACHE) $(CC) $(TOOL_CFLAGS) -MT $@ -c -o $@ $<
 
 $(BUILD)/netlink/%.o: $(TOP)/tools/netlink/%.c $(BUILD)/gen/attr_names.h | packages
 	@mkdir -p $(dir $@)
 	@echo "  CC      $(notdir $@)"
-	@$(CCACHE) $(CC) $(TOOL_CFLAGS) -c -o $@ $<
+	@$(CCACHE) $(CC) $(TOOL_CFLAGS) -MT $@ -c -o $@ $<
 
 $(BUILD)/gen/attr_names.h: $(TOP)/uapi/linux/kbroker_netlink.h $(TOP)/tools/netlink/attr-names.awk
 	@mkdir -p $(dir $@)

@@ -76,7 +76,7 @@ $(BUILD)/gen-corpus: $(BUILD)/tests/fuzz/gen/corpus.o $(addprefix $(BUILD)/,test
 
 $(BUILD)/%.o: $(TOP)/%.c
 	@mkdir -p $(dir $@)
-	@$(CCACHE) $(CLANG) $(FUZZ_CFLAGS) -c -o $@ $<
+	@$(CCACHE) $(CLANG) $(FUZZ_CFLAGS) -MT $@ -c -o $@ $<
 
 clean:
 	rm -rf $(BUILD)

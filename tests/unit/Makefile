@@ -65,7 +65,7 @@ $(BUILD)/$(1)/unit: $(SOURCES:$(TOP)/%.c=$(BUILD)/$(1)/%.o)
 	@$(2) $(UNIT_LDFLAGS) -o $$@ $$^ $(UNIT_LIBS)
 $(BUILD)/$(1)/%.o: $(TOP)/%.c
 	@mkdir -p $$(dir $$@)
-	@$(CCACHE) $(2) $(UNIT_CFLAGS) $$(MORE_CFLAGS) -c -o $$@ $$<
+	@$(CCACHE) $(2) $(UNIT_CFLAGS) $$(MORE_CFLAGS) -MT $$@ -c -o $$@ $$<
 -include $(SOURCES:$(TOP)/%.c=$(BUILD)/$(1)/%.d)
 endef
 $(foreach compiler,$(COMPILERS),$(eval $(call for_compiler,$(compiler),$(compiler) $(SANITIZERS))))
