@@ -23,6 +23,7 @@
  *	sim_clean.c		compaction of the last partition, and its checks
  *	sim_controller.c	the controller, and what the daemons tell their kernels
  *	sim_daemon.c		the log that the daemons replicate
+ *	sim_member.c		nodes that are drained, die for good and join
  *	sim_net.c		messages on their way
  *	sim_node.c		brokers and their disks
  *	sim_outage.c		outages that damage synced records, and the elections after them
@@ -480,6 +481,7 @@ struct sim_part {
  * @outages: several brokers lose power at once, and one of them synced records; needs level 5
  * @txns: there are transactions
  * @undeletes: topics are deleted and brought back, and brokers forward the writes of devices
+ * @members: nodes leave and join
  * @mixed: brokers run two versions, at level 0. What only the newer one survives does not happen
  *	then: that a topic is deleted and created again, or a replica removed and added again
  */
@@ -503,7 +505,34 @@ struct sim_habits {
 	bool outages;
 	bool txns;
 	bool undeletes;
+	bool members;
 	bool mixed;
+};
+
+/**
+ * struct sim_member_counts - how the nodes of a cluster have changed
+ * @drained: nodes that gave up all replicas and left
+ * @healed: nodes that died, and whose replicas were made again elsewhere
+ * @joined: new nodes that got their replicas
+ */
+struct sim_member_counts {
+	unsigned int drained;
+	unsigned int healed;
+	unsigned int joined;
+};
+
+/**
+ * struct sim_member - the node that leaves or joins
+ * @node: which one
+ * @joins: it is new, and gets replicas; otherwise it gives them up
+ * @dead: it does not come back
+ * @counts: changes so far
+ */
+struct sim_member {
+	unsigned int node;
+	bool joins;
+	bool dead;
+	struct sim_member_counts counts;
 };
 
 /**
@@ -521,6 +550,7 @@ struct sim_habits {
  * @forwarder: the devices of each node
  * @txns: all about transactions, or NULL
  * @queues: all about queues, or NULL
+ * @member: the node that leaves or joins
  * @calm: nothing goes wrong any more
  * @stalled: the controller decides nothing
  * @cut: @cut[a][b]: what a sends does not reach b
@@ -570,6 +600,7 @@ struct sim {
 	struct sim_forwarder forwarder[SIM_NODES];
 	struct sim_txns *txns;
 	struct sim_queues *queues;
+	struct sim_member member;
 	bool calm;
 	bool stalled;
 	bool cut[SIM_NODES][SIM_NODES];
@@ -628,6 +659,8 @@ static inline u32 sim_home(u32 nth, unsigned int p)
 
 /* ---- sim_event.c ---- */
 
+/** sim_help_bug() - what a planted bug needs to do harm happens often, and what would hide it does not */
+void sim_help_bug(struct sim_habits *habits, enum sim_bug bug);
 /** sim_event() - something, but nothing that node @busy can't do while it waits for its disk */
 void sim_event(struct sim *s, unsigned int busy);
 /** sim_meanwhile() - node @i waits for its disk: other things happen */
@@ -694,6 +727,11 @@ void sim_clean_key(struct sim *s, struct kbr_record *rec);
 void sim_clean_saw(struct sim *s, unsigned int p, size_t len, s64 next);
 /** sim_clean_check() - in the end: the log of @p at @i has the newest record of each key */
 void sim_clean_check(struct sim *s, unsigned int i, unsigned int p);
+
+/* ---- sim_member.c ---- */
+
+/** sim_member_event() - in a cluster whose nodes change: moves begin, or a node dies or is replaced; none syncs */
+void sim_member_event(struct sim *s);
 
 /* ---- sim_outage.c ---- */
 

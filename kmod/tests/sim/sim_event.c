@@ -5,6 +5,90 @@
 #include "broker/partition_life.h"
 #include "tests/sim/sim_txn.h"
 
+void sim_help_bug(struct sim_habits *habits, enum sim_bug bug)
+{
+	switch (bug) {
+	case SIM_BUG_STALE_EPOCH:
+		/* a broker that comes back with another disk while a wish is under way */
+		habits->disk_loss = 1;
+		habits->hasty = true;
+		habits->eager = true;
+		habits->often = SIM_TROUBLE_LIFE;
+		break;
+	case SIM_BUG_UNSYNCED:
+		habits->often = SIM_TROUBLE_LIFE;
+		break;
+	case SIM_BUG_ISR_ALONE:
+		/* followers that lag behind without having lost their sessions */
+		habits->often = SIM_TROUBLE_TIME;
+		habits->trouble = 8;
+		break;
+	case SIM_BUG_NAME:
+	case SIM_BUG_DELETED:
+		habits->often = SIM_TROUBLE_RENEW;
+		break;
+	case SIM_BUG_READDED:
+		habits->often = SIM_TROUBLE_REASSIGN;
+		habits->eager = true;
+		habits->slow = true;
+		habits->trouble = 4;
+		break;
+	case SIM_BUG_CONFIG:
+		/* a leader that is alone, after its topic was altered and it has refused that */
+		habits->level = 1;
+		habits->min_isr = 1;
+		habits->trouble = 10;
+		habits->often = SIM_TROUBLE_LIFE;
+		break;
+	case SIM_BUG_CLOCK:
+		habits->retention_ms = 3000;
+		habits->retention_bytes = -1;
+		habits->often = SIM_TROUBLE_CLOCK;
+		break;
+	case SIM_BUG_ABORTED:
+		habits->often = SIM_TROUBLE_ABORT;
+		break;
+	case SIM_BUG_UNCOMPARED:
+		habits->outages = true;
+		habits->level = 5;
+		break;
+	case SIM_BUG_TOMBSTONES:
+	case SIM_BUG_UNHEARD:
+		/* brokers that stay away while others compact */
+		habits->often = SIM_TROUBLE_LIFE;
+		habits->trouble = 2;
+		habits->compact = true;
+		habits->level = 2;
+		break;
+	case SIM_BUG_PRODUCER:
+		habits->undeletes = true;
+		habits->level = 1;
+		break;
+	case SIM_BUG_UNOWED:
+		habits->undeletes = true;
+		habits->txns = true;
+		habits->level = 2;
+		break;
+	case SIM_BUG_UNDECIDED:
+	case SIM_BUG_UNMARKED:
+	case SIM_BUG_UNVERIFIED:
+	case SIM_BUG_UNLOADED:
+	case SIM_BUG_ABORTS:
+	case SIM_BUG_UNSTORED:
+	case SIM_BUG_UNFINISHED:
+		/* leaders and coordinators that change, and records that stay */
+		habits->often = SIM_TROUBLE_LIFE;
+		habits->eager = true;
+		habits->retention_ms = -1;
+		habits->retention_bytes = -1;
+		habits->txns = true;
+		habits->level = 2;
+		break;
+	default:
+		break;
+	}
+}
+
 /* ---- what may not ---- */
 
 /* Is there another one in sync, with a session, to copy @p from? */
@@ -112,6 +196,8 @@ static void sim_daemon(struct sim *s, unsigned int i)
 /* Back before anybody has missed it, maybe with another disk. */
 static void sim_come_back(struct sim *s, unsigned int i)
 {
+	if (s->member.dead && s->member.node == i)
+		return;
 	if (!sim_below(s, s->habits.disk_loss) && sim_may_lose(s, i) && !sim_clean_misses(s, i))
 		sim_node_replace_disk(s, i);
 	sim_node_start(s, i);
@@ -337,8 +423,10 @@ void sim_event(struct sim *s, unsigned int busy)
 	s->step++;
 	sim_daemons_event(s);
 	sim_clean_event(s, busy);
-	if (busy == SIM_NODES)
+	if (busy == SIM_NODES) {
 		sim_outage_event(s);
+		sim_member_event(s);
+	}
 	sim_undelete_event(s);
 	if (s->txns)
 		sim_txn_event(s, busy);

@@ -21,7 +21,8 @@
  *
  * A failure prints its seed. sim_seed=N runs only that seed and logs all events to the
  * kernel's log; sim_seeds=N runs N seeds from sim_first on. With sim_all_txns=1 every cluster
- * has transactions. The seeds above SIM_QUEUE_SEEDS have transactions and queues.
+ * has transactions. The seeds above SIM_QUEUE_SEEDS have transactions and queues. In some clusters
+ * nodes leave and join; with sim_all_members=1 they do wherever they can.
  */
 #include <kunit/test.h>
 #include <linux/mm.h>
@@ -53,6 +54,10 @@ MODULE_PARM_DESC(sim_seeds, "how many seeds the cluster simulation runs");
 static bool sim_all_txns;
 module_param(sim_all_txns, bool, 0444);
 MODULE_PARM_DESC(sim_all_txns, "all clusters of the simulation have transactions");
+
+static bool sim_all_members;
+module_param(sim_all_members, bool, 0444);
+MODULE_PARM_DESC(sim_all_members, "nodes leave and join in all clusters of the simulation that allow it");
 
 static unsigned int sim_search = 1000;
 module_param(sim_search, uint, 0444);
@@ -292,91 +297,6 @@ static void sim_begin(struct sim *s)
 	s->calm = false;
 }
 
-/* What a planted bug needs to do harm happens often, and what would hide it does not. */
-static void sim_help_bug(struct sim_habits *habits, enum sim_bug bug)
-{
-	switch (bug) {
-	case SIM_BUG_STALE_EPOCH:
-		/* a broker that comes back with another disk while a wish is under way */
-		habits->disk_loss = 1;
-		habits->hasty = true;
-		habits->eager = true;
-		habits->often = SIM_TROUBLE_LIFE;
-		break;
-	case SIM_BUG_UNSYNCED:
-		habits->often = SIM_TROUBLE_LIFE;
-		break;
-	case SIM_BUG_ISR_ALONE:
-		/* followers that lag behind without having lost their sessions */
-		habits->often = SIM_TROUBLE_TIME;
-		habits->trouble = 8;
-		break;
-	case SIM_BUG_NAME:
-	case SIM_BUG_DELETED:
-		habits->often = SIM_TROUBLE_RENEW;
-		break;
-	case SIM_BUG_READDED:
-		habits->often = SIM_TROUBLE_REASSIGN;
-		habits->eager = true;
-		habits->slow = true;
-		habits->trouble = 4;
-		break;
-	case SIM_BUG_CONFIG:
-		/* a leader that is alone, after its topic was altered and it has refused that */
-		habits->level = 1;
-		habits->min_isr = 1;
-		habits->trouble = 10;
-		habits->often = SIM_TROUBLE_LIFE;
-		break;
-	case SIM_BUG_CLOCK:
-		habits->retention_ms = 3000;
-		habits->retention_bytes = -1;
-		habits->often = SIM_TROUBLE_CLOCK;
-		break;
-	case SIM_BUG_ABORTED:
-		habits->often = SIM_TROUBLE_ABORT;
-		break;
-	case SIM_BUG_UNCOMPARED:
-		habits->outages = true;
-		habits->level = 5;
-		break;
-	case SIM_BUG_TOMBSTONES:
-	case SIM_BUG_UNHEARD:
-		/* brokers that stay away while others compact */
-		habits->often = SIM_TROUBLE_LIFE;
-		habits->trouble = 2;
-		habits->compact = true;
-		habits->level = 2;
-		break;
-	case SIM_BUG_PRODUCER:
-		habits->undeletes = true;
-		habits->level = 1;
-		break;
-	case SIM_BUG_UNOWED:
-		habits->undeletes = true;
-		habits->txns = true;
-		habits->level = 2;
-		break;
-	case SIM_BUG_UNDECIDED:
-	case SIM_BUG_UNMARKED:
-	case SIM_BUG_UNVERIFIED:
-	case SIM_BUG_UNLOADED:
-	case SIM_BUG_ABORTS:
-	case SIM_BUG_UNSTORED:
-	case SIM_BUG_UNFINISHED:
-		/* leaders and coordinators that change, and records that stay */
-		habits->often = SIM_TROUBLE_LIFE;
-		habits->eager = true;
-		habits->retention_ms = -1;
-		habits->retention_bytes = -1;
-		habits->txns = true;
-		habits->level = 2;
-		break;
-	default:
-		break;
-	}
-}
-
 /* Each cluster is troubled in its own way. */
 static void sim_draw_habits(struct sim *s)
 {
@@ -410,6 +330,10 @@ static void sim_draw_habits(struct sim *s)
 		habits->level = 5;
 	habits->outages = habits->level >= 5 && !habits->async;
 	habits->undeletes = habits->level && habits->orderly && !habits->compact && !queues && s->seed % 5 == 2;
+	/* After an outage a move could leave only the replica that has lost records. */
+	habits->members = habits->level && !habits->outages && !s->help && (sim_all_members || s->seed % 4 == 0);
+	if (habits->members)
+		habits->level = max(habits->level, 2U);
 	habits->slow = false;
 	habits->often = SIM_TROUBLES;
 	sim_help_bug(habits, s->help);
@@ -439,8 +363,8 @@ static const char *sim_play(struct sim *s)
 		s->part[p].decided.min_isr = s->habits.min_isr;
 	}
 	sim_begin(s);
-	/* compaction and transactions take their time */
-	steps = (200 + sim_below(s, 300)) * (s->habits.compact || s->txns ? 3 : 1);
+	/* compaction, transactions and moves take their time */
+	steps = (200 + sim_below(s, 300)) * (s->habits.compact || s->txns || s->habits.members ? 3 : 1);
 	for (; steps && !s->what; steps--) {
 		sim_event(s, SIM_NODES);
 		sim_check(s);
@@ -479,6 +403,7 @@ static const char *sim_play(struct sim *s)
  * @elections: leader epochs
  * @txns: what became of transactions
  * @jobs: and of jobs
+ * @members: nodes that left and joined
  */
 struct sim_result {
 	const char *what;
@@ -490,6 +415,7 @@ struct sim_result {
 	s32 elections;
 	struct sim_txn_counts txns;
 	struct sim_queue_counts jobs;
+	struct sim_member_counts members;
 };
 
 /* @help: the cluster is one that @bug would harm, if it were there */
@@ -524,6 +450,7 @@ static struct sim_result sim_run(struct kunit *test, u64 seed, enum sim_bug bug,
 	result.acks = s->acks;
 	result.cleaned = s->cleaned;
 	result.rots = s->rots;
+	result.members = s->member.counts;
 	for (p = 0; p < SIM_PARTS; p++)
 		result.elections += s->part[p].decided.leader_epoch;
 	if (result.what && !bug)
@@ -539,6 +466,7 @@ static struct sim_result sim_run(struct kunit *test, u64 seed, enum sim_bug bug,
 static void sim_test_seeds(struct kunit *test)
 {
 	unsigned int n, bad = 0, acks = 0, elections = 0, cleaned = 0, rots = 0;
+	struct sim_member_counts members = {};
 	struct sim_queue_counts jobs = {};
 	struct sim_txn_counts txns = {};
 	struct sim_result result;
@@ -560,6 +488,9 @@ static void sim_test_seeds(struct kunit *test)
 		jobs.stored += result.jobs.stored;
 		jobs.again += result.jobs.again;
 		jobs.lost += result.jobs.lost;
+		members.drained += result.members.drained;
+		members.healed += result.members.healed;
+		members.joined += result.members.joined;
 		cond_resched();
 	}
 	KUNIT_EXPECT_EQ(test, bad, 0U);
@@ -567,6 +498,8 @@ static void sim_test_seeds(struct kunit *test)
 		   n, acks, elections, cleaned, rots);
 	kunit_info(test, "%u clusters: %u transactions committed, %u aborted, %u power cuts within commits\n",
 		   n, txns.committed, txns.aborted, txns.cuts);
+	kunit_info(test, "%u clusters: %u nodes drained, %u dead ones replaced, %u joined\n",
+		   n, members.drained, members.healed, members.joined);
 	if (jobs.stored)
 		kunit_info(test, "%u clusters: %u acceptances stored, %u jobs repeated, %u ShareCalls lost\n",
 			   n, jobs.stored, jobs.again, jobs.lost);
@@ -575,12 +508,13 @@ static void sim_test_seeds(struct kunit *test)
 	KUNIT_EXPECT_GT(test, elections, n);
 	KUNIT_EXPECT_TRUE(test, sim_first > SIM_QUEUE_SEEDS ? jobs.stored > n : sim_all_txns || cleaned > n / 4);
 	/* Few seeds may have no cluster with transactions; sim_test_txns() has some in any case. */
-	if (n < SIM_MANY_SEEDS)
+	if (n < SIM_MANY_SEEDS || sim_all_members)
 		return;
 	KUNIT_EXPECT_GT(test, txns.committed, n / 4);
 	KUNIT_EXPECT_GT(test, txns.aborted, n / 20);
 	KUNIT_EXPECT_GE(test, txns.cuts, n / 20);
 	KUNIT_EXPECT_TRUE(test, sim_kind || rots >= n / 20);
+	KUNIT_EXPECT_TRUE(test, sim_kind || members.drained || members.healed);
 }
 
 /* What a seed does it does again. */
