@@ -181,7 +181,8 @@ static void print_risks(const struct kb_survey *survey)
 	}
 	printf("\n%u of %u partitions may have lost records:\n\n", count, survey->partitions);
 	kb_table_print(tab);
-	putchar('\n');
+	puts("\nGroups may skip or repeat records afterwards, and transactions may stay open:");
+	puts("see 'rescue' in kbroker-cluster(8).");
 }
 
 void kb_survey_print(const struct kb_survey *survey)
