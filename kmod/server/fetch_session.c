@@ -119,6 +119,7 @@ void kbr_fetch_parts_add(struct kbr_fetch_parts *parts, struct kbr_fetch_part *f
 	list_add_tail(&fp->due, &parts->due);
 	INIT_LIST_HEAD(&fp->behind);
 	fp->slack = S64_MAX;
+	parts->paused = false;
 	parts->count++;
 }
 
@@ -391,6 +392,7 @@ void kbr_fetch_session_del(struct kbr_fetch_session *session, struct kbr_fetch_p
 	list_del(&fp->node);
 	list_del(&fp->due);
 	list_del(&fp->behind);
+	session->parts.paused |= fp->turn_end > 0;
 	session->parts.count--;
 	if (session->cache)
 		session->cache->parts -= session->replica < 0;

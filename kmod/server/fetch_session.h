@@ -116,6 +116,7 @@ struct kbr_fetch_part {
  * @count: of them
  * @behind: a follower's: those that wait for a turn, in this order (fetch_turns.c)
  * @turn_ms: when the last turn began (kbr_clock_mono_ms())
+ * @paused: a partition has left during its turn, and none was added since
  */
 struct kbr_fetch_parts {
 	struct list_head list;
@@ -124,6 +125,7 @@ struct kbr_fetch_parts {
 	unsigned int count;
 	struct list_head behind;
 	s64 turn_ms;
+	bool paused;
 };
 
 void kbr_fetch_parts_init(struct kbr_fetch_parts *parts);

@@ -35,7 +35,8 @@ s64 kbr_fetch_turn_plan(struct kbr_fetch_parts *parts, s32 replica)
 	struct list_head *last = &parts->due;
 	struct kbr_fetch_part *fp;
 	unsigned int count = 0;
-	bool busy = false;
+	/* A follower that is over its rate takes the partition out of the session until it may go on. */
+	bool busy = parts->paused && left_ms > 0;
 
 	list_for_each_entry(fp, &parts->due, due) {
 		if (fp->synced >= fp->turn_end || left_ms <= 0)
@@ -65,5 +66,6 @@ void kbr_fetch_turn_taken(struct kbr_fetch_parts *parts, struct kbr_fetch_part *
 	list_del_init(&fp->behind);
 	fp->slack -= end - fp->offset;
 	fp->turn_end = end;
+	parts->paused = false;
 	parts->turn_ms = kbr_clock_mono_ms();
 }

@@ -89,6 +89,17 @@ def beside_writers(follower, conn):
     equal("the turns go round, and bring everything", [name for got in responses for name in got], LARGE * 4)
 
 
+def leaving(follower):
+    """A follower that is over its rate takes a partition out of the session, and adds it again later."""
+    begin = time.monotonic()
+    follower.fetch()
+    got = follower.fetch(forget=LARGE[:1])
+    say(not got or time.monotonic() - begin + 0.02 >= TURN_S, "a partition that leaves in its turn pauses the turns")
+    follower.sync()
+    equal("until it is back", list(got or follower.fetch()), [LARGE[1]])
+    say(follower.fetch(wait_ms=600000, forget=LARGE[1:3]), "or the turn's time is over")
+
+
 def under_writers(follower, conn):
     """The follower syncs nothing, so turns are rare."""
     end, lags = RECORDS, []
@@ -129,9 +140,7 @@ def main(one, two, _three):
     follower = follow("calm", "huge")
     follower.end["calm"] = conn.produce("calm", 0, batch(), acks=1)[1]
     equal("a batch above the limit comes beside the records of a partition in sync", set(follower.fetch()), {"calm", "huge"})
-    follower = follow(*LARGE)
-    follower.fetch()
-    equal("partitions that leave the session hold up no others", list(follower.fetch(forget=LARGE[:2])), [LARGE[2]])
+    leaving(follow(*LARGE))
     under_writers(follow(*LARGE), conn)
     one.run("broker", "alter", "--config", "leader.replication.throttled.rate=1")
     uuid = os.urandom(16)
