@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -210,6 +211,42 @@ static int wait_begun(void)
 	return kb_fail(ETIMEDOUT, "check the disk of its directory", KB_ADOPT_FAILS ": the daemon writes no log");
 }
 
+/* Lock the journal. Return: a descriptor that programs inherit, or -1 with errno. */
+static int lock_journal(const char *dir)
+{
+	char *path = kb_asprintf("%s/" KB_ADOPT_JOURNAL, dir);
+	int fd = open(path, O_RDONLY);
+
+	free(path);
+	if (fd < 0 || !flock(fd, LOCK_EX | LOCK_NB))
+		return fd;
+	close(fd);
+	return -1;
+}
+
+/* The daemon inherits the journal's lock, which shows that it exists before it has written its pid. */
+static int start_daemon(const char *dir)
+{
+	int lock = lock_journal(dir), ret = kb_daemon_start(dir);
+
+	if (lock >= 0)
+		close(lock);
+	return ret;
+}
+
+/* A command that was killed may have left a daemon that is still starting. */
+static int stop_daemon(const char *dir)
+{
+	int64_t end = kb_mono_ms() + BEGIN_MS;
+	int lock;
+
+	while ((lock = lock_journal(dir)) < 0 && errno == EWOULDBLOCK && !kb_daemon_pid(dir) && kb_mono_ms() < end)
+		nanosleep(&step, NULL);
+	if (lock >= 0)
+		close(lock);
+	return kb_daemon_pid(dir) ? kb_daemon_stop(dir) : KB_OK;
+}
+
 /* The daemon starts after the stop: it would try to make the running broker a member. */
 static int hand_over(struct kb_nl *nl, struct kb_setup *setup, const struct kb_adoption *adoption)
 {
@@ -220,7 +257,7 @@ static int hand_over(struct kb_nl *nl, struct kb_setup *setup, const struct kb_a
 	remove_file(adoption->broker.dir, KBD_KEEPER_FILE);
 	ret = kb_setup_write_conf(setup) ?: kb_setup_check_certificate(setup) ?: sync_daemon_dir(setup->dir) ?:
 	      kb_adopt_move_policies(nl, adoption) ?: kb_adopt_read_configs(nl, adoption, &defaults, &adopt) ?:
-	      stop_broker(nl) ?: kb_daemon_start(setup->dir) ?: wait_begun() ?:
+	      stop_broker(nl) ?: start_daemon(setup->dir) ?: wait_begun() ?:
 	      kb_adopt_dir_hand_over(adoption, setup->id, &defaults, &adopt);
 	kbd_buf_free(&defaults);
 	kbd_buf_free(&adopt);
@@ -242,7 +279,7 @@ static int is_member(const struct kb_adoption *adoption, bool *member)
 
 static int undo(struct kb_nl *nl, const char *daemon, const struct kb_adoption *adoption)
 {
-	int ret = kb_daemon_pid(daemon) ? kb_daemon_stop(daemon) : KB_OK;
+	int ret = stop_daemon(daemon);
 
 	ret = ret ?: start_broker(nl, &adoption->broker) ?: kb_adopt_restore_policies(nl, adoption);
 	if (ret == KB_OK)
