@@ -140,13 +140,17 @@ static struct kbd_change *change_new(struct kbd_daemon *daemon, u64 call, s32 id
 /* Answer @call if node @id cannot join at @address. */
 static bool refuse_address(struct kbd_daemon *daemon, u64 call, s32 id, const char *address)
 {
+	const struct kbd_state *state = kbd_controller_state(daemon->ctl);
 	char host[KBD_DAEMON_ADDRESS_MAX + 1], text[KBD_WHY_SIZE] = "";
 	struct kbd_raft_member member;
 	unsigned int at;
 
-	if (kbd_is_name(kbd_host(address, host)) && kbd_controller_state(daemon->ctl)->level < KBD_NAMES_LEVEL) {
-		kbd_calls_refuse(daemon, call, EINVAL,
-				 "the cluster's level is too low for host names: run 'kbroker cluster upgrade', or give an IP address");
+	if (kbd_is_name(kbd_host(address, host)) && state->level < KBD_NAMES_LEVEL) {
+		if (!memcmp(state->cluster_id, (u8[KBD_UUID_SIZE]) { 0 }, KBD_UUID_SIZE))
+			kbd_calls_refuse(daemon, call, EBUSY, "the cluster is still being created");
+		else
+			kbd_calls_refuse(daemon, call, EINVAL,
+					 "the cluster's level is too low for host names: run 'kbroker cluster upgrade', or give an IP address");
 		return true;
 	}
 	for (at = 0; !*text && kbd_raft_member(daemon->raft, at, &member); at++) {
