@@ -869,6 +869,7 @@ static s32 kbr_fetch_test_follower(struct kbr_fetch_test *ft, s32 replica)
 {
 	struct kbr_fetch_parts none = {
 		.list = LIST_HEAD_INIT(none.list), .due = LIST_HEAD_INIT(none.due), .tree = RB_ROOT,
+		.behind = LIST_HEAD_INIT(none.behind),
 	};
 	struct kbr_fetch_session *session;
 	s32 id;
