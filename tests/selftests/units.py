@@ -140,7 +140,9 @@ def hardened():
 def main():
     global init
     install()
+    # The root is an overlay, which before Linux 6.10 lacks the O_TMPFILE that snapshots of the daemon need.
     with subprocess.Popen(("unshare", "--fork", "--pid", "--mount", "--cgroup", "--kill-child", "--mount-proc", "sh", "-c",
+                           f"mount --mkdir -t tmpfs -o mode=755 node {NODE} && "
                            f"mount --make-rshared / && container=selftest exec {SYSTEMD} --system --unit=nothing.target --log-target=null"),
                           stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as outer:
         try:
