@@ -106,6 +106,18 @@ static void scratch_end(int lock)
 	close(lock);
 }
 
+/* The library writes snapshots to unnamed files, and takes each failure for a full disk. */
+static int check_unnamed_files(void)
+{
+	int fd = open(".", O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+
+	if (fd >= 0)
+		close(fd);
+	else if (errno == EOPNOTSUPP)
+		return fail("write snapshots in", "", "its file system lacks O_TMPFILE; move the directory to ext4 or XFS");
+	return 0;
+}
+
 /* Copy a log to SCRATCH. Return: the argument for scratch_end(), or -1. */
 static int scratch_begin(const char *name)
 {
@@ -114,7 +126,7 @@ static int scratch_begin(const char *name)
 	if (lock < 0)
 		return fail("open", ".", strerror(errno));
 	flock(lock, LOCK_EX);
-	if (!kbd_stored_empty(SCRATCH) && !each_file(name, "copy", copy_file))
+	if (!check_unnamed_files() && !kbd_stored_empty(SCRATCH) && !each_file(name, "copy", copy_file))
 		return lock;
 	scratch_end(lock);
 	return -1;
