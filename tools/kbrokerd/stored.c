@@ -114,7 +114,8 @@ static int check_unnamed_files(void)
 	if (fd >= 0)
 		close(fd);
 	else if (errno == EOPNOTSUPP)
-		return fail("write snapshots in", "", "its file system lacks O_TMPFILE; move the directory to ext4 or XFS");
+		return fail("write snapshots in", "",
+			    "its file system lacks O_TMPFILE; move the directory to ext4 or XFS");
 	return 0;
 }
 
