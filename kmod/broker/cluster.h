@@ -166,8 +166,8 @@ struct kbr_peer {
 /**
  * struct kbr_route - where the clients of one of this broker's listeners reach a peer
  * @listener: id of the listener; 0 ends an array of routes
- * @port: port that they are told
- * @host: host that they are told
+ * @port: advertised port
+ * @host: advertised host
  */
 struct kbr_route {
 	u32 listener;

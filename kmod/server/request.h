@@ -192,7 +192,7 @@ bool kbr_request_is_futile(const struct kbr_request *req);
 	for (typeof(left) *__left = &(left); *__left > 0 && !kbr_request_is_futile(req); (*__left)--)
 /** kbr_request_address() - advertised address of the listener, or the one this client connected to */
 void kbr_request_address(const struct kbr_request *req, struct kbr_address *address);
-/** kbr_peer_address() - where the client of @req is told to reach another broker of the cluster */
+/** kbr_peer_address() - the advertised address of another broker, for the client of @req */
 void kbr_peer_address(const struct kbr_request *req, const struct kbr_peer *peer, struct kbr_address *address);
 /** kbr_request_fetch_max() - most bytes of records that the quota allows; 0: not even one batch (quota.c) */
 s64 kbr_request_fetch_max(struct kbr_request *req);
