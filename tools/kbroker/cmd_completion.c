@@ -166,7 +166,7 @@ static int cmd_words(int argc, char **argv)
 			if (!obj)
 				return KB_OK;
 			cmd = kb_cmd_find(obj, NULL);
-		} else if (!cmd) {
+		} else if (!cmd || (!cmd->name && !words && kb_cmd_find(obj, word))) {
 			cmd = kb_cmd_find(obj, word);
 			if (!cmd)
 				return KB_OK;
@@ -189,6 +189,8 @@ static int cmd_words(int argc, char **argv)
 		for (cmd = obj->cmds; cmd->run; cmd++)
 			offer(cmd->name, cur);
 	} else {
+		for (i = 1; !cmd->name && !words && cmd[i].run; i++)
+			offer(cmd[i].name, cur);
 		offer_positional(cmd, words, topic, broker, cur);
 	}
 	return kb_out_check();

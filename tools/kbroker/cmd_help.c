@@ -22,6 +22,15 @@ static void print_opts(const struct kb_opt *opts, FILE *out)
 	}
 }
 
+/* @cmd and those after it, which all have names */
+static void print_cmds(const struct kb_object *obj, const struct kb_cmd *cmd, FILE *out)
+{
+	for (; cmd->run; cmd++)
+		fprintf(out, "  kbroker %s %s%s%s%s\n      %s\n", obj->name, cmd->name,
+			cmd->args ? " " : "", cmd->args ? cmd->args : "",
+			cmd->opts ? " [--options]" : "", cmd->summary);
+}
+
 /**
  * kb_help_all() - the objects
  * @out: where to
@@ -60,10 +69,7 @@ void kb_help_object(const struct kb_object *obj, FILE *out)
 		return;
 	}
 	fprintf(out, "kbroker %s - %s\n\n", obj->name, obj->summary);
-	for (cmd = obj->cmds; cmd->run; cmd++)
-		fprintf(out, "  kbroker %s %s%s%s%s\n      %s\n", obj->name, cmd->name,
-			cmd->args ? " " : "", cmd->args ? cmd->args : "",
-			cmd->opts ? " [--options]" : "", cmd->summary);
+	print_cmds(obj, obj->cmds, out);
 	fprintf(out, "\nMore: kbroker %s COMMAND --help, man kbroker%s%s\n", obj->name,
 		obj->no_page ? "" : "-", obj->no_page ? "" : obj->name);
 }
@@ -86,6 +92,10 @@ void kb_help_command(const struct kb_object *obj, const struct kb_cmd *cmd)
 	}
 	printf("\noptions of all commands:\n");
 	print_opts(kb_global_opts, stdout);
+	if (!cmd->name && cmd[1].run) {
+		printf("\nother commands:\n");
+		print_cmds(obj, cmd + 1, stdout);
+	}
 	printf("\nMore: man kbroker%s%s\n", obj->no_page ? "" : "-", obj->no_page ? "" : obj->name);
 }
 

@@ -48,7 +48,8 @@ struct kb_opt {
 
 /**
  * struct kb_cmd - one command
- * @name: second word, or NULL if the object is itself the command
+ * @name: second word, or NULL if the object is itself the command. Such a command can have named
+ *	ones beside it; it comes first in their table
  * @args: arguments as shown in help; "[X]" is optional, "X..." repeats
  * @summary: one line
  * @opts: its options, ended by an entry without name; may be NULL

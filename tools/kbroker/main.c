@@ -84,7 +84,7 @@ static const struct kb_object *object_of(const char *cmd, const char *next)
 static int unknown_object(const char *word, const char *next)
 {
 	const struct kb_object *obj = object_of(word, next);
-	const char *words[32], *guess;
+	const char *words[64], *guess;
 	size_t n = 0;
 
 	if (obj)
@@ -155,6 +155,7 @@ static bool wants_json(int argc, char **argv)
 
 static int run(int argc, char **argv)
 {
+	const struct kb_cmd *named;
 	char **words;
 	int n, ret;
 
@@ -179,15 +180,10 @@ static int run(int argc, char **argv)
 		ret = unknown_object(words[0], n > 1 ? words[1] : NULL);
 		goto out;
 	}
-	kb.cmd = kb_cmd_find(kb.object, NULL);
+	named = n > 1 ? kb_cmd_find(kb.object, words[1]) : NULL;
+	kb.cmd = named ?: kb_cmd_find(kb.object, NULL);
 	if (kb.cmd) {
-		ret = run_command(n - 1, words + 1);
-		goto out;
-	}
-	if (n > 1 && words[1][0] != '-')
-		kb.cmd = kb_cmd_find(kb.object, words[1]);
-	if (kb.cmd) {
-		ret = run_command(n - 2, words + 2);
+		ret = named ? run_command(n - 2, words + 2) : run_command(n - 1, words + 1);
 	} else if (n > 1 && words[1][0] != '-') {
 		ret = unknown_command(kb.object, words[1]);
 	} else if (kb_opt_has("help") ||
