@@ -120,6 +120,7 @@ struct kbroker_info {
 #define KBROKER_FEATURE_GROUP	(1ull << 7)
 #define KBROKER_FEATURE_TXN	(1ull << 8)
 #define KBROKER_FEATURE_QUEUE	(1ull << 9)
+#define KBROKER_FEATURE_MIRROR	(1ull << 10)
 
 /**
  * struct kbroker_position - KBROKER_IOC_GET_POSITION: offsets of one partition
@@ -328,5 +329,6 @@ struct kbroker_ack {
 #define KBROKER_IOC_OPEN_PROGRESS	_IO(KBROKER_IOC_MAGIC, 18)
 #define KBROKER_IOC_SET_WORKER		_IOW(KBROKER_IOC_MAGIC, 19, struct kbroker_worker_mode)
 #define KBROKER_IOC_ACK			_IOW(KBROKER_IOC_MAGIC, 20, struct kbroker_ack)
+#define KBROKER_IOC_SET_MIRROR		_IO(KBROKER_IOC_MAGIC, 21)
 
 #endif /* _UAPI_LINUX_KBROKER_H */

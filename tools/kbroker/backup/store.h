@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * Where backups are kept: objects under keys, in a directory or in a bucket of S3.
+ *
+ * An object is written whole or not at all, and is durable when kb_store_put() returns. A key has the
+ * characters [A-Za-z0-9._/-]. Several threads can use one store at a time.
+ *
+ * The functions return 0 or a negative errno; -ENOENT means that there is no such object, and -EINTR
+ * that the user has interrupted the command. They print no errors: kb_store_error() has the cause.
+ */
+#ifndef KBROKER_TOOL_STORE_H
+#define KBROKER_TOOL_STORE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+struct kb_store;
+
+/* Called for each object of a listing, in any order; what is not 0 ends the listing and is returned */
+typedef int (*kb_store_visit)(void *arg, const char *key, uint64_t size, int64_t modified_ms);
+
+/**
+ * struct kb_store_ops - a kind of store
+ * @put: write an object, replacing one with that key
+ * @get: read a whole object of at most @room bytes into @buf; -EFBIG if it has more. Sets *@len to
+ *	the object's size, also with -EFBIG
+ * @list: visit all objects whose keys begin with @prefix, which is "" or ends with "/"
+ * @remove: remove an object; 0 also if there is none
+ * @close: free the store
+ */
+struct kb_store_ops {
+	int (*put)(struct kb_store *store, const char *key, const void *data, size_t len);
+	int (*get)(struct kb_store *store, const char *key, void *buf, size_t room, size_t *len);
+	int (*list)(struct kb_store *store, const char *prefix, kb_store_visit visit, void *arg);
+	int (*remove)(struct kb_store *store, const char *key);
+	void (*close)(struct kb_store *store);
+};
+
+/**
+ * struct kb_store - the first member of each kind of store
+ * @ops: its functions
+ * @location: for messages; has no credentials
+ * @remote: others than this machine's root may be able to read it
+ */
+struct kb_store {
+	const struct kb_store_ops *ops;
+	char *location;
+	bool remote;
+};
+
+/* Options of each command that opens a store */
+#define KB_OPTS_STORE \
+	{ "s3-config", 0, "FILE", "file with the endpoint, the region and the credentials of S3" }
+
+/**
+ * kb_store_open() - open the store at a directory's path, or at s3://BUCKET/PREFIX
+ * @create: make the directory if there is none
+ *
+ * Return: KB_OK, KB_USAGE or KB_REFUSED (reported).
+ */
+int kb_store_open(const char *location, bool create, struct kb_store **store);
+int kb_store_open_dir(const char *path, bool create, struct kb_store **store);
+int kb_store_open_s3(const char *url, struct kb_store **store);
+
+/** kb_store_fail() - note the cause of this thread's failure, and return @err, which is negative */
+int kb_store_fail(int err, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+/** kb_store_error() - the cause of this thread's last failure */
+const char *kb_store_error(void);
+
+#endif /* KBROKER_TOOL_STORE_H */

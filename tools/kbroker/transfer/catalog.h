@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * The broker's topics with their configs, as mirrors, backups and restores read and change them.
+ * The functions wait for their operation, report what fails, and return KB_OK or KB_REFUSED.
+ */
+#ifndef KBROKER_TOOL_CATALOG_H
+#define KBROKER_TOOL_CATALOG_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "nl.h"
+
+/* The config that makes a topic a mirror. Its value names the writer; deleting it promotes the topic. */
+#define KB_CONFIG_MIRROR "mirror.source"
+
+/**
+ * struct kb_config - a config of a topic
+ * @name: its name
+ * @value: its value; NULL in a change: reset it to the default
+ * @is_default: the topic does not set it
+ */
+struct kb_config {
+	char *name;
+	char *value;
+	bool is_default;
+};
+
+struct kb_config_list {
+	struct kb_config *list;
+	size_t count;
+};
+
+/** kb_config_list_put() - add a copy, or replace the config of that name */
+void kb_config_list_put(struct kb_config_list *configs, const char *name, const char *value, bool is_default);
+/** kb_config_list_find() - the config @name, or NULL */
+const struct kb_config *kb_config_list_find(const struct kb_config_list *configs, const char *name);
+void kb_config_list_free(struct kb_config_list *configs);
+
+/**
+ * struct kb_topic - a topic
+ * @name: its name
+ * @id: its UUID
+ * @partitions: how many it has
+ * @replication_factor: 0 in a change: the broker's default
+ * @uid: its owner; -1 in a change: the default, or as it is
+ * @gid: its group, likewise
+ * @mode: its mode, likewise
+ * @internal: it belongs to the broker
+ * @configs: all its configs with their effective values, after kb_topic_load_configs()
+ */
+struct kb_topic {
+	char *name;
+	uint8_t id[16];
+	int32_t partitions;
+	int32_t replication_factor;
+	int64_t uid;
+	int64_t gid;
+	int32_t mode;
+	bool internal;
+	struct kb_config_list configs;
+};
+
+/* For a change: everything is the default, or stays as it is */
+#define KB_TOPIC_INIT(topic_name) ((struct kb_topic) { .name = (topic_name), .uid = -1, .gid = -1, .mode = -1 })
+
+/** struct kb_catalog - the topics, sorted by name */
+struct kb_catalog {
+	struct kb_topic *list;
+	size_t count;
+};
+
+/** kb_catalog_load() - read all topics, without their configs */
+int kb_catalog_load(struct kb_nl *nl, struct kb_catalog *catalog);
+struct kb_topic *kb_catalog_find(const struct kb_catalog *catalog, const char *name);
+void kb_catalog_free(struct kb_catalog *catalog);
+int kb_topic_load_configs(struct kb_nl *nl, struct kb_topic *topic);
+/** kb_topic_mirror_source() - the value of KB_CONFIG_MIRROR in the loaded configs; NULL: it is no mirror */
+const char *kb_topic_mirror_source(const struct kb_topic *topic);
+
+/** kb_topic_create() - create @topic with all of its configs; the id is ignored */
+int kb_topic_create(struct kb_nl *nl, const struct kb_topic *topic);
+/** kb_topic_change() - in one step: set or reset the configs of @change, add partitions unless it has 0, set owner and mode */
+int kb_topic_change(struct kb_nl *nl, const struct kb_topic *change);
+/** kb_partition_trim() - delete the records before @offset, which is at most the high watermark */
+int kb_partition_trim(struct kb_nl *nl, const char *topic, int32_t partition, int64_t offset);
+
+/**
+ * kb_name_matches() - does a pattern of the command line choose this topic or group?
+ * @pattern: a name, a pattern of the shell such as "orders.*", or after "^" an extended regular
+ *	expression, as in librdkafka
+ */
+bool kb_name_matches(const char *pattern, const char *name);
+/** kb_check_pattern() - KB_OK, or KB_USAGE (reported) if @pattern is malformed */
+int kb_check_pattern(const char *pattern);
+
+#endif /* KBROKER_TOOL_CATALOG_H */
