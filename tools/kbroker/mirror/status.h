@@ -1,0 +1,165 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * The status of mirrors of both directions: a running mirror publishes it, and "mirror list", "top", the
+ * page and the metrics read it.
+ *
+ * Each mirror replaces the file KB_MIRROR_RUN_DIR/BROKER/NAME.json about once a second, and holds a lock on
+ * it, so the file of a mirror that died shows as not running. Every user may read it: it must have no secret.
+ */
+#ifndef KBROKER_TOOL_MIRROR_STATUS_H
+#define KBROKER_TOOL_MIRROR_STATUS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define KB_MIRROR_RUN_DIR	"/run/kbroker-mirror"
+/* A mirror that runs and has published nothing for so long shows as KB_MIRROR_STALLED */
+#define KB_MIRROR_STALL_MS	60000
+
+enum kb_mirror_direction {
+	KB_MIRROR_FROM,
+	KB_MIRROR_TO,
+};
+
+/**
+ * enum kb_mirror_state - state of a mirror and its link
+ * @KB_MIRROR_CONNECTING: it has not reached its peer yet, and nothing has failed
+ * @KB_MIRROR_UP: its peer answers
+ * @KB_MIRROR_DOWN: its peer does not answer, or refuses it
+ * @KB_MIRROR_STALLED: set by readers: the process exists, but publishes nothing
+ * @KB_MIRROR_ENDED: set by readers: the process is gone, and the figures are its last ones
+ */
+enum kb_mirror_state {
+	KB_MIRROR_CONNECTING,
+	KB_MIRROR_UP,
+	KB_MIRROR_DOWN,
+	KB_MIRROR_STALLED,
+	KB_MIRROR_ENDED,
+};
+
+/**
+ * struct kb_mirror_part - a partition that a mirror copies; offsets are the source's
+ * @topic: name of the local topic
+ * @partition: its number; -1 for a whole topic that cannot be copied
+ * @position: everything before this offset is copied and committed; -1 unknown
+ * @end: the end of the source's committed records, as last seen; -1 unknown
+ * @lag_ms: age of the oldest record that is not copied; -1 unknown
+ * @at_risk: offsets that are not copied, and that retention will remove soon
+ * @lost: offsets that the source removed before they were copied
+ * @stopped: why it is not copied, and what to do; NULL while it is
+ */
+struct kb_mirror_part {
+	const char *topic;
+	int32_t partition;
+	int64_t position;
+	int64_t end;
+	int64_t lag_ms;
+	int64_t at_risk;
+	int64_t lost;
+	const char *stopped;
+};
+
+/**
+ * struct kb_mirror_status - a mirror
+ * @name: its name, which must be a file name; the one of kb_mirror_status_open() is published
+ * @direction: whether it copies from its peer or to it
+ * @peer: the bootstrap servers
+ * @state: enum kb_mirror_state
+ * @error: why the link is down, or NULL
+ * @records: records copied by this process
+ * @bytes: bytes of their keys, values and headers
+ * @parts: its partitions; readers get them sorted by topic and number
+ * @parts_count: how many
+ * @pid: set by kb_mirror_status_publish(): the process
+ * @since_ms: likewise: when @state began, since the epoch
+ * @updated_ms: likewise: when it was published
+ * @rate: likewise: recent records per second
+ */
+struct kb_mirror_status {
+	const char *name;
+	enum kb_mirror_direction direction;
+	const char *peer;
+	enum kb_mirror_state state;
+	const char *error;
+	int64_t records;
+	int64_t bytes;
+	struct kb_mirror_part *parts;
+	size_t parts_count;
+	int64_t pid;
+	int64_t since_ms;
+	int64_t updated_ms;
+	double rate;
+};
+
+/* status_write.c: the mirror's side. Nothing here prints. */
+struct kb_mirror_publisher;
+
+/**
+ * kb_mirror_status_open() - become the only process of the mirror @name
+ * @broker: kb_broker_name()
+ *
+ * Return: 0; -EBUSY another process is that mirror; -EINVAL a name is no file name; errors of open(2).
+ */
+int kb_mirror_status_open(struct kb_mirror_publisher **pub, const char *broker, const char *name);
+/** kb_mirror_status_due() - has a second passed since the last kb_mirror_status_publish()? */
+bool kb_mirror_status_due(const struct kb_mirror_publisher *pub);
+/** kb_mirror_status_publish() - replace the status; @status stays the caller's. Return: 0 or -errno */
+int kb_mirror_status_publish(struct kb_mirror_publisher *pub, const struct kb_mirror_status *status);
+/**
+ * kb_mirror_status_close() - stop being that mirror
+ * @forget: remove its status, because its work is over; otherwise it shows as not running
+ */
+void kb_mirror_status_close(struct kb_mirror_publisher *pub, bool forget);
+
+/* status.c: the readers' side */
+
+/** struct kb_mirrors - the mirrors of a broker, by name; their texts are safe for terminals */
+struct kb_mirrors {
+	struct kb_mirror_status *list;
+	size_t count;
+};
+
+/** kb_mirrors_read() - read all that have run since the machine started; malformed files are left out */
+void kb_mirrors_read(const char *broker, struct kb_mirrors *mirrors);
+const struct kb_mirror_status *kb_mirrors_find(const struct kb_mirrors *mirrors, const char *name);
+void kb_mirrors_free(struct kb_mirrors *mirrors);
+
+/**
+ * struct kb_mirror_sum - partitions of a mirror together
+ * @partitions: how many, without the entries for whole topics
+ * @stopped: entries that are stopped
+ * @lag: offsets that are not copied; -1 if no partition's lag is known
+ * @lag_ms: the greatest; -1 unknown
+ * @at_risk: the sum
+ * @lost: the sum
+ */
+struct kb_mirror_sum {
+	size_t partitions;
+	size_t stopped;
+	int64_t lag;
+	int64_t lag_ms;
+	int64_t at_risk;
+	int64_t lost;
+};
+
+/** kb_mirror_part_lag() - offsets that are not copied, or -1 */
+int64_t kb_mirror_part_lag(const struct kb_mirror_part *part);
+struct kb_mirror_sum kb_mirror_sum(const struct kb_mirror_part *parts, size_t count);
+const char *kb_mirror_state_name(enum kb_mirror_state state);
+const char *kb_mirror_direction_name(enum kb_mirror_direction direction);
+
+/* status_print.c */
+struct kb_json;
+
+/** kb_mirror_json() - write a mirror as an object of an array, with its partitions if @parts */
+void kb_mirror_json(struct kb_json *js, const struct kb_mirror_status *mirror, bool parts);
+/**
+ * kb_mirrors_print() - the output of "mirror list": a table and each mirror's troubles, or JSON with --json
+ * @parts: a row for each partition, not for each mirror
+ *
+ * Return: KB_OK, or KB_REFUSED (reported) if the output failed.
+ */
+int kb_mirrors_print(const struct kb_mirrors *mirrors, bool parts);
+
+#endif /* KBROKER_TOOL_MIRROR_STATUS_H */
