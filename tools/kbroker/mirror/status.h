@@ -151,7 +151,15 @@ const char *kb_mirror_direction_name(enum kb_mirror_direction direction);
 
 /* status_print.c */
 struct kb_json;
+struct kb_table;
 
+#define KB_MIRROR_COLUMNS 11
+extern const char *const kb_mirror_heads[KB_MIRROR_COLUMNS];
+void kb_mirror_row(struct kb_table *tab, const struct kb_mirror_status *mirror);
+/** kb_mirror_part_name() - "TOPIC/PARTITION", or "TOPIC"; to be freed */
+char *kb_mirror_part_name(const struct kb_mirror_part *part);
+
+void kb_mirror_part_json(struct kb_json *js, const struct kb_mirror_part *part);
 /** kb_mirror_json() - write a mirror as an object of an array, with its partitions if @parts */
 void kb_mirror_json(struct kb_json *js, const struct kb_mirror_status *mirror, bool parts);
 /**
