@@ -194,7 +194,7 @@ static void read_mirror(struct kb_mirrors *mirrors, int dir, const char *name)
 {
 	const char *suffix = strrchr(name, '.');
 	struct kb_mirror_status mirror;
-	bool running;
+	bool running = false;
 	json_t *doc;
 	FILE *file;
 
