@@ -79,7 +79,11 @@ DAEMON	:= $(if $(LIBRAFT),$(BUILD)/kbrokerd)
 TLSD_OBJ := $(patsubst $(TOP)/tools/%.c,$(BUILD)/%.o,$(wildcard $(TOP)/tools/tlsd/*.c))
 TLSD	:= $(if $(shell $(PKG_CONFIG) --exists gnutls libpcre2-8 libseccomp && echo yes),$(BUILD)/kbroker-tlsd)
 
-all: $(DAEMON) $(TLSD) $(BUILD)/kbroker $(BUILD)/libkbroker.a $(BUILD)/libkbroker.so.0 $(MAN) $(BUILD)/completion/kbroker
+# kbroker-mirror is the command with librdkafka
+MIRROR_OBJ := $(patsubst $(TOP)/tools/%.c,$(BUILD)/%.o,$(wildcard $(TOP)/tools/mirror/*.c))
+MIRROR	:= $(if $(shell $(PKG_CONFIG) --atleast-version=2.0 rdkafka && echo yes),$(BUILD)/kbroker-mirror)
+
+all: $(DAEMON) $(TLSD) $(MIRROR) $(BUILD)/kbroker $(BUILD)/libkbroker.a $(BUILD)/libkbroker.so.0 $(MAN) $(BUILD)/completion/kbroker
 
 $(BUILD)/kbroker: $(TOOL_OBJ) $(MSG_OBJ) $(NETLINK_OBJ) $(ARCHIVES)
 	@echo "  LD      $(notdir $@)"
@@ -111,6 +115,15 @@ $(BUILD)/kbrokerd: $(DAEMON_OBJ) $(NETLINK_OBJ) $(ARCHIVES)
 $(BUILD)/kbroker-tlsd: $(TLSD_OBJ) $(NETLINK_OBJ)
 	@echo "  LD      $(notdir $@)"
 	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(shell $(PKG_CONFIG) --libs libnl-3.0 libnl-genl-3.0 gnutls libpcre2-8 libseccomp) -lpthread
+
+$(BUILD)/kbroker-mirror: $(MIRROR_OBJ) $(filter-out %/mirror/exec.o,$(TOOL_OBJ)) $(MSG_OBJ) $(NETLINK_OBJ) $(ARCHIVES)
+	@echo "  LD      $(notdir $@)"
+	@$(CC) $(CFLAGS) $(LDFLAGS) -o $@ $^ $(KB_LIBS) $(shell $(PKG_CONFIG) --libs rdkafka)
+
+$(BUILD)/mirror/%.o: $(TOP)/tools/mirror/%.c | packages
+	@mkdir -p $(dir $@)
+	@echo "  CC      $(notdir $@)"
+	@$(CCACHE) $(CC) $(TOOL_CFLAGS) $(shell $(PKG_CONFIG) --cflags rdkafka) -MT $@ -c -o $@ $<
 
 $(BUILD)/tlsd/%.o: $(TOP)/tools/tlsd/%.c | packages
 	@mkdir -p $(dir $@)
@@ -203,6 +216,7 @@ install: all
 	install -D -m 0755 $(BUILD)/kbroker $(DESTDIR)$(SBINDIR)/kbroker
 	$(if $(DAEMON),install -D -m 0755 $(BUILD)/kbrokerd $(DESTDIR)$(SBINDIR)/kbrokerd)
 	$(if $(TLSD),install -D -m 0755 $(BUILD)/kbroker-tlsd $(DESTDIR)$(SBINDIR)/kbroker-tlsd)
+	$(if $(MIRROR),install -D -m 0755 $(BUILD)/kbroker-mirror $(DESTDIR)$(SBINDIR)/kbroker-mirror)
 	install -D -m 0644 $(BUILD)/libkbroker.a $(DESTDIR)$(LIBDIR)/libkbroker.a
 	install -D -m 0755 $(BUILD)/libkbroker.so.0 $(DESTDIR)$(LIBDIR)/libkbroker.so.0
 	ln -sf libkbroker.so.0 $(DESTDIR)$(LIBDIR)/libkbroker.so
@@ -227,7 +241,7 @@ install: all
 uninstall:
 	@! dpkg-query -S $(DESTDIR)$(SBINDIR)/kbroker >/dev/null 2>&1 || { \
 		echo "$(SBINDIR)/kbroker belongs to a package: 'apt purge kbroker' removes it" >&2; exit 1; }
-	rm -f $(DESTDIR)$(SBINDIR)/kbroker $(DESTDIR)$(SBINDIR)/kbrokerd $(DESTDIR)$(SBINDIR)/kbroker-tlsd
+	rm -f $(DESTDIR)$(SBINDIR)/kbroker $(DESTDIR)$(SBINDIR)/kbrokerd $(DESTDIR)$(SBINDIR)/kbroker-tlsd $(DESTDIR)$(SBINDIR)/kbroker-mirror
 	rm -f $(DESTDIR)$(LIBDIR)/libkbroker.a $(DESTDIR)$(LIBDIR)/libkbroker.so $(DESTDIR)$(LIBDIR)/libkbroker.so.0
 	rm -f $(DESTDIR)$(LIBDIR)/pkgconfig/libkbroker.pc $(DESTDIR)$(COMPDIR)/kbroker
 	rm -f $(patsubst %,$(DESTDIR)$(INCDIR)/kbroker/%,$(notdir $(wildcard $(TOP)/tools/lib/kbroker/*.h)))
@@ -248,4 +262,4 @@ clean:
 	rm -rf $(BUILD)
 
 .PHONY: all packages install uninstall check clean FORCE
--include $(TOOL_OBJ:.o=.d) $(NETLINK_OBJ:.o=.d) $(LIB_OBJ:.o=.d) $(CODEC_OBJ:.o=.d) $(DAEMON_OBJ:.o=.d) $(TLSD_OBJ:.o=.d)
+-include $(TOOL_OBJ:.o=.d) $(NETLINK_OBJ:.o=.d) $(LIB_OBJ:.o=.d) $(CODEC_OBJ:.o=.d) $(DAEMON_OBJ:.o=.d) $(TLSD_OBJ:.o=.d) $(MIRROR_OBJ:.o=.d)

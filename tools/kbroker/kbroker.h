@@ -81,6 +81,7 @@ struct kb_object {
 
 /**
  * struct kb_state - the command line
+ * @argv: its words
  * @object: row of the object table, NULL before it is known
  * @cmd: row of the command table
  * @json: --json
@@ -96,6 +97,7 @@ struct kb_object {
  * @blame_arg: its argument
  */
 struct kb_state {
+	char **argv;
 	const struct kb_object *object;
 	const struct kb_cmd *cmd;
 	bool json;
@@ -253,6 +255,7 @@ extern const struct kb_cmd kb_cmds_selftest[];
 extern const struct kb_cmd kb_cmds_produce[];
 extern const struct kb_cmd kb_cmds_consume[];
 extern const struct kb_cmd kb_cmds_work[];
+extern const struct kb_cmd kb_cmds_mirror[];
 extern const struct kb_cmd kb_cmds_top[];
 extern const struct kb_cmd kb_cmds_web[];
 extern const struct kb_cmd kb_cmds_monitor[];

@@ -207,6 +207,7 @@ int main(int argc, char **argv)
 	setlocale(LC_CTYPE, "");
 	/* If SIGCHLD stayed ignored, waitpid() could not return the status of programs run from here. */
 	signal(SIGCHLD, SIG_DFL);
+	kb.argv = argv;
 	ret = run(argc, argv);
 	kb_opts_release();
 	closed = kb_out_close();

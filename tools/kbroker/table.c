@@ -31,6 +31,7 @@ const struct kb_object kb_objects[] = {
 	{ "produce", "write records to a topic", kb_cmds_produce },
 	{ "consume", "read records from a topic", kb_cmds_consume },
 	{ "work", "run a command for each job of a queue", kb_cmds_work },
+	{ "mirror", "copy topics from or to another Kafka", kb_cmds_mirror },
 	{ "top", "show what the broker does, and what needs attention", kb_cmds_top },
 	{ "web", "show the same on a web page, and as metrics for Prometheus", kb_cmds_web },
 	{ "monitor", "print the state of the broker, then every change", kb_cmds_monitor },

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* What a mirror copies, and between which brokers: from the command line, or from a saved file. */
+#ifndef KBROKER_TOOL_MIRROR_DEFINITION_H
+#define KBROKER_TOOL_MIRROR_DEFINITION_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "properties.h"
+
+#define KB_MIRROR_CONF_DIR	"/etc/kbroker/mirrors"
+#define KB_MIRROR_NAME_MAX	64
+
+struct kb_patterns {
+	char **list;
+	size_t count;
+};
+
+/**
+ * struct kb_mirror - the definition of a mirror
+ * @name: letters, digits, ".", "_" and "-"
+ * @forwards: it copies local topics to @servers (--to); otherwise it follows theirs (--from)
+ * @servers: "HOST:PORT[,HOST:PORT...]"
+ * @topics: its topics; none: all but the internal ones
+ * @excluded: topics to leave out
+ * @groups: groups whose offsets are copied; none: all
+ * @client_config: absolute path of the client's settings, or NULL
+ * @rate: bytes a second, 0 for no limit
+ * @prefix: put before the names of the target's topics; never NULL
+ * @id: name of this source at the target, or NULL
+ */
+struct kb_mirror {
+	char *name;
+	bool forwards;
+	char *servers;
+	struct kb_patterns topics;
+	struct kb_patterns excluded;
+	struct kb_patterns groups;
+	char *client_config;
+	int64_t rate;
+	char *prefix;
+	char *id;
+};
+
+/* These report what fails, and return enum kb_exit. The result needs kb_mirror_free() in any case. */
+int kb_mirror_from_options(struct kb_mirror *mirror, int argc, char **argv);
+int kb_mirror_load(struct kb_mirror *mirror, const char *name, const char *path);
+int kb_mirror_save(const struct kb_mirror *mirror, const char *path);
+int kb_mirror_check_name(const char *name);
+void kb_mirror_free(struct kb_mirror *mirror);
+
+/** kb_mirror_conf_path() - the file that --save writes; free() it */
+char *kb_mirror_conf_path(const char *name);
+bool kb_mirror_has_topic(const struct kb_mirror *mirror, const char *topic);
+bool kb_mirror_has_group(const struct kb_mirror *mirror, const char *group);
+
+/** kb_read_small_file() - a file of at most 1 MiB, with a zero byte after it; NULL (reported) if that fails */
+char *kb_read_small_file(const char *path, size_t *size);
+/** kb_properties_load() - read and parse a file; KB_OK or KB_REFUSED (reported) */
+int kb_properties_load(struct kb_properties *props, const char *path);
+
+#endif /* KBROKER_TOOL_MIRROR_DEFINITION_H */

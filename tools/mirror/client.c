@@ -1,0 +1,323 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * The client of the other Kafka, from the settings that its users have: librdkafka's, or those of
+ * Java's clients, which are translated. No message here shows a secret.
+ */
+#include <ctype.h>
+#include <errno.h>
+#include <fnmatch.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "kbroker.h"
+#include "mirror.h"
+
+/**
+ * struct settings - the user's file, while it is applied
+ * @conf: the result
+ * @props: the file
+ * @ignored: the names without effect, for one remark
+ */
+struct settings {
+	rd_kafka_conf_t *conf;
+	struct kb_properties props;
+	char *ignored;
+};
+
+/* A mirror's promises depend on these, or their values are Java's classes. */
+static const char *const overruled[] = {
+	"bootstrap.servers", "metadata.broker.list", "group.*", "enable.auto.*", "auto.commit.*", "auto.offset.reset",
+	"isolation.level", "allow.auto.create.topics", "enable.partition.eof", "check.crcs", "transactional.id",
+	"enable.idempotence", "acks", "request.required.acks", "retries", "message.send.max.retries", "max.in.flight*",
+	"partition.assignment.strategy", "partitioner*", "topic.blacklist", "max.poll.*",
+};
+
+/* These are read together with the store that they describe. */
+static const char *const of_stores[] = { "ssl.truststore.type", "ssl.truststore.password", "ssl.keystore.type" };
+
+static bool is_among(const char *name, const char *const *patterns, size_t count)
+{
+	while (count--)
+		if (!fnmatch(patterns[count], name, 0))
+			return true;
+	return false;
+}
+
+void kb_client_set(rd_kafka_conf_t *conf, const char *name, const char *value)
+{
+	char why[256];
+
+	if (rd_kafka_conf_set(conf, name, value, why, sizeof(why)) == RD_KAFKA_CONF_OK)
+		return;
+	fprintf(stderr, "kbroker mirror: librdkafka refuses %s: %s\n", name, why);
+	abort();
+}
+
+static void ignore(struct settings *set, const struct kb_property *prop)
+{
+	/* A line that is no setting may be the rest of a password. */
+	bool is_name = strchr(prop->name, '.') && prop->value[0] &&
+		       !prop->name[strspn(prop->name, "abcdefghijklmnopqrstuvwxyz0123456789._")];
+	char *before = set->ignored;
+
+	if (is_name || is_among(prop->name, overruled, ARRAY_SIZE(overruled)))
+		set->ignored = kb_asprintf("%s%s%s", before ?: "", before ? ", " : "", prop->name);
+	else
+		set->ignored = kb_asprintf("%s%sline %u", before ?: "", before ? ", " : "", prop->line);
+	free(before);
+}
+
+static int put(struct settings *set, const char *name, const char *value)
+{
+	char why[512];
+
+	if (rd_kafka_conf_set(set->conf, name, value, why, sizeof(why)) == RD_KAFKA_CONF_OK)
+		return KB_OK;
+	return kb_fail(EINVAL, NULL, "%s", why);
+}
+
+static const char *value_of(const struct settings *set, const char *name)
+{
+	const struct kb_property *prop = kb_properties_find(&set->props, name);
+
+	return prop ? prop->value : NULL;
+}
+
+/* Take the next word or quoted string of a JAAS entry, in place; NULL if its quote does not end. */
+static char *jaas_word(char **at)
+{
+	char *word = *at + strspn(*at, " \t\r\n="), *from = word, *to = word;
+	char quote = *from == '"' || *from == '\'' ? *from++ : 0;
+
+	while (*from && (quote ? *from != quote : !strchr(" \t\r\n=;", *from))) {
+		if (quote && *from == '\\' && from[1])
+			from++;
+		*to++ = *from++;
+	}
+	if (quote && !*from)
+		return NULL;
+	*at = from + !!*from;
+	*to = '\0';
+	return word;
+}
+
+static int put_jaas(struct settings *set, const char *entry)
+{
+	static const struct {
+		const char *module, *option, *name;
+	} options[] = {
+		{ "PlainLoginModule", "username", "sasl.username" },
+		{ "PlainLoginModule", "password", "sasl.password" },
+		{ "ScramLoginModule", "username", "sasl.username" },
+		{ "ScramLoginModule", "password", "sasl.password" },
+		{ "Krb5LoginModule", "keyTab", "sasl.kerberos.keytab" },
+		{ "Krb5LoginModule", "principal", "sasl.kerberos.principal" },
+		{ "Krb5LoginModule", "serviceName", "sasl.kerberos.service.name" },
+		{ "OAuthBearerLoginModule", "clientId", "sasl.oauthbearer.client.id" },
+		{ "OAuthBearerLoginModule", "clientSecret", "sasl.oauthbearer.client.secret" },
+		{ "OAuthBearerLoginModule", "scope", "sasl.oauthbearer.scope" },
+	};
+	char *copy = kb_strdup(entry), *at = copy, *module = jaas_word(&at), *option, *value = "";
+	bool known = false;
+	int ret = KB_OK;
+	size_t i;
+
+	for (i = 0; module && i < ARRAY_SIZE(options); i++)
+		known |= !!strstr(module, options[i].module);
+	if (!known)
+		ret = kb_fail(EINVAL, "the modules for PLAIN, SCRAM, Kerberos and OAuth can be used",
+			      "sasl.jaas.config names a login module that only Java has");
+	/* "required" */
+	option = jaas_word(&at);
+	while (!ret && option && value && (option = jaas_word(&at)) && *option) {
+		value = jaas_word(&at);
+		for (i = 0; value && !ret && i < ARRAY_SIZE(options); i++)
+			if (strstr(module, options[i].module) && !strcasecmp(option, options[i].option))
+				ret = put(set, options[i].name, value);
+	}
+	if (!ret && (!option || !value))
+		ret = kb_fail(EINVAL, NULL, "a quote in sasl.jaas.config does not end");
+	free(copy);
+	return ret;
+}
+
+/* Java takes PEM whose lines have been joined, as the continued lines of a file are. OpenSSL does not. */
+static int put_pem(struct settings *set, const char *name, const char *text)
+{
+	char *pem = kb_alloc(2 * strlen(text) + 2), *to = pem;
+	const char *end;
+	int column = 0, ret;
+
+	while (*text) {
+		if (!strncmp(text, "-----", 5) && (end = strstr(text + 5, "-----"))) {
+			to += sprintf(to, "%s%.*s\n", column ? "\n" : "", (int)(end + 5 - text), text);
+			text = end + 5;
+			column = 0;
+		} else if (isspace((unsigned char)*text)) {
+			text++;
+		} else {
+			*to++ = *text++;
+			column = (column + 1) % 64;
+			if (!column)
+				*to++ = '\n';
+		}
+	}
+	ret = put(set, name, pem);
+	free(pem);
+	return ret;
+}
+
+static int put_pkcs12_cas(struct settings *set, const char *path, const char *data, size_t size)
+{
+	char why[512];
+	int ret = KB_OK;
+
+	/* librdkafka opens every store with the password of the key. */
+	kb_client_set(set->conf, "ssl.key.password", value_of(set, "ssl.truststore.password") ?: "");
+	if (rd_kafka_conf_set_ssl_cert(set->conf, RD_KAFKA_CERT_CA, RD_KAFKA_CERT_ENC_PKCS12, data, size, why, sizeof(why)))
+		ret = kb_fail(EINVAL, "check ssl.truststore.password", "cannot read the certificates of %s: %s", path, why);
+	kb_client_set(set->conf, "ssl.key.password", value_of(set, "ssl.key.password"));
+	return ret;
+}
+
+/* The content decides what a store is: Java opens PKCS12 as "JKS", too, so the type is often wrong. */
+static int put_store(struct settings *set, const char *path, bool trust)
+{
+	size_t size;
+	char *data = kb_read_small_file(path, &size), *hint;
+	int ret;
+
+	if (!data)
+		return KB_REFUSED;
+	if (size >= 4 && (!memcmp(data, "\xfe\xed\xfe\xed", 4) || !memcmp(data, "\xce\xce\xce\xce", 4))) {
+		hint = kb_asprintf("convert it: keytool -importkeystore -srckeystore %s -destkeystore %s.p12 -deststoretype PKCS12",
+				   path, path);
+		ret = kb_fail(EINVAL, hint, "%s is in the format JKS, which only Java reads", path);
+		free(hint);
+	} else if (!memmem(data, size, "-----BEGIN ", 11)) {
+		ret = trust ? put_pkcs12_cas(set, path, data, size) : put(set, "ssl.keystore.location", path);
+	} else if (trust) {
+		ret = put(set, "ssl.ca.location", path);
+	} else {
+		ret = put(set, "ssl.key.location", path) ?: put(set, "ssl.certificate.location", path);
+	}
+	free(data);
+	return ret;
+}
+
+static int apply(struct settings *set, const struct kb_property *prop)
+{
+	const char *name = prop->name, *value = prop->value;
+	char why[512];
+
+	if (!strcmp(name, "ssl.endpoint.identification.algorithm"))
+		return put(set, name, value[0] ? value : "none");
+	if (is_among(name, of_stores, ARRAY_SIZE(of_stores)))
+		return KB_OK;
+	if (!value[0] || is_among(name, overruled, ARRAY_SIZE(overruled))) {
+		ignore(set, prop);
+		return KB_OK;
+	}
+	if (!strcmp(name, "sasl.jaas.config"))
+		return put_jaas(set, value);
+	if (!strcmp(name, "ssl.truststore.location") || !strcmp(name, "ssl.keystore.location"))
+		return put_store(set, value, name[4] == 't');
+	if (!strcmp(name, "ssl.truststore.certificates"))
+		return put_pem(set, "ssl.ca.pem", value);
+	if (!strcmp(name, "ssl.keystore.certificate.chain"))
+		return put_pem(set, "ssl.certificate.pem", value);
+	if (!strcmp(name, "ssl.keystore.key"))
+		return put_pem(set, "ssl.key.pem", value);
+	if (!strcmp(name, "sasl.oauthbearer.token.endpoint.url"))
+		return put(set, "sasl.oauthbearer.method", "oidc") ?: put(set, name, value);
+	if (!strcmp(name, "sasl.mechanism") || !strcmp(name, "sasl.mechanisms")) {
+		char *letter;
+
+		for (letter = (char *)value; *letter; letter++)
+			*letter = (char)toupper((unsigned char)*letter);
+	}
+	switch (rd_kafka_conf_set(set->conf, name, value, why, sizeof(why))) {
+	case RD_KAFKA_CONF_OK:
+		return KB_OK;
+	case RD_KAFKA_CONF_INVALID:
+		/* It also knows some of Java's names, only to refuse them. */
+		if (!strstr(why, "Java"))
+			return kb_fail(EINVAL, NULL, "%s", why);
+		break;
+	default:
+		break;
+	}
+	ignore(set, prop);
+	return KB_OK;
+}
+
+static int apply_file(rd_kafka_conf_t *conf, const char *path)
+{
+	struct settings set = { .conf = conf };
+	int ret = kb_properties_load(&set.props, path);
+	static bool remarked;
+	size_t i;
+
+	for (i = 0; !ret && i < set.props.count; i++) {
+		char *where = kb_asprintf("%s:%u: ", path, set.props.list[i].line);
+
+		kb.where = where;
+		ret = apply(&set, &set.props.list[i]);
+		kb.where = NULL;
+		free(where);
+	}
+	if (!ret && set.ignored && !remarked)
+		kb_remark("%s: a mirror does not use %s", path, set.ignored);
+	remarked = true;
+	free(set.ignored);
+	kb_properties_free(&set.props);
+	return ret;
+}
+
+static void drop_log(const rd_kafka_t *client, int level, const char *facility, const char *text)
+{
+	(void)client;
+	(void)level;
+	(void)facility;
+	(void)text;
+}
+
+rd_kafka_conf_t *kb_client_conf(const struct kb_mirror *mirror, const char *const *defaults)
+{
+	rd_kafka_conf_t *conf = rd_kafka_conf_new();
+	char *id = kb_asprintf("kbroker-mirror-%s", mirror->name);
+	size_t size = 0;
+
+	kb_client_set(conf, "client.id", id);
+	free(id);
+	kb_client_set(conf, "socket.keepalive.enable", "true");
+	for (; defaults && defaults[0]; defaults += 2)
+		kb_client_set(conf, defaults[0], defaults[1]);
+	if (mirror->client_config && apply_file(conf, mirror->client_config)) {
+		rd_kafka_conf_destroy(conf);
+		return NULL;
+	}
+	kb_client_set(conf, "bootstrap.servers", mirror->servers);
+	kb_client_set(conf, "allow.auto.create.topics", "false");
+	if (rd_kafka_conf_get(conf, "debug", NULL, &size) != RD_KAFKA_CONF_OK || size <= 1)
+		rd_kafka_conf_set_log_cb(conf, drop_log);
+	return conf;
+}
+
+rd_kafka_t *kb_client_new(rd_kafka_type_t type, rd_kafka_conf_t *conf)
+{
+	sigset_t all, before;
+	rd_kafka_t *client;
+	char why[512];
+
+	sigfillset(&all);
+	pthread_sigmask(SIG_BLOCK, &all, &before);
+	client = rd_kafka_new(type, conf, why, sizeof(why));
+	pthread_sigmask(SIG_SETMASK, &before, NULL);
+	if (!client) {
+		rd_kafka_conf_destroy(conf);
+		kb_fail(EINVAL, "check the file of --client-config", "cannot use the client's settings: %s", why);
+	}
+	return client;
+}
