@@ -308,8 +308,9 @@ static const struct nla_policy kbroker_user_set_nl_policy[KBROKER_A_USER_CREDENT
 	[KBROKER_A_USER_CREDENTIAL] = NLA_POLICY_NESTED(kbroker_credential_nl_policy),
 };
 
-static const struct nla_policy kbroker_user_get_nl_policy[KBROKER_A_USER_BROKER + 1] = {
+static const struct nla_policy kbroker_user_get_nl_policy[KBROKER_A_USER_SECRETS + 1] = {
 	[KBROKER_A_USER_BROKER] = { .type = NLA_NUL_STRING, .len = KBROKER_BROKER_NAME_MAX, },
+	[KBROKER_A_USER_SECRETS] = { .type = NLA_FLAG, },
 };
 
 static const struct nla_policy kbroker_user_del_nl_policy[KBROKER_A_USER_MECHANISM + 1] = {
@@ -760,7 +761,7 @@ const struct genl_ops kbroker_nl_ops[61] = {
 		.start = kbroker_nl_dump_start,
 		.done = kbroker_nl_dump_done,
 		.policy = kbroker_user_get_nl_policy,
-		.maxattr = KBROKER_A_USER_BROKER,
+		.maxattr = KBROKER_A_USER_SECRETS,
 		.flags = GENL_ADMIN_PERM,
 	},
 	{

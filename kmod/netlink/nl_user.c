@@ -1,28 +1,46 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * Netlink commands that show, create, change and delete the users whom Kafka clients can
- * authenticate as. The keys that are made of their passwords are in requests only.
+ * authenticate as. The keys that are made of their passwords are in requests, and in the
+ * replies that root asks for with "secrets".
  */
 #include <linux/slab.h>
 
+#include "kbr_genetlink.h"
 #include "netlink/nl.h"
 #include "ops/user_ops.h"
 
 /**
  * struct kbr_nl_user - a user for kbr_nl_user_fill()
  * @broker: its broker
+ * @secrets: with salts and keys
  * @info: a copy
  */
 struct kbr_nl_user {
 	struct kbr_broker *broker;
+	bool secrets;
 	struct kbr_user_info info;
 };
+
+static int kbr_nl_user_put_secrets(struct sk_buff *skb, const struct kbr_nl_user *user, enum kbr_scram_kind kind)
+{
+	struct kbr_credential kept;
+	int err = kbr_user_credential(user->broker, user->info.name, kind, &kept);
+
+	err = err ?: kbr_nl_put_u32(skb, KBROKER_A_CREDENTIAL_ITERATIONS, kept.iterations) ?:
+	      nla_put(skb, KBROKER_A_CREDENTIAL_SALT, kept.salt_len, kept.salt) ?:
+	      nla_put(skb, KBROKER_A_CREDENTIAL_STORED_KEY, kbr_scram_size(kind), kept.stored_key) ?:
+	      nla_put(skb, KBROKER_A_CREDENTIAL_SERVER_KEY, kbr_scram_size(kind), kept.server_key);
+	memzero_explicit(&kept, sizeof(kept));
+	return err;
+}
 
 static int kbr_nl_user_fill(struct sk_buff *skb, void *obj)
 {
 	const struct kbr_nl_user *user = obj;
 	struct nlattr *nest;
 	unsigned int kind;
+	int err;
 
 	if (nla_put_string(skb, KBROKER_A_USER_BROKER, user->broker->name) ||
 	    nla_put_string(skb, KBROKER_A_USER_NAME, user->info.name))
@@ -31,9 +49,12 @@ static int kbr_nl_user_fill(struct sk_buff *skb, void *obj)
 		if (!user->info.iterations[kind])
 			continue;
 		nest = nla_nest_start(skb, KBROKER_A_USER_CREDENTIAL);
-		if (!nest || nla_put_u8(skb, KBROKER_A_CREDENTIAL_MECHANISM, BIT(kind)) ||
-		    kbr_nl_put_u32(skb, KBROKER_A_CREDENTIAL_ITERATIONS, user->info.iterations[kind]))
+		if (!nest || nla_put_u8(skb, KBROKER_A_CREDENTIAL_MECHANISM, BIT(kind)))
 			return -EMSGSIZE;
+		err = user->secrets ? kbr_nl_user_put_secrets(skb, user, kind) :
+		      kbr_nl_put_u32(skb, KBROKER_A_CREDENTIAL_ITERATIONS, user->info.iterations[kind]);
+		if (err)
+			return err;
 		nla_nest_end(skb, nest);
 	}
 	return 0;
@@ -43,9 +64,12 @@ static int kbr_nl_user_fill(struct sk_buff *skb, void *obj)
 int kbroker_nl_user_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 {
 	struct kbr_nl_dump *dump = kbr_nl_dump_of(cb);
-	struct kbr_nl_user user = { .broker = dump->broker };
+	struct kbr_nl_user user = { .broker = dump->broker, .secrets = kbr_compat_dump_attrs(cb)[KBROKER_A_USER_SECRETS] };
 	int err;
 
+	/* As for the file that has them */
+	if (user.secrets && !uid_eq(NETLINK_CREDS(cb->skb)->uid, GLOBAL_ROOT_UID))
+		return -EPERM;
 	err = kbr_nl_dump_begin(cb, dump);
 	while (!err && dump->broker && kbr_user_next(dump->broker, dump->topic, &user.info)) {
 		err = kbr_nl_dump_put(skb, cb, kbr_nl_user_fill, &user);

@@ -3401,6 +3401,12 @@ attribute-sets:
         type: u32
         byte-order: big-endian
         doc: Id of the operation that the request has started.
+      -
+        name: secrets
+        type: flag
+        doc: |
+          The reply is to have the salts and the keys, for a backup. The sender must
+          be root (EPERM).
   -
     name: quota
     doc: |
@@ -3543,7 +3549,8 @@ attribute-sets:
     name: credential
     doc: |
       What is kept of a password for SCRAM (RFC 5802). The password itself is in no
-      message. Replies have the mechanism and the iterations only.
+      message. Replies have the mechanism and the iterations only, unless the request
+      has secrets.
     attributes:
       -
         name: mechanism
@@ -4787,7 +4794,7 @@ operations:
         pre: kbroker-nl-dump-start
         post: kbroker-nl-dump-done
         request:
-          attributes: [ broker ]
+          attributes: [ broker, secrets ]
         reply:
           attributes: [ broker, name, credential ]
     -
