@@ -183,6 +183,10 @@ static void kbr_partition_rules(struct kbr_partition *part, const struct kbr_pro
 {
 	const struct kbr_log_config *config = &part->topic->config.log;
 
+	if (unlikely(p->mirror)) {
+		*rules = (struct kbr_batch_rules) { KBR_BATCH_BYTES_MAX, KBR_BATCH_BYTES_MAX, .mirror = true };
+		return;
+	}
 	*rules = (struct kbr_batch_rules) {
 		.batch_bytes_max = READ_ONCE(config->batch_bytes_max),
 		.segment_bytes_max = READ_ONCE(config->segment_bytes),
@@ -440,13 +444,19 @@ void kbr_partition_sync_markers(struct kbr_partition *part)
 	srcu_read_unlock(&broker->io, idx);
 }
 
+/* Only the broker writes to its own topics, and only a mirror's writer to a mirror. */
+static bool kbr_partition_is_read_only(const struct kbr_topic *topic, const struct kbr_produce *p)
+{
+	return !p->internal && (topic->internal || READ_ONCE(topic->config.mirror) != p->mirror);
+}
+
 int kbr_partition_check(struct kbr_partition *part, struct kbr_produce *p)
 {
 	struct kbr_append append = { .now_ms = p->now_ms ?: kbr_clock_now_ms() };
 	int err;
 
 	p->fault = KBR_FAULT_NONE;
-	if (part->topic->internal)
+	if (kbr_partition_is_read_only(part->topic, p))
 		return -EROFS;
 	if (p->trusted)
 		return 0;
@@ -464,6 +474,7 @@ int kbr_partition_produce(struct kbr_partition *part, struct kbr_produce *p)
 		.len = p->len,
 		.verdicts = &p->verdict,
 		.batches = 1,
+		.mirror = p->mirror,
 		.from_zero = p->from_zero,
 		.known_only = p->known_only,
 		.txn_guard = p->txn_guard,
@@ -474,7 +485,7 @@ int kbr_partition_produce(struct kbr_partition *part, struct kbr_produce *p)
 
 	p->fault = KBR_FAULT_NONE;
 	p->turn = NULL;
-	if (unlikely(topic->internal && !p->internal))
+	if (unlikely(kbr_partition_is_read_only(topic, p)))
 		return -EROFS;
 	if (unlikely(p->transactional && READ_ONCE(part->returned))) {
 		err = kbr_partition_abort_left(part);

@@ -145,6 +145,7 @@ struct kbr_produce_txn {
  * @transactional: batches may be parts of transactions
  * @from_zero: the first batch of such a transaction has sequence 0 (transaction.version 2)
  * @known_only: a producer that the partition does not know must begin with sequence 0; else -ESRCH
+ * @mirror: from the writer of a mirror: the batches keep their offsets and times (M3 to M5)
  * @txn: of a device, for batches that go to another broker; else NULL
  * @txn_guard: in/out: 0 at first; see kbr_partition_produce()
  * @marker: see kbr_partition_end_txn()
@@ -171,6 +172,7 @@ struct kbr_produce {
 	bool transactional;
 	bool from_zero;
 	bool known_only;
+	bool mirror;
 	const struct kbr_produce_txn *txn;
 	u64 txn_guard;
 	const struct kbr_txn_marker *marker;
@@ -194,7 +196,7 @@ struct kbr_produce {
  * Return: 0; -EBADMSG, -EINVAL, -EMSGSIZE, -EFBIG, -ETIME, -EOPNOTSUPP as
  * kbr_batch_validate(); -ENOLINK in-sync set too small; -ENODEV gone;
  * -EREMOTE another broker leads it; -EIO stopped; -ENOSPC; -EROFS internal
- * topic; -EAGAIN; -EINTR; -ENOMEM;
+ * topic, or @p->mirror does not fit the topic; -ERANGE the mirror ends elsewhere; -EAGAIN; -EINTR; -ENOMEM;
  * -EILSEQ, -EKEYEXPIRED idempotent producer; -EUNATCH not a part of the transaction that
  * the producer has open; -ENOTCONN it would begin a transaction in the partition: ask the
  * transaction's coordinator whether the partition belongs to it, then call again with the same

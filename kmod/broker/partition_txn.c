@@ -44,6 +44,13 @@ static int kbr_partition_append_marker(struct kbr_partition *part,
 int kbr_partition_end_txn(struct kbr_partition *part, const struct kbr_txn_marker *marker,
 			  struct kbr_produce *p)
 {
+	/* A mirror has refused the transaction's records. A marker would take an offset of the source. */
+	if (READ_ONCE(part->topic->config.mirror) && !part->topic->internal &&
+	    kbr_partition_state(part) == KBR_PARTITION_LEADER && !kbr_txn_open_any(&part->log.txns)) {
+		p->last_offset = -1;
+		p->failures = READ_ONCE(part->sync_failures);
+		return 0;
+	}
 	return kbr_partition_abort_left(part) ?: kbr_partition_append_marker(part, marker, p);
 }
 KBR_EXPORT_IF_KUNIT(kbr_partition_end_txn);

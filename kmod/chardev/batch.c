@@ -315,7 +315,7 @@ ssize_t kbr_batch_write(struct kbr_open *open, struct iov_iter *from, struct kbr
 	struct kbr_writer *writer = &open->writer;
 	size_t count = iov_iter_count(from);
 	size_t len = min_t(size_t, count, KBR_WRITE_BYTES_MAX);
-	struct kbr_produce produce = { };
+	struct kbr_produce produce = { .mirror = writer->mirror };
 	struct kbr_partition *part;
 	bool most = false;
 	size_t whole = 0;
@@ -333,7 +333,7 @@ ssize_t kbr_batch_write(struct kbr_open *open, struct iov_iter *from, struct kbr
 		return -EBADMSG;
 	if (len < count && whole > len) {
 		/* One batch longer than a piece. */
-		if (whole > kbr_writer_batch_max(open))
+		if (!writer->mirror && whole > kbr_writer_batch_max(open))
 			return -EMSGSIZE;
 		if (whole > count)
 			return -EBADMSG;

@@ -4,6 +4,7 @@
  * size, groups, and transactions. All structs have the same layout for 32-bit programs,
  * since their 64-bit members lie at multiples of eight bytes.
  */
+#include <linux/capability.h>
 #include <linux/fs.h>
 #include <linux/mm.h>
 #include <linux/string.h>
@@ -20,7 +21,8 @@
 static const u64 kbr_ioctl_features =
 	KBROKER_FEATURE_LINES | KBROKER_FEATURE_RECORD | KBROKER_FEATURE_BATCH |
 	KBROKER_FEATURE_GZIP | KBROKER_FEATURE_SNAPPY | KBROKER_FEATURE_LZ4 |
-	KBROKER_FEATURE_ZSTD | KBROKER_FEATURE_GROUP | KBROKER_FEATURE_TXN | KBROKER_FEATURE_QUEUE;
+	KBROKER_FEATURE_ZSTD | KBROKER_FEATURE_GROUP | KBROKER_FEATURE_TXN | KBROKER_FEATURE_QUEUE |
+	KBROKER_FEATURE_MIRROR;
 
 /* Index of partition @partition in what this open has, or -EINVAL. */
 static int kbr_ioctl_index(struct kbr_open *open, s32 partition)
@@ -49,8 +51,8 @@ static long kbr_ioctl_set_format(struct kbr_open *open, u32 format)
 	kbr_lines_forget_killed(writer);
 	if (format == open->handle.format)
 		goto out_writer;
-	if (writer->pending) {
-		ret = -EBUSY;
+	if (writer->pending || writer->mirror) {
+		ret = writer->mirror ? -EINVAL : -EBUSY;
 		goto out_writer;
 	}
 	if (kbr_reader_cursors(open))
@@ -92,6 +94,26 @@ static long kbr_ioctl_set_acks(struct kbr_open *open, s32 acks)
 	WRITE_ONCE(open->writer.acks, acks);
 	mutex_unlock(&open->writer.lock);
 	return 0;
+}
+
+/* M2 */
+static long kbr_ioctl_set_mirror(struct kbr_open *open)
+{
+	struct kbr_writer *writer = &open->writer;
+	long ret = -EINVAL;
+
+	if (!open->part)
+		return -ENOTTY;
+	if (!capable(CAP_NET_ADMIN))
+		return -EPERM;
+	if (mutex_lock_interruptible(&writer->lock))
+		return -ERESTARTSYS;
+	if (open->handle.format == KBROKER_FORMAT_BATCH && !writer->txn_member.txn) {
+		writer->mirror = true;
+		ret = 0;
+	}
+	mutex_unlock(&writer->lock);
+	return ret;
 }
 
 static long kbr_ioctl_set_target(struct kbr_open *open, void __user *arg)
@@ -469,6 +491,7 @@ static fmode_t kbr_ioctl_mode(unsigned int cmd)
 {
 	switch (cmd) {
 	case KBROKER_IOC_SET_ACKS:
+	case KBROKER_IOC_SET_MIRROR:
 	case KBROKER_IOC_SET_TARGET:
 	case KBROKER_IOC_LAST_WRITE:
 	case KBROKER_IOC_TXN_BEGIN:
@@ -516,6 +539,8 @@ long kbr_open_ioctl(struct file *file, unsigned int cmd, unsigned long arg)
 		return kbr_ioctl_set_isolation(open, number);
 	case KBROKER_IOC_SET_TARGET:
 		return kbr_ioctl_set_target(open, user);
+	case KBROKER_IOC_SET_MIRROR:
+		return kbr_ioctl_set_mirror(open);
 	case KBROKER_IOC_GET_INFO:
 		return kbr_ioctl_get_info(open, user);
 	case KBROKER_IOC_GET_POSITION:

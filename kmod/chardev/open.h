@@ -149,6 +149,7 @@ struct kbr_written {
  * @written_count: entries
  * @unsettled: some entry may be unsettled, or @lost is set
  * @lost: what did not wait for its acks may have been lost with a broker that died
+ * @mirror: it writes to a mirror (M2)
  * @last: answer of KBROKER_IOC_LAST_WRITE
  * @last_forwarded: the last write was forwarded: it knows the offset; else NULL
  * @txn_member: the transaction that it has joined; see txn.c
@@ -170,6 +171,7 @@ struct kbr_writer {
 	unsigned int written_count;
 	bool unsettled;
 	bool lost;
+	bool mirror;
 	struct kbroker_result last;
 	struct kbr_forwarded *last_forwarded;
 	struct kbr_devtxn_member txn_member;

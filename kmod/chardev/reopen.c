@@ -112,6 +112,7 @@ static void kbr_reopen_take_over(struct kbr_open *open, struct kbr_open *old)
 	open->handle.format = old->handle.format;
 	writer->acks = from->acks;
 	writer->target = from->target;
+	writer->mirror = from->mirror;
 	writer->last = from->last;
 	swap(writer->stage, from->stage);
 	swap(writer->stage_size, from->stage_size);

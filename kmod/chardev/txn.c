@@ -74,6 +74,8 @@ static int kbr_txn_check_member(struct kbr_writer *writer, bool join)
 {
 	bool open = writer->txn_member.txn && !kbr_devtxn_look(writer->txn_member.txn);
 
+	if (join && writer->mirror)
+		return -EINVAL;
 	kbr_lines_forget_killed(writer);
 	if (writer->pending && writer->txn_member.txn && !open) {
 		/* The transaction has ended, so the unfinished line cannot become a record. */

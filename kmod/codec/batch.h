@@ -133,6 +133,7 @@ int kbr_batch_check_crc(const void *buf, size_t size);
  * @internal: the broker's own code appends (control and transactional
  *	batches, internal topics)
  * @transactional: the client says which transaction its batches belong to
+ * @mirror: it is copied from another log, with its offsets and times; only the sizes above apply
  */
 struct kbr_batch_rules {
 	u32 batch_bytes_max;
@@ -141,6 +142,7 @@ struct kbr_batch_rules {
 	bool key_required;
 	bool internal;
 	bool transactional;
+	bool mirror;
 	s64 now_ms;
 	s64 before_max_ms;
 	s64 after_max_ms;

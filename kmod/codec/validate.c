@@ -15,6 +15,7 @@
 #include "codec/batch.h"
 #include "codec/batch_header.h"
 #include "codec/compress/unpack.h"
+#include "codec/record.h"
 #include "codec/record_parse.h"
 
 /* A call of kbr_batch_walk_twins() costs what it saves on so many records */
@@ -86,7 +87,9 @@ static enum kbr_batch_fault kbr_batch_check_rules(const struct kbr_batch *b,
 {
 	u16 forbidden = (u16)~KBR_BATCH_ATTR_KNOWN;
 
-	if (!rules->internal)
+	if (unlikely(rules->mirror))
+		forbidden |= KBR_BATCH_CONTROL | KBR_BATCH_TRANSACTIONAL;
+	else if (!rules->internal)
 		forbidden |= KBR_BATCH_CONTROL | KBR_BATCH_DELETE_HORIZON;
 	if (b->attributes & forbidden)
 		return KBR_FAULT_ATTRIBUTES;
@@ -96,6 +99,8 @@ static enum kbr_batch_fault kbr_batch_check_rules(const struct kbr_batch *b,
 		return KBR_FAULT_TRANSACTION;
 	if (kbr_batch_codec(b) > KBR_CODEC_ZSTD)
 		return KBR_FAULT_CODEC;
+	if (unlikely(rules->mirror))
+		return b->producer_id == -1 ? KBR_FAULT_NONE : KBR_FAULT_PRODUCER;
 	if (!rules->append_time && (b->attributes & KBR_BATCH_APPEND_TIME))
 		return KBR_FAULT_TIMESTAMP;
 	if (b->base_offset)
@@ -342,6 +347,27 @@ static enum kbr_batch_fault kbr_batch_walk(const u8 *p, size_t len,
 	return p == walk.end ? KBR_FAULT_NONE : KBR_FAULT_TRAILING;
 }
 
+/* The records of a mirror's batch, which may leave offsets out, or be none at all */
+static noinline enum kbr_batch_fault kbr_batch_walk_sparse(const u8 *p, size_t len, struct kbr_batch_verdict *verdict)
+{
+	struct kbr_record_iter it;
+	struct kbr_record rec;
+	int ret;
+
+	if (!verdict->batch.records_count)
+		verdict->max_timestamp = max_t(s64, verdict->batch.max_timestamp, -1);
+	kbr_record_iter_init(&it, &verdict->batch, p, len);
+	while ((ret = kbr_record_next(&it, &rec)) > 0) {
+		if (rec.headers_count > KBR_RECORD_HEADERS_MAX || rec.timestamp < -1)
+			return KBR_FAULT_RECORD;
+		if (rec.timestamp > verdict->max_timestamp) {
+			verdict->max_timestamp = rec.timestamp;
+			verdict->max_timestamp_delta = rec.offset_delta;
+		}
+	}
+	return ret ? KBR_FAULT_RECORD : KBR_FAULT_NONE;
+}
+
 int kbr_batch_validate(const void *buf, size_t len, const struct kbr_batch_rules *rules,
 		       struct kbr_batch_verdict *verdict)
 {
@@ -363,7 +389,8 @@ int kbr_batch_validate(const void *buf, size_t len, const struct kbr_batch_rules
 			verdict->fault = KBR_FAULT_BOMB;
 		return err;
 	}
-	verdict->fault = kbr_batch_walk(unpacked.data, unpacked.len, rules, verdict);
+	verdict->fault = unlikely(rules->mirror) ? kbr_batch_walk_sparse(unpacked.data, unpacked.len, verdict) :
+						   kbr_batch_walk(unpacked.data, unpacked.len, rules, verdict);
 	kbr_unpacked_release(&unpacked);
 	return kbr_batch_fault_errno(verdict->fault);
 }

@@ -24,8 +24,8 @@
 #define BROKER(field)	offsetof(struct kbr_broker_config, field)
 
 /*
- * Sorted by name. The comment above a row is what users read about the config: run
- * tools/configs/generate after a change. "Unused:" says why it has no effect.
+ * Sorted by name, but for the last row, which ends most listings. The comment above a row is what users
+ * read about the config: run tools/configs/generate after a change. "Unused:" says why it has no effect.
  */
 static const struct kbr_config_def kbr_topic_configs[] = {
 	/*
@@ -249,6 +249,13 @@ static const struct kbr_config_def kbr_topic_configs[] = {
 	 */
 	{ "unclean.leader.election.enable", "unclean.leader.election.enable", KBR_CONFIG_BOOL,
 	  TOPIC(unclean_election) },
+	/*
+	 * Makes the topic a mirror, which refuses producers and takes records at the offsets that they
+	 * have elsewhere. ``kbroker mirror`` and ``kbroker restore`` set it to a name of their own, and
+	 * delete it when they make the topic writable. A topic lists it only while it is set.
+	 * Kafka: has no such config.
+	 */
+	{ "mirror.source", NULL, KBR_CONFIG_LABEL, TOPIC(mirror), .local = true, .level = 6 },
 };
 
 /* Sorted by name; the broker-wide defaults of topics come from the table above. */
@@ -717,7 +724,7 @@ static const struct kbr_config_def *kbr_broker_config_find(const char *name, boo
 		return &kbr_broker_configs[i];
 	}
 	for (i = 0; i < ARRAY_SIZE(kbr_topic_configs); i++) {
-		if (strcmp(kbr_topic_configs[i].broker, name))
+		if (!kbr_topic_configs[i].broker || strcmp(kbr_topic_configs[i].broker, name))
 			continue;
 		*of_topics = true;
 		return &kbr_topic_configs[i];
@@ -899,7 +906,7 @@ int kbr_broker_config_known(const char *name, struct kbr_refusal *why)
 bool kbr_broker_config_is_local(const char *name)
 {
 	bool of_topics;
-	const struct kbr_config_def *def = kbr_broker_config_find(name, &of_topics);
+	const struct kbr_config_def *def = kbr_broker_config_find(name, &of_topics) ?: kbr_topic_config_find(name);
 
 	return def && def->local;
 }
@@ -953,7 +960,9 @@ const char *kbr_topic_config_describe(const struct kbr_topic_config *config,
 	def = &kbr_topic_configs[index];
 	kbr_config_print(def, config, value);
 	*is_default = !kbr_config_set_get(set, def->name);
-	return def->name;
+	if (def->type == KBR_CONFIG_LABEL && !*is_default)
+		strscpy(value, kbr_config_set_get(set, def->name), KBR_CONFIG_VALUE_MAX + 1);
+	return def->broker || !*is_default ? def->name : NULL;
 }
 KBR_EXPORT_IF_KUNIT(kbr_topic_config_describe);
 
@@ -1051,7 +1060,7 @@ const char *kbr_broker_config_describe(const struct kbr_broker_config *config,
 		name = def->broker;
 		kbr_config_print(def, &config->topic, value);
 	}
-	*is_default = !kbr_broker_config_is_set(set, name);
+	*is_default = !name || !kbr_broker_config_is_set(set, name);
 	return name;
 }
 KBR_EXPORT_IF_KUNIT(kbr_broker_config_describe);

@@ -73,6 +73,7 @@ struct kbr_unused_config {
  * @leader_throttled: leader.replication.throttled.replicas
  * @follower_throttled: follower.replication.throttled.replicas
  * @unclean_election: unclean.leader.election.enable: for the cluster's controller
+ * @mirror: mirror.source is not empty
  * @unused: those without effect
  */
 struct kbr_topic_config {
@@ -85,6 +86,7 @@ struct kbr_topic_config {
 	struct kbr_throttled leader_throttled;
 	struct kbr_throttled follower_throttled;
 	bool unclean_election;
+	bool mirror;
 	struct kbr_unused_config unused;
 };
 
@@ -281,7 +283,7 @@ int kbr_broker_config_overlay(struct kbr_config_set *to, const struct kbr_config
 void kbr_broker_config_yield(struct kbr_config_set *below, const struct kbr_config_set *above);
 /** kbr_broker_config_displace() - add to @del the names in finer units, which would void those of @set */
 int kbr_broker_config_displace(struct kbr_config_set *del, const struct kbr_config_set *set);
-/** kbr_broker_config_is_local() - is @name a config that Kafka clients cannot change? */
+/** kbr_broker_config_is_local() - is @name a config, of a broker or a topic, that Kafka clients cannot change? */
 bool kbr_broker_config_is_local(const char *name);
 /** kbr_broker_config_check_memory() - may a Kafka client set @name to @text on this machine? 0 or -EINVAL */
 int kbr_broker_config_check_memory(const char *name, const char *text, struct kbr_refusal *why);

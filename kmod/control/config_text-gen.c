@@ -239,6 +239,8 @@ const struct kbr_config_text kbr_config_texts[] = {
 	  "How long a record is safe from compaction, so that consumers can see it even if a newer record has its key. Only for compacted topics." },
 	{ "min.insync.replicas", KBR_CONFIG_TYPE_INT,
 	  "How many replicas must be in sync for a write with acks=all to be accepted; at most as many as there are. In a cluster only the topic's own value counts: a new topic gets that of the broker that creates it, and keeps it if the broker's changes." },
+	{ "mirror.source", KBR_CONFIG_TYPE_STRING,
+	  "Makes the topic a mirror, which refuses producers and takes records at the offsets that they have elsewhere. kbroker mirror and kbroker restore set it to a name of their own, and delete it when they make the topic writable. A topic lists it only while it is set." },
 	{ "node.id", KBR_CONFIG_TYPE_INT,
 	  "Read-only: the id is set when the broker is started." },
 	{ "num.partitions", KBR_CONFIG_TYPE_INT,

@@ -218,6 +218,9 @@ int kbr_config_parse(const struct kbr_config_def *def, const char *name, s64 fac
 	case KBR_CONFIG_PRINCIPALS:
 		*value = 0;
 		return kbr_config_parse_principals(name, text, why);
+	case KBR_CONFIG_LABEL:
+		*value = !!*text;
+		return 0;
 	case KBR_CONFIG_THROTTLED:
 		return kbr_config_parse_throttled(name, text, &to->throttled, why);
 	case KBR_CONFIG_RATIO:
@@ -268,6 +271,7 @@ void kbr_config_store(const struct kbr_config_def *def, void *config,
 		WRITE_ONCE(*(u32 *)field, value);
 		break;
 	case KBR_CONFIG_BOOL:
+	case KBR_CONFIG_LABEL:
 	case KBR_CONFIG_WORD:
 		WRITE_ONCE(*(bool *)field, value);
 		break;
@@ -304,6 +308,7 @@ void kbr_config_load(const struct kbr_config_def *def, const void *config,
 		to->number = READ_ONCE(*(const u32 *)field);
 		break;
 	case KBR_CONFIG_BOOL:
+	case KBR_CONFIG_LABEL:
 	case KBR_CONFIG_WORD:
 		to->number = READ_ONCE(*(const bool *)field);
 		break;
@@ -327,7 +332,7 @@ void kbr_config_print(const struct kbr_config_def *def, const void *config, char
 
 	kbr_config_load(def, config, &loaded);
 	number = loaded.number;
-	if (def->type == KBR_CONFIG_PRINCIPALS)
+	if (def->type == KBR_CONFIG_PRINCIPALS || def->type == KBR_CONFIG_LABEL)
 		value[0] = '\0';
 	else if (def->type == KBR_CONFIG_THROTTLED)
 		kbr_config_print_throttled(&loaded.throttled, value, KBR_CONFIG_VALUE_MAX + 1);

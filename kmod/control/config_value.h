@@ -22,6 +22,7 @@ enum kbr_config_type {
 	KBR_CONFIG_POLICY,	/* a list of delete and compact; a mask of the bits below */
 	KBR_CONFIG_THROTTLED,	/* *, none or PARTITION:BROKER,... */
 	KBR_CONFIG_PRINCIPALS,	/* like User:a;User:b; it has no field, see kbr_config_set_get() */
+	KBR_CONFIG_LABEL,	/* any text, which only the set has; stored as bool: is it not empty? */
 	KBR_CONFIG_TEXT,	/* the owner of its table parses it; @words has the default */
 };
 

@@ -257,6 +257,7 @@ static enum kbr_forward_verdict kbr_forward_judge(const struct kbr_forward_batch
 	case -ETIME:
 	case -EOPNOTSUPP:
 	case -EROFS:
+	case -ERANGE:
 	case -EACCES:
 		return KBR_FORWARD_FINAL;
 	default:
@@ -721,9 +722,10 @@ static struct kbr_forward_stream *kbr_forward_stream(struct kbr_partition *part)
 static struct kbr_forward_batch *kbr_forward_copy(struct kbr_forward_stream *stream,
 						  struct kbr_forwarded *forwarded,
 						  const void *buf, const struct kbr_batch *header,
-						  const struct kbr_produce_txn *txn)
+						  const struct kbr_produce *p)
 {
 	struct kbr_forward_batch *batch = kzalloc(sizeof(*batch), GFP_KERNEL_ACCOUNT);
+	const struct kbr_produce_txn *txn = p->txn;
 	size_t id_size = txn ? strlen(txn->id) + 1 : 0;
 
 	if (!batch)
@@ -737,12 +739,12 @@ static struct kbr_forward_batch *kbr_forward_copy(struct kbr_forward_stream *str
 	if (txn)
 		batch->txn_id = memcpy(batch->buf + header->size, txn->id, id_size);
 	/* It may have been stamped by a log that then did not take it. */
-	kbr_batch_stamp(batch->buf, 0, -1);
+	kbr_batch_stamp(batch->buf, p->mirror ? header->base_offset : 0, p->mirror ? KBR_FORWARD_MIRROR : -1);
 	batch->ref = 1;
 	batch->stream = stream;
 	batch->size = header->size;
 	batch->records = (u32)header->last_offset_delta + 1;
-	batch->own = header->producer_id >= 0;
+	batch->own = header->producer_id >= 0 || p->mirror;
 	batch->forwarded = forwarded;
 	kbr_forwarded_get(forwarded);
 	kbr_topic_get(stream->part->topic);
@@ -762,7 +764,7 @@ static int kbr_forward_split(struct kbr_forward_stream *stream, const struct kbr
 		err = kbr_batch_decode(&header, p->buf + at, p->len - at);
 		if (err)
 			return err;
-		batch = kbr_forward_copy(stream, forwarded, p->buf + at, &header, p->txn);
+		batch = kbr_forward_copy(stream, forwarded, p->buf + at, &header, p);
 		if (!batch)
 			return -ENOMEM;
 		list_add_tail(&batch->node, batches);

@@ -25,6 +25,9 @@
  * after each failure. Those of a transaction have its numbers, and are always
  * sent one at a time.
  *
+ * Batches of a mirror get no producer id: their offsets keep them from being appended twice. They
+ * are sent with the leader epoch KBR_FORWARD_MIRROR, which counts only on a broker's connection.
+ *
  * A batch ends with success, with an error that a retry cannot change, with
  * delivery.timeout.ms, or with the end of the topic or the broker.
  */
@@ -39,6 +42,8 @@
 #include <linux/workqueue.h>
 
 #include "codec/batch.h"
+
+#define KBR_FORWARD_MIRROR	(-2)
 
 struct kbr_broker;
 struct kbr_forward_batch;
@@ -166,6 +171,14 @@ void kbr_forward_retire(struct kbr_partition *part);
 /** kbr_forward_free() - with the partition */
 void kbr_forward_free(struct kbr_replicas *reps);
 
+/** kbr_forward_is_mirror() - are the @len bytes at @buf a forwarded batch of a mirror's writer? */
+static inline bool kbr_forward_is_mirror(const void *buf, size_t len)
+{
+	struct kbr_batch batch;
+
+	return !kbr_batch_decode(&batch, buf, len) && batch.leader_epoch == KBR_FORWARD_MIRROR;
+}
+
 /**
  * kbr_forward_due() - must a write to @part, which is a member's, be forwarded?
  *
@@ -177,7 +190,7 @@ bool kbr_forward_has_room(const struct kbr_broker *broker);
 
 /**
  * kbr_forward_submit() - hand over what @p holds
- * @p: buf, len, trusted, nowait, final, transactional, txn as for kbr_partition_produce(); copied
+ * @p: buf, len, trusted, nowait, final, transactional, mirror, txn as for kbr_partition_produce(); copied
  * @detached: nobody waits for it
  * @account: of the open
  * @forwarded: out: a reference

@@ -17,7 +17,7 @@
  * @size: bytes of @buf
  * @records: sequences that it takes
  * @final: it is counted in kbr_forwards.closed_bytes
- * @own: it brought a producer id: its sequences are its writer's business
+ * @own: it brought a producer id, or is a mirror's: repeats are its writer's business
  * @txn_id: of a transaction: its transactional id, behind the batch in @buf; else NULL
  * @sequenced: it has a sequence
  * @sequence: of its first record

@@ -25,6 +25,7 @@ static int kbr_forward_append(struct kbr_forward_stream *stream, struct kbr_forw
 		.acks = KBR_ACKS_ALL,
 		.nowait = true,
 		.transactional = sent->txn_id,
+		.mirror = kbr_forward_is_mirror(sent->header, sizeof(sent->header)),
 	};
 	int err;
 

@@ -531,6 +531,8 @@ s16 kbr_admin_put_config(struct kbr_admin *admin, struct kbr_config_set *set,
 	else if (kbr_str_copy(value, admin->value, sizeof(admin->value)))
 		kbr_refuse(why, err, 0, "config %s needs a value of at most %d characters",
 			   admin->key, KBR_CONFIG_VALUE_MAX);
+	else if (kbr_broker_config_is_local(admin->key))
+		kbr_refuse(why, err, 0, "config %s cannot be set over the network", admin->key);
 	else
 		err = kbr_config_set_put(set, admin->key, admin->value);
 	if (err == -E2BIG)

@@ -537,12 +537,11 @@ static s16 kbr_configs_get_change(struct kbr_request *req, struct kbr_admin *adm
 	s16 code;
 
 	kbr_get_tags(&req->body);
-	if (!topic && !kbr_str_copy(&name, admin->key, sizeof(admin->key)) &&
-	    kbr_broker_config_is_local(admin->key)) {
-		if (action == KBR_ALTER_SET && kbr_configs_has(req, admin, &value))
+	if (!kbr_str_copy(&name, admin->key, sizeof(admin->key)) && kbr_broker_config_is_local(admin->key)) {
+		if (!topic && action == KBR_ALTER_SET && kbr_configs_has(req, admin, &value))
 			return 0;
-		kbr_refuse(why, -EINVAL, 0, "%s cannot be changed over the network; use 'kbroker broker alter'",
-			   admin->key);
+		kbr_refuse(why, -EINVAL, 0, "%s cannot be changed over the network; use 'kbroker %s alter'",
+			   admin->key, topic ? "topic" : "broker");
 		return KBR_KAFKA_INVALID_REQUEST;
 	}
 	if (action < KBR_ALTER_SET || action > KBR_ALTER_SUBTRACT) {

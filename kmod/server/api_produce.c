@@ -27,6 +27,7 @@
 #include "broker/replica.h"
 #include "codec/compress/unpack.h"
 #include "codec/kafka_error.h"
+#include "forward/forward.h"
 #include "server/admin.h"
 #include "server/server.h"
 #include "server/txn_request.h"
@@ -577,6 +578,8 @@ static int kbr_produce_partition(struct kbr_request *req, bool expired)
 		req->last = true;
 		result.err = -ETIMEDOUT;
 		result.why = "an earlier batch was refused; connect again, and begin with the oldest one";
+	} else if (unlikely(result.err == -EROFS) && part && !part->topic->internal) {
+		result.why = "the topic is a mirror, which takes no records from producers until it is promoted";
 	} else if (result.err && p->fault) {
 		result.err = kbr_produce_fault_errno(result.err, p->fault);
 		result.why = kbr_batch_fault_text(p->fault);
@@ -673,6 +676,7 @@ static void kbr_produce_next_partition(struct kbr_request *req)
 		.defer_sync = state->acks == KBR_ACKS_ALL,
 		.transactional = state->transactional_id.len >= 0,
 		.from_zero = req->header.version >= KBR_PRODUCE_ADDS,
+		.mirror = req->conn->peer_id >= 0 && kbr_forward_is_mirror(records.at, max(records.len, 0)),
 		/* Another broker sends one batch at a time until its producer is known. */
 		.known_only = req->conn->peer_id < 0 && kbr_refused_has(&req->conn->refused, &state->key, state->index),
 	};

@@ -124,6 +124,8 @@ static const char *kbr_dead_reason(int err)
 		return "a job exceeds its max.message.bytes or segment.bytes, or has too many headers";
 	case -EBADMSG:
 		return "the record of a job cannot be read";
+	case -EROFS:
+		return "it is a mirror";
 	case -ETIME:
 		return "it refuses the timestamp of a job";
 	default:

@@ -549,7 +549,7 @@ struct kbr_log_appending {
 static int kbr_append_seal(struct kbr_log *log, struct kbr_log_appending *a)
 {
 	struct kbr_append *append = a->append;
-	bool append_time = READ_ONCE(log->config->append_time) && !append->as_follower;
+	bool append_time = READ_ONCE(log->config->append_time) && !append->as_follower && !append->mirror;
 	size_t at = 0;
 	unsigned int i;
 
@@ -688,6 +688,8 @@ static int kbr_append_stamp(struct kbr_log *log, struct kbr_log_appending *a)
 		if (append->as_follower) {
 			if (batch->base_offset < a->end)
 				return -ERANGE;
+		} else if (unlikely(append->mirror) && batch->base_offset != a->end) {
+			return -ERANGE;
 		} else {
 			batch->base_offset = a->end;
 			batch->leader_epoch = log->epoch;

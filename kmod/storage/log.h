@@ -499,6 +499,7 @@ static inline u64 kbr_log_size(const struct kbr_log *log)
  *	their headers are stamped as the batches are
  * @batches: number of batches
  * @as_follower: keep the offsets and epochs that are in the batches
+ * @mirror: keep their times; each must begin where the log ends, else -ERANGE
  * @from_zero: see kbr_producer_check_first(); for batches of transactions
  * @known_only: the same for all batches, which fail with -ESRCH
  * @follows: a follower: the log's end that they go on from
@@ -519,6 +520,7 @@ struct kbr_append {
 	struct kbr_batch_verdict *verdicts;
 	unsigned int batches;
 	bool as_follower;
+	bool mirror;
 	bool from_zero;
 	bool known_only;
 	s64 follows;

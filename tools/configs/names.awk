@@ -14,7 +14,7 @@ field && /^\t{ "/ {
 	type = units ? "S64" : ""
 }
 field && name && match($0, /KBR_CONFIG_[A-Z0-9]+/) { type = substr($0, RSTART + 11, RLENGTH - 11) }
-field && name && /UNUSED\(/ { name = "" }
+field && name && /UNUSED\(|KBR_CONFIG_LABEL/ { name = "" }
 field && name && /},$/ {
 	kind = type ~ /^[SU](32|64)$/ ? "NUMBER" : type == "BOOL" ? type : "OTHER"
 	printf "\t{ \"%s\", KB_CONFIG_%s },\n", name, kind

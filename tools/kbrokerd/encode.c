@@ -527,7 +527,7 @@ u8 kbd_config_level(const char *name, const char *value)
 	const char *only;
 	unsigned int i;
 
-	if (!strncmp(name, "group.share.", 12))
+	if (!strncmp(name, "group.share.", 12) || !strcmp(name, "mirror.source"))
 		return 6;
 	if (!strncmp(name, "group.consumer.", 15) || (value && !*value && strstr(name, "cleanup.policy")))
 		return 5;
