@@ -53,7 +53,7 @@ static void count_one(const struct kb_nl_msg *msg, void *arg)
 }
 
 /* Is the list empty because there is no broker? 0, or -ENODEV as if the kernel had returned it. */
-static int check_broker(struct kb_nl *nl)
+int kb_check_broker(struct kb_nl *nl)
 {
 	size_t count = 0;
 	int ret = kb_nl_call(nl, kb_nl_request(nl, KBROKER_CMD_BROKER_GET, NLM_F_DUMP), count_one, &count);
@@ -78,7 +78,7 @@ int kb_list_table(struct kb_nl *nl, struct nl_msg *msg, const struct kb_list *li
 	int ret = call_in_order(nl, msg, &show);
 
 	if (!ret && !show.count && list->of_broker)
-		ret = check_broker(nl);
+		ret = kb_check_broker(nl);
 	if (ret || (!show.count && list->hide_empty))
 		kb_table_free(show.tab);
 	else
@@ -106,7 +106,7 @@ int kb_list_member(struct kb_nl *nl, struct nl_msg *msg, const struct kb_list *l
 	ret = call_in_order(nl, msg, &show);
 	kb_json_array_end(js);
 	if (!ret && !show.count && list->of_broker)
-		ret = check_broker(nl);
+		ret = kb_check_broker(nl);
 	return ret;
 }
 

@@ -105,6 +105,7 @@ struct kb_list {
 };
 
 /* list.c */
+int kb_check_broker(struct kb_nl *nl);
 int kb_list_command(uint8_t cmd, const struct kb_list *list, const char *what);
 int kb_list_print(struct kb_nl *nl, struct nl_msg *msg, const struct kb_list *list);
 int kb_list_table(struct kb_nl *nl, struct nl_msg *msg, const struct kb_list *list);
