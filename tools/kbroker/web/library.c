@@ -2,23 +2,12 @@
 /* Loading libmicrohttpd; see library.h. */
 #include "web_config.h"
 #ifdef KB_HAVE_MICROHTTPD
-#include <dlfcn.h>
-#include <errno.h>
-#include <stddef.h>
-#include <string.h>
-
-#include "kbroker.h"
+#include "loader.h"
 #include "web/library.h"
-
-/* Debian 12 and 13 have this one. */
-#define LIBRARY "libmicrohttpd.so.12"
 
 #define CALL(name) { #name, offsetof(struct kb_web_library, name) }
 
-static const struct {
-	const char *name;
-	size_t at;
-} calls[] = {
+static const struct kb_library_call calls[] = {
 	CALL(MHD_start_daemon),
 	CALL(MHD_stop_daemon),
 	CALL(MHD_create_response_from_buffer),
@@ -28,22 +17,18 @@ static const struct {
 	CALL(MHD_destroy_response),
 	CALL(MHD_lookup_connection_value),
 	CALL(MHD_get_connection_info),
+	{ 0 }
 };
 
 int kb_web_library_load(struct kb_web_library *library)
 {
-	void *handle = dlopen(LIBRARY, RTLD_NOW | RTLD_LOCAL), *call;
-	size_t i;
+	static const struct kb_library microhttpd = {
+		.files = { "libmicrohttpd.so.12" },
+		.need = "the web page needs libmicrohttpd",
+		.hint = "'apt install libmicrohttpd12' installs it",
+		.calls = calls,
+	};
 
-	if (!handle)
-		return kb_fail(ENOENT, "'apt install libmicrohttpd12' installs it",
-			       "the web page needs libmicrohttpd: %s", dlerror());
-	for (i = 0; i < ARRAY_SIZE(calls); i++) {
-		call = dlsym(handle, calls[i].name);
-		if (!call)
-			return kb_fail(ENOSYS, "install a newer version", "%s has no %s()", LIBRARY, calls[i].name);
-		memcpy((char *)library + calls[i].at, &call, sizeof(call));
-	}
-	return KB_OK;
+	return kb_library_load(&microhttpd, library);
 }
 #endif

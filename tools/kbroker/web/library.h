@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/*
- * libmicrohttpd, loaded when it is needed. It brings a dozen libraries of TLS with it, and every
- * other command would start more slowly if the program were linked with them.
- */
+/* libmicrohttpd, loaded when it is needed. */
 #ifndef KBROKER_TOOL_WEB_LIBRARY_H
 #define KBROKER_TOOL_WEB_LIBRARY_H
 

@@ -1,0 +1,26 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* Loading a library; see loader.h. */
+#include <dlfcn.h>
+#include <errno.h>
+#include <string.h>
+
+#include "kbroker.h"
+#include "loader.h"
+
+int kb_library_load(const struct kb_library *library, void *table)
+{
+	const char *const *file = library->files;
+	const struct kb_library_call *call;
+	void *handle, *address;
+
+	while (!(handle = dlopen(*file, RTLD_NOW | RTLD_LOCAL)))
+		if (!*++file)
+			return kb_fail(ENOENT, library->hint, "%s: %s", library->need, dlerror());
+	for (call = library->calls; call->name; call++) {
+		address = dlsym(handle, call->name);
+		if (!address)
+			return kb_fail(ENOSYS, "install a newer version", "%s has no %s()", *file, call->name);
+		memcpy((char *)table + call->at, &address, sizeof(address));
+	}
+	return KB_OK;
+}

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * Libraries that are loaded when they are needed. Each brings a dozen others with it, and every
+ * command would start more slowly if the program were linked with them.
+ */
+#ifndef KBROKER_TOOL_LOADER_H
+#define KBROKER_TOOL_LOADER_H
+
+#include <stddef.h>
+
+/**
+ * struct kb_library_call - a function of a library
+ * @name: its symbol
+ * @at: the offset of its pointer in the caller's table
+ */
+struct kb_library_call {
+	const char *name;
+	size_t at;
+};
+
+/**
+ * struct kb_library - a library
+ * @files: its names in the order of preference, ended by NULL
+ * @need: begins the message if it is missing, as in "the web page needs libmicrohttpd"
+ * @hint: how to install it
+ * @calls: its functions, ended by an entry without name
+ */
+struct kb_library {
+	const char *files[3];
+	const char *need;
+	const char *hint;
+	const struct kb_library_call *calls;
+};
+
+/** kb_library_load() - load a library for good, and fill @table; KB_OK or KB_REFUSED (reported) */
+int kb_library_load(const struct kb_library *library, void *table);
+
+#endif /* KBROKER_TOOL_LOADER_H */
