@@ -189,6 +189,14 @@ $(BUILD)/gen/web_config.h: FORCE
 $(addprefix $(BUILD)/obj/web/,cmd_web.o library.o server.o): $(BUILD)/gen/web_config.h
 $(BUILD)/obj/web/server.o: $(BUILD)/gen/web_files.h
 
+# Whether libcurl is there, for backups in S3. Earlier versions sign its requests wrongly.
+$(BUILD)/gen/have_curl.h: FORCE
+	@mkdir -p $(dir $@)
+	@if $(PKG_CONFIG) --atleast-version=7.88 libcurl; then echo '#define KB_HAVE_CURL'; fi > $@.tmp
+	@if cmp -s $@.tmp $@; then rm $@.tmp; else mv $@.tmp $@; fi
+
+$(addprefix $(BUILD)/obj/backup/,store_s3.o store_s3_http.o): $(BUILD)/gen/have_curl.h
+
 # The script as a C string, so that the command can print it
 $(BUILD)/gen/completion_script.h: $(TOP)/tools/completion/kbroker.bash
 	@mkdir -p $(dir $@)

@@ -20,6 +20,7 @@
 #	checks		static checks
 #	kafka		run classes of Apache Kafka
 #	apps		run programs beside Kafka, such as Kafka Connect
+#	s3		run a server of S3
 #	web		click through the page of "kbroker web" in a browser
 #	containers	run Podman and Docker in a virtual machine
 #	docs, coverage, model, litmus, conversations, selftests, interop, kafkajs, librdkafka
@@ -52,7 +53,7 @@ expand()
 		for kernel in $(kb_check_kernels); do
 			echo "build-$kernel vm-$kernel"
 		done
-		echo tools uml unit instructions daemon checks litmus selftests docs interop
+		echo tools uml unit instructions daemon checks litmus selftests docs interop s3
 		;;
 	release) echo "$(expand check) build-7.3 vm-7.3 source-7.3 debootstrap fuzz kafkajs kafka model" ;;
 	all)   echo "$(expand release) apps foreign librdkafka bench-counts nats web containers" ;;
@@ -62,7 +63,7 @@ expand()
 
 # Libraries that the tools are built with, and programs that the tests run in a machine
 cross_libraries=(libc6-dev libnl-genl-3-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libmicrohttpd-dev libgnutls28-dev libpcre2-dev
-		 libjansson-dev libseccomp-dev nettle-dev libuv1-dev libraft-dev/bookworm-backports libraft0/bookworm-backports)
+		 libcurl4-gnutls-dev libjansson-dev libseccomp-dev nettle-dev libuv1-dev libraft-dev/bookworm-backports libraft0/bookworm-backports)
 cross_programs=(bash busybox-static coreutils dash debianutils diffutils findutils grep gzip hostname libc-bin mawk mount procps sed tar
 		util-linux util-linux-extra xz-utils kmod iproute2 e2fsprogs xfsprogs btrfs-progs dmsetup openssl strace python3 kcat
 		systemd logrotate python3-yaml python3-lz4 python3-snappy python3-zstandard python3-confluent-kafka)
@@ -153,6 +154,24 @@ fetch_nats()
 		unpack "$dir" nats-server
 	) || {
 		kb_say "setup: nats-server can't be fetched: see $apt_log"
+		return 0
+	}
+	publish "$dir"
+}
+
+# The tests of S3 need "rclone serve s3", which Debian's rclone lacks in each release. They are skipped
+# unless another rclone is installed, or micromamba is there to fetch conda-forge's.
+fetch_rclone()
+{
+	local dir=$KB_CACHE/rclone
+
+	[ ! -x "$dir/bin/rclone" ] || return 0
+	[[ $(rclone serve s3 --help 2>/dev/null) != *--auth-key* ]] && command -v micromamba >/dev/null || return 0
+	kb_say "setup: fetching rclone into the cache"
+	rm -rf "$dir.new"
+	timeout 300 micromamba create -q -y -p "$dir.new" --override-channels -c conda-forge 'rclone>=1.73' \
+		>>"$apt_log" 2>&1 </dev/null || {
+		kb_say "setup: micromamba can't fetch rclone: see $apt_log"
 		return 0
 	}
 	publish "$dir"
@@ -280,6 +299,7 @@ fetch()
 	daemon) fetch_libraft ;;
 	litmus) fetch_herd ;;
 	nats) fetch_nats ;;
+	s3) fetch_rclone ;;
 	containers) fetch_containers ;;
 	librdkafka) build_librdkafka ;;
 	esac

@@ -46,6 +46,8 @@ int kb_store_open(const char *location, bool create, struct kb_store **store)
 		return kb_usage("the location of the backups is empty");
 	if (!scheme)
 		return kb_store_open_dir(location, create, store);
+	if (scheme == 2 && !strncasecmp(location, "s3", 2))
+		return kb_store_open_s3(location, store);
 	/* The rest of a URL can have a password. */
 	return kb_usage("backups cannot be kept at %.*s://; name a directory, or s3://BUCKET/PREFIX", (int)scheme,
 			location);
