@@ -62,7 +62,7 @@ def settings():
         "CRLF and a byte order mark": file(plain.replace("\n", "\r\n"), "utf-8-sig"),
         "UTF-16": file(plain.replace("\n", "\r\n"), "utf-16"),
         "CR alone, and no last line end": file(plain.replace("\n", "\r").strip()),
-        "comments, blanks and case": file(f"# a\n\n; b\n  Endpoint-URL:\ts3.example:9000/  # c\n  REGION=r1 \n{keys}"),
+        "comments, blanks and case": file(f"# a\n\n; b\n  Endpoint-URL:\ts3.example:9000/  # c\n  REGION=r1\xa0\n{keys}"),
         "shell variables": file("export AWS_ENDPOINT_URL='https://s3.example:9000'\nAWS_DEFAULT_REGION=r1\n"
                                 f'export AWS_ACCESS_KEY_ID=id\nexport AWS_SECRET_ACCESS_KEY="{SECRET}"\n'),
         "an only section of any name": file("[mine]\ntype = s3\nsession_token =\n" + plain),

@@ -121,12 +121,14 @@ static int fail_refused(struct call *c, const struct kb_s3_error *e)
 		return kb_store_fail(-EKEYEXPIRED, "the session_token in %s has expired or is wrong; get a new one",
 				     conf->origin);
 	if (CODE_IS(e, "AccessDenied"))
-		return kb_store_fail(-EACCES, "the key in %s lacks the permission s3:%s for bucket %s (%s)", conf->origin,
+		return kb_store_fail(-EACCES, "the key in %s lacks the permission s3:%s for bucket %s (%s)",
+				     conf->origin,
 				     c->token ? "ListBucket" : c->request.method[0] == 'G' ? "GetObject" :
 				     c->request.method[0] == 'P' ? "PutObject" : "DeleteObject", conf->bucket, said);
 	if (r->status / 100 == 3 || !e->code[0])
-		return kb_store_fail(-EPROTO, "%s does not serve bucket %s (%s); check endpoint_url, region and "
-				     "addressing_style", conf->endpoint, conf->bucket, said);
+		return kb_store_fail(-EPROTO,
+				     "%s does not serve bucket %s (%s); check endpoint_url, region and addressing_style",
+				     conf->endpoint, conf->bucket, said);
 	return kb_store_fail(r->status == 403 ? -EACCES : -EIO, "%s refuses the request (%s)", conf->endpoint, said);
 }
 
@@ -160,19 +162,22 @@ static int attempt(struct call *c)
 		return check_response(c);
 	case KB_S3_TOO_LARGE:
 		c->attempts = 0;
-		return kb_store_fail(c->token ? -EPROTO : -EFBIG, "%s has %" PRIu64 " bytes, more than the %zu expected",
-				     c->token ? "a page of the listing" : "the object", c->response.len, c->request.room);
+		return kb_store_fail(c->token ? -EPROTO : -EFBIG,
+				     "%s has %" PRIu64 " bytes, more than the %zu expected",
+				     c->token ? "a page of the listing" : "the object", c->response.len,
+				     c->request.room);
 	case KB_S3_UNREACHABLE:
 		if (!c->s3->reached && c->attempts > FIRST_CONTACT_ATTEMPTS)
 			c->attempts = FIRST_CONTACT_ATTEMPTS;
 		return kb_store_fail(-EHOSTUNREACH, "cannot connect to %s (%s)%s", endpoint, cause,
-				     c->s3->reached ? "" : "; check endpoint_url, also whether it needs http:// or https://");
+				     c->s3->reached ? "" : "; check endpoint_url, also its http:// or https://");
 	case KB_S3_BROKEN:
 		return kb_store_fail(-ECONNRESET, "the connection to %s broke or stalled (%s)", endpoint, cause);
 	case KB_S3_UNTRUSTED:
 		c->attempts = 0;
-		return kb_store_fail(-EKEYREJECTED, "the certificate of %s is not trusted (%s); ca_bundle names the PEM "
-				     "file of a private CA", endpoint, cause);
+		return kb_store_fail(-EKEYREJECTED,
+				     "the certificate of %s is not trusted (%s); ca_bundle names the PEM file of a private CA",
+				     endpoint, cause);
 	default:
 		c->attempts = 0;
 		return kb_store_fail(-EIO, "the request to %s failed (%s)", endpoint, cause);
@@ -291,6 +296,7 @@ static int get_page(struct call *c, const char *prefix, unsigned int keys)
 	int ret;
 
 	c->request.method = "GET";
+	c->request.room = PAGE_BYTES_MAX;
 	c->request.target = target;
 	ret = call(c);
 	free(target);
@@ -328,7 +334,7 @@ static int s3_list(struct kb_store *store, const char *prefix, kb_store_visit vi
 	struct s3 *s3 = (struct s3 *)store;
 	struct listing l = { kb_asprintf("%s%s", s3->conf.prefix, prefix), strlen(s3->conf.prefix), visit, arg };
 	char token[KB_S3_TEXT_SIZE] = "", earlier[KB_S3_TEXT_SIZE] = "";
-	struct call c = { .s3 = s3, .request = { .buf = kb_alloc(PAGE_BYTES_MAX), .room = PAGE_BYTES_MAX }, .token = token };
+	struct call c = { .s3 = s3, .request.buf = kb_alloc(PAGE_BYTES_MAX), .token = token };
 	uint64_t pages = 0;
 	int ret;
 
@@ -364,7 +370,7 @@ static const struct kb_store_ops s3_ops = { s3_put, s3_get, s3_list, s3_remove, 
 static int make_contact(struct s3 *s3)
 {
 	char token[KB_S3_TEXT_SIZE] = "";
-	struct call c = { .s3 = s3, .request = { .buf = kb_alloc(PAGE_BYTES_MAX), .room = PAGE_BYTES_MAX }, .token = token };
+	struct call c = { .s3 = s3, .request.buf = kb_alloc(PAGE_BYTES_MAX), .token = token };
 	int ret = get_page(&c, s3->conf.prefix, 1);
 
 	free(c.request.buf);
@@ -396,7 +402,8 @@ int kb_store_open_s3(const char *url, struct kb_store **store)
 #else
 int kb_store_open_s3(const char *url, struct kb_store **store)
 {
-	(void)url, (void)store;
+	(void)url;
+	(void)store;
 	return kb_fail(ENOSYS, "install the headers of libcurl 7.88 or later, and build kbroker again",
 		       "this kbroker was built without S3");
 }

@@ -41,7 +41,8 @@ static const struct {
 	[KEY_ID] = { { "access_key_id", "access_key" }, { "AWS_ACCESS_KEY_ID" } },
 	[SECRET] = { { "secret_access_key", "secret_key" }, { "AWS_SECRET_ACCESS_KEY" } },
 	[TOKEN] = { { "session_token" }, { "AWS_SESSION_TOKEN" } },
-	[ENDPOINT] = { { "endpoint_url", "endpoint", "endpoint_url_s3" }, { "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL" } },
+	[ENDPOINT] = { { "endpoint_url", "endpoint", "endpoint_url_s3" },
+		       { "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL" } },
 	[REGION] = { { "region", "default_region" }, { "AWS_REGION", "AWS_DEFAULT_REGION" } },
 	[CA_BUNDLE] = { { "ca_bundle" }, { "AWS_CA_BUNDLE" } },
 	[STYLE] = { { "addressing_style" } },
@@ -260,8 +261,9 @@ static int read_file(struct search *s, const char *path, bool own)
 		ret = read_text(s, text, kt_text_decode(text, (size_t)len, 2 * FILE_BYTES_MAX), own, &r);
 	else if (own || (len != -ENOENT && len != -ENOTDIR && len != -EACCES))
 		ret = kb_fail((int)-len, NULL, "cannot read %s: %s", path, strerror((int)-len));
-	if (ret == KB_OK && one.text[SECRET] && S_ISREG(st.st_mode) && st.st_mode & S_IROTH)
-		kb_warn("every user of this machine can read the secret key in %s: change its mode with 'chmod 600'", path);
+	if (ret == KB_OK && one.text[SECRET] && S_ISREG(st.st_mode) && st.st_mode & 0004)
+		kb_warn("every user of this machine can read the secret key in %s: change its mode with 'chmod 600'",
+			path);
 	merge(&s->values, &one);
 	if (len > 0)
 		explicit_bzero(text, (size_t)(len + len / 2));
@@ -308,7 +310,8 @@ static int read_sources(struct search *s, const char *file)
 	if (ret == KB_OK)
 		ret = read_aws_file(s, "AWS_CONFIG_FILE", "config");
 	if (ret == KB_OK && s->profile && !s->profile_found && !s->values.text[SECRET])
-		ret = kb_fail(ENOENT, HINT_CREDENTIALS, "no file has the profile %s, which AWS_PROFILE names", s->profile);
+		ret = kb_fail(ENOENT, HINT_CREDENTIALS, "no file has the profile %s, which AWS_PROFILE names",
+			      s->profile);
 	return ret;
 }
 
@@ -325,8 +328,7 @@ static int read_url(const char *url, struct kb_s3_config *conf)
 	int ret = KB_OK;
 
 	if (strpbrk(rest, "@?"))
-		return kb_usage("the URL of S3 cannot have credentials, since all users can read a command line; "
-				"put them into the file of --s3-config");
+		return kb_usage("a URL cannot have credentials, since all users can read it; use --s3-config");
 	conf->bucket = kb_asprintf("%.*s", (int)len, rest);
 	if (strchr(conf->bucket, ':'))
 		return kb_usage("the URL of S3 is s3://BUCKET/PREFIX; the server belongs in endpoint_url of --s3-config");
@@ -376,8 +378,8 @@ static int take_credentials(struct values *v, struct kb_s3_config *conf)
 		return wrong(v, SECRET, "needs an access_key_id beside it");
 	for (i = KEY_ID; i <= TOKEN; i++)
 		for (at = v->text[i]; at && *at; at++)
-			if (*at < ' ' + (i != SECRET) || *at > '~' || at - v->text[i] >= VALUE_BYTES_MAX)
-				return wrong(v, i, "has a blank or another character that cannot be part of it, or is too long");
+			if (*at < (i == SECRET ? ' ' : '!') || *at > '~' || at - v->text[i] >= VALUE_BYTES_MAX)
+				return wrong(v, i, "is too long, or has a blank or a character beyond ASCII");
 	conf->key_id = kb_strdup(v->text[KEY_ID]);
 	conf->secret = kb_strdup(v->text[SECRET]);
 	conf->token = v->text[TOKEN] ? kb_strdup(v->text[TOKEN]) : NULL;
@@ -480,7 +482,8 @@ static int take_values(struct values *v, struct kb_s3_config *conf)
 	int ret = take_credentials(v, conf);
 
 	conf->region = kb_strdup(v->text[REGION] ? v->text[REGION] : "us-east-1");
-	if (ret == KB_OK && (!conf->region[0] || strlen(conf->region) > 32 || !consists_of(conf->region, NAME_CHARACTERS)))
+	if (ret == KB_OK && (!conf->region[0] || strlen(conf->region) > 32 ||
+			     !consists_of(conf->region, NAME_CHARACTERS)))
 		ret = wrong(v, REGION, "must be a name like eu-central-1");
 	if (ret == KB_OK && v->text[CA_BUNDLE]) {
 		conf->ca_bundle = kb_strdup(v->text[CA_BUNDLE]);

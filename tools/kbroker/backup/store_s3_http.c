@@ -66,7 +66,7 @@ struct kb_s3_http {
 	const struct kb_s3_config *conf;
 	char *signature;
 	pthread_mutex_t lock;
-	CURL *idle[IDLE_MAX];
+	void *idle[IDLE_MAX];
 	size_t idle_count;
 };
 
@@ -214,7 +214,11 @@ static size_t on_write(char *data, size_t size, size_t count, void *arg)
 /* libcurl calls this once a second at least. */
 static int on_progress(void *arg, curl_off_t down_total, curl_off_t down, curl_off_t up_total, curl_off_t up)
 {
-	(void)arg, (void)down_total, (void)down, (void)up_total, (void)up;
+	(void)arg;
+	(void)down_total;
+	(void)down;
+	(void)up_total;
+	(void)up;
 	return kb_interrupted();
 }
 

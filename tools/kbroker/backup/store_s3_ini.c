@@ -80,9 +80,13 @@ static const char *read_section(struct ini *ini, char *text)
 /* Sets the name of ini->line to NULL unless the line has a setting for S3. */
 static const char *read_line(struct ini *ini, char *text)
 {
-	size_t indent = strspn(text, BLANKS);
-	char *sign, *name;
+	char *sign, *name, *at;
+	size_t indent;
 
+	/* Text that was copied from a web page can have no-break spaces. */
+	for (at = text; (at = strstr(at, "\xc2\xa0"));)
+		memset(at, ' ', 2);
+	indent = strspn(text, BLANKS);
 	ini->line.name = NULL;
 	text += indent;
 	if (!*text || *text == '#' || *text == ';')
