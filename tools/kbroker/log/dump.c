@@ -176,6 +176,9 @@ static void dump_records(struct dump *d, const struct kb_seg *seg, const char *t
 	struct kb_rec rec = { .topic = topic, .partition = partition };
 	int ret;
 
+	/* "produce --input json" leaves out the records of other transactions. */
+	if (kb.json && seg->batch.attributes & KBR_BATCH_TRANSACTIONAL && !(seg->batch.attributes & KBR_BATCH_CONTROL))
+		kb_json_bool(&d->js, "committed", kb_committed_has(&d->committed, seg));
 	if (kb.json)
 		kb_json_array(&d->js, "records");
 	ret = kb_walk_start(&d->walk, &seg->batch, seg->data);
@@ -606,7 +609,7 @@ int kb_log_dump(int argc, char **argv)
 		kb_json_array_end(&d.js);
 		kb_json_finish(&d.js);
 	}
-	if (d.committed.open)
+	if (d.committed.open && !kb.json)
 		kb_warn("left out %llu record%s of transactions that have not ended in the log; --uncommitted prints them",
 			(unsigned long long)d.committed.open, d.committed.open == 1 ? "" : "s");
 	kb_committed_release(&d.committed);

@@ -267,6 +267,24 @@ void kb_format_print(const struct kb_format *fmt, const struct kb_rec *rec, FILE
 	}
 }
 
+/* An element of an array has no name that could say so. */
+static void mark_base64_headers(struct kb_json *js, const struct kb_rec *rec)
+{
+	bool any = false;
+	size_t i;
+
+	for (i = 0; i < 2 * rec->headers_count; i++) {
+		if (!rec->headers[i].data || kb_utf8_valid(rec->headers[i].data, rec->headers[i].len))
+			continue;
+		if (!any)
+			kb_json_array(js, "headers_in_base64");
+		any = true;
+		kb_json_u64(js, NULL, i);
+	}
+	if (any)
+		kb_json_array_end(js);
+}
+
 /**
  * kb_rec_json() - one record as a JSON object, with kcat's names
  * @js: document
@@ -288,6 +306,7 @@ void kb_rec_json(struct kb_json *js, const struct kb_rec *rec)
 		for (i = 0; i < 2 * rec->headers_count; i++)
 			kb_json_bytes(js, NULL, rec->headers[i].data, rec->headers[i].len);
 		kb_json_array_end(js);
+		mark_base64_headers(js, rec);
 	}
 	kb_json_bytes(js, "key", rec->key.data, rec->key.len);
 	kb_json_bytes(js, "payload", rec->value.data, rec->value.len);
