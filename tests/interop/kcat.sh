@@ -48,6 +48,12 @@ if here; then
 	check_equal "what the command produced, kcat consumes" "$(consume -t "r$u" -o -1 -f '%T %k|%K %s %h\n')" "1700000000123 |-1 timed h=x"
 	echo "from the shell" >/dev/kbroker/r$u/0
 	check_equal "echo is a producer" "$(consume -t "r$u" -o -1 -f '%s')" "from the shell"
+	printf 'k\376:v\0\377"\303\251\n' | timeout 60 "${K[@]}" -P -t "r$u" -p 0 -K : -H $'b=\200' -H null
+	topic "j$u" 1
+	consume -t "r$u" -o beginning -J | kbroker produce "j$u" --input json
+	check_equal "the command reads kcat's JSON, binary data included" \
+		"$(consume -t "j$u" -o beginning -f '%T %K %k %S %s %h\n' | od -c)" \
+		"$(consume -t "r$u" -o beginning -f '%T %K %k %S %s %h\n' | od -c)"
 fi
 
 # --- where to start --------------------------------------------------------------

@@ -21,14 +21,14 @@
 #include <unistd.h>
 
 #include "kbroker.h"
-#include "objects.h"
-#include "records/device.h"
-#include "records/input.h"
+#include "records/json_record.h"
+#include "records/produce.h"
 #include "records/producer_opts.h"
 #include "records/record.h"
 #include "records/transaction.h"
 
 static const struct kb_opt produce_opts[] = {
+	{ "input", 0, "text|json", "json: read records as 'consume --json' and 'kcat -J' print them" },
 	{ "key-separator", 'K', "TEXT", "text between key and value; without this option records have no keys" },
 	{ "key", 'k', "KEY", "use this key for all records" },
 	{ "delimiter", 'D', "TEXT", "text that ends a record (default: \\n)" },
@@ -45,74 +45,6 @@ static const struct kb_opt produce_opts[] = {
 	{ 0 }
 };
 
-/**
- * struct range - the records of one partition
- * @records: records acknowledged
- * @first: offset of the first
- * @last: offset of the last
- */
-struct range {
-	uint64_t records;
-	int64_t first;
-	int64_t last;
-};
-
-/**
- * struct produce - the state of the command
- * @dev: the topic
- * @producer: libkbroker's
- * @transaction: descriptor of --transaction, or -1
- * @aborted: that transaction was aborted
- * @joined: it is part of a "transaction run"
- * @info: the topic's properties
- * @in: input being read
- * @key_sep: --key-separator, unescaped; NULL none
- * @key_sep_len: its length
- * @delim: --delimiter, unescaped
- * @delim_len: its length
- * @message: template of every record
- * @headers: encoded headers of @message
- * @null: --null
- * @tee: --tee
- * @left: records still to be read (--count)
- * @accepted: records passed to the library
- * @bytes: bytes of their keys and values
- * @input_size: size of the input in bytes, 0 unless all of it is regular files
- * @input_done: bytes read
- * @safe: records acknowledged
- * @failed: records that failed
- * @error: errno of the first one that failed
- * @error_partition: its partition
- * @ranges: by partition; the producer's thread writes them
- */
-struct produce {
-	struct kb_topic_dev dev;
-	struct kbroker_producer *producer;
-	int transaction;
-	bool aborted;
-	bool joined;
-	struct kbroker_info info;
-	struct kb_input in;
-	char *key_sep;
-	size_t key_sep_len;
-	char *delim;
-	size_t delim_len;
-	struct kbroker_message message;
-	char *headers;
-	bool null;
-	bool tee;
-	int64_t left;
-	uint64_t accepted;
-	uint64_t bytes;
-	uint64_t input_size;
-	uint64_t input_done;
-	atomic_uint_fast64_t safe;
-	atomic_uint_fast64_t failed;
-	atomic_int error;
-	atomic_int error_partition;
-	struct range *ranges;
-};
-
 /* called by the producer's thread for each record */
 static void delivered(void *arg, const struct kbroker_delivery *d)
 {
@@ -122,8 +54,10 @@ static void delivered(void *arg, const struct kbroker_delivery *d)
 
 	if (d->error) {
 		atomic_fetch_add_explicit(&p->failed, 1, memory_order_relaxed);
-		if (atomic_compare_exchange_strong(&p->error, &none, -d->error))
+		if (atomic_compare_exchange_strong(&p->error, &none, -d->error)) {
 			atomic_store(&p->error_partition, d->partition);
+			atomic_store(&p->error_line, (uintptr_t)d->opaque);
+		}
 		return;
 	}
 	atomic_fetch_add_explicit(&p->safe, 1, memory_order_relaxed);
@@ -173,6 +107,7 @@ static int read_options(struct produce *p)
 	int ret;
 
 	p->message = (struct kbroker_message)KBROKER_MESSAGE_INIT;
+	p->json = kb_opt_has("input") && !strcmp(kb_opt_get("input"), "json");
 	p->null = kb_opt_has("null");
 	p->tee = kb_opt_has("tee");
 	p->left = INT64_MAX;
@@ -185,6 +120,8 @@ static int read_options(struct produce *p)
 		ret = kb_usage("--key-separator must not be empty");
 	if (ret == KB_OK && sep && key)
 		ret = kb_usage("--key and --key-separator cannot be used together");
+	if (ret == KB_OK && p->json && (sep || delim))
+		ret = kb_usage("--input json and %s cannot be used together", sep ? "--key-separator" : "--delimiter");
 	if (ret == KB_OK && p->tee && kb.json)
 		ret = kb_usage("--tee and --json cannot be used together: both write to standard output");
 	if (ret == KB_OK)
@@ -269,6 +206,21 @@ static int open_transaction(struct produce *p)
 	return p->transaction < 0 ? kb_transaction_refused(-p->transaction, timeout_ms) : KB_OK;
 }
 
+/* Of the topic's two limits for timestamps, is it the one for the past that has refused records? */
+static bool is_too_old(const struct produce *p)
+{
+	int64_t now = kb_now_ms();
+	char *after;
+	bool old;
+
+	if (p->newest < 0)
+		return p->message.timestamp >= 0 && p->message.timestamp < now;
+	after = kb_produce_config(p, "message.timestamp.after.max.ms");
+	old = p->newest - now <= (after ? atoll(after) : 0);
+	free(after);
+	return old;
+}
+
 /* why records were refused, and the topic's config that sets the limit, if there is one */
 static const char *why_failed(const struct produce *p, int err, const char **config)
 {
@@ -297,7 +249,7 @@ static const char *why_failed(const struct produce *p, int err, const char **con
 	case EINVAL:
 		return "the topic does not accept such records";
 	case ETIME:
-		if (p->message.timestamp >= 0 && p->message.timestamp < kb_now_ms()) {
+		if (is_too_old(p)) {
 			*config = "message.timestamp.before.max.ms";
 			return "their timestamp is older than the topic allows";
 		}
@@ -312,7 +264,7 @@ static int report_failed(const struct produce *p, const char *done)
 {
 	const char *config, *why = why_failed(p, p->error, &config);
 	char *hint = NULL, *value = NULL, *limit = kb_strdup("");
-	struct kb_nl nl;
+	char line[40] = "";
 	int ret;
 
 	if (p->error == ENOSPC)
@@ -320,12 +272,12 @@ static int report_failed(const struct produce *p, const char *done)
 	else if (!config && kb_errno_hint(p->error))
 		hint = kb_strdup(kb_errno_hint(p->error));
 	if (config)
-		hint = kb_asprintf("'kbroker topic alter %s --config %s=VALUE' changes the limit", p->dev.topic,
-				   config);
-	if (config && !kb_nl_connect(&nl)) {
-		value = kb_config_value(&nl, p->dev.topic, config);
-		kb_nl_close(&nl);
-	}
+		hint = kb_asprintf("'kbroker topic alter %s --config %s=VALUE' changes the limit%s", p->dev.topic,
+				   config, p->error == ETIME && p->newest >= 0 ? "; or use '--timestamp now'" : "");
+	if (config)
+		value = kb_produce_config(p, config);
+	if (p->error_line)
+		snprintf(line, sizeof(line), " (line %" PRIuPTR ")", (uintptr_t)p->error_line);
 	if (value) {
 		free(limit);
 		limit = kb_asprintf(" (%s=%s)", config, value);
@@ -334,8 +286,9 @@ static int report_failed(const struct produce *p, const char *done)
 		ret = kb_fail(p->error, hint, "no record was produced to topic %s: %s%s", p->dev.topic, why, limit);
 	else
 		ret = kb_fail(p->error, hint, "%" PRIu64
-		      " records were not produced to topic %s, the first in partition %d: %s%s; %" PRIu64
-		      " earlier records were %s", (uint64_t)p->failed, p->dev.topic, p->error_partition, why, limit,
+		      " records were not produced to topic %s, the first in partition %d%s: %s%s; %" PRIu64
+		      " earlier records were %s", (uint64_t)p->failed, p->dev.topic, p->error_partition, line, why,
+		      limit,
 		      (uint64_t)p->safe, done);
 	free(limit);
 	free(value);
@@ -343,25 +296,14 @@ static int report_failed(const struct produce *p, const char *done)
 	return ret;
 }
 
-static int too_long(const struct produce *p, const char *what)
-{
-	char *hint = kb_asprintf("'kbroker topic alter %s --config max.message.bytes=N' raises the limit",
-				 p->dev.topic);
-
-	kb_fail(EMSGSIZE, hint, "record %" PRIu64 "%s is too large for topic %s (max.message.bytes=%" PRIu64
-		"); it and the rest of the input were not produced", p->accepted + 1, what, p->dev.topic,
-		(uint64_t)p->info.batch_bytes_max);
-	free(hint);
-	return KB_REFUSED;
-}
-
 /* pass one record to the library; KB_OK or KB_REFUSED (reported) */
 static int send_record(struct produce *p, const char *text, size_t len)
 {
 	struct kbroker_message m = p->message;
 	const char *sep = NULL;
-	int ret;
 
+	if (!p->accepted && !kb_opt_has("input") && kb_looks_like_dump(text, len))
+		kb_remark("this dump is stored as text; --input json restores its records, --input text hides this");
 	m.value = text;
 	m.value_len = len;
 	if (p->key_sep)
@@ -376,27 +318,7 @@ static int send_record(struct produce *p, const char *text, size_t len)
 	}
 	if (p->null && !m.value_len)
 		m.value = NULL;
-	ret = kbroker_producer_send(p->producer, &m, NULL);
-	if (ret == -EMSGSIZE)
-		return too_long(p, "");
-	if (ret)
-		return kb_fail_errno(-ret, "cannot produce record %" PRIu64, p->accepted + 1);
-	p->accepted++;
-	p->bytes += m.key_len + m.value_len;
-	p->left--;
-	if (p->tee && (fwrite_unlocked(text, 1, len, stdout) != len ||
-		       fwrite_unlocked(p->delim, 1, p->delim_len, stdout) != p->delim_len))
-		return kb_out_check();
-	return KB_OK;
-}
-
-static void show_progress(struct produce *p, struct kb_progress *pr)
-{
-	char size[16];
-
-	kb_progress_update(pr, p->input_size ? p->input_done : 0, p->input_size,
-			   "%" PRIu64 " records, %s, %" PRIu64 " acknowledged", p->accepted,
-			   kb_human_bytes(p->bytes, size), (uint64_t)atomic_load(&p->safe));
+	return kb_produce_send(p, &m, 0, text, len);
 }
 
 /* all records of one open file; also KB_OK when a signal or a failed write ends it */
@@ -407,6 +329,8 @@ static int send_file(struct produce *p, int fd, const char *name, size_t delim_l
 	int ret = KB_OK;
 	size_t len;
 
+	if (p->json)
+		return kb_produce_json(p, fd, name, pr);
 	kb_input_init(&p->in, fd, p->delim, delim_len, p->info.batch_bytes_max);
 	while (p->left > 0 && !atomic_load_explicit(&p->error, memory_order_relaxed)) {
 		got = kb_input_next(&p->in, -1, &text, &len);
@@ -415,7 +339,7 @@ static int send_file(struct produce *p, int fd, const char *name, size_t delim_l
 		if (got == KB_INPUT_ERROR)
 			ret = kb_fail(p->in.error, NULL, "cannot read %s: %s", name, strerror(p->in.error));
 		else if (got == KB_INPUT_TOO_LONG)
-			ret = too_long(p, delim_len ? " of the input" : "");
+			ret = kb_produce_too_long(p, delim_len ? " of the input" : "");
 		else if (got == KB_INPUT_RECORD)
 			ret = send_record(p, text, len);
 		if (got != KB_INPUT_RECORD || ret != KB_OK)
@@ -423,7 +347,7 @@ static int send_file(struct produce *p, int fd, const char *name, size_t delim_l
 		p->input_done += p->in.taken;
 		/* reading the clock costs as much as a record, so not for each one */
 		if (!(p->accepted & 255) && pr->on)
-			show_progress(p, pr);
+			kb_produce_progress(p, pr);
 		if (kb_interrupted())
 			break;
 	}
@@ -478,7 +402,7 @@ static int send_all(struct produce *p, int files, char **paths)
 		ret = send_named_file(p, paths[i], &pr);
 	/* wait for the acknowledgments, in steps that show progress */
 	while (p->producer && kbroker_producer_flush(p->producer, 200) == -ETIMEDOUT)
-		show_progress(p, &pr);
+		kb_produce_progress(p, &pr);
 	kb_progress_end(&pr);
 	return ret;
 }
@@ -567,7 +491,7 @@ static int report(const struct produce *p, int ret, int64_t ms)
 static int cmd_produce(int argc, char **argv)
 {
 	int64_t began = kb_mono_ms();
-	struct produce p = { .transaction = -1 };
+	struct produce p = { .transaction = -1, .oldest = INT64_MAX, .newest = -1 };
 	int ret, closed;
 
 	ret = read_options(&p);
@@ -590,6 +514,7 @@ static int cmd_produce(int argc, char **argv)
 	p.producer = NULL;
 	if (closed && !p.error && ret == KB_OK)
 		ret = kb_fail_errno(-closed, "the last records may not have been stored");
+	kb_produce_warn_expired(&p);
 	ret = report(&p, ret, kb_mono_ms() - began);
 	if (kb_out_check() != KB_OK)
 		ret = KB_REFUSED;

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* Reading records from JSON: the reverse of kb_rec_json(), which also takes what "kcat -J" prints. */
+#ifndef KBROKER_TOOL_JSON_RECORD_H
+#define KBROKER_TOOL_JSON_RECORD_H
+
+#include "records/json_split.h"
+#include "records/record.h"
+
+/* The timestamp of a record that names none */
+#define KB_JSON_NO_TIME INT64_MIN
+
+/**
+ * struct kb_json_reader - a stream of records
+ * @split: takes its bytes, and says where it is wrong
+ * @take: called with each record and its text, which are valid during the call; false ends the stream.
+ *	Only the partition (-1 without one), timestamp, key, value and headers are set
+ * @arg: its first argument
+ * @left_out: records of a dump that were not passed on, since their transactions were not committed
+ * @batch: what the records of the current batch of a dump are
+ * @why: room for the cause in @split
+ * @bytes: the bytes of the current record
+ * @used: how many
+ */
+struct kb_json_reader {
+	struct kb_split split;
+	bool (*take)(void *arg, const struct kb_rec *rec, const char *text, size_t len);
+	void *arg;
+	uint64_t left_out;
+	enum { KB_BATCH_DATA, KB_BATCH_MARKER, KB_BATCH_UNCOMMITTED } batch;
+	char why[320];
+	char *bytes;
+	size_t used;
+};
+
+/** kb_json_reader_init() - begin a stream whose objects have at most @max bytes; end it with kb_split_release() */
+void kb_json_reader_init(struct kb_json_reader *r, size_t max,
+			 bool (*take)(void *arg, const struct kb_rec *rec, const char *text, size_t len), void *arg);
+
+/** kb_looks_like_dump() - does @text begin like a line of "consume --json" or "kcat -J"? */
+bool kb_looks_like_dump(const char *text, size_t len);
+
+#endif /* KBROKER_TOOL_JSON_RECORD_H */

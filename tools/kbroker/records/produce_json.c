@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* "kbroker produce --input json": the options replace what a record says, but their headers are added. */
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "records/json_record.h"
+#include "records/produce.h"
+
+#define READ_BYTES	(64u << 10)
+/* JSON needs up to six bytes for one of a record, and some for the names of its members. */
+#define LINE_BYTES_MAX(batch_bytes) (6 * (size_t)(batch_bytes) + 4096)
+
+/**
+ * struct source - one file of JSON
+ * @p: the command
+ * @reader: its parser
+ * @name: its name
+ * @where: the start of messages about the current line
+ * @keep_key: no option replaces the keys
+ * @keep_partition: no option chooses the partitions
+ * @headers: those of the current record, encoded
+ * @status: KB_REFUSED after an error that was reported
+ */
+struct source {
+	struct produce *p;
+	struct kb_json_reader reader;
+	const char *name;
+	char *where;
+	bool keep_key;
+	bool keep_partition;
+	char *headers;
+	int status;
+};
+
+/* Each error while the file is read begins with its line. */
+static void blame_line(void *arg, const char *text)
+{
+	struct source *s = arg;
+
+	(void)text;
+	free(s->where);
+	s->where = kb_asprintf("%s, line %" PRIu64 ": ", s->name, s->reader.split.line);
+	kb.where = s->where;
+}
+
+static bool encode_headers(struct source *s, const struct kb_rec *rec, struct kbroker_message *m)
+{
+	const struct kb_bytes *part, *end = rec->headers + 2 * rec->headers_count;
+	size_t room = m->headers_len, len = 0;
+	ssize_t n;
+
+	/* A length takes five bytes at most. */
+	for (part = rec->headers; part < end; part++)
+		room += part->len + 5;
+	s->headers = kb_realloc(s->headers, room);
+	for (part = rec->headers; part < end; part += 2) {
+		const struct kbroker_message_header header = { part[0].data, part[0].len, part[1].data, part[1].len };
+
+		n = kbroker_header_encode(s->headers + len, room - len, &header);
+		if (n < 0)
+			return false;
+		len += (size_t)n;
+	}
+	if (m->headers_len)
+		memcpy(s->headers + len, m->headers, m->headers_len);
+	m->headers = s->headers;
+	m->headers_len += len;
+	m->headers_count += (uint32_t)rec->headers_count;
+	return true;
+}
+
+/* The remainder keeps the records of a partition, and so those of a key, together and in order. */
+static int32_t fit_partition(struct produce *p, int32_t partition)
+{
+	if ((uint32_t)partition >= p->info.partitions && !p->wrapped) {
+		p->wrapped = true;
+		kb_warn("topic %s has no partition %" PRId32 ": its records go to partition %" PRIu32
+			", and so on; --partitioner murmur2 places records by their keys",
+			p->dev.topic, partition, (uint32_t)partition % p->info.partitions);
+	}
+	return (int32_t)((uint32_t)partition % p->info.partitions);
+}
+
+static bool take(void *arg, const struct kb_rec *rec, const char *text, size_t len)
+{
+	struct source *s = arg;
+	struct produce *p = s->p;
+	struct kbroker_message m = p->message;
+
+	if (s->keep_key && (rec->key.len || !p->null)) {
+		m.key = rec->key.data;
+		m.key_len = rec->key.len;
+	}
+	m.value = rec->value.len || !p->null ? rec->value.data : NULL;
+	m.value_len = rec->value.len;
+	if (s->keep_partition && rec->partition >= 0)
+		m.partition = fit_partition(p, rec->partition);
+	if (m.timestamp == KBROKER_TIME_NOW && rec->timestamp != KB_JSON_NO_TIME) {
+		m.timestamp = rec->timestamp;
+		if (m.timestamp >= 0 && m.timestamp < p->oldest)
+			p->oldest = m.timestamp;
+		if (m.timestamp > p->newest)
+			p->newest = m.timestamp;
+	}
+	if (rec->headers_count && !encode_headers(s, rec, &m))
+		s->status = kb_produce_too_long(p, "");
+	else
+		s->status = kb_produce_send(p, &m, (uintptr_t)s->reader.split.line, text, len);
+	return s->status == KB_OK && p->left > 0;
+}
+
+/* Return: 0 also if the parser, a signal or a failed write has ended it; or the errno of a failed read */
+static int read_all(struct source *s, int fd, char *buf, struct kb_progress *pr)
+{
+	struct pollfd pfd = { .fd = fd, .events = POLLIN };
+	struct produce *p = s->p;
+	ssize_t n;
+
+	while (p->left > 0 && !p->error && !kb_interrupted()) {
+		n = kb_poll(&pfd, 1, -1) < 0 ? -1 : read(fd, buf, READ_BYTES);
+		if (n < 0 && (errno == EINTR || errno == EAGAIN))
+			continue;
+		if (n < 0)
+			return errno;
+		if (!n)
+			kb_split_end(&s->reader.split);
+		if (!n || !kb_split_feed(&s->reader.split, buf, (size_t)n))
+			break;
+		p->input_done += (uint64_t)n;
+		if (pr->on)
+			kb_produce_progress(p, pr);
+	}
+	return 0;
+}
+
+/** kb_produce_json() - produce the records of one open file; also KB_OK when a signal or a failed write ends it */
+int kb_produce_json(struct produce *p, int fd, const char *name, struct kb_progress *pr)
+{
+	struct source s = {
+		.p = p, .name = name, .keep_key = !kb_opt_has("key"),
+		.keep_partition = !kb_opt_has("partition") && !kb_opt_has("partitioner"),
+	};
+	const struct kb_split *split = &s.reader.split;
+	char *buf = kb_alloc(READ_BYTES);
+	int err;
+
+	kb_json_reader_init(&s.reader, LINE_BYTES_MAX(p->info.batch_bytes_max), take, &s);
+	kb.blame = blame_line;
+	kb.blame_arg = &s;
+	err = read_all(&s, fd, buf, pr);
+	if (split->too_long)
+		s.status = kb_produce_too_long(p, "");
+	else if (split->why)
+		s.status = kb_fail(EINVAL, NULL, "%s", split->why);
+	kb.blame = NULL;
+	kb.where = NULL;
+	if (err)
+		s.status = kb_fail(err, NULL, "cannot read %s: %s", name, strerror(err));
+	if (s.reader.left_out)
+		kb_remark("left out %" PRIu64 " records of %s whose transactions were not committed", s.reader.left_out,
+			  name);
+	kb_split_release(&s.reader.split);
+	free(s.headers);
+	free(s.where);
+	free(buf);
+	return s.status;
+}
+
+static bool config_has(const struct produce *p, const char *name, const char *word)
+{
+	char *value = kb_produce_config(p, name);
+	bool has = value && strstr(value, word);
+
+	free(value);
+	return has;
+}
+
+/** kb_produce_warn_expired() - warn if JSON has brought records that are past the topic's retention */
+void kb_produce_warn_expired(const struct produce *p)
+{
+	char *retention = p->safe && p->newest >= 0 ? kb_produce_config(p, "retention.ms") : NULL;
+	int64_t ms = retention ? atoll(retention) : -1;
+	char time[40];
+
+	free(retention);
+	if (ms >= 0 && kb_now_ms() - p->oldest > ms && config_has(p, "cleanup.policy", "delete") &&
+	    config_has(p, "message.timestamp.type", "CreateTime"))
+		kb_warn("records from %s are older than the retention.ms of topic %s, and may be deleted within minutes; raise it, or use '--timestamp now'",
+			kb_human_time(p->oldest, time), p->dev.topic);
+}
