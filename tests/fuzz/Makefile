@@ -17,7 +17,9 @@ PLAIN	:= header records validate unpack clean reader proto group fetched devgrou
 	acl regex share
 # The parsers of these are in sources of the module beyond the codec
 MODULE	:= users entries mapping
-TARGETS	:= $(PLAIN) $(MODULE) tlsconf
+# The parsers of these are in the command, and their first inputs in corpus/
+COMMAND	:= json s3xml s3ini
+TARGETS	:= $(PLAIN) $(MODULE) $(COMMAND) tlsconf
 
 FUZZ_CFLAGS := -O1 -g -std=gnu11 -D_GNU_SOURCE -Wall -Wextra -Wno-sign-compare \
 	-Wno-missing-field-initializers -Werror -fno-omit-frame-pointer -MMD -MP \
@@ -39,6 +41,9 @@ REPLACED := $(addprefix $(BUILD)/replaced/,auth/audit.h auth/quota.h broker/brok
 	$(patsubst %,linux/%.h,cred init_task mm mutex random rbtree rwsem spinlock uio user_namespace))
 MODULE_ALL := $(MODULE_OBJECTS) $(MODULE:%=$(BUILD)/tests/fuzz/module/%.o)
 DAEMON_ALL := $(BUILD)/tools/kbrokerd/conf.o $(BUILD)/tests/fuzz/daemon/tlsconf.o
+COMMAND_OBJECTS := $(patsubst %,$(BUILD)/tools/%.o,tlsd/text $(addprefix kbroker/,error json properties records/format \
+	records/json_record records/json_split backup/store_s3_ini backup/store_s3_xml) lib/error)
+COMMAND_ALL := $(COMMAND_OBJECTS) $(COMMAND:%=$(BUILD)/tests/fuzz/command/%.o)
 
 all: $(TARGETS:%=$(BUILD)/%) $(BUILD)/corpus
 
@@ -54,6 +59,8 @@ fuzz:
 $(PLAIN:%=$(BUILD)/%): $(BUILD)/%: $(BUILD)/tests/fuzz/%.o
 $(MODULE:%=$(BUILD)/%): $(BUILD)/%: $(BUILD)/tests/fuzz/module/%.o $(MODULE_OBJECTS) $(BUILD)/kmod/base/base64.o
 $(BUILD)/tlsconf: $(DAEMON_ALL) $(BUILD)/kmod/base/base64.o
+$(COMMAND:%=$(BUILD)/%): $(BUILD)/%: $(BUILD)/tests/fuzz/command/%.o $(BUILD)/command.a
+$(COMMAND:%=$(BUILD)/%): FUZZ_LIBS += $(BUILD)/command.a $(shell $(PKG_CONFIG) --libs jansson nettle)
 $(TARGETS:%=$(BUILD)/%): $(OBJECTS)
 	@$(CLANG) -fsanitize=fuzzer,address,undefined -o $@ $^ $(FUZZ_LIBS)
 
@@ -61,13 +68,19 @@ $(MODULE_ALL): FUZZ_CFLAGS := -I$(BUILD)/replaced $(FUZZ_CFLAGS) -include $(TOP)
 	-Wno-unused-parameter -Wno-c2x-extensions -Wno-pointer-sign
 $(MODULE_ALL): | $(REPLACED)
 $(DAEMON_ALL): FUZZ_CFLAGS += -I$(TOP)/tools -Wno-unused-parameter
+$(COMMAND_ALL): FUZZ_CFLAGS += -I$(TOP)/tools/kbroker -I$(TOP)/tools -Wno-unused-parameter
+
+$(BUILD)/command.a: $(COMMAND_OBJECTS)
+	@rm -f $@
+	@$(AR) qcs $@ $^
 
 $(REPLACED):
 	@mkdir -p $(dir $@)
 	@touch $@
 
-$(BUILD)/corpus: $(BUILD)/gen-corpus
+$(BUILD)/corpus: $(BUILD)/gen-corpus $(wildcard $(TOP)/tests/fuzz/corpus/*/*)
 	@$< $@
+	@cp -r $(TOP)/tests/fuzz/corpus/. $@
 	@touch $@
 
 $(BUILD)/gen-corpus: $(BUILD)/tests/fuzz/gen/corpus.o $(addprefix $(BUILD)/,tests/unit/message.o \
@@ -82,4 +95,4 @@ clean:
 	rm -rf $(BUILD)
 
 .PHONY: all list check fuzz clean
--include $(OBJECTS:.o=.d) $(PLAIN:%=$(BUILD)/tests/fuzz/%.d) $(MODULE_ALL:.o=.d) $(DAEMON_ALL:.o=.d)
+-include $(OBJECTS:.o=.d) $(PLAIN:%=$(BUILD)/tests/fuzz/%.d) $(MODULE_ALL:.o=.d) $(DAEMON_ALL:.o=.d) $(COMMAND_ALL:.o=.d)

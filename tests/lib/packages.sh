@@ -30,7 +30,7 @@ packages_for()
 	debootstrap) echo debootstrap debian-archive-keyring util-linux ;;
 	deb)        echo build-essential debhelper dh-dkms dpkg-dev lintian python3-docutils ;;
 	fuzz)       echo clang libclang-rt-dev llvm make libc6-dev 'pkgconf|pkg-config' libzstd-dev liblz4-dev zlib1g-dev libpcre2-dev
-		    echo libuv1-dev libgnutls28-dev libsnappy-dev ;;
+		    echo libuv1-dev libgnutls28-dev libsnappy-dev libjansson-dev nettle-dev ;;
 	checks)     echo sparse perl shellcheck flake8 mypy python3-typeshed python3 python3-yaml python3-jsonschema xz-utils ;;
 	selftests)  echo dmsetup python3 python3-prometheus-client logrotate procps util-linux strace xfsprogs btrfs-progs ;;
 	docs)       echo python3-sphinx man-db ;;	# with docutils

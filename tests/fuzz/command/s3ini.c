@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* The files with the settings of S3. No value can add a line to a request, and a refusal has its line. */
+#include <string.h>
+
+#include "backup/store_s3_text.h"
+#include "tests/fuzz/fuzz.h"
+#include "tlsd/text.h"
+
+static void visit(void *arg, const struct kb_ini_line *line)
+{
+	unsigned int *last = arg;
+
+	FUZZ_HOLDS(line->number > *last && *line->value);
+	FUZZ_HOLDS(!strpbrk(line->value, "\r\n") && !strpbrk(line->name, "\r\n=") && !strpbrk(line->section, "\r\n]"));
+	*last = line->number;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	unsigned int last = 0, bad_line = 0;
+	char *text = malloc(2 * size + 1);
+
+	memcpy(text, data, size);
+	size = kt_text_decode(text, size, 2 * size + 1);
+	text = realloc(text, size + 1);
+	if (kb_s3_ini_parse(text, size, visit, &last, &bad_line))
+		FUZZ_HOLDS(bad_line > last);
+	free(text);
+	return 0;
+}
