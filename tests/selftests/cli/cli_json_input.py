@@ -49,8 +49,9 @@ def round_trip():
     source = topic("source", 3)
     for path in source:
         fd = open_(path, os.O_WRONLY, RECORD)
-        os.write(fd, b"".join(record(some(), some(), [(some(False), some()) for _ in range(rng.randrange(4))],
-                                     timestamp=NOW - rng.randrange(10 ** 6)) for _ in range(60)))
+        for _ in range(60):
+            os.write(fd, record(some(), some(), [(some(False), some()) for _ in range(rng.randrange(4))],
+                                timestamp=NOW - rng.randrange(10 ** 6)))
         os.close(fd)
     wanted = [stored(path) for path in source]
     dump = kbroker("consume", "source", "--from-beginning", "--exit", "--json").encode()

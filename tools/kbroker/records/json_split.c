@@ -235,8 +235,7 @@ bool kb_split_end(struct kb_split *s)
 		wrong(s, "the input ends within the object that begins here");
 	} else if (s->nesting || (s->detected && s->held_len)) {
 		s->line = s->lines + 1;
-		wrong(s,
-		      s->nesting ? "the input ends before its array is closed" : "its UTF-16 is cut short");
+		wrong(s, s->nesting ? "the input ends before its array is closed" : "UTF-16 is cut short");
 	}
 	return !s->stopped;
 }
