@@ -53,6 +53,7 @@ packages_for()
 	kafka)      # whoever has Java and Maven from elsewhere keeps them
 		    command -v javac >/dev/null || echo default-jdk-headless
 		    command -v mvn >/dev/null || echo maven ;;
+	mirrormaker) packages_for kafka ;;
 	apps)       packages_for kafka
 		    [ -n "$(ls /usr/lib/postgresql/*/bin/initdb 2>/dev/null)" ] || echo postgresql
 		    echo python3-confluent-kafka python3-pip ;;

@@ -19,6 +19,7 @@
 #	instructions	count those of the main paths
 #	checks		static checks
 #	kafka		run classes of Apache Kafka
+#	mirrormaker	run MirrorMaker 2
 #	apps		run programs beside Kafka, such as Kafka Connect
 #	s3		run a server of S3
 #	web		click through the page of "kbroker web" in a browser
@@ -45,7 +46,7 @@ expand()
 	deb)   echo tools daemon deb ;;
 	demo)  echo "build-$kernel tools daemon vm-$kernel" ;;
 	selftest) echo "build-$kernel tools vm-$kernel selftests" ;;
-	bench) echo "build-$kernel tools daemon vm-$kernel source-7.3 kafka nats" ;;
+	bench) echo "build-$kernel tools daemon vm-$kernel source-7.3 kafka mirrormaker kcat nats" ;;
 	bench-counts) echo "build-$kernel tools vm-$kernel uml bench-counts" ;;
 	races) echo source-7.3 tools daemon vm-6.12 selftests interop ;;
 	fuzz-kernel) echo source-7.3 tools fuzz conversations ;;
@@ -56,7 +57,7 @@ expand()
 		echo tools uml unit instructions daemon checks litmus selftests docs interop s3
 		;;
 	release) echo "$(expand check) build-7.3 vm-7.3 source-7.3 debootstrap fuzz kafkajs kafka model" ;;
-	all)   echo "$(expand release) apps foreign librdkafka bench-counts nats web containers" ;;
+	all)   echo "$(expand release) apps foreign librdkafka bench-counts mirrormaker nats web containers" ;;
 	*)     echo "$1" ;;
 	esac
 }
@@ -301,6 +302,7 @@ fetch()
 	nats) fetch_nats ;;
 	s3) fetch_rclone ;;
 	containers) fetch_containers ;;
+	mirrormaker) fetch_jars "$KB_CACHE/mirrormaker" "$KB_TOP/tests/bench/seconds/pom.xml" ;;
 	librdkafka) build_librdkafka ;;
 	esac
 }

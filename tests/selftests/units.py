@@ -109,6 +109,25 @@ def worker():
          f"systemctl stop kbroker-work@packers && grep yes {HOME}/finished && ! systemctl is-failed kbroker-work@packers")
 
 
+def mirror():
+    if not shutil.which("kbroker-mirror"):
+        return
+    shutil.copy(shutil.which("kbroker-mirror"), HOME)
+    unit("kbroker-mirror@", re.sub("@SBINDIR@|@CONFDIR@", HOME, read(f"{TOP}/tools/systemd/kbroker-mirror@.service")))
+    far = "kbroker --netns far --broker far"
+    step("kbroker-mirror@.service copies a topic and a group's offset",
+         "ip netns add far && ip link add near type veth peer name eth0 netns far && ip addr add 10.98.0.2/24 dev near && "
+         "ip link set near up && ip -n far addr add 10.98.0.1/24 dev eth0 && ip -n far link set eth0 up && "
+         f"mkdir {HOME}/far && kbroker --netns far broker start --name far --dir {HOME}/far --listener 10.98.0.1:9092 && "
+         f"{far} topic create copied && echo one >/dev/far/copied/0 && {far} group reset-offsets copiers --topic copied --to-latest && "
+         "kbroker mirror --from 10.98.0.1 --name far --save && systemctl start kbroker-mirror@far && "
+         "timeout 120 sh -c 'until kbroker group describe copiers | grep -P \"copied\\t0\\t1\"; do sleep 0.5; done'")
+    step("it goes on after a restart of the broker", "systemctl restart kbroker && echo two >/dev/far/copied/0 && "
+         "timeout 120 grep -m 1 two /dev/kbroker/copied/0 && [ $(systemctl show -P NRestarts kbroker-mirror@far) = 0 ]")
+    step("it stops", "systemctl stop kbroker-mirror@far && ! systemctl is-failed kbroker-mirror@far && kbroker mirror delete far")
+    inside(f"systemctl stop kbroker-mirror@far; {far} broker stop; ip link del near; ip netns del far")
+
+
 def hardened():
     unit("app", "[Service]\nType=oneshot\nPrivateDevices=yes\nExecStart=/bin/echo from a service\n" +
          block("StandardError=inherit") + re.sub("BindPaths.*", "", block("DeviceAllow")))
@@ -150,6 +169,7 @@ def main():
             init = int(read(f"/proc/{outer.pid}/task/{outer.pid}/children"))
             node()
             worker()
+            mirror()
             hardened()
             step("all stop", "systemctl stop kbroker kbrokerd kbroker-tlsd && ! systemctl is-failed kbroker kbrokerd kbroker-tlsd")
         finally:

@@ -9,6 +9,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "kbroker.h"
 #include "mirror.h"
@@ -287,7 +288,8 @@ rd_kafka_conf_t *kb_client_conf(const struct kb_mirror *mirror, const char *cons
 {
 	rd_kafka_conf_t *conf = rd_kafka_conf_new();
 	char *id = kb_asprintf("kbroker-mirror-%s", mirror->name);
-	size_t size = 0;
+	char debug[256] = "";
+	size_t size = sizeof(debug);
 
 	kb_client_set(conf, "client.id", id);
 	free(id);
@@ -300,7 +302,7 @@ rd_kafka_conf_t *kb_client_conf(const struct kb_mirror *mirror, const char *cons
 	}
 	kb_client_set(conf, "bootstrap.servers", mirror->servers);
 	kb_client_set(conf, "allow.auto.create.topics", "false");
-	if (rd_kafka_conf_get(conf, "debug", NULL, &size) != RD_KAFKA_CONF_OK || size <= 1)
+	if (rd_kafka_conf_get(conf, "debug", debug, &size) != RD_KAFKA_CONF_OK || !debug[0])
 		rd_kafka_conf_set_log_cb(conf, drop_log);
 	return conf;
 }
@@ -320,4 +322,12 @@ rd_kafka_t *kb_client_new(rd_kafka_type_t type, rd_kafka_conf_t *conf)
 		kb_fail(EINVAL, "check the file of --client-config", "cannot use the client's settings: %s", why);
 	}
 	return client;
+}
+
+void kb_client_exit(int status)
+{
+	int closed = kb_out_close();
+
+	/* exit() would free OpenSSL's state under the clients' threads. */
+	_exit(status ?: closed);
 }

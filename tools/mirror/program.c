@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* The entries of kbroker-mirror, which the command's main() reaches through cmd_mirror.c. */
 #include <signal.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 
 #include "kbroker.h"
@@ -16,6 +17,8 @@ int kb_mirror_program(void)
 		files.rlim_cur = files.rlim_max;
 		setrlimit(RLIMIT_NOFILE, &files);
 	}
+	/* "kbroker upgrade" knows it by this name. */
+	prctl(PR_SET_NAME, KB_MIRROR_PROGRAM);
 	signal(SIGPIPE, SIG_IGN);
 	kb_signals_catch();
 	return KB_OK;

@@ -69,6 +69,16 @@ def show_queues(results: dict[str, Any], folder: str, where: str) -> None:
         print(f"\nFrom SIGKILL to the job's next delivery: {queue:,.0f} µs, {queue / pipe:.2f} times a pipe's end of file ({pipe:,.0f} µs).")
 
 
+def show_mirrors(mirrors: dict[str, dict[str, float]]) -> None:
+    columns = {"records/s": "records_per_second", "CPU µs": "cpu_us", "first record, s": "start_s", "MiB at a tenth": "early_mib",
+               "MiB at the end": "mib"}
+    print("\nFrom Kafka to kbroker\n")
+    print_table([("mirror", *columns)] + [(name, *(bars.number(of[key]) for key in columns.values())) for name, of in mirrors.items()])
+    ours, theirs = mirrors.values()
+    print(f"\nkbroker mirror copies {ours['records_per_second'] / theirs['records_per_second']:.2f} times the records a second of "
+          f"MirrorMaker 2, with {ours['mib'] / theirs['mib']:.3f} times its memory.")
+
+
 def show(results: dict[str, Any], folder: str) -> None:
     machine = MACHINES[results["machine"]]
     where = f"One partition. kbroker runs in {machine}, the peers on its host with {results['host']}."
@@ -84,6 +94,8 @@ def show(results: dict[str, Any], folder: str) -> None:
              {row["name"]: tails(row) for row in rows if row["rate"]})
     if results["queues"]:
         show_queues(results, folder, where)
+    if len(results["mirrors"]) > 1:
+        show_mirrors(results["mirrors"])
     if results["facts"]:
         names = ["kbroker", *results["peers"], "floor"]
         print()

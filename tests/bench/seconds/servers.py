@@ -164,13 +164,14 @@ class Kafka(Server):
     OPTIONS = ("-Xms1G", "-Xmx1G", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
                "-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15")
 
-    def __init__(self, nodes: int) -> None:
+    def __init__(self, nodes: int, address: str = "127.0.0.1") -> None:
         super().__init__()
+        self.address = address
         self.configs = {19092 + node: f"{DATA}/kafka-{node}-of-{nodes}.properties" for node in range(nodes)}
         for node, (port, path) in enumerate(self.configs.items()):
             settings = {
                 "node.id": node, "process.roles": "broker" if node else "broker,controller", "log.dirs": f"{path}.logs",
-                "listeners": f"PLAINTEXT://127.0.0.1:{port}" + ("" if node else ",CONTROLLER://127.0.0.1:19091"),
+                "listeners": f"PLAINTEXT://{address}:{port}" + ("" if node else ",CONTROLLER://127.0.0.1:19091"),
                 "controller.listener.names": "CONTROLLER", "controller.quorum.voters": "0@127.0.0.1:19091",
                 # The kernel sizes the buffers, as it does for kbroker.
                 "socket.send.buffer.bytes": -1, "socket.receive.buffer.bytes": -1, "replica.socket.receive.buffer.bytes": -1,
@@ -193,10 +194,10 @@ class Kafka(Server):
         for port, path in self.configs.items():
             self.spawn(f"kafka-{port}", [JAVA, *self.OPTIONS, "-cp", f"{JARS}/*", "kafka.Kafka", path])
         for port in self.configs:
-            self.wait_until(lambda: socket.create_connection(("127.0.0.1", port)).close())
+            self.wait_until(lambda: socket.create_connection((self.address, port)).close())
 
     def target(self, durable: bool) -> str:
-        return "127.0.0.1:19092"
+        return f"{self.address}:19092"
 
 
 class Nats(Server):

@@ -23,6 +23,7 @@
 #include "cluster/replica.h"
 #include "cluster/setup.h"
 #include "json.h"
+#include "mirror/program.h"
 #include "objects.h"
 
 /* How long programs may take to close their devices once the broker has stopped */
@@ -104,13 +105,19 @@ static int check_mounts(void)
 	return ret;
 }
 
+/* A mirror closes its devices when the broker stops, and goes on afterwards without a loss. */
+static bool is_writer(const struct kb_user *user)
+{
+	return user->writes && strcmp(user->command, KB_MIRROR_PROGRAM);
+}
+
 /* a program that has a device open, for writing if @writes; NULL: there is none */
 static const struct kb_user *find_program(const struct kb_users *users, bool writes)
 {
 	size_t i;
 
 	for (i = 0; i < users->count; i++)
-		if (!strcmp(users->list[i].kind, "device") && (!writes || users->list[i].writes))
+		if (!strcmp(users->list[i].kind, "device") && (!writes || is_writer(&users->list[i])))
 			return &users->list[i];
 	return NULL;
 }

@@ -1,12 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* kbroker mirror: copy topics from or to another Kafka. */
 #include <errno.h>
+#include <glob.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "kbroker.h"
 #include "program.h"
+#include "records/device.h"
+#include "status.h"
+#include "transfer/catalog.h"
+
+#define HINT_LIST "'kbroker mirror list' lists the mirrors"
 
 static const struct kb_opt mirror_opts[] = {
 	{ "from", 0, "HOST:PORT", "follow the topics of this Kafka or kbroker; commas separate several of its brokers" },
@@ -16,9 +22,21 @@ static const struct kb_opt mirror_opts[] = {
 	{ "exclude", 0, "PATTERN", "leave out these topics; can be repeated" },
 	{ "groups", 0, "PATTERN", "with --from: copy the offsets of these groups (default: all); can be repeated" },
 	{ "rate", 0, "SIZE", "copy at most so many bytes a second" },
+	{ "compression", 0, "none|gzip|snappy|lz4|zstd", "with --from: codec of the local batches (default: the topic's, or none)" },
 	{ "prefix", 0, "TEXT", "with --to: put this before the names of the target's topics" },
 	{ "id", 0, "ID", "with --to: name of this source at the target" },
 	{ "save", 0, NULL, "do not run the mirror, but save it for the service kbroker-mirror@NAME" },
+	{ 0 }
+};
+
+static const struct kb_opt list_opts[] = {
+	{ "partitions", 0, NULL, "print a row for each partition" },
+	{ 0 }
+};
+
+static const struct kb_opt promote_opts[] = {
+	{ "force", 0, NULL, "promote what is here without waiting, as when the source is gone" },
+	{ "timeout", 0, "TIME", "give up waiting after this time" },
 	{ 0 }
 };
 
@@ -50,27 +68,138 @@ static int cmd_mirror(int argc, char **argv)
 
 static int cmd_run(int argc, char **argv)
 {
+	const char *slash = strrchr(argv[0], '/');
+	char *name = kb_strdup(slash ? slash + 1 : argv[0]), *dot = strrchr(name, '.');
+	char *path = slash ? kb_strdup(argv[0]) : kb_mirror_conf_path(name);
 	struct kb_mirror mirror = { 0 };
-	int ret = kb_mirror_check_name(argv[0]);
-	char *path;
+	int ret;
+
+	(void)argc;
+	if (slash && dot && !strcmp(dot, ".conf"))
+		*dot = '\0';
+	ret = kb_mirror_check_name(name);
+	if (!ret && !slash && access(path, F_OK) && errno == ENOENT)
+		ret = kb_fail(ENOENT, HINT_LIST ", and --save saves one", "no mirror '%s' is saved: %s does not exist", name, path);
+	ret = ret ?: kb_mirror_load(&mirror, name, path) ?: kb_mirror_run(&mirror);
+	kb_mirror_free(&mirror);
+	free(path);
+	free(name);
+	return ret;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+	return strcmp(((const struct kb_mirror_status *)a)->name, ((const struct kb_mirror_status *)b)->name);
+}
+
+/* Read a saved mirror if it is one of this broker, and has no status. */
+static bool load_idle(struct kb_mirror *mirror, const struct kb_mirrors *running, const char *path)
+{
+	const char *base = strrchr(path, '/') + 1, *asked = kb_broker_name(), *given = kb.broker;
+	char *name = kb_asprintf("%.*s", (int)(strlen(base) - strlen(".conf")), base);
+	bool good;
+
+	*mirror = (struct kb_mirror) { 0 };
+	kb.broker = NULL;
+	good = kb_mirror_is_name(name) && !kb_mirrors_find(running, name) && !access(path, R_OK) &&
+	       !kb_mirror_load(mirror, name, path) && !strcmp(kb_broker_name(), asked);
+	kb.broker = given;
+	free(name);
+	return good;
+}
+
+static int cmd_list(int argc, char **argv)
+{
+	struct kb_mirrors running, all;
+	struct kb_mirror *saved;
+	glob_t files = { 0 };
+	size_t i;
+	int ret;
+
+	(void)argc, (void)argv;
+	kb_mirrors_read(kb_broker_name(), &running);
+	glob(KB_MIRROR_CONF_DIR "/*.conf", 0, NULL, &files);
+	saved = kb_alloc(files.gl_pathc * sizeof(*saved));
+	all.list = kb_alloc((running.count + files.gl_pathc) * sizeof(*all.list));
+	for (all.count = 0; all.count < running.count; all.count++)
+		all.list[all.count] = running.list[all.count];
+	for (i = 0; i < files.gl_pathc; i++)
+		if (load_idle(&saved[i], &running, files.gl_pathv[i]))
+			all.list[all.count++] = (struct kb_mirror_status) {
+				.name = saved[i].name,
+				.direction = saved[i].forwards ? KB_MIRROR_TO : KB_MIRROR_FROM,
+				.peer = kb_disarm(saved[i].servers),
+				.state = KB_MIRROR_ENDED,
+			};
+	qsort(all.list, all.count, sizeof(*all.list), compare_names);
+	ret = kb_mirrors_print(&all, kb_opt_has("partitions"));
+	for (i = 0; i < files.gl_pathc; i++)
+		kb_mirror_free(&saved[i]);
+	free(saved);
+	free(all.list);
+	globfree(&files);
+	kb_mirrors_free(&running);
+	return ret;
+}
+
+static int cmd_promote(int argc, char **argv)
+{
+	int64_t timeout_ms = 0;
+	int ret = kb_opt_ms("timeout", 1, INT64_MAX, &timeout_ms), i;
+
+	for (i = 0; !ret && i < argc; i++)
+		ret = kb_check_pattern(argv[i]);
+	return ret ?: kb_mirror_promote(argc, argv, timeout_ms);
+}
+
+static int remove_file(char *path, bool *found)
+{
+	int ret = KB_OK;
+
+	if (!unlink(path))
+		*found = true;
+	else if (errno != ENOENT)
+		ret = kb_fail(errno, NULL, "cannot remove %s: %s", path, strerror(errno));
+	free(path);
+	return ret;
+}
+
+static int cmd_delete(int argc, char **argv)
+{
+	static const char *const suffixes[] = { "conf", "groups", "lock", "topics" };
+	struct kb_mirror_publisher *publisher;
+	int ret = kb_mirror_check_name(argv[0]), err;
+	struct kb_mirrors mirrors;
+	bool found;
+	size_t i;
 
 	(void)argc;
 	if (ret)
 		return ret;
-	path = kb_mirror_conf_path(argv[0]);
-	if (access(path, F_OK) && errno == ENOENT)
-		ret = kb_fail(ENOENT, "'kbroker mirror list' lists the mirrors, and --save saves one",
-			      "no mirror '%s' is saved: %s does not exist", argv[0], path);
-	else
-		ret = kb_mirror_load(&mirror, argv[0], path) ?: kb_mirror_run(&mirror);
-	kb_mirror_free(&mirror);
-	free(path);
-	return ret;
+	kb_mirrors_read(kb_broker_name(), &mirrors);
+	found = kb_mirrors_find(&mirrors, argv[0]);
+	kb_mirrors_free(&mirrors);
+	err = kb_mirror_status_open(&publisher, kb_broker_name(), argv[0]);
+	if (err == -EBUSY)
+		return kb_fail(err, "stop it first, as with 'systemctl disable --now kbroker-mirror@NAME'", "the mirror %s is running",
+			       argv[0]);
+	if (err)
+		return kb_fail(err, err == -EACCES ? "run this as root" : NULL, "cannot delete the mirror %s: %s", argv[0],
+			       strerror(-err));
+	ret = remove_file(kb_mirror_conf_path(argv[0]), &found);
+	for (i = 0; !ret && i < ARRAY_SIZE(suffixes); i++)
+		ret = remove_file(kb_mirror_state_path(argv[0], suffixes[i]), &found);
+	kb_mirror_status_close(publisher, true);
+	return ret || found ? ret : kb_fail(ENOENT, HINT_LIST, "there is no mirror '%s'", argv[0]);
 }
 
 const struct kb_cmd kb_cmds_mirror[] = {
 	{ NULL, "[TOPIC...]", "follow the topics of another Kafka with the same offsets, or forward local ones to it",
 	  mirror_opts, cmd_mirror },
 	{ "run", "NAME", "run a saved mirror, as its service does", NULL, cmd_run },
+	{ "list", NULL, "list this machine's mirrors with their lag", list_opts, cmd_list },
+	{ "promote", "[TOPIC...]", "wait until mirrored topics have everything, then let producers write to them",
+	  promote_opts, cmd_promote },
+	{ "delete", "NAME", "forget a mirror that is not running; its topics stay", NULL, cmd_delete },
 	{ 0 }
 };

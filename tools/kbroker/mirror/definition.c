@@ -12,6 +12,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <kbroker/batch.h>
+
 #include "definition.h"
 #include "kbroker.h"
 #include "records/device.h"
@@ -21,7 +23,7 @@
 #define KAFKA_PORT	"9092"
 #define NAME_CHARS	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
-static const char *const keys[] = { "from", "to", "exclude", "groups", "client-config", "rate", "prefix", "id" };
+static const char *const keys[] = { "from", "to", "exclude", "groups", "client-config", "rate", "compression", "prefix", "id" };
 
 char *kb_read_small_file(const char *path, size_t *size)
 {
@@ -64,9 +66,14 @@ static bool is_name(const char *text, size_t max)
 	return strlen(text) <= max && !text[strspn(text, NAME_CHARS)];
 }
 
+bool kb_mirror_is_name(const char *name)
+{
+	return isalnum((unsigned char)name[0]) && is_name(name, KB_MIRROR_NAME_MAX);
+}
+
 int kb_mirror_check_name(const char *name)
 {
-	if (isalnum((unsigned char)name[0]) && is_name(name, KB_MIRROR_NAME_MAX))
+	if (kb_mirror_is_name(name))
 		return KB_OK;
 	return kb_usage("'%s' is no name for a mirror: begin with a letter or a digit, and use at most %d of these, '.', '_' and '-'",
 			name, KB_MIRROR_NAME_MAX);
@@ -172,6 +179,10 @@ static int set(struct kb_mirror *mirror, const char *key, const char *value)
 		return set_rate(mirror, value);
 	if (!strcasecmp(key, "client-config")) {
 		replace(&mirror->client_config, kb_full_path(value));
+	} else if (!strcasecmp(key, "compression")) {
+		mirror->codec = kbroker_codec_find(value);
+		if (mirror->codec < 0)
+			return kb_usage("--compression: '%s' is not one of none, gzip, snappy, lz4 and zstd", value);
 	} else if (!strcasecmp(key, "prefix")) {
 		if (!is_name(value, KB_TOPIC_NAME_MAX - 1))
 			return kb_usage("--prefix: '%s' cannot begin a topic's name: use letters, digits, '.', '_' and '-'", value);
@@ -210,6 +221,8 @@ static int finish(struct kb_mirror *mirror, const char *name)
 		return kb_usage("missing --from HOST:PORT or --to HOST:PORT");
 	if (!mirror->forwards && (mirror->prefix || mirror->id))
 		return kb_usage("--%s needs --to", mirror->id ? "id" : "prefix");
+	if (mirror->forwards && mirror->codec >= 0)
+		return kb_usage("--compression needs --from; with --to, set compression.type in the file of --client-config");
 	if (mirror->forwards && mirror->groups.count)
 		return kb_usage("--groups needs --from: forwarded records get other offsets");
 	if (!mirror->prefix)
@@ -224,7 +237,7 @@ int kb_mirror_from_options(struct kb_mirror *mirror, int argc, char **argv)
 	int ret = KB_OK;
 	size_t i, n;
 
-	memset(mirror, 0, sizeof(*mirror));
+	*mirror = (struct kb_mirror) { .codec = -1 };
 	for (i = 0; i < ARRAY_SIZE(keys); i++)
 		for (n = 0; !ret && (value = kb_opt_nth(keys[i], n)); n++)
 			ret = set(mirror, keys[i], value);
@@ -240,7 +253,7 @@ int kb_mirror_load(struct kb_mirror *mirror, const char *name, const char *path)
 	size_t i;
 	int ret;
 
-	memset(mirror, 0, sizeof(*mirror));
+	*mirror = (struct kb_mirror) { .codec = -1 };
 	ret = kb_properties_load(&props, path);
 	for (i = 0; !ret && i < props.count; i++) {
 		replace(&where, kb_asprintf("%s:%u: ", path, props.list[i].line));
@@ -315,6 +328,7 @@ int kb_mirror_save(const struct kb_mirror *mirror, const char *path)
 	put(file, "client-config", mirror->client_config);
 	if (mirror->rate)
 		fprintf(file, "rate=%" PRId64 "\n", mirror->rate);
+	put(file, "compression", mirror->codec < 0 ? NULL : kbroker_codec_name(mirror->codec));
 	put(file, "prefix", mirror->prefix[0] ? mirror->prefix : NULL);
 	put(file, "id", mirror->id);
 	put(file, "broker", kb.broker);
@@ -333,6 +347,11 @@ out:
 char *kb_mirror_conf_path(const char *name)
 {
 	return kb_asprintf(KB_MIRROR_CONF_DIR "/%s.conf", name);
+}
+
+char *kb_mirror_state_path(const char *name, const char *suffix)
+{
+	return kb_asprintf(KB_MIRROR_STATE_DIR "/%s/%s.%s", kb_broker_name(), name, suffix);
 }
 
 static void free_patterns(struct kb_patterns *patterns)

@@ -10,6 +10,7 @@
 #include "properties.h"
 
 #define KB_MIRROR_CONF_DIR	"/etc/kbroker/mirrors"
+#define KB_MIRROR_STATE_DIR	"/var/lib/kbroker-mirror"
 #define KB_MIRROR_NAME_MAX	64
 
 struct kb_patterns {
@@ -27,6 +28,7 @@ struct kb_patterns {
  * @groups: groups whose offsets are copied; none: all
  * @client_config: absolute path of the client's settings, or NULL
  * @rate: bytes a second, 0 for no limit
+ * @codec: enum kbroker_codec of the batches that it writes, -1 if none was chosen
  * @prefix: put before the names of the target's topics; never NULL
  * @id: name of this source at the target, or NULL
  */
@@ -39,6 +41,7 @@ struct kb_mirror {
 	struct kb_patterns groups;
 	char *client_config;
 	int64_t rate;
+	int codec;
 	char *prefix;
 	char *id;
 };
@@ -48,10 +51,13 @@ int kb_mirror_from_options(struct kb_mirror *mirror, int argc, char **argv);
 int kb_mirror_load(struct kb_mirror *mirror, const char *name, const char *path);
 int kb_mirror_save(const struct kb_mirror *mirror, const char *path);
 int kb_mirror_check_name(const char *name);
+bool kb_mirror_is_name(const char *name);
 void kb_mirror_free(struct kb_mirror *mirror);
 
 /** kb_mirror_conf_path() - the file that --save writes; free() it */
 char *kb_mirror_conf_path(const char *name);
+/** kb_mirror_state_path() - a following mirror's own file KB_MIRROR_STATE_DIR/BROKER/@name.@suffix; free() it */
+char *kb_mirror_state_path(const char *name, const char *suffix);
 bool kb_mirror_has_topic(const struct kb_mirror *mirror, const char *topic);
 bool kb_mirror_has_group(const struct kb_mirror *mirror, const char *group);
 

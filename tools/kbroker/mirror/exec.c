@@ -8,8 +8,6 @@
 #include "kbroker.h"
 #include "program.h"
 
-#define PROGRAM "kbroker-mirror"
-
 int kb_mirror_program(void)
 {
 	char *self = realpath("/proc/self/exe", NULL);
@@ -17,7 +15,7 @@ int kb_mirror_program(void)
 
 	fflush(NULL);
 	if (self) {
-		char *beside = kb_asprintf("%.*s/" PROGRAM, (int)(strrchr(self, '/') - self), self);
+		char *beside = kb_asprintf("%.*s/" KB_MIRROR_PROGRAM, (int)(strrchr(self, '/') - self), self);
 
 		execv(beside, kb.argv);
 		err = errno;
@@ -25,13 +23,13 @@ int kb_mirror_program(void)
 		free(self);
 	}
 	if (err == ENOENT) {
-		execvp(PROGRAM, kb.argv);
+		execvp(KB_MIRROR_PROGRAM, kb.argv);
 		err = errno;
 	}
 	if (err != ENOENT)
-		return kb_fail(err, NULL, "cannot run " PROGRAM ": %s", strerror(err));
+		return kb_fail(err, NULL, "cannot run " KB_MIRROR_PROGRAM ": %s", strerror(err));
 	return kb_fail(err, "install the package kbroker-mirror; or install librdkafka-dev, and repeat 'make install'",
-		       "the program " PROGRAM " is not installed");
+		       "the program " KB_MIRROR_PROGRAM " is not installed");
 }
 
 int kb_mirror_run(const struct kb_mirror *mirror)
@@ -43,5 +41,11 @@ int kb_mirror_run(const struct kb_mirror *mirror)
 int kb_mirror_check(const struct kb_mirror *mirror)
 {
 	(void)mirror;
+	return kb_mirror_program();
+}
+
+int kb_mirror_promote(int argc, char **argv, int64_t timeout_ms)
+{
+	(void)argc, (void)argv, (void)timeout_ms;
 	return kb_mirror_program();
 }

@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * The client that fetches records; see fetcher.h.
+ *
+ * librdkafka 2.0 stops fetching for a whole second when its queue is full. So that limit is only the last resort here:
+ * before it, a broker's thread waits with its response until the round before has been taken.
+ */
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "fetcher.h"
+#include "kbroker.h"
+
+#define FETCH_BYTES	(1 << 20)
+#define FETCH_BYTES_MIN	(64 << 10)
+/* A broker sends a whole batch in any case, and a local one has up to 100 MiB. */
+#define RESPONSE_BYTES	"110000000"
+/* What a record takes besides its key and value, for the rate */
+#define RECORD_EXTRA	10
+
+enum { API_FETCH = 1, API_METADATA = 3, API_VERSIONS = 18 };
+
+/**
+ * struct kb_fetcher - a client
+ * @client: librdkafka's
+ * @queue: the messages of all partitions
+ * @epoch: see kb_fetcher_round()
+ * @lock: guards @waiting and @wire_bytes
+ * @taken: signalled when @waiting falls
+ * @waiting: bytes of the responses that no round has taken yet
+ * @wire_bytes: of all responses
+ * @rate: bytes a second, 0 for no limit
+ * @credit: bytes that the rate allows now
+ * @credit_ms: when that was computed
+ * @take: the round's callback
+ * @arg: its argument
+ * @began: the round has had its first message
+ * @round_epoch: @epoch at that time
+ */
+struct kb_fetcher {
+	rd_kafka_t *client;
+	rd_kafka_queue_t *queue;
+	atomic_uint epoch;
+	pthread_mutex_t lock;
+	pthread_cond_t taken;
+	size_t waiting;
+	int64_t wire_bytes;
+	int64_t rate;
+	double credit;
+	int64_t credit_ms;
+	void (*take)(void *arg, const rd_kafka_message_t *msg, unsigned int epoch);
+	void *arg;
+	bool began;
+	unsigned int round_epoch;
+};
+
+/* In a broker's thread, before the response is parsed */
+static rd_kafka_resp_err_t on_response(rd_kafka_t *client, int fd, const char *broker, int32_t id, int16_t api, int16_t version,
+				       int32_t correlation, size_t size, int64_t rtt, rd_kafka_resp_err_t err, void *arg)
+{
+	struct kb_fetcher *fetcher = arg;
+	struct timespec end;
+
+	(void)client, (void)fd, (void)broker, (void)id, (void)version, (void)correlation, (void)rtt;
+	if (api == API_METADATA || api == API_VERSIONS)
+		fetcher->epoch++;
+	if (api != API_FETCH || err)
+		return RD_KAFKA_RESP_ERR_NO_ERROR;
+	clock_gettime(CLOCK_MONOTONIC, &end);
+	end.tv_sec++;
+	pthread_mutex_lock(&fetcher->lock);
+	while (fetcher->waiting >= FETCH_BYTES && !pthread_cond_clockwait(&fetcher->taken, &fetcher->lock, CLOCK_MONOTONIC, &end))
+		;
+	fetcher->waiting += size;
+	fetcher->wire_bytes += size;
+	pthread_mutex_unlock(&fetcher->lock);
+	return RD_KAFKA_RESP_ERR_NO_ERROR;
+}
+
+static rd_kafka_resp_err_t on_new(rd_kafka_t *client, const rd_kafka_conf_t *conf, void *arg, char *why, size_t size)
+{
+	(void)conf, (void)why, (void)size;
+	return rd_kafka_interceptor_add_on_response_received(client, "kbroker", on_response, arg);
+}
+
+/* The client of source.c meets the same failures of connections, and reports them. */
+static void drop_error(rd_kafka_t *client, int err, const char *reason, void *arg)
+{
+	(void)client, (void)err, (void)reason, (void)arg;
+}
+
+struct kb_fetcher *kb_fetcher_new(const struct kb_mirror *mirror)
+{
+	int64_t bytes = mirror->rate && mirror->rate < FETCH_BYTES ? mirror->rate : FETCH_BYTES;
+	char fetch_bytes[24], queue_kib[24];
+	const char *const defaults[] = {
+		"fetch.max.bytes", fetch_bytes, "queued.max.messages.kbytes", queue_kib, "fetch.wait.max.ms", "250",
+		"reconnect.backoff.max.ms", "3000", NULL
+	};
+	struct kb_fetcher *fetcher;
+	rd_kafka_conf_t *conf;
+
+	bytes = bytes < FETCH_BYTES_MIN ? FETCH_BYTES_MIN : bytes;
+	snprintf(fetch_bytes, sizeof(fetch_bytes), "%d", (int)bytes);
+	snprintf(queue_kib, sizeof(queue_kib), "%d", (int)(bytes < FETCH_BYTES ? 2 * bytes : 32 * bytes) >> 10);
+	conf = kb_client_conf(mirror, defaults);
+	if (!conf)
+		return NULL;
+	fetcher = kb_alloc(sizeof(*fetcher));
+	pthread_mutex_init(&fetcher->lock, NULL);
+	pthread_cond_init(&fetcher->taken, NULL);
+	fetcher->rate = mirror->rate;
+	fetcher->credit_ms = kb_mono_ms();
+	kb_client_set(conf, "isolation.level", "read_committed");
+	kb_client_set(conf, "auto.offset.reset", "error");
+	kb_client_set(conf, "enable.auto.commit", "false");
+	kb_client_set(conf, "enable.auto.offset.store", "false");
+	kb_client_set(conf, "enable.partition.eof", "true");
+	kb_client_set(conf, "check.crcs", "true");
+	kb_client_set(conf, "receive.message.max.bytes", RESPONSE_BYTES);
+	/* It limits requests alone, but librdkafka refuses a smaller fetch.max.bytes. */
+	kb_client_set(conf, "message.max.bytes", "65536");
+	rd_kafka_conf_set_error_cb(conf, drop_error);
+	rd_kafka_conf_interceptor_add_on_new(conf, "kbroker", on_new, fetcher);
+	fetcher->client = kb_client_new(RD_KAFKA_CONSUMER, conf);
+	if (!fetcher->client) {
+		free(fetcher);
+		return NULL;
+	}
+	fetcher->queue = rd_kafka_queue_new(fetcher->client);
+	return fetcher;
+}
+
+rd_kafka_topic_t *kb_fetcher_topic(struct kb_fetcher *fetcher, const char *name)
+{
+	return rd_kafka_topic_new(fetcher->client, name, NULL);
+}
+
+bool kb_fetcher_start(struct kb_fetcher *fetcher, rd_kafka_topic_t *topic, int32_t partition, int64_t offset)
+{
+	return !rd_kafka_consume_start_queue(topic, partition, offset, fetcher->queue);
+}
+
+static void let_responses_in(struct kb_fetcher *fetcher)
+{
+	pthread_mutex_lock(&fetcher->lock);
+	fetcher->waiting = 0;
+	pthread_cond_broadcast(&fetcher->taken);
+	pthread_mutex_unlock(&fetcher->lock);
+}
+
+static void take_message(rd_kafka_message_t *msg, void *arg)
+{
+	struct kb_fetcher *fetcher = arg;
+
+	/* librdkafka has taken the round from the queue, so none of its messages is of a later epoch. */
+	if (!fetcher->began) {
+		fetcher->began = true;
+		fetcher->round_epoch = fetcher->epoch;
+		if (!fetcher->rate)
+			let_responses_in(fetcher);
+	}
+	fetcher->take(fetcher->arg, msg, fetcher->round_epoch);
+	if (!fetcher->rate || msg->err)
+		return;
+	fetcher->credit -= msg->key_len + msg->len + RECORD_EXTRA;
+	if (fetcher->credit <= 0)
+		rd_kafka_yield(fetcher->client);
+}
+
+/* What the rate has not used is kept for a second. */
+static bool has_credit(struct kb_fetcher *fetcher)
+{
+	int64_t now = kb_mono_ms();
+
+	fetcher->credit += (double)fetcher->rate * (now - fetcher->credit_ms) / 1000;
+	fetcher->credit_ms = now;
+	if (fetcher->credit > fetcher->rate)
+		fetcher->credit = fetcher->rate;
+	return !fetcher->rate || fetcher->credit > fetcher->rate / 50;
+}
+
+void kb_fetcher_round(struct kb_fetcher *fetcher, int wait_ms,
+		      void (*take)(void *arg, const rd_kafka_message_t *msg, unsigned int epoch), void *arg)
+{
+	rd_kafka_poll(fetcher->client, 0);
+	if (!has_credit(fetcher)) {
+		kb_poll(NULL, 0, 20);
+		return;
+	}
+	fetcher->take = take;
+	fetcher->arg = arg;
+	fetcher->began = false;
+	rd_kafka_consume_callback_queue(fetcher->queue, wait_ms, take_message, fetcher);
+	if (fetcher->rate ? fetcher->credit > 0 : !fetcher->began)
+		let_responses_in(fetcher);
+}
+
+int64_t kb_fetcher_wire_bytes(struct kb_fetcher *fetcher)
+{
+	int64_t bytes;
+
+	pthread_mutex_lock(&fetcher->lock);
+	bytes = fetcher->wire_bytes;
+	pthread_mutex_unlock(&fetcher->lock);
+	return bytes;
+}

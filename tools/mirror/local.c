@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* The local side of a following mirror; see local.h. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include <linux/kbroker.h>
+
+#include "local.h"
+#include "objects.h"
+
+int kb_local_connect(struct kb_nl *nl)
+{
+	int err = kb_nl_connect(nl);
+
+	if (err)
+		return err;
+	err = kb_check_broker(nl);
+	if (err)
+		kb_nl_close(nl);
+	return err;
+}
+
+int kb_local_range(const char *root, const char *topic, int32_t partition, struct kb_range *range)
+{
+	char *path = kb_asprintf("%s/%s/%" PRId32, root, topic, partition);
+	struct kbroker_position at = { .partition = -1 };
+	int fd = open(path, O_RDONLY | O_CLOEXEC), err = 0;
+
+	if (fd < 0 || ioctl(fd, KBROKER_IOC_GET_POSITION, &at))
+		err = -errno;
+	if (fd >= 0)
+		close(fd);
+	free(path);
+	*range = (struct kb_range) { at.log_start, at.high_watermark };
+	return err;
+}
+
+static int compare_parts(const void *a, const void *b)
+{
+	const struct kb_mirror_part *x = a, *y = b;
+
+	return strcmp(x->topic, y->topic) ?: (x->partition > y->partition) - (x->partition < y->partition);
+}
+
+const struct kb_mirror_part *kb_local_status(const struct kb_mirror_status *status, const char *topic, int32_t partition)
+{
+	struct kb_mirror_part key = { .topic = topic, .partition = partition };
+	const struct kb_mirror_part *part;
+
+	if (!status || !status->parts_count)
+		return NULL;
+	part = bsearch(&key, status->parts, status->parts_count, sizeof(key), compare_parts);
+	return part || partition < 0 ? part : kb_local_status(status, topic, -1);
+}

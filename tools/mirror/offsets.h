@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* Copying the offsets of the source's groups. */
+#ifndef KBROKER_MIRROR_OFFSETS_H
+#define KBROKER_MIRROR_OFFSETS_H
+
+#include "nl.h"
+#include "source.h"
+
+/**
+ * kb_offsets_lock() - exclude the mirror's other process; returns a descriptor to close, or -errno
+ *
+ * "promote" holds it until the topics are ordinary ones, so the running mirror cannot write older offsets after it.
+ */
+int kb_offsets_lock(const char *mirror);
+
+/**
+ * kb_offsets_copy() - commit the offsets of @groups for the local topics of a mirror, under kb_offsets_lock()
+ * @promoted: NULL in the running mirror. Else only these topics count, and a remark names each group that stays elsewhere
+ *
+ * Return: KB_OK or KB_REFUSED (reported).
+ */
+int kb_offsets_copy(struct kb_nl *nl, const char *mirror, const struct kb_source_groups *groups, const struct kb_patterns *promoted);
+
+#endif /* KBROKER_MIRROR_OFFSETS_H */
