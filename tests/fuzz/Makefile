@@ -42,7 +42,7 @@ REPLACED := $(addprefix $(BUILD)/replaced/,auth/audit.h auth/quota.h broker/brok
 MODULE_ALL := $(MODULE_OBJECTS) $(MODULE:%=$(BUILD)/tests/fuzz/module/%.o)
 DAEMON_ALL := $(BUILD)/tools/kbrokerd/conf.o $(BUILD)/tests/fuzz/daemon/tlsconf.o
 COMMAND_OBJECTS := $(patsubst %,$(BUILD)/tools/%.o,tlsd/text $(addprefix kbroker/,error json properties records/format \
-	records/json_record records/json_split backup/store_s3_ini backup/store_s3_xml) lib/error)
+	records/json_record records/json_split backup/store_s3_ini backup/store_s3_xml))
 COMMAND_ALL := $(COMMAND_OBJECTS) $(COMMAND:%=$(BUILD)/tests/fuzz/command/%.o)
 
 all: $(TARGETS:%=$(BUILD)/%) $(BUILD)/corpus

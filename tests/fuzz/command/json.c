@@ -3,6 +3,7 @@
  * The input of "produce --input json". The result does not depend on how the bytes arrive, a
  * refusal has a reason, and each record comes back from its line of "consume --json".
  */
+#include <kbroker/error.h>
 #include <string.h>
 
 #include "kbroker.h"
@@ -10,6 +11,12 @@
 #include "tests/fuzz/fuzz.h"
 
 struct kb_state kb;
+
+/* error.c needs it for devices alone. */
+const char *kbroker_strerror(int err)
+{
+	abort();
+}
 
 static bool print(void *out, const struct kb_rec *rec, const char *text, size_t len)
 {
