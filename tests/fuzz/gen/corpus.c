@@ -416,6 +416,7 @@ int main(int argc, char **argv)
 		save(argv[1], "header", number, -1, buf, len);
 		save(argv[1], "records", number, -1, buf, len);
 		save(argv[1], "validate", number, 0x80, buf, len);
+		save(argv[1], "validate", 1000 + number, 0x90, buf, len);
 		save(argv[1], "reader", number, 1, buf, len);
 		save(argv[1], "clean", number, number, buf, len);
 		save_fetched(argv[1], number, buf, len);

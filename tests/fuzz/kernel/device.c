@@ -29,6 +29,7 @@
 static struct open {
 	int fd;
 	u32 format;
+	bool mirror;
 	/* The transaction that it has begun */
 	int txn;
 	/* Another process, and the call that it makes meanwhile */
@@ -81,6 +82,7 @@ static void run_open(const void *unused)
 
 	drop(&slot->fd);
 	slot->format = KBROKER_FORMAT_LINES;
+	slot->mirror = false;
 	setfsuid(ask_choice("as", "root nobody") ? NOBODY : 0);
 	slot->fd = outcome(open(path, flags));
 	setfsuid(0);
@@ -225,11 +227,14 @@ static void transfer(bool writes, struct kbr_str data)
 static void run_write(const void *unused)
 {
 	unsigned int format = ask_choice("as", "its-format lines record batch");
+	struct kbroker_position position = { .partition = -1 };
+	int fd = fd_of_step();
 
-	fd_of_step();
+	if (opens[step->slot].mirror)
+		ioctl(fd, KBROKER_IOC_GET_POSITION, &position);
 	format = format ? format - 1 : opens[step->slot].format;
 	transfer(true, format == KBROKER_FORMAT_LINES ? ask_str("text", "line%\\x0a") :
-		       format == KBROKER_FORMAT_RECORD ? build_record() : build_batches(false));
+		       format == KBROKER_FORMAT_RECORD ? build_record() : build_batches(false, position.log_end));
 }
 
 static void run_read(const void *unused)
@@ -301,6 +306,12 @@ static void run_SET_FORMAT(const void *unused)
 
 	if (!call(fd_of_step(), KBROKER_IOC_SET_FORMAT, &format))
 		opens[step->slot].format = format;
+}
+
+static void run_SET_MIRROR(const void *unused)
+{
+	if (!call(fd_of_step(), KBROKER_IOC_SET_MIRROR, NULL))
+		opens[step->slot].mirror = true;
 }
 
 static void run_JOIN_GROUP(const void *unused)

@@ -225,7 +225,7 @@ static void put_primitive(struct kbr_wire_writer *w, u8 type, const char *key, b
 	default:
 		text = ask_str(key, nullable ? "null" : "");
 		if (type == KBR_FIELD_BYTES && kbr_str_equal(&text, "batches"))
-			text = build_batches(ask_str("transactional_id", "null").len >= 0);
+			text = build_batches(ask_str("transactional_id", "null").len >= 0, 0);
 		else if (type == KBR_FIELD_BYTES && kbr_str_equal(&text, "subscription"))
 			text = build_consumer_bytes(false);
 		else if (type == KBR_FIELD_BYTES && kbr_str_equal(&text, "assignment"))

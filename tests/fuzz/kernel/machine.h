@@ -66,7 +66,7 @@ int kafka_garble(void);
 void tls_init(void);
 
 /* records.c: what the step says of records, as a batch or in the record format of devices */
-struct kbr_str build_batches(bool transactional);
+struct kbr_str build_batches(bool transactional, u64 end);
 struct kbr_str build_record(void);
 
 /* share.c */

@@ -30,6 +30,7 @@ static void put_sized(struct kbr_wire_writer *w, struct kbr_str text)
 
 static void put_records(struct kbr_wire_writer *w, unsigned int count)
 {
+	u64 first = ask_number("batch.first_delta", "0"), stride = ask_number("batch.stride", "1");
 	unsigned int outer = step->element;
 	struct kbr_wire_writer one;
 
@@ -40,7 +41,7 @@ static void put_records(struct kbr_wire_writer *w, unsigned int count)
 		one.len = 0;
 		kbr_put_s8(&one, 0);
 		put_varint(&one, ask_number("record.time_delta", "0"));
-		put_varint(&one, step->element);
+		put_varint(&one, first + stride * step->element);
 		put_sized(&one, ask_str("record.key", "k%"));
 		put_sized(&one, ask_str("record.value", "v%"));
 		put_varint(&one, headers);
@@ -54,13 +55,15 @@ static void put_records(struct kbr_wire_writer *w, unsigned int count)
 	step->element = outer;
 }
 
-static void put_batch(struct kbr_wire_writer *w, bool transactional)
+/* Returns the offset after the batch, which covers batch.spare offsets more than it has records. */
+static u64 put_batch(struct kbr_wire_writer *w, bool transactional, u64 base)
 {
 	unsigned int codec = ask_choice("batch.codec", "none gzip snappy lz4 zstd");
 	s64 count = ask_count("batch.records", "2", 0, 20000), time = ask_number("batch.time", "$now");
 	s64 producer = ask_number("batch.producer_id", "$producer_id");
 	s64 epoch = ask_number("batch.producer_epoch", "$producer_epoch");
 	s64 flip = ask_number("batch.flip_byte", "-1"), sequence;
+	u64 span = (u64)count + ask_number("batch.spare", "0");
 	struct kbr_wire_writer records;
 	struct kbr_scratch work = {};
 	size_t start = w->len;
@@ -78,13 +81,13 @@ static void put_batch(struct kbr_wire_writer *w, bool transactional)
 	put_records(&records, count);
 	packed = codec && records.len ? scratch(kbr_pack_bound(codec, records.len)) : records.buf;
 	len = codec && records.len ? kbr_pack(codec, records.buf, records.len, packed, &work) : (ssize_t)records.len;
-	kbr_put_s64(w, ask_number("batch.base_offset", "0"));
+	kbr_put_s64(w, base);
 	kbr_put_s32(w, 49 + len);
 	kbr_put_s32(w, -1);
 	kbr_put_s8(w, ask_number("batch.magic", "2"));
 	kbr_put_s32(w, 0);
 	kbr_put_s16(w, (codec | transactional << 4) ^ ask_number("batch.attributes", "0"));
-	kbr_put_s32(w, count - 1);
+	kbr_put_s32(w, span - 1);
 	kbr_put_s64(w, time);
 	kbr_put_s64(w, (u64)time + ask_number("record.time_delta", "0"));
 	kbr_put_s64(w, producer);
@@ -103,6 +106,7 @@ static void put_batch(struct kbr_wire_writer *w, bool transactional)
 	}
 	kbr_scratch_release(&work);
 	kbr_wire_writer_free(&records);
+	return base + span;
 }
 
 static struct kbr_str keep(struct kbr_wire_writer *w)
@@ -115,13 +119,15 @@ static struct kbr_str keep(struct kbr_wire_writer *w)
 	return kept;
 }
 
-struct kbr_str build_batches(bool transactional)
+/* batch.base_offset counts from @end, which is that of the log for the writer of a mirror, and 0 for all others. */
+struct kbr_str build_batches(bool transactional, u64 end)
 {
+	u64 base = end + ask_number("batch.base_offset", "0");
 	struct kbr_wire_writer w;
 
 	kbr_wire_writer_init(&w, BYTES_MAX, false);
 	for (s64 count = ask_range("batches", "1", 0, 100); count && !w.err && !steps_exhausted(); count--)
-		put_batch(&w, transactional);
+		base = put_batch(&w, transactional, base) + ask_number("batch.gap", "0");
 	return keep(&w);
 }
 
