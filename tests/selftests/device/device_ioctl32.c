@@ -205,6 +205,16 @@ static void test_worker(const char *path)
 	call(__NR_close, fd, 0, 0);
 }
 
+static void test_mirror(const char *path)
+{
+	long fd = call(__NR_open, (long)path, O_RDWR, 0);
+	__u32 format = KBROKER_FORMAT_BATCH;
+
+	say_equal(ioctl(fd, KBROKER_IOC_SET_FORMAT, &format), 0, "SET_FORMAT for a mirror");
+	say_equal(ioctl(fd, KBROKER_IOC_SET_MIRROR, 0), 0, "SET_MIRROR");
+	call(__NR_close, fd, 0, 0);
+}
+
 __attribute__((used)) static void run(long *stack)
 {
 	char **argv = (char **)(stack + 1);
@@ -215,6 +225,7 @@ __attribute__((used)) static void run(long *stack)
 	test_all(argv[2]);
 	test_group(argv[2]);
 	test_worker(argv[3]);
+	test_mirror(argv[1]);
 	print("1..");
 	print_number(tests);
 	print("\n");
