@@ -123,11 +123,15 @@ def follows(mirror):
     say(wait_for(lambda: here.committed("readers") == 1), "and a group that is set back")
 
     here.commit("readers", "orders", 3)
+    member = open_(f"{here.dev}/orders/@present")
+    there.commit("present", "orders", 2)
     finish = transaction("fresh", b"open\n", None)
     there.write("fresh", ["behind it"])
     there.commit("ahead", "fresh", 5)
     say(wait_for(lambda: here.committed("ahead") == 3), "an offset is lowered to the mirror's end, which is before an open transaction")
     equal("a group that has committed here is not set back", here.committed("readers"), 3)
+    say(here.committed("present") != 2 and "cannot copy" not in mirror.log(), "one with members here is left alone", mirror.log())
+    os.close(member)
     status, text = here.attempt("mirror", "promote", "fresh", "--timeout", "2s")
     say(status == 1 and "open transaction" in text, "a promotion waits for the transaction", text)
     finish(txn_commit)
@@ -189,6 +193,12 @@ def transaction_gap():
 
 
 def promotes(mirror):
+    with subprocess.Popen(("kbroker", *here.options, "mirror", "promote", "purged"), stderr=subprocess.PIPE, text=True) as promotion, \
+            subprocess.Popen(("sh", "-c", f"while echo more >{there.dev}/purged/0; do sleep 0.1; done")) as producer:
+        text = next((line for line in promotion.stderr if "producers still write" in line), "")
+        promotion.terminate()
+        producer.terminate()
+    say(text and promotion.returncode == 1 and config("purged", "mirror.source") == "old", "a promotion waits for producers")
     there.write("fresh", ["last"])
     there.commit("ahead", "fresh", 6)
     equal("a promotion waits for the last record", here.attempt("mirror", "promote", "fresh"), (0, "promoted fresh\n"))

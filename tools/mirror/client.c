@@ -151,7 +151,8 @@ static int put_pem(struct settings *set, const char *name, const char *text)
 	int column = 0, ret;
 
 	while (*text) {
-		if (!strncmp(text, "-----", 5) && (end = strstr(text + 5, "-----"))) {
+		end = strncmp(text, "-----", 5) ? NULL : strstr(text + 5, "-----");
+		if (end) {
 			to += sprintf(to, "%s%.*s\n", column ? "\n" : "", (int)(end + 5 - text), text);
 			text = end + 5;
 			column = 0;
@@ -176,8 +177,10 @@ static int put_pkcs12_cas(struct settings *set, const char *path, const char *da
 
 	/* librdkafka opens every store with the password of the key. */
 	kb_client_set(set->conf, "ssl.key.password", value_of(set, "ssl.truststore.password") ?: "");
-	if (rd_kafka_conf_set_ssl_cert(set->conf, RD_KAFKA_CERT_CA, RD_KAFKA_CERT_ENC_PKCS12, data, size, why, sizeof(why)))
-		ret = kb_fail(EINVAL, "check ssl.truststore.password", "cannot read the certificates of %s: %s", path, why);
+	if (rd_kafka_conf_set_ssl_cert(set->conf, RD_KAFKA_CERT_CA, RD_KAFKA_CERT_ENC_PKCS12, data, size, why,
+				       sizeof(why)))
+		ret = kb_fail(EINVAL, "check ssl.truststore.password", "cannot read the certificates of %s: %s", path,
+			      why);
 	kb_client_set(set->conf, "ssl.key.password", value_of(set, "ssl.key.password"));
 	return ret;
 }

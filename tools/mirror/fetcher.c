@@ -57,13 +57,20 @@ struct kb_fetcher {
 };
 
 /* In a broker's thread, before the response is parsed */
-static rd_kafka_resp_err_t on_response(rd_kafka_t *client, int fd, const char *broker, int32_t id, int16_t api, int16_t version,
-				       int32_t correlation, size_t size, int64_t rtt, rd_kafka_resp_err_t err, void *arg)
+static rd_kafka_resp_err_t on_response(rd_kafka_t *client, int fd, const char *broker, int32_t id, int16_t api,
+				       int16_t version, int32_t correlation, size_t size, int64_t rtt,
+				       rd_kafka_resp_err_t err, void *arg)
 {
 	struct kb_fetcher *fetcher = arg;
 	struct timespec end;
 
-	(void)client, (void)fd, (void)broker, (void)id, (void)version, (void)correlation, (void)rtt;
+	(void)client;
+	(void)fd;
+	(void)broker;
+	(void)id;
+	(void)version;
+	(void)correlation;
+	(void)rtt;
 	if (api == API_METADATA || api == API_VERSIONS)
 		fetcher->epoch++;
 	if (api != API_FETCH || err)
@@ -71,7 +78,8 @@ static rd_kafka_resp_err_t on_response(rd_kafka_t *client, int fd, const char *b
 	clock_gettime(CLOCK_MONOTONIC, &end);
 	end.tv_sec++;
 	pthread_mutex_lock(&fetcher->lock);
-	while (fetcher->waiting >= FETCH_BYTES && !pthread_cond_clockwait(&fetcher->taken, &fetcher->lock, CLOCK_MONOTONIC, &end))
+	while (fetcher->waiting >= FETCH_BYTES &&
+	       !pthread_cond_clockwait(&fetcher->taken, &fetcher->lock, CLOCK_MONOTONIC, &end))
 		;
 	fetcher->waiting += size;
 	fetcher->wire_bytes += size;
@@ -81,14 +89,19 @@ static rd_kafka_resp_err_t on_response(rd_kafka_t *client, int fd, const char *b
 
 static rd_kafka_resp_err_t on_new(rd_kafka_t *client, const rd_kafka_conf_t *conf, void *arg, char *why, size_t size)
 {
-	(void)conf, (void)why, (void)size;
+	(void)conf;
+	(void)why;
+	(void)size;
 	return rd_kafka_interceptor_add_on_response_received(client, "kbroker", on_response, arg);
 }
 
 /* The client of source.c meets the same failures of connections, and reports them. */
 static void drop_error(rd_kafka_t *client, int err, const char *reason, void *arg)
 {
-	(void)client, (void)err, (void)reason, (void)arg;
+	(void)client;
+	(void)err;
+	(void)reason;
+	(void)arg;
 }
 
 struct kb_fetcher *kb_fetcher_new(const struct kb_mirror *mirror)

@@ -14,7 +14,7 @@ rd_kafka_topic_t *kb_fetcher_topic(struct kb_fetcher *fetcher, const char *name)
 bool kb_fetcher_start(struct kb_fetcher *fetcher, rd_kafka_topic_t *topic, int32_t partition, int64_t offset);
 
 /**
- * kb_fetcher_round() - hand out the records, ends and errors that have arrived, or wait for some, within the mirror's rate
+ * kb_fetcher_round() - hand out the records, ends and errors that arrive, within the mirror's rate
  * @take: gets each one, and the epoch of the round
  *
  * The epoch changes when the source may have become another one: at a new connection, and when librdkafka has asked

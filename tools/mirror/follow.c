@@ -72,7 +72,8 @@ static int copy_groups(struct run *run, unsigned int *failed)
 	if (groups.count && !kb_local_connect(&nl)) {
 		lock = kb_offsets_lock(name);
 		if (lock < 0) {
-			ret = kb_fail(lock, NULL, "cannot lock the mirror's file in " KB_MIRROR_STATE_DIR ": %s", strerror(-lock));
+			ret = kb_fail(lock, NULL, "cannot lock the mirror's file in " KB_MIRROR_STATE_DIR ": %s",
+				      strerror(-lock));
 		} else {
 			ret = kb_offsets_copy(&nl, name, &groups, NULL);
 			close(lock);
@@ -100,7 +101,9 @@ static void *keep_surveying(void *arg)
 			groups_ms = kb_mono_ms() + GROUPS_RETRY_MS;
 		/* A slow first answer includes the time to connect. */
 		pause_ms = answered && kb_mono_ms() - began < SURVEY_MS_MAX ? 4 * (kb_mono_ms() - began) : 0;
-		usleep(1000 * (pause_ms < SURVEY_MS_MIN ? SURVEY_MS_MIN : pause_ms > SURVEY_MS_MAX ? SURVEY_MS_MAX : pause_ms));
+		usleep(1000 * (pause_ms < SURVEY_MS_MIN ? SURVEY_MS_MIN :
+			       pause_ms > SURVEY_MS_MAX ? SURVEY_MS_MAX :
+							  pause_ms));
 	}
 	return NULL;
 }
@@ -226,7 +229,8 @@ static void remark_compression(struct run *run)
 	run->remarked = true;
 	ratio = (double)run->follow.stored / kb_fetcher_wire_bytes(run->follow.fetcher);
 	if (ratio >= 1.3 && run->follow.mirror->codec < 0)
-		kb_remark("the source's records are compressed, and take %.1f times the room here; see --compression", ratio);
+		kb_remark("the source's records are compressed, and take %.1f times the room here; see --compression",
+			  ratio);
 }
 
 static void take_message(void *arg, const rd_kafka_message_t *msg, unsigned int epoch)
@@ -295,11 +299,12 @@ static int become_mirror(struct run *run)
 	char *path;
 
 	if (err == -EBUSY)
-		return kb_fail(err, "'kbroker mirror list' shows it; another mirror of the same source needs another --name",
+		return kb_fail(err,
+			       "'kbroker mirror list' shows it; another mirror of the same source needs another --name",
 			       "the mirror %s is already running", mirror->name);
 	if (err)
-		return kb_fail(err, err == -EACCES ? "run this as root" : NULL, "cannot write to " KB_MIRROR_RUN_DIR ": %s",
-			       strerror(-err));
+		return kb_fail(err, err == -EACCES ? "run this as root" : NULL,
+			       "cannot write to " KB_MIRROR_RUN_DIR ": %s", strerror(-err));
 	path = kb_mirror_state_path(mirror->name, "conf");
 	ret = kb_mirror_save(mirror, path);
 	free(path);
@@ -325,6 +330,7 @@ int kb_follow_run(const struct kb_mirror *mirror)
 	finish(&run);
 	/* systemd looks up the number of the devices when it starts a service, so a restart mends the rules of one. */
 	if (run.follow.denied)
-		kb_client_exit(kb_fail(EPERM, "a mirror needs CAP_NET_ADMIN, and access to the devices", "cannot write to the local topics"));
+		kb_client_exit(kb_fail(EPERM, "a mirror needs CAP_NET_ADMIN, and access to the devices",
+				       "cannot write to the local topics"));
 	kb_client_exit(KB_OK);
 }

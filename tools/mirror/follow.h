@@ -164,12 +164,13 @@ void kb_trouble_clear(struct kb_trouble *trouble, const char *topic, int32_t par
 struct kb_follow_part *kb_part_new(struct kb_follow *follow, struct kb_follow_topic *topic, int32_t index);
 void kb_part_free(struct kb_follow_part *part);
 /** kb_part_survey() - take the source's offsets, and remove the records that it has removed; @range NULL: it is gone */
-void kb_part_survey(struct kb_follow *follow, struct kb_nl *nl, struct kb_follow_part *part, const struct kb_source_survey *survey,
-		    const struct kb_range *range);
+void kb_part_survey(struct kb_follow *follow, struct kb_nl *nl, struct kb_follow_part *part,
+		    const struct kb_source_survey *survey, const struct kb_range *range);
 /** kb_part_tend() - between rounds: begin or stop fetching, and see what is committed */
 void kb_part_tend(struct kb_follow *follow, struct kb_follow_part *part);
 /** kb_part_take() - copy a record, or act on an end or an error */
-void kb_part_take(struct kb_follow *follow, struct kb_follow_part *part, const rd_kafka_message_t *msg, unsigned int epoch);
+void kb_part_take(struct kb_follow *follow, struct kb_follow_part *part, const rd_kafka_message_t *msg,
+		  unsigned int epoch);
 /** kb_part_flush() - write the records of @follow->filling */
 void kb_part_flush(struct kb_follow *follow);
 /** kb_part_close() - close its device, after what was written has been committed if @sync */
@@ -184,13 +185,13 @@ uint64_t kb_record_hash(const struct kbr_record *rec);
 int kb_record_find_last(struct kb_follow *follow, struct kb_follow_part *part);
 
 /* follow_configs.c */
-/** kb_follow_configs() - make the loaded configs of @local follow the source's; false if the topic must not be copied yet */
-bool kb_follow_configs(struct kb_follow *follow, struct kb_nl *nl, struct kb_follow_topic *topic, struct kb_topic *local,
-		       const struct kb_source_topic *source);
+/** kb_follow_configs() - give @local the source's configs; false if the topic must not be copied yet */
+bool kb_follow_configs(struct kb_follow *follow, struct kb_nl *nl, struct kb_follow_topic *topic,
+		       struct kb_topic *local, const struct kb_source_topic *source);
 
 /* follow_topic.c */
 struct kb_follow_topic *kb_follow_find(const struct kb_follow *follow, const char *name);
-/** kb_follow_topics() - create, change and forget topics after a survey, which may be unanswered; false without a local broker */
+/** kb_follow_topics() - create, change and forget topics after any survey; false without a local broker */
 bool kb_follow_topics(struct kb_follow *follow, const struct kb_source_survey *survey);
 
 #endif /* KBROKER_MIRROR_FOLLOW_H */

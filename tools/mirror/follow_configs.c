@@ -83,7 +83,8 @@ static void remark_left_out(struct kb_follow_topic *topic, const struct kb_confi
 	}
 	hash = names ? kb_hash(KB_HASH_INIT, names, strlen(names)) : 0;
 	if (names && hash != topic->left_out)
-		kb_remark("topic %s: these configs are about the source's brokers, and are not copied: %s", topic->name, kb_disarm(names));
+		kb_remark("topic %s: these configs are about the source's brokers, and are not copied: %s", topic->name,
+			  kb_disarm(names));
 	topic->left_out = hash;
 	free(names);
 }
@@ -95,14 +96,17 @@ static const char *set_each(struct kb_nl *nl, const struct kb_topic *change)
 	size_t i;
 
 	for (i = 0; i < ARRAY_SIZE(copied); i++) {
-		one.configs = (struct kb_config_list) { (struct kb_config *)kb_config_list_find(&change->configs, copied[i].name), 1 };
+		one.configs = (struct kb_config_list){
+			(struct kb_config *)kb_config_list_find(&change->configs, copied[i].name), 1
+		};
 		if (one.configs.list && (change->configs.count == 1 || kb_topic_change(nl, &one)) && copied[i].vital)
 			return copied[i].name;
 	}
 	return NULL;
 }
 
-static bool set_configs(struct kb_nl *nl, struct kb_follow_topic *topic, struct kb_topic *local, const struct kb_config_list *source)
+static bool set_configs(struct kb_nl *nl, struct kb_follow_topic *topic, struct kb_topic *local,
+			const struct kb_config_list *source)
 {
 	struct kb_topic change = KB_TOPIC_INIT(topic->name);
 	const char *refused = NULL;
@@ -117,7 +121,8 @@ static bool set_configs(struct kb_nl *nl, struct kb_follow_topic *topic, struct 
 			there = kb_config_list_find(source, copied[i].older);
 		if (!here || !there)
 			continue;
-		if (strcmp(here->value ?: "", there->value) || (here->is_default && (copied[i].vital || !there->is_default)))
+		if (strcmp(here->value ?: "", there->value) ||
+		    (here->is_default && (copied[i].vital || !there->is_default)))
 			kb_config_list_put(&change.configs, copied[i].name, there->value, false);
 	}
 	if (change.configs.count) {
@@ -126,14 +131,15 @@ static bool set_configs(struct kb_nl *nl, struct kb_follow_topic *topic, struct 
 		good = !refused && !kb_topic_load_configs(nl, local);
 	}
 	if (refused)
-		kb_trouble_set(&topic->trouble, topic->name, -1, "the local broker refuses %s=%s; 'kbroker topic alter' shows why",
-			       refused, value_of(source, refused, ""));
+		kb_trouble_set(&topic->trouble, topic->name, -1,
+			       "the local broker refuses %s=%s; 'kbroker topic alter' shows why", refused,
+			       value_of(source, refused, ""));
 	kb_config_list_free(&change.configs);
 	return good;
 }
 
-bool kb_follow_configs(struct kb_follow *follow, struct kb_nl *nl, struct kb_follow_topic *topic, struct kb_topic *local,
-		       const struct kb_source_topic *source)
+bool kb_follow_configs(struct kb_follow *follow, struct kb_nl *nl, struct kb_follow_topic *topic,
+		       struct kb_topic *local, const struct kb_source_topic *source)
 {
 	const struct kb_config_list *configs = &source->configs;
 	uint64_t hash = hash_configs(KB_HASH_INIT, configs);
@@ -158,7 +164,8 @@ bool kb_follow_configs(struct kb_follow *follow, struct kb_nl *nl, struct kb_fol
 	topic->configs_hash = hash_configs(hash, &local->configs);
 	topic->compacted = strstr(value_of(configs, "cleanup.policy", ""), "compact");
 	topic->tombstone_ms = topic->compacted ? strtoll(value_of(configs, "delete.retention.ms", "-1"), NULL, 10) : -1;
-	codec = follow->mirror->codec < 0 ? kbroker_codec_find(value_of(configs, "compression.type", "")) : follow->mirror->codec;
+	codec = follow->mirror->codec < 0 ? kbroker_codec_find(value_of(configs, "compression.type", "")) :
+					    follow->mirror->codec;
 	topic->codec = codec < 0 ? KBROKER_CODEC_NONE : codec;
 	return true;
 }

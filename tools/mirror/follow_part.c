@@ -112,7 +112,8 @@ static void halt(struct kb_follow_part *part)
 
 void kb_part_close(struct kb_follow_part *part, bool sync)
 {
-	if (sync && part->sink.fd >= 0 && part->position >= 0 && part->position != part->sink.end && !kb_sink_sync(&part->sink))
+	if (sync && part->sink.fd >= 0 && part->position >= 0 && part->position != part->sink.end &&
+	    !kb_sink_sync(&part->sink))
 		part->position = part->sink.end;
 	kb_sink_close(&part->sink);
 	halt(part);
@@ -129,14 +130,16 @@ static void fail_locally(struct kb_follow_part *part, int err)
 	if (err == -ENOTTY)
 		kb_part_trouble(part, "the loaded module has no mirrors; run 'kbroker upgrade'");
 	else if (!may_pass || now - part->failing_ms > PATIENCE_MS)
-		kb_part_trouble(part, "the local partition fails: %s%s%s", kb_errno_cause(err), kb_errno_hint(err) ? "; " : "",
-				kb_errno_hint(err) ?: "");
+		kb_part_trouble(part, "the local partition fails: %s%s%s", kb_errno_cause(err),
+				kb_errno_hint(err) ? "; " : "", kb_errno_hint(err) ?: "");
 }
 
 static void differs(struct kb_follow_part *part, int64_t offset)
 {
 	part->state = KB_PART_DIVERGED;
-	kb_part_trouble(part, "the source's log differs at offset %" PRId64 ": it was created again, or lost records" COPY_AGAIN,
+	kb_part_trouble(part,
+			"the source's log differs at offset %" PRId64
+			": it was created again, or lost records" COPY_AGAIN,
 			offset);
 }
 
@@ -159,7 +162,9 @@ static bool catch_up_with_start(struct kb_follow_part *part)
 		part->state = KB_PART_DIVERGED;
 		part->position = part->sink.end;
 		part->lost = part->source.start - part->sink.end;
-		kb_part_trouble(part, "the source removed offsets %" PRId64 " to %" PRId64 " before they were copied" COPY_AGAIN,
+		kb_part_trouble(part,
+				"the source removed offsets %" PRId64 " to %" PRId64
+				" before they were copied" COPY_AGAIN,
 				part->sink.end, part->source.start - 1);
 		return false;
 	}
@@ -243,7 +248,9 @@ static bool may_skip(struct kb_follow_part *part)
 	if (behind_ms <= kept_ms || behind_ms <= TOMBSTONE_MS_MIN)
 		return true;
 	part->state = KB_PART_DIVERGED;
-	kb_part_trouble(part, "the mirror was behind for %s, longer than delete.retention.ms, and would keep deleted keys" COPY_AGAIN,
+	kb_part_trouble(part,
+			"the mirror was behind for %s, longer than delete.retention.ms, and would keep deleted keys"
+			COPY_AGAIN,
 			kb_human_span(behind_ms, span));
 	return false;
 }
@@ -253,7 +260,8 @@ static void check(struct kb_follow_part *part, const struct kbr_record *rec, uns
 {
 	bool found = rec && rec->offset == part->last;
 
-	if (part->last >= 0 && (found ? kb_record_hash(rec) != part->last_hash : part->doubted || !part->topic->compacted)) {
+	if (part->last >= 0 &&
+	    (found ? kb_record_hash(rec) != part->last_hash : part->doubted || !part->topic->compacted)) {
 		differs(part, part->last);
 		return;
 	}
@@ -315,7 +323,8 @@ static void add(struct kb_follow *follow, struct kb_follow_part *part, const str
 	int64_t end;
 	int err;
 
-	if ((follow->filling != part || kb_batcher_bytes(follow->batcher) >= WRITE_BYTES) && !begin_filling(follow, part))
+	if ((follow->filling != part || kb_batcher_bytes(follow->batcher) >= WRITE_BYTES) &&
+	    !begin_filling(follow, part))
 		return;
 	end = kb_batcher_end(follow->batcher);
 	if (rec->offset < end) {
@@ -338,7 +347,8 @@ static void add(struct kb_follow *follow, struct kb_follow_part *part, const str
 	follow->bytes += rec->key_len + rec->value_len + rec->headers_len;
 }
 
-void kb_part_take(struct kb_follow *follow, struct kb_follow_part *part, const rd_kafka_message_t *msg, unsigned int epoch)
+void kb_part_take(struct kb_follow *follow, struct kb_follow_part *part, const rd_kafka_message_t *msg,
+		  unsigned int epoch)
 {
 	struct kbr_record rec;
 	bool append_time;
@@ -384,7 +394,8 @@ static void look_at_log(struct kb_follow_part *part)
 	bool overdue = part->failing_ms && now - part->failing_ms > COMMIT_MS;
 	int err;
 
-	if (part->position == part->sink.end && !part->failing_ms && !part->trouble.text && now - part->looked_ms < LOOK_MS)
+	if (part->position == part->sink.end && !part->failing_ms && !part->trouble.text &&
+	    now - part->looked_ms < LOOK_MS)
 		return;
 	part->looked_ms = now;
 	err = overdue ? kb_sink_sync(&part->sink) : 0;
@@ -394,7 +405,8 @@ static void look_at_log(struct kb_follow_part *part)
 		fail_locally(part, err ?: -ERANGE);
 		return;
 	}
-	if (at.high_watermark > part->position || (at.high_watermark == part->sink.end && at.high_watermark >= part->source_end)) {
+	if (at.high_watermark > part->position ||
+	    (at.high_watermark == part->sink.end && at.high_watermark >= part->source_end)) {
 		part->failing_ms = 0;
 		kb_trouble_clear(&part->trouble, part->topic->name, part->index);
 	} else if (at.high_watermark != part->sink.end && !part->failing_ms) {
@@ -432,19 +444,21 @@ static void follow_start(struct kb_nl *nl, struct kb_follow_part *part)
 		part->looked_ms = kb_mono_ms() - LOOK_MS;
 		look_at_log(part);
 	}
-	if (part->state == KB_PART_FOLLOWING && start > part->sink.start && !kb_partition_trim(nl, part->topic->name, part->index, start))
+	if (part->state == KB_PART_FOLLOWING && start > part->sink.start &&
+	    !kb_partition_trim(nl, part->topic->name, part->index, start))
 		part->sink.start = start;
 }
 
-void kb_part_survey(struct kb_follow *follow, struct kb_nl *nl, struct kb_follow_part *part, const struct kb_source_survey *survey,
-		    const struct kb_range *range)
+void kb_part_survey(struct kb_follow *follow, struct kb_nl *nl, struct kb_follow_part *part,
+		    const struct kb_source_survey *survey, const struct kb_range *range)
 {
 	if (!range) {
 		halt(part);
 		part->doubted = true;
 		part->source = (struct kb_range) { -1, -1 };
 		if (part->state != KB_PART_DIVERGED)
-			kb_part_trouble(part, "the source does not have it; delete the local topic, or promote it with --force");
+			kb_part_trouble(part,
+					"the source does not have it; delete the local topic, or promote it with --force");
 		return;
 	}
 	part->source = *range;

@@ -93,13 +93,15 @@ static bool create(struct kb_follow *follow, struct kb_nl *nl, struct kb_follow_
 	kb_config_list_free(&local.configs);
 	if (ret) {
 		topic->retry_ms = kb_mono_ms() + RETRY_MS;
-		kb_trouble_set(&topic->trouble, topic->name, -1, "the local broker refuses to create it; the mirror's log says why");
+		kb_trouble_set(&topic->trouble, topic->name, -1,
+			       "the local broker refuses to create it; the mirror's log says why");
 	}
 	return !ret;
 }
 
 /* True if it has created one */
-static bool create_missing(struct kb_follow *follow, struct kb_nl *nl, const struct kb_catalog *catalog, const struct kb_source_survey *survey)
+static bool create_missing(struct kb_follow *follow, struct kb_nl *nl, const struct kb_catalog *catalog,
+			   const struct kb_source_survey *survey)
 {
 	bool created = false;
 	size_t i;
@@ -114,7 +116,8 @@ static bool create_missing(struct kb_follow *follow, struct kb_nl *nl, const str
 }
 
 /* A local topic that is not this mirror's. False if the mirror has nothing to do with it. */
-static bool leave_alone(struct kb_follow *follow, struct kb_follow_topic *topic, const struct kb_topic *local, bool at_source)
+static bool leave_alone(struct kb_follow *follow, struct kb_follow_topic *topic, const struct kb_topic *local,
+			bool at_source)
 {
 	const char *owner = kb_topic_mirror_source(local);
 
@@ -145,7 +148,8 @@ static bool grow(struct kb_nl *nl, struct kb_follow_topic *topic, struct kb_topi
 	change.partitions = partitions;
 	if (kb_topic_change(nl, &change)) {
 		kb_trouble_set(&topic->trouble, topic->name, -1,
-			       "the local broker refuses to give it %" PRId32 " partitions; the mirror's log says why", partitions);
+			       "the local broker refuses to give it %" PRId32 " partitions; the mirror's log says why",
+			       partitions);
 		return false;
 	}
 	local->partitions = partitions;
@@ -158,15 +162,16 @@ static void add_parts(struct kb_follow *follow, struct kb_follow_topic *topic, i
 		topic->remote = kb_fetcher_topic(follow->fetcher, topic->name);
 		if (!topic->remote)
 			return;
-		kb_remark("following topic %s, which has %" PRId32 " partition%s", topic->name, count, count == 1 ? "" : "s");
+		kb_remark("following topic %s, which has %" PRId32 " partition%s", topic->name, count,
+			  count == 1 ? "" : "s");
 	}
 	topic->parts = kb_realloc(topic->parts, (count > topic->count ? count : topic->count) * sizeof(*topic->parts));
 	for (; topic->count < count; topic->count++)
 		topic->parts[topic->count] = kb_part_new(follow, topic, topic->count);
 }
 
-static void follow_topic(struct kb_follow *follow, struct kb_nl *nl, struct kb_follow_topic *topic, struct kb_topic *local,
-			 const struct kb_source_survey *survey)
+static void follow_topic(struct kb_follow *follow, struct kb_nl *nl, struct kb_follow_topic *topic,
+			 struct kb_topic *local, const struct kb_source_survey *survey)
 {
 	const struct kb_source_topic *source = kb_source_topic_find(survey, topic->name);
 	int32_t i;
@@ -176,7 +181,8 @@ static void follow_topic(struct kb_follow *follow, struct kb_nl *nl, struct kb_f
 	if (!survey->answered || kb_mono_ms() < topic->retry_ms)
 		return;
 	if (source) {
-		if (!grow(nl, topic, local, source->partitions) || !kb_follow_configs(follow, nl, topic, local, source)) {
+		if (!grow(nl, topic, local, source->partitions) ||
+		    !kb_follow_configs(follow, nl, topic, local, source)) {
 			if (topic->trouble.text)
 				topic->retry_ms = kb_mono_ms() + RETRY_MS;
 			drop_parts(topic);
@@ -189,7 +195,8 @@ static void follow_topic(struct kb_follow *follow, struct kb_nl *nl, struct kb_f
 			       "the source does not have it; delete the local topic, or promote it with --force");
 	}
 	for (i = 0; i < topic->count; i++)
-		kb_part_survey(follow, nl, topic->parts[i], survey, source && i < source->partitions ? &source->ranges[i] : NULL);
+		kb_part_survey(follow, nl, topic->parts[i], survey,
+			       source && i < source->partitions ? &source->ranges[i] : NULL);
 }
 
 /* False if the mirror can forget the topic */
@@ -231,7 +238,8 @@ static void choose(struct kb_follow *follow, const struct kb_catalog *catalog, c
 		if (kb_mirror_has_topic(mirror, catalog->list[i].name))
 			add_topic(follow, catalog->list[i].name);
 	for (i = 0; i < mirror->topics.count; i++)
-		if (!kb_topic_name_problem(mirror->topics.list[i]) && kb_mirror_has_topic(mirror, mirror->topics.list[i]))
+		if (!kb_topic_name_problem(mirror->topics.list[i]) &&
+		    kb_mirror_has_topic(mirror, mirror->topics.list[i]))
 			add_topic(follow, mirror->topics.list[i]);
 }
 

@@ -47,7 +47,8 @@ static int compare_parts(const void *a, const void *b)
 	return strcmp(x->topic, y->topic) ?: (x->partition > y->partition) - (x->partition < y->partition);
 }
 
-const struct kb_mirror_part *kb_local_status(const struct kb_mirror_status *status, const char *topic, int32_t partition)
+const struct kb_mirror_part *kb_local_status(const struct kb_mirror_status *status, const char *topic,
+					     int32_t partition)
 {
 	struct kb_mirror_part key = { .topic = topic, .partition = partition };
 	const struct kb_mirror_part *part;

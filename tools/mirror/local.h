@@ -12,6 +12,7 @@ int kb_local_connect(struct kb_nl *nl);
 /** kb_local_range() - the committed offsets of a partition below the directory @root of the devices; 0 or -errno */
 int kb_local_range(const char *root, const char *topic, int32_t partition, struct kb_range *range);
 /** kb_local_status() - the entry of a partition in a mirror's status, or else that of its topic; or NULL */
-const struct kb_mirror_part *kb_local_status(const struct kb_mirror_status *status, const char *topic, int32_t partition);
+const struct kb_mirror_part *kb_local_status(const struct kb_mirror_status *status, const char *topic,
+					     int32_t partition);
 
 #endif /* KBROKER_MIRROR_LOCAL_H */

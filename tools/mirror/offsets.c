@@ -3,7 +3,7 @@
  * Copying the offsets of groups. An offset is lowered to the end of the mirror, and a group with members here is left
  * alone.
  *
- * A note has the offset that was copied last. While the local one equals it, it follows the source's in both directions.
+ * A note has the offset that was copied last. A local one that equals it follows the source's both ways.
  * Otherwise the group has committed here, and only a new offset of the source that is further ahead replaces that.
  */
 #include <errno.h>
@@ -108,7 +108,8 @@ static int commit(struct copy *copy, const char *group)
 		return KB_OK;
 	msg = kb_group_change_request(copy->nl, KBROKER_CMD_GROUP_OFFSET_SET, group, false);
 	for (i = 0; i < copy->count; i++)
-		kb_group_put_offset(msg, copy->changes[i].topic->name, copy->changes[i].partition, &copy->changes[i].offset);
+		kb_group_put_offset(msg, copy->changes[i].topic->name, copy->changes[i].partition,
+				    &copy->changes[i].offset);
 	what = kb_disarm(kb_asprintf("cannot copy the offsets of group %s", group));
 	ret = kb_group_change(copy->nl, msg, what);
 	free(what);
@@ -120,7 +121,8 @@ static int commit(struct copy *copy, const char *group)
 }
 
 /* Add an offset to the changes if it is to be copied. Returns 1 if it differs and stays so, 0, or -errno. */
-static int consider(struct copy *copy, const char *group, const struct kb_group *here, const rd_kafka_topic_partition_t *from)
+static int consider(struct copy *copy, const char *group, const struct kb_group *here,
+		    const rd_kafka_topic_partition_t *from)
 {
 	struct kb_topic *topic = kb_catalog_find(&copy->catalog, from->topic);
 	int64_t local = committed_here(here, from), offset = from->offset, copied;
@@ -166,20 +168,23 @@ static int copy_group(struct copy *copy, const struct kb_source_group *group)
 
 		stay += result > 0;
 		if (result < 0 && copy->promoted)
-			ret = kb_fail_errno(-result, "cannot find the end of %s/%" PRId32, from->topic, from->partition);
+			ret = kb_fail_errno(-result, "cannot find the end of %s/%" PRId32, from->topic,
+					    from->partition);
 		else if (copy->count == ARRAY_SIZE(copy->changes))
 			ret = commit(copy, group->name);
 	}
 	ret = commit(copy, group->name) ?: ret;
 	if (stay && copy->promoted) {
 		name = kb_disarm(kb_strdup(group->name));
-		kb_remark("group %s is in use here, and keeps its own offsets for %d partition%s", name, stay, stay == 1 ? "" : "s");
+		kb_remark("group %s is in use here, and keeps its own offsets for %d partition%s", name, stay,
+			  stay == 1 ? "" : "s");
 		free(name);
 	}
 	return ret;
 }
 
-int kb_offsets_copy(struct kb_nl *nl, const char *mirror, const struct kb_source_groups *groups, const struct kb_patterns *promoted)
+int kb_offsets_copy(struct kb_nl *nl, const char *mirror, const struct kb_source_groups *groups,
+		    const struct kb_patterns *promoted)
 {
 	struct copy copy = { .nl = nl, .mirror = mirror, .promoted = promoted };
 	struct kb_mirrors mirrors;

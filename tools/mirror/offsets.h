@@ -15,10 +15,11 @@ int kb_offsets_lock(const char *mirror);
 
 /**
  * kb_offsets_copy() - commit the offsets of @groups for the local topics of a mirror, under kb_offsets_lock()
- * @promoted: NULL in the running mirror. Else only these topics count, and a remark names each group that stays elsewhere
+ * @promoted: NULL in the running mirror. Else only these topics count, and a remark names each group that differs
  *
  * Return: KB_OK or KB_REFUSED (reported).
  */
-int kb_offsets_copy(struct kb_nl *nl, const char *mirror, const struct kb_source_groups *groups, const struct kb_patterns *promoted);
+int kb_offsets_copy(struct kb_nl *nl, const char *mirror, const struct kb_source_groups *groups,
+		    const struct kb_patterns *promoted);
 
 #endif /* KBROKER_MIRROR_OFFSETS_H */

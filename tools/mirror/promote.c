@@ -147,7 +147,8 @@ static int find_topics(struct promotion *p, bool *others)
 		}
 	}
 	for (i = 0; !ret && p->survey && i < p->survey->count; i++)
-		if (is_asked(p->argc, p->argv, p->survey->topics[i].name) && !kb_catalog_find(&catalog, p->survey->topics[i].name))
+		if (is_asked(p->argc, p->argv, p->survey->topics[i].name) &&
+		    !kb_catalog_find(&catalog, p->survey->topics[i].name))
 			wait_for(p, "topic %s is not here yet", p->survey->topics[i].name);
 	kb_catalog_free(&catalog);
 	return ret;
@@ -178,7 +179,8 @@ static int run_mirror(struct promotion *p)
 	return kb_fail(errno, NULL, "cannot start the mirror: %s", strerror(errno));
 }
 
-static int look_at_topic(struct promotion *p, const struct kb_mirror_status *status, const char *name, int32_t partitions)
+static int look_at_topic(struct promotion *p, const struct kb_mirror_status *status, const char *name,
+			 int32_t partitions)
 {
 	const struct kb_source_topic *topic = kb_source_topic_find(p->survey, name);
 	int32_t i;
@@ -186,7 +188,8 @@ static int look_at_topic(struct promotion *p, const struct kb_mirror_status *sta
 	if (!kb_mirror_has_topic(&p->mirror, name))
 		return kb_fail(ENOENT, HINT_FORCE, "the mirror %s does not follow topic %s now", p->name, name);
 	if (!topic || topic->partitions < partitions)
-		return kb_fail(ENOENT, HINT_FORCE, "the source does not have topic %s, or not all of its partitions", name);
+		return kb_fail(ENOENT, HINT_FORCE, "the source does not have topic %s, or not all of its partitions",
+			       name);
 	for (i = 0; i < topic->partitions; i++) {
 		const struct kb_mirror_part *part = kb_local_status(status, name, i);
 		const struct kb_range *range = &topic->ranges[i];
@@ -339,8 +342,8 @@ static bool warn_missing(struct promotion *p, const char *root)
 				continue;
 			if (topic->ranges[n].end <= here.end)
 				continue;
-			kb_warn("%s/%" PRId32 " lacks the source's offsets %" PRId64 " to %" PRId64, topic->name, n, here.end,
-				topic->ranges[n].end - 1);
+			kb_warn("%s/%" PRId32 " lacks the source's offsets %" PRId64 " to %" PRId64, topic->name, n,
+				here.end, topic->ranges[n].end - 1);
 			missing = true;
 		}
 	}
@@ -361,12 +364,13 @@ static void warn_unknown(struct promotion *p)
 		const struct kb_mirror_part *part = &status->parts[i];
 
 		if (has(&p->topics, part->topic) && kb_mirror_part_lag(part) > 0)
-			kb_warn("%s/%" PRId32 " lacks the source's offsets %" PRId64 " to %" PRId64, part->topic, part->partition,
-				part->position, part->end - 1);
+			kb_warn("%s/%" PRId32 " lacks the source's offsets %" PRId64 " to %" PRId64, part->topic,
+				part->partition, part->position, part->end - 1);
 	}
 	kb_warn("the source of %s cannot be asked: records and offsets of groups from after %s may be missing", p->name,
 		status && status->state != KB_MIRROR_CONNECTING ?
-		kb_human_time(status->state == KB_MIRROR_DOWN ? status->since_ms : status->updated_ms, when) : "its last run");
+			kb_human_time(status->state == KB_MIRROR_DOWN ? status->since_ms : status->updated_ms, when) :
+			"its last run");
 	kb_mirrors_free(&mirrors);
 }
 
@@ -376,7 +380,8 @@ static int make_ordinary(struct promotion *p, struct kb_patterns *done)
 	size_t i;
 
 	if (p->groups.count && lock < 0)
-		ret = kb_fail(lock, NULL, "cannot lock the mirror's file in " KB_MIRROR_STATE_DIR ": %s", strerror(-lock));
+		ret = kb_fail(lock, NULL, "cannot lock the mirror's file in " KB_MIRROR_STATE_DIR ": %s",
+			      strerror(-lock));
 	ret = ret ?: kb_offsets_copy(p->nl, p->name, &p->groups, &p->topics);
 	if (kb_opt_has("force"))
 		ret = KB_OK;
@@ -433,8 +438,10 @@ static int wait_and_promote(struct promotion *p, int64_t timeout_ms, struct kb_p
 
 		for (n = 0; now && n < now->partitions && n < then->partitions; n++)
 			if (now->ranges[n].end > then->ranges[n].end)
-				ret = kb_fail(EAGAIN, "stop the source's producers, and copy these records with 'kbroker produce'",
-					      "%s/%" PRId32 " is promoted, but the source has just got offsets %" PRId64 " to %" PRId64,
+				ret = kb_fail(EAGAIN,
+					      "stop the source's producers, and copy these records with 'kbroker produce'",
+					      "%s/%" PRId32 " is promoted, but the source has just got offsets %" PRId64
+					      " to %" PRId64,
 					      now->name, n, then->ranges[n].end, now->ranges[n].end - 1);
 	}
 	kb_source_survey_free(after);
@@ -447,8 +454,9 @@ static int find_source(struct promotion *p)
 	bool forced = kb_opt_has("force");
 
 	if (!strncmp(p->name, RESTORE_PREFIX, strlen(RESTORE_PREFIX)))
-		return forced ? KB_OK : kb_fail(EBUSY, "repeat 'kbroker restore' to finish it; --force keeps what is here",
-						"a restore that was interrupted, or still runs, has these topics");
+		return forced ? KB_OK :
+				kb_fail(EBUSY, "repeat 'kbroker restore' to finish it; --force keeps what is here",
+					"a restore that was interrupted, or still runs, has these topics");
 	if (kb_mirror_is_name(p->name)) {
 		p->path = kb_mirror_state_path(p->name, "conf");
 		if (access(p->path, F_OK)) {
@@ -457,12 +465,15 @@ static int find_source(struct promotion *p)
 		}
 	}
 	if (!p->path || access(p->path, F_OK))
-		return forced ? KB_OK : kb_fail(ENOENT, "run this on the node that runs the mirror; --force promotes what is here",
-						"this machine does not know the source of the mirror %s", p->name);
+		return forced ? KB_OK :
+				kb_fail(ENOENT,
+					"run this on the node that runs the mirror; --force promotes what is here",
+					"this machine does not know the source of the mirror %s", p->name);
 	if (kb_mirror_load(&p->mirror, p->name, p->path))
 		return forced ? KB_OK : KB_REFUSED;
 	if (p->mirror.forwards && !forced)
-		return kb_fail(EINVAL, HINT_FORCE, "%s defines a mirror with --to, so the source of the topics is unknown", p->path);
+		return kb_fail(EINVAL, HINT_FORCE,
+			       "%s defines a mirror with --to, so the source of the topics is unknown", p->path);
 	if (!p->mirror.forwards)
 		p->source = kb_source_new(&p->mirror, false);
 	return p->source || forced ? KB_OK : KB_REFUSED;
@@ -481,7 +492,8 @@ static void tidy_up(struct promotion *p)
 		if (!err)
 			kb_mirror_status_close(publisher, true);
 		if (!access(saved, F_OK))
-			kb_remark("the mirror %s has no topics left; 'systemctl disable --now kbroker-mirror@%s' ends it", p->name, p->name);
+			kb_remark("the mirror %s has no topics; 'systemctl disable --now kbroker-mirror@%s' ends it",
+				  p->name, p->name);
 		else if (err == -EBUSY)
 			kb_remark("the mirror %s has no topics left, and can be stopped", p->name);
 	}
@@ -521,8 +533,8 @@ static int find_mirrors(struct kb_nl *nl, int argc, char **argv, struct kb_patte
 		for (i = 0; i < catalog.count && !kb_name_matches(argv[n], catalog.list[i].name); i++)
 			;
 		if (i == catalog.count)
-			ret = kb_fail(ENOENT, "'kbroker mirror list --partitions' lists the topics of mirrors", "no topic matches '%s'",
-				      argv[n]);
+			ret = kb_fail(ENOENT, "'kbroker mirror list --partitions' lists the topics of mirrors",
+				      "no topic matches '%s'", argv[n]);
 	}
 	if (!ret && !names->count)
 		kb_remark(argc ? "none of these topics is a mirror" : "no topic is a mirror");

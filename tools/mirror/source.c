@@ -36,7 +36,8 @@ static void take_error(rd_kafka_t *client, int err, const char *reason, void *ar
 	if (err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN)
 		return;
 	free(source->error);
-	source->error = kb_disarm(kb_asprintf("%.*s", (int)(details ? (size_t)(details - reason) : strlen(reason)), reason));
+	source->error =
+		kb_disarm(kb_asprintf("%.*s", (int)(details ? (size_t)(details - reason) : strlen(reason)), reason));
 }
 
 struct kb_source *kb_source_new(const struct kb_mirror *mirror, bool committed)
@@ -98,7 +99,8 @@ const struct kb_source_topic *kb_source_topic_find(const struct kb_source_survey
 	return find(survey, topic);
 }
 
-static void take_topics(const struct kb_mirror *mirror, const struct rd_kafka_metadata *meta, struct kb_source_survey *survey)
+static void take_topics(const struct kb_mirror *mirror, const struct rd_kafka_metadata *meta,
+			struct kb_source_survey *survey)
 {
 	int i;
 
@@ -108,7 +110,8 @@ static void take_topics(const struct kb_mirror *mirror, const struct rd_kafka_me
 		struct kb_source_topic *topic = &survey->topics[survey->count];
 
 		/* The name becomes part of a path. */
-		if (from->partition_cnt <= 0 || kb_topic_name_problem(from->topic) || !kb_mirror_has_topic(mirror, from->topic))
+		if (from->partition_cnt <= 0 || kb_topic_name_problem(from->topic) ||
+		    !kb_mirror_has_topic(mirror, from->topic))
 			continue;
 		topic->name = kb_strdup(from->topic);
 		topic->partitions = from->partition_cnt;
@@ -119,7 +122,8 @@ static void take_topics(const struct kb_mirror *mirror, const struct rd_kafka_me
 	qsort(survey->topics, survey->count, sizeof(*survey->topics), compare_topics);
 }
 
-static rd_kafka_topic_partition_list_t *led_by(const struct rd_kafka_metadata *meta, const struct kb_source_survey *survey, int32_t leader)
+static rd_kafka_topic_partition_list_t *led_by(const struct rd_kafka_metadata *meta,
+					       const struct kb_source_survey *survey, int32_t leader)
 {
 	rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(16);
 	int i, p;
@@ -144,14 +148,16 @@ static rd_kafka_resp_err_t ask_offsets(struct kb_source *source, rd_kafka_topic_
 }
 
 /* Each leader is asked by itself, so that one that is away hides only its own partitions. Frees @starts. */
-static void ask_ranges(struct kb_source *source, struct kb_source_survey *survey, rd_kafka_topic_partition_list_t *starts)
+static void ask_ranges(struct kb_source *source, struct kb_source_survey *survey,
+		       rd_kafka_topic_partition_list_t *starts)
 {
 	rd_kafka_topic_partition_list_t *ends = rd_kafka_topic_partition_list_copy(starts);
 	rd_kafka_resp_err_t err = RD_KAFKA_RESP_ERR_NO_ERROR;
 	int i;
 
 	if (starts->cnt)
-		err = ask_offsets(source, starts, RD_KAFKA_OFFSET_BEGINNING) ?: ask_offsets(source, ends, RD_KAFKA_OFFSET_END);
+		err = ask_offsets(source, starts, RD_KAFKA_OFFSET_BEGINNING) ?:
+			      ask_offsets(source, ends, RD_KAFKA_OFFSET_END);
 	if (err && !survey->error)
 		survey->error = explain(source, err);
 	for (i = 0; !err && i < starts->cnt; i++) {
@@ -168,9 +174,9 @@ static void ask_ranges(struct kb_source *source, struct kb_source_survey *survey
 
 static bool is_refusal(rd_kafka_resp_err_t err)
 {
-	return err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED || err == RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED ||
-	       err == RD_KAFKA_RESP_ERR__UNSUPPORTED_FEATURE || err == RD_KAFKA_RESP_ERR_INVALID_REQUEST ||
-	       err == RD_KAFKA_RESP_ERR_POLICY_VIOLATION;
+	return err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED ||
+	       err == RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED || err == RD_KAFKA_RESP_ERR__UNSUPPORTED_FEATURE ||
+	       err == RD_KAFKA_RESP_ERR_INVALID_REQUEST || err == RD_KAFKA_RESP_ERR_POLICY_VIOLATION;
 }
 
 static void take_configs(struct kb_source_survey *survey, const rd_kafka_ConfigResource_t *resource)
@@ -181,11 +187,14 @@ static void take_configs(struct kb_source_survey *survey, const rd_kafka_ConfigR
 
 	if (!topic)
 		return;
-	topic->configs_refused = rd_kafka_ConfigResource_error(resource) ? is_refusal(rd_kafka_ConfigResource_error(resource)) : !count;
+	topic->configs_refused =
+		rd_kafka_ConfigResource_error(resource) ? is_refusal(rd_kafka_ConfigResource_error(resource)) : !count;
 	for (i = 0; i < count; i++)
 		if (rd_kafka_ConfigEntry_value(entries[i]))
-			kb_config_list_put(&topic->configs, rd_kafka_ConfigEntry_name(entries[i]), rd_kafka_ConfigEntry_value(entries[i]),
-					   rd_kafka_ConfigEntry_source(entries[i]) != RD_KAFKA_CONFIG_SOURCE_DYNAMIC_TOPIC_CONFIG);
+			kb_config_list_put(&topic->configs, rd_kafka_ConfigEntry_name(entries[i]),
+					   rd_kafka_ConfigEntry_value(entries[i]),
+					   rd_kafka_ConfigEntry_source(entries[i]) !=
+						   RD_KAFKA_CONFIG_SOURCE_DYNAMIC_TOPIC_CONFIG);
 }
 
 static void ask_configs(struct kb_source *source, struct kb_source_survey *survey)
@@ -202,7 +211,8 @@ static void ask_configs(struct kb_source *source, struct kb_source_survey *surve
 	rd_kafka_DescribeConfigs(source->client, asked, survey->count, options, queue);
 	event = rd_kafka_queue_poll(queue, 2 * ASK_MS);
 	if (event && !rd_kafka_event_error(event)) {
-		resources = rd_kafka_DescribeConfigs_result_resources(rd_kafka_event_DescribeConfigs_result(event), &count);
+		resources =
+			rd_kafka_DescribeConfigs_result_resources(rd_kafka_event_DescribeConfigs_result(event), &count);
 		for (i = 0; i < count; i++)
 			take_configs(survey, resources[i]);
 	} else if (event) {
@@ -234,7 +244,8 @@ static rd_kafka_resp_err_t ask_topics(struct kb_source *source, const struct rd_
 		/* A broker is connected, and takes its time. */
 		if (err == RD_KAFKA_RESP_ERR__TIMED_OUT && wait_ms < ASK_MS)
 			wait_ms = ASK_MS;
-		else if (err != RD_KAFKA_RESP_ERR__TRANSPORT || source->error || kb_mono_ms() >= end_ms || kb_interrupted())
+		else if (err != RD_KAFKA_RESP_ERR__TRANSPORT || source->error || kb_mono_ms() >= end_ms ||
+			 kb_interrupted())
 			break;
 	}
 	source->answers = !err;
@@ -307,8 +318,10 @@ static void list_groups(struct kb_source *source, struct kb_source_groups *group
 	event = rd_kafka_queue_poll(queue, 2 * ASK_MS);
 	err = event ? rd_kafka_event_error(event) : RD_KAFKA_RESP_ERR__TIMED_OUT;
 	if (!err) {
-		listed = rd_kafka_ListConsumerGroups_result_valid(rd_kafka_event_ListConsumerGroups_result(event), &count);
-		errors = rd_kafka_ListConsumerGroups_result_errors(rd_kafka_event_ListConsumerGroups_result(event), &failed);
+		listed = rd_kafka_ListConsumerGroups_result_valid(rd_kafka_event_ListConsumerGroups_result(event),
+								  &count);
+		errors = rd_kafka_ListConsumerGroups_result_errors(rd_kafka_event_ListConsumerGroups_result(event),
+								   &failed);
 	}
 	if (err || failed)
 		groups->error = kb_asprintf("the source does not list its groups: %s",
@@ -360,14 +373,18 @@ static void take_group(rd_kafka_event_t *event)
 
 	group->error = rd_kafka_event_error(event);
 	if (!group->error) {
-		results = rd_kafka_ListConsumerGroupOffsets_result_groups(rd_kafka_event_ListConsumerGroupOffsets_result(event), &count);
+		results =
+			rd_kafka_ListConsumerGroupOffsets_result_groups(rd_kafka_event_ListConsumerGroupOffsets_result(
+										event),
+									&count);
 		if (count && rd_kafka_group_result_error(results[0]))
 			group->error = rd_kafka_error_code(rd_kafka_group_result_error(results[0]));
 		else if (count)
 			offsets = rd_kafka_group_result_partitions(results[0]);
 	}
 	if (!group->error || group->error == RD_KAFKA_RESP_ERR_GROUP_ID_NOT_FOUND)
-		group->offsets = offsets ? rd_kafka_topic_partition_list_copy(offsets) : rd_kafka_topic_partition_list_new(0);
+		group->offsets =
+			offsets ? rd_kafka_topic_partition_list_copy(offsets) : rd_kafka_topic_partition_list_new(0);
 }
 
 void kb_source_groups(struct kb_source *source, struct kb_source_groups *groups)
@@ -392,7 +409,8 @@ void kb_source_groups(struct kb_source *source, struct kb_source_groups *groups)
 	for (asked = 0; asked < groups->count && !groups->error; asked++)
 		if (!groups->list[asked].offsets)
 			groups->error = kb_disarm(kb_asprintf("the source does not send the offsets of group %s: %s",
-							      groups->list[asked].name, rd_kafka_err2str(groups->list[asked].error)));
+							      groups->list[asked].name,
+							      rd_kafka_err2str(groups->list[asked].error)));
 }
 
 void kb_source_groups_free(struct kb_source_groups *groups)

@@ -74,7 +74,7 @@ struct kb_source_groups {
 
 struct kb_source;
 
-/** kb_source_new() - a client, or NULL (reported); with @committed a partition ends before its first open transaction */
+/** kb_source_new() - a client, or NULL (reported); with @committed, partitions end before open transactions */
 struct kb_source *kb_source_new(const struct kb_mirror *mirror, bool committed);
 
 struct kb_source_survey *kb_source_survey(struct kb_source *source, bool with_configs);

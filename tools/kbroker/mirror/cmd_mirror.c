@@ -15,14 +15,15 @@
 #define HINT_LIST "'kbroker mirror list' lists the mirrors"
 
 static const struct kb_opt mirror_opts[] = {
-	{ "from", 0, "HOST:PORT", "follow the topics of this Kafka or kbroker; commas separate several of its brokers" },
+	{ "from", 0, "HOST:PORT", "follow the topics of this Kafka or kbroker; commas separate its brokers" },
 	{ "to", 0, "HOST:PORT", "forward local topics to this Kafka or kbroker" },
 	{ "name", 0, "NAME", "name of the mirror (default: made from the first HOST)" },
 	{ "client-config", 0, "FILE", "settings of librdkafka or of Java's clients, as for TLS and SASL" },
 	{ "exclude", 0, "PATTERN", "leave out these topics; can be repeated" },
 	{ "groups", 0, "PATTERN", "with --from: copy the offsets of these groups (default: all); can be repeated" },
 	{ "rate", 0, "SIZE", "copy at most so many bytes a second" },
-	{ "compression", 0, "none|gzip|snappy|lz4|zstd", "with --from: codec of the local batches (default: the topic's, or none)" },
+	{ "compression", 0, "none|gzip|snappy|lz4|zstd",
+	  "with --from: codec of the local batches (default: the topic's, or none)" },
 	{ "prefix", 0, "TEXT", "with --to: put this before the names of the target's topics" },
 	{ "id", 0, "ID", "with --to: name of this source at the target" },
 	{ "save", 0, NULL, "do not run the mirror, but save it for the service kbroker-mirror@NAME" },
@@ -47,8 +48,8 @@ static int save(const struct kb_mirror *mirror)
 	int ret = kb_mirror_check(mirror) ?: kb_mirror_save(mirror, path);
 
 	if (!ret)
-		kb_remark("saved %s; 'systemctl %s kbroker-mirror@%s' runs it", path, existed ? "restart" : "enable --now",
-			  mirror->name);
+		kb_remark("saved %s; 'systemctl %s kbroker-mirror@%s' runs it", path,
+			  existed ? "restart" : "enable --now", mirror->name);
 	if (!ret && kb.netns)
 		kb_remark("--netns is not saved: give the service NetworkNamespacePath=");
 	free(path);
@@ -79,7 +80,8 @@ static int cmd_run(int argc, char **argv)
 		*dot = '\0';
 	ret = kb_mirror_check_name(name);
 	if (!ret && !slash && access(path, F_OK) && errno == ENOENT)
-		ret = kb_fail(ENOENT, HINT_LIST ", and --save saves one", "no mirror '%s' is saved: %s does not exist", name, path);
+		ret = kb_fail(ENOENT, HINT_LIST ", and --save saves one", "no mirror '%s' is saved: %s does not exist",
+			      name, path);
 	ret = ret ?: kb_mirror_load(&mirror, name, path) ?: kb_mirror_run(&mirror);
 	kb_mirror_free(&mirror);
 	free(path);
@@ -116,7 +118,8 @@ static int cmd_list(int argc, char **argv)
 	size_t i;
 	int ret;
 
-	(void)argc, (void)argv;
+	(void)argc;
+	(void)argv;
 	kb_mirrors_read(kb_broker_name(), &running);
 	glob(KB_MIRROR_CONF_DIR "/*.conf", 0, NULL, &files);
 	saved = kb_alloc(files.gl_pathc * sizeof(*saved));
@@ -181,11 +184,11 @@ static int cmd_delete(int argc, char **argv)
 	kb_mirrors_free(&mirrors);
 	err = kb_mirror_status_open(&publisher, kb_broker_name(), argv[0]);
 	if (err == -EBUSY)
-		return kb_fail(err, "stop it first, as with 'systemctl disable --now kbroker-mirror@NAME'", "the mirror %s is running",
-			       argv[0]);
+		return kb_fail(err, "stop it first, as with 'systemctl disable --now kbroker-mirror@NAME'",
+			       "the mirror %s is running", argv[0]);
 	if (err)
-		return kb_fail(err, err == -EACCES ? "run this as root" : NULL, "cannot delete the mirror %s: %s", argv[0],
-			       strerror(-err));
+		return kb_fail(err, err == -EACCES ? "run this as root" : NULL, "cannot delete the mirror %s: %s",
+			       argv[0], strerror(-err));
 	ret = remove_file(kb_mirror_conf_path(argv[0]), &found);
 	for (i = 0; !ret && i < ARRAY_SIZE(suffixes); i++)
 		ret = remove_file(kb_mirror_state_path(argv[0], suffixes[i]), &found);

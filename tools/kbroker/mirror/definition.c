@@ -23,7 +23,8 @@
 #define KAFKA_PORT	"9092"
 #define NAME_CHARS	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
-static const char *const keys[] = { "from", "to", "exclude", "groups", "client-config", "rate", "compression", "prefix", "id" };
+static const char *const keys[] = { "from", "to",	   "exclude", "groups", "client-config",
+				    "rate", "compression", "prefix",  "id" };
 
 char *kb_read_small_file(const char *path, size_t *size)
 {
@@ -185,7 +186,8 @@ static int set(struct kb_mirror *mirror, const char *key, const char *value)
 			return kb_usage("--compression: '%s' is not one of none, gzip, snappy, lz4 and zstd", value);
 	} else if (!strcasecmp(key, "prefix")) {
 		if (!is_name(value, KB_TOPIC_NAME_MAX - 1))
-			return kb_usage("--prefix: '%s' cannot begin a topic's name: use letters, digits, '.', '_' and '-'", value);
+			return kb_usage("--prefix: '%s' cannot begin a topic's name: use letters, digits, '.', '_' and '-'",
+					value);
 		replace(&mirror->prefix, kb_strdup(value));
 	} else if (!strcasecmp(key, "id")) {
 		if (!value[0] || !is_name(value, KB_MIRROR_NAME_MAX))
@@ -203,7 +205,8 @@ static int set(struct kb_mirror *mirror, const char *key, const char *value)
 /* The first server, without the usual port */
 static char *default_name(const struct kb_mirror *mirror)
 {
-	char *name = kb_asprintf("%s%.*s", mirror->forwards ? "to-" : "", (int)strcspn(mirror->servers, ","), mirror->servers);
+	char *name = kb_asprintf("%s%.*s", mirror->forwards ? "to-" : "", (int)strcspn(mirror->servers, ","),
+				 mirror->servers);
 	char *port = strrchr(name, ':'), *from, *to = name;
 
 	if (!strcmp(port + 1, KAFKA_PORT))
@@ -222,7 +225,8 @@ static int finish(struct kb_mirror *mirror, const char *name)
 	if (!mirror->forwards && (mirror->prefix || mirror->id))
 		return kb_usage("--%s needs --to", mirror->id ? "id" : "prefix");
 	if (mirror->forwards && mirror->codec >= 0)
-		return kb_usage("--compression needs --from; with --to, set compression.type in the file of --client-config");
+		return kb_usage(
+			"--compression needs --from; with --to, set compression.type in the file of --client-config");
 	if (mirror->forwards && mirror->groups.count)
 		return kb_usage("--groups needs --from: forwarded records get other offsets");
 	if (!mirror->prefix)
@@ -340,7 +344,8 @@ int kb_mirror_save(const struct kb_mirror *mirror, const char *path)
 out:
 	free(temp);
 	if (err)
-		return kb_fail(err, err == EACCES ? "run this as root" : NULL, "cannot write %s: %s", path, strerror(err));
+		return kb_fail(err, err == EACCES ? "run this as root" : NULL, "cannot write %s: %s", path,
+			       strerror(err));
 	return KB_OK;
 }
 

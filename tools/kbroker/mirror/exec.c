@@ -46,6 +46,8 @@ int kb_mirror_check(const struct kb_mirror *mirror)
 
 int kb_mirror_promote(int argc, char **argv, int64_t timeout_ms)
 {
-	(void)argc, (void)argv, (void)timeout_ms;
+	(void)argc;
+	(void)argv;
+	(void)timeout_ms;
 	return kb_mirror_program();
 }
