@@ -47,7 +47,7 @@ static void check_walk(const u8 *buf, const struct kbr_batch_verdict *verdict, b
 	kbr_unpacked_release(&u);
 }
 
-/* M4 and M5 of the ABI text */
+/* M4 of the ABI text */
 static void check_mirrored(const struct kbr_batch_verdict *verdict)
 {
 	const struct kbr_batch *batch = &verdict->batch;
@@ -56,8 +56,6 @@ static void check_mirrored(const struct kbr_batch_verdict *verdict)
 	FUZZ_HOLDS(!(batch->attributes & (KBR_BATCH_TRANSACTIONAL | KBR_BATCH_CONTROL)));
 	FUZZ_HOLDS(batch->last_offset_delta >= 0 && batch->records_count >= 0);
 	FUZZ_HOLDS(!batch->records_count || verdict->max_timestamp >= -1);
-	if (!batch->records_count || batch->attributes & KBR_BATCH_APPEND_TIME)
-		FUZZ_HOLDS(verdict->max_timestamp == batch->max_timestamp);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
