@@ -175,6 +175,7 @@ TXN_JOIN = ioc(1, 15, 4)
 TXN_COMMIT = ioc(0, 16, 0)
 TXN_ABORT = ioc(0, 17, 0)
 OPEN_PROGRESS = ioc(0, 18, 0)
+SET_MIRROR = ioc(0, 21, 0)
 NULL_KEY, NULL_VALUE = 1, 2
 
 

@@ -5,7 +5,7 @@
 # The tests that follow the specifications, with more cases.
 export KBROKER_SPEC_LONG=1
 n=0 failed=0
-for name in spec_device spec_netlink spec_disk; do
+for name in spec_device spec_netlink spec_disk spec_mirror; do
 	n=$((n + 1))
 	if "$(dirname "$0")/$name.py" >"/run/$name.out" 2>&1; then
 		word=ok
