@@ -195,8 +195,8 @@ static int put_store(struct settings *set, const char *path, bool trust)
 	if (!data)
 		return KB_REFUSED;
 	if (size >= 4 && (!memcmp(data, "\xfe\xed\xfe\xed", 4) || !memcmp(data, "\xce\xce\xce\xce", 4))) {
-		hint = kb_asprintf("convert it: keytool -importkeystore -srckeystore %s -destkeystore %s.p12 -deststoretype PKCS12",
-				   path, path);
+		hint = kb_asprintf("convert it: %s -srckeystore %s -destkeystore %s.p12 -deststoretype PKCS12",
+				   "keytool -importkeystore", path, path);
 		ret = kb_fail(EINVAL, hint, "%s is in the format JKS, which only Java reads", path);
 		free(hint);
 	} else if (!memmem(data, size, "-----BEGIN ", 11)) {

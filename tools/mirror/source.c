@@ -368,15 +368,14 @@ static void take_group(rd_kafka_event_t *event)
 {
 	struct kb_source_group *group = rd_kafka_event_opaque(event);
 	const rd_kafka_topic_partition_list_t *offsets = NULL;
+	const rd_kafka_ListConsumerGroupOffsets_result_t *result;
 	const rd_kafka_group_result_t **results;
 	size_t count;
 
 	group->error = rd_kafka_event_error(event);
 	if (!group->error) {
-		results =
-			rd_kafka_ListConsumerGroupOffsets_result_groups(rd_kafka_event_ListConsumerGroupOffsets_result(
-										event),
-									&count);
+		result = rd_kafka_event_ListConsumerGroupOffsets_result(event);
+		results = rd_kafka_ListConsumerGroupOffsets_result_groups(result, &count);
 		if (count && rd_kafka_group_result_error(results[0]))
 			group->error = rd_kafka_error_code(rd_kafka_group_result_error(results[0]));
 		else if (count)

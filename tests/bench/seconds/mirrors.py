@@ -15,8 +15,10 @@ RECORDS = 6_000_000
 
 
 class Source(Kafka):
+    address = HOST
+
     def __init__(self) -> None:
-        super().__init__(1, HOST)
+        super().__init__(1)
         for path in self.configs.values():
             with open(path, "a", encoding="ascii") as file:
                 file.write(f"num.partitions={PARTITIONS}\n")

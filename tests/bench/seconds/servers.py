@@ -159,19 +159,18 @@ class Floor(Server):
 
 class Kafka(Server):
     """The first node is the only controller."""
-    name = "Kafka"
+    name, address = "Kafka", "127.0.0.1"
     # These are the options of Kafka's own start script.
     OPTIONS = ("-Xms1G", "-Xmx1G", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
                "-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15")
 
-    def __init__(self, nodes: int, address: str = "127.0.0.1") -> None:
+    def __init__(self, nodes: int) -> None:
         super().__init__()
-        self.address = address
         self.configs = {19092 + node: f"{DATA}/kafka-{node}-of-{nodes}.properties" for node in range(nodes)}
         for node, (port, path) in enumerate(self.configs.items()):
             settings = {
                 "node.id": node, "process.roles": "broker" if node else "broker,controller", "log.dirs": f"{path}.logs",
-                "listeners": f"PLAINTEXT://{address}:{port}" + ("" if node else ",CONTROLLER://127.0.0.1:19091"),
+                "listeners": f"PLAINTEXT://{self.address}:{port}" + ("" if node else ",CONTROLLER://127.0.0.1:19091"),
                 "controller.listener.names": "CONTROLLER", "controller.quorum.voters": "0@127.0.0.1:19091",
                 # The kernel sizes the buffers, as it does for kbroker.
                 "socket.send.buffer.bytes": -1, "socket.receive.buffer.bytes": -1, "replica.socket.receive.buffer.bytes": -1,

@@ -76,7 +76,7 @@ int kb_mirror_check_name(const char *name)
 {
 	if (kb_mirror_is_name(name))
 		return KB_OK;
-	return kb_usage("'%s' is no name for a mirror: begin with a letter or a digit, and use at most %d of these, '.', '_' and '-'",
+	return kb_usage("'%s' cannot name a mirror: use up to %d letters and digits, with '.', '_' or '-' within",
 			name, KB_MIRROR_NAME_MAX);
 }
 
@@ -101,7 +101,7 @@ static int add_server(struct kb_mirror *mirror, const char *key, const char *ser
 	if (strchr(server, '@'))
 		return kb_usage("--%s takes no user or password: put them into the file of --client-config", key);
 	if (strstr(server, "://"))
-		return kb_usage("--%s: write '%s' as HOST:PORT; security.protocol belongs into the file of --client-config",
+		return kb_usage("--%s: write '%s' as HOST:PORT; set security.protocol with --client-config",
 				key, server);
 	number = port ? strtol(port + 1, &end, 10) : 1;
 	if (port == server || *end || number < 1 || number > 65535)
@@ -186,7 +186,7 @@ static int set(struct kb_mirror *mirror, const char *key, const char *value)
 			return kb_usage("--compression: '%s' is not one of none, gzip, snappy, lz4 and zstd", value);
 	} else if (!strcasecmp(key, "prefix")) {
 		if (!is_name(value, KB_TOPIC_NAME_MAX - 1))
-			return kb_usage("--prefix: '%s' cannot begin a topic's name: use letters, digits, '.', '_' and '-'",
+			return kb_usage("--prefix: '%s' may have only letters, digits, '.', '_' and '-'",
 					value);
 		replace(&mirror->prefix, kb_strdup(value));
 	} else if (!strcasecmp(key, "id")) {
@@ -225,8 +225,7 @@ static int finish(struct kb_mirror *mirror, const char *name)
 	if (!mirror->forwards && (mirror->prefix || mirror->id))
 		return kb_usage("--%s needs --to", mirror->id ? "id" : "prefix");
 	if (mirror->forwards && mirror->codec >= 0)
-		return kb_usage(
-			"--compression needs --from; with --to, set compression.type in the file of --client-config");
+		return kb_usage("--compression needs --from; with --to, set compression.type with --client-config");
 	if (mirror->forwards && mirror->groups.count)
 		return kb_usage("--groups needs --from: forwarded records get other offsets");
 	if (!mirror->prefix)
