@@ -240,6 +240,8 @@ static const char *why_failed(const struct produce *p, int err, const char **con
 	case ETIMEDOUT:
 		*config = "delivery.timeout.ms";
 		return "the in-sync replicas did not acknowledge them in time, but may still do so";
+	case EROFS:
+		return "the topic is a mirror, which only takes the records of its source";
 	case ENOKEY:
 		return "the topic is compacted, so each record needs a key (see --key and --key-separator)";
 	case EMSGSIZE:
@@ -269,6 +271,9 @@ static int report_failed(const struct produce *p, const char *done)
 
 	if (p->error == ENOSPC)
 		hint = kb_strdup("free space on the disk, or shorten the topic's retention");
+	else if (p->error == EROFS)
+		hint = kb_asprintf("produce to the source, or make the topic writable with 'kbroker mirror promote %s'",
+				   p->dev.topic);
 	else if (!config && kb_errno_hint(p->error))
 		hint = kb_strdup(kb_errno_hint(p->error));
 	if (config)

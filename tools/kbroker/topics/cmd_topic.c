@@ -15,6 +15,7 @@
 #include "topics/keyless.h"
 #include "topics/partitions.h"
 #include "topics/undelete_replica.h"
+#include "transfer/catalog.h"
 
 #define KB_OPT_PARTITIONS { "partitions", 'p', "N", "number of partitions" }
 
@@ -339,6 +340,22 @@ static int cmd_undelete(int argc, char **argv)
 	return ret;
 }
 
+static const char *mirror_mark(const struct kb_nl_msg *msg)
+{
+	struct nlattr *conf[KBROKER_A_CONFIG_MAX + 1], *attr;
+	int rem;
+
+	nla_for_each_attr(attr, msg->head, msg->len, rem) {
+		if (nla_type(attr) != KBROKER_A_TOPIC_CONFIG)
+			continue;
+		kb_attrs_parse(conf, KBROKER_A_CONFIG_MAX, attr);
+		if (!strcmp(kb_attr_text(conf[KBROKER_A_CONFIG_NAME]), KB_CONFIG_MIRROR) &&
+		    *kb_attr_text(conf[KBROKER_A_CONFIG_VALUE]))
+			return ", mirror";
+	}
+	return "";
+}
+
 static void topic_row(struct kb_table *tab, const struct kb_nl_msg *msg)
 {
 	char user[32], group[32];
@@ -346,7 +363,7 @@ static void topic_row(struct kb_table *tab, const struct kb_nl_msg *msg)
 	kb_table_cell(tab, "%s", kb_attr_text(msg->attrs[KBROKER_A_TOPIC_NAME]));
 	kb_table_cell(tab, "%" PRIu32, kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_PARTITIONS]));
 	kb_table_cell(tab, "%u", kb_attr_u16(msg->attrs[KBROKER_A_TOPIC_REPLICATION_FACTOR]));
-	kb_table_cell(tab, "%s", kb_attr_word(kb_topic_attrs, msg, KBROKER_A_TOPIC_STATE));
+	kb_table_cell(tab, "%s%s", kb_attr_word(kb_topic_attrs, msg, KBROKER_A_TOPIC_STATE), mirror_mark(msg));
 	kb_table_cell(tab, "%s", kb_user_name(kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_UID]), user));
 	kb_table_cell(tab, "%s", kb_group_name(kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_GID]), group));
 	kb_table_cell(tab, "%04o", kb_attr_u16(msg->attrs[KBROKER_A_TOPIC_MODE]));
@@ -399,7 +416,7 @@ static void topic_text(const struct kb_nl_msg *msg, void *arg)
 	kb_section("topic %s", kb_attr_text(msg->attrs[KBROKER_A_TOPIC_NAME]));
 	kb_field("id", "%s", kb_uuid_text(msg->attrs[KBROKER_A_TOPIC_ID], id));
 	kb_field("state", "%s%s", kb_attr_word(kb_topic_attrs, msg, KBROKER_A_TOPIC_STATE),
-		 msg->attrs[KBROKER_A_TOPIC_INTERNAL] ? ", internal" : "");
+		 msg->attrs[KBROKER_A_TOPIC_INTERNAL] ? ", internal" : mirror_mark(msg));
 	kb_field("partitions", "%" PRIu32, kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_PARTITIONS]));
 	kb_field("replicas", "%u", kb_attr_u16(msg->attrs[KBROKER_A_TOPIC_REPLICATION_FACTOR]));
 	kb_field("access", "%s:%s %04o", kb_user_name(kb_attr_u32(msg->attrs[KBROKER_A_TOPIC_UID]), user),
@@ -494,7 +511,8 @@ static int check_changes(void)
 	const char *other = broker_change();
 
 	if (!factor && !other)
-		return kb_usage("nothing to change: give an option like --partitions, --replication-factor or --config");
+		return kb_usage("nothing to change: give an option like --partitions, --replication-factor or %s",
+				"--config");
 	if (!factor && (dry_run || kb_opt_has("rate")))
 		return kb_usage("--%s is only for --replication-factor", dry_run ? "dry-run" : "rate");
 	if (factor && kb_opt_has("id"))
