@@ -120,6 +120,7 @@ static void take_parts(struct kb_mirror_status *mirror, const json_t *list)
 			.lag_ms = number(entry, "lag_ms", -1),
 			.at_risk = number(entry, "at_risk_records", 0),
 			.lost = number(entry, "lost_records", 0),
+			.lost_ms = number(entry, "lost_at_ms", 0),
 			.stopped = text(entry, "stopped"),
 		};
 	}

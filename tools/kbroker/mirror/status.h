@@ -47,6 +47,7 @@ enum kb_mirror_state {
  * @lag_ms: age of the oldest record that is not copied; -1 unknown
  * @at_risk: offsets that are not copied, and that retention will remove soon
  * @lost: offsets that the source removed before they were copied
+ * @lost_ms: when it last did so, since the epoch; 0 unknown
  * @stopped: why it is not copied, and what to do; NULL while it is
  */
 struct kb_mirror_part {
@@ -57,6 +58,7 @@ struct kb_mirror_part {
 	int64_t lag_ms;
 	int64_t at_risk;
 	int64_t lost;
+	int64_t lost_ms;
 	const char *stopped;
 };
 

@@ -22,6 +22,7 @@ void kb_mirror_part_json(struct kb_json *js, const struct kb_mirror_part *part)
 	kb_json_known(js, "lag_ms", part->lag_ms);
 	kb_json_s64(js, "at_risk_records", part->at_risk);
 	kb_json_s64(js, "lost_records", part->lost);
+	kb_json_known(js, "lost_at_ms", part->lost_ms ?: -1);
 	kb_json_name(js, "stopped", part->stopped);
 	kb_json_object_end(js);
 }

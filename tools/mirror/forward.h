@@ -1,0 +1,291 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * Forwarding local topics to another Kafka: "kbroker mirror --to".
+ *
+ * The target alone knows what has been forwarded. Each transaction there carries records, and the positions
+ * behind them in a topic that belongs to this source. After any failure the link drops its client, and
+ * begins a new session with the positions that it reads from the target.
+ *
+ * There are two threads. The main one looks at the local broker and publishes the status, whatever the link
+ * does. The link's thread talks to the target. Each holds kb_forward.lock, except while it waits. The main
+ * thread adds partitions, and may close their devices; only the link's thread removes one.
+ */
+#ifndef KBROKER_MIRROR_FORWARD_H
+#define KBROKER_MIRROR_FORWARD_H
+
+#include <pthread.h>
+
+#include <jansson.h>
+#include <kbroker/batch.h>
+
+#include "kbroker.h"
+#include "mirror.h"
+#include "mirror/status.h"
+#include "transfer/catalog.h"
+
+/**
+ * struct kb_forward_position - how far a partition has been forwarded
+ * @offset: the next offset; -1 before the partition was first opened
+ * @last: offset of the last forwarded record; -1 none
+ * @epoch: its leader epoch
+ * @checksum: of its timestamp, key and value
+ * @machine: hash of the identity of the machine that forwarded it
+ * @target: the target's partition, which never changes, so that the order holds; -1 not chosen yet
+ * @lost: offsets that were removed before they were forwarded
+ * @lost_ms: when the last of them were found missing
+ */
+struct kb_forward_position {
+	int64_t offset;
+	int64_t last;
+	int32_t epoch;
+	uint32_t checksum;
+	uint32_t machine;
+	int32_t target;
+	int64_t lost;
+	int64_t lost_ms;
+};
+
+/**
+ * struct kb_forward_topic - a local topic that is forwarded
+ * @next: the next one
+ * @name: its name
+ * @id: its id
+ * @target: its name at the target
+ * @parts: its partitions
+ * @count: how many
+ * @gone: it was deleted
+ * @retention_ms: its retention.ms; -1 if retention removes nothing by time
+ * @retention_bytes: likewise
+ * @configs: the configs with which it is created at the target
+ * @handle: librdkafka's topic in this session, or NULL
+ * @stopped: why the target does not take it, or NULL
+ * @retry_ms: when the target is asked again
+ * @risk_ms: since when it has records at risk, 0 it has none
+ * @warned_ms: when it was last reported as at risk, 0 never
+ * @missing_ms: likewise for records that were removed while the link is down
+ */
+struct kb_forward_topic {
+	struct kb_forward_topic *next;
+	char *name;
+	uint8_t id[16];
+	char *target;
+	struct kb_forward_part **parts;
+	int32_t count;
+	bool gone;
+	int64_t retention_ms;
+	int64_t retention_bytes;
+	struct kb_config_list configs;
+	rd_kafka_topic_t *handle;
+	char *stopped;
+	int64_t retry_ms;
+	int64_t risk_ms;
+	int64_t warned_ms;
+	int64_t missing_ms;
+};
+
+/**
+ * struct kb_forward_part - a partition of it
+ * @topic: the topic
+ * @index: its number
+ * @key: key of its position
+ * @done: the committed position; before the first session, the one in the local file
+ * @sent: the position with the open transaction
+ * @resumed: @done has been compared with the target's position in this session
+ * @fd: its device, at @sent; -1 while closed
+ * @unopened: the last try to open it has failed
+ * @verified: the log of @fd is the one that @sent is about
+ * @ready: it may have records to read
+ * @leader_epoch: of the local partition
+ * @start: its log start; -1 unknown
+ * @end: its last stable offset; -1 unknown
+ * @lag_ms: age of the record at @sent; -1 unknown
+ * @lag_bytes: bytes from there on; -1 unknown
+ * @at_risk: offsets that retention will remove soon
+ * @reported: losses below this offset have been reported
+ * @records: its records in the open transaction
+ * @first_ms: timestamp of the first of them
+ * @suspect_end: the target has refused one of the records below this offset; see forward_send.c
+ * @suspect_max: how many records a transaction has until then; 0 if none was refused
+ * @stopped: why it is not forwarded, or NULL
+ * @retry_ms: when it is tried again
+ * @pause_ms: the last pause before such a try
+ */
+struct kb_forward_part {
+	struct kb_forward_topic *topic;
+	int32_t index;
+	char *key;
+	struct kb_forward_position done;
+	struct kb_forward_position sent;
+	bool resumed;
+	int fd;
+	bool unopened;
+	bool verified;
+	bool ready;
+	int32_t leader_epoch;
+	int64_t start;
+	int64_t end;
+	int64_t lag_ms;
+	int64_t lag_bytes;
+	int64_t at_risk;
+	int64_t reported;
+	int64_t records;
+	int64_t first_ms;
+	int64_t suspect_end;
+	int64_t suspect_max;
+	char *stopped;
+	int64_t retry_ms;
+	int64_t pause_ms;
+};
+
+/**
+ * struct kb_forward - the forwarder
+ * @mirror: its definition
+ * @lock: guards everything here
+ * @ending: the link's thread shall end, or has
+ * @nl: connection to the local broker
+ * @cluster_id: of the local broker; "" until it has run
+ * @in_cluster: other machines may have forwarded its records
+ * @running: it runs
+ * @machine: hash of this machine's identity
+ * @topics: the topics
+ * @configs_ms: when their configs were read
+ * @hints: positions by key in the local file
+ * @saved_ms: when that was written
+ * @epoll: wakes the link when a device has records
+ * @reader: reads @buf
+ * @buf: batches of one read
+ * @buf_size: its size
+ * @state: of the link
+ * @error: why it is down, or NULL
+ * @warned_ms: when that was last printed
+ * @sessions: sessions that have read the positions
+ * @shares_id: another process has used the same id meanwhile
+ * @records: forwarded by this process
+ * @bytes: their bytes
+ */
+struct kb_forward {
+	const struct kb_mirror *mirror;
+	pthread_mutex_t lock;
+	bool ending;
+	struct kb_nl nl;
+	char cluster_id[64];
+	bool in_cluster;
+	bool running;
+	uint32_t machine;
+	struct kb_forward_topic *topics;
+	int64_t configs_ms;
+	json_t *hints;
+	int64_t saved_ms;
+	int epoll;
+	struct kbroker_reader *reader;
+	void *buf;
+	size_t buf_size;
+	enum kb_mirror_state state;
+	char *error;
+	int64_t warned_ms;
+	unsigned int sessions;
+	bool shares_id;
+	int64_t records;
+	int64_t bytes;
+};
+
+/* A warning about a trouble that lasts is repeated after so long. */
+#define KB_FORWARD_REPEAT_MS	(3600 * 1000)
+
+/* The transactional id is this and the id of the source. The topic of the positions has "__" before that. */
+#define KB_FORWARD_ID_PREFIX	"kbroker-mirror-"
+
+/* Is the partition in the open transaction? */
+static inline bool kb_forward_has_moved(const struct kb_forward_part *part)
+{
+	return part->records || part->sent.offset != part->done.offset;
+}
+
+/* Offsets that the log has lost, and that the link has not skipped yet */
+static inline int64_t kb_forward_missing(const struct kb_forward_part *part)
+{
+	return part->sent.offset >= 0 && part->start > part->sent.offset ? part->start - part->sent.offset : 0;
+}
+
+#define kb_forward_each_topic(topic, fwd) \
+	for (typeof(&*(fwd)->topics) topic = (fwd)->topics; topic; topic = (topic)->next)
+
+/* forward_file.c: what is kept on the local disk */
+void kb_forward_position_from_json(struct kb_forward_position *position, const json_t *json);
+json_t *kb_forward_position_json(const struct kb_forward_part *part, const struct kb_forward_position *position);
+void kb_forward_load_hints(struct kb_forward *fwd);
+void kb_forward_save_hints(struct kb_forward *fwd);
+void kb_forward_report_loss(struct kb_forward *fwd, struct kb_forward_part *part, int64_t first, int64_t end,
+			    const char *cause);
+
+/* forward_read.c: reading a partition */
+void kb_forward_stop(struct kb_forward_part *part, int64_t pause_ms, const char *fmt, ...) kb_printf(3, 4);
+void kb_forward_unstop(struct kb_forward_part *part);
+int kb_forward_open(struct kb_forward *fwd, struct kb_forward_part *part);
+void kb_forward_close(struct kb_forward_part *part);
+int64_t kb_forward_offset_of_time(const struct kb_forward_part *part, int64_t time_ms);
+void kb_forward_rewind(struct kb_forward_part *part);
+/* Takes a record, and returns false if it has no room for it */
+typedef bool kb_forward_taker(void *arg, struct kb_forward_part *part, const struct kbroker_message *record);
+bool kb_forward_read(struct kb_forward *fwd, struct kb_forward_part *part, kb_forward_taker *take, void *arg);
+
+/* forward_local.c: the local topics */
+void kb_forward_look(struct kb_forward *fwd);
+void kb_forward_drop_topics(struct kb_forward *fwd, bool all);
+
+/**
+ * struct kb_session - one client of the target, from its start to its first failure
+ * @fwd: the forwarder
+ * @producer: the client
+ * @id: the transactional id, which also names the topic of the positions
+ * @timeout_ms: transaction.timeout.ms
+ * @positions_topic: that topic
+ * @positions: by key: what the target has committed there
+ * @since_checkpoint: its records since the last one that all positions follow
+ * @loops: the target is the local broker, or its cluster
+ * @failure: why the session has ended, or ""
+ * @trouble: the client's last complaint since the target has last answered, or ""
+ * @refusal: the first error of the target about a record of the open transaction
+ * @refused: that record's partition; NULL for a position
+ * @position_offset: offset of the last delivered record of @positions_topic
+ */
+struct kb_session {
+	struct kb_forward *fwd;
+	rd_kafka_t *producer;
+	char *id;
+	int timeout_ms;
+	rd_kafka_topic_t *positions_topic;
+	json_t *positions;
+	size_t since_checkpoint;
+	bool loops;
+	char failure[768];
+	char trouble[512];
+	rd_kafka_resp_err_t refusal;
+	struct kb_forward_part *refused;
+	int64_t position_offset;
+};
+
+/* forward_session.c: requests to the target. They return false after they have set @session->failure. */
+bool kb_session_fail(struct kb_session *session, const char *fmt, ...) kb_printf(2, 3);
+bool kb_session_ending(const struct kb_session *session);
+void kb_forward_set_state(struct kb_forward *fwd, enum kb_mirror_state state, const char *error);
+int kb_session_open(struct kb_session *session, struct kb_forward *fwd, int batch_bytes);
+bool kb_session_connect(struct kb_session *session);
+void kb_session_close(struct kb_session *session);
+bool kb_session_ping(struct kb_session *session);
+bool kb_session_begin(struct kb_session *session);
+bool kb_session_commit(struct kb_session *session);
+bool kb_session_abort(struct kb_session *session);
+bool kb_session_is_compacted(struct kb_session *session, const char *topic);
+bool kb_session_find_topic(struct kb_session *session, rd_kafka_topic_t *topic, int32_t partitions,
+			   const struct kb_config_list *configs, int32_t *found, char **problem);
+
+/* forward_positions.c: the positions at the target */
+bool kb_positions_load(struct kb_session *session);
+bool kb_positions_write(struct kb_session *session, size_t *bytes);
+void kb_positions_resume(struct kb_session *session, struct kb_forward_part *part);
+
+/* forward_send.c: the link's thread; returns enum kb_exit */
+int kb_forward_link(struct kb_forward *fwd);
+
+#endif /* KBROKER_MIRROR_FORWARD_H */
