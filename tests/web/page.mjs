@@ -91,6 +91,7 @@ async function desktop() {
   say((await page.locator("#group-name").textContent()).startsWith("<img"), "a group's name is text");
   await page.goBack();
 
+  say(/head-office.*link down/s.test(await page.locator("#mirrors tbody").innerText()), "a mirror shows that its link is down");
   await page.locator("#queues").getByRole("link", { name: "receipts" }).click();
   await page.locator("#jobs tbody tr").first().waitFor();
   say(await page.locator("#shares tbody tr").count() === 3 && await page.locator("#offsets").isHidden(), "a queue has its partitions");

@@ -48,6 +48,7 @@ static const char *const commands[] = {
 	"kbroker partition list",
 	"kbroker group list",
 	"kbroker transaction list",
+	"kbroker mirror list",
 	"kbroker user list",
 	"kbroker acl list",
 	"kbroker quota list",
@@ -62,7 +63,7 @@ static const char *const commands[] = {
 	"used=$(kbroker broker describe 2>/dev/null | sed -n 's/^ *directory[[:space:]]\\{1,\\}//p'); "
 	"cd \"${used:-$dir}\" && pwd && df -hT . && df -hi . && ls -la",
 	"systemctl --no-pager status kbroker kbrokerd kbroker-tlsd",
-	"journalctl --no-hostname -q -n 1000 -u kbroker -u kbrokerd -u kbroker-tlsd",
+	"journalctl --no-hostname -q -n 1000 -u kbroker -u kbrokerd -u kbroker-tlsd -u 'kbroker-mirror@*'",
 	"tail -n 1000 \"$daemon/log\"",
 	"journalctl --no-hostname -q -n 3000 -k || dmesg | tail -n 3000",
 	"journalctl --no-hostname -q -n 500 -k -b -1",

@@ -76,7 +76,8 @@ static void draw(const struct kb_watch *watch, const struct screen *screen)
 	fputs(HOME, stdout);
 	for (line = text; (end = strchr(line, '\n')); line = end + 1)
 		printf("%.*s" CLEAR_LINE "\n", (int)(end - line), line);
-	printf(CLEAR_REST "\033[%d;1H%sq quit  a all  t topics  g groups  j queues  p processes  b brokers%s",
+	printf(CLEAR_REST
+	       "\033[%d;1H%sq quit  a all  t topics  g groups  j queues  m mirrors  p processes  b brokers%s",
 	       ws.ws_row, kb_color(KB_DIM), kb_color(KB_RESET));
 	free(text);
 }
@@ -102,7 +103,7 @@ static int show(const struct kb_watch *watch, const struct screen *screen)
 static bool press(void *arg, char key)
 {
 	static const char keys[] = { [KB_TOP_TOPICS] = 't', [KB_TOP_GROUPS] = 'g', [KB_TOP_PROCESSES] = 'p',
-		[KB_TOP_QUEUES] = 'j', [KB_TOP_BROKERS] = 'b', [KB_TOP_ALL] = 'a' };
+		[KB_TOP_QUEUES] = 'j', [KB_TOP_MIRRORS] = 'm', [KB_TOP_BROKERS] = 'b', [KB_TOP_ALL] = 'a' };
 	struct screen *screen = arg;
 	size_t i;
 

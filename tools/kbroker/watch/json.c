@@ -349,6 +349,17 @@ void kb_watch_json_group(struct kb_json *js, const struct kb_snap *snap, const s
 	free(list);
 }
 
+static void mirrors_json(struct kb_json *js, const struct kb_snap *now, const struct kb_view *view)
+{
+	size_t i;
+
+	kb_json_array(js, "mirrors");
+	for (i = 0; i < now->mirrors.count; i++)
+		if (wanted(view, now->mirrors.list[i].name))
+			kb_mirror_json(js, &now->mirrors.list[i], false);
+	kb_json_array_end(js);
+}
+
 static void processes_json(struct kb_json *js, const struct kb_snap *now, const struct kb_view *view)
 {
 	struct kb_rank *list = kb_alloc(now->processes_count * sizeof(*list));
@@ -413,6 +424,7 @@ void kb_watch_json(struct kb_json *js, const struct kb_watch *watch, const struc
 	kb_json_bool(js, "groups_late", now->groups_late);
 	groups_json(js, now, view, false);
 	groups_json(js, now, view, true);
+	mirrors_json(js, now, view);
 	processes_json(js, now, view);
 	kb_json_object_end(js);
 }

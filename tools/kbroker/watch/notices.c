@@ -26,6 +26,8 @@
 #define GROUP_AGE_MS	(24 * 3600 * 1000LL)
 /* A transaction that is open for longer was not ended by its time-out, which is at most 15 minutes by default */
 #define TXN_MS		(16 * 60000LL)
+/* A mirror's loss is news for so long */
+#define LOSS_MS		(7 * 24 * 3600 * 1000LL)
 /* Free space of a disk, in per cent */
 #define FREE_WARNING	10
 #define FREE_ERROR	3
@@ -454,7 +456,8 @@ static void check_processes(struct kb_watch *watch)
 	for (i = 0; i < now->processes_count; i++) {
 		const struct kb_snap_process *process = &now->processes[i];
 
-		if (process->lost && named++ < NAMED_MAX)
+		/* A mirror reports its own losses. */
+		if (process->lost && strcmp(process->name, "kbroker-mirror") && named++ < NAMED_MAX)
 			add(watch, KB_NOTICE_WARNING,
 			    kbroker_about("topic describe %s --configs", process->topic, "topic list"),
 			    "%s (process %" PRIu32 ") missed %" PRIu64 " record%s of topic %s that retention deleted.",
@@ -462,8 +465,73 @@ static void check_processes(struct kb_watch *watch)
 	}
 }
 
+/* ---- mirrors ---- */
+
+static void check_mirror_link(struct kb_watch *watch, const struct kb_mirror_status *mirror,
+			      const struct kb_mirror_sum *sum)
+{
+	char span[24], *word = shell_word(mirror->name);
+	char *log = word ? kb_asprintf("journalctl -e -u kbroker-mirror@%s", word) : kbroker("mirror list");
+
+	free(word);
+	kb_human_span(watch->now.at_ms > mirror->since_ms ? watch->now.at_ms - mirror->since_ms : 0, span);
+	if (mirror->state == KB_MIRROR_ENDED)
+		add(watch, KB_NOTICE_ERROR, log,
+		    "Mirror %s has not run for %s. Start it, or forget it with 'kbroker mirror delete'.", mirror->name,
+		    span);
+	else if (mirror->state == KB_MIRROR_STALLED)
+		add(watch, KB_NOTICE_ERROR, log, "Mirror %s hangs: it has reported nothing for %s.", mirror->name,
+		    span);
+	else if (mirror->state == KB_MIRROR_DOWN)
+		add(watch, KB_NOTICE_WARNING, log, "The link of mirror %s %s %s has been down for %s%s%s.",
+		    mirror->name, kb_mirror_direction_name(mirror->direction), mirror->peer, span,
+		    mirror->error ? ": " : "", mirror->error ?: "");
+	else
+		free(log);
+	if (mirror->state == KB_MIRROR_UP && sum->lag > 0 && sum->lag_ms >= LAG_MS)
+		add(watch, KB_NOTICE_WARNING, kbroker("mirror list --partitions"),
+		    "Mirror %s is %s behind: %" PRId64 " records.",
+		    mirror->name, kb_human_span(sum->lag_ms, span), sum->lag);
+}
+
+static void check_mirror(struct kb_watch *watch, const struct kb_mirror_status *mirror)
+{
+	struct kb_mirror_sum sum = kb_mirror_sum(mirror->parts, mirror->parts_count);
+	const struct kb_mirror_part *stopped = NULL, *risk = NULL, *lost = NULL;
+	char more[64] = "", *name;
+	size_t i;
+
+	for (i = mirror->parts_count; i--;) {
+		const struct kb_mirror_part *part = &mirror->parts[i];
+
+		stopped = part->stopped ? part : stopped;
+		risk = part->at_risk ? part : risk;
+		lost = part->lost && (!part->lost_ms || watch->now.at_ms - part->lost_ms < LOSS_MS) ? part : lost;
+	}
+	check_mirror_link(watch, mirror, &sum);
+	if (stopped) {
+		if (sum.stopped > 1)
+			snprintf(more, sizeof(more), " and %zu more partition%s", sum.stopped - 1,
+				 plural(sum.stopped - 1));
+		name = kb_mirror_part_name(stopped);
+		add(watch, KB_NOTICE_ERROR, kbroker("mirror list --partitions"), "Mirror %s has stopped %s%s: %s.",
+		    mirror->name, name, more, stopped->stopped);
+		free(name);
+	}
+	if (risk)
+		add(watch, KB_NOTICE_ERROR, kbroker_about("topic describe %s --configs", risk->topic, "topic list"),
+		    "Retention will soon remove %" PRId64 " record%s that mirror %s has not copied, such as in %s.",
+		    sum.at_risk, plural((size_t)sum.at_risk), mirror->name, risk->topic);
+	if (lost)
+		add(watch, KB_NOTICE_WARNING, kbroker("mirror list --partitions"),
+		    "Mirror %s lost %" PRId64 " record%s that the source removed too early, such as in %s.",
+		    mirror->name, sum.lost, plural((size_t)sum.lost), lost->topic);
+}
+
 void kb_notices_find(struct kb_watch *watch, const struct kb_snap *before)
 {
+	size_t i;
+
 	if (!check_broker(watch))
 		return;
 	if (watch->now.cluster.member) {
@@ -480,6 +548,8 @@ void kb_notices_find(struct kb_watch *watch, const struct kb_snap *before)
 	check_queues(watch);
 	check_transactions(watch);
 	check_processes(watch);
+	for (i = 0; i < watch->now.mirrors.count; i++)
+		check_mirror(watch, &watch->now.mirrors.list[i]);
 }
 
 void kb_notices_free(struct kb_notices *notices)

@@ -486,6 +486,7 @@ static int take_all(struct kb_nl *nl, struct kb_snap *snap)
 		err = take_partitions(nl, snap);
 	if (!err)
 		err = take_processes(nl, snap);
+	kb_mirrors_read(snap->broker.name, &snap->mirrors);
 	return err;
 }
 
@@ -539,6 +540,7 @@ void kb_snap_free(struct kb_snap *snap)
 	free(snap->asides);
 	free(snap->listeners);
 	free(snap->requests);
+	kb_mirrors_free(&snap->mirrors);
 	kb_groups_free(&snap->groups);
 	free(snap->lags);
 	free(snap->group_rates);

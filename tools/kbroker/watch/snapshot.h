@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "groups/groups.h"
+#include "mirror/status.h"
 #include "nl.h"
 #include "watch/latency.h"
 
@@ -302,6 +303,7 @@ struct kb_snap_cluster {
  * @processes: processes by pid and topic
  * @processes_count: how many
  * @processes_hidden: this user may not see them
+ * @mirrors: the mirrors of this machine, as they have published themselves
  * @peers: brokers of the cluster, by id
  * @peers_count: how many
  * @asides: what replicas have set aside, oldest first
@@ -331,6 +333,7 @@ struct kb_snap {
 	struct kb_snap_process *processes;
 	size_t processes_count;
 	bool processes_hidden;
+	struct kb_mirrors mirrors;
 	struct kb_snap_peer *peers;
 	size_t peers_count;
 	struct kb_snap_aside *asides;

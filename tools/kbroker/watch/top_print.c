@@ -75,6 +75,13 @@ static double group_weight(const struct kb_snap *now, size_t i)
 	return (double)now->lags[i].records;
 }
 
+static double mirror_weight(const struct kb_snap *now, size_t i)
+{
+	const struct kb_mirror_status *mirror = &now->mirrors.list[i];
+
+	return mirror->state == KB_MIRROR_UP ? (double)kb_mirror_sum(mirror->parts, mirror->parts_count).lag : 1e19;
+}
+
 static double process_weight(const struct kb_snap *now, size_t i)
 {
 	return (double)now->processes[i].records;
@@ -143,6 +150,11 @@ static void queue_row(struct kb_table *tab, const struct kb_snap *now, size_t i)
 			      group->jobs_count > 1 ? ",..." : "");
 }
 
+static void mirror_row(struct kb_table *tab, const struct kb_snap *now, size_t i)
+{
+	kb_mirror_row(tab, &now->mirrors.list[i]);
+}
+
 static void process_row(struct kb_table *tab, const struct kb_snap *now, size_t i)
 {
 	const struct kb_snap_process *process = &now->processes[i];
@@ -190,6 +202,7 @@ static const char *const topic_spare[] = { "RECORDS", "PARTITIONS", "BYTES", "FE
 	"BYTES/S", NULL };
 static const char *const group_spare[] = { "MEMBERS", NULL };
 static const char *const queue_spare[] = { "HELD-BY", "DELAYED", "LOST", "RETRIES", "WORKERS", NULL };
+static const char *const mirror_spare[] = { "PARTITIONS", "PEER", "AT-RISK", "STOPPED", "LOST", NULL };
 static const char *const process_spare[] = { "OPENED-FOR", "RECORDS/S", NULL };
 static const char *const peer_spare[] = { "REPLICAS", NULL };
 
@@ -203,6 +216,7 @@ static const struct {
 	[KB_TOP_TOPICS] = { topic_heads, topic_spare, ARRAY_SIZE(topic_heads), topic_weight, topic_row },
 	[KB_TOP_GROUPS] = { group_heads, group_spare, ARRAY_SIZE(group_heads), group_weight, group_row },
 	[KB_TOP_QUEUES] = { queue_heads, queue_spare, ARRAY_SIZE(queue_heads), group_weight, queue_row },
+	[KB_TOP_MIRRORS] = { kb_mirror_heads, mirror_spare, KB_MIRROR_COLUMNS, mirror_weight, mirror_row },
 	[KB_TOP_PROCESSES] = { process_heads, process_spare, ARRAY_SIZE(process_heads), process_weight, process_row },
 	[KB_TOP_BROKERS] = { peer_heads, peer_spare, ARRAY_SIZE(peer_heads), peer_weight, peer_row },
 };
@@ -225,6 +239,8 @@ static size_t entries(const struct kb_snap *now, enum kb_top_part part)
 		for (i = 0; i < now->groups.count; i++)
 			count += belongs(now, part, i);
 		return count;
+	case KB_TOP_MIRRORS:
+		return now->mirrors.count;
 	case KB_TOP_PROCESSES:
 		return now->processes_count;
 	case KB_TOP_BROKERS:

@@ -488,6 +488,100 @@ static void queue_metrics(const struct metrics *m)
 	offset_metric(m, "kbroker_queue_stuck", "1 if jobs or dead letters are stuck: see kbroker top.", QUEUE_STUCK);
 }
 
+/* ---- mirrors ---- */
+
+enum mirror_value {
+	MIRROR_RUNNING,
+	MIRROR_LINK_UP,
+	MIRROR_RECORDS,
+	MIRROR_BYTES,
+	/* of each partition */
+	MIRROR_LAG,
+	MIRROR_LAG_MS,
+	MIRROR_STOPPED,
+	MIRROR_AT_RISK,
+	MIRROR_LOST,
+};
+
+static const struct {
+	const char *name;
+	const char *help;
+} mirror_families[] = {
+	[MIRROR_RUNNING] = { "kbroker_mirror_running", "1 if the process of the mirror runs and reports." },
+	[MIRROR_LINK_UP] = { "kbroker_mirror_link_up", "1 if the mirror reaches its other side." },
+	[MIRROR_RECORDS] = { "kbroker_mirror_records_total", "Records that the process has copied." },
+	[MIRROR_BYTES] = { "kbroker_mirror_bytes_total", "Bytes of their keys, values and headers." },
+	[MIRROR_LAG] = { "kbroker_mirror_lag_records", "Records that the mirror has not copied yet." },
+	[MIRROR_LAG_MS] = { "kbroker_mirror_lag_seconds", "Age of the next record that the mirror will copy." },
+	[MIRROR_STOPPED] = { "kbroker_mirror_stopped", "1 if the mirror has stopped the partition: see kbroker top." },
+	[MIRROR_AT_RISK] = { "kbroker_mirror_at_risk_records", "Uncopied records that retention threatens." },
+	[MIRROR_LOST] = { "kbroker_mirror_lost_records", "Records that were removed before they were copied." },
+};
+
+/* negative if it is not known; the last lag of a mirror that has ended would look healthy */
+static double mirror_value(const struct kb_mirror_status *mirror, const struct kb_mirror_part *part, size_t which)
+{
+	bool running = mirror->state < KB_MIRROR_STALLED;
+
+	switch (which) {
+	case MIRROR_RUNNING:
+		return running;
+	case MIRROR_LINK_UP:
+		return mirror->state == KB_MIRROR_UP;
+	case MIRROR_RECORDS:
+		return (double)mirror->records;
+	case MIRROR_BYTES:
+		return (double)mirror->bytes;
+	case MIRROR_LAG:
+		return running ? (double)kb_mirror_part_lag(part) : -1;
+	case MIRROR_LAG_MS:
+		return running ? (double)part->lag_ms / 1000 : -1;
+	case MIRROR_STOPPED:
+		return !!part->stopped;
+	case MIRROR_AT_RISK:
+		return (double)part->at_risk;
+	default:
+		return (double)part->lost;
+	}
+}
+
+/* @part: NULL for a value of the whole mirror */
+static void mirror_sample(const struct metrics *m, const struct kb_mirror_status *mirror,
+			  const struct kb_mirror_part *part, size_t which)
+{
+	double value = mirror_value(mirror, part, which);
+
+	if (value < 0)
+		return;
+	fprintf(m->out, "%s{mirror=\"", mirror_families[which].name);
+	label(m, mirror->name);
+	fprintf(m->out, "\",direction=\"%s\"", kb_mirror_direction_name(mirror->direction));
+	if (part) {
+		fputs(",topic=\"", m->out);
+		label(m, part->topic);
+		fprintf(m->out, "\",partition=\"%" PRId32 "\"", part->partition);
+	}
+	fprintf(m->out, "} %.17g\n", value);
+}
+
+static void mirror_metrics(const struct metrics *m)
+{
+	const struct kb_mirrors *mirrors = &m->now->mirrors;
+	size_t which, i, n;
+
+	for (which = 0; which < ARRAY_SIZE(mirror_families) && mirrors->count; which++) {
+		const char *name = mirror_families[which].name;
+
+		family(m, name, strstr(name, "_total") ? "counter" : "gauge", mirror_families[which].help);
+		for (i = 0; i < mirrors->count; i++) {
+			if (which < MIRROR_LAG)
+				mirror_sample(m, &mirrors->list[i], NULL, which);
+			for (n = 0; which >= MIRROR_LAG && n < mirrors->list[i].parts_count; n++)
+				mirror_sample(m, &mirrors->list[i], &mirrors->list[i].parts[n], which);
+		}
+	}
+}
+
 void kb_web_metrics(FILE *out, const struct kb_watch *watch, bool open)
 {
 	struct metrics m = { .out = out, .open = open, .now = &watch->now, .speaks = speaks(&watch->now) };
@@ -504,6 +598,7 @@ void kb_web_metrics(FILE *out, const struct kb_watch *watch, bool open)
 		latency_metrics(&m);
 		group_metrics(&m);
 		queue_metrics(&m);
+		mirror_metrics(&m);
 	}
 	if (open)
 		fputs("# EOF\n", out);

@@ -133,3 +133,49 @@ groups:
         annotations:
           summary: "The oldest job of queue {{ $labels.group }} in topic {{ $labels.topic }} is {{ $value | humanizeDuration }} old"
           description: "Its workers have stopped, hang, or are too slow. See kbroker group describe."
+      - alert: KbrokerMirrorNotRunning
+        expr: kbroker_mirror_running == 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} on {{ $labels.instance }} does not run"
+          description: "Start its service, or forget it with kbroker mirror delete."
+      - alert: KbrokerMirrorLinkDown
+        expr: kbroker_mirror_link_up == 0 and kbroker_mirror_running == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} on {{ $labels.instance }} does not reach its other side"
+          description: "kbroker mirror list says why."
+      - alert: KbrokerMirrorStopped
+        expr: max by (job, instance, mirror, topic) (kbroker_mirror_stopped) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} on {{ $labels.instance }} has stopped partitions of topic {{ $labels.topic }}"
+          description: "kbroker mirror list says why."
+      - alert: KbrokerMirrorBehind
+        expr: max by (job, instance, mirror, topic) (kbroker_mirror_lag_seconds) > 600
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} on {{ $labels.instance }} is {{ $value | humanizeDuration }} behind in topic {{ $labels.topic }}"
+          description: "Its link is down, or too slow. See kbroker mirror list."
+      - alert: KbrokerMirrorRecordsAtRisk
+        expr: sum by (job, instance, mirror, topic) (kbroker_mirror_at_risk_records) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} on {{ $labels.instance }} has not copied records of topic {{ $labels.topic }} that retention will soon remove"
+          description: "Mend its link, or raise retention.ms and retention.bytes of the topic."
+      - alert: KbrokerMirrorLosesRecords
+        expr: sum by (job, instance, mirror, topic) (delta(kbroker_mirror_lost_records[1h])) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} on {{ $labels.instance }} has lost records of topic {{ $labels.topic }}"
+          description: "They were removed before it had copied them. Its log has their offsets."

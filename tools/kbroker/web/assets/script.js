@@ -164,6 +164,14 @@ function queueBadges(queue) {
     ...["failed", "dropped", "lost"].filter(key => queue[key]).map(key => [`${count(queue[key])} ${key}`, "warning"])];
 }
 
+function mirrorBadges(mirror) {
+  const states = { connecting: ["connecting", "plain"], down: ["link down", "warning"], stalled: ["hangs", "error"],
+    "not-running": ["not running", "error"] };
+  return [states[mirror.state], mirror.stopped && [`${count(mirror.stopped)} stopped`, "error"],
+    mirror.at_risk_records && [`${count(mirror.at_risk_records)} at risk`, "error"],
+    mirror.lost_records && [`${count(mirror.lost_records)} lost`, "warning"]].filter(Boolean);
+}
+
 const queueColumns = [
   ...[["Waiting", "waiting"], ["Working", "working"], ["Delayed", "delayed", true], ["Retries", "retries", true],
     ["Dead letters", "dead_letters", true]].map(([name, key, minor]) =>
@@ -223,6 +231,14 @@ const tables = {
     { name: "PID", value: j => j.pid, text: j => `${j.pid ?? "–"}`, number: true },
     { name: "Attempt", value: j => j.attempt, text: j => count(j.attempt), number: true },
   ], j => `${j.topic}/${j.partition}:${j.offset}`, { column: 0, down: false }),
+  mirrors: new Table("mirrors", [
+    { name: "Mirror", value: m => m.mirror, draw: (cell, m) => drawName(cell, m.mirror, null, mirrorBadges(m)) },
+    { name: "Copies", value: m => `${m.direction} ${m.peer}`, text: m => `${m.direction} ${m.peer}`, minor: true },
+    { name: "Copied/s", value: m => m.records_per_second, text: m => rate(m.records_per_second), number: true, minor: true },
+    { name: "Lag", value: m => m.lag_records, text: m => count(m.lag_records), number: true },
+    { name: "Lag in time", value: m => m.lag_ms, text: m => span(m.lag_ms), number: true },
+    { name: "Partitions", value: m => m.partitions, text: m => count(m.partitions), number: true, minor: true },
+  ], m => m.mirror, { column: 0, down: false }),
   processes: new Table("processes", [
     { name: "Process", value: p => p.name, draw: (cell, p) => drawName(cell, p.name, null,
       p.lost ? [[`missed ${count(p.lost)}`, "warning"]] : []) },
@@ -399,6 +415,8 @@ function drawOverview(state, find) {
     part("queues", state.queues, state.queues_found, "");
     $("queues-part").hidden = !state.queues.length;
     $("queues-late").hidden = !state.groups_late;
+    part("mirrors", state.mirrors, state.mirrors.length, "");
+    $("mirrors-part").hidden = !state.mirrors.length;
     part("processes", state.processes, state.processes_found, state.processes_hidden ?
       "Only root can see which processes have topics open." : "No process has a topic open.");
     $("listeners-part").hidden = !state.listeners.length;
