@@ -54,7 +54,7 @@ TOOL_OBJ := $(patsubst $(TOP)/tools/kbroker/%.c,$(BUILD)/obj/%.o,$(TOOL_SRC))
 # What the daemon and the command have in common
 MSG_OBJ	:= $(patsubst %,$(BUILD)/daemon/%.o,tools/kbrokerd/encode tools/kbrokerd/election tools/kbrokerd/secret tools/tlsd/text \
 	   tools/kbrokerd/hosts tools/kbrokerd/listeners kmod/base/base64 kmod/base/error)
-UNITS	:= $(notdir $(wildcard $(TOP)/tools/systemd/*.service))
+UNITS	:= $(notdir $(wildcard $(TOP)/tools/systemd/*.service $(TOP)/tools/systemd/*.timer))
 MAN_SRC	:= $(wildcard $(TOP)/tools/man/*.rst)
 MAN	:= $(patsubst $(TOP)/tools/man/%.rst,$(BUILD)/man/%,$(MAN_SRC))
 GEN	:= $(BUILD)/gen/completion_script.h $(BUILD)/gen/config_names.h
@@ -107,6 +107,11 @@ $(BUILD)/tests/kbroker-peers: $(TOP)/tests/bench/seconds/targets.c $(TOOL_OBJ) $
 $(BUILD)/tests/kbroker-jobs: $(wildcard $(addprefix $(TOP)/tests/bench/seconds/,jobs*.c targets.c)) $(BUILD)/command.a $(ARCHIVES)
 	@mkdir -p $(dir $@)
 	@$(CC) $(TOOL_CFLAGS) $(LDFLAGS) -Wl,--wrap=kb_target_kafka -o $@ $^ $(KB_LIBS)
+
+# The floor of backups, for the same
+$(BUILD)/tests/kbroker-copy: $(TOP)/tests/bench/seconds/copy.c $(BUILD)/command.a $(ARCHIVES)
+	@mkdir -p $(dir $@)
+	@$(CC) $(TOOL_CFLAGS) $(LDFLAGS) -o $@ $^ $(KB_LIBS)
 
 $(BUILD)/kbrokerd: $(DAEMON_OBJ) $(NETLINK_OBJ) $(ARCHIVES)
 	@echo "  LD      $(notdir $@)"

@@ -128,6 +128,17 @@ def mirror():
     inside(f"systemctl stop kbroker-mirror@far; {far} broker stop; ip link del near; ip netns del far")
 
 
+def backup():
+    unit("kbroker-backup", re.sub("@SBINDIR@|@CONFDIR@", HOME, read(f"{TOP}/tools/systemd/kbroker-backup.service")))
+    write(f"{UNITS}/kbroker-backup.timer", read(f"{TOP}/tools/systemd/kbroker-backup.timer") + "[Unit]\nDefaultDependencies=no\n")
+    settings, enable = re.search(r"::\n\n  (echo PLACE.*)\n  (.*)", read(f"{TOP}/Documentation/backup.rst")).groups()
+    step("the page's lines start kbroker-backup.timer", re.sub("/etc/kbroker|/backup(?=/)", HOME, settings).replace("/kbroker ", "/place ") +
+         f" && {enable} --runtime && systemctl list-timers | grep kbroker-backup.service")
+    step("its service makes backups, and prunes them", f"echo 'PRUNE=--keep 1' >>{HOME}/backup.conf && systemctl start kbroker-backup && "
+         f"systemctl start kbroker-backup && kbroker log dump {HOME}/place --topic jobs --format %s | grep -x one && "
+         f"[ $(ls {HOME}/place/backups | wc -l) = 1 ] && systemctl stop kbroker-backup.timer")
+
+
 def hardened():
     unit("app", "[Service]\nType=oneshot\nPrivateDevices=yes\nExecStart=/bin/echo from a service\n" +
          block("StandardError=inherit") + re.sub("BindPaths.*", "", block("DeviceAllow")))
@@ -169,6 +180,7 @@ def main():
             init = int(read(f"/proc/{outer.pid}/task/{outer.pid}/children"))
             node()
             worker()
+            backup()
             mirror()
             hardened()
             step("all stop", "systemctl stop kbroker kbrokerd kbroker-tlsd && ! systemctl is-failed kbroker kbrokerd kbroker-tlsd")

@@ -14,7 +14,7 @@ import sys
 KBROKER, MANDIR = sys.argv[1:3]
 # these have no page of their own
 IN_MAIN_PAGE = {"completion", "version", "help"}
-OPTION = re.compile(r"^--([a-z-]+)(?:, -(\w))?(?: (\S.*))?$")
+OPTION = re.compile(r"^--([a-z0-9-]+)(?:, -(\w))?(?: (\S.*))?$")
 results = []
 
 

@@ -32,6 +32,8 @@ const struct kb_object kb_objects[] = {
 	{ "consume", "read records from a topic", kb_cmds_consume },
 	{ "work", "run a command for each job of a queue", kb_cmds_work },
 	{ "mirror", "copy topics from or to another Kafka", kb_cmds_mirror },
+	{ "backup", "back up a running broker or cluster; list, verify and prune backups", kb_cmds_backup },
+	{ "restore", "restore everything, or some topics, from a backup", kb_cmds_restore },
 	{ "top", "show what the broker does, and what needs attention", kb_cmds_top },
 	{ "web", "show the same on a web page, and as metrics for Prometheus", kb_cmds_web },
 	{ "monitor", "print the state of the broker, then every change", kb_cmds_monitor },

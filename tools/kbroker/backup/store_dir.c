@@ -237,6 +237,19 @@ static int dir_list(struct kb_store *store, const char *prefix, kb_store_visit v
 	return walk(store, fd, prefix, 0, visit, arg);
 }
 
+/* Those at the top stay: others write there at any time. */
+static void remove_empty_parents(struct kb_store *store, const char *key)
+{
+	char *path = kb_strdup(key), *slash;
+
+	while ((slash = strrchr(path, '/')) && slash != strchr(path, '/')) {
+		*slash = '\0';
+		if (unlinkat(root_of(store), path, AT_REMOVEDIR))
+			break;
+	}
+	free(path);
+}
+
 static int dir_remove(struct kb_store *store, const char *key)
 {
 	const char *name;
@@ -247,6 +260,8 @@ static int dir_remove(struct kb_store *store, const char *key)
 		err = unlinkat(dir, name, 0) ? -errno : sync_dir(dir);
 		close(dir);
 	}
+	if (!err)
+		remove_empty_parents(store, key);
 	return err && err != -ENOENT ? fail(store, err, "remove", key) : 0;
 }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* "kbroker log": its rows of the command table; see dump.c, check.c and compare.c. */
+#include "backup/browse.h"
 #include "kbroker.h"
 #include "log/dir.h"
 
@@ -10,6 +11,7 @@ static const struct kb_opt dump_opts[] = {
 	{ "indexes", 'i', NULL, "show the entries of the indexes" },
 	{ "offset", 'o', "earliest|latest|N", "start with the batch that has this offset", true },
 	{ "count", 'c', "N", "stop after N batches" },
+	KB_OPTS_BROWSE,
 	{ 0 }
 };
 
@@ -24,7 +26,7 @@ static const struct kb_opt compare_opts[] = {
 };
 
 const struct kb_cmd kb_cmds_log[] = {
-	{ "dump", "FILE...", "print partition directories, or single files of them", dump_opts,
+	{ "dump", "FILE...", "print partition directories, single files of them, or a backup", dump_opts,
 	  kb_log_dump },
 	{ "check", "DIR...", "check partition directories, or all partitions of a broker directory",
 	  check_opts, kb_log_check },

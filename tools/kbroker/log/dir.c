@@ -191,9 +191,16 @@ int kb_seg_open(const char *path, struct kb_seg *seg)
 	return KB_OK;
 }
 
+/** kb_seg_open_memory() - walk the @len bytes at @data, which must stay until the walk is closed */
+void kb_seg_open_memory(const char *path, const void *data, size_t len, struct kb_seg *seg)
+{
+	*seg = (struct kb_seg) { .path = kb_strdup(path), .fd = -1, .memory = data, .size = (off_t)len };
+}
+
 void kb_seg_close(struct kb_seg *seg)
 {
-	close(seg->fd);
+	if (seg->fd >= 0)
+		close(seg->fd);
 	free(seg->path);
 	free(seg->data);
 }
@@ -203,6 +210,11 @@ static ssize_t read_at(struct kb_seg *seg, void *buf, size_t len, off_t pos)
 {
 	size_t done = 0;
 
+	if (seg->memory) {
+		done = (size_t)(seg->size - pos) < len ? (size_t)(seg->size - pos) : len;
+		memcpy(buf, seg->memory + pos, done);
+		return (ssize_t)done;
+	}
 	while (done < len) {
 		ssize_t n = pread(seg->fd, (char *)buf + done, len - done, pos + (off_t)done);
 

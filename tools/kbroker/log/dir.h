@@ -60,7 +60,8 @@ enum kb_seg_end {
 /**
  * struct kb_seg - walks the batches of one .log file
  * @path: file
- * @fd: open file
+ * @fd: open file; -1 if it is in memory
+ * @memory: its bytes then
  * @size: its size at the time of opening
  * @pos: position of the current batch
  * @next: position of the batch after it
@@ -73,6 +74,7 @@ enum kb_seg_end {
 struct kb_seg {
 	char *path;
 	int fd;
+	const char *memory;
 	off_t size;
 	off_t pos;
 	off_t next;
@@ -84,6 +86,7 @@ struct kb_seg {
 };
 
 int kb_seg_open(const char *path, struct kb_seg *seg);
+void kb_seg_open_memory(const char *path, const void *data, size_t len, struct kb_seg *seg);
 int kb_seg_next(struct kb_seg *seg);
 void kb_seg_close(struct kb_seg *seg);
 const char *kb_seg_end_text(enum kb_seg_end end);

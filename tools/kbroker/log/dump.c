@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "backup/browse.h"
 #include "kbroker.h"
 #include "log/committed.h"
 #include "log/dir.h"
@@ -22,6 +23,7 @@
  * @records: --records
  * @indexes: --indexes
  * @offset: --offset
+ * @start: in a backup, the records before this offset were deleted
  * @left: batches still to be shown (--count)
  * @walk: walker, with its buffers
  * @committed: with --format: the transactions of the log
@@ -32,6 +34,7 @@ struct dump {
 	bool records;
 	bool indexes;
 	int64_t offset;
+	int64_t start;
 	int64_t left;
 	struct kb_batch_walk walk;
 	struct kb_committed committed;
@@ -168,7 +171,8 @@ static bool is_shown(struct dump *d, const struct kb_seg *seg)
 		return d->records;
 	if (seg->batch.attributes & KBR_BATCH_CONTROL)
 		return false;
-	return kb_opt_has("uncommitted") || kb_committed_has(&d->committed, seg);
+	/* A segment in memory is from a backup, which has committed records only. */
+	return seg->memory || kb_opt_has("uncommitted") || kb_committed_has(&d->committed, seg);
 }
 
 static void dump_records(struct dump *d, const struct kb_seg *seg, const char *topic, int32_t partition)
@@ -183,13 +187,15 @@ static void dump_records(struct dump *d, const struct kb_seg *seg, const char *t
 		kb_json_array(&d->js, "records");
 	ret = kb_walk_start(&d->walk, &seg->batch, seg->data);
 	while (!ret && (ret = kb_walk_next(&d->walk, &rec)) > 0) {
+		ret = 0;
+		if (rec.offset < d->start)
+			continue;
 		if (kb.json)
 			kb_rec_json(&d->js, &rec);
 		else if (d->format)
 			kb_format_print(d->format, &rec, stdout);
 		else
 			record_line(&rec);
-		ret = 0;
 	}
 	kb_walk_end(&d->walk);
 	if (kb.json)
@@ -204,43 +210,40 @@ static void dump_records(struct dump *d, const struct kb_seg *seg, const char *t
 	}
 }
 
-/* batches of one .log file */
-static int dump_segment(struct dump *d, const char *path, const char *topic, int32_t partition)
+/* the batches of @seg, which is closed afterwards */
+static int dump_batches(struct dump *d, struct kb_seg *seg, const char *topic, int32_t partition)
 {
-	struct kb_seg seg;
+	const char *path = seg->path;
 	char size[16];
 	int ret;
 
-	ret = kb_seg_open(path, &seg);
-	if (ret != KB_OK)
-		return ret;
 	if (kb.json) {
 		kb_json_string(&d->js, "file", path);
-		kb_json_s64(&d->js, "bytes", seg.size);
+		kb_json_s64(&d->js, "bytes", seg->size);
 		kb_json_array(&d->js, "batches");
 	} else if (!d->format) {
-		kb_section("%s  %s", path, kb_human_bytes((uint64_t)seg.size, size));
+		kb_section("%s  %s", path, kb_human_bytes((uint64_t)seg->size, size));
 		batch_head();
 	}
-	while ((ret = kb_seg_next(&seg)) > 0) {
+	while ((ret = kb_seg_next(seg)) > 0) {
 		bool crc_ok;
 
-		if (kbr_batch_last_offset(&seg.batch) < d->offset)
+		if (kbr_batch_last_offset(&seg->batch) < d->offset || kbr_batch_last_offset(&seg->batch) < d->start)
 			continue;
 		if (!d->left) {
 			ret = 0;
 			break;
 		}
 		d->left--;
-		crc_ok = !kbr_batch_check_crc(seg.data, seg.batch.size);
+		crc_ok = !kbr_batch_check_crc(seg->data, seg->batch.size);
 		if (kb.json)
-			batch_json(&d->js, &seg, crc_ok);
+			batch_json(&d->js, seg, crc_ok);
 		else if (!d->format)
-			batch_line(&seg, crc_ok);
+			batch_line(seg, crc_ok);
 		else if (!crc_ok)
-			warn_damage(&seg, "a wrong checksum");
-		if (is_shown(d, &seg))
-			dump_records(d, &seg, topic, partition);
+			warn_damage(seg, "a wrong checksum");
+		if (is_shown(d, seg))
+			dump_records(d, seg, topic, partition);
 		if (kb.json)
 			kb_json_object_end(&d->js);
 		if (ferror(stdout))
@@ -248,19 +251,63 @@ static int dump_segment(struct dump *d, const char *path, const char *topic, int
 	}
 	if (kb.json) {
 		kb_json_array_end(&d->js);
-		kb_json_string(&d->js, "end", kb_seg_end_json(seg.end));
-		kb_json_s64(&d->js, "end_position", seg.pos);
-	} else if (!ret && seg.end != KB_SEG_COMPLETE && !d->format) {
-		printf("  from position %lld on: %s (%lld bytes)\n", (long long)seg.pos,
-		       kb_seg_end_text(seg.end), (long long)(seg.size - seg.pos));
-	} else if (!ret && (seg.end == KB_SEG_CUT || seg.end == KB_SEG_BAD)) {
-		warn_damage(&seg, seg.end == KB_SEG_CUT ? "an incomplete batch" : "bytes that are no batch");
+		kb_json_string(&d->js, "end", kb_seg_end_json(seg->end));
+		kb_json_s64(&d->js, "end_position", seg->pos);
+	} else if (!ret && seg->end != KB_SEG_COMPLETE && !d->format) {
+		printf("  from position %lld on: %s (%lld bytes)\n", (long long)seg->pos,
+		       kb_seg_end_text(seg->end), (long long)(seg->size - seg->pos));
+	} else if (!ret && (seg->end == KB_SEG_CUT || seg->end == KB_SEG_BAD)) {
+		warn_damage(seg, seg->end == KB_SEG_CUT ? "an incomplete batch" : "bytes that are no batch");
 	}
 	if (ret < 0)
-		ret = kb_fail(seg.error, NULL, "cannot read %s: %s", path, strerror(seg.error));
+		ret = kb_fail(seg->error, NULL, "cannot read %s: %s", path, strerror(seg->error));
 	else
 		ret = KB_OK;
-	kb_seg_close(&seg);
+	kb_seg_close(seg);
+	return ret;
+}
+
+static int dump_segment(struct dump *d, const char *path, const char *topic, int32_t partition)
+{
+	struct kb_seg seg;
+
+	return kb_seg_open(path, &seg) ?: dump_batches(d, &seg, topic, partition);
+}
+
+static bool dump_object(void *arg, const struct kb_browsed *object)
+{
+	struct dump *d = arg;
+	struct kb_seg seg;
+
+	if (kb.json) {
+		kb_json_object(&d->js, NULL);
+		kb_json_string(&d->js, "topic", object->topic);
+		kb_json_s64(&d->js, "partition", object->partition);
+	} else if (!d->format) {
+		kb_section("topic %s partition %" PRId32, object->topic, object->partition);
+	}
+	d->start = object->start;
+	kb_seg_open_memory(object->path, object->data, object->len, &seg);
+	dump_batches(d, &seg, object->topic, object->partition);
+	d->start = 0;
+	if (kb.json)
+		kb_json_object_end(&d->js);
+	return d->left && !ferror(stdout);
+}
+
+static int dump_backup(struct dump *d, const char *place)
+{
+	int ret;
+
+	if (kb.json) {
+		kb_json_object(&d->js, NULL);
+		kb_json_array(&d->js, "segments");
+	}
+	ret = kb_backup_browse(place, d->offset, dump_object, d);
+	if (kb.json) {
+		kb_json_array_end(&d->js);
+		kb_json_object_end(&d->js);
+	}
 	return ret;
 }
 
@@ -562,8 +609,12 @@ static int dump_path(const char *path, void *context)
 	struct stat st;
 	int ret;
 
+	if (kb_is_backup_place(path))
+		return dump_backup(d, path);
 	if (stat(path, &st))
 		return kb_fail(errno, NULL, "cannot read %s: %s", path, strerror(errno));
+	if (kb_browse_opts_given())
+		return kb_usage("%s has no backups, so --backup, --topic and --partition do not apply", path);
 	if (kb.json)
 		kb_json_object(&d->js, NULL);
 	ret = S_ISDIR(st.st_mode) ? dump_dir(d, path) : dump_file(d, path);

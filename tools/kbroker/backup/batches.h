@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* The records in a buffer of whole batches. */
+#ifndef KBROKER_TOOL_BACKUP_BATCHES_H
+#define KBROKER_TOOL_BACKUP_BATCHES_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "codec/record.h"
+
+/* What is not 0 ends the walk and is returned */
+typedef int (*kb_record_visit)(void *arg, const struct kbr_batch *batch, const struct kbr_record *rec);
+
+static inline bool kb_batch_has_records(const struct kbr_batch *batch)
+{
+	return batch->records_count && !(batch->attributes & KBR_BATCH_CONTROL);
+}
+
+/**
+ * kb_batches_walk() - visit the records with offsets from @from up to @to, without markers
+ *
+ * Return: 0, what @visit returned, or a negative errno if a batch cannot be read.
+ */
+int kb_batches_walk(const uint8_t *data, size_t len, int64_t from, int64_t to, kb_record_visit visit, void *arg);
+
+#endif /* KBROKER_TOOL_BACKUP_BATCHES_H */

@@ -1,0 +1,47 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* The objects of a backup one after the other, for "kbroker log dump". */
+#ifndef KBROKER_TOOL_BACKUP_BROWSE_H
+#define KBROKER_TOOL_BACKUP_BROWSE_H
+
+#include "backup/store.h"
+
+#define KB_OPTS_BROWSE \
+	{ "backup", 0, "ID", "of backups: print this one (default: the newest)" }, \
+	{ "topic", 't', "PATTERN", "of a backup: print only these topics; repeatable" }, \
+	{ "partition", 'p', "N", "of a backup: print only this partition" }, \
+	KB_OPTS_STORE
+
+/**
+ * struct kb_browsed - an object whose checksum is right
+ * @path: for messages
+ * @topic: its topic
+ * @partition: its partition
+ * @start: the records before this offset were deleted
+ * @data: its batches, which are all committed
+ * @len: their bytes
+ */
+struct kb_browsed {
+	const char *path;
+	const char *topic;
+	int32_t partition;
+	int64_t start;
+	const void *data;
+	size_t len;
+};
+
+/** kb_is_backup_place() - is it a URL, or a directory with backups? */
+bool kb_is_backup_place(const char *place);
+/** kb_browse_opts_given() - has the command line an option that chooses within a backup? */
+bool kb_browse_opts_given(void);
+
+/**
+ * kb_backup_browse() - visit the objects that the options choose, until @visit returns false
+ * @from: leave out the objects that end before this offset
+ *
+ * A lost object is reported, and the others are visited all the same.
+ * Return: KB_OK, KB_USAGE or KB_REFUSED (reported).
+ */
+int kb_backup_browse(const char *place, int64_t from, bool (*visit)(void *arg, const struct kb_browsed *object),
+		     void *arg);
+
+#endif /* KBROKER_TOOL_BACKUP_BROWSE_H */

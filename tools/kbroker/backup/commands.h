@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* The commands of "kbroker backup"; their rows are in cmd_backup.c. */
+#ifndef KBROKER_TOOL_BACKUP_COMMANDS_H
+#define KBROKER_TOOL_BACKUP_COMMANDS_H
+
+#include "backup/manifest.h"
+#include "json.h"
+
+int kb_backup_make(int argc, char **argv);
+int kb_backup_list(int argc, char **argv);
+int kb_backup_verify(int argc, char **argv);
+int kb_backup_prune(int argc, char **argv);
+
+/** kb_backup_json() - what "backup list" knows of a backup, as members of an open object */
+void kb_backup_json(struct kb_json *js, const struct kb_manifest *manifest);
+
+#endif /* KBROKER_TOOL_BACKUP_COMMANDS_H */

@@ -1,0 +1,346 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * "kbroker backup PLACE". The offsets of the groups are read before the ends of the logs, so that no
+ * group is ahead of its records. The manifest is written last: until then, there is no new backup.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <libgen.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <sys/utsname.h>
+#include <time.h>
+
+#include "backup/choice.h"
+#include "backup/commands.h"
+#include "backup/crew.h"
+#include "backup/lock.h"
+#include "backup/saving.h"
+#include "backup/site.h"
+#include "broker/mounts.h"
+#include "records/device.h"
+
+/* How long a topic whose devices are gone may stay in the broker's list */
+#define DELETION_WAIT_MS	10000
+
+static char *add_selection(char *text, const char *option)
+{
+	const char *pattern;
+	size_t i;
+
+	for (i = 0; (pattern = kb_opt_nth(option, i)); i++) {
+		char *longer = kb_asprintf("%s%s--%s %s", text, *text ? " " : "", option, pattern);
+
+		free(text);
+		text = longer;
+	}
+	return kb_disarm(text);
+}
+
+/* The number orders the backups, whatever the clock says. */
+static void name_backup(struct kb_saving *saving)
+{
+	const struct kb_archive *archive = &saving->archive;
+	long long number = archive->count ? atoll(archive->ids[archive->count - 1]) + 1 : 1;
+	time_t now = saving->manifest.started / 1000;
+	uint32_t unique = kb_mono_ns();
+	char date[17];
+	struct tm tm;
+
+	if (getrandom(&unique, sizeof(unique), GRND_INSECURE) < 0)
+		unique ^= now;
+	strftime(date, sizeof(date), "%Y%m%dT%H%M%SZ", gmtime_r(&now, &tm));
+	snprintf(saving->manifest.id, KB_BACKUP_ID_SIZE, "%lld-%s-%06" PRIx32, number % 1000000000000, date,
+		 unique >> 8);
+}
+
+static void describe_backup(struct kb_saving *saving, const struct kb_site *site)
+{
+	struct kb_manifest *manifest = &saving->manifest;
+	const char *secrets = kb_opt_get("secrets");
+	struct utsname machine;
+	size_t i;
+
+	manifest->started = kb_now_ms();
+	manifest->origin = kb_strdup(site->origin);
+	manifest->host = kb_strdup(uname(&machine) ? "" : machine.nodename);
+	manifest->selection = add_selection(add_selection(kb_strdup(""), "topic"), "exclude");
+	manifest->clustered = site->clustered;
+	manifest->secrets = secrets ? !strcmp(secrets, "yes") : !saving->archive.store->remote;
+	for (i = 0; i < site->configs.count; i++)
+		if (!site->configs.list[i].is_default)
+			kb_config_list_put(&manifest->broker_configs, site->configs.list[i].name,
+					   site->configs.list[i].value, false);
+	name_backup(saving);
+}
+
+static int take_settings(struct kb_nl *nl, struct kb_manifest *manifest)
+{
+	int kind;
+
+	for (kind = 0; kind < KB_SETTING_KINDS; kind++)
+		if (kb_settings_load(nl, kind, manifest->secrets, manifest->settings[kind]))
+			return KB_REFUSED;
+	if (!manifest->secrets && !kb_opt_has("secrets") && json_array_size(manifest->settings[KB_SETTING_USER]))
+		kb_remark("the backup has the users without their passwords; '--secrets yes' saves the hashes, too");
+	return KB_OK;
+}
+
+/* Takes over the name and the configs of @topic. */
+static void add_topic(struct kb_manifest *manifest, struct kb_topic *topic)
+{
+	struct kb_saved_topic *saved = kb_manifest_add_topic(manifest);
+
+	saved->topic = *topic;
+	saved->owner = kb_value_from_id(topic->uid, false);
+	saved->group = kb_value_from_id(topic->gid, true);
+	saved->parts = kb_alloc(topic->partitions * sizeof(*saved->parts));
+	*topic = (struct kb_topic) { 0 };
+}
+
+static int check_patterns(const struct kb_choice *choice, const struct kb_catalog *catalog)
+{
+	size_t p, t;
+
+	for (p = 0; p < choice->count; p++) {
+		for (t = 0; t < catalog->count; t++)
+			if (!catalog->list[t].internal && kb_name_matches(choice->patterns[p], catalog->list[t].name))
+				break;
+		if (t == catalog->count)
+			return kb_fail(ENOENT, "'kbroker topic list' lists the topics", "no topic matches '%s'",
+				       choice->patterns[p]);
+	}
+	return KB_OK;
+}
+
+static int take_topics(struct kb_nl *nl, struct kb_saving *saving, const struct kb_choice *choice)
+{
+	struct kb_catalog catalog;
+	struct kb_topic_dev dev;
+	size_t i;
+	int ret;
+
+	ret = kb_catalog_load(nl, &catalog) ?: check_patterns(choice, &catalog);
+	for (i = 0; i < catalog.count && ret == KB_OK; i++) {
+		struct kb_topic *topic = &catalog.list[i];
+		const char *source;
+
+		if (topic->internal || !kb_choice_has(choice, topic->name))
+			continue;
+		ret = kb_topic_load_configs(nl, topic);
+		source = kb_topic_mirror_source(topic);
+		if (source && !strncmp(source, KB_RESTORE_SOURCE, strlen(KB_RESTORE_SOURCE)))
+			kb_warn("the backup leaves out topic %s, because its restore has not finished", topic->name);
+		else if (ret == KB_OK)
+			add_topic(&saving->manifest, topic);
+	}
+	kb_catalog_free(&catalog);
+	saving->topics = kb_alloc(saving->manifest.count * sizeof(*saving->topics));
+	/* This explains it if the devices are not mounted. */
+	if (ret == KB_OK && saving->manifest.count && !kb_mounted(kb_broker_name(), NULL)) {
+		ret = kb_topic_dev_find(saving->manifest.topics[0].topic.name, &dev);
+		kb_topic_dev_release(&dev);
+	}
+	return ret;
+}
+
+/* Moves the topics that have no predecessor yet out of @old. Returns how many still have none. */
+static size_t adopt(struct kb_saving *saving, struct kb_manifest *old)
+{
+	size_t i, left = 0;
+
+	for (i = 0; i < saving->manifest.count; i++) {
+		const struct kb_topic *topic = &saving->manifest.topics[i].topic;
+		struct kb_saved_topic *previous = &saving->topics[i].previous, *found;
+
+		found = previous->topic.name ? NULL : kb_manifest_find(old, topic->name);
+		if (found && !memcmp(found->topic.id, topic->id, sizeof(topic->id))) {
+			*previous = *found;
+			*found = (struct kb_saved_topic) { .topic.name = kb_strdup(topic->name) };
+		}
+		left += !previous->topic.name;
+	}
+	return left;
+}
+
+static int find_previous(struct kb_saving *saving)
+{
+	size_t i = saving->archive.count;
+	struct kb_manifest old;
+	bool enough = false;
+	int err;
+
+	while (i-- && !enough) {
+		err = kb_archive_read(&saving->archive, i, true, &old);
+		if (err == -EPROTONOSUPPORT || kb_run_is_lost(saving->archive.store, err)) {
+			kb_warn("%s; this backup does not rely on it", kb_store_error());
+			continue;
+		}
+		if (err)
+			return kb_archive_refuse(err);
+		enough = !adopt(saving, &old) || kb_manifests_alike(&old, &saving->manifest);
+		kb_manifest_free(&old);
+	}
+	err = kb_inventory_load(saving->archive.store, &saving->inventory);
+	return err ? kb_archive_refuse(err) : KB_OK;
+}
+
+/* Devices also disappear when the broker stops, and then the backup must fail. */
+static int confirm_deletion(struct kb_nl *nl, const struct kb_topic *topic)
+{
+	int64_t deadline = kb_mono_ms() + DELETION_WAIT_MS;
+	struct kb_catalog catalog;
+	bool exists;
+
+	do {
+		const struct kb_topic *now;
+
+		if (kb_catalog_load(nl, &catalog))
+			return KB_REFUSED;
+		now = kb_catalog_find(&catalog, topic->name);
+		exists = now && !memcmp(now->id, topic->id, sizeof(topic->id));
+		kb_catalog_free(&catalog);
+	} while (exists && kb_mono_ms() < deadline && !kb_poll(NULL, 0, 200));
+	if (exists)
+		return kb_fail(ENODEV, "run the same command again to continue",
+			       "cannot back up topic %s: the broker has stopped meanwhile", topic->name);
+	kb_remark("topic %s was deleted meanwhile, and is not in the backup", topic->name);
+	return KB_OK;
+}
+
+static int drop_deleted(struct kb_nl *nl, struct kb_saving *saving)
+{
+	struct kb_manifest *manifest = &saving->manifest;
+	struct kb_site site = { 0 };
+	size_t i, kept = 0;
+	int ret = KB_OK;
+
+	for (i = 0; i < manifest->count; i++) {
+		if (!saving->topics[i].gone) {
+			manifest->topics[kept++] = manifest->topics[i];
+			continue;
+		}
+		/* A broker that is starting does not list all its topics. */
+		if (ret == KB_OK && !site.origin)
+			ret = kb_site_load(nl, &site);
+		if (ret == KB_OK)
+			ret = confirm_deletion(nl, &manifest->topics[i].topic);
+		kb_saved_topic_free(&manifest->topics[i]);
+	}
+	manifest->count = kept;
+	kb_site_free(&site);
+	return ret;
+}
+
+static int publish(struct kb_saving *saving, struct kb_lock *lock)
+{
+	int err;
+
+	saving->manifest.finished = kb_now_ms();
+	err = kb_lock_check(lock) ?: kb_archive_write(&saving->archive, &saving->manifest);
+	/* A prune may have taken its objects while this process was suspended. */
+	if (!err && kb_lock_check(lock))
+		err = kb_archive_remove(&saving->archive, saving->manifest.id) ?: kb_lock_check(lock);
+	return err ? kb_archive_refuse(err) : KB_OK;
+}
+
+static int print_result(const struct kb_manifest *manifest)
+{
+	char size[16], added[16];
+	int64_t records, bytes;
+	struct kb_json js;
+
+	if (kb.json) {
+		kb_json_init(&js, stdout, true);
+		kb_json_object(&js, NULL);
+		kb_backup_json(&js, manifest);
+		kb_json_object_end(&js);
+		kb_json_finish(&js);
+	} else if (!kb.quiet) {
+		kb_manifest_sum(manifest, &records, &bytes);
+		printf("backup %s: %zu topic%s, %" PRId64 " record%s, %s, of which %s are new\n", manifest->id,
+		       manifest->count, manifest->count == 1 ? "" : "s", records, records == 1 ? "" : "s",
+		       kb_human_bytes(bytes, size), kb_human_bytes(manifest->added, added));
+	}
+	return kb_out_check();
+}
+
+static int save(struct kb_nl *nl, struct kb_saving *saving, const struct kb_site *site, const struct kb_choice *choice)
+{
+	struct kb_lock *lock = NULL;
+	size_t i;
+	int ret;
+
+	/* A prune may have ended since the store was opened. */
+	ret = kb_lock_take(saving->archive.store, false, &lock) ?: kb_archive_refresh(&saving->archive);
+	if (ret == KB_OK) {
+		describe_backup(saving, site);
+		ret = take_settings(nl, &saving->manifest) ?: take_topics(nl, saving, choice) ?:
+		      kb_saving_find_ends(saving);
+	}
+	if (ret == KB_OK && !kb_opt_has("full"))
+		ret = find_previous(saving);
+	ret = ret ?: kb_saving_copy(saving);
+	for (i = 0; saving->topics && i < saving->manifest.count; i++)
+		kb_saved_topic_free(&saving->topics[i].previous);
+	ret = ret ?: drop_deleted(nl, saving) ?: publish(saving, lock);
+	kb_lock_release(lock);
+	return ret ?: print_result(&saving->manifest);
+}
+
+/* The broker takes every directory in its own for a partition. */
+static int check_place(const char *place, const struct kb_site *site)
+{
+	char *copy = kb_strdup(place), *path = realpath(place, NULL) ?: realpath(dirname(copy), NULL);
+	char *dir = realpath(site->dir, NULL);
+	size_t len = dir ? strlen(dir) : 0;
+	bool inside = path && dir && !strncmp(path, dir, len) && (!path[len] || path[len] == '/');
+
+	free(copy);
+	free(path);
+	free(dir);
+	if (inside)
+		return kb_fail(EINVAL, "choose a directory on another disk", "%s is in the broker's own directory",
+			       place);
+	return KB_OK;
+}
+
+static int read_options(struct kb_choice *choice, int *jobs)
+{
+	const char *pattern;
+
+	while ((pattern = kb_opt_nth("topic", choice->count)))
+		if (kb_choice_add(choice, pattern))
+			return KB_USAGE;
+	return kb_choice_check_excluded() ?: kb_crew_jobs(jobs);
+}
+
+/** kb_backup_make() - "kbroker backup PLACE" */
+int kb_backup_make(int argc, char **argv)
+{
+	struct kb_saving saving = { 0 };
+	struct kb_choice choice = { 0 };
+	struct kb_site site = { 0 };
+	struct kb_nl nl = { 0 };
+	int ret;
+
+	(void)argc;
+	kb_signals_catch();
+	ret = read_options(&choice, &saving.jobs) ?: kb_nl_open(&nl) ?: kb_site_load(&nl, &site) ?:
+	      check_place(argv[0], &site) ?: kb_archive_open(argv[0], true, &saving.archive);
+	if (ret == KB_OK) {
+		kb_manifest_init(&saving.manifest);
+		saving.root = kb_device_root();
+		ret = save(&nl, &saving, &site, &choice);
+		kb_manifest_free(&saving.manifest);
+		kb_archive_close(&saving.archive);
+	}
+	free(saving.inventory.list);
+	free(saving.topics);
+	free(saving.root);
+	free(choice.patterns);
+	kb_site_free(&site);
+	kb_nl_close(&nl);
+	return ret;
+}

@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* The manifest of a backup, in memory and as text. README.rst describes the format. */
+#ifndef KBROKER_TOOL_BACKUP_MANIFEST_H
+#define KBROKER_TOOL_BACKUP_MANIFEST_H
+
+#include "backup/settings.h"
+#include "backup/values.h"
+#include "transfer/catalog.h"
+
+#define KB_BACKUP_FORMAT	1
+/* "NUMBER-TIME-RANDOM" and a NUL */
+#define KB_BACKUP_ID_SIZE	40
+#define KB_MANIFEST_BYTES_MAX	(1u << 30)
+/* An object has at most this size, unless it is one batch */
+#define KB_OBJECT_BYTES		(8u << 20)
+/* How the mirror.source of a topic begins until its restore has finished */
+#define KB_RESTORE_SOURCE	"restore:"
+
+/**
+ * struct kb_run - an object: consecutive batches of a partition
+ * @first: base offset of its first batch
+ * @end: offset after its last batch
+ * @oldest: least max timestamp of its batches with records; -1 if there are none
+ * @newest: largest timestamp of its records, likewise
+ * @records: how many it has, without markers
+ * @bytes: its size
+ * @digest: SHA-256 of its bytes
+ */
+struct kb_run {
+	int64_t first;
+	int64_t end;
+	int64_t oldest;
+	int64_t newest;
+	int64_t records;
+	uint32_t bytes;
+	uint8_t digest[KB_DIGEST_LEN];
+};
+
+/**
+ * struct kb_saved_partition - a partition in a backup
+ * @start: its log start; the first run can begin before it
+ * @end: the backup has all committed records from @start up to here
+ * @last_batch: base offset of the last batch of the last run, by which the next backup recognizes the log
+ * @last_header: SHA-256 of that batch's header
+ * @runs: with rising offsets
+ * @count: how many
+ */
+struct kb_saved_partition {
+	int64_t start;
+	int64_t end;
+	int64_t last_batch;
+	uint8_t last_header[KB_DIGEST_LEN];
+	struct kb_run *runs;
+	size_t count;
+};
+
+/**
+ * struct kb_saved_topic - a topic in a backup
+ * @topic: with all its effective configs; its uid and gid are not used
+ * @owner: see kb_value_from_id()
+ * @group: likewise
+ * @parts: one for each partition
+ * @records: how many it has
+ * @bytes: size of its objects
+ */
+struct kb_saved_topic {
+	struct kb_topic topic;
+	json_t *owner;
+	json_t *group;
+	struct kb_saved_partition *parts;
+	int64_t records;
+	int64_t bytes;
+};
+
+/**
+ * struct kb_manifest - a backup
+ * @id: its name
+ * @started: ms since the epoch; it has all records that were committed before
+ * @finished: ms since the epoch
+ * @origin: id of the cluster, or of the directory of a standalone broker
+ * @host: name of the machine that made it
+ * @selection: the options that chose its topics; "" for all
+ * @clustered: it is of a cluster
+ * @secrets: the users have the hashes of their passwords
+ * @added: bytes of the objects that it has written
+ * @broker_configs: those that were set
+ * @settings: an array for each kind
+ * @topics: sorted by name
+ * @count: how many
+ */
+struct kb_manifest {
+	char id[KB_BACKUP_ID_SIZE];
+	int64_t started;
+	int64_t finished;
+	char *origin;
+	char *host;
+	char *selection;
+	bool clustered;
+	bool secrets;
+	int64_t added;
+	struct kb_config_list broker_configs;
+	json_t *settings[KB_SETTING_KINDS];
+	struct kb_saved_topic *topics;
+	size_t count;
+};
+
+/* manifest.c */
+void kb_manifest_init(struct kb_manifest *manifest);
+void kb_manifest_free(struct kb_manifest *manifest);
+/** kb_manifest_add_topic() - append a topic without partitions or configs; earlier ones can move */
+struct kb_saved_topic *kb_manifest_add_topic(struct kb_manifest *manifest);
+struct kb_saved_topic *kb_manifest_find(const struct kb_manifest *manifest, const char *name);
+/** kb_manifest_sum() - the records and bytes of all topics */
+void kb_manifest_sum(const struct kb_manifest *manifest, int64_t *records, int64_t *bytes);
+/** kb_manifests_alike() - are they of the same broker or cluster, with the same choice of topics? */
+bool kb_manifests_alike(const struct kb_manifest *a, const struct kb_manifest *b);
+void kb_saved_topic_free(struct kb_saved_topic *topic);
+/** kb_saved_topic_count() - set @topic->records and @topic->bytes from its runs */
+void kb_saved_topic_count(struct kb_saved_topic *topic);
+bool kb_saved_topic_compacted(const struct kb_saved_topic *topic);
+void kb_partition_add_run(struct kb_saved_partition *part, const struct kb_run *run);
+/** kb_partition_find_run() - index of the first run that ends after @offset; the count if none does */
+size_t kb_partition_find_run(const struct kb_saved_partition *part, int64_t offset);
+/** kb_config_number() - the value of a numeric config, or -1 */
+int64_t kb_config_number(const struct kb_config_list *configs, const char *name);
+/** kb_backup_id_length() - the length of the id with which @text begins, or 0 */
+size_t kb_backup_id_length(const char *text);
+
+/* manifest_write.c: the text, to be freed */
+char *kb_manifest_print(const struct kb_manifest *manifest, size_t *len);
+
+/**
+ * kb_manifest_parse() - read the text of a manifest, which is not trusted
+ * @whole: also the runs and the settings
+ * @why: result after a failure: the cause, as a clause
+ *
+ * Return: 0; -EBADMSG it is damaged; -EPROTONOSUPPORT it has a newer format. After a failure there is nothing to free.
+ */
+int kb_manifest_parse(const char *text, size_t len, bool whole, struct kb_manifest *manifest, char why[128]);
+
+#endif /* KBROKER_TOOL_BACKUP_MANIFEST_H */

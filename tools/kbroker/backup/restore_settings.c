@@ -1,0 +1,308 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* Restoring ACLs, users, quotas and groups. A setting that the broker has already is never changed. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/restoring.h"
+#include "groups/groups.h"
+#include "objects.h"
+
+static bool is_left_out(const char *what)
+{
+	const char *word;
+	size_t i;
+
+	for (i = 0; (word = kb_opt_nth("without", i)); i++)
+		if (!strcmp(word, what))
+			return true;
+	return false;
+}
+
+/* The broker's settings of a kind by their keys, or NULL (reported) */
+static json_t *load_present(struct kb_restoring *r, enum kb_setting_kind kind)
+{
+	json_t *list = json_array(), *present = NULL, *setting;
+	size_t i;
+
+	if (kb_settings_load(&r->nl, kind, r->manifest.secrets, list) == KB_OK) {
+		present = json_object();
+		json_array_foreach(list, i, setting) {
+			char *key = kb_setting_key(kind, setting);
+
+			json_object_set(present, key, setting);
+			free(key);
+		}
+	}
+	json_decref(list);
+	return present;
+}
+
+/* Those of @wanted that the broker lacks, or NULL (reported). Frees @wanted. */
+static json_t *find_missing(struct kb_restoring *r, enum kb_setting_kind kind, json_t *wanted, bool warn)
+{
+	json_t *present = json_array_size(wanted) ? load_present(r, kind) : json_object();
+	json_t *missing = present ? json_array() : NULL, *setting;
+	size_t i;
+
+	for (i = 0; present && (setting = json_array_get(wanted, i)); i++) {
+		char *key = kb_setting_key(kind, setting);
+		json_t *there = json_object_get(present, key);
+
+		kb_setting_localize(kind, setting);
+		if (!there) {
+			json_array_append(missing, setting);
+			json_object_set(present, key, setting);
+		} else if (warn && !json_equal(there, setting)) {
+			kb_warn("the broker has another %s %s than the backup, and keeps it", kb_setting_type(kind),
+				key);
+		}
+		free(key);
+	}
+	json_decref(present);
+	json_decref(wanted);
+	return missing;
+}
+
+/* Frees @wanted. */
+static int store_missing(struct kb_restoring *r, enum kb_setting_kind kind, json_t *wanted, bool change)
+{
+	json_t *missing = find_missing(r, kind, wanted, true), *setting;
+	int ret = missing ? KB_OK : KB_REFUSED;
+	size_t i;
+
+	for (i = 0; ret == KB_OK && (setting = json_array_get(missing, i)); i++) {
+		if (kind == KB_SETTING_USER && !r->manifest.secrets) {
+			char *name = kb_disarm(kb_setting_text(setting, "name"));
+
+			kb_warn("user %s is not restored, because the backup has no passwords", name);
+			free(name);
+			continue;
+		}
+		ret = !change ? KB_OK : kb_interrupted() ? kb_archive_refuse(-EINTR) :
+		      kb_setting_store(&r->nl, kind, setting);
+		r->stored[kind]++;
+	}
+	json_decref(missing);
+	return ret;
+}
+
+/* ---- access ---- */
+
+static bool acl_covers(const json_t *acl, const char *topic)
+{
+	const char *name = json_string_value(json_object_get(acl, "name"));
+
+	if (!name || json_integer_value(json_object_get(acl, "resource")) != KBROKER_ACL_RESOURCE_TOPIC)
+		return false;
+	if (json_integer_value(json_object_get(acl, "pattern")) == KBROKER_ACL_PATTERN_PREFIXED)
+		return !strncmp(topic, name, strlen(name));
+	return !strcmp(name, "*") || !strcmp(name, topic);
+}
+
+/*
+ * Each ACL that covered a topic becomes one for its name alone, since a pattern would also change the
+ * access to other topics. That is not needed where the broker has the pattern, and it still covers the topic.
+ */
+static json_t *acls_of_targets(struct kb_restoring *r)
+{
+	json_t *present = load_present(r, KB_SETTING_ACL), *wanted = present ? json_array() : NULL, *acl;
+	size_t t, i;
+
+	for (t = 0; present && t < r->count; t++) {
+		const struct kb_restore_target *target = &r->targets[t];
+
+		json_array_foreach(r->manifest.settings[KB_SETTING_ACL], i, acl) {
+			json_t *own;
+			char *key;
+
+			if (!kb_target_unfinished(target) || !acl_covers(acl, target->saved->topic.name))
+				continue;
+			key = kb_setting_key(KB_SETTING_ACL, acl);
+			if (!json_object_get(present, key) || !acl_covers(acl, target->name)) {
+				own = json_copy(acl);
+				json_object_set_new(own, "pattern", json_integer(KBROKER_ACL_PATTERN_LITERAL));
+				json_object_set_new(own, "name", json_string(target->name));
+				json_array_append_new(wanted, own);
+			}
+			free(key);
+		}
+	}
+	json_decref(present);
+	return wanted;
+}
+
+static bool config_is(const struct kb_config_list *configs, const char *name, const char *value)
+{
+	const struct kb_config *config = kb_config_list_find(configs, name);
+
+	return !strcmp(config ? config->value : "", value);
+}
+
+static void warn_of_authorizer(const struct kb_restoring *r)
+{
+	const struct kb_config_list *then = &r->manifest.broker_configs, *now = &r->site.configs;
+
+	if (config_is(then, "authorizer.class.name", ""))
+		return;
+	if (config_is(now, "authorizer.class.name", ""))
+		kb_warn("ACLs protected the topics of the backup, but this broker has no authorizer.class.name");
+	else if (config_is(now, "allow.everyone.if.no.acl.found", "true") &&
+		 !config_is(then, "allow.everyone.if.no.acl.found", "true"))
+		kb_warn("topics without ACLs were closed to clients, but this broker has allow.everyone.if.no.acl.found=true");
+}
+
+static int store_all(struct kb_restoring *r, enum kb_setting_kind kind, const char *word, bool change)
+{
+	return is_left_out(word) ? KB_OK : store_missing(r, kind, json_incref(r->manifest.settings[kind]), change);
+}
+
+int kb_restore_access(struct kb_restoring *r, bool change)
+{
+	json_t *acls;
+
+	if (!is_left_out("acls"))
+		warn_of_authorizer(r);
+	if (r->whole)
+		return store_all(r, KB_SETTING_ACL, "acls", change) ?:
+		       store_all(r, KB_SETTING_MAPPING, "users", change) ?:
+		       store_all(r, KB_SETTING_USER, "users", change) ?:
+		       store_all(r, KB_SETTING_QUOTA, "quotas", change);
+	if (is_left_out("acls"))
+		return KB_OK;
+	acls = acls_of_targets(r);
+	return acls ? store_missing(r, KB_SETTING_ACL, acls, change) : KB_REFUSED;
+}
+
+/* ---- groups ---- */
+
+static int compare_saved(const void *name, const void *target)
+{
+	return strcmp(name, ((const struct kb_restore_target *)target)->saved->topic.name);
+}
+
+/* The offsets in the topics that are about to be finished: under their new names, and not beyond their ends */
+static json_t *offsets_of_targets(const struct kb_restoring *r, enum kb_setting_kind kind)
+{
+	json_t *wanted = json_array(), *saved;
+	size_t i;
+
+	if (is_left_out("offsets") || !r->count)
+		return wanted;
+	json_array_foreach(r->manifest.settings[kind], i, saved) {
+		const char *topic = json_string_value(json_object_get(saved, "topic")) ?: "";
+		const struct kb_restore_target *target = bsearch(topic, r->targets, r->count, sizeof(*target),
+								 compare_saved);
+		int64_t partition = json_integer_value(json_object_get(saved, "partition"));
+		json_t *setting;
+
+		if (!target || !kb_target_unfinished(target) || target->incomplete ||
+		    partition >= target->saved->topic.partitions)
+			continue;
+		setting = json_copy(saved);
+		json_object_set_new(setting, "topic", json_string(target->name));
+		if (json_integer_value(json_object_get(saved, "offset")) > target->ends[partition])
+			json_object_set_new(setting, "offset", json_integer(target->ends[partition]));
+		json_array_append_new(wanted, setting);
+	}
+	return wanted;
+}
+
+static bool same_group(const json_t *a, const json_t *b)
+{
+	return json_equal(json_object_get(a, "group"), json_object_get(b, "group"));
+}
+
+static int refuse_members(struct kb_restoring *r, const json_t *missing)
+{
+	struct kb_groups groups;
+	int ret = kb_groups_load(&r->nl, NULL, false, &groups);
+	json_t *setting;
+	size_t i;
+
+	if (ret)
+		return kb_nl_refused(&r->nl, ret, NULL, "cannot list the groups");
+	json_array_foreach(missing, i, setting) {
+		char *name = kb_setting_text(setting, "group");
+		const struct kb_group *group = kb_group_find(&groups, name);
+
+		if (group && group->members_count && !same_group(setting, json_array_get(missing, i - 1)))
+			ret = kb_fail(EBUSY, "stop its consumers, or restore with '--without offsets'",
+				      "cannot restore the offsets of group %s: it has members", kb_disarm(name));
+		free(name);
+	}
+	kb_groups_free(&groups);
+	return ret;
+}
+
+static int check_kind(struct kb_restoring *r, enum kb_setting_kind kind)
+{
+	json_t *missing = find_missing(r, kind, offsets_of_targets(r, kind), false);
+	int ret = !missing ? KB_REFUSED : json_array_size(missing) ? refuse_members(r, missing) : KB_OK;
+
+	json_decref(missing);
+	return ret;
+}
+
+int kb_restore_check_groups(struct kb_restoring *r)
+{
+	return check_kind(r, KB_SETTING_OFFSET) ?: check_kind(r, KB_SETTING_QUEUE);
+}
+
+/* One request: the offsets of one group from *@at on */
+static int commit_some(struct kb_restoring *r, const json_t *missing, size_t *at, bool share)
+{
+	const json_t *first = json_array_get(missing, *at), *setting = first;
+	char *group = kb_setting_text(first, "group");
+	struct nl_msg *msg = kb_group_change_request(&r->nl, KBROKER_CMD_GROUP_OFFSET_SET, group, share);
+	uint32_t op = 0;
+	int count, ret;
+
+	for (count = 0; count < KB_GROUP_OFFSETS_STEP && same_group(first, setting); count++) {
+		int64_t offset = json_integer_value(json_object_get(setting, "offset"));
+
+		kb_group_put_offset(msg, json_string_value(json_object_get(setting, "topic")),
+				    json_integer_value(json_object_get(setting, "partition")), &offset);
+		setting = json_array_get(missing, ++*at);
+	}
+	ret = kb_nl_call(&r->nl, msg, kb_op_take_id, &op);
+	ret = kb_op_result(&r->nl, ret, op, "stop its consumers and run this again, or add '--without offsets'",
+			   "cannot restore the offsets of group %s", kb_disarm(group));
+	free(group);
+	return ret;
+}
+
+static int commit_all(struct kb_restoring *r, enum kb_setting_kind kind, bool change)
+{
+	json_t *missing = find_missing(r, kind, offsets_of_targets(r, kind), true);
+	int ret = missing ? KB_OK : KB_REFUSED;
+	size_t at = 0;
+
+	r->stored[kind] = json_array_size(missing);
+	while (change && ret == KB_OK && at < json_array_size(missing))
+		ret = commit_some(r, missing, &at, kind == KB_SETTING_QUEUE);
+	json_decref(missing);
+	return ret;
+}
+
+/* Those of all groups, or of the queues that work on the restored topics */
+static json_t *wanted_group_configs(const struct kb_restoring *r)
+{
+	json_t *queues = offsets_of_targets(r, KB_SETTING_QUEUE), *wanted = json_array(), *setting;
+	size_t i, q;
+
+	json_array_foreach(r->manifest.settings[KB_SETTING_GROUP_CONFIG], i, setting) {
+		for (q = 0; q < json_array_size(queues) && !same_group(setting, json_array_get(queues, q)); q++)
+			;
+		if (r->whole || q < json_array_size(queues))
+			json_array_append(wanted, setting);
+	}
+	json_decref(queues);
+	return wanted;
+}
+
+int kb_restore_groups(struct kb_restoring *r, bool change)
+{
+	return store_missing(r, KB_SETTING_GROUP_CONFIG, wanted_group_configs(r), change) ?:
+	       commit_all(r, KB_SETTING_OFFSET, change) ?: commit_all(r, KB_SETTING_QUEUE, change);
+}

@@ -1,0 +1,227 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* The configs of a restored topic: while its records are written, and afterwards. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/restoring.h"
+#include "objects.h"
+
+#define MIN_INSYNC	"min.insync.replicas"
+
+/* With these nothing is deleted. */
+static const char *const held[][2] = {
+	{ "cleanup.policy", "delete" }, { "retention.ms", "-1" }, { "retention.bytes", "-1" },
+};
+
+static int32_t choose_replicas(const struct kb_restoring *r, const struct kb_saved_topic *saved)
+{
+	int32_t replicas = saved->topic.replication_factor;
+
+	if (r->replicas)
+		return r->replicas;
+	if (r->site.clustered && !r->manifest.clustered)
+		return 0;
+	return replicas < r->site.brokers ? replicas : r->site.brokers;
+}
+
+/* Does the config mean nothing here? Lists of throttled replicas name the old brokers. */
+static bool is_dropped(const struct kb_restoring *r, const struct kb_restore_target *target,
+		       const struct kb_config *config)
+{
+	if (!strcmp(config->name, MIN_INSYNC))
+		return config->is_default || target->replicas != target->saved->topic.replication_factor;
+	if (!strcmp(config->name, KB_CONFIG_MIRROR))
+		return !*config->value || strcmp(target->name, target->saved->topic.name) || r->until != KB_UNTIL_NONE;
+	return strstr(config->name, ".throttled.replicas");
+}
+
+int kb_restore_choose_configs(const struct kb_restoring *r, struct kb_restore_target *target)
+{
+	const struct kb_config_list *saved = &target->saved->topic.configs;
+	const char *text;
+	char plain[24];
+	size_t i;
+
+	target->replicas = choose_replicas(r, target->saved);
+	if (target->replicas > r->site.brokers)
+		return kb_fail(EINVAL, "leave out --replication-factor, or start more brokers",
+			       "%" PRId32 " replicas need as many brokers, but %d %s running", target->replicas,
+			       r->site.brokers, r->site.brokers == 1 ? "is" : "are");
+	for (i = 0; i < saved->count; i++)
+		if (!is_dropped(r, target, &saved->list[i]))
+			kb_config_list_put(&target->configs, saved->list[i].name, saved->list[i].value,
+					   saved->list[i].is_default);
+	for (i = 0; (text = kb_opt_nth("config", i)); i++) {
+		char *name = kb_asprintf("%.*s", (int)strcspn(text, "="), text);
+
+		kb_config_list_put(&target->configs, name, kb_config_plain(name, strchr(text, '=') + 1, plain), false);
+		free(name);
+	}
+	for (i = 0; (text = kb_opt_nth("delete-config", i)); i++)
+		kb_config_list_put(&target->configs, text, NULL, false);
+	return KB_OK;
+}
+
+bool kb_restore_same_configs(const struct kb_restore_target *target, const struct kb_topic *there)
+{
+	size_t i;
+
+	for (i = 0; i < target->configs.count; i++) {
+		const struct kb_config *wanted = &target->configs.list[i];
+		const struct kb_config *has = kb_config_list_find(&there->configs, wanted->name);
+
+		if (wanted->value && has && strcmp(wanted->value, has->value))
+			return false;
+	}
+	return there->partitions == target->saved->topic.partitions && there->mode == target->saved->topic.mode &&
+	       there->uid == kb_value_local_id(target->saved->owner, false);
+}
+
+/* How many of its records retention could delete at once. An object counts whole if its oldest batch has expired. */
+static int64_t count_expired(const struct kb_saved_partition *part, int64_t end, int64_t ms, int64_t bytes)
+{
+	int64_t expired = 0, size = 0;
+	size_t i;
+
+	for (i = 0; i < part->count && part->runs[i].first < end; i++)
+		size += part->runs[i].bytes;
+	for (i = 0; i < part->count && part->runs[i].first < end; i++) {
+		const struct kb_run *run = &part->runs[i];
+
+		if (run->records && (ms < 0 || run->oldest >= kb_now_ms() - ms) && (bytes < 0 || size <= bytes))
+			break;
+		expired += run->records;
+		size -= run->bytes;
+	}
+	return expired;
+}
+
+void kb_restore_warn_of_retention(const struct kb_restore_target *target)
+{
+	const struct kb_config *policy = kb_config_list_find(&target->configs, "cleanup.policy");
+	int64_t ms = kb_config_number(&target->configs, "retention.ms");
+	int64_t bytes = kb_config_number(&target->configs, "retention.bytes");
+	int64_t expired = 0;
+	int32_t p;
+
+	if (policy && policy->value && !strstr(policy->value, "delete"))
+		return;
+	for (p = 0; p < target->saved->topic.partitions; p++)
+		expired += count_expired(&target->saved->parts[p], target->ends[p], ms, bytes);
+	if (expired && target->records)
+		kb_warn("retention will delete up to %" PRId64 " of the %" PRId64
+			" records of topic %s once it is restored; '--config retention.ms=-1 --config retention.bytes=-1' keeps them",
+			expired < target->records ? expired : target->records, target->records, target->name);
+}
+
+int kb_restore_create(struct kb_restoring *r, const struct kb_restore_target *target)
+{
+	struct kb_topic topic = {
+		.name = target->name,
+		.partitions = target->saved->topic.partitions,
+		.replication_factor = target->replicas,
+		.uid = kb_value_local_id(target->saved->owner, false),
+		.gid = kb_value_local_id(target->saved->group, true),
+		.mode = target->saved->topic.mode,
+	};
+	size_t i;
+	int ret;
+
+	for (i = 0; i < target->configs.count; i++)
+		if (!target->configs.list[i].is_default)
+			kb_config_list_put(&topic.configs, target->configs.list[i].name, target->configs.list[i].value,
+					   false);
+	for (i = 0; i < ARRAY_SIZE(held); i++)
+		kb_config_list_put(&topic.configs, held[i][0], held[i][1], false);
+	kb_config_list_put(&topic.configs, KB_CONFIG_MIRROR, target->source, false);
+	ret = kb_topic_create(&r->nl, &topic);
+	kb_config_list_free(&topic.configs);
+	return ret;
+}
+
+static void take_state(const struct kb_nl_msg *msg, void *state)
+{
+	*(uint8_t *)state = kb_attr_u8(msg->attrs[KBROKER_A_PARTITION_STATE]);
+}
+
+/* Only a partition's leader can move its log start. Elsewhere the empty batches stay, which readers pass over. */
+static int trim_partition(struct kb_restoring *r, const char *topic, int32_t partition, int64_t start)
+{
+	struct nl_msg *msg = kb_request(&r->nl, KBROKER_CMD_PARTITION_GET, 0);
+	uint8_t state = KBROKER_PARTITION_STATE_LEADER;
+
+	kb_put_text(msg, KBROKER_A_PARTITION_TOPIC, topic);
+	kb_put_u32(msg, KBROKER_A_PARTITION_INDEX, partition);
+	kb_nl_call(&r->nl, msg, take_state, &state);
+	if (state != KBROKER_PARTITION_STATE_FOLLOWER && state != KBROKER_PARTITION_STATE_REMOTE)
+		return kb_partition_trim(&r->nl, topic, partition, start);
+	kb_remark("%s partition %" PRId32 " has no records before offset %" PRId64
+		  "; at its leader, 'kbroker partition delete-records %s %" PRId32 " --offset %" PRId64
+		  "' moves its log start there",
+		  topic, partition, start, topic, partition, start);
+	return KB_OK;
+}
+
+int kb_restore_trim(struct kb_restoring *r, const struct kb_restore_target *target)
+{
+	int32_t p;
+
+	for (p = 0; p < target->saved->topic.partitions; p++)
+		if (target->saved->parts[p].start && trim_partition(r, target->name, p, target->saved->parts[p].start))
+			return KB_REFUSED;
+	return KB_OK;
+}
+
+static void take_default(const struct kb_nl_msg *msg, void *defaults)
+{
+	kb_config_list_put(defaults, kb_attr_text(msg->attrs[KBROKER_A_CONFIG_ENTRY_NAME]),
+			   kb_attr_text(msg->attrs[KBROKER_A_CONFIG_ENTRY_DEFAULT]), true);
+}
+
+/* What was a default is set where this broker has another one, so that the topic behaves as it did. */
+static void choose_changes(const struct kb_restore_target *target, const struct kb_config_list *defaults,
+			   struct kb_config_list *changes)
+{
+	size_t i;
+
+	for (i = 0; i < ARRAY_SIZE(held); i++)
+		kb_config_list_put(changes, held[i][0], NULL, false);
+	kb_config_list_put(changes, KB_CONFIG_MIRROR, NULL, false);
+	for (i = 0; i < target->configs.count; i++) {
+		const struct kb_config *config = &target->configs.list[i];
+		const struct kb_config *here = kb_config_list_find(defaults, config->name);
+
+		if (config->is_default && (!here || !strcmp(here->value, config->value)))
+			continue;
+		kb_config_list_put(changes, config->name, config->value, false);
+		if (config->is_default)
+			kb_remark("topic %s keeps %s=%s, which was its broker's default; here that is %s", target->name,
+				  config->name, kb_disarm(config->value), here->value);
+	}
+}
+
+int kb_restore_finish(struct kb_restoring *r, struct kb_restore_target *target)
+{
+	struct nl_msg *msg = kb_request(&r->nl, KBROKER_CMD_CONFIG_GET, NLM_F_DUMP);
+	struct kb_topic change = KB_TOPIC_INIT(target->name);
+	struct kb_config_list defaults = { 0 };
+	int ret;
+
+	kb_put_text(msg, KBROKER_A_CONFIG_ENTRY_TOPIC, target->name);
+	ret = kb_nl_call(&r->nl, msg, take_default, &defaults);
+	if (ret) {
+		ret = kb_nl_refused(&r->nl, ret, NULL, "cannot read the configs of topic %s", target->name);
+	} else {
+		choose_changes(target, &defaults, &change.configs);
+		ret = kb_topic_change(&r->nl, &change);
+	}
+	if (ret == KB_OK)
+		target->state = KB_TARGET_RESTORED;
+	if (ret == KB_OK && kb_topic_mirror_source(&change))
+		kb_remark("topic %s is a mirror, as it was; 'kbroker mirror promote' makes it writable", target->name);
+	kb_config_list_free(&defaults);
+	kb_config_list_free(&change.configs);
+	return ret;
+}

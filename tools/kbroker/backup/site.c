@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* The broker of a backup or a restore; see site.h. */
+#include <errno.h>
+#include <stdlib.h>
+
+#include "backup/site.h"
+#include "objects.h"
+
+/* Enough for a node that has just started, or for an election */
+#define TOUCH_WAIT_MS	30000
+
+/**
+ * struct asking - the answers so far
+ * @site: the result
+ * @running: the broker has started
+ * @in_touch: it has a session with its cluster's controller
+ * @id: its node.id
+ */
+struct asking {
+	struct kb_site *site;
+	bool running;
+	bool in_touch;
+	uint32_t id;
+};
+
+static void take_broker(const struct kb_nl_msg *msg, void *arg)
+{
+	const struct nlattr *cluster = msg->attrs[KBROKER_A_BROKER_CLUSTER_ID];
+	struct asking *asking = arg;
+	char id[24];
+
+	asking->running = kb_attr_u8(msg->attrs[KBROKER_A_BROKER_STATE]) == KBROKER_BROKER_STATE_RUNNING;
+	asking->id = kb_attr_u32(msg->attrs[KBROKER_A_BROKER_ID]);
+	asking->site->dir = kb_strdup(kb_attr_text(msg->attrs[KBROKER_A_BROKER_DIR]));
+	asking->site->origin = kb_strdup(cluster ? kb_attr_text(cluster) :
+					 kb_uuid_text(msg->attrs[KBROKER_A_BROKER_DIRECTORY_ID], id));
+}
+
+static void take_cluster(const struct kb_nl_msg *msg, void *arg)
+{
+	uint8_t state = kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_STATE]);
+	struct asking *asking = arg;
+
+	asking->site->clustered = state != KBROKER_CLUSTER_STATE_STANDALONE;
+	asking->in_touch = state == KBROKER_CLUSTER_STATE_ACTIVE &&
+			   !kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_CONTROLLER_LOST]) &&
+			   !kb_attr_u8(msg->attrs[KBROKER_A_CLUSTER_LACKS_TOPICS]);
+}
+
+static int await_cluster(struct kb_nl *nl, struct asking *asking)
+{
+	int64_t deadline = kb_mono_ms() + TOUCH_WAIT_MS;
+	int err;
+
+	do {
+		err = kb_nl_call(nl, kb_request(nl, KBROKER_CMD_CLUSTER_GET, NLM_F_DUMP), take_cluster, asking);
+	} while (!err && asking->site->clustered && !asking->in_touch && kb_mono_ms() < deadline &&
+		 !kb_poll(NULL, 0, 100));
+	return err;
+}
+
+static void take_peer(const struct kb_nl_msg *msg, void *arg)
+{
+	struct asking *asking = arg;
+
+	asking->site->brokers += kb_attr_u32(msg->attrs[KBROKER_A_PEER_ID]) != asking->id &&
+				 !kb_attr_u8(msg->attrs[KBROKER_A_PEER_FENCED]);
+}
+
+static void take_config(const struct kb_nl_msg *msg, void *configs)
+{
+	kb_config_list_put(configs, kb_attr_text(msg->attrs[KBROKER_A_CONFIG_ENTRY_NAME]),
+			   kb_attr_text(msg->attrs[KBROKER_A_CONFIG_ENTRY_VALUE]),
+			   kb_attr_u8(msg->attrs[KBROKER_A_CONFIG_ENTRY_SOURCE]) == KBROKER_CONFIG_SOURCE_DEFAULT);
+}
+
+int kb_site_load(struct kb_nl *nl, struct kb_site *site)
+{
+	struct asking asking = { .site = site };
+	int err;
+
+	*site = (struct kb_site) { .brokers = 1 };
+	err = kb_nl_call(nl, kb_request(nl, KBROKER_CMD_BROKER_GET, 0), take_broker, &asking);
+	if (!err && !asking.running)
+		return kb_fail(EAGAIN, "'kbroker broker list' shows its state", "the broker is starting or stopping");
+	if (!err)
+		err = await_cluster(nl, &asking);
+	if (!err && site->clustered)
+		err = kb_nl_call(nl, kb_request(nl, KBROKER_CMD_PEER_GET, NLM_F_DUMP), take_peer, &asking);
+	if (!err)
+		err = kb_nl_call(nl, kb_request(nl, KBROKER_CMD_CONFIG_GET, NLM_F_DUMP), take_config, &site->configs);
+	if (err)
+		return kb_nl_refused(nl, err, NULL, "cannot use the broker");
+	if (site->clustered && !asking.in_touch)
+		return kb_fail(EHOSTDOWN, "'kbroker cluster status' shows why; any other node can do it instead",
+			       "this node is out of touch with its cluster, so its topics may be out of date");
+	return KB_OK;
+}
+
+void kb_site_free(struct kb_site *site)
+{
+	free(site->origin);
+	free(site->dir);
+	kb_config_list_free(&site->configs);
+}

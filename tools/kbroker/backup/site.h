@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* The broker that a backup reads from, or that a restore writes to. */
+#ifndef KBROKER_TOOL_BACKUP_SITE_H
+#define KBROKER_TOOL_BACKUP_SITE_H
+
+#include "transfer/catalog.h"
+
+/**
+ * struct kb_site - the broker
+ * @origin: id of its cluster, or else of its directory
+ * @dir: its directory
+ * @clustered: it is a node of a cluster
+ * @brokers: the running brokers of that cluster, or 1
+ * @configs: its configs
+ */
+struct kb_site {
+	char *origin;
+	char *dir;
+	bool clustered;
+	int brokers;
+	struct kb_config_list configs;
+};
+
+/**
+ * kb_site_load() - describe the broker, which must be in touch with its cluster
+ *
+ * Return: KB_OK or KB_REFUSED (reported). Free @site in both cases.
+ */
+int kb_site_load(struct kb_nl *nl, struct kb_site *site);
+void kb_site_free(struct kb_site *site);
+
+#endif /* KBROKER_TOOL_BACKUP_SITE_H */

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* Reading a partition from its device; see source.h. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include "backup/source.h"
+#include "kbroker.h"
+
+#define STALL_MS	60000
+
+int kb_source_open(const char *root, const struct kb_topic *topic, int32_t partition)
+{
+	char *path = kb_asprintf("%s/%s/%" PRId32, root, topic->name, partition);
+	int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC), err = 0;
+	struct kbroker_info info = { .size = sizeof(info) };
+	uint32_t format = KBROKER_FORMAT_BATCH;
+
+	if (fd < 0 || ioctl(fd, KBROKER_IOC_SET_FORMAT, &format) || ioctl(fd, KBROKER_IOC_GET_INFO, &info))
+		err = errno == ENOENT || errno == ENXIO ? -ENODEV : -errno;
+	else if (memcmp(info.topic_id, topic->id, sizeof(topic->id)))
+		err = -ENODEV;
+	free(path);
+	if (err && fd >= 0)
+		close(fd);
+	return err ?: fd;
+}
+
+int kb_source_position(int fd, struct kbroker_position *position)
+{
+	*position = (struct kbroker_position) { .partition = -1 };
+	return ioctl(fd, KBROKER_IOC_GET_POSITION, position) ? -errno : 0;
+}
+
+static ssize_t read_some(int fd, struct kb_buffer *buffer, size_t used, size_t room)
+{
+	struct kbroker_next next;
+	ssize_t n;
+
+	kb_buffer_reserve(buffer, room);
+	n = read(fd, buffer->data + used, room - used);
+	if (n < 0 && errno == EMSGSIZE && !used) {
+		if (ioctl(fd, KBROKER_IOC_NEXT, &next))
+			return -errno;
+		if (next.partition < 0 || next.size <= room)
+			return -EAGAIN;
+		return read_some(fd, buffer, 0, next.size);
+	}
+	return n < 0 ? -errno : n ?: -ENODEV;
+}
+
+ssize_t kb_source_read(int fd, struct kb_buffer *buffer, size_t used, size_t room, int64_t end)
+{
+	struct pollfd pfd = { .fd = fd, .events = POLLIN };
+	int64_t deadline = kb_mono_ms() + STALL_MS, before = -1;
+	struct kbroker_position at;
+	ssize_t n;
+
+	if (used >= room)
+		return -EMSGSIZE;
+	while ((n = read_some(fd, buffer, used, room)) == -EAGAIN) {
+		/* Batches from another broker are under way. Asking for the position would go there, too. */
+		if (poll(&pfd, 1, 20) > 0 && kb_mono_ms() < deadline && !kb_interrupted())
+			continue;
+		n = kb_source_position(fd, &at);
+		if (n || at.position >= end)
+			return n;
+		if (kb_interrupted())
+			return -EINTR;
+		/* It moves over aborted records. */
+		if (at.position != before)
+			deadline = kb_mono_ms() + STALL_MS;
+		before = at.position;
+		if (kb_mono_ms() >= deadline)
+			return -ETIMEDOUT;
+	}
+	return n;
+}
