@@ -18,7 +18,7 @@ PLAIN	:= header records validate unpack clean reader proto group fetched devgrou
 # The parsers of these are in sources of the module beyond the codec
 MODULE	:= users entries mapping
 # The parsers of these are in the command, and their first inputs in corpus/
-COMMAND	:= json s3xml s3ini
+COMMAND	:= json s3xml s3ini manifest
 TARGETS	:= $(PLAIN) $(MODULE) $(COMMAND) tlsconf
 
 FUZZ_CFLAGS := -O1 -g -std=gnu11 -D_GNU_SOURCE -Wall -Wextra -Wno-sign-compare \
@@ -42,7 +42,8 @@ REPLACED := $(addprefix $(BUILD)/replaced/,auth/audit.h auth/quota.h broker/brok
 MODULE_ALL := $(MODULE_OBJECTS) $(MODULE:%=$(BUILD)/tests/fuzz/module/%.o)
 DAEMON_ALL := $(BUILD)/tools/kbrokerd/conf.o $(BUILD)/tests/fuzz/daemon/tlsconf.o
 COMMAND_OBJECTS := $(patsubst %,$(BUILD)/tools/%.o,tlsd/text $(addprefix kbroker/,error json properties records/format \
-	records/json_record records/json_split backup/store_s3_ini backup/store_s3_xml))
+	records/json_record records/json_split backup/store_s3_ini backup/store_s3_xml backup/manifest backup/manifest_read \
+	backup/manifest_write backup/settings backup/values output records/device transfer/catalog) netlink/attrs)
 COMMAND_ALL := $(COMMAND_OBJECTS) $(COMMAND:%=$(BUILD)/tests/fuzz/command/%.o)
 
 all: $(TARGETS:%=$(BUILD)/%) $(BUILD)/corpus
@@ -60,7 +61,10 @@ $(PLAIN:%=$(BUILD)/%): $(BUILD)/%: $(BUILD)/tests/fuzz/%.o
 $(MODULE:%=$(BUILD)/%): $(BUILD)/%: $(BUILD)/tests/fuzz/module/%.o $(MODULE_OBJECTS) $(BUILD)/kmod/base/base64.o
 $(BUILD)/tlsconf: $(DAEMON_ALL) $(BUILD)/kmod/base/base64.o
 $(COMMAND:%=$(BUILD)/%): $(BUILD)/%: $(BUILD)/tests/fuzz/command/%.o $(BUILD)/command.a
-$(COMMAND:%=$(BUILD)/%): FUZZ_LIBS += $(BUILD)/command.a $(shell $(PKG_CONFIG) --libs jansson nettle)
+$(COMMAND:%=$(BUILD)/%): FUZZ_LIBS += $(BUILD)/command.a $(shell $(PKG_CONFIG) --libs jansson nettle libnl-3.0)
+# The files of its parser also have requests to the kernel, which it never makes.
+$(BUILD)/manifest: FUZZ_LIBS += -Wl,--gc-sections,-z,start-stop-gc
+$(BUILD)/manifest: $(BUILD)/kmod/base/base64.o
 $(TARGETS:%=$(BUILD)/%): $(OBJECTS)
 	@$(CLANG) -fsanitize=fuzzer,address,undefined -o $@ $^ $(FUZZ_LIBS)
 
@@ -68,7 +72,9 @@ $(MODULE_ALL): FUZZ_CFLAGS := -I$(BUILD)/replaced $(FUZZ_CFLAGS) -include $(TOP)
 	-Wno-unused-parameter -Wno-c2x-extensions -Wno-pointer-sign
 $(MODULE_ALL): | $(REPLACED)
 $(DAEMON_ALL): FUZZ_CFLAGS += -I$(TOP)/tools -Wno-unused-parameter
-$(COMMAND_ALL): FUZZ_CFLAGS += -I$(TOP)/tools/kbroker -I$(TOP)/tools -Wno-unused-parameter
+# libnl comes first: kmod/ has a netlink/netlink.h as well.
+$(COMMAND_ALL): FUZZ_CFLAGS := $(shell $(PKG_CONFIG) --cflags libnl-3.0) $(FUZZ_CFLAGS) -I$(TOP)/tools/kbroker -I$(TOP)/tools \
+	-Wno-unused-parameter -ffunction-sections
 
 $(BUILD)/command.a: $(COMMAND_OBJECTS)
 	@rm -f $@
