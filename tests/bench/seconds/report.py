@@ -79,6 +79,20 @@ def show_mirrors(mirrors: dict[str, dict[str, float]]) -> None:
           f"MirrorMaker 2, with {ours['mib'] / theirs['mib']:.3f} times its memory.")
 
 
+def show_backups(small: dict[str, int], *rounds: dict[str, int]) -> None:
+    def rate(what: str) -> float:
+        return statistics.median(each["bytes"] / each[what] for each in rounds)
+
+    def share(what: str, checksum: str) -> str:
+        return f"{statistics.median(each[f'{what}-{checksum}'] / each[what] for each in rounds):.0%}"
+
+    print(f"\nBackups of {rounds[0]['bytes'] / 1e6:,.0f} MB\n")
+    print_table([("what", "MB/s", "floor, MB/s", "of the floor", "of a floor with CRC-32C", "MiB at a tenth", "MiB")] +
+                [(what, bars.number(rate(what)), bars.number(rate(f"{what}-sha256")), share(what, "sha256"), share(what, "crc32c"),
+                  bars.number(small[f"{what}-kib"] / 1024), bars.number(max(each[f"{what}-kib"] for each in rounds) / 1024))
+                 for what in ("backup", "restore")])
+
+
 def show(results: dict[str, Any], folder: str) -> None:
     machine = MACHINES[results["machine"]]
     where = f"One partition. kbroker runs in {machine}, the peers on its host with {results['host']}."
@@ -96,6 +110,8 @@ def show(results: dict[str, Any], folder: str) -> None:
         show_queues(results, folder, where)
     if len(results["mirrors"]) > 1:
         show_mirrors(results["mirrors"])
+    if len(results["backups"]) > 1:
+        show_backups(*results["backups"])
     if results["facts"]:
         names = ["kbroker", *results["peers"], "floor"]
         print()
