@@ -9,6 +9,7 @@ import signal
 import subprocess
 import threading
 
+import cluster_lib
 from device_lib import DIR, RECORD, equal, kbroker, open_, record, say, topic
 from forward_lib import STATE, WORK, Forwarder, hub, link, run_with_hub, sh, start_hub, values
 
@@ -171,6 +172,57 @@ def wrong_targets():
     mirror.stop()
 
 
+def one_id_twice():
+    paths = [topic("left"), topic("right")]
+    mirrors = [Forwarder(name, name, "--id", "shared") for name in ("left", "right")]
+    for turn in range(4):
+        lines(paths[turn % 2], turn, 1)
+        mirrors[turn % 2].has_all("two mirrors with one id repeat nothing", mirrors[turn % 2].name)
+    say(any("with the same id" in mirror.log() for mirror in mirrors), "and warn", mirrors[0].log() + mirrors[1].log())
+    for mirror in mirrors:
+        mirror.stop()
+
+
+def from_a_cluster():
+    uuid, brokers = bytes(range(1, 17)), []
+
+    def lead(leader, epoch):
+        for broker in brokers:
+            broker.replica("t", uuid, leader, epoch, epoch, (1, 2), (1, 2))
+
+    def produce(first):
+        code, output = brokers[2].produce([str(number) for number in range(first, first + 10)])
+        assert not code, output
+
+    def forward(broker):
+        sh(f"ip -n {broker.net} route add default via 10.99.0.9")
+        return Forwarder(broker.name, "t", "--netns", broker.net, broker=broker.name)
+    sh("ip link add kbbr type bridge; ip link set kbbr up; ip link add kbv9 type veth peer name third netns hub;"
+       "ip link set kbv9 master kbbr up; ip -n hub address add 10.99.0.9/24 dev third; ip -n hub link set third up")
+    try:
+        brokers += [cluster_lib.Broker(number) for number in cluster_lib.BROKERS]
+        cluster_lib.join(brokers, os.urandom(32))
+        for broker in brokers:
+            broker.topic("t", uuid)
+        lead(1, 1)
+        produce(0)
+        mirror = forward(brokers[2])
+        mirror.soon("a node without a replica forwards", lambda: numbers("t") == list(range(10)))
+        lead(2, 2)
+        produce(10)
+        mirror.soon("also from a new leader", lambda: numbers("t") == list(range(20)))
+        mirror.stop(signal.SIGKILL)
+        produce(20)
+        mirror = forward(brokers[0])
+        mirror.soon("another node goes on at that position", lambda: numbers("t") == list(range(30)))
+        mirror.stop()
+    finally:
+        for broker in brokers:
+            broker.end()
+        sh("ip link del kbv9; ip link del kbbr")
+        shutil.rmtree(cluster_lib.ROOT, ignore_errors=True)
+
+
 def main():
     with open(CLIENT, "w", encoding="ascii") as file:
         file.write("transaction.timeout.ms=10000\ndelivery.timeout.ms=120000\n")
@@ -182,6 +234,8 @@ def main():
     retention_by_size(mirror)
     mirror.stop()
     wrong_targets()
+    one_id_twice()
+    from_a_cluster()
 
 
 run_with_hub(main)
