@@ -177,7 +177,7 @@ def main():
                           stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as outer:
         try:
             wait_for(lambda: os.path.exists("/run/systemd/private"))
-            init = int(read(f"/proc/{outer.pid}/task/{outer.pid}/children"))
+            init = int(subprocess.check_output(("pgrep", "-P", str(outer.pid))))
             node()
             worker()
             backup()
