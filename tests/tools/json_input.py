@@ -78,7 +78,8 @@ for line, pattern in (
         wrong.append(f"{line[:60]}: {got[2]} after {len(got[0])} records")
 for data, pattern in ((b'[{"payload": ""},\n', "line 2: .*before its array"), (b'\n{"payload":\n', "line 2: .*within the object"),
                       (b'{\n"payload": "",\n"key" 1}', "line 3: .*not valid"), (b"\x1f\x8b\x08", "line 1: .*compressed"),
-                      (TEXT.encode("utf-16")[:-1], "line 4: .*UTF-16")):
+                      (TEXT.encode("utf-16")[:-1], "line 4: .*UTF-16"),
+                      ('{"payload": "\ud83da"}'.encode("utf-16", "surrogatepass"), "line 1: .*not UTF-8")):
     if not re.match(pattern, read(data, 2)[2]):
         wrong.append(f"{data[:60]}: {read(data, 2)[2]}")
 print("\n".join(wrong) or "good")

@@ -79,7 +79,7 @@ char *kb_to_utf8(const char *text, size_t *size)
 	for (i = 2; i + 1 < *size; i += 2) {
 		uint32_t c = from[i + big] | (uint32_t)from[i + little] << 8;
 
-		if (c >= 0xd800 && c < 0xdc00 && i + 3 < *size) {
+		if (c >= 0xd800 && c < 0xdc00 && i + 3 < *size && (from[i + 2 + little] & 0xfc) == 0xdc) {
 			i += 2;
 			c = 0x10000 + ((c & 0x3ff) << 10) +
 			    ((from[i + big] | (uint32_t)from[i + little] << 8) & 0x3ff);
