@@ -146,6 +146,10 @@ def operations(server):
         closed.bind(("127.0.0.1", 0))
         refused("a closed port", run(*config(f"http://127.0.0.1:{closed.getsockname()[1]}"), "s3://bucket", "list", ""),
                 "after 3 attempts: cannot connect .* check endpoint_url")
+        closed.listen()
+        refused("a handshake that is not answered",
+                run(*config(f"127.0.0.1:{closed.getsockname()[1]}", stall_seconds=1), "s3://bucket", "list", ""),
+                "after 3 attempts: cannot connect")
     with Proxy(server) as proxy:
         done = run(*config(proxy.endpoint, session_token="to/ken+=", region="eu-west-3"), "s3://bucket/t", "threads", 4, 10)
         say(not done.returncode and proxy.connections <= 8 and len(proxy.requests) > 120, "threads reuse their connections",

@@ -343,11 +343,14 @@ static CURLcode perform(struct kb_s3_http *http, struct attempt *a)
 	char *url = kb_asprintf("%s%s", http->conf->url, a->request->target);
 	struct curl_slist *headers = NULL;
 	CURLcode code = make_headers(http->conf, a->request, &headers) ? set_options(http, a) : CURLE_OUT_OF_MEMORY;
+	long sent;
 
 	SET(URL, url);
 	SET(HTTPHEADER, headers);
 	if (!code)
 		code = curl.easy_perform(a->handle);
+	if (code == CURLE_OPERATION_TIMEDOUT && !curl.easy_getinfo(a->handle, CURLINFO_REQUEST_SIZE, &sent) && !sent)
+		code = CURLE_COULDNT_CONNECT;
 	read_headers(a->handle, a->response);
 	return_handle(http, a->handle);
 	curl.slist_free_all(headers);
