@@ -182,7 +182,7 @@ static void dump_records(struct dump *d, const struct kb_seg *seg, const char *t
 
 	/* "produce --input json" leaves out the records of other transactions. */
 	if (kb.json && seg->batch.attributes & KBR_BATCH_TRANSACTIONAL && !(seg->batch.attributes & KBR_BATCH_CONTROL))
-		kb_json_bool(&d->js, "committed", kb_committed_has(&d->committed, seg));
+		kb_json_bool(&d->js, "committed", seg->memory || kb_committed_has(&d->committed, seg));
 	if (kb.json)
 		kb_json_array(&d->js, "records");
 	ret = kb_walk_start(&d->walk, &seg->batch, seg->data);
