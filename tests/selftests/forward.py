@@ -56,7 +56,8 @@ def the_page():
     process.kill()
     process.wait()
     os.unlink("/etc/kbroker/mirrors/hub.conf")
-    equal("a mirror that was killed shows as not running", listed("hub")["state"], "not-running")
+    equal("a mirror that was killed shows as not running, without a lag", [listed("hub")[key] for key in ("state", "lag_records")],
+          ["not-running", None])
 
 
 def records_and_topics(mirror):

@@ -11,6 +11,18 @@
 /* Stopped partitions of a mirror that are named below the table */
 #define NAMED_MAX 10
 
+/* The last lag of a mirror that has ended would look healthy. */
+static struct kb_mirror_sum current_sum(const struct kb_mirror_status *mirror)
+{
+	struct kb_mirror_sum sum = kb_mirror_sum(mirror->parts, mirror->parts_count);
+
+	if (mirror->state >= KB_MIRROR_STALLED) {
+		sum.lag = -1;
+		sum.lag_ms = -1;
+	}
+	return sum;
+}
+
 void kb_mirror_part_json(struct kb_json *js, const struct kb_mirror_part *part)
 {
 	kb_json_object(js, NULL);
@@ -29,7 +41,7 @@ void kb_mirror_part_json(struct kb_json *js, const struct kb_mirror_part *part)
 
 void kb_mirror_json(struct kb_json *js, const struct kb_mirror_status *mirror, bool parts)
 {
-	struct kb_mirror_sum sum = kb_mirror_sum(mirror->parts, mirror->parts_count);
+	struct kb_mirror_sum sum = current_sum(mirror);
 	size_t i;
 
 	kb_json_object(js, NULL);
@@ -67,7 +79,7 @@ const char *const kb_mirror_heads[] = { "MIRROR", "DIRECTION", "PEER", "STATE", 
 
 void kb_mirror_row(struct kb_table *tab, const struct kb_mirror_status *mirror)
 {
-	struct kb_mirror_sum sum = kb_mirror_sum(mirror->parts, mirror->parts_count);
+	struct kb_mirror_sum sum = current_sum(mirror);
 
 	kb_table_cell(tab, "%s", mirror->name);
 	kb_table_cell(tab, "%s", kb_mirror_direction_name(mirror->direction));
