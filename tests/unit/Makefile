@@ -29,7 +29,7 @@ UNIT_LIBS := $(shell $(PKG_CONFIG) --libs $(PACKAGES)) -lsnappy -lpthread
 SOURCES	:= $(wildcard $(TOP)/tests/unit/*.c) \
 	$(filter-out %pack_lib.c,$(wildcard $(TOP)/kmod/codec/*.c $(TOP)/kmod/codec/*/*.c)) \
 	$(wildcard $(TOP)/tools/lib/kernel-compat/*.c) $(wildcard $(TOP)/tools/lib/*.c) \
-	$(addprefix $(TOP)/tools/kbrokerd/,election.c encode.c entries.c state.c apply.c recover.c rescue.c adopt.c compare.c controller.c request.c session.c updates.c voters.c) \
+	$(addprefix $(TOP)/tools/kbrokerd/,election.c encode.c entries.c state.c apply.c apply_leaders.c apply_topics.c recover.c rescue.c adopt.c compare.c controller.c request.c session.c updates.c voters.c) \
 	$(wildcard $(TOP)/tools/kbrokerd/planner*.c) \
 	$(addprefix $(TOP)/tools/kbrokerd/,goals.c goals_wire.c sizes.c forecast.c tend.c progress.c) \
 	$(addprefix $(TOP)/tools/kbrokerd/,listeners.c routes.c) \
