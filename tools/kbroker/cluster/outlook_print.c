@@ -222,11 +222,12 @@ void kb_brokers_json(struct kb_json *js, const char *key, const struct kbd_attr 
 }
 
 /* The list has the keys of Kafka's reassignment files. */
-static void json_moves(struct kb_json *js, const struct kb_outlook *outlook)
+/* Returns how many partitions it has listed. */
+static size_t json_moves(struct kb_json *js, const struct kb_outlook *outlook)
 {
 	bool known = outlook->planned;
 	struct kbd_attr move[KBD_MOVE_END];
-	size_t pos = 0;
+	size_t pos = 0, count;
 
 	kb_json_known(js, "moves", known ? (int64_t)outlook->moves : -1);
 	kb_json_known(js, "leader_changes", known ? (int64_t)outlook->leaders : -1);
@@ -236,7 +237,7 @@ static void json_moves(struct kb_json *js, const struct kb_outlook *outlook)
 	if (outlook->obstacle[0])
 		kb_json_string(js, "waiting", outlook->obstacle);
 	kb_json_array(js, "partitions");
-	while (kb_outlook_next(outlook, &pos, KBD_A_MOVE, move, KBD_MOVE_END)) {
+	for (count = 0; kb_outlook_next(outlook, &pos, KBD_A_MOVE, move, KBD_MOVE_END); count++) {
 		kb_json_object(js, NULL);
 		kb_json_string(js, "topic", kbd_text(&move[KBD_MOVE_TOPIC]));
 		kb_json_u64(js, "partition", kbd_u32(&move[KBD_MOVE_PARTITION]));
@@ -246,6 +247,7 @@ static void json_moves(struct kb_json *js, const struct kb_outlook *outlook)
 		kb_json_object_end(js);
 	}
 	kb_json_array_end(js);
+	return count;
 }
 
 static void json_share(struct kb_json *js, const struct kbd_attr *node, bool after)
@@ -261,8 +263,8 @@ static void json_share(struct kb_json *js, const struct kbd_attr *node, bool aft
 void kb_outlook_json_plan(const struct kb_outlook *plan, const char *state)
 {
 	struct kbd_attr node[KBD_NODE_END];
+	size_t all = (size_t)plan->moves + plan->leaders, pos = 0, listed;
 	struct kb_json js;
-	size_t pos = 0;
 
 	kb_json_init(&js, stdout, true);
 	kb_json_object(&js, NULL);
@@ -277,7 +279,8 @@ void kb_outlook_json_plan(const struct kb_outlook *plan, const char *state)
 		kb_json_object_end(&js);
 	}
 	kb_json_array_end(&js);
-	json_moves(&js, plan);
+	listed = json_moves(&js, plan);
+	kb_json_u64(&js, "unlisted", listed < all ? all - listed : 0);
 	kb_json_object_end(&js);
 	kb_json_finish(&js);
 }
