@@ -121,7 +121,7 @@ def newcomers(nodes):
        "one joins at a member's first address, and learns where all are")
     four.stop()
     four = Node(4, "127.0.7.4", "new").write(join=one.address).start()
-    ok(logs(four, "kbroker cluster address 4=HOST") and four.process.wait() == 1, "without its directory and address it is told what to do")
+    ok(logs(four, "kbroker cluster address 4=HOST") and four.process.wait() == 1, "without its directory and address it says what to do")
     for node in nodes:
         node.tell({4: "127.0.7.4"})
     ok(together(nodes + [four.start()]), "and then joins")

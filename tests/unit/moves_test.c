@@ -7,7 +7,7 @@
  *	- no goal and no step leaves a partition with fewer in-sync replicas than it had or is to have
  *	- each in-sync replica has all committed bytes
  *	- all daemons have the same state
- *	- after the last fault each goal is reached, and then nothing moves any more
+ *	- after the last fault each goal is reached, and then nothing moves
  */
 #include <errno.h>
 #include <linux/minmax.h>

@@ -62,7 +62,7 @@ static void rescue(struct kbd_state **state)
 	reload(state);
 }
 
-/* Broker @id reports a topic without configs whose log ends at @end; without @name, that it has no more. */
+/* Broker @id reports a topic without configs whose log ends at @end; without @name, the end of its list. */
 static void report(struct kbd_state **state, s32 id, const char *name, s32 end)
 {
 	const s32 log[] = { 0, OLD_EPOCH, end < 0 ? -1 : 0, end };

@@ -88,7 +88,7 @@ def succeeds(node, *argv, text=""):
 def works(nodes, what):
     """Clients learn the present hosts, and both brokers store a record that each of them takes."""
     brokers = nodes[:2]
-    say(wait_for(lambda: all(told(node) == {other.id: other.host for other in brokers} for node in brokers)), f"{what}: clients are told the hosts")
+    say(wait_for(lambda: all(told(node) == {other.id: other.host for other in brokers} for node in brokers)), f"{what}: clients get the hosts")
     for node in brokers:
         wait_for(lambda: succeeds(node, "produce", "t", text=f"{what} {node.id}\n"))
     say(wait_for(lambda: nodes[0].log("t", 0) == nodes[1].log("t", 0)) and

@@ -98,7 +98,7 @@ def main(nodes):
     os.close(device)
     equal("the group goes on at its offset", group_reads(one, 1), ["c"])
     one.write("elsewhere", "new")
-    equal("the partition without a replica begins anew", one.values("elsewhere"), ["new"])
+    equal("the partition without a replica begins empty", one.values("elsewhere"), ["new"])
     equal("users, ACLs and quotas are kept", settings(one), before)
     does("so is the setting for healing", one, "cluster heal", "off")
     one.run("topic", "alter", "txn", "--partitions", "2")
