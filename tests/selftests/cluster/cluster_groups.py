@@ -201,8 +201,23 @@ def caught_up(consumer, producer):
     return wait_for(lambda: len(set(consumer.values)) >= want, 120)
 
 
+def drained(nodes):
+    """The cluster's first member of a group reads at a node that has one of three partitions."""
+    nodes[0].run("topic", "create", "far", "--partitions", "3", "--replication-factor", "1")
+    say(wait_for(lambda: all(leader_of(nodes, "far", number) is not None for number in range(3))), "a topic with one replica")
+    for number in range(3):
+        subprocess.run(("kbroker", "--netns", nodes[0].net, "--broker", nodes[0].name, "transaction", "run", "--",
+                        "kbroker", "--netns", nodes[0].net, "--broker", nodes[0].name, "produce", "far", "-p", str(number)),
+                       input=f"{number}\n", text=True, check=True, timeout=120)
+    for name, expected in ("first", ["0", "1", "2"]), ("second", []):
+        status, output, _ = kb(nodes[1], "consume", "far", "--group", "drain", "--exit")
+        equal(f"the {name} consume --group --exit gets all that is left", (status, sorted(output.split())), (0, expected))
+    say(wait_for(lambda: not kb(nodes[1], "group", "delete", "drain")[0]), "that group is deleted")
+
+
 def main(nodes):
     one = nodes[0]
+    drained(nodes)
     one.run("topic", "create", "t", "--replication-factor", "3")
     say(wait_for(lambda: leader_of(nodes, "t", 0) is not None), "a topic")
     producer = Producer(nodes, "t", 0)

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 
 #include "groups/groups.h"
 #include "kbroker.h"
@@ -20,6 +21,10 @@
 #include "records/device.h"
 #include "records/held.h"
 #include "records/printer.h"
+
+/* With --exit: how long records that are due may take to arrive, and how often the command looks for them */
+#define DUE_MS		30000
+#define DUE_STEP_MS	100
 
 /**
  * struct group_consume - the state of the command
@@ -175,30 +180,32 @@ static int print_record(struct group_consume *g, const struct kbroker_message *m
 	return KB_OK;
 }
 
-/* for --exit: has this member read all of its partitions up to the remembered ends? */
-static bool reached_ends(const struct group_consume *g, const struct kbroker_message *last)
+/*
+ * For --exit: has this member read all of its partitions up to the remembered ends, but for partition @except?
+ * In a cluster a new member gets its partitions, and their records from other brokers, a moment later.
+ */
+static bool has_read_all(const struct group_consume *g, int32_t except)
 {
-	struct kbroker_share share = { 0 };
-	uint32_t *list, i;
-	bool done = true;
+	uint32_t *list = kb_alloc(g->partitions * sizeof(*list)), i;
+	struct kbroker_share share = { .partitions = (uintptr_t)list, .room = g->partitions };
+	bool done = ioctl(g->fd, KBROKER_IOC_GET_SHARE, &share) || share.members > 1 || share.count >= g->partitions;
 
-	if (!g->stop || (uint32_t)last->partition >= g->partitions ||
-	    last->offset + 1 < g->stop[last->partition])
-		return false;
-	list = kb_alloc(g->partitions * sizeof(*list));
-	share.partitions = (uintptr_t)list;
-	share.room = g->partitions;
-	if (ioctl(g->fd, KBROKER_IOC_GET_SHARE, &share))
-		share.count = 0;
 	for (i = 0; i < share.count && i < share.room && done; i++) {
 		struct kbroker_position pos = { .partition = (int32_t)list[i] };
 
-		if ((int32_t)list[i] == last->partition || list[i] >= g->partitions)
+		if ((int32_t)list[i] == except || list[i] >= g->partitions)
 			continue;
-		done = !ioctl(g->fd, KBROKER_IOC_GET_POSITION, &pos) && pos.position >= g->stop[list[i]];
+		done = !ioctl(g->fd, KBROKER_IOC_GET_POSITION, &pos) &&
+		       MAX(pos.position, pos.log_start) >= MIN(g->stop[list[i]], pos.high_watermark);
 	}
 	free(list);
 	return done;
+}
+
+static bool reached_ends(const struct group_consume *g, const struct kbroker_message *last)
+{
+	return g->stop && (uint32_t)last->partition < g->partitions && last->offset + 1 >= g->stop[last->partition] &&
+	       has_read_all(g, last->partition);
 }
 
 enum step { STEP_RECORD, STEP_WAIT, STEP_END, STEP_FAILED };
@@ -251,22 +258,43 @@ static bool has_record(const struct group_consume *g)
 	return !ioctl(g->fd, KBROKER_IOC_NEXT, &next) && next.partition >= 0;
 }
 
+/* With --exit, nothing can be read now, and nothing was since @idle_ms. */
+static enum step wait_for_due(struct group_consume *g, int64_t idle_ms, int64_t timeout_ms)
+{
+	int64_t waited_ms = kb_mono_ms() - idle_ms;
+
+	if (has_read_all(g, -1) || (timeout_ms >= 0 && waited_ms >= timeout_ms))
+		return STEP_END;
+	if (waited_ms < DUE_MS) {
+		kb_wait_input(g->fd, DUE_STEP_MS);
+		return STEP_RECORD;
+	}
+	kb_fail(ETIMEDOUT, "'kbroker cluster status' shows brokers that are down",
+		"topic %s has more records for group %s, but they have not arrived within %d s", g->dev.topic, g->group,
+		DUE_MS / 1000);
+	return STEP_FAILED;
+}
+
 /* @timeout_ms: stop after this time without a record; -1 never */
 static int consume(struct group_consume *g, int64_t timeout_ms)
 {
 	struct kb_progress pr;
 	enum step step = g->printer.left > 0 ? STEP_RECORD : STEP_END;
+	int64_t idle_ms = 0;
 
 	kb_progress_start(&pr, "consuming");
 	pr.on = pr.on && !kb.out_tty;
 	while (step == STEP_RECORD && !kb_interrupted()) {
 		step = read_one(g);
 		kb_progress_update(&pr, 0, 0, "%" PRIu64 " records", g->printer.printed);
-		if (step != STEP_WAIT)
+		if (step != STEP_WAIT) {
+			idle_ms = 0;
 			continue;
+		}
+		idle_ms = idle_ms ?: kb_mono_ms();
 		if (g->stop && !has_record(g))
-			break;
-		if (kb_wait_input(g->fd, (int)timeout_ms) > 0)
+			step = wait_for_due(g, idle_ms, timeout_ms);
+		else if (kb_wait_input(g->fd, (int)timeout_ms) > 0)
 			step = STEP_RECORD;
 	}
 	kb_progress_end(&pr);
