@@ -355,7 +355,7 @@ static noinline enum kbr_batch_fault kbr_batch_walk_sparse(const u8 *p, size_t l
 	int ret;
 
 	if (!verdict->batch.records_count)
-		verdict->max_timestamp = max_t(s64, verdict->batch.max_timestamp, -1);
+		verdict->max_timestamp = verdict->batch.max_timestamp;
 	kbr_record_iter_init(&it, &verdict->batch, p, len);
 	while ((ret = kbr_record_next(&it, &rec)) > 0) {
 		if (rec.headers_count > KBR_RECORD_HEADERS_MAX || rec.timestamp < -1)
@@ -365,7 +365,7 @@ static noinline enum kbr_batch_fault kbr_batch_walk_sparse(const u8 *p, size_t l
 			verdict->max_timestamp_delta = rec.offset_delta;
 		}
 	}
-	return ret ? KBR_FAULT_RECORD : KBR_FAULT_NONE;
+	return ret || verdict->max_timestamp < -1 ? KBR_FAULT_RECORD : KBR_FAULT_NONE;
 }
 
 int kbr_batch_validate(const void *buf, size_t len, const struct kbr_batch_rules *rules,

@@ -55,7 +55,7 @@ static void check_mirrored(const struct kbr_batch_verdict *verdict)
 	FUZZ_HOLDS(batch->producer_id < 0);
 	FUZZ_HOLDS(!(batch->attributes & (KBR_BATCH_TRANSACTIONAL | KBR_BATCH_CONTROL)));
 	FUZZ_HOLDS(batch->last_offset_delta >= 0 && batch->records_count >= 0);
-	FUZZ_HOLDS(!batch->records_count || verdict->max_timestamp >= -1);
+	FUZZ_HOLDS(verdict->max_timestamp >= -1 && (batch->records_count || batch->max_timestamp >= -1));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

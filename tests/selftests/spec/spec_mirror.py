@@ -335,6 +335,7 @@ def contents(name):
             ("part of a transaction", sparse(1, 1, (0,), attributes=TRANSACTIONAL)), ("a control batch", sparse(1, 1, (0,), attributes=CONTROL)),
             ("an empty control batch", sparse(1, 1, attributes=CONTROL)),
             ("a record's timestamp below -1", sparse(1, 5, (1, 3), stamp=-2, max_stamp=5)),
+            ("an empty batch's", sparse(1, 5, max_stamp=-2)),
             ("one of LogAppendTime", sparse(1, 5, (1,), max_stamp=-2, attributes=APPEND_TIME)),
             ("B1 a wrong checksum", good[:-2] + b"x\0"), ("B1 another magic", changed(good, 16, "b", 1)), ("B1 a batch that is cut", good[:-1]),
             ("B1 a count that is too high", changed(good, 57, ">i", 3)), ("B1 one that is too low", changed(good, 57, ">i", 1)),
