@@ -131,3 +131,4 @@ def finishes(name, process, status=0, *words):
     process.hurry()
     text = process.communicate(timeout=200)[0]
     say(process.returncode == status and all(word in text for word in words), name, f"status {process.returncode}\n{text}")
+    return text

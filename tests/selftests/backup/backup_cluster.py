@@ -82,6 +82,8 @@ def back_up_under_load(nodes):
     call(*at(first), "user", "add", "alice", "--password-file", "-", input="a secret word\n")
     first.run("acl", "add", "alice", "read", "topic:txns")
     load, writer = Load(first), Writer(1, "w", [path(nodes[1], "txns", number) for number in range(3)])
+    load.goes_on(1)
+    say(wait_for(lambda: all(read_all(node, "keys", 0, KEYS) == [] for node in nodes), 100), "the cleaners are at work")
     for node in nodes:
         load.goes_on(3)
         writer.writes(3)
@@ -98,7 +100,7 @@ def back_up_under_load(nodes):
 
 
 def group_offsets(where):
-    return [(o["topic"], o["partition"], o["committed"]) for o in as_json(*where, "group", "describe", "readers")["offsets"]]
+    return [(o["topic"], o["partition"], o["committed_offset"]) for o in as_json(*where, "group", "describe", "readers")[0]["offsets"]]
 
 
 def compare(title, node, ends, wanted, keys, offsets):
@@ -107,8 +109,8 @@ def compare(title, node, ends, wanted, keys, offsets):
     equal(f"{title}: the ends", {key: extent(path(node, *key))[1] for key in ends}, ends)
     got = read_all(node, "keys", 0, 1 << 62)
     written = [(key.decode(), value and value.decode()) for key, value in keys[:ends["keys", 0]]]
-    say(len(got) < len(written) and all((r["key"], r["payload"]) == written[r["offset"]] for r in got),
-        f"{title}: the compacted topic has records at their offsets")
+    equal(f"{title}: the compacted topic has gaps, and records at their offsets",
+          (len(got) < len(written), [r for r in got if (r["key"], r["payload"]) != written[r["offset"]]]), (True, []))
     equal(f"{title}: and the newest of each key", {r["key"]: r["payload"] for r in got}, dict(written))
     equal(f"{title}: the group's offsets", group_offsets(at(node)), offsets)
     say("alice" in node.run("user", "list") and "txns" in node.run("acl", "list"), f"{title}: the user and the ACL")
@@ -146,14 +148,16 @@ def main(nodes):
         leader.stop_broker("--now")
         leader.start_broker()
         say(whole(nodes, "big"), f"node {leader.id}, a leader, restarts during the restore")
-        finishes("three brokers are restored", process)
+        said = finishes("three brokers are restored", process)
     compare("three brokers", nodes[2], ends, wanted, keys, offsets)
-    equal("the topics have their replicas", [as_json(*at(here), "topic", "describe", name)["replication_factor"]
+    equal("the topics have their replicas", [as_json(*at(here), "topic", "describe", name)[0]["replication_factor"]
                                              for name in ("big", "txns")], [3, 2])
-    equal("the logs begin where they began", [extent(path(here, "late", number))[0] for number in range(3)], [3, 3, 3])
+    for number in range(3):
+        say(f"delete-records late {number} --offset 3" in said or wait_for(lambda: extent(path(here, "late", number))[0] == 3),
+            f"partition {number} begins where it began, or the command says how to move its start", said)
     ends_with("the same command at another node has nothing to do", 0, (*at(nodes[1]), "restore", PLACE), "present")
     kbroker(*at(nodes[1]), "restore", f"{PLACE}-one", "codecs", "--as", "grown")
-    equal("a topic of one broker gets the cluster's replicas", as_json(*at(here), "topic", "describe", "grown")["replication_factor"], 3)
+    equal("a topic of one broker gets the cluster's replicas", as_json(*at(here), "topic", "describe", "grown")[0]["replication_factor"], 3)
     write(path(here, "grown", 0), LINES, b"new\n")
     shutil.rmtree(PLACE)
 

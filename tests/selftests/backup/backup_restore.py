@@ -8,10 +8,11 @@ import stat
 
 from backup_lib import (PLACE, all_codecs, as_json, call, contents, ends_with, extent, fresh_broker, manifests, now_ms, objects,
                         state_of, transaction, write)
-from device_lib import (BATCH, DEV, LINES, RECORD, batch, equal, gzip_, kbroker, open_, record, run, say, topic, txn_begin,
+from device_lib import (BATCH, DEV, DIR, LINES, RECORD, batch, equal, gzip_, kbroker, open_, record, run, say, topic, txn_begin,
                         varint, wait_for)
 
 AUTHORIZER = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+NO_CLEANER = "log.cleaner.enable=false"
 TOPICS = ("empty", "jobs", "keys", "late", "old", "orders", "stamped", "timed")
 T0 = now_ms() - 3600_000
 ODD_GROUP = os.fsdecode(b"caf\xe9")
@@ -44,6 +45,8 @@ def fill_topics():
     keys = topic("keys", 1, "cleanup.policy=compact", "segment.bytes=16384", "min.cleanable.dirty.ratio=0")
     write(keys, RECORD, record(None, key=b"gone"), *(record(b"%01000d" % n, key=b"k%d" % (n % 5)) for n in range(60)))
     say(wait_for(lambda: len(contents(keys)) < 40), "a topic is compacted")
+    kbroker("broker", "stop")
+    kbroker("broker", "start", "--dir", DIR, "--config", AUTHORIZER, "--config", NO_CLEANER)
 
 
 def fill_settings():
@@ -71,12 +74,12 @@ def lines_of_type(path, kind):
 
 
 def offsets(group):
-    return {(o["topic"], o["partition"]): o["committed"] for o in as_json("group", "describe", group)["offsets"]
-            if o["committed"] is not None}
+    return {(o["topic"], o["partition"]): o["committed_offset"] for o in as_json("group", "describe", group)[0]["offsets"]
+            if o["committed_offset"] is not None}
 
 
 def described(name):
-    told = as_json("topic", "describe", name)
+    told = as_json("topic", "describe", name)[0]
     return {key: told[key] for key in ("uid", "gid", "mode", "configs")}
 
 
@@ -114,7 +117,7 @@ def dump():
 
 
 def restore_all(wanted, configs, access):
-    fresh_broker(AUTHORIZER)
+    fresh_broker(AUTHORIZER, NO_CLEANER)
     plan = as_json("restore", PLACE, "--dry-run")
     equal("a dry run shows the topics, and changes nothing", ([t["name"] for t in plan["topics"]], os.listdir(DEV)),
           (list(TOPICS), []))
@@ -135,7 +138,7 @@ def restore_all(wanted, configs, access):
     done = call("restore", PLACE, "--json")
     equal("the same command again has nothing to do", ({t["state"] for t in json.loads(done.stdout)["topics"]}, done.returncode),
           ({"present"}, 0))
-    say('\\"workers\\"' not in done.stderr and "alice" not in done.stderr, "and does not warn of what is equal", done.stderr)
+    say("warning" not in done.stderr, "and does not warn of what is equal", done.stderr)
 
 
 def restore_parts(wanted):
