@@ -190,6 +190,7 @@ def prune():
     ends_with("a restore does not fall back to an older backup in silence", 1, ("restore", PLACE, "cut", "--as", "x"), "is damaged")
     number = os.path.basename(manifests()[-1]).split("-")[0]
     ends_with("prune removes a damaged backup that is named", 0, ("backup", "prune", PLACE, "--backup", number), "removed backup")
+    ends_with("--keep-for needs a unit", 2, ("backup", "prune", PLACE, "--keep-for", "3600"), "needs a unit")
     equal("--keep-for keeps young backups", as_json("backup", "prune", PLACE, "--keep-for", "1d")["removed"], [])
     kbroker("backup", "prune", PLACE, "--keep", "1")
     equal("--keep 1 leaves one backup, its objects and foreign files",

@@ -42,7 +42,7 @@ def fill_topics():
     write(topic("stamped", 1, "message.timestamp.type=LogAppendTime"), LINES, b"x\ny\n")
     write(topic("timed"), BATCH, timed_batch(0, 5), timed_batch(5, 5))
     write(topic("old", 1, "retention.ms=-1"), RECORD, record(b"ancient", timestamp=1000))
-    keys = topic("keys", 1, "cleanup.policy=compact", "segment.bytes=16384", "min.cleanable.dirty.ratio=0")
+    keys = topic("keys", 1, "cleanup.policy=compact", "segment.bytes=16384", "min.cleanable.dirty.ratio=0.01")
     write(keys, RECORD, record(None, key=b"gone"), *(record(b"%01000d" % n, key=b"k%d" % (n % 5)) for n in range(60)))
     say(wait_for(lambda: len(contents(keys)) < 40), "a topic is compacted")
     kbroker("broker", "stop")
@@ -124,7 +124,7 @@ def restore_all(wanted, configs, access):
     ends_with("everything is restored", 0, ("restore", PLACE), "restored")
     for name in TOPICS:
         equal(f"{name} has its offsets and records", state_of(name), wanted[name])
-    equal("the topics have their owners, modes and configs", {name: described(name) for name in TOPICS}, configs)
+        equal("and its owner, mode and configs", described(name), configs[name])
     equal("users, mappings, ACLs, quotas and group configs are back", settings(), access)
     kbroker("backup", f"{PLACE}-again")
     equal("with the hashes of the passwords", lines_of_type(manifests(f"{PLACE}-again")[0], "user"),
@@ -167,6 +167,7 @@ def restore_parts(wanted):
     ends_with("--as takes one topic", 2, ("restore", PLACE, "o*", "--as", "x"), "exactly one")
     ends_with("more replicas than brokers are refused", 1, ("restore", PLACE, "jobs", "--as", "x", "--replication-factor", "3"),
               "3 replicas")
+    ends_with("and so is a wrong retention", 2, ("restore", PLACE, "jobs", "--as", "x", "--config", "retention.ms=long"), "'long'")
     member = os.open(f"{DEV}/timed/@billing", os.O_RDONLY)
     ends_with("a group with members is named before anything changes", 1, ("restore", PLACE, "timed", "--as", "x"),
               "group billing", "--without offsets")

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "backup/archive.h"
 #include "backup/commands.h"
@@ -228,13 +229,16 @@ static int prune(struct pruning *p)
 /** kb_backup_prune() - "kbroker backup prune PLACE" */
 int kb_backup_prune(int argc, char **argv)
 {
+	const char *span = kb_opt_get("keep-for");
 	struct pruning p = { .keep_ms = -1 };
 	int ret;
 
 	(void)argc;
 	kb_signals_catch();
-	/* The least span is a second, so that "--keep-for 30" is not taken for 30 ms. */
-	ret = kb_opt_s64("keep", 1, INT32_MAX, &p.keep) ?: kb_opt_ms("keep-for", 1000, INT64_MAX / 2, &p.keep_ms) ?:
+	/* Elsewhere a bare number means milliseconds, which would remove nearly all backups. */
+	if (span && !span[strspn(span, "0123456789 ")])
+		return kb_usage("--keep-for: '%s' needs a unit, as in 12h or 30d", span);
+	ret = kb_opt_s64("keep", 1, INT32_MAX, &p.keep) ?: kb_opt_ms("keep-for", 0, INT64_MAX / 2, &p.keep_ms) ?:
 	      kb_archive_open(argv[0], false, &p.archive);
 	if (ret != KB_OK)
 		return ret;

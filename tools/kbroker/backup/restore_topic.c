@@ -37,6 +37,15 @@ static bool is_dropped(const struct kb_restoring *r, const struct kb_restore_tar
 	return strstr(config->name, ".throttled.replicas");
 }
 
+/* The broker sees these configs only in the last step, but the warning of retention needs them first. */
+static int check_limit(const struct kb_restore_target *target, const char *name)
+{
+	const struct kb_config *config = kb_config_list_find(&target->configs, name);
+	int64_t value;
+
+	return config && config->value ? kb_arg_s64(name, config->value, -1, INT64_MAX, &value) : KB_OK;
+}
+
 int kb_restore_choose_configs(const struct kb_restoring *r, struct kb_restore_target *target)
 {
 	const struct kb_config_list *saved = &target->saved->topic.configs;
@@ -61,7 +70,7 @@ int kb_restore_choose_configs(const struct kb_restoring *r, struct kb_restore_ta
 	}
 	for (i = 0; (text = kb_opt_nth("delete-config", i)); i++)
 		kb_config_list_put(&target->configs, text, NULL, false);
-	return KB_OK;
+	return check_limit(target, "retention.ms") ?: check_limit(target, "retention.bytes");
 }
 
 bool kb_restore_same_configs(const struct kb_restore_target *target, const struct kb_topic *there)
