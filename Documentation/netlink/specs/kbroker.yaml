@@ -3956,8 +3956,8 @@ operations:
     -
       name: partition-set
       doc: |
-        Delete the records of a partition before an offset. In a cluster only
-        the partition's leader does it, and other brokers return EREMOTE.
+        Delete the records of a partition before an offset. In a cluster any
+        broker takes the request, and the partition's leader does it.
       attribute-set: partition
       flags: [ admin-perm ]
       do:

@@ -153,8 +153,8 @@ def main(nodes):
     equal("the topics have their replicas", [as_json(*at(here), "topic", "describe", name)[0]["replication_factor"]
                                              for name in ("big", "txns")], [3, 2])
     for number in range(3):
-        say(f"delete-records late {number} --offset 3" in said or wait_for(lambda: extent(path(here, "late", number))[0] == 3),
-            f"partition {number} begins where it began, or the command says how to move its start", said)
+        say(wait_for(lambda: extent(path(here, "late", number))[0] == 3),
+            f"partition {number} begins where it began", said)
     ends_with("the same command at another node has nothing to do", 0, (*at(nodes[1]), "restore", PLACE), "present")
     kbroker(*at(nodes[1]), "restore", f"{PLACE}-one", "codecs", "--as", "grown")
     equal("a topic of one broker gets the cluster's replicas", as_json(*at(here), "topic", "describe", "grown")[0]["replication_factor"], 3)

@@ -150,35 +150,13 @@ int kb_restore_create(struct kb_restoring *r, const struct kb_restore_target *ta
 	return ret;
 }
 
-static void take_state(const struct kb_nl_msg *msg, void *state)
-{
-	*(uint8_t *)state = kb_attr_u8(msg->attrs[KBROKER_A_PARTITION_STATE]);
-}
-
-/* Only a partition's leader can move its log start. Elsewhere the empty batches stay, which readers pass over. */
-static int trim_partition(struct kb_restoring *r, const char *topic, int32_t partition, int64_t start)
-{
-	struct nl_msg *msg = kb_request(&r->nl, KBROKER_CMD_PARTITION_GET, 0);
-	uint8_t state = KBROKER_PARTITION_STATE_LEADER;
-
-	kb_put_text(msg, KBROKER_A_PARTITION_TOPIC, topic);
-	kb_put_u32(msg, KBROKER_A_PARTITION_INDEX, partition);
-	kb_nl_call(&r->nl, msg, take_state, &state);
-	if (state != KBROKER_PARTITION_STATE_FOLLOWER && state != KBROKER_PARTITION_STATE_REMOTE)
-		return kb_partition_trim(&r->nl, topic, partition, start);
-	kb_remark("%s partition %" PRId32 " has no records before offset %" PRId64
-		  "; at its leader, 'kbroker partition delete-records %s %" PRId32 " --offset %" PRId64
-		  "' moves its log start there",
-		  topic, partition, start, topic, partition, start);
-	return KB_OK;
-}
-
 int kb_restore_trim(struct kb_restoring *r, const struct kb_restore_target *target)
 {
 	int32_t p;
 
 	for (p = 0; p < target->saved->topic.partitions; p++)
-		if (target->saved->parts[p].start && trim_partition(r, target->name, p, target->saved->parts[p].start))
+		if (target->saved->parts[p].start &&
+		    kb_partition_trim(&r->nl, target->name, p, target->saved->parts[p].start))
 			return KB_REFUSED;
 	return KB_OK;
 }
