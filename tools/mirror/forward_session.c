@@ -14,6 +14,8 @@
 /* The first wait for an answer, and the time between looks at a call that goes on */
 #define STEP_MS		1000
 #define TOPIC_MS	200
+/* librdkafka's limit for socket.timeout.ms */
+#define SOCKET_MAX_MS	300000
 #define SILENT		"the target does not answer"
 
 /* Runs @call without the lock. librdkafka's callbacks run within it, so they change only the session. */
@@ -160,7 +162,7 @@ int kb_session_open(struct kb_session *session, struct kb_forward *fwd, int batc
 	kb_client_set(conf, "transactional.id", session->id);
 	/* librdkafka wants both within the transaction's time; the files of Java's clients often have more. */
 	set_number(conf, "message.timeout.ms", session->timeout_ms);
-	set_number(conf, "socket.timeout.ms", session->timeout_ms);
+	set_number(conf, "socket.timeout.ms", session->timeout_ms < SOCKET_MAX_MS ? session->timeout_ms : SOCKET_MAX_MS);
 	/* The size of a transaction bounds the queue. */
 	kb_client_set(conf, "queue.buffering.max.messages", "10000000");
 	kb_client_set(conf, "queue.buffering.max.kbytes", "1048576");
