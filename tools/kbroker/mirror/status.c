@@ -2,6 +2,7 @@
 /* Reading the status of mirrors; see status.h. Nothing in a file is trusted: sizes, types and ranges are checked. */
 #include <dirent.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -10,6 +11,7 @@
 #include <jansson.h>
 
 #include "kbroker.h"
+#include "mirror/definition.h"
 #include "mirror/status.h"
 
 #define FILE_MAX	(32 << 20)
@@ -234,6 +236,36 @@ void kb_mirrors_read(const char *broker, struct kb_mirrors *mirrors)
 	closedir(dir);
 	if (mirrors->count)
 		qsort(mirrors->list, mirrors->count, sizeof(*mirrors->list), compare_mirrors);
+}
+
+void kb_mirrors_add_missing(const char *broker, struct kb_mirrors *mirrors)
+{
+	glob_t saved = { 0 };
+	size_t i;
+
+	/* Only root can read a definition. The file of positions shows that it forwards from this broker. */
+	glob(KB_MIRROR_CONF_DIR "/*.conf", 0, NULL, &saved);
+	for (i = 0; i < saved.gl_pathc && mirrors->count < MIRRORS_MAX; i++) {
+		const char *base = strrchr(saved.gl_pathv[i], '/') + 1;
+		char *name = kb_disarm(kb_asprintf("%.*s", (int)(strlen(base) - strlen(".conf")), base));
+		char *positions = kb_asprintf(KB_MIRROR_STATE_DIR "/%s/%s.positions", broker, name);
+
+		if (!access(positions, F_OK) && !kb_mirrors_find(mirrors, name)) {
+			mirrors->list = kb_realloc(mirrors->list, (mirrors->count + 1) * sizeof(*mirrors->list));
+			mirrors->list[mirrors->count++] = (struct kb_mirror_status){
+				.name = kb_strdup(name),
+				.direction = KB_MIRROR_TO,
+				.peer = kb_strdup("-"),
+				.state = KB_MIRROR_ENDED,
+				.since_ms = kb_now_ms() - kb_mono_ms(),
+				.rate = -1,
+			};
+			qsort(mirrors->list, mirrors->count, sizeof(*mirrors->list), compare_mirrors);
+		}
+		free(positions);
+		free(name);
+	}
+	globfree(&saved);
 }
 
 const struct kb_mirror_status *kb_mirrors_find(const struct kb_mirrors *mirrors, const char *name)

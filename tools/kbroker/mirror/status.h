@@ -124,6 +124,8 @@ struct kb_mirrors {
 
 /** kb_mirrors_read() - read all that have run since the machine started; malformed files are left out */
 void kb_mirrors_read(const char *broker, struct kb_mirrors *mirrors);
+/** kb_mirrors_add_missing() - add the saved forwarders that ran before the machine started, but not since */
+void kb_mirrors_add_missing(const char *broker, struct kb_mirrors *mirrors);
 const struct kb_mirror_status *kb_mirrors_find(const struct kb_mirrors *mirrors, const char *name);
 void kb_mirrors_free(struct kb_mirrors *mirrors);
 

@@ -487,6 +487,7 @@ static int take_all(struct kb_nl *nl, struct kb_snap *snap)
 	if (!err)
 		err = take_processes(nl, snap);
 	kb_mirrors_read(snap->broker.name, &snap->mirrors);
+	kb_mirrors_add_missing(snap->broker.name, &snap->mirrors);
 	return err;
 }
 
