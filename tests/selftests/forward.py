@@ -55,9 +55,13 @@ def the_page():
     say(again.returncode == 1 and "runs already" in again.stderr, "a second process of a mirror is refused", again.stderr)
     process.kill()
     process.wait()
-    os.unlink("/etc/kbroker/mirrors/hub.conf")
     equal("a mirror that was killed shows as not running, without a lag", [listed("hub")[key] for key in ("state", "lag_records")],
           ["not-running", None])
+    status = "/run/kbroker-mirror/kbroker/hub.json"
+    os.rename(status, f"{status}.away")
+    equal("so does one that has not started after a reboot", (listed("hub") or {}).get("state"), "not-running")
+    os.rename(f"{status}.away", status)
+    os.unlink("/etc/kbroker/mirrors/hub.conf")
 
 
 def records_and_topics(mirror):
@@ -86,6 +90,9 @@ def records_and_topics(mirror):
 
 
 def refusals(mirror):
+    topic("t.followed", 1, "mirror.source=hub")
+    mirror.soon("a pattern sends no mirror back", lambda: "it is a mirror" in (mirror.part("t.followed").get("stopped") or ""))
+    kbroker("topic", "delete", "t.followed")
     hub("topic", "create", "t.small", "--config", "max.message.bytes=70000")
     hub("topic", "create", "t.old", "--config", f"message.timestamp.before.max.ms={HOUR}")
     small, old = topic("t.small"), topic("t.old")
@@ -165,9 +172,11 @@ def rate_and_kills():
     paths, rate, size = topic("slow", 2), 40000, 1000
     for path in paths:
         numbers(path, 0, 120, size)
+    with open(f"{WORK}/patient", "w", encoding="ascii") as file:
+        file.write("transaction.timeout.ms=900000\n")
     began = time.monotonic()
-    mirror = Forwarder("slow", "slow", "--rate", str(rate), "--id", "slow")
-    mirror.soon("a mirror with a rate sends", lambda: len(values("slow")) + len(values("slow", 1)) >= 100)
+    mirror = Forwarder("slow", "slow", "--rate", str(rate), "--id", "slow", "--client-config", f"{WORK}/patient")
+    mirror.soon("a mirror with a rate and the longest time-out sends", lambda: len(values("slow")) + len(values("slow", 1)) >= 100)
     sent, seconds = len(values("slow")) + len(values("slow", 1)), time.monotonic() - began
     say(sent * size <= rate * (seconds + 0.5), "and keeps to it", f"{sent} records in {seconds} s")
     for _ in range(2):

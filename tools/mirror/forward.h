@@ -54,6 +54,7 @@ struct kb_forward_position {
  * @parts: its partitions
  * @count: how many
  * @gone: it was deleted
+ * @is_mirror: its records come from another broker, or a backup
  * @retention_ms: its retention.ms; -1 if retention removes nothing by time
  * @retention_bytes: likewise
  * @configs: the configs with which it is created at the target
@@ -72,6 +73,7 @@ struct kb_forward_topic {
 	struct kb_forward_part **parts;
 	int32_t count;
 	bool gone;
+	bool is_mirror;
 	int64_t retention_ms;
 	int64_t retention_bytes;
 	struct kb_config_list configs;

@@ -109,6 +109,7 @@ static void read_configs(struct kb_forward *fwd, struct kb_forward_topic *topic,
 		return;
 	policy = kb_config_list_find(&local->configs, "cleanup.policy");
 	size = kb_config_list_find(&local->configs, "max.message.bytes");
+	topic->is_mirror = kb_topic_mirror_source(local);
 	deletes = !policy || strstr(policy->value, "delete");
 	topic->retention_ms = deletes ? config_number(local, "retention.ms") : -1;
 	topic->retention_bytes = deletes ? config_number(local, "retention.bytes") : -1;

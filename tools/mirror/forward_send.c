@@ -20,8 +20,8 @@
 #define TXN_BYTES_FIRST	(32 * 1024)
 #define TXN_BYTES_MAX	(8 * 1024 * 1024)
 #define TXN_RECORDS_MAX	20000
-/* A transaction aims at this part of its time-out. */
-#define TXN_TIME_PART	16
+/* A transaction aims at this part of its time-out. Half of that must hold its round trips, or it never grows. */
+#define TXN_TIME_PART	4
 /* The shortest time between the beginnings of transactions that are not full */
 #define TXN_GAP_MS	50
 
@@ -114,6 +114,16 @@ static void stop_topic(struct kb_forward_topic *topic, char *problem)
 	topic->retry_ms = problem ? kb_mono_ms() + TOPIC_RETRY_MS : 0;
 }
 
+static bool is_named(const struct kb_mirror *mirror, const char *topic)
+{
+	size_t i;
+
+	for (i = 0; i < mirror->topics.count; i++)
+		if (!strcmp(mirror->topics.list[i], topic))
+			return true;
+	return false;
+}
+
 static bool look_up(struct link *link, struct kb_forward_topic *topic, int32_t *found, char **problem)
 {
 	struct kb_session *session = &link->session;
@@ -128,6 +138,11 @@ static bool look_up(struct link *link, struct kb_forward_topic *topic, int32_t *
 	if (session->loops && kb_mirror_has_topic(link->fwd->mirror, topic->target)) {
 		*problem = kb_asprintf("the target is this broker, which would forward %s again; use --prefix",
 				       topic->target);
+		return true;
+	}
+	/* Its source may be the target, and its records would then go round for ever. */
+	if (topic->is_mirror && !is_named(link->fwd->mirror, topic->name)) {
+		*problem = kb_strdup("it is a mirror; --exclude it, or name it in full unless it follows the target");
 		return true;
 	}
 	if (!topic->handle)
