@@ -162,7 +162,8 @@ int kb_session_open(struct kb_session *session, struct kb_forward *fwd, int batc
 	kb_client_set(conf, "transactional.id", session->id);
 	/* librdkafka wants both within the transaction's time; the files of Java's clients often have more. */
 	set_number(conf, "message.timeout.ms", session->timeout_ms);
-	set_number(conf, "socket.timeout.ms", session->timeout_ms < SOCKET_MAX_MS ? session->timeout_ms : SOCKET_MAX_MS);
+	set_number(conf, "socket.timeout.ms",
+		   session->timeout_ms < SOCKET_MAX_MS ? session->timeout_ms : SOCKET_MAX_MS);
 	/* The size of a transaction bounds the queue. */
 	kb_client_set(conf, "queue.buffering.max.messages", "10000000");
 	kb_client_set(conf, "queue.buffering.max.kbytes", "1048576");
