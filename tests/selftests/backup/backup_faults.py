@@ -174,6 +174,46 @@ def lost_records():
     equal("a batch can be larger than an object", digest("r.huge"), digest("huge"))
 
 
+def overtaken():
+    place = f"{PLACE}-overtaken"
+    bulk(topic("brief"), SIZE)
+    with slowed("backup", place, "--topic", "brief") as process:
+        wait_for(lambda: objects(place))
+        kbroker("partition", "delete-records", "brief", "0", "--offset", "50")
+        finishes("a backup warns of records that are deleted before it reaches them", process, 0,
+                 "offsets 0 to 49 of brief partition 0 were deleted")
+    remove("brief")
+    write(topic("brief"), LINES, b"another\n")
+    kbroker("backup", place, "--topic", "brief")
+    ends_with("a restore points to a deleted topic of the same name", 0, ("restore", place, "brief", "--as", "x", "--dry-run"),
+              "'--backup 1' restores the earlier one")
+    remove("brief")
+    kbroker("backup", place, "--exclude", "*")
+    ends_with("log dump misses a topic in a backup that has none", 1, ("log", "dump", place, "--topic", "brief"), "no such topic")
+    shutil.rmtree(place)
+
+
+def strangers():
+    """Backups of a machine on which the numbers of daemon had another name"""
+    place = f"{PLACE}-strangers"
+    topic("owned")
+    for what, change, undo in (("user", ("topic", "alter", "owned", "--owner", "daemon"), ("topic", "alter", "owned", "--owner", "0")),
+                               ("group", ("topic", "alter", "owned", "--group", "daemon"), ("topic", "alter", "owned", "--group", "0")),
+                               ("user", ("user", "map", "alice", "daemon"), ("user", "unmap", "alice"))):
+        kbroker(*change)
+        kbroker("backup", place, "--topic", "owned")
+        kbroker(*undo)
+        with open(manifests(place)[0], "r+b") as file:
+            text = b"".join(file.readlines()[:-1]).replace(b'"daemon"', b'"former"')
+            file.seek(0)
+            file.write(text + b'{"sha256":"%s"}\n' % hashlib.sha256(text).hexdigest().encode())
+        choice = ("owned", "--as", "x") if change[0] == "topic" else ("--exclude", "*")
+        ends_with(f"a restore does not give a {change[0]}'s access to another {what}", 1, ("restore", place, *choice),
+                  f"no {what} former", "to daemon")
+        shutil.rmtree(place)
+    remove("owned")
+
+
 def prune():
     foreign = [f"{PLACE}/notes", f"{PLACE}/backups/notes.jsonl", f"{PLACE}/records/notes.log", f"{objects()[0]}.copy"]
     unfinished = f"{objects()[0]}.0123456789abcdef.part"
@@ -191,6 +231,7 @@ def prune():
     number = os.path.basename(manifests()[-1]).split("-")[0]
     ends_with("prune removes a damaged backup that is named", 0, ("backup", "prune", PLACE, "--backup", number), "removed backup")
     ends_with("--keep-for needs a unit", 2, ("backup", "prune", PLACE, "--keep-for", "3600"), "needs a unit")
+    ends_with("--keep-for refuses minutes, which may mean months", 2, ("backup", "prune", PLACE, "--keep-for", "6m"), "180d")
     equal("--keep-for keeps young backups", as_json("backup", "prune", PLACE, "--keep-for", "1d")["removed"], [])
     kbroker("backup", "prune", PLACE, "--keep", "1")
     equal("--keep 1 leaves one backup, its objects and foreign files",
@@ -207,6 +248,8 @@ def main():
     interrupted_restores()
     damage()
     lost_records()
+    overtaken()
+    strangers()
     prune()
 
 

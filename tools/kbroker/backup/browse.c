@@ -103,7 +103,7 @@ static int browse(struct browsing *b, const struct kb_manifest *manifest)
 			if (b->partition < 0 || b->partition == p)
 				more = browse_partition(b, saved, p);
 	}
-	if (!b->found && manifest->count)
+	if (!b->found && (kb_opt_has("topic") || b->partition >= 0))
 		return kb_fail(ENOENT, "'kbroker backup list --backup ID' shows the topics of a backup",
 			       "backup %s has no such topic or partition", manifest->id);
 	return b->failed ? KB_REFUSED : KB_OK;

@@ -23,6 +23,8 @@
 
 /* How long a topic whose devices are gone may stay in the broker's list */
 #define DELETION_WAIT_MS	10000
+/* How long groups may be without a coordinator, as while a cluster starts */
+#define COORDINATOR_WAIT_MS	15000
 
 static char *add_selection(char *text, const char *option)
 {
@@ -75,13 +77,45 @@ static void describe_backup(struct kb_saving *saving, const struct kb_site *site
 	name_backup(saving);
 }
 
-static int take_settings(struct kb_nl *nl, struct kb_manifest *manifest)
+static int take_kinds(struct kb_nl *nl, struct kb_manifest *manifest)
 {
+	const char *key;
+	json_t *setting;
 	int kind;
 
-	for (kind = 0; kind < KB_SETTING_KINDS; kind++)
-		if (kb_settings_load(nl, kind, manifest->secrets, manifest->settings[kind]))
+	for (kind = 0; kind < KB_SETTING_KINDS; kind++) {
+		json_t *by_key = kb_settings_load(nl, kind, manifest->secrets);
+
+		if (!by_key)
 			return KB_REFUSED;
+		json_array_clear(manifest->settings[kind]);
+		json_object_foreach(by_key, key, setting)
+			json_array_append(manifest->settings[kind], setting);
+		json_decref(by_key);
+	}
+	return KB_OK;
+}
+
+/* The broker lists the groups of one coordinator after the other, so it misses those that have none, or move. */
+static int take_settings(struct kb_nl *nl, struct kb_manifest *manifest)
+{
+	bool needed = kb_choice_has(&(struct kb_choice) { 0 }, KB_OFFSETS_TOPIC), whole;
+	int64_t deadline = kb_mono_ms() + COORDINATOR_WAIT_MS;
+	int64_t before, after;
+	int tries = 0;
+
+	do {
+		if (kb_site_coordinators(nl, &before) || take_kinds(nl, manifest) || kb_site_coordinators(nl, &after))
+			return KB_REFUSED;
+		whole = before >= 0 && before == after;
+		/* One try can outlast the deadline, while it waits for a new coordinator. */
+	} while (!whole && needed && (!tries++ || kb_mono_ms() < deadline) && !kb_poll(NULL, 0, 1000));
+	if (!whole && needed)
+		return kb_fail(EHOSTUNREACH,
+			       "'kbroker cluster status' shows why; '--exclude __consumer_offsets' leaves them out",
+			       "cannot back up the offsets of some groups: they have no coordinator");
+	if (!whole)
+		kb_warn("the backup lacks the offsets of groups that have no coordinator");
 	if (!manifest->secrets && !kb_opt_has("secrets") && json_array_size(manifest->settings[KB_SETTING_USER]))
 		kb_remark("the backup has the users without their passwords; '--secrets yes' saves the hashes, too");
 	return KB_OK;

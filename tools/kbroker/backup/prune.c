@@ -235,11 +235,13 @@ int kb_backup_prune(int argc, char **argv)
 
 	(void)argc;
 	kb_signals_catch();
-	/* Elsewhere a bare number means milliseconds, which would remove nearly all backups. */
+	/* A bare number means milliseconds, and "6m" minutes, which would remove nearly all backups. */
 	if (span && !span[strspn(span, "0123456789 ")])
 		return kb_usage("--keep-for: '%s' needs a unit, as in 12h or 30d", span);
-	ret = kb_opt_s64("keep", 1, INT32_MAX, &p.keep) ?: kb_opt_ms("keep-for", 0, INT64_MAX / 2, &p.keep_ms) ?:
-	      kb_archive_open(argv[0], false, &p.archive);
+	ret = kb_opt_s64("keep", 1, INT32_MAX, &p.keep) ?: kb_opt_ms("keep-for", 0, INT64_MAX / 2, &p.keep_ms);
+	if (ret == KB_OK && span && p.keep_ms < 3600 * 1000)
+		return kb_usage("--keep-for: '%s' is less than an hour; give hours or days, as in 12h or 180d", span);
+	ret = ret ?: kb_archive_open(argv[0], false, &p.archive);
 	if (ret != KB_OK)
 		return ret;
 	ret = prune(&p);

@@ -92,10 +92,11 @@ static const char *unmatched(const struct kb_restoring *r, const struct kb_manif
 /**
  * struct search - the search for a backup, from the newest to the oldest
  * @best: index of the best one so far, or -1
- * @like: its origin and selection
+ * @like: its manifest, without the runs
  * @rival: index of one that fits too, but is of another broker or has other topics; or -1
  * @unreadable: index of the oldest one that cannot be read and is newer than @best, or -1
  * @begun: an interrupted run has used @best
+ * @warned: of an earlier topic with the same name
  */
 struct search {
 	long best;
@@ -103,7 +104,36 @@ struct search {
 	long rival;
 	long unreadable;
 	bool begun;
+	bool warned;
 };
+
+/* Producers often create a deleted topic again, and then the newest backup has not the topic that was lost. */
+static bool warn_of_namesake(const struct kb_restoring *r, const struct kb_manifest *best,
+			     const struct kb_manifest *older)
+{
+	size_t i;
+
+	for (i = 0; r->choice.count && i < older->count; i++) {
+		const struct kb_topic *topic = &older->topics[i].topic;
+		const struct kb_saved_topic *later = kb_manifest_find(best, topic->name);
+
+		if (!later || !memcmp(later->topic.id, topic->id, sizeof(topic->id)) ||
+		    !kb_choice_has(&r->choice, topic->name))
+			continue;
+		kb_warn("topic %s was deleted and created again; '--backup %lld' restores the earlier one", topic->name,
+			atoll(older->id));
+		return true;
+	}
+	return false;
+}
+
+static void take_best(struct search *s, size_t index, struct kb_manifest *manifest)
+{
+	kb_manifest_free(&s->like);
+	s->best = index;
+	s->like = *manifest;
+	*manifest = (struct kb_manifest) { 0 };
+}
 
 static void consider(struct kb_restoring *r, struct search *s, size_t index, struct kb_manifest *manifest)
 {
@@ -113,15 +143,15 @@ static void consider(struct kb_restoring *r, struct search *s, size_t index, str
 	} else if (unmatched(r, manifest)) {
 		return;
 	} else if (s->best < 0) {
-		s->best = index;
-		s->like = *manifest;
-		*manifest = (struct kb_manifest) { 0 };
+		take_best(s, index, manifest);
 	} else if (r->choice.count ? strcmp(s->like.origin, manifest->origin) :
 		   !kb_manifests_alike(&s->like, manifest)) {
 		s->rival = s->rival < 0 ? (long)index : s->rival;
 	} else if (manifest->started >= r->until) {
 		/* It has all records before that time too, and retention had deleted fewer of them. */
-		s->best = index;
+		take_best(s, index, manifest);
+	} else if (!s->warned) {
+		s->warned = warn_of_namesake(r, &s->like, manifest);
 	}
 }
 
@@ -274,5 +304,5 @@ int kb_restore_plan(struct kb_restoring *r)
 		if (ret == KB_OK && (check_cut(target) || find_state(r, target)))
 			refused = true;
 	}
-	return ret ?: refused ? KB_REFUSED : kb_restore_check_groups(r);
+	return ret ?: refused ? KB_REFUSED : kb_restore_check_owners(r) ?: kb_restore_check_groups(r);
 }

@@ -19,29 +19,10 @@ static bool is_left_out(const char *what)
 	return false;
 }
 
-/* The broker's settings of a kind by their keys, or NULL (reported) */
-static json_t *load_present(struct kb_restoring *r, enum kb_setting_kind kind)
-{
-	json_t *list = json_array(), *present = NULL, *setting;
-	size_t i;
-
-	if (kb_settings_load(&r->nl, kind, r->manifest.secrets, list) == KB_OK) {
-		present = json_object();
-		json_array_foreach(list, i, setting) {
-			char *key = kb_setting_key(kind, setting);
-
-			json_object_set(present, key, setting);
-			free(key);
-		}
-	}
-	json_decref(list);
-	return present;
-}
-
 /* Those of @wanted that the broker lacks, or NULL (reported). Frees @wanted. */
 static json_t *find_missing(struct kb_restoring *r, enum kb_setting_kind kind, json_t *wanted, bool warn)
 {
-	json_t *present = json_array_size(wanted) ? load_present(r, kind) : json_object();
+	json_t *present = json_array_size(wanted) ? kb_settings_load(&r->nl, kind, r->manifest.secrets) : json_object();
 	json_t *missing = present ? json_array() : NULL, *setting;
 	size_t i;
 
@@ -106,7 +87,8 @@ static bool acl_covers(const json_t *acl, const char *topic)
  */
 static json_t *acls_of_targets(struct kb_restoring *r)
 {
-	json_t *present = load_present(r, KB_SETTING_ACL), *wanted = present ? json_array() : NULL, *acl;
+	json_t *present = kb_settings_load(&r->nl, KB_SETTING_ACL, false);
+	json_t *wanted = present ? json_array() : NULL, *acl;
 	size_t t, i;
 
 	for (t = 0; present && t < r->count; t++) {
@@ -172,6 +154,44 @@ int kb_restore_access(struct kb_restoring *r, bool change)
 		return KB_OK;
 	acls = acls_of_targets(r);
 	return acls ? store_missing(r, KB_SETTING_ACL, acls, change) : KB_REFUSED;
+}
+
+static int check_id(const json_t *id, bool group)
+{
+	json_t *here = kb_value_from_id(kb_value_local_id(id, group), group);
+	char *then = kb_setting_text(id, "name"), *now = kb_setting_text(here, "name");
+	int ret = KB_OK;
+
+	if (then && now && !kb_value_has_local_name(id, group))
+		ret = kb_fail(ENOENT, group ? "create it with groupadd, under any number" :
+			      "create it with useradd, under any number",
+			      "this machine has no %s %s, and its number would give its access to %s",
+			      group ? "group" : "user", kb_disarm(then), kb_disarm(now));
+	json_decref(here);
+	free(then);
+	free(now);
+	return ret;
+}
+
+int kb_restore_check_owners(const struct kb_restoring *r)
+{
+	const json_t *mappings = r->whole && !is_left_out("users") ? r->manifest.settings[KB_SETTING_MAPPING] : NULL;
+	json_t *mapping, *group;
+	size_t i, g;
+
+	for (i = 0; i < r->count; i++)
+		if (r->targets[i].state == KB_TARGET_NEW &&
+		    (check_id(r->targets[i].saved->owner, false) || check_id(r->targets[i].saved->group, true)))
+			return KB_REFUSED;
+	json_array_foreach(mappings, i, mapping) {
+		if (check_id(json_object_get(mapping, "user"), false) ||
+		    check_id(json_object_get(mapping, "group"), true))
+			return KB_REFUSED;
+		json_array_foreach(json_object_get(mapping, "groups"), g, group)
+			if (check_id(group, true))
+				return KB_REFUSED;
+	}
+	return KB_OK;
 }
 
 /* ---- groups ---- */

@@ -122,6 +122,8 @@ int kb_restore_records(struct kb_restoring *r);
 int kb_restore_access(struct kb_restoring *r, bool change);
 /** kb_restore_groups() - configs and offsets of groups, for the targets that are about to be finished */
 int kb_restore_groups(struct kb_restoring *r, bool change);
+/** kb_restore_check_owners() - refuse if a topic or a mapping would go to another user or group of Unix */
+int kb_restore_check_owners(const struct kb_restoring *r);
 /** kb_restore_check_groups() - refuse if a group that is to get offsets has members */
 int kb_restore_check_groups(struct kb_restoring *r);
 

@@ -30,6 +30,7 @@
  * @index: its number
  * @part: the result; its runs are guarded by the crew's mutex
  * @fd: its device, or -1
+ * @new_from: the first offset that the previous backup lacks; without one, the log start when this one began
  * @next: offset after the last batch that was taken
  * @counted: offset up to which the progress has it
  * @goal: its end at the start, for the progress
@@ -44,6 +45,7 @@ struct reader {
 	int32_t index;
 	struct kb_saved_partition *part;
 	int fd;
+	int64_t new_from;
 	int64_t next;
 	int64_t counted;
 	int64_t goal;
@@ -147,10 +149,6 @@ static int continue_previous(struct copying *c, struct reader *r, struct kb_buff
 	struct kbroker_position at;
 	int same, err;
 
-	if (old && old->end < r->part->start)
-		kb_crew_say(&c->crew, kb_warn("offsets %" PRId64 " to %" PRId64 " of %s partition %" PRId32
-					      " were deleted before any backup had them",
-					      old->end, r->part->start - 1, name, r->index));
 	if (!old || !old->count || old->runs[old->count - 1].end <= r->part->start)
 		return 0;
 	/* An increment would lack the tombstones that have expired since. */
@@ -265,10 +263,14 @@ static int open_reader(struct copying *c, struct reader *r, struct kb_buffer *bu
 	return continue_previous(c, r, buffer) ?: r->next < r->part->end ? seek(r->fd, r->next) : 0;
 }
 
-static void warn_of_tombstones(struct copying *c, const struct reader *r)
+static void warn_of_losses(struct copying *c, const struct reader *r)
 {
 	int64_t kept_ms = kb_config_number(&r->saved->topic.configs, "delete.retention.ms");
 
+	if (r->new_from < r->part->start)
+		kb_crew_say(&c->crew, kb_warn("offsets %" PRId64 " to %" PRId64 " of %s partition %" PRId32
+					      " were deleted before any backup had them",
+					      r->new_from, r->part->start - 1, r->saved->topic.name, r->index));
 	if ((r->holes || r->rounds) && kb_saved_topic_compacted(r->saved) && kb_mono_ms() - r->began_ms > kept_ms)
 		kb_crew_say(&c->crew,
 			    kb_warn("reading %s partition %" PRId32 " took longer than its delete.retention.ms; "
@@ -292,6 +294,7 @@ static int64_t likely_start(const struct kb_saved_topic *saved, const struct kb_
 static bool begin_next(struct copying *c, struct reader *r)
 {
 	struct kb_manifest *manifest = &c->saving->manifest;
+	const struct kb_saved_partition *old;
 
 	while (c->topic < manifest->count &&
 	       (c->partition == manifest->topics[c->topic].topic.partitions || c->saving->topics[c->topic].gone)) {
@@ -307,6 +310,8 @@ static bool begin_next(struct copying *c, struct reader *r)
 	r->part = &r->saved->parts[r->index];
 	r->part->last_batch = -1;
 	r->next = r->part->start;
+	old = previous_of(r->work, r->index);
+	r->new_from = old ? old->end : r->part->start;
 	r->counted = likely_start(r->saved, r->work, r->index);
 	r->goal = r->part->end;
 	return true;
@@ -373,7 +378,7 @@ static void read_piece(struct copying *c, struct reader *r, struct piece *piece,
 	else if (ret < 0)
 		kb_crew_stop(&c->crew, kb_saving_refuse(ret, r->saved->topic.name, r->index));
 	else if (ret)
-		warn_of_tombstones(c, r);
+		warn_of_losses(c, r);
 	if (ret < 0)
 		piece->run.bytes = 0;
 	release(c, r, piece, ret);

@@ -197,30 +197,37 @@ static json_t *from_attrs(const struct field *fields, struct nlattr *head, int l
 
 struct loading {
 	enum kb_setting_kind kind;
-	json_t *list;
+	json_t *by_key;
 };
 
+/* A dump begins again while a coordinator is loading, and its later answer counts. */
 static void take_setting(const struct kb_nl_msg *msg, void *arg)
 {
 	const struct loading *loading = arg;
 	json_t *setting = from_attrs(kinds[loading->kind].fields, msg->head, msg->len);
+	char *key = kb_setting_key(loading->kind, setting);
 
 	/* The kernel also lists the partitions in which a group has no offset yet. */
 	if (kb_setting_valid(loading->kind, setting))
-		json_array_append(loading->list, setting);
+		json_object_set(loading->by_key, key, setting);
 	json_decref(setting);
+	free(key);
 }
 
-int kb_settings_load(struct kb_nl *nl, enum kb_setting_kind kind, bool secrets, json_t *list)
+json_t *kb_settings_load(struct kb_nl *nl, enum kb_setting_kind kind, bool secrets)
 {
 	struct nl_msg *msg = kb_request(nl, kinds[kind].get, NLM_F_DUMP);
-	struct loading loading = { kind, list };
+	struct loading loading = { kind, json_object() };
 	int err;
 
 	if (kind == KB_SETTING_USER && secrets)
 		kb_put_bytes(msg, KBROKER_A_USER_SECRETS, "", 0);
 	err = kb_nl_call(nl, msg, take_setting, &loading);
-	return err ? kb_nl_refused(nl, err, kb_errno_hint(err), "cannot read the %s", kinds[kind].plural) : KB_OK;
+	if (!err)
+		return loading.by_key;
+	json_decref(loading.by_key);
+	kb_nl_refused(nl, err, kb_errno_hint(err), "cannot read the %s", kinds[kind].plural);
+	return NULL;
 }
 
 /* ---- checks ---- */

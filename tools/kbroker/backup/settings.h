@@ -28,12 +28,12 @@ const char *kb_setting_type(enum kb_setting_kind kind);
 const char *kb_setting_plural(enum kb_setting_kind kind);
 
 /**
- * kb_settings_load() - append the broker's settings of a kind to the array @list
+ * kb_settings_load() - the broker's settings of a kind
  * @secrets: with the hashes of passwords
  *
- * Return: KB_OK or KB_REFUSED (reported).
+ * Return: an object that has each under its kb_setting_key(), in the broker's order; or NULL (reported).
  */
-int kb_settings_load(struct kb_nl *nl, enum kb_setting_kind kind, bool secrets, json_t *list);
+json_t *kb_settings_load(struct kb_nl *nl, enum kb_setting_kind kind, bool secrets);
 
 /** kb_setting_valid() - can it be given to the functions below? */
 bool kb_setting_valid(enum kb_setting_kind kind, const json_t *setting);

@@ -97,6 +97,28 @@ int kb_site_load(struct kb_nl *nl, struct kb_site *site)
 	return KB_OK;
 }
 
+static void take_leader(const struct kb_nl_msg *msg, void *arg)
+{
+	int64_t *epoch = arg;
+
+	if (*epoch < 0 || kb_attr_s32(msg->attrs[KBROKER_A_PARTITION_LEADER]) < 0)
+		*epoch = -1;
+	else
+		*epoch += kb_attr_u32(msg->attrs[KBROKER_A_PARTITION_LEADER_EPOCH]);
+}
+
+int kb_site_coordinators(struct kb_nl *nl, int64_t *epoch)
+{
+	struct nl_msg *msg = kb_request(nl, KBROKER_CMD_PARTITION_GET, NLM_F_DUMP);
+	int err;
+
+	*epoch = 0;
+	kb_put_text(msg, KBROKER_A_PARTITION_TOPIC, KB_OFFSETS_TOPIC);
+	err = kb_nl_call(nl, msg, take_leader, epoch);
+	/* The first group creates the topic. */
+	return err && err != -ENOENT ? kb_nl_refused(nl, err, NULL, "cannot find the groups' coordinators") : KB_OK;
+}
+
 void kb_site_free(struct kb_site *site)
 {
 	free(site->origin);

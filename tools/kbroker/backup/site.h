@@ -5,6 +5,8 @@
 
 #include "transfer/catalog.h"
 
+#define KB_OFFSETS_TOPIC	"__consumer_offsets"
+
 /**
  * struct kb_site - the broker
  * @origin: id of its cluster, or else of its directory
@@ -28,5 +30,13 @@ struct kb_site {
  */
 int kb_site_load(struct kb_nl *nl, struct kb_site *site);
 void kb_site_free(struct kb_site *site);
+
+/**
+ * kb_site_coordinators() - find out whether all groups have a coordinator
+ * @epoch: result: a number that rises when a coordinator changes; -1 if one is missing
+ *
+ * Return: KB_OK or KB_REFUSED (reported).
+ */
+int kb_site_coordinators(struct kb_nl *nl, int64_t *epoch);
 
 #endif /* KBROKER_TOOL_BACKUP_SITE_H */

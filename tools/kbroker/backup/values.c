@@ -89,6 +89,13 @@ bool kb_value_is_id(const json_t *value)
 	return kb_value_number(json_object_get(value, "id"), 0, UINT32_MAX - 1, &id);
 }
 
+bool kb_value_has_local_name(const json_t *value, bool group)
+{
+	const char *name = json_string_value(json_object_get(value, "name"));
+
+	return name && (group ? !!getgrnam(name) : !!getpwnam(name));
+}
+
 uint32_t kb_value_local_id(const json_t *value, bool group)
 {
 	const char *name = json_string_value(json_object_get(value, "name"));

@@ -30,6 +30,8 @@ bool kb_value_number(const json_t *value, int64_t min, int64_t max, int64_t *num
 /** kb_value_from_id() - a uid, or with @group a gid, with its name on this machine */
 json_t *kb_value_from_id(uint32_t id, bool group);
 bool kb_value_is_id(const json_t *value);
+/** kb_value_has_local_name() - does this machine have the name in @value? */
+bool kb_value_has_local_name(const json_t *value, bool group);
 /** kb_value_local_id() - the id that the name in @value has on this machine; without one, its number */
 uint32_t kb_value_local_id(const json_t *value, bool group);
 
