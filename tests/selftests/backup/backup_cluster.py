@@ -20,7 +20,7 @@ from txn_lib import Writer
 
 PARTITIONS = [(name, number) for name in ("codecs", "keys", "txns") for number in range(3)]
 KEYS = 20
-Node.configs = ("log.cleaner.backoff.ms=50",)
+Node.configs = ("log.cleaner.backoff.ms=50", "log.flush.offset.checkpoint.interval.ms=200")
 
 
 def at(node):

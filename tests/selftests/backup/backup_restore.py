@@ -199,7 +199,7 @@ def restore_elsewhere(wanted):
 
 
 def main():
-    fresh_broker(AUTHORIZER, "log.cleaner.backoff.ms=50")
+    fresh_broker(AUTHORIZER, "log.cleaner.backoff.ms=50", "log.flush.offset.checkpoint.interval.ms=200")
     fill_topics()
     fill_settings()
     wanted = back_up()
