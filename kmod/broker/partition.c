@@ -539,7 +539,7 @@ int kbr_partition_check_room(struct kbr_partition *part, const void *buf, size_t
 	struct kbr_produce p = { .buf = (void *)buf, .len = len };
 	struct kbr_broker *broker = part->topic->broker;
 	int idx = srcu_read_lock(&broker->io);
-	int err = kbr_partition_writable(part);
+	int err = kbr_partition_is_read_only(part->topic, &p) ? -EROFS : kbr_partition_writable(part);
 	u64 total, avail;
 
 	/* Usually there is plenty. */

@@ -92,6 +92,7 @@ def ordinary(name):
             os.close(fd)
         equal(f"M1 a mirror refuses the writes of ordinary opens in all formats: {path}", got, ["EROFS"] * 3)
     equal("M1 also of an open from before", outcome(os.write, early, b"line\n"), "EROFS")
+    equal("M1 also the beginning of a line", outcome(os.write, early, b"li"), "EROFS")
     equal("M1 and a line that waited for its close()", outcome(os.close, halfway), "EROFS")
     equal("M1 it is read like any other topic", (lines_of(node(name)), end(name)), (b"before\n", 1))
     writer = mirror_writer(node(name))
