@@ -24,7 +24,7 @@ static uint8_t bytes[5000];
 
 static int64_t gap(void)
 {
-	static const int64_t gaps[] = { 1, 200, INT32_MAX - 2LL, INT32_MAX - 1LL, INT32_MAX, INT32_MAX + 1LL, 5LL << 31 };
+	static const int64_t gaps[] = { 1, 1000, 1001, INT32_MAX - 1LL, INT32_MAX, INT32_MAX + 1LL, 5LL << 31 };
 
 	return random() % 8 ? 0 : gaps[random() % ARRAY_SIZE(gaps)];
 }
@@ -71,6 +71,7 @@ static size_t check(struct kb_batcher *batcher, int64_t *end, const struct kbr_r
 		require(!kbr_batch_validate(at, len, &rules, &verdict));
 		require(verdict.batch.base_offset == *end);
 		require(verdict.batch.max_timestamp == verdict.max_timestamp);
+		require(!verdict.batch.records_count || verdict.batch.last_offset_delta < 1001 * verdict.batch.records_count);
 		*end = kbr_batch_last_offset(&verdict.batch) + 1;
 		require(!kbr_unpack(&verdict.batch, at, KBR_UNPACKED_BYTES_MAX, &unpacked));
 		kbr_record_iter_init(&it, &verdict.batch, unpacked.data, unpacked.len);

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/limits.h"
 #include "codec/record.h"
@@ -16,6 +17,8 @@
 
 /* The lengths and deltas of a record take at most so many bytes, with what kbr_varint_write() may overwrite */
 #define RECORD_EXTRA	64
+/* Larger gaps get empty batches: share consumers pass over those at once, but take each offset of the others. */
+#define GAP_MAX		1000
 
 /**
  * struct kb_batcher - consecutive batches in one buffer
@@ -163,13 +166,15 @@ static void finish(struct kb_batcher *batcher)
 	batcher->done = batcher->len;
 }
 
-/* Begin the batch for @rec. It covers the gap before the record, as far as a batch can. */
+/* Begin the batch for @rec. It covers a small gap before the record. */
 static void begin(struct kb_batcher *batcher, const struct kbr_record *rec, bool append_time)
 {
-	while (rec->offset - batcher->end >= KB_BATCH_SPAN_MAX) {
-		kb_batch_make_empty(reserve(batcher, KBR_BATCH_HEADER_LEN), batcher->end, KB_BATCH_SPAN_MAX);
+	while (rec->offset - batcher->end > GAP_MAX) {
+		int32_t span = MIN(rec->offset - batcher->end, KB_BATCH_SPAN_MAX);
+
+		kb_batch_make_empty(reserve(batcher, KBR_BATCH_HEADER_LEN), batcher->end, span);
 		batcher->len += KBR_BATCH_HEADER_LEN;
-		batcher->end += KB_BATCH_SPAN_MAX;
+		batcher->end += span;
 	}
 	batcher->done = batcher->len;
 	batcher->open = new_header(batcher->end, rec->timestamp);
@@ -185,7 +190,7 @@ static bool fits(const struct kb_batcher *batcher, const struct kbr_record *rec,
 	int64_t delta;
 
 	if (batcher->len == batcher->done || batcher->len - batcher->done + size > batcher->batch_bytes ||
-	    rec->offset - open->base_offset >= KB_BATCH_SPAN_MAX ||
+	    rec->offset - batcher->end > GAP_MAX || rec->offset - open->base_offset >= KB_BATCH_SPAN_MAX ||
 	    __builtin_sub_overflow(rec->timestamp, open->base_timestamp, &delta))
 		return false;
 	/* All records of a batch have its LogAppendTime. */
