@@ -122,6 +122,14 @@ def follows(mirror):
     equal("and configs", config("orders", "retention.bytes"), str(1 << 30))
     say(wait_for(lambda: here.committed("readers") == 1), "and a group that is set back")
 
+    there.create("marked")
+    transaction("marked", b"committed\n", txn_commit)
+    wait_for(lambda: here.ranges("marked") == [(0, 2)])
+    fd = open_(f"{here.dev}/marked/0", os.O_RDONLY, BATCH)
+    equal("a marker gets no batch of its own, which librdkafka's consumers would report",
+          int.from_bytes(os.read(fd, 4096)[23:27], "big"), 1)
+    os.close(fd)
+
     here.commit("readers", "orders", 3)
     member = open_(f"{here.dev}/orders/@present")
     there.commit("present", "orders", 2)

@@ -211,6 +211,16 @@ void kb_fetcher_round(struct kb_fetcher *fetcher, int wait_ms,
 		let_responses_in(fetcher);
 }
 
+int64_t kb_fetcher_position(struct kb_fetcher *fetcher, const char *topic, int32_t partition)
+{
+	rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(1);
+	const rd_kafka_topic_partition_t *entry = rd_kafka_topic_partition_list_add(list, topic, partition);
+	int64_t offset = rd_kafka_position(fetcher->client, list) || entry->err ? -1 : entry->offset;
+
+	rd_kafka_topic_partition_list_destroy(list);
+	return offset;
+}
+
 int64_t kb_fetcher_wire_bytes(struct kb_fetcher *fetcher)
 {
 	int64_t bytes;

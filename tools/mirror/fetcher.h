@@ -23,6 +23,9 @@ bool kb_fetcher_start(struct kb_fetcher *fetcher, rd_kafka_topic_t *topic, int32
 void kb_fetcher_round(struct kb_fetcher *fetcher, int wait_ms,
 		      void (*take)(void *arg, const rd_kafka_message_t *msg, unsigned int epoch), void *arg);
 
+/** kb_fetcher_position() - the offset after the last record or marker that a round has passed; negative if unknown */
+int64_t kb_fetcher_position(struct kb_fetcher *fetcher, const char *topic, int32_t partition);
+
 /** kb_fetcher_wire_bytes() - the bytes of all responses with records so far */
 int64_t kb_fetcher_wire_bytes(struct kb_fetcher *fetcher);
 

@@ -219,23 +219,6 @@ static void begin(struct kb_follow *follow, struct kb_follow_part *part, bool at
 
 /* ---- messages ---- */
 
-void kb_part_flush(struct kb_follow *follow)
-{
-	struct kb_follow_part *part = follow->filling;
-	const void *batches;
-	size_t len;
-	int err;
-
-	if (!part)
-		return;
-	follow->filling = NULL;
-	batches = kb_batcher_take(follow->batcher, &len);
-	follow->stored += len;
-	err = kb_sink_write(&part->sink, batches, len);
-	if (err)
-		fail_locally(part, err);
-}
-
 /* Offsets without a record lie ahead. False if they may have had tombstones for keys that the mirror has. */
 static bool may_skip(struct kb_follow_part *part)
 {
@@ -253,6 +236,38 @@ static bool may_skip(struct kb_follow_part *part)
 			COPY_AGAIN,
 			kb_human_span(behind_ms, span));
 	return false;
+}
+
+/*
+ * The last batch also covers the markers behind its records. A consumer at the end would get an empty batch alone, and
+ * after about ten of these librdkafka reports an error to its application.
+ */
+static void cover_markers(struct kb_follow *follow, struct kb_follow_part *part)
+{
+	int64_t end = kb_fetcher_position(follow->fetcher, part->topic->name, part->index);
+
+	if (end > kb_batcher_end(follow->batcher) && may_skip(part))
+		kb_batcher_cover(follow->batcher, end);
+}
+
+void kb_part_flush(struct kb_follow *follow)
+{
+	struct kb_follow_part *part = follow->filling;
+	const void *batches;
+	size_t len;
+	int err;
+
+	if (!part)
+		return;
+	follow->filling = NULL;
+	/* In any other state, records may have been dropped. */
+	if (part->state == KB_PART_FOLLOWING)
+		cover_markers(follow, part);
+	batches = kb_batcher_take(follow->batcher, &len);
+	follow->stored += len;
+	err = kb_sink_write(&part->sink, batches, len);
+	if (err)
+		fail_locally(part, err);
 }
 
 /* The first message. @rec is NULL at the end of the source. */
@@ -303,19 +318,16 @@ static void take_error(struct kb_follow_part *part, const rd_kafka_message_t *ms
 		kb_part_trouble(part, "cannot fetch from the source: %s", rd_kafka_message_errstr(msg));
 }
 
-static bool begin_filling(struct kb_follow *follow, struct kb_follow_part *part)
+static void begin_filling(struct kb_follow *follow, struct kb_follow_part *part)
 {
 	struct kb_batcher **batcher = &follow->batchers[part->topic->codec];
 
 	kb_part_flush(follow);
-	if (part->state != KB_PART_FOLLOWING)
-		return false;
 	if (!*batcher)
 		*batcher = kb_batcher_new(BATCH_BYTES, part->topic->codec);
 	follow->batcher = *batcher;
 	follow->filling = part;
 	kb_batcher_reset(*batcher, part->sink.end);
-	return true;
 }
 
 static void add(struct kb_follow *follow, struct kb_follow_part *part, const struct kbr_record *rec, bool append_time)
@@ -323,9 +335,8 @@ static void add(struct kb_follow *follow, struct kb_follow_part *part, const str
 	int64_t end;
 	int err;
 
-	if ((follow->filling != part || kb_batcher_bytes(follow->batcher) >= WRITE_BYTES) &&
-	    !begin_filling(follow, part))
-		return;
+	if (follow->filling != part)
+		begin_filling(follow, part);
 	end = kb_batcher_end(follow->batcher);
 	if (rec->offset < end) {
 		/* Behind its last record, the mirror can lack only what it has compacted. */
@@ -345,6 +356,9 @@ static void add(struct kb_follow *follow, struct kb_follow_part *part, const str
 	part->timestamp = rec->timestamp;
 	follow->records++;
 	follow->bytes += rec->key_len + rec->value_len + rec->headers_len;
+	/* Not before the record is added: the fetcher's position is behind it already. */
+	if (kb_batcher_bytes(follow->batcher) >= WRITE_BYTES)
+		kb_part_flush(follow);
 }
 
 void kb_part_take(struct kb_follow *follow, struct kb_follow_part *part, const rd_kafka_message_t *msg,

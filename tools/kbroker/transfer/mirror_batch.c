@@ -247,6 +247,12 @@ int kb_batcher_add(struct kb_batcher *batcher, const struct kbr_record *rec, boo
 	return 0;
 }
 
+void kb_batcher_cover(struct kb_batcher *batcher, int64_t end)
+{
+	if (batcher->len != batcher->done && end > batcher->end && end - batcher->open.base_offset <= KB_BATCH_SPAN_MAX)
+		batcher->end = end;
+}
+
 int64_t kb_batcher_end(const struct kb_batcher *batcher)
 {
 	return batcher->end;

@@ -48,7 +48,9 @@ void kb_batcher_reset(struct kb_batcher *batcher, int64_t base);
  * -EOVERFLOW it leaves out more than KB_SINK_SKIP_MAX offsets.
  */
 int kb_batcher_add(struct kb_batcher *batcher, const struct kbr_record *rec, bool append_time);
-/** kb_batcher_end() - the offset after the last record, or the base */
+/** kb_batcher_cover() - let the open batch, if there is one, cover the offsets up to @end, as far as a batch can */
+void kb_batcher_cover(struct kb_batcher *batcher, int64_t end);
+/** kb_batcher_end() - the offset after the last one that is covered, or the base */
 int64_t kb_batcher_end(const struct kb_batcher *batcher);
 /** kb_batcher_bytes() - about how many bytes kb_batcher_take() would return */
 size_t kb_batcher_bytes(const struct kb_batcher *batcher);
