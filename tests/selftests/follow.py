@@ -186,6 +186,23 @@ def stops(mirror):
     same("one that is deleted here is copied again", mirror, "reborn", "purged")
 
 
+def overtaken():
+    there.create("private.big")
+    for _ in range(4):
+        there.write("private.big", ["x" * 1000] * 50)
+    slow = Mirror(here, "slow", "--from", SOURCE, "--name", "slow", "private.big", "--rate", "500")
+    try:
+        wait_for(lambda: here.ranges("private.big") not in (None, [(0, 0)]))
+        slow.stop()
+        there.run("partition", "delete-records", "private.big", "--offset", "199")
+        slow.start()
+        same("a first copy goes on when the source's retention overtakes it", slow, "private.big")
+    finally:
+        slow.stop()
+    here.run("topic", "delete", "--now", "private.big")
+    here.run("mirror", "delete", "slow")
+
+
 def transaction_gap():
     """The compacted topic gets offsets without records, and the mirror's notes become two days older."""
     fd = open_(f"{there.dev}/table/0", os.O_WRONLY, RECORD)
@@ -251,6 +268,7 @@ def main():
         here.run("mirror", "--from", SOURCE, "--name", "old", "--exclude", "priv*", "--save")
         equal("a saved mirror is listed", [each["mirror"] for each in here.json("mirror", "list")], ["old"])
         mirror = Mirror(here, "old", "run", "old")
+        overtaken()
         for part in follows, survives, stops, promotes:
             part(mirror)
         print("".join(f"# {line}\n" for line in mirror.log().splitlines()), end="")

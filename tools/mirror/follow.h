@@ -59,6 +59,7 @@ enum kb_part_state {
  * @timestamp: of the last record that was copied, -1 unknown
  * @whole_wall_ms: the mirror has all that the source had at this time of kb_now_ms(), or began to copy then
  * @was_whole: it has had all of it since the process began
+ * @first_copy: it has not had all of it since the local log had no record
  * @goal: an end of the source, with which @whole_wall_ms will become @goal_wall_ms; -1 none
  * @goal_wall_ms: when the source had it
  * @lost: offsets that the source removed before they were copied
@@ -84,6 +85,7 @@ struct kb_follow_part {
 	int64_t timestamp;
 	int64_t whole_wall_ms;
 	bool was_whole;
+	bool first_copy;
 	int64_t goal;
 	int64_t goal_wall_ms;
 	int64_t lost;
@@ -126,7 +128,7 @@ struct kb_follow_topic {
  * @mirror: its definition
  * @fetcher: its client for records
  * @root: directory of the devices
- * @notes: which topics were this mirror's, and the @whole_wall_ms of compacted partitions
+ * @notes: which topics were this mirror's, each @first_copy, and the @whole_wall_ms of compacted partitions
  * @topics: sorted by name
  * @count: how many
  * @batchers: one for each codec, made when it is needed

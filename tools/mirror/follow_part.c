@@ -73,6 +73,11 @@ static uint64_t whole_key(const struct kb_follow_part *part)
 	return kb_notes_key(part->topic->id, part->index, "whole");
 }
 
+static uint64_t first_copy_key(const struct kb_follow_part *part)
+{
+	return kb_notes_key(part->topic->id, part->index, "first");
+}
+
 struct kb_follow_part *kb_part_new(struct kb_follow *follow, struct kb_follow_topic *topic, int32_t index)
 {
 	struct kb_follow_part *part = kb_alloc(sizeof(*part));
@@ -81,6 +86,7 @@ struct kb_follow_part *kb_part_new(struct kb_follow *follow, struct kb_follow_to
 		.topic = topic, .index = index, .sink.fd = -1, .source = { -1, -1 }, .source_end = -1, .survey_ms = -1,
 		.last = -1, .position = -1, .timestamp = -1, .goal = -1,
 	};
+	part->first_copy = kb_notes_get(&follow->notes, first_copy_key(part)) > 0;
 	part->whole_wall_ms = kb_notes_get(&follow->notes, whole_key(part));
 	if (part->whole_wall_ms < 0)
 		part->whole_wall_ms = kb_now_ms();
@@ -153,12 +159,18 @@ static void is_shorter(struct kb_follow_part *part, int64_t end)
 
 /* ---- beginning ---- */
 
-/* The source begins after the local end. True if the partition can go on. */
+/*
+ * The source begins after the local end. True if the partition can go on. A first copy reads just what retention removes
+ * next, so it is often overtaken.
+ */
 static bool catch_up_with_start(struct kb_follow_part *part)
 {
 	int err;
 
-	if (part->last >= 0) {
+	if (part->last >= 0 && part->first_copy && !part->doubted) {
+		kb_remark("%s/%" PRId32 ": the source has removed its oldest records, so the first copy now begins at %" PRId64,
+			  part->topic->name, part->index, part->source.start);
+	} else if (part->last >= 0) {
 		part->state = KB_PART_DIVERGED;
 		part->position = part->sink.end;
 		part->lost = part->source.start - part->sink.end;
@@ -201,8 +213,11 @@ static void begin(struct kb_follow *follow, struct kb_follow_part *part, bool at
 	if (part->source.start > part->sink.end && !catch_up_with_start(part))
 		return;
 	/* Without a record, no tombstone can be missed. */
-	if (part->last < 0)
+	if (part->last < 0) {
 		part->whole_wall_ms = kb_now_ms();
+		part->first_copy = true;
+	}
+	kb_notes_put(&follow->notes, first_copy_key(part), part->first_copy);
 	if (part->last < part->source.start)
 		part->last = -1;
 	if (part->doubted && part->last < 0 && part->source.start < part->sink.start) {
@@ -396,6 +411,7 @@ static void reach_goal(struct kb_follow_part *part)
 		return;
 	part->whole_wall_ms = part->goal_wall_ms;
 	part->was_whole = true;
+	part->first_copy = false;
 	part->goal = -1;
 }
 
@@ -489,6 +505,7 @@ void kb_part_survey(struct kb_follow *follow, struct kb_nl *nl, struct kb_follow
 		reach_goal(part);
 		follow_start(nl, part);
 	}
+	kb_notes_put(&follow->notes, first_copy_key(part), part->first_copy);
 	if (part->topic->tombstone_ms >= 0)
 		kb_notes_put(&follow->notes, whole_key(part), part->whole_wall_ms);
 }
