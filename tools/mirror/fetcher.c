@@ -19,6 +19,8 @@
 #define RESPONSE_BYTES	"110000000"
 /* What a record takes besides its key and value, for the rate */
 #define RECORD_EXTRA	10
+/* librdkafka asks each second about a topic that was deleted, for ever. */
+#define REPEATED_MS	2000
 
 enum { API_FETCH = 1, API_METADATA = 3, API_VERSIONS = 18 };
 
@@ -27,6 +29,8 @@ enum { API_FETCH = 1, API_METADATA = 3, API_VERSIONS = 18 };
  * @client: librdkafka's
  * @queue: the messages of all partitions
  * @epoch: see kb_fetcher_round()
+ * @metadata_ms: when the last metadata came, by kb_mono_ms()
+ * @metadata_size: its bytes
  * @lock: guards @waiting and @wire_bytes
  * @taken: signalled when @waiting falls
  * @waiting: bytes of the responses that no round has taken yet
@@ -43,6 +47,8 @@ struct kb_fetcher {
 	rd_kafka_t *client;
 	rd_kafka_queue_t *queue;
 	atomic_uint epoch;
+	_Atomic int64_t metadata_ms;
+	atomic_size_t metadata_size;
 	pthread_mutex_t lock;
 	pthread_cond_t taken;
 	size_t waiting;
@@ -55,6 +61,13 @@ struct kb_fetcher {
 	bool began;
 	unsigned int round_epoch;
 };
+
+static bool is_repeated(struct kb_fetcher *fetcher, size_t size)
+{
+	int64_t now = kb_mono_ms(), before = atomic_exchange(&fetcher->metadata_ms, now);
+
+	return atomic_exchange(&fetcher->metadata_size, size) == size && now - before < REPEATED_MS;
+}
 
 /* In a broker's thread, before the response is parsed */
 static rd_kafka_resp_err_t on_response(rd_kafka_t *client, int fd, const char *broker, int32_t id, int16_t api,
@@ -71,7 +84,7 @@ static rd_kafka_resp_err_t on_response(rd_kafka_t *client, int fd, const char *b
 	(void)version;
 	(void)correlation;
 	(void)rtt;
-	if (api == API_METADATA || api == API_VERSIONS)
+	if (api == API_VERSIONS || (api == API_METADATA && !is_repeated(fetcher, size)))
 		fetcher->epoch++;
 	if (api != API_FETCH || err)
 		return RD_KAFKA_RESP_ERR_NO_ERROR;
