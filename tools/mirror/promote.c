@@ -324,10 +324,10 @@ static int wait_for_all(struct promotion *p, int64_t timeout_ms)
 
 /* ---- promoting ---- */
 
-/* Name what the source has beyond the local logs. Returns whether there is any. */
-static bool warn_missing(struct promotion *p, const char *root)
+/* Name what the source has before and beyond the local logs. */
+static void warn_missing(struct promotion *p)
 {
-	bool missing = false;
+	char *root = kb_device_root();
 	struct kb_range here;
 	size_t i;
 	int32_t n;
@@ -337,17 +337,18 @@ static bool warn_missing(struct promotion *p, const char *root)
 
 		for (n = 0; topic && n < topic->partitions; n++) {
 			if (n >= p->partitions[i])
-				here.end = topic->ranges[n].start;
+				here.start = here.end = topic->ranges[n].start;
 			else if (kb_local_range(root, topic->name, n, &here))
 				continue;
-			if (topic->ranges[n].end <= here.end)
-				continue;
-			kb_warn("%s/%" PRId32 " lacks the source's offsets %" PRId64 " to %" PRId64, topic->name, n,
-				here.end, topic->ranges[n].end - 1);
-			missing = true;
+			if (topic->ranges[n].start >= 0 && topic->ranges[n].start < here.start)
+				kb_warn("%s/%" PRId32 " begins at offset %" PRId64 ", but the source's at %" PRId64,
+					topic->name, n, here.start, topic->ranges[n].start);
+			if (topic->ranges[n].end > here.end)
+				kb_warn("%s/%" PRId32 " lacks the source's offsets %" PRId64 " to %" PRId64,
+					topic->name, n, here.end, topic->ranges[n].end - 1);
 		}
 	}
-	return missing;
+	free(root);
 }
 
 /* The source cannot be asked, so the mirror's last status is all that is known. */
@@ -401,7 +402,6 @@ static int make_ordinary(struct promotion *p, struct kb_patterns *done)
 
 static int force(struct promotion *p, struct kb_patterns *done)
 {
-	char *root = kb_device_root();
 	int ret = find_topics(p, NULL);
 
 	if (!ret && p->source) {
@@ -413,12 +413,11 @@ static int force(struct promotion *p, struct kb_patterns *done)
 	}
 	ret = ret ?: make_ordinary(p, done);
 	if (!ret && p->survey && p->survey->answered)
-		warn_missing(p, root);
+		warn_missing(p);
 	if (!ret && !strncmp(p->name, RESTORE_PREFIX, strlen(RESTORE_PREFIX)))
 		kb_warn("the restore was not finished, so records are missing, and retention and compaction are off");
 	else if (!ret && (!p->survey || p->survey->error))
 		warn_unknown(p);
-	free(root);
 	return ret;
 }
 
@@ -431,6 +430,7 @@ static int wait_and_promote(struct promotion *p, int64_t timeout_ms, struct kb_p
 
 	if (ret)
 		return ret;
+	warn_missing(p);
 	after = kb_source_survey(p->source, false);
 	for (i = 0; i < p->topics.count; i++) {
 		const struct kb_source_topic *then = kb_source_topic_find(p->survey, p->topics.list[i]);
