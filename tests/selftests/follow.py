@@ -246,6 +246,7 @@ def promotes(mirror):
     say(status == 1 and "if it is gone, use --force" in text, "a promotion waits for a source that is away", text)
     status, text = here.attempt("mirror", "promote", "--force")
     say(not status and "may be missing" in text and "promoted orders" in text, "--force does not", text)
+    say("topic taken is not copied" in text, "a promotion names a topic that was never copied", text)
     here.write("orders", ["mine"])
     here.run("mirror", "delete", "old")
     equal("a mirror that is deleted is not listed", here.json("mirror", "list"), [])

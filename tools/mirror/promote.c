@@ -351,6 +351,24 @@ static void warn_missing(struct promotion *p)
 	free(root);
 }
 
+/* Topics that the mirror has chosen, but that are not its own here, such as one that a client created first */
+static void warn_left_out(struct promotion *p)
+{
+	const struct kb_mirror_status *status;
+	struct kb_mirrors mirrors;
+	size_t i;
+
+	kb_mirrors_read(kb_broker_name(), &mirrors);
+	status = kb_mirrors_find(&mirrors, p->name);
+	for (i = 0; status && i < status->parts_count; i++) {
+		const struct kb_mirror_part *part = &status->parts[i];
+
+		if (part->stopped && is_asked(p->argc, p->argv, part->topic) && !has(&p->topics, part->topic))
+			kb_warn("topic %s is not copied: %s", part->topic, part->stopped);
+	}
+	kb_mirrors_free(&mirrors);
+}
+
 /* The source cannot be asked, so the mirror's last status is all that is known. */
 static void warn_unknown(struct promotion *p)
 {
@@ -506,6 +524,8 @@ static int promote(struct promotion *p, int64_t timeout_ms, struct kb_patterns *
 
 	if (!ret)
 		ret = kb_opt_has("force") ? force(p, done) : wait_and_promote(p, timeout_ms, done);
+	if (!ret)
+		warn_left_out(p);
 	if (p->child && !kill(p->child, SIGTERM))
 		waitpid(p->child, NULL, 0);
 	if (!ret)
