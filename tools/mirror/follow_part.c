@@ -160,15 +160,15 @@ static void is_shorter(struct kb_follow_part *part, int64_t end)
 /* ---- beginning ---- */
 
 /*
- * The source begins after the local end. True if the partition can go on. A first copy reads just what retention removes
- * next, so it is often overtaken.
+ * The source begins after the local end. True if the partition can go on. A first copy reads just what retention
+ * removes next, so it is often overtaken.
  */
 static bool catch_up_with_start(struct kb_follow_part *part)
 {
 	int err;
 
 	if (part->last >= 0 && part->first_copy && !part->doubted) {
-		kb_remark("%s/%" PRId32 ": the source has removed its oldest records, so the first copy now begins at %" PRId64,
+		kb_remark("%s/%" PRId32 ": the source has removed old records; the copy now begins at %" PRId64,
 			  part->topic->name, part->index, part->source.start);
 	} else if (part->last >= 0) {
 		part->state = KB_PART_DIVERGED;
