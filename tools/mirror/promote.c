@@ -337,7 +337,7 @@ static void warn_missing(struct promotion *p)
 
 		for (n = 0; topic && n < topic->partitions; n++) {
 			if (n >= p->partitions[i])
-				here.start = here.end = topic->ranges[n].start;
+				here = (struct kb_range) { topic->ranges[n].start, topic->ranges[n].start };
 			else if (kb_local_range(root, topic->name, n, &here))
 				continue;
 			if (topic->ranges[n].start >= 0 && topic->ranges[n].start < here.start)
