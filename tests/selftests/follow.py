@@ -10,6 +10,7 @@ import re
 import shutil
 import signal
 import subprocess
+import time
 
 import follow_lib
 from device_lib import (BATCH, DIR, RECORD, batch, batch_records, equal, open_, record, run, say, txn_abort, txn_begin, txn_commit,
@@ -164,6 +165,8 @@ def survives(mirror):
 
 def stops(mirror):
     mirror.process.send_signal(signal.SIGSTOP)
+    # Its last fetch ends meanwhile, so none of them fails, and only the length of the pause makes it compare.
+    time.sleep(2.5)
     there.run("topic", "delete", "--now", "reborn", "gone")
     there.create("reborn")
     there.write("reborn", range(100, 130))

@@ -17,6 +17,8 @@
 #define FETCH_BYTES_MIN	(64 << 10)
 /* A broker sends a whole batch in any case, and a local one has up to 100 MiB. */
 #define RESPONSE_BYTES	"110000000"
+/* After a pause of this length a topic may have been deleted and filled again, with no fetch that failed. */
+#define PAUSE_MS	2000
 /* What a record takes besides its key and value, for the rate */
 #define RECORD_EXTRA	10
 /* librdkafka asks each second about a topic that was deleted, for ever. */
@@ -42,6 +44,7 @@ enum { API_FETCH = 1, API_METADATA = 3, API_VERSIONS = 18 };
  * @arg: its argument
  * @began: the round has had its first message
  * @round_epoch: @epoch at that time
+ * @awake_ms: when the last round began, or had its first message
  */
 struct kb_fetcher {
 	rd_kafka_t *client;
@@ -60,6 +63,7 @@ struct kb_fetcher {
 	void *arg;
 	bool began;
 	unsigned int round_epoch;
+	int64_t awake_ms;
 };
 
 static bool is_repeated(struct kb_fetcher *fetcher, size_t size)
@@ -177,6 +181,15 @@ static void let_responses_in(struct kb_fetcher *fetcher)
 	pthread_mutex_unlock(&fetcher->lock);
 }
 
+static void notice_pause(struct kb_fetcher *fetcher)
+{
+	int64_t now = kb_mono_ms();
+
+	if (now - fetcher->awake_ms > PAUSE_MS)
+		fetcher->epoch++;
+	fetcher->awake_ms = now;
+}
+
 static void take_message(rd_kafka_message_t *msg, void *arg)
 {
 	struct kb_fetcher *fetcher = arg;
@@ -184,6 +197,7 @@ static void take_message(rd_kafka_message_t *msg, void *arg)
 	/* librdkafka has taken the round from the queue, so none of its messages is of a later epoch. */
 	if (!fetcher->began) {
 		fetcher->began = true;
+		notice_pause(fetcher);
 		fetcher->round_epoch = fetcher->epoch;
 		if (!fetcher->rate)
 			let_responses_in(fetcher);
@@ -212,6 +226,7 @@ void kb_fetcher_round(struct kb_fetcher *fetcher, int wait_ms,
 		      void (*take)(void *arg, const rd_kafka_message_t *msg, unsigned int epoch), void *arg)
 {
 	rd_kafka_poll(fetcher->client, 0);
+	notice_pause(fetcher);
 	if (!has_credit(fetcher)) {
 		kb_poll(NULL, 0, 20);
 		return;

@@ -19,7 +19,7 @@ bool kb_fetcher_start(struct kb_fetcher *fetcher, rd_kafka_topic_t *topic, int32
  *
  * The epoch changes when the source may have become another one: at a new connection, and when librdkafka has asked
  * for metadata, as it does after a fetch from a deleted topic or from a former leader. An answer that comes again
- * each second counts once.
+ * each second counts once. It also changes after the process has stood still.
  */
 void kb_fetcher_round(struct kb_fetcher *fetcher, int wait_ms,
 		      void (*take)(void *arg, const rd_kafka_message_t *msg, unsigned int epoch), void *arg);
