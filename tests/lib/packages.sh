@@ -13,7 +13,8 @@ packages_for()
 		    kb_has_apt || kb_installed_kernel >/dev/null || running_headers ;;
 	build-*)    echo make gcc libc6-dev 'libelf1t64|libelf1' kmod pahole perl xz-utils ;;	# and headers
 	tools)      echo make gcc libc6-dev 'pkgconf|pkg-config' libnl-3-dev libnl-genl-3-dev libzstd-dev liblz4-dev zlib1g-dev
-		    echo 'libcurl4-gnutls-dev|libcurl4-openssl-dev'
+		    # Any flavour has the headers, but the librdkafka-dev of Debian 13 insists on the first.
+		    echo 'libcurl4-openssl-dev|libcurl4-gnutls-dev'
 		    echo libjansson-dev libmicrohttpd-dev libpcre2-dev librdkafka-dev "$(packages_for daemon)" ;;
 	vm-*)       echo busybox-static e2fsprogs kmod cpio xz-utils zstd iproute2
 		    if [ "$(kb_host_arch)" = arm64 ]; then echo qemu-system-arm; else echo qemu-system-x86; fi ;;
