@@ -55,6 +55,7 @@ def refusals(nodes):
     does("nor is one whose survivors are a majority", one, "cluster rescue --yes --survivors 1,2", "cluster start", 1)
     does("a survivor must be a member", one, "cluster rescue --yes --survivors 7", "node 7 is not a member", 1)
     does("and have a number", one, "cluster rescue --yes --survivors two", "not a list of node ids", 2)
+    wait_for(lambda: not one.status())
     does("status names the command", one, "cluster status", "kbroker cluster rescue", 1)
     equal("a dry run lists the partition without a replica", ask(one, "cluster rescue --dry-run")["at_risk"],
           [{"topic": "elsewhere", "partitions": "0", "has_replica": False}])
