@@ -47,7 +47,7 @@ static bool put(struct kb_session *session, const char *key, const json_t *json,
 	err = rd_kafka_produce(session->positions_topic, 0, RD_KAFKA_MSG_F_COPY, value, strlen(value), key, strlen(key),
 			       NULL);
 	free(value);
-	/* The commit has the reason why the transaction takes no more. */
+	/* The commit has the reason why the transaction refuses records. */
 	if (err && rd_kafka_last_error() != RD_KAFKA_RESP_ERR__STATE &&
 	    rd_kafka_last_error() != RD_KAFKA_RESP_ERR__FATAL)
 		return kb_session_fail(session, "cannot write to topic %s of the target: %s",

@@ -310,7 +310,7 @@ static int read_part(struct kb_forward *fwd, struct kb_forward_part *part, kb_fo
 	if (part->sent.offset < part->start)
 		skip_lost(fwd, part);
 	limit = at.synced_end < part->end ? at.synced_end : part->end;
-	/* No event tells of a sync, so the partition stays ready for it. */
+	/* No event reports a sync, so the partition stays ready for it. */
 	part->ready = part->sent.offset < part->end;
 	if (part->sent.offset >= limit)
 		return 0;

@@ -54,7 +54,7 @@
  * @turn: number of the partition that the next transaction begins with, among all
  * @alone: the only partition of the transaction, or NULL
  * @open: the transaction has begun
- * @full: it takes no more records
+ * @full: it has all the records that it may take
  * @records: its records
  * @bytes: their keys, values and headers
  * @cost: its bytes on the link, before compression
@@ -254,7 +254,7 @@ static bool take(void *arg, struct kb_forward_part *part, const struct kbroker_m
 	if (err) {
 		if (headers)
 			rd_kafka_headers_destroy(headers);
-		/* The commit has the reason why the transaction takes no more. */
+		/* The commit has the reason why the transaction refuses records. */
 		if (err == RD_KAFKA_RESP_ERR__STATE || err == RD_KAFKA_RESP_ERR__FATAL)
 			link->full = true;
 		else if (err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE)
