@@ -64,9 +64,10 @@ static int kbr_nl_user_fill(struct sk_buff *skb, void *obj)
 int kbroker_nl_user_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb)
 {
 	struct kbr_nl_dump *dump = kbr_nl_dump_of(cb);
-	struct kbr_nl_user user = { .broker = dump->broker, .secrets = kbr_compat_dump_attrs(cb)[KBROKER_A_USER_SECRETS] };
+	struct kbr_nl_user user = { .broker = dump->broker };
 	int err;
 
+	user.secrets = kbr_compat_dump_attrs(cb)[KBROKER_A_USER_SECRETS];
 	/* As for the file that has them */
 	if (user.secrets && !uid_eq(NETLINK_CREDS(cb->skb)->uid, GLOBAL_ROOT_UID))
 		return -EPERM;

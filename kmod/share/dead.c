@@ -66,7 +66,8 @@ struct kbr_dead_letters {
 /* The widest mode for the letters of @source. ACLs that deny a user its jobs do not cover another name. */
 static umode_t kbr_dead_topic_mode(const struct kbr_topic *source)
 {
-	return READ_ONCE(source->mode) & (READ_ONCE(source->broker->config.acl_enabled) || source->internal ? 0700 : 0777);
+	return READ_ONCE(source->mode) &
+	       (READ_ONCE(source->broker->config.acl_enabled) || source->internal ? 0700 : 0777);
 }
 
 /* The topic keeps every letter for good, whatever the broker's defaults are. */
@@ -83,7 +84,8 @@ static int kbr_dead_topic_create(struct kbr_topic *source, const char *name)
 		.name = name,
 		.partitions = 1,
 		.replication_factor = READ_ONCE(source->replication_factor),
-		.owner = { true, true, true, READ_ONCE(source->uid), READ_ONCE(source->gid), kbr_dead_topic_mode(source) },
+		.owner = { true, true, true, READ_ONCE(source->uid), READ_ONCE(source->gid),
+			   kbr_dead_topic_mode(source) },
 	};
 	struct kbr_refusal why;
 	int err = 0, i;
@@ -181,7 +183,9 @@ static int kbr_dead_letter_write(struct kbr_partition *target, struct kbr_dead_w
 /* Write the letters that were chosen, or the first of them. Drops the lock. */
 static void kbr_dead_letters_write(struct kbr_queue *queue, struct kbr_share_part *sp)
 {
-	struct kbr_dead_letter letter = { .topic = queue->topic->name, .partition = sp->part->index, .group = queue->group };
+	struct kbr_dead_letter letter = {
+		.topic = queue->topic->name, .partition = sp->part->index, .group = queue->group,
+	};
 	bool named = queue->config.dead_topic[0], create = queue->config.dead_create, copy = queue->config.dead_copy;
 	struct kbr_dead_letters *dead = sp->dead;
 	struct kbr_share_batch *batch = NULL;
@@ -270,7 +274,8 @@ static void kbr_dead_letters_stick(struct kbr_queue *queue, struct kbr_share_par
 	else
 		scnprintf(dead->why + len, sizeof(dead->why) - len, "it is not available (%d)", err);
 	if (!sp->stuck)
-		pr_warn_ratelimited("%s: %s-%u: share group %*pE keeps its failed jobs: %s\n", queue->topic->broker->name,
+		pr_warn_ratelimited("%s: %s-%u: share group %*pE keeps its failed jobs: %s\n",
+				    queue->topic->broker->name,
 				    queue->topic->name, sp->part->index, queue->group.len, queue->group.at, dead->why);
 	sp->stuck = dead->why;
 }

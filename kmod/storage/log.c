@@ -688,9 +688,9 @@ static int kbr_append_stamp(struct kbr_log *log, struct kbr_log_appending *a)
 		if (append->as_follower) {
 			if (batch->base_offset < a->end)
 				return -ERANGE;
-		} else if (unlikely(append->mirror) && batch->base_offset != a->end) {
-			return -ERANGE;
 		} else {
+			if (unlikely(append->mirror) && batch->base_offset != a->end)
+				return -ERANGE;
 			batch->base_offset = a->end;
 			batch->leader_epoch = log->epoch;
 			kbr_batch_stamp(buf, a->end, log->epoch);

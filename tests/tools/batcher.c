@@ -57,7 +57,8 @@ static bool same_bytes(const uint8_t *a, uint32_t a_len, const uint8_t *b, uint3
 }
 
 /* Compare what @batcher has with the records from number @next on; returns the number after them. */
-static size_t check(struct kb_batcher *batcher, int64_t *end, const struct kbr_record *recs, const bool *stamped, size_t next)
+static size_t check(struct kb_batcher *batcher, int64_t *end, const struct kbr_record *recs, const bool *stamped,
+		    size_t next)
 {
 	const struct kbr_batch_rules rules = { KBR_BATCH_BYTES_MAX, KBR_BATCH_BYTES_MAX, .mirror = true };
 	struct kbr_batch_verdict verdict;
@@ -71,7 +72,8 @@ static size_t check(struct kb_batcher *batcher, int64_t *end, const struct kbr_r
 		require(!kbr_batch_validate(at, len, &rules, &verdict));
 		require(verdict.batch.base_offset == *end);
 		require(verdict.batch.max_timestamp == verdict.max_timestamp);
-		require(!verdict.batch.records_count || verdict.batch.last_offset_delta < 1001 * verdict.batch.records_count);
+		require(!verdict.batch.records_count ||
+			verdict.batch.last_offset_delta < 1001 * verdict.batch.records_count);
 		*end = kbr_batch_last_offset(&verdict.batch) + 1;
 		require(!kbr_unpack(&verdict.batch, at, KBR_UNPACKED_BYTES_MAX, &unpacked));
 		kbr_record_iter_init(&it, &verdict.batch, unpacked.data, unpacked.len);

@@ -153,7 +153,8 @@ static bool partitions_make(struct kbd_applying *apply, struct kbd_partition *pa
 		else
 			refusal = assignment_next(assignment, &pos, &replicas) ? KBD_OK : KBD_INVALID;
 		if (refusal == KBD_TOO_FEW) {
-			kbd_refuse(apply, ENOLINK, "replication factor %u is larger than the number of active brokers, %u",
+			kbd_refuse(apply, ENOLINK,
+				   "replication factor %u is larger than the number of active brokers, %u",
 				   factor, usable(brokers));
 			return false;
 		}
@@ -420,7 +421,8 @@ static bool partitions_restore(struct kbd_applying *apply, const struct kbd_dele
 		}
 		if (kbd_partition_restore(&part[number], &apply->state->brokers, epoch) == KBD_OK)
 			continue;
-		kbd_refuse(apply, EHOSTUNREACH, "all brokers that had partition %u of topic '%.100s' have left the cluster",
+		kbd_refuse(apply, EHOSTUNREACH,
+			   "all brokers that had partition %u of topic '%.100s' have left the cluster",
 			   number, topic->name);
 		return false;
 	}

@@ -50,7 +50,7 @@ struct kb_fetcher {
 	rd_kafka_t *client;
 	rd_kafka_queue_t *queue;
 	atomic_uint epoch;
-	_Atomic int64_t metadata_ms;
+	atomic_int_least64_t metadata_ms;
 	atomic_size_t metadata_size;
 	pthread_mutex_t lock;
 	pthread_cond_t taken;

@@ -387,7 +387,8 @@ static void save_rights(const char *top)
 static void save_share(const char *top)
 {
 	struct kbr_share_job jobs[] = {
-		{ 3, 0, 0, 1, KBR_JOB_AVAILABLE }, { 4, 0, 0, 1, KBR_JOB_AVAILABLE }, { 5, 9000, 0, 2, KBR_JOB_DELAYED },
+		{ 3, 0, 0, 1, KBR_JOB_AVAILABLE }, { 4, 0, 0, 1, KBR_JOB_AVAILABLE },
+		{ 5, 9000, 0, 2, KBR_JOB_DELAYED },
 		{ 70, 0, 0, 1, KBR_JOB_REJECTED }, { 900, 0, 0, 5, KBR_JOB_EXHAUSTED },
 	};
 	struct kbr_share_table table = { .next = 20000, .jobs = jobs };

@@ -81,7 +81,7 @@ const char *kb_topic_mirror_source(const struct kb_topic *topic);
 
 /** kb_topic_create() - create @topic with all of its configs; the id is ignored */
 int kb_topic_create(struct kb_nl *nl, const struct kb_topic *topic);
-/** kb_topic_change() - in one step: set or reset the configs of @change, add partitions unless it has 0, set owner and mode */
+/** kb_topic_change() - in one step: set or reset configs, add partitions unless @change has 0, set owner and mode */
 int kb_topic_change(struct kb_nl *nl, const struct kb_topic *change);
 /** kb_partition_trim() - delete the records before @offset, which is at most the high watermark */
 int kb_partition_trim(struct kb_nl *nl, const char *topic, int32_t partition, int64_t offset);

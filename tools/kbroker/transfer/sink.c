@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "base/limits.h"
@@ -102,7 +103,7 @@ int kb_sink_skip(struct kb_sink *sink, int64_t to)
 	if (to - sink->end > KB_SINK_SKIP_MAX)
 		return -EOVERFLOW;
 	while (!err && sink->end < to) {
-		kb_batch_make_empty(empty, sink->end, to - sink->end < KB_BATCH_SPAN_MAX ? to - sink->end : KB_BATCH_SPAN_MAX);
+		kb_batch_make_empty(empty, sink->end, MIN(to - sink->end, KB_BATCH_SPAN_MAX));
 		err = kb_sink_write(sink, empty, sizeof(empty));
 	}
 	return err;

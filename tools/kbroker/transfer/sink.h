@@ -57,7 +57,7 @@ int kb_sink_resume(struct kb_sink *sink);
  */
 int kb_sink_write(struct kb_sink *sink, const void *batches, size_t len);
 
-/** kb_sink_skip() - cover the offsets from @sink->end up to @to with empty batches; -EOVERFLOW, or as kb_sink_write() */
+/** kb_sink_skip() - cover the offsets up to @to with empty batches; -EOVERFLOW, or as kb_sink_write() */
 int kb_sink_skip(struct kb_sink *sink, int64_t to);
 
 /** kb_sink_sync() - wait until everything below @sink->end is committed and on disk; 0 or as kb_sink_write() */
