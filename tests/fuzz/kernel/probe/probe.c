@@ -487,6 +487,7 @@ static void probe_add_broker(struct probe_status *status, const char *name)
 	status->partitions += broker->partitions_count;
 	if (broker->server) {
 		status->charged[PROBE_SERVER] += atomic64_read(&broker->server->bytes);
+		status->charged[PROBE_SERVER] += READ_ONCE(broker->server->share_sessions.bytes.used);
 		status->connections += atomic_read(&broker->server->conns_count);
 	}
 	kbr_broker_put(broker);
