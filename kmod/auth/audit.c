@@ -2,6 +2,7 @@
 /* Collects and reports the records of the audit trail; see audit.h. */
 #include <linux/audit.h>
 #include <linux/cred.h>
+#include <linux/jhash.h>
 #include <linux/jiffies.h>
 #include <linux/minmax.h>
 #include <linux/slab.h>
@@ -38,12 +39,14 @@ static const char *const kbr_audit_resources[KBR_ACL_RESOURCE_MAX + 1] = {
  * @kind: its kind
  * @process: the calling process has done it
  * @op_id: see struct kbr_audit_record
+ * @hash: of @text
  * @text: each may have any bytes; without an address the record lacks it
  */
 struct kbr_audit_note {
 	enum kbroker_audit_kind kind;
 	bool process;
 	u32 op_id;
+	u32 hash;
 	struct kbr_str text[KBR_AUDIT_TEXTS];
 };
 
@@ -163,6 +166,7 @@ static struct kbr_audit_record *kbr_audit_record_alloc(const struct kbr_audit_no
 	record->time_ms = kbr_clock_now_ms();
 	record->times = 1;
 	record->op_id = note->op_id;
+	record->hash = note->hash;
 	if (note->process) {
 		record->pid = task_tgid_nr(current);
 		record->uid = from_kuid(&init_user_ns, current_fsuid());
@@ -181,7 +185,7 @@ static bool kbr_audit_record_is(const struct kbr_audit_record *record, const str
 {
 	size_t i, j;
 
-	if (note->process && record->uid != from_kuid(&init_user_ns, current_fsuid()))
+	if (record->hash != note->hash || (note->process && record->uid != from_kuid(&init_user_ns, current_fsuid())))
 		return false;
 	for (i = 0; i < KBR_AUDIT_TEXTS; i++) {
 		const char *text = record->text[i] ?: "";
@@ -222,12 +226,16 @@ static void kbr_audit_add(struct kbr_broker *broker, struct kbr_audit_note *note
 {
 	struct kbr_audit *audit = kbr_audit_of(broker);
 	char comm[TASK_COMM_LEN];
+	unsigned int i;
 	u64 since;
 
 	if (note->process) {
 		get_task_comm(comm, current);
 		note->text[KBR_AUDIT_COMM] = kbr_audit_str(comm);
 	}
+	/* One request can be refused thousands of names, which must not be compared with every record. */
+	for (i = 0; i < KBR_AUDIT_TEXTS; i++)
+		note->hash = jhash(note->text[i].at, kbr_audit_len(&note->text[i]), note->hash);
 	spin_lock(&audit->lock);
 	kbr_audit_add_locked(&audit->queue[note->kind], note);
 	since = get_jiffies_64() - audit->reported;

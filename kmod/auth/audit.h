@@ -48,6 +48,7 @@ enum kbr_audit_text {
  * @times: how often
  * @missed: others of its kind that are not reported; only in the last one of a report
  * @op_id: of a request: its operation
+ * @hash: of its texts
  * @pid: the process that has done it first, in the initial namespace; 0: it was no process
  * @uid: its user
  * @login_uid: the login user of that process
@@ -61,6 +62,7 @@ struct kbr_audit_record {
 	u32 times;
 	u32 missed;
 	u32 op_id;
+	u32 hash;
 	pid_t pid;
 	u32 uid;
 	u32 login_uid;
