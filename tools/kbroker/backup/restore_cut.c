@@ -175,15 +175,17 @@ static int find_sample(struct reading *in, int fd, const struct sample *wanted)
 	return memcmp(found.digest, wanted->digest, sizeof(found.digest)) ? -1 : 1;
 }
 
-static int compare_partition(struct reading *in, int fd, int64_t end, int *verdict)
+static int compare_partition(struct reading *in, int fd, struct kb_restore_target *target, int *verdict)
 {
 	const struct kb_saved_partition *part = &in->saved->parts[in->index];
+	int64_t end = target->ends[in->index];
 	struct kbroker_position at;
 	struct sample last, next;
 
 	*verdict = -1;
 	if (kb_source_position(fd, &at) || at.log_end < end)
 		return KB_OK;
+	target->beyond += at.log_end - end;
 	if (sample_backup(in, part->start, end, &last) || sample_backup(in, end, end + 1, &next))
 		return KB_REFUSED;
 	/* A topic that has the record at which --until cuts was not restored with it. */
@@ -192,7 +194,7 @@ static int compare_partition(struct reading *in, int fd, int64_t end, int *verdi
 	return KB_OK;
 }
 
-int kb_restore_compare(struct kb_restoring *r, const struct kb_restore_target *target, const struct kb_topic *there,
+int kb_restore_compare(struct kb_restoring *r, struct kb_restore_target *target, const struct kb_topic *there,
 		       int *verdict)
 {
 	struct reading in = { .r = r, .saved = target->saved };
@@ -203,7 +205,7 @@ int kb_restore_compare(struct kb_restoring *r, const struct kb_restore_target *t
 		int one = -1, fd = kb_source_open(r->root, there, in.index);
 
 		if (fd >= 0) {
-			ret = compare_partition(&in, fd, target->ends[in.index], &one);
+			ret = compare_partition(&in, fd, target, &one);
 			close(fd);
 		}
 		*verdict = one ?: *verdict;

@@ -286,6 +286,10 @@ static int find_state(struct kb_restoring *r, struct kb_restore_target *target)
 		return kb_fail(EEXIST,
 			       "choose another name with --as or --prefix, leave it out with --exclude, or delete it",
 			       "topic %s exists", target->name);
+	if (target->beyond)
+		kb_warn("topic %s stays as it is, with %" PRId64 " offset%s more than this backup has; "
+			"to go back, delete the topic first, or use --as", target->name, target->beyond,
+			target->beyond == 1 ? "" : "s");
 	target->state = KB_TARGET_THERE;
 	return KB_OK;
 }

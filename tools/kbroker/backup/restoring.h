@@ -33,6 +33,7 @@ enum kb_target_state {
  * @configs: as it will have them; a value of NULL is the broker's default
  * @ends: the offset at which each partition ends
  * @records: how many it gets
+ * @beyond: offsets that an existing topic has behind @ends
  * @incomplete: an object is lost, so it cannot be finished
  * @skipped: objects that were left out with --skip-damaged
  */
@@ -45,6 +46,7 @@ struct kb_restore_target {
 	struct kb_config_list configs;
 	int64_t *ends;
 	int64_t records;
+	int64_t beyond;
 	atomic_bool incomplete;
 	atomic_size_t skipped;
 };
@@ -95,10 +97,10 @@ int kb_restore_plan(struct kb_restoring *r);
 /** kb_restore_find_ends() - set @target->ends and @target->records */
 int kb_restore_find_ends(struct kb_restoring *r, struct kb_restore_target *target);
 /**
- * kb_restore_compare() - compare the topic @there with the last records that @target would get
+ * kb_restore_compare() - compare the topic @there with the last records that @target would get; set @target->beyond
  * @verdict: result: negative if they differ; 0 if no record can be compared; else positive
  */
-int kb_restore_compare(struct kb_restoring *r, const struct kb_restore_target *target, const struct kb_topic *there,
+int kb_restore_compare(struct kb_restoring *r, struct kb_restore_target *target, const struct kb_topic *there,
 		       int *verdict);
 
 /* restore_topic.c */
