@@ -14,6 +14,9 @@
 #include "kbroker.h"
 #include "mirror.h"
 
+/* Older versions repeat their nonce. */
+#define SCRAM_VERSION	0x02060100
+
 /**
  * struct settings - the user's file, while it is applied
  * @conf: the result
@@ -325,6 +328,16 @@ rd_kafka_t *kb_client_new(rd_kafka_type_t type, rd_kafka_conf_t *conf)
 		kb_fail(EINVAL, "check the file of --client-config", "cannot use the client's settings: %s", why);
 	}
 	return client;
+}
+
+char *kb_client_explain(int err, const char *reason)
+{
+	const char *details = strstr(reason, " (after "), *hint = "";
+	int len = details ? details - reason : (int)strlen(reason);
+
+	if (err == RD_KAFKA_RESP_ERR__AUTHENTICATION && strstr(reason, "SCRAM") && rd_kafka_version() < SCRAM_VERSION)
+		hint = "; Kafka 4 refuses the SCRAM of librdkafka before 2.6.1, so use PLAIN or a certificate there";
+	return kb_disarm(kb_asprintf("%.*s%s", len, reason, hint));
 }
 
 void kb_client_exit(int status)

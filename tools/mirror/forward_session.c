@@ -76,11 +76,13 @@ static void note_silence(struct kb_session *session, int64_t began_ms)
 static void on_error(rd_kafka_t *client, int err, const char *reason, void *arg)
 {
 	struct kb_session *session = arg;
+	char *text = kb_client_explain(err, reason);
 
 	(void)client;
 	/* The error before it has the cause. */
 	if (err != RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN || !session->trouble[0])
-		snprintf(session->trouble, sizeof(session->trouble), "%s", reason);
+		snprintf(session->trouble, sizeof(session->trouble), "%s", text);
+	free(text);
 }
 
 /* Errors that the same records would cause again */

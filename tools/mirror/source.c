@@ -11,8 +11,6 @@
 /* While no broker is connected, a failure to connect is looked for so often. */
 #define CONNECT_MS	1000
 #define GROUPS_AT_ONCE	32
-/* Older versions repeat their nonce. */
-#define SCRAM_VERSION	0x02060100
 
 /**
  * struct kb_source - a client that fetches nothing
@@ -31,17 +29,13 @@ struct kb_source {
 static void take_error(rd_kafka_t *client, int err, const char *reason, void *arg)
 {
 	struct kb_source *source = arg;
-	const char *details = strstr(reason, " (after "), *hint = "";
-	int len = details ? details - reason : (int)strlen(reason);
 
 	(void)client;
 	/* This one comes after the failure that has the cause. */
 	if (err == RD_KAFKA_RESP_ERR__ALL_BROKERS_DOWN)
 		return;
 	free(source->error);
-	if (err == RD_KAFKA_RESP_ERR__AUTHENTICATION && strstr(reason, "SCRAM") && rd_kafka_version() < SCRAM_VERSION)
-		hint = "; Kafka 4 refuses the SCRAM of librdkafka before 2.6.1, so use PLAIN or a certificate there";
-	source->error = kb_disarm(kb_asprintf("%.*s%s", len, reason, hint));
+	source->error = kb_client_explain(err, reason);
 }
 
 struct kb_source *kb_source_new(const struct kb_mirror *mirror, bool committed)
