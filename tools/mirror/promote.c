@@ -30,7 +30,7 @@
 #define SAY_AFTER_MS	2000
 #define SAY_AGAIN_MS	30000
 #define RESTORE_PREFIX	"restore:"
-#define HINT_FORCE	"nothing was promoted; --force promotes what is here"
+#define HINT_FORCE	"this mirror was not promoted; --force promotes what is here"
 
 /**
  * struct promotion - the topics of one mirror
