@@ -333,6 +333,8 @@ static void kbr_config_test_describe(struct kunit *test)
 				    "%s: %s", name, why.text);
 		kbr_config_set_free(&set);
 	}
+	/* The listing ends at mirror.source, which is not set: a row behind that one would never be shown. */
+	KUNIT_EXPECT_NULL(test, kbr_topic_config_describe(&config, &set, i + 1, value, &is_default));
 }
 
 static struct kunit_case kbr_config_test_cases[] = {
