@@ -462,7 +462,8 @@ void kbr_partition_advance(struct kbr_partition *part, int err);
  * kbr_partition_check_room() - would the disk take @len bytes more?
  * @buf: any bytes; they are not kept
  *
- * Context: may sleep. Return: 0, also where this broker does not lead; -ENOSPC; -EIO.
+ * Context: may sleep. Return: 0, also where this broker does not lead; -ENOSPC; -EIO; -EROFS an internal
+ * topic, or a mirror.
  */
 int kbr_partition_check_room(struct kbr_partition *part, const void *buf, size_t len);
 /** kbr_partition_wake() - wake everybody who sleeps on it (death of topic or broker) */

@@ -13,7 +13,8 @@
  *	transaction once the marker is committed. In: @defer_sync; the rest is overwritten
  *
  * Internal topics have transactions, too. A marker without an open transaction is appended as
- * well: a repeat, or of one that did not come to write anything here.
+ * well: a repeat, or of one that did not come to write anything here. Only a mirror leaves it out,
+ * and sets @last_offset to -1.
  *
  * Context: process; does not wait for room.
  * Return: 0; -EKEYREVOKED a newer coordinator has ended a transaction of the producer;
