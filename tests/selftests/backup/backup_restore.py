@@ -138,7 +138,7 @@ def restore_all(wanted, configs, access):
     done = call("restore", PLACE, "--json")
     equal("the same command again has nothing to do", ({t["state"] for t in json.loads(done.stdout)["topics"]}, done.returncode),
           ({"present"}, 0))
-    say(done.stderr.count("warning") == 1 and "topic orders stays as it is, with 1 offset more" in done.stderr,
+    say(done.stderr.count("warning") == 1 and "topic orders has grown beyond this backup" in done.stderr,
         "it warns of the topic that has grown, and not of what is equal", done.stderr)
 
 

@@ -185,7 +185,7 @@ static int compare_partition(struct reading *in, int fd, struct kb_restore_targe
 	*verdict = -1;
 	if (kb_source_position(fd, &at) || at.log_end < end)
 		return KB_OK;
-	target->beyond += at.log_end - end;
+	target->beyond |= at.log_end > end;
 	if (sample_backup(in, part->start, end, &last) || sample_backup(in, end, end + 1, &next))
 		return KB_REFUSED;
 	/* A topic that has the record at which --until cuts was not restored with it. */

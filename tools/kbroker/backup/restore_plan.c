@@ -287,9 +287,8 @@ static int find_state(struct kb_restoring *r, struct kb_restore_target *target)
 			       "choose another name with --as or --prefix, leave it out with --exclude, or delete it",
 			       "topic %s exists", target->name);
 	if (target->beyond)
-		kb_warn("topic %s stays as it is, with %" PRId64 " offset%s more than this backup has; "
-			"to go back, delete the topic first, or use --as", target->name, target->beyond,
-			target->beyond == 1 ? "" : "s");
+		kb_warn("topic %s has grown beyond this backup, and stays so; to go back, delete it first, or use --as",
+			target->name);
 	target->state = KB_TARGET_THERE;
 	return KB_OK;
 }

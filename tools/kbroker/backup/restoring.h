@@ -33,7 +33,7 @@ enum kb_target_state {
  * @configs: as it will have them; a value of NULL is the broker's default
  * @ends: the offset at which each partition ends
  * @records: how many it gets
- * @beyond: offsets that an existing topic has behind @ends
+ * @beyond: an existing topic ends later than @ends
  * @incomplete: an object is lost, so it cannot be finished
  * @skipped: objects that were left out with --skip-damaged
  */
@@ -46,7 +46,7 @@ struct kb_restore_target {
 	struct kb_config_list configs;
 	int64_t *ends;
 	int64_t records;
-	int64_t beyond;
+	bool beyond;
 	atomic_bool incomplete;
 	atomic_size_t skipped;
 };
