@@ -29,7 +29,7 @@ def forwards():
     here.create("readings")
     here.write("readings", range(5))
     mirror = Forwarder("edge", "readings", "--id", "shop")
-    names(mirror, "forwarding names the transactional id that is refused", "kbroker-mirror-shop")
+    names(mirror, "forwarding names the transactional id that is refused", "transactional id kbroker-mirror-shop")
     allow("write", "transactional-id:kbroker-mirror-shop")
     names(mirror, "then the topic of its positions", "__kbroker-mirror-shop")
     allow("read,write,create", "topic:__kbroker-mirror-shop")

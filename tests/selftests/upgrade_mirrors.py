@@ -3,22 +3,12 @@
 # kernels: 6.12
 # timeout: 600
 """Mirrors of both directions let "kbroker upgrade" replace the module, and go on without a loss or a repeat."""
-import os
-import shutil
-import signal
-import subprocess
-
 import follow_lib
-from device_lib import DIR, equal, run, say, wait_for
+from device_lib import equal, say, wait_for
 from follow_lib import Mirror, Side
+from forward_lib import TARGET, processes, run_with_hub, start_hub
 
-NET, FAR = "kbupgrade", "10.98.0.2:9092"
-here, far = Side("kbroker"), Side("far", NET)
-
-
-def start_far():
-    subprocess.run(("kbroker", "--netns", NET, "broker", "start", "--dir", f"{DIR}-far", "--name", far.name, "--listener", FAR),
-                   check=True, capture_output=True)
+here, hub = Side("kbroker"), Side("hub", "hub")
 
 
 def values(side, topic):
@@ -27,50 +17,31 @@ def values(side, topic):
 
 def arrive(when, count, mirrors):
     wanted = [str(number) for number in range(count)]
-    for mirror, side, topic in zip(mirrors, (here, far), ("in", "out")):
+    for mirror, side, topic in zip(mirrors, (here, hub), ("in", "out")):
         say(wait_for(lambda side=side, topic=topic: values(side, topic) == wanted), f"{mirror.name} has copied each record once {when}",
             f"{values(side, topic)}\n{mirror.log()}")
 
 
-def upgrade(mirrors):
+def main():
+    for side, topic in (hub, "in"), (here, "out"):
+        side.create(topic)
+        side.write(topic, range(10))
+    mirrors = (Mirror(here, "follower", "--from", TARGET, "in", "--name", "follower"),
+               Mirror(here, "forwarder", "--to", TARGET, "out", "--name", "forwarder", "--id", "here"))
+    processes.extend(mirror.process for mirror in mirrors)
     arrive("before the upgrade", 10, mirrors)
     # Another broker would keep the module loaded.
-    far.run("broker", "stop")
+    hub.run("broker", "stop")
     here.write("out", range(10, 15))
     say(mirrors[0].has_devices(), "the mirror that follows has its device open for writing")
     code, text = here.attempt("upgrade", "--reload")
     say(code == 0, "the module is replaced without --force", text)
-    start_far()
-    far.write("in", range(10, 20))
+    start_hub()
+    hub.write("in", range(10, 20))
     here.write("out", range(15, 20))
     arrive("after it", 20, mirrors)
     equal("both are still the same processes", [mirror.process.poll() for mirror in mirrors], [None, None])
 
 
-def main():
-    follow_lib.remove_files()
-    os.makedirs(f"{DIR}-far")
-    for words in (f"netns add {NET}", f"link add kbu0 type veth peer name eth0 netns {NET}", "addr add 10.98.0.1/24 dev kbu0",
-                  "link set kbu0 up", f"-n {NET} addr add 10.98.0.2/24 dev eth0", f"-n {NET} link set eth0 up"):
-        subprocess.run(("ip", *words.split()), check=True)
-    mirrors = []
-    try:
-        start_far()
-        for side, topic in (far, "in"), (here, "out"), (far, "out"):
-            side.run("topic", "create", topic, "--partitions", "1", "--mode", "0666")
-        far.write("in", range(10))
-        here.write("out", range(10))
-        mirrors.append(Mirror(here, "follower", "--from", FAR, "in", "--name", "follower"))
-        mirrors.append(Mirror(here, "forwarder", "--to", FAR, "out", "--name", "forwarder", "--id", "here"))
-        upgrade(mirrors)
-    finally:
-        for mirror in mirrors:
-            mirror.stop(signal.SIGKILL)
-        far.attempt("broker", "stop")
-        subprocess.run(f"ip link del kbu0; ip netns del {NET}", shell=True, check=False)
-        shutil.rmtree(f"{DIR}-far")
-        follow_lib.remove_files()
-
-
 follow_lib.need_program()
-run(main)
+run_with_hub(main)
