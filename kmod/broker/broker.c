@@ -88,11 +88,12 @@ KBR_EXPORT_IF_KUNIT(kbr_broker_put);
 static int kbr_broker_alloc_queues(struct kbr_broker *broker, const struct kbr_broker_params *params)
 {
 	broker->dir_path = kstrdup(params->dir, GFP_KERNEL);
-	/* It waits for the server's queue, which has no rescuer either. */
+	/*
+	 * No workqueue of the module has WQ_MEM_RECLAIM. Reclaim never waits for one, and a full
+	 * file system flushes workqueues of its own, which such a worker must not wait for.
+	 */
 	broker->ops_wq = alloc_ordered_workqueue("kbr-ops/%s", 0, params->name);
-	/* Recovery, retention and metadata must make progress while memory is short. */
-	broker->work_wq = alloc_workqueue("kbr-work/%s", WQ_UNBOUND | WQ_MEM_RECLAIM, 0,
-					  params->name);
+	broker->work_wq = alloc_workqueue("kbr-work/%s", WQ_UNBOUND, 0, params->name);
 	if (broker->dir_path && broker->ops_wq && broker->work_wq && !init_srcu_struct(&broker->io))
 		return 0;
 	if (broker->ops_wq)

@@ -168,7 +168,7 @@ KBR_EXPORT_IF_KUNIT(kbr_async_start);
 /** kbr_async_init() - before the first open; 0 or -ENOMEM */
 int kbr_async_init(void)
 {
-	kbr_async_wq = alloc_workqueue("kbroker-dev", WQ_MEM_RECLAIM | WQ_UNBOUND, 0);
+	kbr_async_wq = alloc_workqueue("kbroker-dev", WQ_UNBOUND, 0);
 	return kbr_async_wq ? 0 : -ENOMEM;
 }
 

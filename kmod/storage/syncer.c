@@ -391,8 +391,7 @@ struct kbr_syncer *kbr_syncer_create(struct kbr_dir *dir, const char *name)
 	INIT_DELAYED_WORK(&syncer->work, kbr_syncer_work);
 	if (kbr_sync_batch_grow(&syncer->batch))
 		goto err_free;
-	syncer->wq = alloc_workqueue("kbr_sync/%s", WQ_UNBOUND | WQ_MEM_RECLAIM | WQ_HIGHPRI, 1,
-				     name);
+	syncer->wq = alloc_workqueue("kbr_sync/%s", WQ_UNBOUND | WQ_HIGHPRI, 1, name);
 	if (!syncer->wq)
 		goto err_batch;
 	return syncer;
