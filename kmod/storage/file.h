@@ -108,13 +108,13 @@ dev_t kbr_dir_device(struct kbr_dir *dir, const char **fstype);
 /**
  * kbr_dir_prealloc_helps() - is a sync cheaper if a file did not become longer?
  *
- * On ext4 and xfs; btrfs writes to new places anyway.
+ * On ext4 and XFS, where files share a flush; btrfs writes to new places anyway.
  */
 bool kbr_dir_prealloc_helps(struct kbr_dir *dir);
 /**
  * kbr_dir_overwrite_helps() - is a small write cheaper if the file has these bytes already?
  *
- * On ext4 of kernels before 7.3, if a block is as large as a page.
+ * On ext4 of kernels before 6.16, if a block is as large as a page.
  */
 bool kbr_dir_overwrite_helps(struct kbr_dir *dir);
 /** kbr_dir_same() - are these one directory of one file system, whatever paths led there? */
@@ -150,8 +150,8 @@ int kbr_file_sync(struct kbr_file *file);
  * kbr_file_sync_many() - make @n files durable with as few device flushes as the file system allows
  * @errs: one result a file; an error of the whole call goes to every file
  *
- * Writes back all, waits, then one flush (ext4, xfs: s_op->sync_fs under
- * s_umount; elsewhere fsync of each). New directory entries of these files
+ * On ext4 and XFS with one device: writes back all, waits, and flushes once.
+ * Elsewhere it syncs each file. New directory entries of these files
  * are made durable too.
  * Return: 0 if every file is durable, else the first error.
  */

@@ -38,7 +38,8 @@ enum kbr_vfs_group {
  * @cred: of whoever started the broker, held
  * @group: how to sync many files
  * @commits_inodes: the file system can be told to commit what has changed of an inode
- * @journal: ext4: the superblock of its journal, which tells of an abort, or NULL
+ * @ext4: the file system is ext2, ext3 or ext4
+ * @journal: the superblock of its internal journal, which shows an abort; NULL: none is in use
  * @journal_errno: what it said at first; e2fsck alone clears it
  */
 struct kbr_vfs_dir {
@@ -47,6 +48,7 @@ struct kbr_vfs_dir {
 	const struct cred *cred;
 	enum kbr_vfs_group group;
 	bool commits_inodes;
+	bool ext4;
 	struct buffer_head *journal;
 	__be32 journal_errno;
 };

@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Syncs files, and drops their page cache after a sync has failed; see file.h
- * and file_vfs.c.
+ * Syncs files, and drops their clean page cache; see file.h and file_vfs.c.
  *
- * Many files are synced as syncfs(2) would, but with the data of these files
- * only: start writing all of them, wait for all, then call sync_fs() of the
- * file system once, which makes one commit. This is known to be enough for ext4
- * with a journal and, with a device flush of our own, for xfs; on other file
- * systems each file is fsynced. If no file has become longer, there may be
- * nothing to commit, and one flush is enough: see kbr_vfs_sync_data().
+ * Each file is fsynced, unless kbr_vfs_sync_init() has established that one flush
+ * of one device covers all files. Then they share it, as in syncfs(2), but with the
+ * data of these files only: start writing all of them, wait for all, then call
+ * sync_fs() of the file system once, which makes one commit. If no file has become
+ * longer, there may be nothing to commit: see kbr_vfs_sync_data().
  *
  * A file system that was aborted may have nothing left to commit, and then
  * reports success: kbr_vfs_check_alive() asks it after each sync.
@@ -19,50 +17,67 @@
 #include <linux/exportfs.h>
 #include <linux/fs.h>
 #include <linux/jbd2.h>
+#include <linux/magic.h>
 #include <linux/mm.h>
 #include <linux/pagemap.h>
+#include <linux/seq_file.h>
+#include <linux/slab.h>
 #include <linux/writeback.h>
 
 #include "kbr_compat.h"
 #include "storage/file_vfs.h"
 
-/* ext4's superblock on disk: where it is, and what it says about the journal */
+/* Where ext4's superblock is on its device, and where it has the inode number of an internal journal */
 #define KBR_EXT4_SB_POS		1024
-#define KBR_EXT4_SB_MAGIC	0x38
-#define KBR_EXT4_SB_COMPAT	0x5c
 #define KBR_EXT4_SB_JOURNAL	0xe0
-#define KBR_EXT4_MAGIC		0xef53
-#define KBR_EXT4_HAS_JOURNAL	0x0004
 
-/* Without a journal sync_fs() writes no inodes. @ino: of the journal, 0 it is on another device */
-static bool kbr_vfs_ext4_has_journal(struct super_block *sb, u32 *ino)
+/*
+ * The mount options of ext4 and XFS that leave all data and the journal on one device, and the way
+ * of a sync as it is. Among the others are a separate log, a realtime device and DAX.
+ */
+static const char *const kbr_vfs_plain_options[] = {
+	"acl", "allocsize", "attr2", "barrier", "commit", "data", "delalloc", "discard", "errors",
+	"gqnoenforce", "grpid", "grpjquota", "grpquota", "inode32", "inode64", "jqfmt",
+	"journal_checksum", "largeio", "logbsize", "logbufs", "nodelalloc", "nodiscard", "noquota",
+	"nouuid", "pqnoenforce", "prjquota", "quota", "resgid", "resuid", "stripe", "sunit", "swalloc",
+	"swidth", "uqnoenforce", "user_xattr", "usrjquota", "usrquota",
+};
+
+static bool kbr_vfs_has_plain_options(struct super_block *sb)
 {
-	struct buffer_head *bh = sb_bread(sb, KBR_EXT4_SB_POS / sb->s_blocksize);
-	bool has = false;
-	const u8 *disk;
+	struct seq_file text = { .buf = kzalloc(PAGE_SIZE, GFP_KERNEL), .size = PAGE_SIZE - 1 };
+	char *rest = text.buf, *option;
+	bool plain;
 
-	if (!bh)
-		return false;
-	disk = (u8 *)bh->b_data + KBR_EXT4_SB_POS % sb->s_blocksize;
-	if (le16_to_cpup((const __le16 *)(disk + KBR_EXT4_SB_MAGIC)) == KBR_EXT4_MAGIC)
-		has = le32_to_cpup((const __le32 *)(disk + KBR_EXT4_SB_COMPAT)) &
-		      KBR_EXT4_HAS_JOURNAL;
-	*ino = le32_to_cpup((const __le32 *)(disk + KBR_EXT4_SB_JOURNAL));
-	brelse(bh);
-	return has;
+	down_read(&sb->s_umount);
+	plain = text.buf && !sb->s_op->show_options(&text, sb->s_root) && !seq_has_overflowed(&text);
+	up_read(&sb->s_umount);
+	while (plain && (option = strsep(&rest, ",")))
+		plain = !*option || match_string(kbr_vfs_plain_options, ARRAY_SIZE(kbr_vfs_plain_options),
+						 strsep(&option, "=")) >= 0;
+	kfree(text.buf);
+	return plain;
 }
 
-/* The buffer of the journal's superblock, which jbd2 uses too; NULL if it is not found. */
-static struct buffer_head *kbr_vfs_ext4_journal(struct super_block *sb, u32 ino)
+/*
+ * The buffer of the superblock of ext4's journal, which jbd2 uses too. NULL unless the journal is on
+ * the file system's own device, and in use: only then is its inode in memory.
+ */
+static struct buffer_head *kbr_vfs_ext4_journal(struct super_block *sb)
 {
-	struct inode *inode = ino ? ilookup(sb, ino) : NULL;
-	struct buffer_head *bh = NULL;
+	struct buffer_head *bh = sb_bread(sb, KBR_EXT4_SB_POS / sb->s_blocksize);
+	struct inode *inode;
 	sector_t block = 0;
+	u32 ino;
 
+	if (!bh)
+		return NULL;
+	ino = le32_to_cpup((__le32 *)(bh->b_data + KBR_EXT4_SB_POS % sb->s_blocksize + KBR_EXT4_SB_JOURNAL));
+	brelse(bh);
+	inode = ino ? ilookup(sb, ino) : NULL;
 	if (!inode)
 		return NULL;
-	if (!bmap(inode, &block) && block)
-		bh = sb_bread(sb, block);
+	bh = !bmap(inode, &block) && block ? sb_bread(sb, block) : NULL;
 	iput(inode);
 	return bh;
 }
@@ -79,19 +94,16 @@ static __be32 kbr_vfs_journal_errno(const struct kbr_vfs_dir *dir)
 void kbr_vfs_sync_init(struct kbr_vfs_dir *dir)
 {
 	struct super_block *sb = dir->path.dentry->d_sb;
-	u32 ino;
 
 	dir->group = KBR_VFS_GROUP_NONE;
-	if (!sb->s_bdev || !sb->s_op->sync_fs)
+	if (!sb->s_bdev || !sb->s_op->sync_fs || !sb->s_op->show_options)
 		return;
-	if (!strcmp(sb->s_type->name, "xfs")) {
-		dir->group = KBR_VFS_GROUP_XFS;
-	} else if (!strcmp(sb->s_type->name, "ext4") && kbr_vfs_ext4_has_journal(sb, &ino)) {
-		dir->group = KBR_VFS_GROUP_EXT4;
-		dir->journal = kbr_vfs_ext4_journal(sb, ino);
-		if (dir->journal)
-			dir->journal_errno = kbr_vfs_journal_errno(dir);
-	}
+	dir->ext4 = sb->s_magic == EXT4_SUPER_MAGIC;
+	dir->journal = dir->ext4 ? kbr_vfs_ext4_journal(sb) : NULL;
+	if (dir->journal)
+		dir->journal_errno = kbr_vfs_journal_errno(dir);
+	if ((dir->journal || sb->s_magic == XFS_SUPER_MAGIC) && kbr_vfs_has_plain_options(sb))
+		dir->group = dir->ext4 ? KBR_VFS_GROUP_EXT4 : KBR_VFS_GROUP_XFS;
 	dir->commits_inodes = dir->group != KBR_VFS_GROUP_NONE && sb->s_export_op &&
 			      sb->s_export_op->commit_metadata;
 }
@@ -127,7 +139,7 @@ int kbr_vfs_check_alive(struct kbr_vfs_dir *dir, struct inode *inode)
 
 	if (sb_rdonly(inode->i_sb))
 		return -EIO;
-	if (dir->group != KBR_VFS_GROUP_EXT4)
+	if (!dir->ext4)
 		return 0;
 	if (dir->journal && !kbr_vfs_journal_lives(dir))
 		return -EIO;
@@ -164,13 +176,18 @@ static void kbr_vfs_stamp(struct file *filp, bool same_size)
 
 int kbr_vfs_sync(struct kbr_file *f)
 {
+	struct kbr_vfs_dir *dir = kbr_vfs_dir(f->dir);
 	struct kbr_vfs_file *file = kbr_vfs_file(f);
+	struct inode *inode = file_inode(file->filp);
 	int err;
 
 	kbr_vfs_set_tail(file, NULL);
 	kbr_vfs_stamp(file->filp, kbr_vfs_keeps_size(file));
 	err = vfs_fsync(file->filp, 1);
-	return kbr_vfs_err(err ?: kbr_vfs_check_alive(kbr_vfs_dir(f->dir), file_inode(file->filp)));
+	/* Before Linux 7.3, ext4's fsync can flush only the device of an external journal. */
+	if (!err && dir->ext4 && !dir->journal)
+		err = blkdev_issue_flush(inode->i_sb->s_bdev);
+	return kbr_vfs_err(err ?: kbr_vfs_check_alive(dir, inode));
 }
 
 /* One commit, one flush, for data that has been written and waited for. */
