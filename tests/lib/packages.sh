@@ -34,6 +34,9 @@ packages_for()
 		    echo libuv1-dev libgnutls28-dev libsnappy-dev libjansson-dev nettle-dev ;;
 	checks)     echo sparse perl shellcheck flake8 mypy python3-typeshed python3 python3-yaml python3-jsonschema xz-utils ;;
 	selftests)  echo dmsetup python3 python3-prometheus-client logrotate procps util-linux strace xfsprogs btrfs-progs ;;
+	disks)      echo dmsetup python3 util-linux xfsprogs btrfs-progs f2fs-tools
+		    # With apt, mdadm is unpacked into the cache.
+		    kb_has_apt || echo mdadm ;;
 	docs)       echo python3-sphinx man-db ;;	# with docutils
 	nats)       echo debian-archive-keyring util-linux ;;
 	bench-counts) echo redis-server redis-tools nats-server gcc libc6-dev python3 python3-confluent-kafka ;;

@@ -24,6 +24,7 @@
 #	s3		run a server of S3
 #	web		click through the page of "kbroker web" in a browser
 #	containers	run Podman and Docker in a virtual machine
+#	disks		make the file systems and arrays of tests/powercut/disks
 #	docs, coverage, model, litmus, conversations, selftests, interop, kafkajs, librdkafka
 #	demo, selftest, bench, bench-counts	what these targets of make need, for one kernel
 #	check, release	what "make check" and "make check-release" need
@@ -56,7 +57,7 @@ expand()
 		done
 		echo tools uml unit instructions daemon checks litmus selftests docs interop s3
 		;;
-	release) echo "$(expand check) build-7.3 vm-7.3 source-7.3 debootstrap fuzz kafkajs kafka model" ;;
+	release) echo "$(expand check) build-7.3 vm-7.3 source-7.3 debootstrap fuzz kafkajs kafka model disks" ;;
 	all)   echo "$(expand release) apps foreign librdkafka bench-counts mirrormaker nats web containers" ;;
 	*)     echo "$1" ;;
 	esac
@@ -208,6 +209,18 @@ fetch_promtool()
 	publish "$dir"
 }
 
+# Installing mdadm would start services, and change how this machine boots.
+fetch_mdadm()
+{
+	local dir=$KB_CACHE/mdadm
+
+	[ ! -x "$dir/usr/sbin/mdadm" ] && kb_has_apt || return 0
+	apt_update
+	kb_say "setup: unpacking mdadm into the cache"
+	unpack "$dir" mdadm
+	publish "$dir"
+}
+
 # Podman and Docker, with what they need and this machine lacks. Installing them would start services.
 fetch_containers()
 {
@@ -301,6 +314,7 @@ fetch()
 	litmus) fetch_herd ;;
 	nats) fetch_nats ;;
 	s3) fetch_rclone ;;
+	disks) fetch_mdadm ;;
 	containers) fetch_containers ;;
 	mirrormaker) fetch_jars "$KB_CACHE/mirrormaker" "$KB_TOP/tests/bench/seconds/pom.xml" ;;
 	librdkafka) build_librdkafka ;;

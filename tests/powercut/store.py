@@ -47,9 +47,9 @@ class Broker:
     def __init__(self, directory):
         self.directory = os.path.join(directory, "broker")
 
-    def start(self):
+    def start(self, *configs):
         os.makedirs(self.directory, exist_ok=True)
-        run("kbroker", "broker", "start", "--dir", self.directory)
+        run("kbroker", "broker", "start", "--dir", self.directory, *(f"--config={config}" for config in configs))
 
     def stop(self):
         run("kbroker", "broker", "stop")
