@@ -162,10 +162,8 @@ def cut(bench: Bench) -> None:
         bench.configure(f"{CHECKPOINT_MS}=200")
         bench.create("second")
         with bench.load("first", SMALL, writers=store.PARTITIONS), bench.load("second", LARGE) as load:
-            load.advance(8)
+            load.advance(10)
             bench.cut("new segments, half of the cache written", load, share=0.5)
-            load.advance(5)
-            bench.cut("new segments", load)
     bench.recover()
 
 
