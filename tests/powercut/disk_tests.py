@@ -74,7 +74,7 @@ class Bench:
 
     def __init__(self, disks: Disks, layout: str, seed: str) -> None:
         self.disks, self.layout, self.seed = disks, LAYOUTS[layout], seed
-        self.names = dict(zip("AB", disks.devices))
+        self.names = dict(zip("AB", disks.devices), MIB="64")
         self.broker = store.Broker(MOUNT)
         self.log = KernelLog()
         self.acks: dict[str, list[Ack]] = {}
