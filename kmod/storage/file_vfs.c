@@ -528,7 +528,7 @@ static int kbr_vfs_write(struct kbr_file *f, const void *buf, size_t len, loff_t
 	};
 	int err;
 
-	if (unlikely(!(file->filp->f_mode & FMODE_WRITE)))
+	if (unlikely(!kbr_vfs_is_writable(file->filp)))
 		return -EBADF;
 	if (!len)
 		return 0;
@@ -571,7 +571,7 @@ static int kbr_vfs_truncate(struct kbr_file *f, loff_t size)
 	struct kbr_vfs_file *file = kbr_vfs_file(f);
 	struct kbr_vfs_io io = { .file = file, .pos = size };
 
-	if (!(file->filp->f_mode & FMODE_WRITE))
+	if (!kbr_vfs_is_writable(file->filp))
 		return -EBADF;
 	if (rlimit(RLIMIT_FSIZE) < size)
 		return kbr_vfs_err(kbr_vfs_offload(kbr_vfs_truncate_fn, &io));

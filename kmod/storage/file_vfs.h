@@ -6,6 +6,7 @@
 #ifndef _KBR_STORAGE_FILE_VFS_H
 #define _KBR_STORAGE_FILE_VFS_H
 
+#include <linux/fs.h>
 #include <linux/path.h>
 
 #include "storage/file.h"
@@ -77,6 +78,12 @@ static inline struct kbr_vfs_dir *kbr_vfs_dir(struct kbr_dir *dir)
 static inline struct kbr_vfs_file *kbr_vfs_file(struct kbr_file *file)
 {
 	return container_of(file, struct kbr_vfs_file, file);
+}
+
+/* A sync changes another bit of the mode for a moment. */
+static inline bool kbr_vfs_is_writable(const struct file *filp)
+{
+	return READ_ONCE(filp->f_mode) & FMODE_WRITE;
 }
 
 /* file_vfs.c */

@@ -156,6 +156,13 @@ static bool kbr_vfs_keeps_size(struct kbr_vfs_file *file)
 	return same;
 }
 
+static void kbr_vfs_set_nocmtime(struct file *filp, bool set)
+{
+	spin_lock(&filp->f_lock);
+	WRITE_ONCE(filp->f_mode, set ? filp->f_mode | FMODE_NOCMTIME : filp->f_mode & ~FMODE_NOCMTIME);
+	spin_unlock(&filp->f_lock);
+}
+
 /*
  * The time of the last write, as far as anybody wants to know it: see
  * kbr_vfs_open(). Not in a file system that is frozen, for a snapshot of its
@@ -168,9 +175,12 @@ static void kbr_vfs_stamp(struct file *filp, bool same_size)
 
 	if (same_size && kbr_inode_mtime(file_inode(filp)).tv_sec == ktime_get_real_seconds())
 		return;
-	if (!(filp->f_mode & FMODE_WRITE) || !sb_start_write_trylock(sb))
+	if (!kbr_vfs_is_writable(filp) || !sb_start_write_trylock(sb))
 		return;
+	/* Newer kernels obey the flag here, too. notify_change() would wait for readers and appends. */
+	kbr_vfs_set_nocmtime(filp, false);
 	file_update_time(filp);
+	kbr_vfs_set_nocmtime(filp, true);
 	sb_end_write(sb);
 }
 
