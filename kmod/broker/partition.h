@@ -23,7 +23,7 @@
 enum kbr_partition_state {
 	KBR_PARTITION_OFFLINE,		/* not opened, or could not be */
 	KBR_PARTITION_LEADER,
-	KBR_PARTITION_REPAIRING,	/* a sync failed; being read back */
+	KBR_PARTITION_REPAIRING,	/* a sync failed; the unsynced end is being cut off */
 	KBR_PARTITION_FAILED,		/* stopped at damage or an I/O error, see @error */
 	KBR_PARTITION_DELETED,
 	KBR_PARTITION_FOLLOWER,		/* a member's: copies its leader, if there is one */

@@ -240,7 +240,7 @@ void kbr_partition_fail(struct kbr_partition *part, int err, s64 damaged)
 KBR_EXPORT_IF_KUNIT(kbr_partition_fail);
 
 /*
- * The log was read back from the disk: what is there is durable. What an
+ * The log was cut at its synced end: what is there is durable. What an
  * async topic had shown beyond it is gone, and that is said; a follower
  * fetches it again.
  */
@@ -255,7 +255,7 @@ static void kbr_partition_repaired(struct kbr_partition *part)
 		pr_err_ratelimited("%s: %s-%u: the disk lost acknowledged records %lld to %lld (flush.policy=async); continuing at offset %lld\n",
 				   broker->name, part->topic->name, part->index, end, hw - 1, end);
 	} else {
-		pr_info_ratelimited("%s: %s-%u: read back from the disk; continuing at offset %lld\n",
+		pr_info_ratelimited("%s: %s-%u: repaired; continuing at offset %lld\n",
 				    broker->name, part->topic->name, part->index, end);
 	}
 	if (hw > end || !part->replicas)
@@ -279,7 +279,7 @@ static void kbr_partition_repair_work(struct work_struct *work)
 	idx = srcu_read_lock(&broker->io);
 	if (kbr_topic_gone(part->topic) || kbr_partition_state(part) != KBR_PARTITION_REPAIRING)
 		goto out;
-	pr_err_ratelimited("%s: %s-%u: sync failed (%d); stopped while the log is read back from the disk\n",
+	pr_err_ratelimited("%s: %s-%u: sync failed (%d); stopped while the unsynced records are cut off\n",
 			   broker->name, part->topic->name, part->index, READ_ONCE(part->error));
 	/* First: followers are to keep what is cut here, and one of them leads however long it takes. */
 	kbr_replica_hand_over(part);
@@ -305,7 +305,7 @@ static void kbr_partition_repair_work(struct work_struct *work)
 		kbr_replica_give_up(part);
 	} else {
 		/* The disk does not answer yet: upkeep tries again. */
-		pr_err_ratelimited("%s: %s-%u: failed to read the log back (%d); trying again\n",
+		pr_err_ratelimited("%s: %s-%u: failed to repair the log (%d); trying again\n",
 				   broker->name, part->topic->name, part->index, err);
 		goto out;
 	}

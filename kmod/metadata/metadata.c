@@ -343,10 +343,7 @@ static int kbr_metadata_sync(struct kbr_broker *broker)
 	return kbr_log_synced(log) >= kbr_log_end(log) ? 0 : -EIO;
 }
 
-/*
- * A sync failed: see what the disk has. If a record of an operation that was
- * told to have failed is there after all, the present state must outlive it.
- */
+/* A sync failed: remove the record from the disk, too, since its operation fails. */
 static int kbr_metadata_repair(struct kbr_broker *broker)
 {
 	struct kbr_log *log = &broker->metadata->log;
@@ -357,7 +354,7 @@ static int kbr_metadata_repair(struct kbr_broker *broker)
 	if (!err)
 		err = kbr_log_set_epoch(log, log->epoch + 1);
 	if (!err)
-		pr_info("%s: %s: read back from the disk; continuing at offset %lld\n", broker->name,
+		pr_info("%s: %s: repaired; continuing at offset %lld\n", broker->name,
 			KBR_METADATA_DIR, kbr_log_end(log));
 	return err;
 }
@@ -389,13 +386,10 @@ static int kbr_metadata_append(struct kbr_broker *broker, struct kbr_batch_build
 	err = kbr_metadata_sync(broker);
 	if (!err)
 		return 0;
-	pr_err("%s: %s: sync failed (%d); reading the log back from the disk\n", broker->name, KBR_METADATA_DIR, err);
-	if (kbr_metadata_repair(broker)) {
+	pr_err("%s: %s: sync failed (%d); cutting off the unsynced change\n", broker->name, KBR_METADATA_DIR, err);
+	if (kbr_metadata_repair(broker))
 		meta->doubt = true;
-		return err;
-	}
-	/* Read back: it is either there, and durable, or gone. */
-	return kbr_log_end(&meta->log) > append.last_offset ? 0 : err;
+	return err;
 }
 
 static void kbr_metadata_builder(struct kbr_metadata *meta, struct kbr_batch_builder *bld)

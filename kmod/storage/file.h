@@ -156,7 +156,7 @@ int kbr_file_sync(struct kbr_file *file);
  * Return: 0 if every file is durable, else the first error.
  */
 int kbr_file_sync_many(struct kbr_dir *dir, struct kbr_file **files, int *errs, unsigned int n);
-/** kbr_file_invalidate() - after EIO: drop cached pages from @from on, so that reads show the disk */
+/** kbr_file_invalidate() - after a sync: drop the clean pages from @from on, so that reads show the disk */
 int kbr_file_invalidate(struct kbr_file *file, loff_t from);
 /**
  * kbr_file_lock() - lock the whole file against other programs, until it is closed

@@ -285,33 +285,17 @@ int kbr_vfs_sync_dirs(struct kbr_dir *d, const char *const *paths, unsigned int 
 }
 
 /*
- * Dirty pages are dropped too, as in a truncation, but the size stays: what
- * has not been synced from @from on is given up. Pages that straddle @from go
- * as a whole, since dropping a part would leave zeros in memory in place of
- * what is on disk.
+ * The file system keeps the pages that it has yet to write (-EBUSY). With ext4's data=journal
+ * that includes synced bytes, which are in the journal and not yet in their place.
  */
 int kbr_vfs_invalidate(struct kbr_file *f, loff_t from)
 {
-	struct file *filp = kbr_vfs_file(f)->filp;
-	struct address_space *mapping = filp->f_mapping;
-	struct inode *inode = mapping->host;
-	struct folio *folio;
-	loff_t start;
+	struct address_space *mapping = kbr_vfs_file(f)->filp->f_mapping;
+	int err;
 
 	/* In memory the cache is the file. */
-	if (!(inode->i_sb->s_bdi->capabilities & BDI_CAP_WRITEBACK))
+	if (!mapping_can_writeback(mapping))
 		return 0;
-	start = round_down(from, PAGE_SIZE);
-	inode_lock(inode);
-	filemap_invalidate_lock(mapping);
-	folio = kbr_filemap_get_folio(mapping, start >> PAGE_SHIFT);
-	if (folio) {
-		if (folio->mapping == mapping)
-			start = min_t(loff_t, start, folio_pos(folio));
-		folio_put(folio);
-	}
-	truncate_inode_pages_range(mapping, start, -1);
-	filemap_invalidate_unlock(mapping);
-	inode_unlock(inode);
-	return 0;
+	err = invalidate_inode_pages2_range(mapping, from >> PAGE_SHIFT, -1);
+	return err == -EBUSY ? 0 : kbr_vfs_err(err);
 }

@@ -783,9 +783,8 @@ int kbr_log_truncate(struct kbr_log *log, s64 offset);
 int kbr_log_restart(struct kbr_log *log, s64 offset);
 
 /**
- * kbr_log_repair() - after a failed sync: drop the cached, unsynced range,
- * read it back from the disk, cut at the last good batch, roll to a new
- * segment and allow appends again
+ * kbr_log_repair() - after a failed sync: cut the log at its synced end,
+ * roll to a new segment and allow appends again
  * @lost: out: offset from which records are gone, -1 if none
  */
 int kbr_log_repair(struct kbr_log *log, s64 *lost);

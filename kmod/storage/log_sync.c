@@ -22,8 +22,6 @@
 
 /* Files synced with one call when no syncer does it */
 #define KBR_LOG_SYNC_FILES	16
-/* Bytes read at once to check what the disk has kept */
-#define KBR_LOG_REPAIR_CHUNK	(256U << 10)
 
 static struct kbr_log *kbr_log_of_target(struct kbr_sync_target *target)
 {
@@ -402,47 +400,6 @@ void kbr_log_epochs_failed(struct kbr_log *log)
 	mutex_unlock(&log->lock);
 }
 
-/*
- * How much of @seg the disk has: offset and position of the first batch that
- * is not good. Above the synced position only.
- */
-static int kbr_log_read_back(struct kbr_log *log, struct kbr_segment *seg, s64 *offset, u32 *pos)
-{
-	struct kbr_files *files = kbr_files_get(log, seg);
-	struct kbr_batch batch;
-	struct kbr_scan scan;
-	const void *body;
-	int err;
-
-	if (IS_ERR(files))
-		return PTR_ERR(files);
-	*pos = seg->synced;
-	err = kbr_file_invalidate(files->log, seg->synced);
-	if (!err)
-		err = kbr_scan_start(&scan, files->log, seg->synced, seg->size,
-				     KBR_LOG_REPAIR_CHUNK);
-	if (err)
-		goto put;
-	for (;;) {
-		err = kbr_scan_header(&scan, &batch);
-		if (err <= 0 || batch.base_offset < *offset)
-			break;
-		err = kbr_scan_body(&scan, &batch, &body);
-		if (err || kbr_batch_check_crc(body, batch.size))
-			break;
-		*offset = kbr_batch_last_offset(&batch) + 1;
-		kbr_scan_next(&scan, &batch);
-		*pos = scan.pos;
-	}
-	kbr_scan_stop(&scan);
-	/* unreadable is as lost as wrong */
-	if (err == -EBADMSG || err == -EIO || err > 0)
-		err = 0;
-put:
-	kbr_files_put(files);
-	return err;
-}
-
 /* A cut that failed left files or bytes behind the log's end: the next open would take them for a part of it. */
 static int kbr_log_finish_cut_locked(struct kbr_log *log)
 {
@@ -463,29 +420,23 @@ static int kbr_log_finish_cut_locked(struct kbr_log *log)
 	return err;
 }
 
+/*
+ * Neither the page cache nor a later sync shows what the disk has of the unsynced bytes, so all of them
+ * go. Reading them from the disk would mean dropping a page that has synced records, too.
+ */
 static int kbr_log_repair_locked(struct kbr_log *log, s64 *lost)
 {
 	struct kbr_segment_list *list = kbr_log_list_locked(log);
-	s64 end = log->end, offset = log->synced;
-	unsigned int i;
-	u32 pos;
+	s64 end = log->end, offset;
+	unsigned int i = 0;
 	int err;
 
-	for (i = 0; i < list->count; i++) {
-		struct kbr_segment *seg = list->seg[i];
-
-		if (seg->synced == seg->size && i < list->count - 1)
-			continue;
-		offset = max(offset, seg->base);
-		err = kbr_log_read_back(log, seg, &offset, &pos);
-		if (err)
-			return err;
-		if (pos < seg->size || i == list->count - 1)
-			break;
-	}
+	while (i < list->count - 1 && list->seg[i]->synced == list->seg[i]->size)
+		i++;
+	offset = max(log->synced, list->seg[i]->base);
 	if (offset < end) {
 		*lost = offset;
-		err = kbr_log_cut_locked(log, i + 1, offset, pos);
+		err = kbr_log_cut_locked(log, i + 1, offset, list->seg[i]->synced);
 		if (err)
 			return err;
 	}

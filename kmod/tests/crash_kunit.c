@@ -245,7 +245,7 @@ static void crash_sync(struct crash *c)
 	c->acked = end;
 }
 
-/* a stopped log is read back and goes on with what the disk has */
+/* A stopped log is repaired, and goes on at its synced end. */
 static void crash_mend(struct crash *c)
 {
 	s64 lost;

@@ -373,7 +373,7 @@ static void vfs_overwrites(struct kunit *test)
 	kbr_dir_put(dir);
 }
 
-/* The page of the last small write is remembered: not beyond a cut or an invalidation. */
+/* The page of the last small write is remembered: not beyond a cut or a sync. */
 static void vfs_remembered_page(struct kunit *test)
 {
 	struct vfs_env *env = test->priv;
@@ -401,9 +401,15 @@ static void vfs_remembered_page(struct kunit *test)
 	/* The first write makes the page dirty, the second is made in place. */
 	KUNIT_EXPECT_EQ(test, kbr_file_write(file, "one", 3, PAGE_SIZE), 0);
 	KUNIT_EXPECT_EQ(test, kbr_file_write(file, "two", 3, PAGE_SIZE), 0);
+	/* A page that the file system has yet to write is never dropped. */
 	KUNIT_EXPECT_EQ(test, kbr_file_invalidate(file, PAGE_SIZE), 0);
 	KUNIT_EXPECT_EQ(test, kbr_file_read(file, got, 3, PAGE_SIZE), 3);
-	KUNIT_EXPECT_STREQ(test, got, "new");
+	KUNIT_EXPECT_STREQ(test, got, "two");
+	KUNIT_EXPECT_EQ(test, kbr_file_sync(file), 0);
+	KUNIT_EXPECT_EQ(test, kbr_file_invalidate(file, PAGE_SIZE), 0);
+	KUNIT_EXPECT_EQ(test, kbr_vfs_file(file)->filp->f_mapping->nrpages, 1UL);
+	KUNIT_EXPECT_EQ(test, kbr_file_read(file, got, 3, PAGE_SIZE), 3);
+	KUNIT_EXPECT_STREQ(test, got, "two");
 	kbr_file_close(file);
 	KUNIT_EXPECT_EQ(test, kbr_dir_unlink(dir, "r"), 0);
 	kbr_dir_put(dir);

@@ -261,7 +261,7 @@ definitions:
         doc: accepts writes
       -
         name: repairing
-        doc: a sync of the disk failed, and the unsynced records are being read back
+        doc: a sync of the disk failed, and the unsynced records are being cut off
       -
         name: failed
         doc: stopped at damage or at an I/O error

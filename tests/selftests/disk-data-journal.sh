@@ -1,0 +1,29 @@
+#!/bin/bash
+# SPDX-License-Identifier: GPL-2.0-only
+# kernels: 6.1
+# With data=journal, ext4 may have a synced record only in its journal and in a dirty page. Recovery
+# must not drop that page when it makes sure that it reads from the disk.
+. "$(dirname "$0")/lib.sh"
+
+small_disk /run/journal 64M -b 4096
+loop=$(findmnt -n -o SOURCE /run/journal)
+umount /run/journal
+mount -o data=journal,commit=600 "$loop" /run/journal || bail "cannot mount it"
+mkdir /run/journal/dir
+kbroker broker start --dir /run/journal/dir >"$T_TMP/out" 2>&1 || { diag "$(cat "$T_TMP/out")"; bail "the broker does not start"; }
+at_end "kbroker broker stop"
+topic_create t --partitions 1 --config flush.policy=async
+
+# Each further write keeps the page in the journal's running transaction, and so out of its place.
+echo synced | dd of=/dev/kbroker/t/0 conv=fsync status=none
+echo unsynced >/dev/kbroker/t/0
+check "the broker crashes" kbroker broker stop --crash
+printf torn >>/run/journal/dir/t-0/00000000000000000000.log
+check "and recovers" kbroker broker start --dir /run/journal/dir
+check_equal "the synced record is there" "$(kbroker consume t --exit | head -n 1)" synced
+check "the broker stops" kbroker broker stop
+umount /run/journal
+mount "$loop" /run/journal || bail "cannot mount it again"
+check "and starts after a new mount" kbroker broker start --dir /run/journal/dir
+check_equal "with the synced record" "$(kbroker consume t --exit | head -n 1)" synced
+done_testing
