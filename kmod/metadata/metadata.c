@@ -244,6 +244,8 @@ static struct kbr_metadata *kbr_metadata_alloc(void)
 	meta->config.segment_ms = S64_MAX;
 	meta->config.file_delete_delay_ms = 0;
 	meta->config.retain = true;
+	/* A topic can be deleted while the disk is full. */
+	meta->config.privileged = true;
 	meta->check_at = KBR_METADATA_DEAD_MIN;
 	return meta;
 }

@@ -24,7 +24,7 @@ static struct kbr_file *kbr_cleaned_open(struct kbr_cleaned *out, const char *su
 
 	if (!path)
 		return ERR_PTR(-ENOMEM);
-	err = kbr_file_open(out->log->env->dir, path, KBR_FILE_CREATE | KBR_FILE_TRUNC, &file);
+	err = kbr_file_open(out->log->env->dir, path, KBR_FILE_CREATE | KBR_FILE_TRUNC | KBR_FILE_RECORDS, &file);
 	kfree(path);
 	return err ? ERR_PTR(err) : file;
 }

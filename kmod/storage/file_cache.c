@@ -233,7 +233,7 @@ static struct kbr_files *kbr_files_alloc(struct kbr_log *log, struct kbr_segment
 
 	if (!files)
 		return ERR_PTR(-ENOMEM);
-	file = kbr_files_open(log, seg, KBR_SUFFIX_LOG, flags);
+	file = kbr_files_open(log, seg, KBR_SUFFIX_LOG, log->config->privileged ? flags : flags | KBR_FILE_RECORDS);
 	if (IS_ERR(file)) {
 		kfree(files);
 		return ERR_CAST(file);

@@ -28,6 +28,7 @@
 #include <linux/fs.h>
 #include <linux/fs_struct.h>
 #include <linux/highmem.h>
+#include <linux/highuid.h>
 #include <linux/jbd2.h>
 #include <linux/memcontrol.h>
 #include <linux/mount.h>
@@ -199,6 +200,7 @@ static int kbr_vfs_open(struct kbr_dir *d, const char *path, unsigned int flags,
 	file->file.ops = &kbr_vfs_ops;
 	file->file.dir = d;
 	file->filp = args.filp;
+	file->cred = flags & KBR_FILE_RECORDS ? args.dir->records_cred : args.dir->cred;
 	file->synced_size = -1;
 	*out = &file->file;
 	return 0;
@@ -494,7 +496,7 @@ static int kbr_vfs_write_fn(void *arg)
 	ssize_t ret;
 
 	old_memcg = set_active_memcg(io->file->file.dir->memcg);
-	old = override_creds(kbr_vfs_dir(io->file->file.dir)->cred);
+	old = override_creds(io->file->cred);
 	file_start_write(filp);
 	do {
 		vec.iov_base = io->buf;
@@ -612,6 +614,25 @@ static int kbr_vfs_take_memcg(void *arg)
 	return 0;
 }
 
+/*
+ * The caller's credentials, but bound by quotas. ext4 and f2fs also give their reserved blocks to the
+ * user root, so records are written as nobody, into files that are open already. A file system without
+ * a device may ask a server for that user's rights.
+ */
+static const struct cred *kbr_vfs_make_cred(bool as_nobody)
+{
+	struct cred *cred = prepare_creds();
+
+	if (!cred)
+		return NULL;
+	cap_lower(cred->cap_effective, CAP_SYS_RESOURCE);
+	if (as_nobody) {
+		cred->fsuid = KUIDT_INIT(DEFAULT_OVERFLOWUID);
+		cred->fsgid = KGIDT_INIT(DEFAULT_OVERFLOWGID);
+	}
+	return cred;
+}
+
 /**
  * kbr_dir_open_vfs() - take a real directory
  * @path: absolute path, resolved with the caller's root and credentials, which
@@ -639,13 +660,20 @@ int kbr_dir_open_vfs(const char *path, struct kbr_dir **out)
 		err = -EROFS;
 	if (err)
 		goto err_path;
+	dir->cred = kbr_vfs_make_cred(false);
+	dir->records_cred = kbr_vfs_make_cred(dir->path.dentry->d_sb->s_bdev);
+	err = -ENOMEM;
+	if (!dir->cred || !dir->records_cred)
+		goto err_creds;
 	dir->dir.ops = &kbr_vfs_ops;
-	dir->cred = get_current_cred();
 	kbr_vfs_sync_init(dir);
 	kbr_vfs_offload(kbr_vfs_take_memcg, dir);
 	*out = &dir->dir;
 	return 0;
 
+err_creds:
+	put_cred(dir->records_cred);
+	put_cred(dir->cred);
 err_path:
 	path_put(&dir->path);
 err_free:

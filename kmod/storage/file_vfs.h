@@ -36,7 +36,8 @@ enum kbr_vfs_group {
  * struct kbr_vfs_dir - a broker directory
  * @dir: what the seam sees
  * @path: the directory, held
- * @cred: of whoever started the broker, held
+ * @cred: those of the process that started the broker, without the right to exceed a quota; held
+ * @records_cred: the same for writes to files with KBR_FILE_RECORDS; held
  * @group: how to sync many files
  * @commits_inodes: the file system can be told to commit what has changed of an inode
  * @ext4: the file system is ext2, ext3 or ext4
@@ -47,6 +48,7 @@ struct kbr_vfs_dir {
 	struct kbr_dir dir;
 	struct path path;
 	const struct cred *cred;
+	const struct cred *records_cred;
 	enum kbr_vfs_group group;
 	bool commits_inodes;
 	bool ext4;
@@ -58,6 +60,7 @@ struct kbr_vfs_dir {
  * struct kbr_vfs_file - an open file
  * @file: what the seam sees
  * @filp: the file
+ * @cred: for writes: one of its directory's two
  * @locked: locked against other programs
  * @synced_size: its size when it was synced last, -1 it was not; the syncing thread's own
  * @tail: the page that was last written in place, with a reference, until the next sync; or NULL (xchg())
@@ -65,6 +68,7 @@ struct kbr_vfs_dir {
 struct kbr_vfs_file {
 	struct kbr_file file;
 	struct file *filp;
+	const struct cred *cred;
 	bool locked;
 	loff_t synced_size;
 	struct folio *tail;

@@ -333,6 +333,7 @@ void kbr_vfs_put(struct kbr_dir *d)
 	flush_delayed_fput();
 	kbr_vfs_sync_exit(dir);
 	path_put(&dir->path);
+	put_cred(dir->records_cred);
 	put_cred(dir->cred);
 	kfree(dir);
 }

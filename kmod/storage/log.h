@@ -65,6 +65,7 @@ struct kbr_cleaner;
  * @append_time: message.timestamp.type=LogAppendTime
  * @compact: cleanup.policy contains compact (null keys are refused)
  * @retain: cleanup.policy contains delete
+ * @privileged: the log may use the space that the file system keeps for root; never changes
  */
 struct kbr_log_config {
 	u32 segment_bytes;
@@ -85,6 +86,7 @@ struct kbr_log_config {
 	bool append_time;
 	bool compact;
 	bool retain;
+	bool privileged;
 };
 
 extern const struct kbr_log_config kbr_log_config_default;
