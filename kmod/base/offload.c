@@ -1,25 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* A worker calls a function for a process; see offload.h. */
-#include <linux/hash.h>
-#include <linux/jiffies.h>
-#include <linux/time64.h>
+#include <linux/completion.h>
+#include <linux/ioprio.h>
+#include <linux/sched.h>
 #include <linux/workqueue.h>
 
 #include "base/offload.h"
 #include "kbr_cgroup.h"
 
-/* A process that is kept from running for so long in one call is not trusted with the lock, ns */
-#define KBR_OFFLOAD_DELAY_NS	(30 * NSEC_PER_MSEC)
-/* Its cgroup has the worker until that has not happened for so long, jiffies */
-#define KBR_OFFLOAD_TIME		(300 * HZ)
-#define KBR_OFFLOAD_ORDER	10
-
-/* By a hash of the cgroup: until when, in jiffies; 0: never yet. Cgroups that share an entry share the worker. */
-static unsigned long kbr_offload_until[1 << KBR_OFFLOAD_ORDER];
+static struct kbr_cpu_files kbr_cpu_files __ro_after_init;
 static struct workqueue_struct *kbr_offload_wq;
 
 struct kbr_offload {
 	struct work_struct work;
+	struct completion done;
 	int (*fn)(void *arg);
 	void *arg;
 	int ret;
@@ -30,6 +24,7 @@ static void kbr_offload_work(struct work_struct *work)
 	struct kbr_offload *call = container_of(work, struct kbr_offload, work);
 
 	call->ret = call->fn(call->arg);
+	complete(&call->done);
 }
 
 /* Not inline: the work would take stack space in callers that seldom need it. */
@@ -37,32 +32,38 @@ noinline int kbr_offload(struct workqueue_struct *wq, int (*fn)(void *arg), void
 {
 	struct kbr_offload call = { .fn = fn, .arg = arg };
 
+	init_completion(&call.done);
 	INIT_WORK_ONSTACK(&call.work, kbr_offload_work);
 	queue_work(wq, &call.work);
-	flush_work(&call.work);
+	wait_for_completion(&call.done);
 	destroy_work_on_stack(&call.work);
 	return call.ret;
 }
 
-int kbr_offload_throttled(int (*fn)(void *arg), void *arg)
+bool kbr_task_is_limited(void)
 {
-	u64 id = kbr_cgroup_cpu_id(), before;
-	unsigned long *entry, until;
-	int ret;
+	const struct io_context *io = current->io_context;
+	bool limited;
 
-	if (!id)
-		return fn(arg);
-	entry = &kbr_offload_until[hash_64(id, KBR_OFFLOAD_ORDER)];
-	until = READ_ONCE(*entry);
-	before = kbr_cgroup_cpu_delay_ns();
-	ret = until && time_before(jiffies, until) ? kbr_offload(kbr_offload_wq, fn, arg) : fn(arg);
-	if (kbr_cgroup_cpu_delay_ns() - before >= KBR_OFFLOAD_DELAY_NS)
-		WRITE_ONCE(*entry, (jiffies + KBR_OFFLOAD_TIME) | 1);
-	return ret;
+	if (current->flags & PF_KTHREAD)
+		return false;
+	if (data_race(task_nice(current) > 0 || current->policy == SCHED_IDLE ||
+		      (io && IOPRIO_PRIO_CLASS(io->ioprio) == IOPRIO_CLASS_IDLE)))
+		return true;
+	rcu_read_lock();
+	limited = kbr_cgroup_limits_io() || kbr_cgroup_limits_memory() || kbr_cgroup_limits_cpu(&kbr_cpu_files);
+	rcu_read_unlock();
+	return limited;
+}
+
+int kbr_call_unlimited(int (*fn)(void *arg), void *arg)
+{
+	return kbr_task_is_limited() ? kbr_offload(kbr_offload_wq, fn, arg) : fn(arg);
 }
 
 int kbr_offload_init(void)
 {
+	kbr_cgroup_find_cpu_files(&kbr_cpu_files);
 	/* A separate workqueue, so that a hung disk cannot block the work that detects it. */
 	kbr_offload_wq = alloc_workqueue("kbr-offload", WQ_UNBOUND, WQ_MAX_ACTIVE);
 	return kbr_offload_wq ? 0 : -ENOMEM;

@@ -16,14 +16,21 @@ void kbr_offload_exit(void);
 int kbr_offload(struct workqueue_struct *wq, int (*fn)(void *arg), void *arg);
 
 /**
- * kbr_offload_throttled() - call @fn, which takes a lock that others need, and return its result
+ * kbr_task_is_limited() - can limits of its own keep the calling process waiting in the kernel?
  *
- * cpu.max can stop a process in the kernel while it holds a lock, or after it was handed one. A module
- * cannot read that limit, and a worker for every process in a cgroup would cost two context switches per
- * write. So a worker calls @fn only for a cgroup in which a process was kept from running in such a call.
+ * They can if its cgroup has a limit of memory or processor time, a low weight, or the io controller,
+ * and if it has lowered its priority. Such a process must not be preemptible or enter a file system
+ * while it holds a lock that others need, nor wait for such a lock, which it may be handed while it is stopped.
+ *
+ * Context: process; does not sleep.
+ */
+bool kbr_task_is_limited(void);
+
+/**
+ * kbr_call_unlimited() - call @fn, in a worker if the caller is limited, and return its result
  *
  * Context: process. If the worker calls it, no signal ends the wait.
  */
-int kbr_offload_throttled(int (*fn)(void *arg), void *arg);
+int kbr_call_unlimited(int (*fn)(void *arg), void *arg);
 
 #endif /* _KBR_BASE_OFFLOAD_H */

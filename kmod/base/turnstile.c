@@ -13,20 +13,30 @@ void kbr_turnstile_init(struct kbr_turnstile *turnstile)
 	turnstile->refused = false;
 }
 
-bool kbr_turnstile_enter(struct kbr_turnstile *turnstile)
+static bool kbr_turnstile_ask(struct kbr_turnstile *turnstile, bool enter)
 {
-	bool admitted;
+	bool room;
 
 	spin_lock_irq(&turnstile->wait.lock);
-	admitted = turnstile->inside < num_online_cpus();
-	if (admitted)
-		turnstile->inside++;
+	room = turnstile->inside < num_online_cpus();
+	if (room)
+		turnstile->inside += enter;
 	else
 		turnstile->refused = true;
 	spin_unlock_irq(&turnstile->wait.lock);
-	return admitted;
+	return room;
+}
+
+bool kbr_turnstile_enter(struct kbr_turnstile *turnstile)
+{
+	return kbr_turnstile_ask(turnstile, true);
 }
 KBR_EXPORT_IF_KUNIT(kbr_turnstile_enter);
+
+bool kbr_turnstile_has_room(struct kbr_turnstile *turnstile)
+{
+	return kbr_turnstile_ask(turnstile, false);
+}
 
 void kbr_turnstile_leave(struct kbr_turnstile *turnstile)
 {

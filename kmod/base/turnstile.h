@@ -39,6 +39,9 @@ void kbr_turnstile_init(struct kbr_turnstile *turnstile);
  */
 bool kbr_turnstile_enter(struct kbr_turnstile *turnstile);
 
+/** kbr_turnstile_has_room() - the condition for a process that sleeps in @turnstile->wait; admits nobody */
+bool kbr_turnstile_has_room(struct kbr_turnstile *turnstile);
+
 /** kbr_turnstile_leave() - make room, and wake all that were refused */
 void kbr_turnstile_leave(struct kbr_turnstile *turnstile);
 

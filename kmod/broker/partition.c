@@ -375,19 +375,6 @@ out:
 	return err;
 }
 
-struct kbr_partition_call {
-	struct kbr_partition *part;
-	struct kbr_produce *p;
-	struct kbr_append *append;
-};
-
-static int kbr_partition_append_fn(void *arg)
-{
-	struct kbr_partition_call *call = arg;
-
-	return kbr_partition_append(call->part, call->p, call->append);
-}
-
 static int kbr_partition_append_in_turn(struct kbr_partition *part, struct kbr_produce *p, struct kbr_append *append)
 {
 	int err;
@@ -401,14 +388,57 @@ static int kbr_partition_append_in_turn(struct kbr_partition *part, struct kbr_p
 	return err;
 }
 
-/* The same for any caller: one of many workers, or a process whose cgroup is stopped now and then. */
+struct kbr_partition_call {
+	struct kbr_partition *part;
+	struct kbr_produce *p;
+	struct kbr_append *append;
+};
+
+static int kbr_partition_append_fn(void *arg)
+{
+	struct kbr_partition_call *call = arg;
+
+	return kbr_partition_append_in_turn(call->part, call->p, call->append);
+}
+
+/*
+ * A limited process (base/offload.h) holds the log's lock only while nothing can preempt it, which is
+ * enough for a small batch that replaces zeros in the page cache. A worker does all other appends.
+ */
+static int kbr_partition_append_limited(struct kbr_partition *part, struct kbr_produce *p, struct kbr_append *append)
+{
+	struct kbr_turnstile *turnstile = &part->turnstile;
+	int err = -EAGAIN;
+
+	if (!IS_ENABLED(CONFIG_PREEMPT_RT) && p->len <= PAGE_SIZE && READ_ONCE(part->log.prealloc_end)) {
+		append->atomic = true;
+		preempt_disable();
+		err = kbr_partition_append(part, p, append);
+		preempt_enable();
+		append->atomic = false;
+	}
+	while (err == -EAGAIN) {
+		/* No signal can end the wait for a worker, so a hung disk must not collect one for each writer. */
+		if (p->final)
+			wait_event(turnstile->wait, kbr_turnstile_has_room(turnstile));
+		else if (p->turn && wait_event_interruptible(turnstile->wait, kbr_turnstile_has_room(turnstile)))
+			return -EINTR;
+		p->turn = NULL;
+		err = kbr_call_unlimited(kbr_partition_append_fn, &(struct kbr_partition_call) { part, p, append });
+		if (!p->turn)
+			break;
+	}
+	return err;
+}
+
+/* The same for any caller: one of many workers, a limited process, or another. */
 static int kbr_partition_append_any(struct kbr_partition *part, struct kbr_produce *p, struct kbr_append *append)
 {
 	if (p->takes_turn)
 		return kbr_partition_append_in_turn(part, p, append);
-	if (current->flags & PF_KTHREAD)
-		return kbr_partition_append(part, p, append);
-	return kbr_offload_throttled(kbr_partition_append_fn, &(struct kbr_partition_call) { part, p, append });
+	if (kbr_task_is_limited())
+		return kbr_partition_append_limited(part, p, append);
+	return kbr_partition_append(part, p, append);
 }
 
 static bool kbr_partition_has_followers(const struct kbr_partition *part)
@@ -530,26 +560,28 @@ KBR_EXPORT_IF_KUNIT(kbr_partition_produce);
 static int kbr_partition_check_room_fn(void *arg)
 {
 	const struct kbr_partition_call *call = arg;
+	struct kbr_partition *part = call->part;
+	const struct kbr_produce *p = call->p;
+	struct kbr_broker *broker = part->topic->broker;
+	int idx = srcu_read_lock(&broker->io);
+	int err = kbr_partition_is_read_only(part->topic, p) ? -EROFS : kbr_partition_writable(part);
+	u64 total, avail;
 
-	return kbr_log_check_room(&call->part->log, call->p->buf, call->p->len);
+	/* Usually there is plenty. */
+	if (!err && (kbr_dir_stat_space(broker->dir, &total, &avail) ||
+		     avail < p->len + KBR_PARTITION_PLENTY))
+		err = kbr_log_check_room(&part->log, p->buf, p->len);
+	if (unlikely(err == -ENOSPC || err == -EIO) && part->replicas)
+		WRITE_ONCE(part->replicas->no_room_for, p->len);
+	srcu_read_unlock(&broker->io, idx);
+	return err == -EREMOTE ? 0 : err;
 }
 
 int kbr_partition_check_room(struct kbr_partition *part, const void *buf, size_t len)
 {
 	struct kbr_produce p = { .buf = (void *)buf, .len = len };
-	struct kbr_broker *broker = part->topic->broker;
-	int idx = srcu_read_lock(&broker->io);
-	int err = kbr_partition_is_read_only(part->topic, &p) ? -EROFS : kbr_partition_writable(part);
-	u64 total, avail;
 
-	/* Usually there is plenty. */
-	if (!err && (kbr_dir_stat_space(broker->dir, &total, &avail) ||
-		     avail < len + KBR_PARTITION_PLENTY))
-		err = kbr_offload_throttled(kbr_partition_check_room_fn, &(struct kbr_partition_call) { part, &p });
-	if (unlikely(err == -ENOSPC || err == -EIO) && part->replicas)
-		WRITE_ONCE(part->replicas->no_room_for, len);
-	srcu_read_unlock(&broker->io, idx);
-	return err == -EREMOTE ? 0 : err;
+	return kbr_call_unlimited(kbr_partition_check_room_fn, &(struct kbr_partition_call) { part, &p });
 }
 KBR_EXPORT_IF_KUNIT(kbr_partition_check_room);
 

@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/kunit.h"
+#include "base/offload.h"
 #include "broker/partition_txn.h"
 #include "control/hooks.h"
 
@@ -69,9 +70,24 @@ int kbr_partition_marked(const struct kbr_partition *part, s64 offset, u32 failu
 }
 KBR_EXPORT_IF_KUNIT(kbr_partition_marked);
 
-/* Abort the open transactions that began below @end, or only one that @newer follows; true: some are left */
-static bool kbr_partition_abort_below(struct kbr_partition *part, s64 end, const struct kbr_txn_marker *newer)
+/**
+ * struct kbr_aborting - which open transactions are aborted
+ * @part: those of this partition
+ * @end: that began below this offset
+ * @newer: only the one that this producer and epoch follow; or NULL
+ */
+struct kbr_aborting {
+	struct kbr_partition *part;
+	s64 end;
+	const struct kbr_txn_marker *newer;
+};
+
+/* Takes the log's lock, and may be called for a writer. Return: 1 if some are left, else 0. */
+static int kbr_partition_abort_fn(void *arg)
 {
+	const struct kbr_aborting *which = arg;
+	const struct kbr_txn_marker *newer = which->newer;
+	struct kbr_partition *part = which->part;
 	struct kbr_produce p = { .defer_sync = true };
 	struct kbr_producer_view view;
 	struct kbr_txn_marker marker;
@@ -81,9 +97,9 @@ static bool kbr_partition_abort_below(struct kbr_partition *part, s64 end, const
 	u32 i;
 
 	if (kbr_partition_producers(part, &producers, &len))
-		return true;
+		return 1;
 	for (i = 0; kbr_producer_view(producers, len, i, &view); i++) {
-		if (view.txn_first < 0 || view.txn_first >= end)
+		if (view.txn_first < 0 || view.txn_first >= which->end)
 			continue;
 		if (newer && (view.id != newer->producer_id || view.epoch >= newer->producer_epoch))
 			continue;
@@ -103,7 +119,7 @@ void kbr_partition_abort_older(struct kbr_partition *part, s64 producer_id, s16 
 {
 	const struct kbr_txn_marker newer = { .producer_id = producer_id, .producer_epoch = epoch };
 
-	kbr_partition_abort_below(part, S64_MAX, &newer);
+	kbr_call_unlimited(kbr_partition_abort_fn, &(struct kbr_aborting) { part, S64_MAX, &newer });
 }
 
 int kbr_partition_abort_left(struct kbr_partition *part)
@@ -120,7 +136,7 @@ int kbr_partition_abort_left(struct kbr_partition *part)
 	/* One at a time: a second marker could end the producer's next transaction. */
 	if (end < 0 || cmpxchg64(&part->returned, end, -end) != end)
 		return -ENOLINK;
-	left = kbr_partition_abort_below(part, end, NULL);
+	left = kbr_call_unlimited(kbr_partition_abort_fn, &(struct kbr_aborting) { part, end });
 	/* kbr_partition_cutting() may have lowered it. */
 	end = -end;
 	while (!try_cmpxchg64(&part->returned, &end, left ? -end : 0))

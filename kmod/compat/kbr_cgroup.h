@@ -4,6 +4,7 @@
 #define _KBR_COMPAT_CGROUP_H
 
 #include <linux/cgroup.h>
+#include <linux/memcontrol.h>
 #include <linux/sched.h>
 #include <linux/version.h>
 
@@ -42,38 +43,86 @@ static inline bool kbr_cgroup_path_at(struct cgroup *cgroup, int level, char *pa
 
 #endif
 
-/* Since 6.18, cpu.max stops a task only when it returns to user space, where it holds no lock of ours. */
-#if defined(CONFIG_CFS_BANDWIDTH) && defined(CONFIG_SCHED_INFO) && LINUX_VERSION_CODE < KERNEL_VERSION(6, 18, 0)
-
-/* kbr_cgroup_cpu_id() - a number for its cgroup of the cpu controller; 0: none that can stop it in the kernel */
-static inline u64 kbr_cgroup_cpu_id(void)
+/* kbr_cgroup_limits_memory() - has the task's cgroup, or one above it, a limit? Under RCU */
+static inline bool kbr_cgroup_limits_memory(void)
 {
-	const struct cgroup_subsys_state *css;
-	u64 id;
+#ifdef CONFIG_MEMCG
+	struct cgroup_subsys_state *css;
 
-	rcu_read_lock();
-	css = task_css(current, cpu_cgrp_id);
-	id = css->parent ? css->serial_nr : 0;
-	rcu_read_unlock();
-	return id;
+	for (css = task_css(current, memory_cgrp_id); css->parent; css = css->parent) {
+		const struct page_counter *memory = &mem_cgroup_from_css(css)->memory;
+
+		if (data_race(memory->max < PAGE_COUNTER_MAX || memory->high < PAGE_COUNTER_MAX))
+			return true;
+	}
+#endif
+	return false;
 }
 
-/* kbr_cgroup_cpu_delay_ns() - how long the task has been ready to run without running, also because of cpu.max */
-static inline u64 kbr_cgroup_cpu_delay_ns(void)
+/* kbr_cgroup_limits_io() - the same, but a module cannot read these limits: any cgroup may have some */
+static inline bool kbr_cgroup_limits_io(void)
 {
-	return READ_ONCE(current->sched_info.run_delay);
+#ifdef CONFIG_BLK_CGROUP
+	return task_css(current, io_cgrp_id)->parent;
+#else
+	return false;
+#endif
+}
+
+/**
+ * struct kbr_cpu_files - files of the cpu controller, through which alone a module can read its limits
+ * @weight: cpu.weight, which also shows cpu.shares and cpu.idle; NULL: not found
+ * @quota: cpu.cfs_quota_us, which also shows cpu.max; NULL: not found
+ */
+struct kbr_cpu_files {
+	struct cftype *weight;
+	struct cftype *quota;
+};
+
+#ifdef CONFIG_FAIR_GROUP_SCHED
+
+/* Since 6.18, cpu.max stops a task only when it returns to user space, where it holds no lock of ours. */
+#define KBR_CPU_MAX_STOPS_KERNEL	(IS_ENABLED(CONFIG_CFS_BANDWIDTH) && LINUX_VERSION_CODE < KERNEL_VERSION(6, 18, 0))
+
+static inline void kbr_cgroup_find_cpu_files(struct kbr_cpu_files *files)
+{
+	const struct cgroup_subsys *cpu;
+	struct cftype *file;
+
+	rcu_read_lock();
+	cpu = task_css(current, cpu_cgrp_id)->ss;
+	rcu_read_unlock();
+	for (file = cpu->dfl_cftypes; file && file->name[0]; file++)
+		if (!strcmp(file->name, "weight") && file->read_u64)
+			files->weight = file;
+	for (file = cpu->legacy_cftypes; file && file->name[0]; file++)
+		if (!strcmp(file->name, "cfs_quota_us") && file->read_s64)
+			files->quota = file;
+}
+
+/* kbr_cgroup_limits_cpu() - the same for a quota, or a weight below the default; what cannot be read counts as one */
+static inline bool kbr_cgroup_limits_cpu(const struct kbr_cpu_files *files)
+{
+	struct cgroup_subsys_state *css;
+
+	for (css = task_css(current, cpu_cgrp_id); css->parent; css = css->parent) {
+		if (!files->weight || files->weight->read_u64(css, files->weight) < CGROUP_WEIGHT_DFL)
+			return true;
+		if (KBR_CPU_MAX_STOPS_KERNEL && (!files->quota || files->quota->read_s64(css, files->quota) >= 0))
+			return true;
+	}
+	return false;
 }
 
 #else
 
-static inline u64 kbr_cgroup_cpu_id(void)
+static inline void kbr_cgroup_find_cpu_files(struct kbr_cpu_files *files)
 {
-	return 0;
 }
 
-static inline u64 kbr_cgroup_cpu_delay_ns(void)
+static inline bool kbr_cgroup_limits_cpu(const struct kbr_cpu_files *files)
 {
-	return 0;
+	return false;
 }
 
 #endif

@@ -9,6 +9,7 @@
 #include "base/client_memory.h"
 #include "base/kunit.h"
 #include "base/limits.h"
+#include "base/offload.h"
 #include "base/user_limit.h"
 #include "broker/broker.h"
 #include "codec/kafka_error.h"
@@ -66,12 +67,14 @@ void kbr_devtxn_put(struct kbr_devtxn *txn)
  * @call: see txn_wait.h
  * @txn: for it
  * @timeout_ms: how long it may be open
+ * @holder: the client for which its memory counts
  * @producer: out
  */
 struct kbr_devtxn_init {
 	struct kbr_txn_call call;
 	struct kbr_devtxn *txn;
 	s32 timeout_ms;
+	u16 holder;
 	struct kbr_txn_producer producer;
 };
 
@@ -94,7 +97,7 @@ static s16 kbr_devtxn_try_init(struct kbr_broker *broker, struct kbr_txn_call *c
 		}
 		txn->who.id.len = strlen(txn->id);
 	}
-	call->progress.holder = kbr_holder_of_current();
+	call->progress.holder = init->holder;
 	return kbr_txn_init(broker, &call->progress, &txn->who, init->timeout_ms, &init->producer);
 }
 
@@ -131,6 +134,7 @@ static int kbr_devtxn_try_producer(struct kbr_devtxn *txn, s32 timeout_ms, unsig
 		.call.try = kbr_devtxn_try_init,
 		.txn = txn,
 		.timeout_ms = timeout_ms,
+		.holder = kbr_holder_of_current(),
 	};
 	s16 code;
 	int err;
@@ -444,8 +448,9 @@ int kbr_devtxn_end(struct kbr_devtxn *txn, bool commit)
 KBR_EXPORT_IF_KUNIT(kbr_devtxn_end);
 
 /* Has the coordinator aborted it: after its time-out, or because an administrator wanted that? */
-static bool kbr_devtxn_is_fenced(const struct kbr_devtxn *txn)
+static int kbr_devtxn_is_fenced(void *arg)
 {
+	const struct kbr_devtxn *txn = arg;
 	struct kbr_txn_info info;
 	bool known = kbr_txn_describe(txn->coord, &info);
 
@@ -458,7 +463,7 @@ int kbr_devtxn_look(struct kbr_devtxn *txn)
 {
 	switch (READ_ONCE(txn->step)) {
 	case KBR_DEVTXN_OPEN:
-		if (!READ_ONCE(txn->err) && kbr_devtxn_is_fenced(txn))
+		if (!READ_ONCE(txn->err) && kbr_call_unlimited(kbr_devtxn_is_fenced, txn))
 			kbr_devtxn_fail(txn, -ETIMEDOUT);
 		return READ_ONCE(txn->err) ? -ECANCELED : 0;
 	case KBR_DEVTXN_ENDING:

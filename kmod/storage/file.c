@@ -75,6 +75,11 @@ int kbr_file_write(struct kbr_file *file, const void *buf, size_t len, loff_t po
 }
 KBR_EXPORT_IF_KUNIT(kbr_file_write);
 
+bool kbr_file_write_cached(struct kbr_file *file, const void *buf, size_t len, loff_t pos)
+{
+	return file->ops->write_cached && file->ops->write_cached(file, buf, len, pos);
+}
+
 loff_t kbr_file_size(struct kbr_file *file)
 {
 	return file->ops->size(file);

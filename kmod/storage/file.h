@@ -45,7 +45,7 @@ typedef int (*kbr_dir_actor)(void *arg, const struct kbr_dirent *ent);
 /**
  * struct kbr_file_ops - an implementation of the seam
  *
- * @get_pages may be missing: there is no page cache to give pages of.
+ * @get_pages and @write_cached may be missing: there is no page cache.
  * All others may sleep. They return 0 or a byte count, or a negative errno; a short
  * write is retried inside and never returned: a write is whole or an error,
  * after which the bytes from @pos on are undefined.
@@ -59,6 +59,7 @@ struct kbr_file_ops {
 	unsigned int (*get_pages)(struct kbr_file *file, loff_t pos, size_t len,
 				  struct bio_vec *vecs, unsigned int max);
 	int (*write)(struct kbr_file *file, const void *buf, size_t len, loff_t pos);
+	bool (*write_cached)(struct kbr_file *file, const void *buf, size_t len, loff_t pos);
 	loff_t (*size)(struct kbr_file *file);
 	s64 (*mtime_ms)(struct kbr_file *file);
 	int (*truncate)(struct kbr_file *file, loff_t size);
@@ -142,6 +143,12 @@ void kbr_file_put_pages(struct bio_vec *vecs, unsigned int count);
 /** kbr_file_fill_cache() - read a range into the page cache; bytes read, or -errno */
 ssize_t kbr_file_fill_cache(struct kbr_file *file, loff_t pos, size_t len);
 int kbr_file_write(struct kbr_file *file, const void *buf, size_t len, loff_t pos);
+/**
+ * kbr_file_write_cached() - write without sleeping, if a copy into the page cache is all that it takes
+ *
+ * Return: false: nothing was written; call kbr_file_write().
+ */
+bool kbr_file_write_cached(struct kbr_file *file, const void *buf, size_t len, loff_t pos);
 loff_t kbr_file_size(struct kbr_file *file);
 s64 kbr_file_mtime_ms(struct kbr_file *file);
 int kbr_file_truncate(struct kbr_file *file, loff_t size);

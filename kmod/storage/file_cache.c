@@ -157,7 +157,7 @@ void kbr_file_cache_trim(struct kbr_file_cache *cache, unsigned int idle_ms)
 	kbr_file_cache_free(&victims);
 }
 
-static struct kbr_files *kbr_files_lookup(struct kbr_segment *seg)
+struct kbr_files *kbr_files_lookup(struct kbr_segment *seg)
 {
 	struct kbr_files *files;
 

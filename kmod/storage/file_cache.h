@@ -60,6 +60,8 @@ unsigned int kbr_file_cache_count(struct kbr_file_cache *cache);
  * other errors of opening.
  */
 struct kbr_files *kbr_files_get(struct kbr_log *log, struct kbr_segment *seg);
+/** kbr_files_lookup() - the same without sleeping; NULL: they are not open */
+struct kbr_files *kbr_files_lookup(struct kbr_segment *seg);
 /** kbr_files_put() - may sleep when the segment left the cache */
 void kbr_files_put(struct kbr_files *files);
 /**

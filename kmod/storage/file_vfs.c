@@ -13,9 +13,11 @@
  *    worker creates files and directories then;
  *  - a fatal signal, which ends a write to the page cache halfway: a worker
  *    finishes it;
- *  - its memory cgroup: the page cache of a log is the broker's. A writer that had to
- *    reclaim memory for it would let all others of its partition wait.
+ *  - its memory cgroup: what it writes to the page cache is charged to the root.
  * These offloads are rare. A usual write costs one call of the file system.
+ *
+ * The file system also throttles a process by its cgroup's limits, so a limited
+ * one (base/offload.h) must not come here to write, except with kbr_file_write_cached().
  *
  * If the file system becomes read-only while the broker runs (as ext4 does
  * after an error), the result is a storage error, since -EROFS has another
@@ -283,6 +285,20 @@ static void kbr_vfs_close(struct kbr_file *f)
 	kfree(file);
 }
 
+/**
+ * struct kbr_vfs_io - a read or write of kernel memory
+ * @file: the file
+ * @buf: bytes still to do
+ * @len: how many
+ * @pos: where
+ */
+struct kbr_vfs_io {
+	struct kbr_vfs_file *file;
+	void *buf;
+	size_t len;
+	loff_t pos;
+};
+
 /* init_sync_kiocb() without the I/O priority, which the page cache does not ask for. */
 static void kbr_vfs_kiocb_init(struct kiocb *kiocb, struct file *filp, loff_t pos)
 {
@@ -311,41 +327,59 @@ static struct folio *kbr_vfs_get_cached(struct kbr_vfs_file *file, size_t len, l
 }
 
 /*
- * What is in one page that the cache has, such as what a reader at the end of a
- * log waits for: most of what a file system's read does is for other cases.
- * Return: bytes; 0 leave it to the file system.
+ * Copy what the cache has from @pos on, such as what a reader at the end of a log waits for.
+ * Return: bytes; 0: leave it to the file system.
  */
-static size_t kbr_vfs_read_page(struct kbr_vfs_file *file, struct iov_iter *to, loff_t pos)
+static size_t kbr_vfs_read_cached(struct kbr_vfs_file *file, struct iov_iter *to, loff_t pos)
 {
-	size_t len = iov_iter_count(to), copied;
-	struct folio *folio = kbr_vfs_get_cached(file, len, pos);
+	size_t len, copied, done = 0;
+	struct folio *folio;
 
-	if (!folio)
-		return 0;
-	copied = copy_page_to_iter(folio_file_page(folio, pos >> PAGE_SHIFT), offset_in_page(pos),
-				   len, to);
-	folio_put(folio);
-	return copied;
+	do {
+		len = min_t(size_t, iov_iter_count(to), PAGE_SIZE - offset_in_page(pos));
+		folio = kbr_vfs_get_cached(file, len, pos);
+		if (!folio)
+			break;
+		copied = copy_page_to_iter(folio_file_page(folio, pos >> PAGE_SHIFT), offset_in_page(pos), len, to);
+		folio_put(folio);
+		pos += copied;
+		done += copied;
+	} while (copied == len && iov_iter_count(to));
+	return done;
+}
+
+static int kbr_vfs_fill_fn(void *arg)
+{
+	const struct kbr_vfs_io *io = arg;
+
+	return kbr_file_fill_cache(&io->file->file, io->pos, io->len);
 }
 
 /*
  * Straight to the file system: what the VFS does on top (notification, access
  * checks that were made at open, accounting of calls) is not for log files.
  * Reads need no credentials either: they were checked at open.
+ *
+ * XFS keeps writes out of a file while it reads. So a limited process only copies from the cache of a
+ * file that is being written, and a worker fills that cache.
  */
 static ssize_t kbr_vfs_read_iter(struct kbr_file *f, struct iov_iter *to, loff_t pos)
 {
-	struct file *filp = kbr_vfs_file(f)->filp;
+	struct kbr_vfs_file *file = kbr_vfs_file(f);
+	size_t copied = 0, len = iov_iter_count(to);
 	struct kiocb kiocb;
-	size_t copied;
 
-	if (offset_in_page(pos) + iov_iter_count(to) <= PAGE_SIZE) {
-		copied = kbr_vfs_read_page(kbr_vfs_file(f), to, pos);
-		if (copied)
-			return copied;
+	if (offset_in_page(pos) + len <= PAGE_SIZE)
+		copied = kbr_vfs_read_cached(file, to, pos);
+	if (!copied && READ_ONCE(file->written) && kbr_task_is_limited()) {
+		copied = kbr_vfs_read_cached(file, to, pos);
+		if (!copied && kbr_call_unlimited(kbr_vfs_fill_fn, &(struct kbr_vfs_io) { file, NULL, len, pos }) > 0)
+			copied = kbr_vfs_read_cached(file, to, pos);
 	}
-	kbr_vfs_kiocb_init(&kiocb, filp, pos);
-	return filp->f_op->read_iter(&kiocb, to);
+	if (copied)
+		return copied;
+	kbr_vfs_kiocb_init(&kiocb, file->filp, pos);
+	return file->filp->f_op->read_iter(&kiocb, to);
 }
 
 /* What is in the page cache; one entry for each folio, which may be of many pages. */
@@ -376,20 +410,6 @@ static unsigned int kbr_vfs_get_pages(struct kbr_file *f, loff_t pos, size_t len
 	}
 	return n;
 }
-
-/**
- * struct kbr_vfs_io - a read or write of kernel memory
- * @file: the file
- * @buf: bytes still to do
- * @len: how many
- * @pos: where
- */
-struct kbr_vfs_io {
-	struct kbr_vfs_file *file;
-	void *buf;
-	size_t len;
-	loff_t pos;
-};
 
 /* Read until nothing is left, the file ends, or it fails. */
 static int kbr_vfs_read_fn(void *arg)
@@ -456,32 +476,56 @@ static bool kbr_vfs_is_due(struct folio *folio)
 	       buffer_dirty(bh) && !buffer_jbd(bh);
 }
 
-/*
- * Bytes of a file that are in a page which waits to be written back, such as the zeros that a
- * small batch replaces: then a write of the file system would find everything done but the
- * copy. As long as the page is locked, neither writeback nor a truncation begins with it.
- * Return: false: leave it to the file system.
- */
-static bool kbr_vfs_write_page(struct kbr_vfs_file *file, const void *buf, size_t len, loff_t pos)
+/* The page at @pos, locked and with a reference, if the file has @len bytes there and will write them back; or NULL */
+static struct folio *kbr_vfs_lock_due(struct kbr_vfs_file *file, size_t len, loff_t pos)
 {
 	struct address_space *mapping = file->filp->f_mapping;
 	struct folio *folio = kbr_vfs_get_folio(file, pos);
-	bool done = false;
 
 	if (!folio)
-		return false;
+		return NULL;
 	if (folio_trylock(folio)) {
-		done = folio->mapping == mapping && kbr_vfs_is_due(folio) &&
-		       pos + len <= i_size_read(mapping->host);
-		if (done)
-			memcpy_to_page(folio_page(folio, 0), offset_in_page(pos), buf, len);
+		if (folio->mapping == mapping && kbr_vfs_is_due(folio) && pos + len <= i_size_read(mapping->host))
+			return folio;
 		folio_unlock(folio);
 	}
-	if (done && READ_ONCE(file->tail) != folio)
-		kbr_vfs_set_tail(file, folio);
+	folio_put(folio);
+	return NULL;
+}
+
+/*
+ * Bytes of a file that are in pages which wait to be written back, such as the zeros that a
+ * small batch replaces: then a write of the file system would find everything done but the
+ * copy. As long as a page is locked, neither writeback nor a truncation begins with it.
+ */
+static bool kbr_vfs_write_cached(struct kbr_file *f, const void *buf, size_t len, loff_t pos)
+{
+	size_t part = min_t(size_t, len, PAGE_SIZE - offset_in_page(pos));
+	struct kbr_vfs_file *file = kbr_vfs_file(f);
+	struct folio *first, *last;
+
+	if (len > PAGE_SIZE || pos + len > i_size_read(file_inode(file->filp)) ||
+	    !kbr_dir_overwrite_helps(f->dir) || !kbr_vfs_journal_lives(kbr_vfs_dir(f->dir)))
+		return false;
+	first = kbr_vfs_lock_due(file, len, pos);
+	if (!first)
+		return false;
+	last = part < len ? kbr_vfs_lock_due(file, len - part, pos + part) : first;
+	if (last)
+		memcpy_to_page(folio_page(first, 0), offset_in_page(pos), buf, part);
+	if (last != first) {
+		folio_unlock(first);
+		folio_put(first);
+		if (!last)
+			return false;
+		memcpy_to_page(folio_page(last, 0), 0, buf + part, len - part);
+	}
+	folio_unlock(last);
+	if (READ_ONCE(file->tail) != last)
+		kbr_vfs_set_tail(file, last);
 	else
-		folio_put(folio);
-	return done;
+		folio_put(last);
+	return true;
 }
 
 static int kbr_vfs_write_fn(void *arg)
@@ -532,12 +576,9 @@ static int kbr_vfs_write(struct kbr_file *f, const void *buf, size_t len, loff_t
 
 	if (unlikely(!kbr_vfs_is_writable(file->filp)))
 		return -EBADF;
-	if (!len)
+	if (!len || kbr_vfs_write_cached(f, buf, len, pos))
 		return 0;
-	if (kbr_dir_overwrite_helps(f->dir) && kbr_vfs_journal_lives(kbr_vfs_dir(f->dir)) &&
-	    offset_in_page(pos) + len <= PAGE_SIZE && pos + len <= i_size_read(file_inode(file->filp)) &&
-	    kbr_vfs_write_page(file, buf, len, pos))
-		return 0;
+	WRITE_ONCE(file->written, true);
 	if (unlikely(rlimit(RLIMIT_FSIZE) < pos + len))
 		return kbr_vfs_err(kbr_vfs_offload(kbr_vfs_write_fn, &io));
 	err = kbr_vfs_write_fn(&io);
@@ -587,6 +628,7 @@ static const struct kbr_file_ops kbr_vfs_ops = {
 	.read_iter = kbr_vfs_read_iter,
 	.get_pages = kbr_vfs_get_pages,
 	.write = kbr_vfs_write,
+	.write_cached = kbr_vfs_write_cached,
 	.size = kbr_vfs_size,
 	.mtime_ms = kbr_vfs_mtime_ms,
 	.truncate = kbr_vfs_truncate,

@@ -725,22 +725,29 @@ static int kbr_append_clear_way(struct kbr_log *log)
 	return err;
 }
 
-/* Kafka's conditions for a new segment; then one is made. */
-static int kbr_append_make_room(struct kbr_log *log, struct kbr_log_appending *a)
+/* Kafka's conditions for a new segment */
+static bool kbr_append_must_roll(struct kbr_log *log, const struct kbr_log_appending *a)
 {
 	const struct kbr_log_config *config = log->config;
 	struct kbr_segment *seg = kbr_log_active_locked(log);
 	s64 age = kbr_log_age_ms_locked(log, a->max_timestamp, a->append->now_ms);
 	s64 segment_ms = kbr_log_segment_ms(config);
 	u32 bytes_max = min_t(u32, READ_ONCE(config->segment_bytes), KBR_SEGMENT_BYTES_MAX);
+
+	return seg->size &&
+	       (seg->size + a->len > bytes_max ||
+		age > segment_ms - min_t(s64, seg->jitter_ms, segment_ms) ||
+		kbr_segment_index_full(log, seg) ||
+		(a->markers && kbr_aborts_full_locked(log, seg, a->markers)) ||
+		a->end - 1 - seg->base > S32_MAX);
+}
+
+static int kbr_append_make_room(struct kbr_log *log, struct kbr_log_appending *a)
+{
+	struct kbr_segment *seg = kbr_log_active_locked(log);
 	int err;
 
-	if (seg->size &&
-	    (seg->size + a->len > bytes_max ||
-	     age > segment_ms - min_t(s64, seg->jitter_ms, segment_ms) ||
-	     kbr_segment_index_full(log, seg) ||
-	     (a->markers && kbr_aborts_full_locked(log, seg, a->markers)) ||
-	     a->end - 1 - seg->base > S32_MAX)) {
+	if (kbr_append_must_roll(log, a)) {
 		err = kbr_log_roll_locked(log);
 		log->roll_failed = err;
 		if (err)
@@ -864,6 +871,16 @@ static void kbr_append_cut_back(struct kbr_log *log, struct kbr_segment *seg,
 	kbr_log_note_cut_back_locked(log, seg, files);
 }
 
+/* Count a small append; enough of them make the log busy. */
+static void kbr_append_count(struct kbr_log *log, const struct kbr_log_appending *a)
+{
+	if (a->len > KBR_PREALLOC_SMALL || log->prealloc.appends == U8_MAX)
+		return;
+	WRITE_ONCE(log->prealloc.appends, log->prealloc.appends + 1);
+	if (log->prealloc.appends == log->env->prealloc_appends)
+		kbr_prealloc_note_appends(log);
+}
+
 static int kbr_append_write(struct kbr_log *log, struct kbr_log_appending *a)
 {
 	struct kbr_segment *seg = kbr_log_active_locked(log);
@@ -885,15 +902,46 @@ static int kbr_append_write(struct kbr_log *log, struct kbr_log_appending *a)
 		return err;
 	}
 	kbr_append_note(log, seg, a);
-	if (a->len <= KBR_PREALLOC_SMALL && log->prealloc.appends < U8_MAX) {
-		WRITE_ONCE(log->prealloc.appends, log->prealloc.appends + 1);
-		if (log->prealloc.appends == log->env->prealloc_appends)
-			kbr_prealloc_note_appends(log);
-	}
+	kbr_append_count(log, a);
 	if (unlikely(READ_ONCE(log->prealloc.wanted)) && seg->size + a->len > log->prealloc_end)
 		kbr_prealloc_extend(log, files->log, seg->size + a->len);
 	kbr_log_publish_end(log, seg, files, a->end, a->len);
 	return 0;
+}
+
+/* Can one batch without a producer replace preallocated zeros, with no file or memory needed to note it? */
+static bool kbr_append_is_simple(struct kbr_log *log, const struct kbr_log_appending *a)
+{
+	const struct kbr_segment *seg = kbr_log_active_locked(log);
+
+	return seg->size && seg->size + a->len <= log->prealloc_end && log->half_made < 0 &&
+	       seg->first_timestamp != KBR_TIME_UNKNOWN && !kbr_append_must_roll(log, a) &&
+	       kbr_segment_can_note(log) && log->epoch <= kbr_log_last_epoch(log);
+}
+
+/* See kbr_append.atomic. Errors are left to the append that follows an -EAGAIN. */
+static int kbr_append_atomic(struct kbr_log *log, struct kbr_log_appending *a)
+{
+	struct kbr_files *files = NULL;
+	struct kbr_segment *seg;
+	int err = -EAGAIN;
+
+	if (a->append->batches != 1 || a->append->verdicts->batch.producer_id >= 0 || !mutex_trylock(&log->lock))
+		return err;
+	seg = kbr_log_active_locked(log);
+	if (!READ_ONCE(log->stopped) && !kbr_append_stamp(log, a) && kbr_append_is_simple(log, a))
+		files = kbr_files_lookup(seg);
+	/* The cache keeps a reference of its own while the lock is held, so no put closes a file. */
+	if (files && kbr_file_write_cached(files->log, a->buf, a->len, seg->size)) {
+		kbr_append_note(log, seg, a);
+		kbr_append_count(log, a);
+		kbr_log_publish_end(log, seg, files, a->end, a->len);
+		err = 0;
+	} else if (files) {
+		kbr_files_put(files);
+	}
+	mutex_unlock(&log->lock);
+	return err;
 }
 
 static int kbr_log_try_append(struct kbr_log *log, struct kbr_append *append, bool interruptible)
@@ -909,6 +957,8 @@ static int kbr_log_try_append(struct kbr_log *log, struct kbr_append *append, bo
 	err = kbr_append_seal(log, &a);
 	if (err)
 		return err;
+	if (append->atomic)
+		return kbr_append_atomic(log, &a);
 	if (interruptible) {
 		if (mutex_lock_interruptible(&log->lock))
 			return -EINTR;
@@ -942,7 +992,7 @@ static int kbr_log_try_append(struct kbr_log *log, struct kbr_append *append, bo
 
 int kbr_log_append(struct kbr_log *log, struct kbr_append *append, bool interruptible)
 {
-	/* Reclaim for a writer at its cgroup's limit would hold the log's lock. */
+	/* What an append allocates is the broker's, and stays when the writer's cgroup is gone. */
 	struct mem_cgroup *old_memcg = set_active_memcg(log->env->dir->memcg);
 	unsigned int room;
 	int err;

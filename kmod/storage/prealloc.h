@@ -8,7 +8,7 @@
  * zeros that are synced often, for writers who wait, and with few bytes each time.
  *
  * On ext4, a small batch that replaces zeros also takes a fraction of the time of one that makes
- * the file longer (kbr_vfs_write_page()). So a log that gets many small batches has zeros, too,
+ * the file longer (kbr_file_write_cached()). So a log that gets many small batches has zeros, too,
  * even if nobody waits for a sync.
  *
  * The zeros are cut off when the next segment begins, when the log is closed, and when it is not

@@ -54,17 +54,20 @@ char *kbr_segment_path(const struct kbr_log *log, s64 base, const char *suffix)
 	return kasprintf(GFP_KERNEL, "%s/%020lld%s", log->name, base, suffix);
 }
 
+bool kbr_segment_can_note(const struct kbr_log *log)
+{
+	const struct kbr_index_tail *tail = log->index_tail;
+
+	return tail && tail->offsets < KBR_INDEX_TAIL && tail->times < KBR_INDEX_TAIL;
+}
+
 static struct kbr_index_tail *kbr_segment_index_tail(struct kbr_log *log, struct kbr_segment *seg)
 {
-	struct kbr_index_tail *tail = log->index_tail;
-
-	if (!tail) {
-		tail = kzalloc(sizeof(*tail), GFP_KERNEL_ACCOUNT);
-		log->index_tail = tail;
-	} else if (tail->offsets == KBR_INDEX_TAIL || tail->times == KBR_INDEX_TAIL) {
+	if (!log->index_tail)
+		log->index_tail = kzalloc(sizeof(*log->index_tail), GFP_KERNEL_ACCOUNT);
+	else if (!kbr_segment_can_note(log))
 		kbr_segment_flush_index(log, seg);
-	}
-	return tail;
+	return log->index_tail;
 }
 
 void kbr_segment_add_time(struct kbr_segment *seg, struct kbr_index_tail *tail)

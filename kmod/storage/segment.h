@@ -139,6 +139,8 @@ static inline u32 kbr_segment_size(const struct kbr_segment *seg)
  */
 void kbr_segment_note_batch(struct kbr_log *log, struct kbr_segment *seg,
 			    const struct kbr_batch *batch, u32 pos);
+/** kbr_segment_can_note() - is there room in memory for an index entry? Then the above does not sleep */
+bool kbr_segment_can_note(const struct kbr_log *log);
 
 /** kbr_segment_is_replaced() - did compaction write another one that has its offsets? */
 static inline bool kbr_segment_is_replaced(const struct kbr_segment *seg)

@@ -4,16 +4,31 @@
 #include <linux/sched/signal.h>
 #include <linux/wait.h>
 
+#include "base/offload.h"
 #include "txn/txn_wait.h"
+
+struct kbr_txn_try {
+	struct kbr_broker *broker;
+	struct kbr_txn_call *call;
+};
+
+/* The coordinator takes locks that all its transactions need, and appends with them. */
+static int kbr_txn_try_fn(void *arg)
+{
+	const struct kbr_txn_try *try = arg;
+
+	return try->call->try(try->broker, try->call);
+}
 
 int kbr_txn_call_wait(struct kbr_broker *broker, struct kbr_txn_call *call, unsigned int mode,
 		      unsigned int ms, s16 *code)
 {
 	DEFINE_WAIT_FUNC(wait, woken_wake_function);
+	struct kbr_txn_try try = { broker, call };
 	long left = msecs_to_jiffies(ms);
 	wait_queue_head_t *head = NULL;
 
-	while ((*code = call->try(broker, call)) == KBR_TXN_WAIT && left &&
+	while ((*code = kbr_call_unlimited(kbr_txn_try_fn, &try)) == KBR_TXN_WAIT && left &&
 	       !signal_pending_state(mode, current)) {
 		if (head == call->progress.head) {
 			left = wait_woken(&wait, mode, left);

@@ -83,6 +83,8 @@ class Stage:
         return f"/dev/{self.node().name}/{topic}/{name}"
 
     def act(self, index, name):
+        # A process with a lower priority appends by another way.
+        os.nice((index + self.seed) % 2)
         self.index, self.name, self.rng = index, name, random.Random(f"{self.seed}/{name}")
         ctypes.CDLL(None).prctl(PR_SET_NAME, name.encode())
         function, *args = self.cast[name]

@@ -25,15 +25,17 @@ def throttled():
 
 
 def beside(node, writer):
-    """How long each write took while the limited writer was stopped so many times"""
-    fd, times = open_(node, os.O_WRONLY), []
+    """How long each write took while the limited writer was stopped so many times, and its stacks before each"""
+    fd, times, stacks = open_(node, os.O_WRONLY), [], []
     while throttled() < PERIODS and writer.poll() is None:
+        with open(f"/proc/{writer.pid}/stack", encoding="ascii") as stream:
+            stacks.append(stream.read())
         began = time.monotonic()
         os.write(fd, b"other\n")
         times.append(time.monotonic() - began)
         time.sleep(0.02)
     os.close(fd)
-    return times
+    return times, stacks
 
 
 def main():
@@ -46,7 +48,7 @@ def main():
     with open(node, "wb") as out:
         writer = subprocess.Popen(("python3", "-c", program), stdout=out)
     try:
-        times = beside(node, writer)
+        times, stacks = beside(node, writer)
         equal("the limited writer is stopped again and again, and goes on", writer.poll(), None)
     finally:
         put(f"{LIMITED}/cpu.max", "max")
@@ -57,6 +59,10 @@ def main():
         subprocess.run(("umount", MOUNT), check=True)
     stalls = sum(seconds > 0.7 for seconds in times)
     say(stalls <= 2, f"of {len(times)} writes beside it, {stalls} wait for its next period")
+    # From Linux 6.18 on, cpu.max stops no task in the kernel, so the writer appends by itself.
+    if tuple(int(part) for part in os.uname().release.replace("-", ".").split(".")[:2]) < (6, 18):
+        inside = [stack for stack in stacks if "kbr_log_append" in stack]
+        say(not inside, "it is never found in an append, not even once", "".join(inside[:1]))
     fd = open_(node)
     say(position(fd)["high_watermark"] > len(times) + PERIODS, "the records of both are there")
     os.close(fd)
