@@ -30,11 +30,25 @@ static void kbr_offload_work(struct work_struct *work)
 /* Not inline: the work would take stack space in callers that seldom need it. */
 noinline int kbr_offload(struct workqueue_struct *wq, int (*fn)(void *arg), void *arg)
 {
-	struct kbr_offload call = { .fn = fn, .arg = arg };
+	struct kbr_offload call = { .done = COMPLETION_INITIALIZER_ONSTACK(call.done), .fn = fn, .arg = arg };
 
-	init_completion(&call.done);
 	INIT_WORK_ONSTACK(&call.work, kbr_offload_work);
 	queue_work(wq, &call.work);
+	flush_work(&call.work);
+	destroy_work_on_stack(&call.work);
+	return call.ret;
+}
+
+/*
+ * The same with the module's own queue, which is drained before its code goes. The functions take
+ * locks of many ranks, and after flush_work() lockdep would take them all for one work's.
+ */
+static noinline int kbr_offload_limited(int (*fn)(void *arg), void *arg)
+{
+	struct kbr_offload call = { .done = COMPLETION_INITIALIZER_ONSTACK(call.done), .fn = fn, .arg = arg };
+
+	INIT_WORK_ONSTACK(&call.work, kbr_offload_work);
+	queue_work(kbr_offload_wq, &call.work);
 	wait_for_completion(&call.done);
 	destroy_work_on_stack(&call.work);
 	return call.ret;
@@ -58,7 +72,7 @@ bool kbr_task_is_limited(void)
 
 int kbr_call_unlimited(int (*fn)(void *arg), void *arg)
 {
-	return kbr_task_is_limited() ? kbr_offload(kbr_offload_wq, fn, arg) : fn(arg);
+	return kbr_task_is_limited() ? kbr_offload_limited(fn, arg) : fn(arg);
 }
 
 int kbr_offload_init(void)

@@ -565,12 +565,8 @@ static int kbr_partition_check_room_fn(void *arg)
 	struct kbr_broker *broker = part->topic->broker;
 	int idx = srcu_read_lock(&broker->io);
 	int err = kbr_partition_is_read_only(part->topic, p) ? -EROFS : kbr_partition_writable(part);
-	u64 total, avail;
 
-	/* Usually there is plenty. */
-	if (!err && (kbr_dir_stat_space(broker->dir, &total, &avail) ||
-		     avail < p->len + KBR_PARTITION_PLENTY))
-		err = kbr_log_check_room(&part->log, p->buf, p->len);
+	err = err ?: kbr_log_check_room(&part->log, p->buf, p->len);
 	if (unlikely(err == -ENOSPC || err == -EIO) && part->replicas)
 		WRITE_ONCE(part->replicas->no_room_for, p->len);
 	srcu_read_unlock(&broker->io, idx);
@@ -580,7 +576,16 @@ static int kbr_partition_check_room_fn(void *arg)
 int kbr_partition_check_room(struct kbr_partition *part, const void *buf, size_t len)
 {
 	struct kbr_produce p = { .buf = (void *)buf, .len = len };
+	struct kbr_broker *broker = part->topic->broker;
+	int idx = srcu_read_lock(&broker->io);
+	u64 total, avail;
+	/* Usually there is plenty, and that takes no lock to see. */
+	bool plenty = !kbr_partition_is_read_only(part->topic, &p) && !kbr_partition_writable(part) &&
+		      !kbr_dir_stat_space(broker->dir, &total, &avail) && avail >= len + KBR_PARTITION_PLENTY;
 
+	srcu_read_unlock(&broker->io, idx);
+	if (plenty)
+		return 0;
 	return kbr_call_unlimited(kbr_partition_check_room_fn, &(struct kbr_partition_call) { part, &p });
 }
 KBR_EXPORT_IF_KUNIT(kbr_partition_check_room);

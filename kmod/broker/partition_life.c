@@ -252,7 +252,7 @@ static void kbr_partition_repaired(struct kbr_partition *part)
 
 	if (hw > end && led) {
 		atomic64_add(hw - end, &broker->lost_records);
-		pr_err_ratelimited("%s: %s-%u: the disk lost acknowledged records %lld to %lld (flush.policy=async); continuing at offset %lld\n",
+		pr_err_ratelimited("%s: %s-%u: a failed sync has cost the acknowledged records %lld to %lld (flush.policy=async); continuing at offset %lld\n",
 				   broker->name, part->topic->name, part->index, end, hw - 1, end);
 	} else {
 		pr_info_ratelimited("%s: %s-%u: repaired; continuing at offset %lld\n",

@@ -17,6 +17,7 @@
 
 #include "base/clock.h"
 #include "base/kunit.h"
+#include "base/offload.h"
 #include "broker/cluster.h"
 #include "broker/partition.h"
 #include "devgroups/devgroup_cluster.h"
@@ -350,36 +351,64 @@ static struct kbr_devgroup_commit *kbr_devgroup_last(struct kbr_devgroup *dg,
 	return commit;
 }
 
+/**
+ * struct kbr_devgroup_committing - a member's commit, whose two locked steps a worker may take for it
+ * @dg: the device group
+ * @commit: what it waits for, with a reference; or NULL
+ * @wait: see kbr_devgroup_last()
+ * @err: the result of that wait
+ */
+struct kbr_devgroup_committing {
+	struct kbr_devgroup *dg;
+	struct kbr_devgroup_commit *commit;
+	struct kbr_group_wait wait;
+	int err;
+};
+
+static int kbr_devgroup_begin_commit(void *arg)
+{
+	struct kbr_devgroup_committing *c = arg;
+	int err;
+
+	mutex_lock(&c->dg->commit_lock);
+	kbr_devgroup_reap(c->dg);
+	err = kbr_devgroup_append(c->dg);
+	c->commit = err ? NULL : kbr_devgroup_last(c->dg, &c->wait);
+	mutex_unlock(&c->dg->commit_lock);
+	return err;
+}
+
+static int kbr_devgroup_end_commit(void *arg)
+{
+	const struct kbr_devgroup_committing *c = arg;
+	int err = c->err ?: -EIO;
+
+	mutex_lock(&c->dg->commit_lock);
+	kbr_devgroup_reap(c->dg);
+	/* One that was answered may stand behind one that was not. */
+	if (c->commit->answered)
+		err = c->commit->err ? c->err ?: c->commit->err : 0;
+	mutex_unlock(&c->dg->commit_lock);
+	kbr_devgroup_commit_put(c->commit);
+	return err;
+}
+
 int kbr_devgroup_commit(struct kbr_devgroup *dg)
 {
 	s64 timeout_ms = READ_ONCE(dg->topic->config.delivery_timeout_ms);
-	struct kbr_devgroup_commit *commit;
-	struct kbr_group_wait wait;
+	struct kbr_devgroup_committing c = { .dg = dg };
 	int err;
 
 	if (unlikely(dg->local))
 		return kbr_devgroup_local_commit(dg);
-	mutex_lock(&dg->commit_lock);
-	kbr_devgroup_reap(dg);
-	err = kbr_devgroup_append(dg);
-	commit = err ? NULL : kbr_devgroup_last(dg, &wait);
-	mutex_unlock(&dg->commit_lock);
-	if (!commit)
+	err = kbr_call_unlimited(kbr_devgroup_begin_commit, &c);
+	if (!c.commit)
 		return err;
-	if (wait.part) {
-		err = kbr_partition_wait_acks(wait.part, wait.last, wait.failures, timeout_ms);
-		kbr_topic_put(wait.part->topic);
+	if (c.wait.part) {
+		c.err = kbr_partition_wait_acks(c.wait.part, c.wait.last, c.wait.failures, timeout_ms);
+		kbr_topic_put(c.wait.part->topic);
 	}
-	mutex_lock(&dg->commit_lock);
-	kbr_devgroup_reap(dg);
-	/* One that was answered may stand behind one that was not. */
-	if (commit->answered)
-		err = commit->err ? err ?: commit->err : 0;
-	else
-		err = err ?: -EIO;
-	mutex_unlock(&dg->commit_lock);
-	kbr_devgroup_commit_put(commit);
-	return err;
+	return kbr_call_unlimited(kbr_devgroup_end_commit, &c);
 }
 KBR_EXPORT_IF_KUNIT(kbr_devgroup_commit);
 

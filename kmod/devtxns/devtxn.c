@@ -82,6 +82,7 @@ static s16 kbr_devtxn_try_init(struct kbr_broker *broker, struct kbr_txn_call *c
 {
 	struct kbr_devtxn_init *init = container_of(call, struct kbr_devtxn_init, call);
 	struct kbr_devtxn *txn = init->txn;
+	s16 code, ignored;
 	int err;
 
 	if (!txn->who.id.len) {
@@ -98,7 +99,10 @@ static s16 kbr_devtxn_try_init(struct kbr_broker *broker, struct kbr_txn_call *c
 		txn->who.id.len = strlen(txn->id);
 	}
 	call->progress.holder = init->holder;
-	return kbr_txn_init(broker, &call->progress, &txn->who, init->timeout_ms, &init->producer);
+	code = kbr_txn_init(broker, &call->progress, &txn->who, init->timeout_ms, &init->producer);
+	if (!code)
+		txn->coord = kbr_txn_find(broker, &txn->who.id, &ignored);
+	return code;
 }
 
 int kbr_devtxn_errno(const struct kbr_broker *broker, const struct kbr_txn_progress *progress, s16 code)
@@ -161,7 +165,6 @@ static int kbr_devtxn_try_producer(struct kbr_devtxn *txn, s32 timeout_ms, unsig
 		return err;
 	txn->who.producer_id = init.producer.id;
 	txn->who.producer_epoch = init.producer.epoch;
-	txn->coord = kbr_txn_find(txn->broker, &txn->who.id, &code);
 	return txn->coord ? 0 : -ECANCELED;
 }
 

@@ -28,6 +28,7 @@ struct kbr_file;
 #define KBR_FILE_TRUNC		0x8
 #define KBR_FILE_PRIVATE	0x10	/* with CREATE: only its owner may read it */
 #define KBR_FILE_RECORDS	0x20	/* holds users' records, so it gets none of the space that is kept for root */
+#define KBR_FILE_ACTIVE		0x40	/* is going to be written, so no reader may hold it up */
 
 /**
  * struct kbr_dirent - one entry given to a kbr_dir_list() callback

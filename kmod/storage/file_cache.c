@@ -225,6 +225,20 @@ static struct kbr_file *kbr_files_open(struct kbr_log *log, struct kbr_segment *
 	return err ? ERR_PTR(err) : file;
 }
 
+/* The flags that the file of @seg's records is opened with */
+static unsigned int kbr_files_flags(struct kbr_log *log, const struct kbr_segment *seg)
+{
+	unsigned int flags = log->config->privileged ? 0 : KBR_FILE_RECORDS;
+	const struct kbr_segment_list *list;
+
+	rcu_read_lock();
+	list = rcu_dereference(log->segments);
+	if (!list || !list->count || list->seg[list->count - 1]->base <= seg->base)
+		flags |= KBR_FILE_ACTIVE;
+	rcu_read_unlock();
+	return flags;
+}
+
 static struct kbr_files *kbr_files_alloc(struct kbr_log *log, struct kbr_segment *seg,
 					 unsigned int flags)
 {
@@ -233,7 +247,7 @@ static struct kbr_files *kbr_files_alloc(struct kbr_log *log, struct kbr_segment
 
 	if (!files)
 		return ERR_PTR(-ENOMEM);
-	file = kbr_files_open(log, seg, KBR_SUFFIX_LOG, log->config->privileged ? flags : flags | KBR_FILE_RECORDS);
+	file = kbr_files_open(log, seg, KBR_SUFFIX_LOG, flags | kbr_files_flags(log, seg));
 	if (IS_ERR(file)) {
 		kfree(files);
 		return ERR_CAST(file);

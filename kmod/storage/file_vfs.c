@@ -203,6 +203,7 @@ static int kbr_vfs_open(struct kbr_dir *d, const char *path, unsigned int flags,
 	file->file.dir = d;
 	file->filp = args.filp;
 	file->cred = flags & KBR_FILE_RECORDS ? args.dir->records_cred : args.dir->cred;
+	file->active = flags & KBR_FILE_ACTIVE;
 	file->synced_size = -1;
 	*out = &file->file;
 	return 0;
@@ -328,9 +329,9 @@ static struct folio *kbr_vfs_get_cached(struct kbr_vfs_file *file, size_t len, l
 
 /*
  * Copy what the cache has from @pos on, such as what a reader at the end of a log waits for.
- * Return: bytes; 0: leave it to the file system.
+ * Return: bytes; -EFAULT; 0: leave it to the file system.
  */
-static size_t kbr_vfs_read_cached(struct kbr_vfs_file *file, struct iov_iter *to, loff_t pos)
+static ssize_t kbr_vfs_read_cached(struct kbr_vfs_file *file, struct iov_iter *to, loff_t pos)
 {
 	size_t len, copied, done = 0;
 	struct folio *folio;
@@ -339,13 +340,13 @@ static size_t kbr_vfs_read_cached(struct kbr_vfs_file *file, struct iov_iter *to
 		len = min_t(size_t, iov_iter_count(to), PAGE_SIZE - offset_in_page(pos));
 		folio = kbr_vfs_get_cached(file, len, pos);
 		if (!folio)
-			break;
+			return done;
 		copied = copy_page_to_iter(folio_file_page(folio, pos >> PAGE_SHIFT), offset_in_page(pos), len, to);
 		folio_put(folio);
 		pos += copied;
 		done += copied;
 	} while (copied == len && iov_iter_count(to));
-	return done;
+	return done ?: -EFAULT;
 }
 
 static int kbr_vfs_fill_fn(void *arg)
@@ -366,12 +367,15 @@ static int kbr_vfs_fill_fn(void *arg)
 static ssize_t kbr_vfs_read_iter(struct kbr_file *f, struct iov_iter *to, loff_t pos)
 {
 	struct kbr_vfs_file *file = kbr_vfs_file(f);
-	size_t copied = 0, len = iov_iter_count(to);
+	size_t len = iov_iter_count(to);
 	struct kiocb kiocb;
+	ssize_t copied = 0;
 
+	if (!len)
+		return 0;
 	if (offset_in_page(pos) + len <= PAGE_SIZE)
 		copied = kbr_vfs_read_cached(file, to, pos);
-	if (!copied && READ_ONCE(file->written) && kbr_task_is_limited()) {
+	if (!copied && READ_ONCE(file->active) && kbr_task_is_limited()) {
 		copied = kbr_vfs_read_cached(file, to, pos);
 		if (!copied && kbr_call_unlimited(kbr_vfs_fill_fn, &(struct kbr_vfs_io) { file, NULL, len, pos }) > 0)
 			copied = kbr_vfs_read_cached(file, to, pos);
@@ -578,7 +582,7 @@ static int kbr_vfs_write(struct kbr_file *f, const void *buf, size_t len, loff_t
 		return -EBADF;
 	if (!len || kbr_vfs_write_cached(f, buf, len, pos))
 		return 0;
-	WRITE_ONCE(file->written, true);
+	WRITE_ONCE(file->active, true);
 	if (unlikely(rlimit(RLIMIT_FSIZE) < pos + len))
 		return kbr_vfs_err(kbr_vfs_offload(kbr_vfs_write_fn, &io));
 	err = kbr_vfs_write_fn(&io);

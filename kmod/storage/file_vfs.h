@@ -62,7 +62,7 @@ struct kbr_vfs_dir {
  * @filp: the file
  * @cred: for writes: one of its directory's two
  * @locked: locked against other programs
- * @written: it was written to through the file system (READ_ONCE())
+ * @active: it was opened with KBR_FILE_ACTIVE, or has been written to (READ_ONCE())
  * @synced_size: its size when it was synced last, -1 it was not; the syncing thread's own
  * @tail: the page that was last written in place, with a reference, until the next sync; or NULL (xchg())
  */
@@ -71,7 +71,7 @@ struct kbr_vfs_file {
 	struct file *filp;
 	const struct cred *cred;
 	bool locked;
-	bool written;
+	bool active;
 	loff_t synced_size;
 	struct folio *tail;
 };

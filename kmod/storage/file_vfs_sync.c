@@ -11,6 +11,8 @@
  * A file system that was aborted may have nothing left to commit, and then
  * reports success: kbr_vfs_check_alive() asks it after each sync.
  */
+#define pr_fmt(fmt) "kbroker: " fmt
+
 #include <linux/backing-dev.h>
 #include <linux/blkdev.h>
 #include <linux/buffer_head.h>
@@ -33,14 +35,16 @@
 
 /*
  * The mount options of ext4 and XFS that leave all data and the journal on one device, and the way
- * of a sync as it is. Among the others are a separate log, a realtime device and DAX.
+ * of a sync as it is. Among the others are a separate log and a realtime device.
  */
 static const char *const kbr_vfs_plain_options[] = {
-	"acl", "allocsize", "attr2", "barrier", "commit", "data", "delalloc", "discard", "errors",
-	"gqnoenforce", "grpid", "grpjquota", "grpquota", "inode32", "inode64", "jqfmt",
-	"journal_checksum", "largeio", "logbsize", "logbufs", "nodelalloc", "nodiscard", "noquota",
-	"nouuid", "pqnoenforce", "prjquota", "quota", "resgid", "resuid", "stripe", "sunit", "swalloc",
-	"swidth", "uqnoenforce", "user_xattr", "usrjquota", "usrquota",
+	"acl", "allocsize", "attr2", "barrier", "commit", "data", "delalloc", "dioread_nolock", "discard",
+	"errors", "filestreams", "gqnoenforce", "grpid", "grpjquota", "grpquota", "i_version", "init_itable",
+	"inode32", "inode64", "inode_readahead_blks", "journal_checksum", "jqfmt", "largeio", "logbsize",
+	"logbufs", "max_batch_time", "mb_optimize_scan", "min_batch_time", "no_prefetch_block_bitmaps",
+	"noalign", "noauto_da_alloc", "nodelalloc", "nodioread_nolock", "nodiscard", "noinit_itable",
+	"nombcache", "noquota", "nouuid", "pqnoenforce", "prjquota", "quota", "resgid", "resuid", "stripe",
+	"sunit", "swalloc", "swidth", "uqnoenforce", "user_xattr", "usrjquota", "usrquota",
 };
 
 static bool kbr_vfs_has_plain_options(struct super_block *sb)
@@ -52,9 +56,12 @@ static bool kbr_vfs_has_plain_options(struct super_block *sb)
 	down_read(&sb->s_umount);
 	plain = text.buf && !sb->s_op->show_options(&text, sb->s_root) && !seq_has_overflowed(&text);
 	up_read(&sb->s_umount);
-	while (plain && (option = strsep(&rest, ",")))
-		plain = !*option || match_string(kbr_vfs_plain_options, ARRAY_SIZE(kbr_vfs_plain_options),
-						 strsep(&option, "=")) >= 0;
+	while (plain && (option = strsep(&rest, ","))) {
+		option[strcspn(option, "=")] = '\0';
+		plain = !*option || match_string(kbr_vfs_plain_options, ARRAY_SIZE(kbr_vfs_plain_options), option) >= 0;
+		if (!plain)
+			pr_info("%s has the mount option %s, so each of its files is synced by itself\n", sb->s_id, option);
+	}
 	kfree(text.buf);
 	return plain;
 }

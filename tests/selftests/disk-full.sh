@@ -4,7 +4,7 @@
 # there is space.
 . "$(dirname "$0")/lib.sh"
 
-small_disk /run/full 48M
+small_disk /run/full 48M -m 0
 mkdir /run/full/dir
 kbroker broker start --dir /run/full/dir >"$T_TMP/out" 2>&1 || { diag "$(cat "$T_TMP/out")"; bail "the broker does not start"; }
 at_end "kbroker broker stop"

@@ -95,6 +95,9 @@ def reader():
         with open(node, "wb", 0) as stream:
             for at in range(0, len(data), 32 * LINE_BYTES):
                 stream.write(data[at:at + 32 * LINE_BYTES])
+        # The segment is opened by the reader, and not by a writer.
+        kbroker("broker", "stop")
+        kbroker("broker", "start", "--dir", top)
         segment = os.open(f"{top}/t-0/{0:020}.log", os.O_RDONLY)
         os.posix_fadvise(segment, 0, 0, os.POSIX_FADV_DONTNEED)
         os.close(segment)

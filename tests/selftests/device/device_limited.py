@@ -9,7 +9,8 @@ import signal
 import subprocess
 import threading
 
-from device_lib import DIR, Thread, equal, lines_of, open_, run, say, topic, txn_abort, txn_begin, txn_commit, wait_for
+from device_lib import (DIR, RECORD, Thread, commit, equal, lines_of, open_, parse_record, run, say, topic, txn_abort, txn_begin,
+                        txn_commit, wait_for)
 
 COUNT = 1500
 
@@ -69,6 +70,20 @@ def transactions():
     equal("and readers get what it has committed", lines_of(node), b"committed\n")
 
 
+def group():
+    node = topic("group", 1)
+    write_all(node, [b"one\n", b"two\n"])
+
+    def take_one():
+        fd = open_(f"{os.path.dirname(node)}/@readers", os.O_RDONLY, RECORD)
+        value = parse_record(os.read(fd, 4096))["value"]
+        commit(fd)
+        os.close(fd)
+        return value
+
+    equal("a limited member of a group commits", [limited(take_one).result(120) for _ in range(2)], [b"one", b"two"])
+
+
 def frozen():
     node, top = topic("frozen", 1), os.path.dirname(DIR)
 
@@ -95,6 +110,7 @@ def main():
     together()
     small_writes()
     transactions()
+    group()
     frozen()
 
 
