@@ -45,6 +45,12 @@ static void kbr_start_synced(struct kbr_log *log, int err)
 		kbr_partition_advance(kbr_partition_of(log), err);
 }
 
+static void kbr_start_bad_aborts(struct kbr_log *log, s64 base)
+{
+	pr_warn_ratelimited("%s: %s: the .txnindex of segment %lld is missing or does not match its checksum; rebuilding it from the log\n",
+			    container_of(log->env, struct kbr_broker, env)->name, log->name, base);
+}
+
 static bool kbr_start_make_room(struct kbr_log_env *env, unsigned int room)
 {
 	return kbr_trash_make_room(container_of(env, struct kbr_broker, env), room);
@@ -73,6 +79,7 @@ static int kbr_start_env(struct kbr_broker *broker)
 	kbr_broker_configure_env(broker);
 	broker->env.synced = kbr_start_synced;
 	broker->env.make_room = kbr_start_make_room;
+	broker->env.bad_aborts = kbr_start_bad_aborts;
 	smp_store_release(&broker->env_ready, true);	/* pairs with kbr_nl_broker_fill_syncs() */
 	return 0;
 }

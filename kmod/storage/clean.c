@@ -774,13 +774,15 @@ int kbr_clean_settle(struct kbr_log *log)
 	/* The renames replace an old .txnindex only if the new segment has one. */
 	if (!err && !cleaner->swap_txn)
 		err = kbr_found_unlink(log, &old_txn);
+	if (!err)
+		err = kbr_found_unlink(log, &(struct kbr_found) { .base = old_txn.base, .kind = KBR_FOUND_SUM });
 	/* They replace all other files with its names, now or in an earlier attempt. */
 	if (!err)
 		err = kbr_found_replace(log, &all, cleaner->swap_from + 1, cleaner->swap_to);
 	kvfree(all.file);
 	if (err)
 		return err;
-	kbr_aborts_drop(log, cleaner->swap_from);
+	kbr_aborts_settle(log, cleaner->swap_from);
 	kbr_files_put(cleaner->swapped);
 	cleaner->swapped = NULL;
 	return 0;

@@ -3,6 +3,7 @@
  * Lists a log's directory; see dir_scan.h. This file parses names and removes
  * leftovers; recovery.c reads the files.
  */
+#include <linux/bsearch.h>
 #include <linux/kernel.h>
 #include <linux/mm.h>
 #include <linux/overflow.h>
@@ -22,6 +23,7 @@ static const char * const kbr_found_kinds[] = {
 	[KBR_FOUND_INDEX] = KBR_SUFFIX_INDEX,
 	[KBR_FOUND_TIME] = KBR_SUFFIX_TIME,
 	[KBR_FOUND_TXN] = KBR_SUFFIX_TXN,
+	[KBR_FOUND_SUM] = KBR_SUFFIX_SUM,
 	[KBR_FOUND_SNAPSHOT] = KBR_SUFFIX_SNAPSHOT,
 };
 
@@ -290,11 +292,7 @@ int kbr_found_tidy(struct kbr_log *log, struct kbr_found_all *all)
 
 bool kbr_found_has(const struct kbr_found_all *all, s64 base, u8 kind)
 {
-	size_t i;
+	const struct kbr_found key = { .base = base, .kind = kind, .state = KBR_FOUND_LIVE };
 
-	for (i = 0; i < all->count; i++)
-		if (all->file[i].base == base && all->file[i].kind == kind &&
-		    all->file[i].state == KBR_FOUND_LIVE)
-			return true;
-	return false;
+	return bsearch(&key, all->file, all->count, sizeof(key), kbr_found_compare);
 }

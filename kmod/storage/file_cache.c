@@ -287,7 +287,8 @@ int kbr_files_create(struct kbr_log *log, struct kbr_segment *seg)
 	int err;
 
 	/* leftovers of a segment that was cut away have no place here */
-	err = log->aborted ? kbr_files_unlink(log, seg, KBR_SUFFIX_TXN) : 0;
+	err = !log->aborted ? 0 :
+	      kbr_files_unlink(log, seg, KBR_SUFFIX_TXN) ?: kbr_files_unlink(log, seg, KBR_SUFFIX_SUM);
 	if (err)
 		return err;
 	files = kbr_files_alloc(log, seg, KBR_FILE_CREATE | KBR_FILE_TRUNC);

@@ -110,6 +110,8 @@ extern const struct kbr_log_config kbr_log_config_default;
  * @make_room: called without a lock of a log when the disk is full. @room: the counter before
  *	the attempt that failed. True: something was removed since, and the attempt is
  *	repeated. May be NULL
+ * @bad_aborts: called, perhaps under the log's lock, when the .txnindex of the segment at @base is damaged or
+ *	missing, and is rebuilt. May be NULL
  * @jumps: of the clock, which do not make records older; the broker notes them
  */
 struct kbr_log_env {
@@ -124,6 +126,7 @@ struct kbr_log_env {
 	void (*synced)(struct kbr_log *log, int err);
 	unsigned int room;
 	bool (*make_room)(struct kbr_log_env *env, unsigned int room);
+	void (*bad_aborts)(struct kbr_log *log, s64 base);
 	struct kbr_clock_jumps jumps;
 };
 

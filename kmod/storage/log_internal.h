@@ -33,6 +33,12 @@ static inline struct kbr_segment *kbr_log_active_locked(const struct kbr_log *lo
 	return list->seg[list->count - 1];
 }
 
+/** kbr_aborts_of_locked() - the aborted transactions of @seg; NULL it has none */
+static inline struct kbr_aborts *kbr_aborts_of_locked(const struct kbr_log *log, struct kbr_segment *seg)
+{
+	return rcu_dereference_protected(seg->aborts, lockdep_is_held(&log->lock));
+}
+
 /* log.c */
 /** kbr_log_path() - "<log>/<file>", to be kfree()d; NULL on -ENOMEM */
 char *kbr_log_path(const struct kbr_log *log, const char *file);
@@ -208,6 +214,12 @@ int kbr_log_restart_locked(struct kbr_log *log, s64 offset);
  * @clean: what the page cache holds is on the disk, too
  */
 int kbr_log_load_producers_locked(struct kbr_log *log, bool clean);
+/**
+ * kbr_log_find_aborts() - read the aborted transactions of the segment at @base from the log
+ *
+ * Needs no lock. Return: 0; -ESTALE a segment was removed; -EBADMSG this one is damaged; an error.
+ */
+int kbr_log_find_aborts(struct kbr_log *log, s64 base, struct kbr_aborted_list *list);
 /** kbr_log_drop_snapshots_locked() - none is left, after a loss of power neither */
 int kbr_log_drop_snapshots_locked(struct kbr_log *log);
 

@@ -45,7 +45,7 @@ struct kbr_recovery {
 	s64 start;		/* log start as checkpointed */
 	s64 offset;		/* end of what was found good so far */
 	bool epochs_lost;	/* the history has to be made from the batches */
-	bool bare;		/* kbr_recovery_bare_aborts() has found work */
+	bool stale_aborts;	/* some files of aborted transactions must be written */
 	bool markers;		/* of transactions are behind the recovery point */
 };
 
@@ -162,7 +162,8 @@ static int kbr_recovery_segments(struct kbr_recovery *rec, bool clean)
 		seg = kbr_segment_alloc(rec->found.file[i].base);
 		if (!seg)
 			return -ENOMEM;
-		seg->aborted = kbr_found_has(&rec->found, seg->base, KBR_FOUND_TXN);
+		seg->aborted = kbr_found_has(&rec->found, seg->base, KBR_FOUND_TXN) ||
+			       kbr_found_has(&rec->found, seg->base, KBR_FOUND_SUM);
 		log->aborted |= seg->aborted;
 		/* freed with the log from here on */
 		list->seg[list->count++] = seg;
@@ -656,6 +657,10 @@ static int kbr_recovery_load_epochs(struct kbr_recovery *rec, bool clean)
  * @open: where the transactions of these are
  * @markers_from: aborted transactions are noted whose markers are there or behind it
  * @until: segments from this offset on are not read; 0: all are
+ * @list: gets the aborted transactions; NULL: their segments do, and the caller holds log->lock
+ * @base: the segment that is being read
+ * @strict: damage in it is an error
+ * @good: where the good batches end in it
  */
 struct kbr_replay {
 	struct kbr_log *log;
@@ -664,30 +669,43 @@ struct kbr_replay {
 	struct kbr_txn_open *open;
 	s64 markers_from;
 	s64 until;
+	struct kbr_aborted_list *list;
+	s64 base;
+	bool strict;
+	struct kbr_log_border good;
 };
 
 static int kbr_recovery_replay_segment(struct kbr_replay *replay, struct kbr_segment *seg, s64 from)
 {
 	struct kbr_log *log = replay->log;
 	struct kbr_files *files = kbr_files_get(log, seg);
+	u32 size = kbr_segment_size(seg), pos = 0;
 	struct kbr_batch batch;
 	struct kbr_scan scan;
-	u32 pos = 0;
 	int err;
 
 	if (IS_ERR(files))
-		return PTR_ERR(files);
-	err = kbr_segment_locate(log, seg, files, from, seg->size, &pos, &batch);
+		return READ_ONCE(seg->removed) ? -ESTALE : PTR_ERR(files);
+	/* Without all its markers, an index that is rebuilt would show aborted records as committed. */
+	replay->strict = replay->until && seg->base >= replay->markers_from && READ_ONCE(seg->aborted);
+	replay->base = seg->base;
+	replay->good = (struct kbr_log_border) { .offset = seg->base };
+	err = kbr_segment_locate(log, seg, files, from, size, &pos, &batch);
 	if (err == 1)
-		err = kbr_scan_start(&scan, files->log, pos, seg->size, KBR_RECOVERY_HEADERS);
-	if (!err && pos < seg->size) {
-		while (!err && (err = kbr_scan_header(&scan, &batch)) == 1) {
+		err = kbr_scan_start(&scan, files->log, pos, size, KBR_RECOVERY_HEADERS);
+	if (!err && pos < size) {
+		while ((err = kbr_scan_header(&scan, &batch)) == 1) {
 			err = replay->note(replay, &scan, &batch);
+			if (err)
+				break;
 			kbr_scan_next(&scan, &batch);
+			replay->good = (struct kbr_log_border) { kbr_batch_last_offset(&batch) + 1, scan.pos };
 		}
 		kbr_scan_stop(&scan);
 	}
 	kbr_files_put(files);
+	if (replay->strict)
+		return err;
 	/* A commit may lie behind the damage, and a later abort must not take its records. */
 	if (err == -EBADMSG && replay->until) {
 		kbr_producer_table_destroy(replay->producers);
@@ -698,21 +716,30 @@ static int kbr_recovery_replay_segment(struct kbr_replay *replay, struct kbr_seg
 	return err == -EBADMSG ? 0 : err;
 }
 
+static s64 kbr_recovery_first_base(struct kbr_log *log)
+{
+	s64 base;
+
+	rcu_read_lock();
+	base = rcu_dereference(log->segments)->seg[0]->base;
+	rcu_read_unlock();
+	return base;
+}
+
 /* Call @replay->note for every batch from @from to the end of the log. */
 static int kbr_recovery_replay(struct kbr_replay *replay, s64 from)
 {
-	const struct kbr_log *log = replay->log;
-	struct kbr_segment_list *list = kbr_log_list_locked(log);
-	unsigned int i;
+	s64 at = max(from, kbr_recovery_first_base(replay->log)), next;
+	struct kbr_segment *seg;
 	int err = 0;
 
-	for (i = 0; i < list->count && !err; i++) {
-		if (replay->until && list->seg[i]->base >= replay->until)
-			break;
-		if (i + 1 < list->count && list->seg[i + 1]->base <= from)
-			continue;
-		if (list->seg[i]->size && log->end > from)
-			err = kbr_recovery_replay_segment(replay, list->seg[i], from);
+	for (; at < (replay->until ?: S64_MAX) && !err; at = next) {
+		seg = kbr_log_segment_get(replay->log, at, &next);
+		if (!seg)
+			return -ESTALE;
+		if (kbr_segment_size(seg) && kbr_log_end(replay->log) > from)
+			err = kbr_recovery_replay_segment(replay, seg, at);
+		kbr_segment_put(seg);
 	}
 	return err;
 }
@@ -736,6 +763,9 @@ static int kbr_recovery_note_marker(struct kbr_replay *replay, struct kbr_scan *
 	int ret;
 
 	ret = kbr_scan_body(scan, batch, &body);
+	/* One bit tells an abort from a commit. */
+	if (!ret && replay->strict)
+		ret = kbr_batch_check_crc(body, batch->size);
 	if (ret)
 		return ret;
 	/* One that can't be read ends the transaction, too. */
@@ -747,6 +777,8 @@ static int kbr_recovery_note_marker(struct kbr_replay *replay, struct kbr_scan *
 		txn.stable = kbr_txn_open_stable(replay->open, txn.last + 1);
 	if (ret <= 0 || marker.commit || txn.first < 0 || txn.last < replay->markers_from)
 		return min(ret, 0);
+	if (replay->list)
+		return kbr_aborted_list_add(replay->list, &txn);
 	seg = kbr_log_segment_get(log, txn.last, &next);
 	if (!seg)
 		return 0;
@@ -819,45 +851,47 @@ static int kbr_recovery_read_snapshot(struct kbr_replay *replay, const struct kb
 }
 
 /*
- * Which transactions behind @from were aborted, when the file of them may lack some: a crash
- * came before they were written. Where these began, only the log before @from tells.
- * @until: see struct kbr_replay
+ * Find the transactions that were aborted from @replay->markers_from on. Where they began, only the log
+ * before that offset tells, or a snapshot. The caller also sets @replay->log, and perhaps @until and @list.
  */
-static int kbr_recovery_find_aborts(struct kbr_log *log, s64 from, s64 until)
+static int kbr_recovery_find_aborts(struct kbr_replay *replay)
 {
-	s64 begin = kbr_log_list_locked(log)->seg[0]->base;
+	s64 begin = kbr_recovery_first_base(replay->log);
 	struct kbr_found_all all = { .file = NULL };
 	struct kbr_txn_open open;
-	struct kbr_replay replay = {
-		.log = log,
-		.note = kbr_recovery_note_producer,
-		.open = &open,
-		.markers_from = from,
-		.until = until,
-	};
 	size_t i;
 	int err;
 
 	kbr_txn_open_init(&open);
-	err = kbr_found_list(log, &all);
-	for (i = all.count; i-- > 0 && !err && !replay.producers;) {
+	replay->note = kbr_recovery_note_producer;
+	replay->open = &open;
+	err = kbr_found_list(replay->log, &all);
+	for (i = all.count; i-- > 0 && !err && !replay->producers;) {
 		const struct kbr_found *f = &all.file[i];
 
-		if (f->kind != KBR_FOUND_SNAPSHOT || f->state != KBR_FOUND_LIVE || f->base > from ||
-		    f->base <= begin)
+		if (f->kind != KBR_FOUND_SNAPSHOT || f->state != KBR_FOUND_LIVE ||
+		    f->base > replay->markers_from || f->base < begin)
 			continue;
-		err = kbr_recovery_read_snapshot(&replay, f, false);
-		if (err == -EBADMSG || err == -EFBIG)
+		err = kbr_recovery_read_snapshot(replay, f, !!replay->list);
+		if (err == -EBADMSG || err == -EFBIG || err == -ENOENT)
 			err = 0;
 		else if (!err)
 			begin = f->base;
 	}
 	kvfree(all.file);
 	if (!err)
-		err = kbr_recovery_replay(&replay, begin);
-	kbr_producer_table_destroy(replay.producers);
+		err = kbr_recovery_replay(replay, begin);
+	kbr_producer_table_destroy(replay->producers);
 	kbr_txn_open_clear(&open);
+	replay->open = NULL;
 	return err;
+}
+
+int kbr_log_find_aborts(struct kbr_log *log, s64 base, struct kbr_aborted_list *list)
+{
+	struct kbr_replay replay = { .log = log, .markers_from = base, .until = base + 1, .list = list };
+
+	return kbr_recovery_find_aborts(&replay);
 }
 
 int kbr_log_load_producers_locked(struct kbr_log *log, bool clean)
@@ -950,78 +984,85 @@ KBR_EXPORT_IF_KUNIT(kbr_log_drop_snapshots_locked);
 /* The files of aborted transactions are believed up to the recovery point only. */
 static int kbr_recovery_aborts(struct kbr_recovery *rec)
 {
-	s64 from = min(rec->recovery_point, rec->log->end);
+	struct kbr_replay replay = { .log = rec->log, .markers_from = min(rec->recovery_point, rec->log->end) };
 	int err;
 
 	/* Behind damage nothing is removed. */
 	if (rec->log->stopped)
 		return 0;
-	err = kbr_aborts_cut_locked(rec->log, from);
-	return err || !rec->markers ? err : kbr_recovery_find_aborts(rec->log, from, 0);
+	err = kbr_aborts_cut_locked(rec->log, replay.markers_from);
+	return err || !rec->markers ? err : kbr_recovery_find_aborts(&replay);
 }
 
-/* Has it lost its indexes? Then that it has no .txnindex does not mean that it needs none. */
-static bool kbr_recovery_is_bare(const struct kbr_found_all *found, s64 base)
-{
-	return !kbr_found_has(found, base, KBR_FOUND_INDEX) && !kbr_found_has(found, base, KBR_FOUND_TXN);
-}
-
-/* Somebody has removed the indexes of segments that begin below @end, to have them rebuilt. */
-static int kbr_recovery_bare_aborts(struct kbr_recovery *rec, s64 end)
+/*
+ * Check the files of aborted transactions. A segment below @end that has lost all its indexes may need
+ * such a file, too. That is noted on the disk before it has an .index again.
+ */
+static int kbr_recovery_check_aborts(struct kbr_recovery *rec, s64 end)
 {
 	const struct kbr_segment_list *list = kbr_log_list_locked(rec->log);
+	const struct kbr_aborts *aborts;
+	bool bare = false;
+	unsigned int i;
+	int err = 0;
+
+	for (i = 0; i < list->count && !err; i++) {
+		struct kbr_segment *seg = list->seg[i];
+
+		if (seg->aborted) {
+			err = kbr_aborts_check_locked(rec->log, seg);
+		} else if (seg->size && seg->base < end && !kbr_found_has(&rec->found, seg->base, KBR_FOUND_INDEX)) {
+			err = kbr_aborts_distrust_locked(rec->log, seg);
+			bare = true;
+		}
+		aborts = kbr_aborts_of_locked(rec->log, seg);
+		rec->stale_aborts |= aborts && aborts->stale;
+	}
+	return err || !bare ? err : kbr_dir_sync(rec->log->env->dir, rec->log->name);
+}
+
+/* Fill the lists that this check has emptied, of segments below @end. */
+static int kbr_recovery_rebuild_aborts(struct kbr_recovery *rec, s64 end)
+{
+	const struct kbr_segment_list *list = kbr_log_list_locked(rec->log);
+	const struct kbr_aborts *aborts;
+	struct kbr_replay replay;
 	unsigned int first, i;
 	int err = 0;
 
+	rec->log->end = rec->offset;
 	/* Each run of them begins with the snapshot before it, whatever became of older segments. */
 	for (first = 0; first < list->count && !err; first = i + 1) {
-		for (i = first; i < list->count && list->seg[i]->base < end && list->seg[i]->size; i++)
-			if (!kbr_recovery_is_bare(&rec->found, list->seg[i]->base))
+		for (i = first; i < list->count && list->seg[i]->base < end && list->seg[i]->size; i++) {
+			aborts = kbr_aborts_of_locked(rec->log, list->seg[i]);
+			if (!aborts || !aborts->rebuilt)
 				break;
+		}
 		if (i == first)
 			continue;
-		rec->bare = true;
-		err = kbr_recovery_find_aborts(rec->log, list->seg[first]->base, list->seg[i - 1]->base + 1);
+		replay = (struct kbr_replay) {
+			.log = rec->log, .markers_from = list->seg[first]->base, .until = list->seg[i - 1]->base + 1,
+		};
+		err = kbr_recovery_find_aborts(&replay);
+		if (err != -EBADMSG)
+			continue;
+		while (first + 1 < i && list->seg[first]->base != replay.base)
+			first++;
+		rec->offset = replay.good.offset;
+		return kbr_recovery_damaged(rec, first, replay.good.pos);
 	}
 	return err;
 }
 
-/* These segments have an index again, so the next start would not look for their aborts. */
-static int kbr_recovery_save_bare(struct kbr_recovery *rec)
+/* After a failure, as on a full disk, readers use the lists in memory, and each checkpoint tries again. */
+static void kbr_recovery_save_aborts(struct kbr_log *log)
 {
-	const struct kbr_segment_list *list;
-	struct kbr_log *log = rec->log;
-	unsigned int i;
-	int err = 0;
-
 	/* Nobody else knows the log yet. */
-	list = rcu_dereference_protected(log->segments, true);
-	for (i = 0; i < list->count && !err; i++)
-		if (kbr_recovery_is_bare(&rec->found, list->seg[i]->base))
-			err = kbr_aborts_save(log, list->seg[i]);
-	return err ?: kbr_dir_sync(log->env->dir, log->name);
-}
+	const struct kbr_segment_list *list = rcu_dereference_protected(log->segments, true);
+	unsigned int i;
 
-/* The start has failed: what was bare is so for the next one. */
-static void kbr_recovery_strip_bare(struct kbr_recovery *rec)
-{
-	struct kbr_found f;
-	bool any = false;
-	size_t i;
-
-	for (i = 0; i < rec->found.count; i++) {
-		f = rec->found.file[i];
-		if (f.kind != KBR_FOUND_LOG || f.state != KBR_FOUND_LIVE ||
-		    !kbr_recovery_is_bare(&rec->found, f.base))
-			continue;
-		f.kind = KBR_FOUND_TXN;
-		kbr_found_unlink(rec->log, &f);
-		f.kind = KBR_FOUND_INDEX;
-		kbr_found_unlink(rec->log, &f);
-		any = true;
-	}
-	if (any)
-		kbr_dir_sync(rec->log->env->dir, rec->log->name);
+	for (i = 0; i < list->count; i++)
+		kbr_aborts_save(log, list->seg[i]);
 }
 
 /* The parts are known: start, end, sizes, epochs. */
@@ -1065,8 +1106,6 @@ static int kbr_recovery_finish(struct kbr_recovery *rec, bool clean)
 	if (!err)
 		err = kbr_log_set_epochs_locked(log, kbr_epoch_cut_start(epochs, log->start));
 	log->epoch = kbr_log_last_epoch(log);
-	if (!err)
-		err = kbr_recovery_bare_aborts(rec, clean ? S64_MAX : rec->recovery_point);
 	if (!err && (!clean || rec->report->cut_offset >= 0))
 		err = kbr_recovery_aborts(rec);
 	return err ?: kbr_log_load_producers_locked(log, clean);
@@ -1074,20 +1113,19 @@ static int kbr_recovery_finish(struct kbr_recovery *rec, bool clean)
 
 static int kbr_log_recover(struct kbr_recovery *rec, bool clean)
 {
+	/* After a crash, the aborted transactions behind the recovery point are found again anyway. */
+	s64 trusted = clean ? S64_MAX : rec->recovery_point;
 	struct kbr_log *log = rec->log;
 	int err;
 
-	err = kbr_found_list(log, &rec->found) ?: kbr_found_tidy(log, &rec->found);
-	if (err) {
-		/* The list may be incomplete, or out of date. */
-		rec->found.count = 0;
-		return err;
-	}
-	err = kbr_recovery_segments(rec, clean);
+	err = kbr_found_list(log, &rec->found) ?: kbr_found_tidy(log, &rec->found) ?:
+	      kbr_recovery_segments(rec, clean) ?: kbr_recovery_check_aborts(rec, trusted);
 	if (!err)
 		err = kbr_recovery_load_epochs(rec, clean);
 	if (!err)
 		err = clean ? kbr_recovery_clean(rec) : kbr_recovery_unclean(rec);
+	if (!err)
+		err = kbr_recovery_rebuild_aborts(rec, trusted);
 	if (!err)
 		err = kbr_recovery_finish(rec, clean);
 	if (!err && !log->stopped)
@@ -1130,10 +1168,8 @@ int kbr_log_open(struct kbr_log *log, struct kbr_log_env *env, const char *name,
 		err = kbr_log_recover(&rec, flags & KBR_LOG_CLEAN);
 		mutex_unlock(&log->lock);
 	}
-	if (!err && rec.bare)
-		err = kbr_recovery_save_bare(&rec);
-	if (err)
-		kbr_recovery_strip_bare(&rec);
+	if (!err && rec.stale_aborts && !log->stopped)
+		kbr_recovery_save_aborts(log);
 	kvfree(rec.found.file);
 	if (err) {
 		kbr_log_free(log);

@@ -21,6 +21,7 @@
 #define KBR_SUFFIX_INDEX	".index"
 #define KBR_SUFFIX_TIME		".timeindex"
 #define KBR_SUFFIX_TXN		".txnindex"
+#define KBR_SUFFIX_SUM		".abortsum"
 #define KBR_SUFFIX_SNAPSHOT	".snapshot"
 #define KBR_SUFFIX_DELETED	".deleted"
 #define KBR_SUFFIX_CLEANED	".cleaned"
@@ -68,7 +69,7 @@
  *	(READ_ONCE; for good)
  * @snapshot_dirty: the snapshot named for @base is, too (log->lock)
  * @aborted: it has markers of aborted transactions (READ_ONCE; written under log->lock)
- * @aborts: these, unless all are in .txnindex (RCU; written under log->lock)
+ * @aborts: these, or their checksums if all are in .txnindex (RCU; written under log->lock)
  */
 struct kbr_segment {
 	struct kref ref;

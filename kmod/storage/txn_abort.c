@@ -2,20 +2,21 @@
 /* Aborted transactions; see txn_abort.h. */
 #include <linux/err.h>
 #include <linux/kernel.h>
-#include <linux/math64.h>
 #include <linux/mm.h>
 #include <linux/sched.h>
 #include <linux/slab.h>
 
 #include "base/kunit.h"
 #include "base/limits.h"
+#include "codec/crc32c.h"
 #include "storage/checkpoint.h"
+#include "storage/dir_scan.h"
 #include "storage/log_internal.h"
 #include "storage/txn_abort.h"
 
 /* Entries that there is room for at first */
 #define KBR_ABORTS_ROOM		8
-/* Entries read from a file at once */
+/* Entries that are read from a file at once, and have one checksum in memory */
 #define KBR_ABORTS_CHUNK	120
 
 void kbr_txn_disk_encode(const struct kbr_txn_aborted *txn, struct kbr_txn_disk *d)
@@ -41,9 +42,10 @@ static int kbr_txn_disk_decode(const struct kbr_txn_disk *d, struct kbr_txn_abor
 	return 0;
 }
 
-static int kbr_aborts_open(struct kbr_log *log, s64 base, unsigned int flags, struct kbr_file **file)
+static int kbr_aborts_open(struct kbr_log *log, s64 base, const char *suffix, unsigned int flags,
+			   struct kbr_file **file)
 {
-	char *path = kbr_segment_path(log, base, KBR_SUFFIX_TXN);
+	char *path = kbr_segment_path(log, base, suffix);
 	int err = path ? kbr_file_open(log->env->dir, path, flags, file) : -ENOMEM;
 
 	kfree(path);
@@ -51,11 +53,6 @@ static int kbr_aborts_open(struct kbr_log *log, s64 base, unsigned int flags, st
 }
 
 /* ---- what a segment has in memory ---- */
-
-static struct kbr_aborts *kbr_aborts_of_locked(const struct kbr_log *log, struct kbr_segment *seg)
-{
-	return rcu_dereference_protected(seg->aborts, lockdep_is_held(&log->lock));
-}
 
 /* A list with room for @room entries, and what @old has; NULL on -ENOMEM */
 static struct kbr_aborts *kbr_aborts_grown(const struct kbr_aborts *old, size_t room)
@@ -68,65 +65,73 @@ static struct kbr_aborts *kbr_aborts_grown(const struct kbr_aborts *old, size_t 
 	new->count = old ? old->count : 0;
 	new->saved = old ? old->saved : 0;
 	new->room = room;
-	new->cut = old && old->cut;
+	new->stale = old && old->stale;
+	new->rebuilt = old && old->rebuilt;
+	new->sparse = false;
 	if (new->count)
 		memcpy(new->txn, old->txn, new->count * sizeof(*new->txn));
 	return new;
 }
 
-static void kbr_aborts_publish(struct kbr_segment *seg, struct kbr_aborts *old,
-			       struct kbr_aborts *new)
+static void kbr_aborts_publish(struct kbr_log *log, struct kbr_segment *seg, struct kbr_aborts *new)
 {
-	rcu_assign_pointer(seg->aborts, new);
+	struct kbr_aborts *old = rcu_replace_pointer(seg->aborts, new, lockdep_is_held(&log->lock));
+
 	if (old)
 		kvfree_rcu(old, rcu);
-}
-
-/* How many of the @count entries at @d are good. A crash may have left others behind them. */
-static u32 kbr_aborts_decode(const struct kbr_txn_disk *d, u32 count, s64 base,
-			     struct kbr_txn_aborted *txn)
-{
-	/* No marker has offset 0, so zeros are no entry. */
-	s64 before = max(base - 1, 0LL);
-	u32 i;
-
-	for (i = 0; i < count; i++, d++, txn++) {
-		if (kbr_txn_disk_decode(d, txn) || txn->last <= before || txn->first > txn->last)
-			break;
-		before = txn->last;
+	if (new->stale) {
+		seg->meta_dirty = true;
+		WRITE_ONCE(log->meta_dirty, true);
 	}
-	return i;
 }
 
-/* Read the file of a segment whose entries are not in memory. */
-static int kbr_aborts_load_locked(struct kbr_log *log, struct kbr_segment *seg)
+static void kbr_aborts_push(struct kbr_aborts *aborts, const struct kbr_txn_aborted *txn)
 {
-	char *path = kbr_segment_path(log, seg->base, KBR_SUFFIX_TXN), *buf;
-	struct kbr_aborts *aborts;
-	size_t len, count;
-	int err;
+	struct kbr_txn_aborted *new = &aborts->txn[aborts->count];
+	struct kbr_txn_disk d;
 
-	if (!path)
-		return -ENOMEM;
-	err = kbr_checkpoint_read(log->env->dir, path, KBR_SEGMENT_BYTES_MAX, &buf, &len);
-	kfree(path);
-	if (err)
-		return err == -ENOENT ? 0 : err;
-	count = len / sizeof(struct kbr_txn_disk);
-	aborts = kbr_aborts_grown(NULL, count + KBR_ABORTS_ROOM);
-	if (aborts) {
-		aborts->count = kbr_aborts_decode((const void *)buf, count, seg->base, aborts->txn);
-		aborts->saved = aborts->count;
-		if (aborts->count < count) {
-			aborts->cut = true;
-			seg->meta_dirty = true;
-			WRITE_ONCE(log->meta_dirty, true);
-		}
-		kbr_aborts_publish(seg, NULL, aborts);
-	}
-	kvfree(buf);
-	return aborts ? 0 : -ENOMEM;
+	kbr_txn_disk_encode(txn, &d);
+	*new = *txn;
+	new->crc = kbr_crc32c(aborts->count ? new[-1].crc : 0, &d, sizeof(d));
+	new->seen = false;
+	/* pairs with the acquire in kbr_aborts_visit_memory() */
+	smp_store_release(&aborts->count, aborts->count + 1);
 }
+
+/* A copy of @list, whose entries are all in the file unless @rebuilt; NULL on -ENOMEM */
+static struct kbr_aborts *kbr_aborts_from_list(const struct kbr_aborted_list *list, bool rebuilt)
+{
+	struct kbr_aborts *aborts = kbr_aborts_grown(NULL, list->count);
+
+	if (!aborts)
+		return NULL;
+	while (aborts->count < list->count)
+		kbr_aborts_push(aborts, &list->txn[aborts->count]);
+	aborts->saved = rebuilt ? 0 : aborts->count;
+	aborts->stale = rebuilt;
+	aborts->rebuilt = rebuilt;
+	return aborts;
+}
+
+/* A closed segment gets no more entries. Once they are saved, only their checksums stay in memory. */
+static void kbr_aborts_drop_closed(struct kbr_log *log, struct kbr_segment *seg)
+{
+	struct kbr_aborts *old = kbr_aborts_of_locked(log, seg), *new;
+
+	if (!old || !old->count || old->sparse || old->saved != old->count || old->stale ||
+	    seg == kbr_log_active_locked(log))
+		return;
+	new = kbr_aborts_grown(NULL, DIV_ROUND_UP(old->count, KBR_ABORTS_CHUNK));
+	if (!new)
+		return;
+	for (; new->count < new->room; new->count++)
+		new->txn[new->count] = old->txn[min((new->count + 1) * KBR_ABORTS_CHUNK, old->count) - 1];
+	new->saved = old->count;
+	new->sparse = true;
+	kbr_aborts_publish(log, seg, new);
+}
+
+static int kbr_aborts_load_locked(struct kbr_log *log, struct kbr_segment *seg);
 
 bool kbr_aborts_full_locked(const struct kbr_log *log, struct kbr_segment *seg, unsigned int count)
 {
@@ -140,7 +145,7 @@ int kbr_aborts_reserve_locked(struct kbr_log *log, struct kbr_segment *seg, unsi
 	struct kbr_aborts *old = kbr_aborts_of_locked(log, seg), *new;
 	int err;
 
-	if (!old && seg->aborted) {
+	if (old && old->sparse) {
 		err = kbr_aborts_load_locked(log, seg);
 		if (err)
 			return err;
@@ -152,7 +157,7 @@ int kbr_aborts_reserve_locked(struct kbr_log *log, struct kbr_segment *seg, unsi
 					  old ? 2 * (size_t)old->count + count : count));
 	if (!new)
 		return -ENOMEM;
-	kbr_aborts_publish(seg, old, new);
+	kbr_aborts_publish(log, seg, new);
 	return 0;
 }
 
@@ -163,9 +168,7 @@ void kbr_aborts_add_locked(struct kbr_log *log, struct kbr_segment *seg,
 
 	if (WARN_ON_ONCE(!aborts || aborts->count == aborts->room))
 		return;
-	aborts->txn[aborts->count] = *txn;
-	/* pairs with the acquire in kbr_aborts_visit_memory() */
-	smp_store_release(&aborts->count, aborts->count + 1);
+	kbr_aborts_push(aborts, txn);
 	WRITE_ONCE(seg->aborted, true);
 	WRITE_ONCE(log->aborted, true);
 	seg->meta_dirty = true;
@@ -186,9 +189,25 @@ static int kbr_aborts_take(struct kbr_aborted_list *list, const struct kbr_txn_a
 	return txn->stable >= to;
 }
 
-/* As kbr_aborts_take() for all in memory; -ENOENT they are not there */
+/**
+ * struct kbr_aborts_chunk - a part of a .txnindex
+ * @first: number of its first entry
+ * @count: entries
+ * @seed: CRC-32C of the file before it
+ * @crc: the same up to its end
+ * @last: offset of its last marker
+ */
+struct kbr_aborts_chunk {
+	u32 first;
+	u32 count;
+	u32 seed;
+	u32 crc;
+	s64 last;
+};
+
+/* As kbr_aborts_take() for all in memory; -ENOENT the next ones are in @chunk of the file */
 static int kbr_aborts_visit_memory(struct kbr_segment *seg, s64 from, s64 to,
-				   struct kbr_aborted_list *list)
+				   struct kbr_aborted_list *list, struct kbr_aborts_chunk *chunk)
 {
 	const struct kbr_aborts *aborts;
 	u32 lo = 0, hi, count;
@@ -196,7 +215,7 @@ static int kbr_aborts_visit_memory(struct kbr_segment *seg, s64 from, s64 to,
 
 	rcu_read_lock();
 	aborts = rcu_dereference(seg->aborts);
-	/* pairs with the release in kbr_aborts_add_locked() */
+	/* pairs with the release in kbr_aborts_push() */
 	count = aborts ? smp_load_acquire(&aborts->count) : 0;
 	for (hi = count; lo < hi;) {
 		u32 mid = lo + (hi - lo) / 2;
@@ -206,65 +225,41 @@ static int kbr_aborts_visit_memory(struct kbr_segment *seg, s64 from, s64 to,
 		else
 			hi = mid;
 	}
+	if (lo < count && aborts->sparse) {
+		chunk->first = lo * KBR_ABORTS_CHUNK;
+		chunk->count = min_t(u32, aborts->saved - chunk->first, KBR_ABORTS_CHUNK);
+		chunk->seed = lo ? aborts->txn[lo - 1].crc : 0;
+		chunk->crc = aborts->txn[lo].crc;
+		chunk->last = aborts->txn[lo].last;
+		ret = -ENOENT;
+	}
 	for (; lo < count && !ret; lo++)
 		ret = kbr_aborts_take(list, &aborts->txn[lo], from, to);
 	rcu_read_unlock();
-	return aborts ? ret : -ENOENT;
+	return ret;
 }
 
-/* The first entry of @file whose marker is at @from or behind it; or an error */
-static s64 kbr_aborts_find(struct kbr_file *file, u32 count, s64 from)
+/* As kbr_aborts_take() for all in @chunk; -EBADMSG the file is missing, unreadable or has changed */
+static int kbr_aborts_visit_file(struct kbr_log *log, s64 base, const struct kbr_aborts_chunk *chunk,
+				 s64 from, s64 to, struct kbr_aborted_list *list)
 {
-	struct kbr_txn_disk d;
-	u32 lo = 0, hi = count;
-	ssize_t len;
-
-	while (lo < hi) {
-		u32 mid = lo + (hi - lo) / 2;
-
-		len = kbr_file_read(file, &d, sizeof(d), (loff_t)mid * sizeof(d));
-		if (len != sizeof(d))
-			return len < 0 ? len : -EBADMSG;
-		if ((s64)be64_to_cpu(d.last) < from)
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
-	return lo;
-}
-
-static int kbr_aborts_visit_file(struct kbr_log *log, struct kbr_segment *seg, s64 from, s64 to,
-				 struct kbr_aborted_list *list)
-{
-	struct kbr_txn_disk *chunk;
+	ssize_t size = chunk->count * sizeof(struct kbr_txn_disk), len;
+	struct kbr_txn_disk *d = kmalloc(size, GFP_KERNEL);
 	struct kbr_txn_aborted txn;
 	struct kbr_file *file;
-	ssize_t len, i;
-	s64 at;
-	int ret;
+	int ret = 0;
+	u32 i;
 
-	ret = kbr_aborts_open(log, seg->base, KBR_FILE_RDONLY, &file);
-	if (ret)
-		return ret == -ENOENT ? -ESTALE : ret;
-	chunk = kmalloc_array(KBR_ABORTS_CHUNK, sizeof(*chunk), GFP_KERNEL);
-	at = chunk ? kbr_aborts_find(file, div_u64(kbr_file_size(file), sizeof(*chunk)), from) :
-		     -ENOMEM;
-	ret = min_t(s64, at, 0);
-	while (!ret) {
-		len = kbr_file_read(file, chunk, KBR_ABORTS_CHUNK * sizeof(*chunk),
-				    at * sizeof(*chunk));
-		if (len < (ssize_t)sizeof(*chunk)) {
-			ret = min_t(ssize_t, len, 0);
-			break;
-		}
-		for (i = 0; i < len / (ssize_t)sizeof(*chunk) && !ret; i++)
-			ret = kbr_txn_disk_decode(&chunk[i], &txn) ?:
-			      kbr_aborts_take(list, &txn, from, to);
-		at += i;
-		cond_resched();
+	len = d ? kbr_aborts_open(log, base, KBR_SUFFIX_TXN, KBR_FILE_RDONLY, &file) : -ENOMEM;
+	if (!len) {
+		len = kbr_file_read(file, d, size, (loff_t)chunk->first * sizeof(*d));
+		kbr_file_close(file);
 	}
-	kfree(chunk);
-	kbr_file_close(file);
+	if (len != size || kbr_crc32c(chunk->seed, d, size) != chunk->crc)
+		ret = len == -ENOMEM || len == -EINTR ? len : -EBADMSG;
+	for (i = 0; i < chunk->count && !ret; i++)
+		ret = kbr_txn_disk_decode(&d[i], &txn) ?: kbr_aborts_take(list, &txn, from, to);
+	kfree(d);
 	return ret;
 }
 
@@ -299,18 +294,192 @@ int kbr_aborted_list_add(struct kbr_aborted_list *list, const struct kbr_txn_abo
 static int kbr_aborts_visit(struct kbr_log *log, struct kbr_segment *seg, s64 from, s64 to,
 			    struct kbr_aborted_list *list)
 {
-	size_t before = list->count;
-	int ret, err;
+	struct kbr_aborts_chunk chunk;
+	size_t before;
+	int ret;
 
 	do {
-		list->count = before;
-		ret = kbr_aborts_visit_memory(seg, from, to, list);
+		cond_resched();
+		before = list->count;
+		ret = kbr_aborts_visit_memory(seg, from, to, list, &chunk);
+		if (!ret)
+			return 0;
 		if (ret == -ENOENT)
-			ret = kbr_aborts_visit_file(log, seg, from, to, list);
-		err = ret == -ENOSPC ? kbr_aborted_list_grow(list) : 0;
-	} while (ret == -ENOSPC && !err);
-	return err ?: ret;
+			ret = kbr_aborts_visit_file(log, seg->base, &chunk, from, to, list);
+		if (!ret) {
+			from = chunk.last + 1;
+		} else if (ret == -ENOSPC) {
+			list->count = before;
+			ret = kbr_aborted_list_grow(list);
+		}
+	} while (!ret);
+	return ret;
 }
+
+/* ---- damaged files ---- */
+
+static void kbr_aborts_report(struct kbr_log *log, const struct kbr_segment *seg)
+{
+	if (log->env->bad_aborts)
+		log->env->bad_aborts(log, seg->base);
+}
+
+/* All entries of @seg, from its file if that is good and else from the log; or an ERR_PTR() */
+static struct kbr_aborts *kbr_aborts_read_all(struct kbr_log *log, struct kbr_segment *seg)
+{
+	struct kbr_aborted_list list = { .max = SIZE_MAX };
+	int err = kbr_aborts_visit(log, seg, 0, S64_MAX, &list);
+	bool damaged = err == -EBADMSG;
+	struct kbr_aborts *aborts;
+
+	if (damaged) {
+		list.count = 0;
+		err = READ_ONCE(seg->removed) ? -ESTALE : kbr_log_find_aborts(log, seg->base, &list);
+	}
+	aborts = err < 0 ? ERR_PTR(err) : kbr_aborts_from_list(&list, damaged) ?: ERR_PTR(-ENOMEM);
+	kvfree(list.txn);
+	return aborts;
+}
+
+static int kbr_aborts_replace_locked(struct kbr_log *log, struct kbr_segment *seg, struct kbr_aborts *new)
+{
+	if (IS_ERR(new))
+		return PTR_ERR(new);
+	if (new->rebuilt)
+		kbr_aborts_report(log, seg);
+	kbr_aborts_publish(log, seg, new);
+	return 0;
+}
+
+static int kbr_aborts_load_locked(struct kbr_log *log, struct kbr_segment *seg)
+{
+	return kbr_aborts_replace_locked(log, seg, kbr_aborts_read_all(log, seg));
+}
+
+/* A reader has found the file of @seg damaged. Appends do not wait while it reads the segment. */
+static int kbr_aborts_repair(struct kbr_log *log, struct kbr_segment *seg)
+{
+	u16 cuts = READ_ONCE(log->cuts);
+	struct kbr_aborts *new = kbr_aborts_read_all(log, seg);
+	int err;
+
+	mutex_lock(&log->lock);
+	err = seg->removed || cuts != log->cuts ? -ESTALE : 0;
+	/* Another reader may have been faster. */
+	if (!err && kbr_aborts_of_locked(log, seg)->sparse) {
+		err = kbr_aborts_replace_locked(log, seg, new);
+		new = NULL;
+	}
+	mutex_unlock(&log->lock);
+	if (!IS_ERR(new))
+		kvfree(new);
+	return err;
+}
+
+static int kbr_aborts_empty_locked(struct kbr_log *log, struct kbr_segment *seg)
+{
+	struct kbr_aborts *new = kbr_aborts_from_list(&(struct kbr_aborted_list) {}, true);
+
+	if (new)
+		kbr_aborts_publish(log, seg, new);
+	return new ? 0 : -ENOMEM;
+}
+
+int kbr_aborts_distrust_locked(struct kbr_log *log, struct kbr_segment *seg)
+{
+	struct kbr_file *file;
+	/* An empty checksum file matches nothing. */
+	int err = kbr_aborts_open(log, seg->base, KBR_SUFFIX_SUM, KBR_FILE_CREATE, &file);
+
+	if (err)
+		return err;
+	kbr_file_close(file);
+	return kbr_aborts_empty_locked(log, seg);
+}
+
+static int kbr_aborts_read_file(struct kbr_log *log, s64 base, const char *suffix, size_t max,
+				char **buf, size_t *len)
+{
+	char *path = kbr_segment_path(log, base, suffix);
+	int err = path ? kbr_checkpoint_read(log->env->dir, path, max, buf, len) : -ENOMEM;
+
+	kfree(path);
+	return err;
+}
+
+/* The entries of a .txnindex; -EBADMSG it has none, or not only entries */
+static struct kbr_aborts *kbr_aborts_decode(struct kbr_log *log, s64 base)
+{
+	/* No marker has offset 0, so zeros are no entry. */
+	s64 before = max(base - 1, 0LL);
+	const struct kbr_txn_disk *d;
+	struct kbr_txn_aborted txn;
+	struct kbr_aborts *aborts;
+	size_t len;
+	char *buf;
+	int err;
+
+	err = kbr_aborts_read_file(log, base, KBR_SUFFIX_TXN, KBR_SEGMENT_BYTES_MAX, &buf, &len);
+	if (err)
+		return ERR_PTR(err);
+	aborts = kbr_aborts_grown(NULL, len / sizeof(*d));
+	for (d = (const void *)buf; aborts && aborts->count < aborts->room; d++) {
+		if (kbr_txn_disk_decode(d, &txn) || txn.last <= before || txn.last == S64_MAX ||
+		    txn.first > txn.last)
+			break;
+		before = txn.last;
+		kbr_aborts_push(aborts, &txn);
+	}
+	kvfree(buf);
+	if (!aborts || (len && aborts->count * sizeof(*d) == len))
+		return aborts ?: ERR_PTR(-ENOMEM);
+	kvfree(aborts);
+	return ERR_PTR(-EBADMSG);
+}
+
+static struct kbr_txn_sum kbr_aborts_sum(const struct kbr_aborts *aborts)
+{
+	return (struct kbr_txn_sum) {
+		.count = cpu_to_be32(aborts->count),
+		.crc = cpu_to_be32(aborts->txn[aborts->count - 1].crc),
+	};
+}
+
+int kbr_aborts_check_locked(struct kbr_log *log, struct kbr_segment *seg)
+{
+	struct kbr_aborts *aborts = kbr_aborts_decode(log, seg->base);
+	struct kbr_txn_sum sum;
+	size_t len;
+	char *buf;
+	int err;
+
+	if (IS_ERR(aborts)) {
+		err = PTR_ERR(aborts);
+		goto bad;
+	}
+	sum = kbr_aborts_sum(aborts);
+	err = kbr_aborts_read_file(log, seg->base, KBR_SUFFIX_SUM, sizeof(sum), &buf, &len);
+	if (!err) {
+		err = len == sizeof(sum) && !memcmp(buf, &sum, len) ? 0 : -EBADMSG;
+		kvfree(buf);
+	}
+	/* Kafka and older versions write no checksum. Their index is believed, and gets one. */
+	if (!err || err == -ENOENT) {
+		aborts->saved = aborts->count;
+		aborts->stale = err;
+		kbr_aborts_publish(log, seg, aborts);
+		kbr_aborts_drop_closed(log, seg);
+		return 0;
+	}
+	kvfree(aborts);
+bad:
+	if (err == -ENOMEM)
+		return err;
+	kbr_aborts_report(log, seg);
+	return kbr_aborts_empty_locked(log, seg);
+}
+
+/* ---- looking in all segments ---- */
 
 /*
  * The first segment with aborted transactions that has offset @at or begins behind it: a
@@ -341,6 +510,7 @@ int kbr_aborts_list(struct kbr_log *log, s64 from, s64 to, struct kbr_aborted_li
 {
 	struct kbr_segment *seg;
 	s64 at = from, next;
+	size_t before;
 	int ret = 0;
 
 	list->count = 0;
@@ -349,7 +519,12 @@ int kbr_aborts_list(struct kbr_log *log, s64 from, s64 to, struct kbr_aborted_li
 	while (!ret && (seg = kbr_aborts_next_segment(log, at, &next))) {
 		if (IS_ERR(seg))
 			return PTR_ERR(seg);
+		before = list->count;
 		ret = kbr_aborts_visit(log, seg, from, to, list);
+		if (ret == -EBADMSG) {
+			list->count = before;
+			ret = kbr_aborts_repair(log, seg) ?: kbr_aborts_visit(log, seg, from, to, list);
+		}
 		kbr_segment_put(seg);
 		at = next;
 	}
@@ -363,7 +538,6 @@ KBR_EXPORT_IF_KUNIT(kbr_aborts_list);
 static int kbr_aborts_cut_segment(struct kbr_log *log, struct kbr_segment *seg, s64 offset)
 {
 	struct kbr_aborts *old, *new;
-	struct kbr_file *file;
 	u32 count;
 	int err;
 
@@ -383,20 +557,9 @@ static int kbr_aborts_cut_segment(struct kbr_log *log, struct kbr_segment *seg, 
 	new->count = count;
 	new->saved = min(old->saved, count);
 	/* The file may have more than is known to be saved. */
-	new->cut = true;
-	kbr_aborts_publish(seg, old, new);
-	err = kbr_aborts_open(log, seg->base, 0, &file);
-	if (err == -ENOENT) {
-		new->cut = false;
-		return 0;
-	}
-	if (err)
-		return err;
-	err = kbr_file_truncate(file, (loff_t)new->saved * sizeof(struct kbr_txn_disk));
-	kbr_file_close(file);
-	seg->meta_dirty = true;
-	WRITE_ONCE(log->meta_dirty, true);
-	return err;
+	new->stale = true;
+	kbr_aborts_publish(log, seg, new);
+	return 0;
 }
 
 int kbr_aborts_cut_locked(struct kbr_log *log, s64 offset)
@@ -415,75 +578,81 @@ int kbr_aborts_cut_locked(struct kbr_log *log, s64 offset)
 	return err;
 }
 
-/* Write what the file of @seg lacks: the open file, NULL there is nothing, or an error */
-static struct kbr_file *kbr_aborts_write_locked(struct kbr_log *log, struct kbr_segment *seg,
-						u32 *count)
+/* The segment has no aborted transaction any more. The index goes first: alone it would be believed. */
+static int kbr_aborts_unlink(struct kbr_log *log, s64 base)
 {
-	const struct kbr_aborts *aborts = kbr_aborts_of_locked(log, seg);
+	return kbr_found_unlink(log, &(struct kbr_found) { .base = base, .kind = KBR_FOUND_TXN }) ?:
+	       kbr_found_unlink(log, &(struct kbr_found) { .base = base, .kind = KBR_FOUND_SUM }) ?:
+	       kbr_dir_sync(log->env->dir, log->name);
+}
+
+/* Write what the files of @seg lack. The caller closes @file, and syncs it if this returns 1. */
+static int kbr_aborts_write_locked(struct kbr_log *log, struct kbr_segment *seg, struct kbr_file *file[2])
+{
+	struct kbr_aborts *aborts = kbr_aborts_of_locked(log, seg);
 	struct kbr_txn_disk d;
-	struct kbr_file *file;
+	struct kbr_txn_sum sum;
 	int err;
 	u32 i;
 
-	if (!aborts || (aborts->saved == aborts->count && !aborts->cut))
-		return NULL;
+	if (aborts->sparse || (aborts->saved == aborts->count && !aborts->stale))
+		return 0;
 	/* Its name may be another segment's by now, unless retention has yet to take its files. */
 	if (seg->removed && (seg->replaced || seg->renamed || list_empty(&seg->doomed)))
-		return NULL;
-	err = kbr_aborts_open(log, seg->base, KBR_FILE_CREATE, &file);
-	if (err)
-		return ERR_PTR(err);
+		return 0;
+	if (!aborts->count) {
+		err = kbr_aborts_unlink(log, seg->base);
+		aborts->stale = err;
+		aborts->rebuilt &= aborts->stale;
+		return err;
+	}
+	err = kbr_aborts_open(log, seg->base, KBR_SUFFIX_SUM, KBR_FILE_CREATE, &file[1]);
+	/* Half of a rebuilt index would be believed if a crash left it without a checksum file. */
+	if (!err && aborts->rebuilt)
+		err = kbr_dir_sync(log->env->dir, log->name);
 	/* At the end it may still have what an earlier attempt to write left. */
-	err = kbr_file_truncate(file, (loff_t)aborts->saved * sizeof(d));
+	err = err ?: kbr_aborts_open(log, seg->base, KBR_SUFFIX_TXN, KBR_FILE_CREATE, &file[0]) ?:
+	      kbr_file_truncate(file[0], (loff_t)aborts->saved * sizeof(d));
 	for (i = aborts->saved; i < aborts->count && !err; i++) {
 		kbr_txn_disk_encode(&aborts->txn[i], &d);
-		err = kbr_file_write(file, &d, sizeof(d), (loff_t)i * sizeof(d));
+		err = kbr_file_write(file[0], &d, sizeof(d), (loff_t)i * sizeof(d));
 	}
-	*count = i;
-	if (!err)
-		return file;
-	kbr_file_close(file);
-	return ERR_PTR(err);
-}
-
-/* No more come to a closed segment: who needs them reads the file, if all are there. */
-static void kbr_aborts_drop_closed(struct kbr_log *log, struct kbr_segment *seg)
-{
-	struct kbr_aborts *aborts = kbr_aborts_of_locked(log, seg);
-
-	if (aborts && aborts->count && aborts->saved == aborts->count && !aborts->cut &&
-	    seg != kbr_log_active_locked(log))
-		kbr_aborts_publish(seg, aborts, NULL);
+	sum = kbr_aborts_sum(aborts);
+	if (!err && kbr_file_size(file[1]) > sizeof(sum))
+		err = kbr_file_truncate(file[1], sizeof(sum));
+	return err ?: kbr_file_write(file[1], &sum, sizeof(sum), 0) ?: 1;
 }
 
 int kbr_aborts_save(struct kbr_log *log, struct kbr_segment *seg)
 {
+	struct kbr_file *file[2] = {};
 	struct kbr_aborts *aborts;
-	struct kbr_file *file;
+	int ret, errs[2];
 	u32 count;
 	u16 cuts;
-	int err;
 
-	if (!READ_ONCE(seg->aborted))
+	if (!rcu_access_pointer(seg->aborts))
 		return 0;
 	mutex_lock(&log->lock);
 	cuts = log->cuts;
-	file = kbr_aborts_write_locked(log, seg, &count);
-	if (!file)
+	count = kbr_aborts_of_locked(log, seg)->count;
+	ret = kbr_aborts_write_locked(log, seg, file);
+	if (!ret)
 		kbr_aborts_drop_closed(log, seg);
 	mutex_unlock(&log->lock);
-	if (IS_ERR_OR_NULL(file))
-		return PTR_ERR_OR_ZERO(file);
 	/* What fails is written again the next time. */
-	kbr_file_sync_many(log->env->dir, &file, &err, 1);
-	kbr_file_close(file);
-	if (err)
-		return err;
+	if (ret > 0)
+		ret = kbr_file_sync_many(log->env->dir, file, errs, 2) ?: 1;
+	kbr_file_close(file[0]);
+	kbr_file_close(file[1]);
+	if (ret <= 0)
+		return ret;
 	mutex_lock(&log->lock);
 	aborts = kbr_aborts_of_locked(log, seg);
-	if (cuts == log->cuts && aborts) {
-		aborts->saved = count;
-		aborts->cut = false;
+	if (cuts == log->cuts && !aborts->sparse) {
+		aborts->saved = min(count, aborts->count);
+		aborts->stale = false;
+		aborts->rebuilt = false;
 		kbr_aborts_drop_closed(log, seg);
 	}
 	mutex_unlock(&log->lock);
@@ -496,26 +665,29 @@ int kbr_aborts_adopt(struct kbr_segment *seg, const struct kbr_aborted_list *lis
 
 	if (!list->count)
 		return 0;
-	aborts = kbr_aborts_grown(NULL, list->count);
+	aborts = kbr_aborts_from_list(list, false);
 	if (!aborts)
 		return -ENOMEM;
-	memcpy(aborts->txn, list->txn, list->count * sizeof(*list->txn));
-	aborts->count = list->count;
-	aborts->saved = list->count;
+	/* The checksum is not part of the swap, since older versions could not finish that. */
+	aborts->stale = true;
 	RCU_INIT_POINTER(seg->aborts, aborts);
 	seg->aborted = true;
 	return 0;
 }
 
-void kbr_aborts_drop(struct kbr_log *log, s64 base)
+void kbr_aborts_settle(struct kbr_log *log, s64 base)
 {
-	const struct kbr_segment_list *list;
-	unsigned int i;
+	s64 next;
+	struct kbr_segment *seg = kbr_log_segment_get(log, base, &next);
 
-	mutex_lock(&log->lock);
-	list = kbr_log_list_locked(log);
-	for (i = 0; i + 1 < list->count && list->seg[i]->base <= base; i++)
-		if (list->seg[i]->base == base)
-			kbr_aborts_drop_closed(log, list->seg[i]);
-	mutex_unlock(&log->lock);
+	if (!seg)
+		return;
+	/* After a failure the next checkpoint tries again. */
+	if (kbr_aborts_save(log, seg)) {
+		mutex_lock(&log->lock);
+		seg->meta_dirty = true;
+		WRITE_ONCE(log->meta_dirty, true);
+		mutex_unlock(&log->lock);
+	}
+	kbr_segment_put(seg);
 }

@@ -6,6 +6,10 @@
  * (.txnindex). Those of the last segment, and those that are not in their file yet, are in
  * memory; a checkpoint writes them before the recovery point passes their markers.
  *
+ * Kafka's format has no checksum, so a second file (.abortsum) holds one. A start compares the two,
+ * and every later read of the index is compared with checksums in memory. An index that does not match
+ * is rebuilt from the log. So a crash between the writes of the two files only costs a rebuild.
+ *
  * "_locked": the caller holds log->lock.
  */
 #ifndef _KBR_STORAGE_TXN_ABORT_H
@@ -35,11 +39,22 @@ struct kbr_txn_disk {
 static_assert(sizeof(struct kbr_txn_disk) == 34);
 
 /**
+ * struct kbr_txn_sum - content of .abortsum
+ * @count: entries of the .txnindex, at least 1
+ * @crc: CRC-32C of that file
+ */
+struct kbr_txn_sum {
+	__be32 count;
+	__be32 crc;
+};
+
+/**
  * struct kbr_txn_aborted - an aborted transaction
  * @producer: as in struct kbr_txn_disk
  * @first: likewise
  * @last: likewise
  * @stable: likewise
+ * @crc: in struct kbr_aborts: CRC-32C of the file up to the end of this entry
  * @seen: compaction: data of it was met
  */
 struct kbr_txn_aborted {
@@ -47,6 +62,7 @@ struct kbr_txn_aborted {
 	s64 first;
 	s64 last;
 	s64 stable;
+	u32 crc;
 	bool seen;
 };
 
@@ -56,7 +72,9 @@ struct kbr_txn_aborted {
  * @count: entries (release/acquire; written under log->lock)
  * @saved: those that are in the file (log->lock)
  * @room: entries that fit @txn
- * @cut: the file was shortened and needs a sync for that (log->lock)
+ * @stale: the files must be written, even if no entry is new (log->lock)
+ * @rebuilt: the entries come from the log, and have not been saved yet (log->lock)
+ * @sparse: all @saved entries are in the file, and @txn has only the last one of each chunk (constant)
  * @txn: the transactions
  */
 struct kbr_aborts {
@@ -64,7 +82,9 @@ struct kbr_aborts {
 	u32 count;
 	u32 saved;
 	u32 room;
-	bool cut;
+	bool stale;
+	bool rebuilt;
+	bool sparse;
 	struct kbr_txn_aborted txn[];
 };
 
@@ -97,12 +117,21 @@ int kbr_aborted_list_add(struct kbr_aborted_list *list, const struct kbr_txn_abo
  * must have ended.
  *
  * The caller makes sure that no segment is replaced meanwhile, or looks at log->generation.
- * Context: process; takes no lock. May read files.
+ * Context: process; not under log->lock. May read files, and a whole segment if its index is damaged.
  * Return: 0; -ESTALE a segment was removed; -E2BIG more than @list may have; -ENOMEM, -EIO,
- * -EBADMSG.
+ * -EBADMSG both an index and its segment are damaged.
  */
 int kbr_aborts_list(struct kbr_log *log, s64 from, s64 to, struct kbr_aborted_list *list);
 
+/**
+ * kbr_aborts_check_locked() - compare the files of @seg, while the log is being opened
+ *
+ * If they do not match, @seg gets an empty list that is marked as rebuilt, and the caller fills it.
+ * Return: 0 or -ENOMEM.
+ */
+int kbr_aborts_check_locked(struct kbr_log *log, struct kbr_segment *seg);
+/** kbr_aborts_distrust_locked() - give @seg such a list, and have later starts do so until it is saved */
+int kbr_aborts_distrust_locked(struct kbr_log *log, struct kbr_segment *seg);
 /** kbr_aborts_full_locked() - does a new segment have to begin before @count more? */
 bool kbr_aborts_full_locked(const struct kbr_log *log, struct kbr_segment *seg, unsigned int count);
 /** kbr_aborts_reserve_locked() - have room for @count more in @seg, and know those that it has */
@@ -110,7 +139,7 @@ int kbr_aborts_reserve_locked(struct kbr_log *log, struct kbr_segment *seg, unsi
 /** kbr_aborts_add_locked() - the marker is in @seg; there is room for it */
 void kbr_aborts_add_locked(struct kbr_log *log, struct kbr_segment *seg,
 			   const struct kbr_txn_aborted *txn);
-/** kbr_aborts_cut_locked() - forget those whose markers are at @offset or behind it, in the files, too */
+/** kbr_aborts_cut_locked() - forget those whose markers are at @offset or behind it; a checkpoint cuts the files */
 int kbr_aborts_cut_locked(struct kbr_log *log, s64 offset);
 /**
  * kbr_aborts_save() - have those of @seg on the disk
@@ -120,7 +149,7 @@ int kbr_aborts_cut_locked(struct kbr_log *log, s64 offset);
 int kbr_aborts_save(struct kbr_log *log, struct kbr_segment *seg);
 /** kbr_aborts_adopt() - a segment that compaction has made has these, which are in its file; 0 or -ENOMEM */
 int kbr_aborts_adopt(struct kbr_segment *seg, const struct kbr_aborted_list *list);
-/** kbr_aborts_drop() - the files of the segment at @base have their names: read them from there on */
-void kbr_aborts_drop(struct kbr_log *log, s64 base);
+/** kbr_aborts_settle() - the files of the segment at @base have their names: add the checksum */
+void kbr_aborts_settle(struct kbr_log *log, s64 base);
 
 #endif /* _KBR_STORAGE_TXN_ABORT_H */
