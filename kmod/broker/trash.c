@@ -605,37 +605,70 @@ static int kbr_kept_open_mark(struct kbr_dir *dir, const char *name, unsigned in
 	return err;
 }
 
-int kbr_trash_copy(struct kbr_partition *part, s64 from)
+/* Copy about @bytes: @rest, or else the records from @from on. Returns as kbr_trash_copy() does. */
+static int kbr_trash_keep_end(struct kbr_partition *part, u64 bytes, s64 from, struct kbr_log_rest *rest)
 {
 	struct kbr_broker *broker = part->topic->broker;
-	char name[KBR_KEPT_NAME_SIZE];
-	struct kbr_log_lag lag;
+	char name[KBR_KEPT_NAME_SIZE], tmp[32];
 	struct kbr_kept *kept;
 	u64 total, avail;
 	int err;
 
 	if (!READ_ONCE(broker->config.deleted_retention_ms) || !kbr_trash_max_ms(part->topic))
 		return 0;
-	kbr_log_get_lag(&part->log, from, &lag);
 	if (!kbr_dir_stat_space(broker->dir, &total, &avail) &&
-	    avail < lag.bytes + 2 * div_u64(total, KBR_TRASH_FREE_PART))
+	    avail < bytes + 2 * div_u64(total, KBR_TRASH_FREE_PART))
 		return -ENOSPC;
 	kept = kbr_trash_create(part->topic, part->index);
 	if (!kept)
 		return -ENOMEM;
 	kbr_kept_dir(kept, part->index, name);
-	err = kbr_log_copy_tail(&part->log, from, name, part->topic->id, &broker->dead) ?:
-	      kbr_kept_open_mark(broker->dir, name, KBR_FILE_CREATE) ?:
-	      kbr_dir_sync(broker->dir, name) ?: kbr_dir_sync(broker->dir, "");
+	/* A start removes a directory of this name, so a crash leaves no incomplete copy. */
+	snprintf(tmp, sizeof(tmp), "%016llx-delete", kept->key);
+	err = rest ? kbr_log_copy_rest(&part->log, rest, tmp, part->topic->id) :
+		     kbr_log_copy_tail(&part->log, from, tmp, part->topic->id, &broker->dead);
+	err = err ?: kbr_kept_open_mark(broker->dir, tmp, KBR_FILE_CREATE) ?: kbr_dir_sync(broker->dir, tmp) ?:
+	      kbr_dir_rename(broker->dir, tmp, name) ?: kbr_dir_sync(broker->dir, "");
 	if (err) {
+		kbr_log_discard_unopened(broker->dir, tmp);
 		kbr_trash_remove(broker, kept);
 		return err;
 	}
 	kept->logs = 1;
-	kept->measured = false;
+	kept->bytes = kbr_log_dir_bytes(broker->dir, name);
 	kept->diverged = true;
-	kbr_trash_end(broker, kept);
+	kbr_trash_put(&broker->trash, kept);
 	return 1;
+}
+
+int kbr_trash_copy(struct kbr_partition *part, s64 from)
+{
+	struct kbr_log_lag lag;
+	int ret;
+
+	kbr_log_get_lag(&part->log, from, &lag);
+	ret = kbr_trash_keep_end(part, lag.bytes, from, NULL);
+	if (ret > 0)
+		kbr_trash_look(part->topic->broker);
+	return ret;
+}
+
+int kbr_trash_copy_rest(struct kbr_partition *part, struct kbr_log_rest *rest)
+{
+	const char *broker = part->topic->broker->name, *log = part->log.name;
+	s64 at = rest->from.offset, first = rest->first, last = rest->last;
+	int ret = kbr_trash_keep_end(part, rest->bytes, 0, rest);
+
+	if (ret > 0)
+		pr_warn("%s: %s: the log ends at damage at offset %lld, before records %lld to %lld, which may have been acknowledged; set them aside\n",
+			broker, log, at, first, last);
+	/* A full disk would remove the copy at once, and a partition that is offline could not free any space. */
+	else if (!ret || ret == -ENOSPC || ret == -EDQUOT)
+		pr_warn("%s: %s: the log ends at damage at offset %lld, before records %lld to %lld, which may have been acknowledged; removed them, since %s\n",
+			broker, log, at, first, last, ret ? "the disk has no space for a copy" : "deleted records are not kept");
+	else
+		return ret;
+	return 0;
 }
 
 int kbr_trash_clear_way(struct kbr_partition *part)
@@ -697,7 +730,7 @@ free:
 
 void kbr_trash_found_log(struct kbr_broker *broker, const char *name)
 {
-	struct kbr_kept *kept = kzalloc(sizeof(*kept), GFP_KERNEL), *topic;
+	struct kbr_kept *kept = kzalloc(sizeof(*kept), GFP_KERNEL), *topic, *known;
 	struct kbr_topic *live;
 
 	if (!kept || !kbr_kept_get_dir(name, kept))
@@ -706,8 +739,12 @@ void kbr_trash_found_log(struct kbr_broker *broker, const char *name)
 	topic = kbr_trash_topic_locked(&broker->trash, kept->key);
 	if (topic)
 		topic->logs++;
+	/* This start may have made it. */
+	known = kbr_trash_after_locked(&broker->trash, kept->key, kept->partition - 1);
+	if (known && kbr_kept_order(kept->key, kept->partition, known))
+		known = NULL;
 	mutex_unlock(&broker->trash.lock);
-	if (topic)
+	if (topic || known)
 		goto free;
 	kept->logs = 1;
 	kept->max_ms = S64_MAX;

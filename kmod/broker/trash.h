@@ -4,8 +4,8 @@
  *
  * A directory "<topic>-<n>" is renamed to "<topic>-<n>.deleted-<key>-stray", which neither
  * kbroker nor Kafka takes for a partition. What else is needed to bring a topic back is in the
- * file "deleted-<key>"; a replica has none. Records that a follower cuts off although they may have
- * been committed are kept like a replica. The files are removed when their time is over, and
+ * file "deleted-<key>"; a replica has none. Records that a follower or a start cuts off although they
+ * may have been committed are kept like a replica. The files are removed when their time is over, and
  * earlier, oldest first, when the disk is full.
  */
 #ifndef _KBR_BROKER_TRASH_H
@@ -19,6 +19,7 @@
 #include "base/limits.h"
 
 struct kbr_broker;
+struct kbr_log_rest;
 struct kbr_partition;
 struct kbr_topic;
 
@@ -54,7 +55,7 @@ struct kbr_trash {
  * @logs: directories that are kept
  * @bytes: of their segments
  * @measured: @bytes is known
- * @diverged: it is not a whole replica, but records that its leader lacked
+ * @diverged: it is not a whole replica, but records that its leader lacked or that were behind damage
  * @marked: coordinators keep the markers of its transactions; otherwise those that are open are aborted
  *	when it comes back
  * @max_ms: kept no longer than this, whatever the broker's config is
@@ -123,6 +124,12 @@ int kbr_trash_drop(struct kbr_partition *part, bool open);
  * Return: 1; 0: the configs say that nothing is to be kept; -ENOSPC it would have to be removed at once; -errno.
  */
 int kbr_trash_copy(struct kbr_partition *part, s64 from);
+/**
+ * kbr_trash_copy_rest() - the same for the whole batches behind damage, while @part's log is being opened
+ *
+ * Return: 0: the log may be cut, and the kernel log says what became of the records; -errno.
+ */
+int kbr_trash_copy_rest(struct kbr_partition *part, struct kbr_log_rest *rest);
 /**
  * kbr_trash_clear_way() - the directory of a log that was to be removed is in the way of @part's new one
  *

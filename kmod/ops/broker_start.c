@@ -51,6 +51,18 @@ static void kbr_start_bad_aborts(struct kbr_log *log, s64 base)
 			    container_of(log->env, struct kbr_broker, env)->name, log->name, base);
 }
 
+static int kbr_start_set_aside(struct kbr_log *log, struct kbr_log_rest *rest)
+{
+	struct kbr_broker *broker = container_of(log->env, struct kbr_broker, env);
+
+	if (log != broker->metadata_log)
+		return kbr_trash_copy_rest(kbr_partition_of(log), rest);
+	/* No tool could bring these back. The directories of topics that they had created are kept. */
+	pr_warn("%s: %s: the log ends at damage at offset %lld; the changes of topics and configs behind it are lost\n",
+		broker->name, log->name, rest->from.offset);
+	return 0;
+}
+
 static bool kbr_start_make_room(struct kbr_log_env *env, unsigned int room)
 {
 	return kbr_trash_make_room(container_of(env, struct kbr_broker, env), room);
@@ -80,6 +92,7 @@ static int kbr_start_env(struct kbr_broker *broker)
 	broker->env.synced = kbr_start_synced;
 	broker->env.make_room = kbr_start_make_room;
 	broker->env.bad_aborts = kbr_start_bad_aborts;
+	broker->env.set_aside = kbr_start_set_aside;
 	smp_store_release(&broker->env_ready, true);	/* pairs with kbr_nl_broker_fill_syncs() */
 	return 0;
 }

@@ -25,6 +25,7 @@ static const char * const kbr_found_kinds[] = {
 	[KBR_FOUND_TXN] = KBR_SUFFIX_TXN,
 	[KBR_FOUND_SUM] = KBR_SUFFIX_SUM,
 	[KBR_FOUND_SNAPSHOT] = KBR_SUFFIX_SNAPSHOT,
+	[KBR_FOUND_ASIDE] = ".aside",
 };
 
 static const char * const kbr_found_states[] = {
@@ -284,7 +285,7 @@ int kbr_found_tidy(struct kbr_log *log, struct kbr_found_all *all)
 			live = false;
 		if (f->kind == KBR_FOUND_LOG)
 			live = true;
-		else if (!live && f->kind != KBR_FOUND_SNAPSHOT)
+		else if (!live && f->kind != KBR_FOUND_SNAPSHOT && f->kind != KBR_FOUND_ASIDE)
 			err = kbr_found_unlink(log, f);
 	}
 	return err;

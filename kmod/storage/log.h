@@ -30,6 +30,7 @@
 #include "storage/txn_abort.h"
 #include "storage/txn_open.h"
 
+struct kbr_log_rest;
 struct kbr_log_slice;
 struct kbr_segment;
 struct kbr_segment_list;
@@ -112,6 +113,8 @@ extern const struct kbr_log_config kbr_log_config_default;
  *	repeated. May be NULL
  * @bad_aborts: called, perhaps under the log's lock, when the .txnindex of the segment at @base is damaged or
  *	missing, and is rebuilt. May be NULL
+ * @set_aside: called without a lock while a log is being opened, before whole batches are cut off behind
+ *	damage. After an error nothing is cut, and the log is not opened. May be NULL
  * @jumps: of the clock, which do not make records older; the broker notes them
  */
 struct kbr_log_env {
@@ -127,6 +130,7 @@ struct kbr_log_env {
 	unsigned int room;
 	bool (*make_room)(struct kbr_log_env *env, unsigned int room);
 	void (*bad_aborts)(struct kbr_log *log, s64 base);
+	int (*set_aside)(struct kbr_log *log, struct kbr_log_rest *rest);
 	struct kbr_clock_jumps jumps;
 };
 
@@ -394,6 +398,30 @@ int kbr_log_set_aside(struct kbr_log *log, const char *to);
  * removes @to after an error.
  */
 int kbr_log_copy_tail(struct kbr_log *log, s64 from, const char *to, const u8 topic_id[16], const bool *stop);
+
+/**
+ * struct kbr_log_rest - the part of a log that a start is about to cut off
+ * @segment: number of the segment in which it begins
+ * @from: where it begins there
+ * @bytes: out: size of the whole batches in it
+ * @first: out: their first offset
+ * @last: out: their last offset
+ */
+struct kbr_log_rest {
+	unsigned int segment;
+	struct kbr_log_border from;
+	u64 bytes;
+	s64 first;
+	s64 last;
+};
+
+/**
+ * kbr_log_copy_rest() - as kbr_log_copy_tail(), for the whole batches in @rest
+ * @to: NULL: they are only counted
+ *
+ * Context: the log is being opened. The work is linear in the size of @rest.
+ */
+int kbr_log_copy_rest(struct kbr_log *log, struct kbr_log_rest *rest, const char *to, const u8 topic_id[16]);
 /** kbr_log_read_topic_id() - the topic of directory @name, whose log is not open; -ENOENT, -EBADMSG, ... */
 int kbr_log_read_topic_id(struct kbr_dir *dir, const char *name, u8 topic_id[16]);
 /** kbr_log_dir_bytes() - size of the segments in directory @name, whose log is not open */

@@ -8,6 +8,8 @@
 
 /* Bytes that are read and written at once */
 #define KBR_TAIL_COPY_CHUNK	(256U << 10)
+/* The search for whole batches checks at most so many times a segment's size in vain */
+#define KBR_REST_WASTE_MAX	4
 
 /**
  * struct kbr_tail_copy - a copy that is being made
@@ -37,36 +39,36 @@ static int kbr_tail_copy_end_segment(struct kbr_tail_copy *copy)
 	return err;
 }
 
-static int kbr_tail_copy_begin_segment(struct kbr_tail_copy *copy, const struct kbr_log_slice *slice)
+/* Begin a segment with offset @first, for batches of the one at @source. */
+static int kbr_tail_copy_begin_segment(struct kbr_tail_copy *copy, struct kbr_dir *dir, s64 source, s64 first)
 {
-	struct kbr_batch batch;
+	int err = kbr_tail_copy_end_segment(copy);
 	struct kbr_file *file;
 	char *path;
-	int err;
 
-	err = kbr_tail_copy_end_segment(copy) ?:
-	      kbr_segment_header(slice->file, slice->pos, slice->pos + slice->len, &batch);
 	if (err)
 		return err;
-	path = kasprintf(GFP_KERNEL, "%s/%020lld" KBR_SUFFIX_LOG, copy->to, batch.base_offset);
-	err = path ? kbr_file_open(slice->file->dir, path, KBR_FILE_CREATE | KBR_FILE_EXCL, &file) : -ENOMEM;
+	path = kasprintf(GFP_KERNEL, "%s/%020lld" KBR_SUFFIX_LOG, copy->to, first);
+	err = path ? kbr_file_open(dir, path, KBR_FILE_CREATE | KBR_FILE_EXCL | KBR_FILE_RECORDS, &file) : -ENOMEM;
 	kfree(path);
 	if (err)
 		return err;
 	copy->file = file;
 	copy->size = 0;
-	copy->source = slice->seg->base;
+	copy->source = source;
 	return 0;
 }
 
 static int kbr_tail_copy_slice(struct kbr_tail_copy *copy, const struct kbr_log_slice *slice)
 {
+	struct kbr_batch batch;
 	size_t at, len;
 	ssize_t got;
 	int err = 0;
 
 	if (!copy->file || copy->source != slice->seg->base)
-		err = kbr_tail_copy_begin_segment(copy, slice);
+		err = kbr_segment_header(slice->file, slice->pos, slice->pos + slice->len, &batch) ?:
+		      kbr_tail_copy_begin_segment(copy, slice->file->dir, slice->seg->base, batch.base_offset);
 	for (at = 0; at < slice->len && !err; at += len) {
 		len = min_t(size_t, slice->len - at, KBR_TAIL_COPY_CHUNK);
 		got = kbr_file_read(slice->file, copy->buf, len, slice->pos + at);
@@ -96,4 +98,117 @@ int kbr_log_copy_tail(struct kbr_log *log, s64 from, const char *to, const u8 to
 	}
 	kvfree(copy.buf);
 	return kbr_tail_copy_end_segment(&copy) ?: (err == -EBADMSG ? 0 : err);
+}
+
+/* ---- whole batches behind damage ---- */
+
+/* Go on to the next position at which the buffer has a batch's magic byte, or to where the buffer ends. */
+static void kbr_rest_skip(struct kbr_scan *scan)
+{
+	size_t at = ++scan->pos - scan->at + offsetof(struct kbr_batch_wire, magic);
+	const u8 *magic;
+
+	if (at >= scan->len)
+		return;
+	magic = memchr(scan->buf + at, KBR_BATCH_MAGIC, scan->len - at) ?: scan->buf + scan->len;
+	scan->pos += magic - (scan->buf + at);
+}
+
+/* Does the next header confirm the length of the damaged @batch? Then its records need no search. */
+static bool kbr_rest_is_framed(const struct kbr_scan *scan, const struct kbr_batch *batch)
+{
+	struct kbr_batch next;
+
+	return !kbr_segment_header(scan->file, scan->pos + batch->size, scan->end, &next) &&
+	       next.base_offset == kbr_batch_last_offset(batch) + 1;
+}
+
+static int kbr_rest_take(struct kbr_log_rest *rest, struct kbr_tail_copy *copy, struct kbr_dir *dir, s64 source,
+			 const struct kbr_batch *batch, const void *body)
+{
+	int err = 0;
+
+	if (!rest->bytes)
+		rest->first = batch->base_offset;
+	rest->last = kbr_batch_last_offset(batch);
+	rest->bytes += batch->size;
+	if (!copy->to)
+		return 0;
+	if (!copy->file || copy->source != source)
+		err = kbr_tail_copy_begin_segment(copy, dir, source, batch->base_offset);
+	err = err ?: kbr_file_write(copy->file, body, batch->size, copy->size);
+	copy->size += batch->size;
+	return err;
+}
+
+/* Take the whole batches of the segment at @base, whose offsets are below @end. @next: what the first should be */
+static int kbr_rest_search(struct kbr_log_rest *rest, struct kbr_tail_copy *copy, struct kbr_scan *scan,
+			   s64 base, s64 next, s64 end)
+{
+	s64 budget = (s64)KBR_REST_WASTE_MAX * (scan->end - scan->pos);
+	u32 border = scan->pos;
+	struct kbr_batch batch;
+	const void *body;
+	int err;
+
+	while (budget > 0 && scan->end - scan->pos >= KBR_BATCH_HEADER_LEN) {
+		err = kbr_scan_header(scan, &batch);
+		if (err < 0 && err != -EBADMSG)
+			return err;
+		/*
+		 * A record may hold a batch, so offsets must rise after a search. At a border they need not:
+		 * no CRC covers them, and the previous batch may be the damaged one.
+		 */
+		if (err < 0 || batch.base_offset < (scan->pos == border ? base : next) ||
+		    kbr_batch_last_offset(&batch) >= end || kbr_batch_last_offset(&batch) - base > S32_MAX) {
+			kbr_rest_skip(scan);
+			continue;
+		}
+		err = kbr_scan_body(scan, &batch, &body);
+		if (err)
+			return err;
+		if (!kbr_batch_check_crc(body, batch.size)) {
+			err = kbr_rest_take(rest, copy, scan->file->dir, base, &batch, body);
+			if (err)
+				return err;
+			next = kbr_batch_last_offset(&batch) + 1;
+		} else if (!kbr_rest_is_framed(scan, &batch)) {
+			budget -= batch.size;
+			kbr_rest_skip(scan);
+			continue;
+		}
+		kbr_scan_next(scan, &batch);
+		border = scan->pos;
+	}
+	return 0;
+}
+
+int kbr_log_copy_rest(struct kbr_log *log, struct kbr_log_rest *rest, const char *to, const u8 topic_id[16])
+{
+	/* Nobody else knows the log yet. */
+	const struct kbr_segment_list *list = rcu_dereference_protected(log->segments, true);
+	struct kbr_tail_copy copy = { .to = to };
+	struct kbr_files *files;
+	struct kbr_scan scan;
+	unsigned int i;
+	int err = 0;
+
+	rest->bytes = 0;
+	if (to)
+		err = kbr_dir_mkdir(log->env->dir, to) ?: kbr_log_put_metadata(log->env->dir, to, topic_id, true);
+	for (i = rest->segment; i < list->count && !err; i++) {
+		struct kbr_segment *seg = list->seg[i];
+		struct kbr_log_border from = i == rest->segment ? rest->from : (struct kbr_log_border) { seg->base };
+		s64 end = i + 1 < list->count && list->seg[i + 1]->size ? list->seg[i + 1]->base : S64_MAX;
+
+		files = kbr_files_get(log, seg);
+		err = PTR_ERR_OR_ZERO(files);
+		if (err)
+			break;
+		err = kbr_scan_start(&scan, files->log, from.pos, seg->size, KBR_TAIL_COPY_CHUNK) ?:
+		      kbr_rest_search(rest, &copy, &scan, seg->base, from.offset, end);
+		kbr_scan_stop(&scan);
+		kbr_files_put(files);
+	}
+	return kbr_tail_copy_end_segment(&copy) ?: err;
 }

@@ -8,9 +8,9 @@
  * from the recovery point on is read and checked. The first batch that is
  * torn, wrong or out of order ends the log, and everything from there on is
  * removed: none of it was acknowledged, unless the disk has damaged it. That
- * cannot be told here, so a cluster compares its logs (M9). A bad batch below the recovery
- * point means that the disk has lost synced records: nothing is removed then,
- * and the log ends before the damage.
+ * cannot be told here, so whole batches behind it are set aside first, and a cluster
+ * compares its logs (M9). A bad batch below the recovery point means that the disk has lost
+ * synced records: nothing is removed then, and the log ends before the damage.
  *
  * Nothing on disk is trusted: names, sizes, index entries and snapshots are
  * checked before use, and loops continue only while positions rise.
@@ -46,6 +46,7 @@ struct kbr_recovery {
 	s64 offset;		/* end of what was found good so far */
 	bool epochs_lost;	/* the history has to be made from the batches */
 	bool stale_aborts;	/* some files of aborted transactions must be written */
+	bool aside;		/* this start has set the rest of the log aside */
 	bool markers;		/* of transactions are behind the recovery point */
 };
 
@@ -464,32 +465,84 @@ static bool kbr_recovery_only_zeros(struct kbr_file *file, u32 pos, u32 end)
 	return only;
 }
 
-/* The log ends in segment number @at, at @pos: what follows was never acknowledged. */
+/*
+ * Have a durable copy of the whole batches that the cut is about to remove. An empty file then says so until
+ * the cut is durable: a start that finds half of the cut done must not add a newer copy with fewer records.
+ */
+static int kbr_recovery_set_aside(struct kbr_recovery *rec, unsigned int at, u32 pos)
+{
+	const struct kbr_found mark = { .base = rec->offset, .kind = KBR_FOUND_ASIDE };
+	struct kbr_log_rest rest = { .segment = at, .from = { rec->offset, pos } };
+	struct kbr_log *log = rec->log;
+	struct kbr_file *file;
+	char *path;
+	int err;
+
+	if (!log->env->set_aside || kbr_found_has(&rec->found, mark.base, mark.kind))
+		return 0;
+	err = kbr_log_copy_rest(log, &rest, NULL, NULL);
+	if (err || !rest.bytes)
+		return err;
+	/* The broker's locks rank before this one, and nobody else knows the log yet. */
+	mutex_unlock(&log->lock);
+	err = log->env->set_aside(log, &rest);
+	mutex_lock(&log->lock);
+	if (err)
+		return err;
+	rec->aside = true;
+	path = kbr_found_path(log, &mark, KBR_FOUND_LIVE);
+	err = path ? kbr_file_open(log->env->dir, path, KBR_FILE_CREATE, &file) : -ENOMEM;
+	kfree(path);
+	if (err)
+		return err == -ENOSPC || err == -EDQUOT ? 0 : err;
+	kbr_file_close(file);
+	return kbr_dir_sync(log->env->dir, log->name);
+}
+
+/* The cut is durable. The mark must be gone for good before other records get these offsets. */
+static int kbr_recovery_unmark(struct kbr_recovery *rec)
+{
+	const struct kbr_found own = { .base = rec->report->cut_offset, .kind = KBR_FOUND_ASIDE };
+	int err = rec->aside ? kbr_found_unlink(rec->log, &own) : 0;
+	bool any = rec->aside;
+	size_t i;
+
+	for (i = 0; i < rec->found.count && !err; i++) {
+		if (rec->found.file[i].kind != KBR_FOUND_ASIDE)
+			continue;
+		err = kbr_found_unlink(rec->log, &rec->found.file[i]);
+		any = true;
+	}
+	return err || !any ? err : kbr_dir_sync(rec->log->env->dir, rec->log->name);
+}
+
+/* The log ends in segment number @at, at @pos. */
 static int kbr_recovery_cut(struct kbr_recovery *rec, unsigned int at, u32 pos)
 {
 	struct kbr_segment_list *list = kbr_log_list_locked(rec->log);
 	struct kbr_segment *seg = list->seg[at];
+	bool last = at == list->count - 1, zeros;
 	struct kbr_files *files;
 	int err;
 
-	if (pos == seg->size && at == list->count - 1)
+	if (pos == seg->size && last)
 		return 0;
 	rec->report->cut_offset = rec->offset;
-	err = kbr_recovery_drop(rec, at + 1, true);
-	if (!err)
-		err = kbr_dir_sync(rec->log->env->dir, rec->log->name);
-	if (err || pos == seg->size)
-		return err;
 	files = kbr_files_get(rec->log, seg);
 	if (IS_ERR(files))
 		return PTR_ERR(files);
-	if (!kbr_recovery_only_zeros(files->log, pos, seg->size))
-		rec->report->cut_bytes += seg->size - pos;
-	/* the walk made index entries for good batches only */
-	err = kbr_file_truncate(files->log, pos);
+	zeros = kbr_recovery_only_zeros(files->log, pos, seg->size);
+	err = zeros && last ? 0 : kbr_recovery_set_aside(rec, at, pos);
+	err = err ?: kbr_recovery_drop(rec, at + 1, true) ?: kbr_dir_sync(rec->log->env->dir, rec->log->name);
+	if (!err && pos < seg->size) {
+		if (!zeros)
+			rec->report->cut_bytes += seg->size - pos;
+		/* the walk made index entries for good batches only */
+		err = kbr_file_truncate(files->log, pos);
+		seg->size = pos;
+		seg->synced = pos;
+	}
 	kbr_files_put(files);
-	seg->size = pos;
-	seg->synced = pos;
 	return err;
 }
 
@@ -1127,7 +1180,7 @@ static int kbr_log_recover(struct kbr_recovery *rec, bool clean)
 	if (!err)
 		err = kbr_recovery_rebuild_aborts(rec, trusted);
 	if (!err)
-		err = kbr_recovery_finish(rec, clean);
+		err = kbr_recovery_finish(rec, clean) ?: kbr_recovery_unmark(rec);
 	if (!err && !log->stopped)
 		kbr_recovery_unlink_skipped(rec);
 	return err;

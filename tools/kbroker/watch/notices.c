@@ -307,7 +307,7 @@ static void check_asides(struct kb_watch *watch)
 		add(watch, KB_NOTICE_WARNING,
 		    word ? kbroker("topic undelete %s --partition %" PRIu32 " --as %.200s-%" PRIu32 "-rescued", word,
 				   aside->partition, word, aside->partition) : kbroker("topic list --deleted"),
-		    "The leader of %s/%" PRIu32
+		    "Partition %s/%" PRIu32
 		    " lacks records that may have been acknowledged. This broker has set aside its copy for a time.",
 		    aside->topic, aside->partition);
 		free(word);
@@ -538,9 +538,9 @@ void kb_notices_find(struct kb_watch *watch, const struct kb_snap *before)
 		check_membership(watch);
 		check_replicas(watch);
 		check_peers(watch);
-		check_asides(watch);
 		check_redundancy(watch);
 	}
+	check_asides(watch);
 	check_broken(watch);
 	check_space(watch);
 	check_syncs(watch, before);

@@ -479,7 +479,9 @@ static int take_all(struct kb_nl *nl, struct kb_snap *snap)
 		return err;
 	err = dump(nl, KBROKER_CMD_CLUSTER_GET, take_cluster, snap);
 	if (!err && snap->cluster.member)
-		err = dump(nl, KBROKER_CMD_PEER_GET, take_peer, snap) ?: take_asides(nl, snap);
+		err = dump(nl, KBROKER_CMD_PEER_GET, take_peer, snap);
+	if (!err)
+		err = take_asides(nl, snap);
 	if (!err)
 		err = dump(nl, KBROKER_CMD_LISTENER_GET, take_listener, snap);
 	if (!err)

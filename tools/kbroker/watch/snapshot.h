@@ -166,7 +166,7 @@ struct kb_snap_peer {
 };
 
 /**
- * struct kb_snap_aside - records that a replica has set aside because its leader lacks them
+ * struct kb_snap_aside - records that a replica has set aside because its leader lacks them or a start cut them off
  * @topic: name of their topic
  * @partition: their partition
  */
