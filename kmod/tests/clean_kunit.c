@@ -731,6 +731,46 @@ static void clean_test_transactions(struct kunit *test)
 	KUNIT_EXPECT_TRUE(test, fix_exists(c->fix, "00000000000000000000.txnindex"));
 }
 
+/* An aborted value must not supersede a committed one because its index has changed, before or after a pass. */
+static void clean_test_damaged_txnindex(struct kunit *test)
+{
+	const char *path = FIX_NAME "/00000000000000000000.txnindex";
+	struct clean_found *found = kunit_kzalloc(test, sizeof(*found), GFP_KERNEL);
+	struct clean_batch data = {
+		.count = 2, .keys = { 1, 2 }, .pad = 10, .producer = 5, .attributes = KBR_BATCH_TRANSACTIONAL,
+	};
+	struct clean_batch marker = {
+		.count = 1, .keys = { 1 }, .producer = 5, .attributes = KBR_BATCH_TRANSACTIONAL | KBR_BATCH_CONTROL,
+	};
+	struct clean *c = clean_begin(test, 0, 1);
+	struct kbr_aborted_list list = {};
+	s64 end;
+
+	KUNIT_ASSERT_NOT_NULL(test, found);
+	/* 0, 1 committed by 2; 3, 4 aborted by 5 */
+	KUNIT_ASSERT_EQ(test, clean_append(c, &data) ?: clean_append(c, &marker), 0);
+	data.sequence = 2;
+	marker.keys[0] = 0;
+	KUNIT_ASSERT_EQ(test, clean_append(c, &data), 0);
+	KUNIT_ASSERT_EQ(test, clean_append(c, &marker), 0);
+	clean_fill(test, c, 100, 1);
+	clean_checkpoint(c);
+	/* The entry names another producer. */
+	KUNIT_ASSERT_EQ(test, kbr_ram_damage(c->fix->dir, path, 9, 1), 0);
+	KUNIT_ASSERT_EQ(test, clean_pass(c, 100), 0);
+	clean_read(c, FIX_BUF_SIZE, found);
+	KUNIT_EXPECT_TRUE(test, test_bit(0, found->there));
+	KUNIT_EXPECT_FALSE(test, test_bit(3, found->there));
+	clean_ok(test, c);
+	/* The index of the new segment is protected without a checkpoint. */
+	end = kbr_log_end(&c->fix->log);
+	KUNIT_ASSERT_EQ(test, fix_crash(c->fix, 0) ?: kbr_dir_unlink(c->fix->dir, path), 0);
+	KUNIT_ASSERT_EQ(test, fix_open(c->fix, false, end, 0), 0);
+	KUNIT_ASSERT_EQ(test, kbr_aborts_list(&c->fix->log, 0, S64_MAX, &list), 0);
+	KUNIT_EXPECT_TRUE(test, list.count == 1 && list.txn[0].producer == 5 && list.txn[0].last == 5);
+	kvfree(list.txn);
+}
+
 /* A new segment without aborted transactions does not keep the list of the old one. */
 static void clean_test_old_txnindex(struct kunit *test)
 {
@@ -1342,6 +1382,7 @@ static struct kunit_case clean_cases[] = {
 	KUNIT_CASE(clean_test_steps_segments),
 	KUNIT_CASE(clean_test_producers),
 	KUNIT_CASE(clean_test_transactions),
+	KUNIT_CASE(clean_test_damaged_txnindex),
 	KUNIT_CASE(clean_test_old_txnindex),
 	KUNIT_CASE(clean_test_stale_aborts),
 	KUNIT_CASE(clean_test_cut_at_base),

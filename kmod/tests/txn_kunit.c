@@ -70,6 +70,19 @@ static int txn_init(struct kunit *test)
 	return fix_create(t->fix);
 }
 
+static void txn_path(char path[64], s64 base, const char *suffix)
+{
+	snprintf(path, 64, "%s/%020lld%s", FIX_NAME, base, suffix);
+}
+
+static void txn_unlink(struct txns *t, s64 base, const char *suffix)
+{
+	char path[64];
+
+	txn_path(path, base, suffix);
+	kbr_dir_unlink(t->fix->dir, path);
+}
+
 static void txn_exit(struct kunit *test)
 {
 	struct txns *t = test->priv;
@@ -385,16 +398,54 @@ static int txn_reopen(struct txns *t, bool clean)
 /* Remove the indexes of some segments of the closed log, as an administrator does. */
 static void txn_remove_indexes(struct txns *t, const s64 *base, unsigned int count)
 {
-	char path[64];
-
 	while (count--) {
 		if (txn_below(t, 2))
 			continue;
-		snprintf(path, sizeof(path), "%s/%020lld.index", FIX_NAME, base[count]);
-		kbr_dir_unlink(t->fix->dir, path);
-		snprintf(path, sizeof(path), "%s/%020lld.txnindex", FIX_NAME, base[count]);
-		kbr_dir_unlink(t->fix->dir, path);
+		txn_unlink(t, base[count], ".index");
+		txn_unlink(t, base[count], ".txnindex");
+		txn_unlink(t, base[count], ".abortsum");
 	}
+}
+
+enum txn_harm { TXN_FLIP, TXN_CUT_ENTRY, TXN_CUT_BYTE, TXN_EMPTY, TXN_DELETE, TXN_HARMS };
+
+/* Damage the .txnindex of a segment. False: it has none. */
+static bool txn_harm(struct txns *t, s64 base, enum txn_harm harm)
+{
+	struct kbr_file *file;
+	char path[64];
+	loff_t size;
+
+	txn_path(path, base, ".txnindex");
+	if (kbr_file_open(t->fix->dir, path, 0, &file))
+		return false;
+	size = kbr_file_size(file);
+	if (harm == TXN_FLIP && size)
+		kbr_ram_damage(t->fix->dir, path, txn_below(t, size), BIT(txn_below(t, 8)));
+	else if (harm == TXN_CUT_ENTRY || harm == TXN_CUT_BYTE)
+		kbr_file_truncate(file, max(size - (harm == TXN_CUT_BYTE ? 1 : 34), 0LL));
+	else if (harm == TXN_EMPTY)
+		kbr_file_truncate(file, 0);
+	kbr_file_sync(file);
+	kbr_file_close(file);
+	if (harm == TXN_DELETE) {
+		kbr_dir_unlink(t->fix->dir, path);
+		kbr_dir_sync(t->fix->dir, FIX_NAME);
+	}
+	return true;
+}
+
+/* The base offset of segment number @n modulo their count */
+static s64 txn_base(struct txns *t, unsigned int n)
+{
+	const struct kbr_segment_list *list;
+	s64 base;
+
+	rcu_read_lock();
+	list = rcu_dereference(t->fix->log.segments);
+	base = list->seg[n % list->count]->base;
+	rcu_read_unlock();
+	return base;
 }
 
 /* A clean stop, and a start that rebuilds some indexes */
@@ -415,13 +466,11 @@ static int txn_rebuild(struct txns *t)
 	if (err)
 		return err;
 	txn_remove_indexes(t, base, count);
-	/* A start that fails leaves the work for the next one. */
+	/* A start that cannot write leaves the work for the next one. */
 	if (txn_below(t, 2))
 		kbr_ram_fail(t->fix->dir, KBR_RAM_WRITE, txn_below(t, 2), 1, -EIO, ".txnindex");
 	err = txn_reopen(t, txn_below(t, 2));
 	kbr_ram_heal(t->fix->dir);
-	if (err == -EIO)
-		err = txn_reopen(t, false);
 	/* What a start has rebuilt needs no checkpoint. */
 	return err ?: fix_crash(t->fix, U64_MAX) ?: txn_reopen(t, false);
 }
@@ -475,7 +524,8 @@ static int txn_step(struct txns *t, unsigned int what)
 	}
 }
 
-static void txn_test_random(struct kunit *test)
+/* @harm: indexes are damaged meanwhile, and so met by readers, checkpoints, cuts and starts */
+static void txn_run_random(struct kunit *test, bool harm)
 {
 	struct txns *t = test->priv;
 	const char *what = NULL;
@@ -495,6 +545,8 @@ static void txn_test_random(struct kunit *test)
 		}
 		prandom_seed_state(&t->rnd, seed);
 		for (step = 0; step < 200 && !what && !err && t->end < TXN_RECORDS_MAX - 100; step++) {
+			if (harm && !txn_below(t, 3))
+				txn_harm(t, txn_base(t, txn_below(t, 64)), txn_below(t, TXN_HARMS));
 			err = txn_step(t, txn_below(t, 100));
 			if (!err && t->end)
 				what = txn_check_read(t, max_t(s64, txn_below(t, t->end),
@@ -507,11 +559,222 @@ static void txn_test_random(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, err, 0);
 }
 
+static void txn_test_random(struct kunit *test)
+{
+	txn_run_random(test, false);
+}
+
+static void txn_test_random_damage(struct kunit *test)
+{
+	txn_run_random(test, true);
+}
+
+/* ---- damaged indexes ---- */
+
+/* @count transactions that overlap, and a checkpoint. Every third one commits. */
+static void txn_fill(struct kunit *test, unsigned int count)
+{
+	struct txns *t = test->priv;
+	unsigned int i;
+
+	prandom_seed_state(&t->rnd, count);
+	for (i = 0; i <= count; i++) {
+		if (i < count)
+			KUNIT_ASSERT_EQ(test, txn_append_data(t, i % 2, 1), 0);
+		if (i)
+			KUNIT_ASSERT_EQ(test, txn_append_marker(t, (i - 1) % 2, i % 3 == 1), 0);
+	}
+	KUNIT_ASSERT_EQ(test, kbr_log_sync_now(&t->fix->log), 0);
+	t->point = kbr_log_checkpoint(&t->fix->log);
+	KUNIT_ASSERT_EQ(test, t->point, t->end);
+}
+
+/* Read the .txnindex of a segment into @buf of FIX_BUF_SIZE bytes; its size, or an error */
+static ssize_t txn_read_index(struct txns *t, s64 base, void *buf)
+{
+	struct kbr_file *file;
+	char path[64];
+	ssize_t len;
+
+	txn_path(path, base, ".txnindex");
+	len = kbr_file_open(t->fix->dir, path, KBR_FILE_RDONLY, &file);
+	if (len)
+		return len;
+	len = kbr_file_read(file, buf, FIX_BUF_SIZE, 0);
+	kbr_file_close(file);
+	return len;
+}
+
+/* Each kind of damage to each segment's index, at any time: readers do not notice, and the file is as it was. */
+static void txn_test_damage(struct kunit *test)
+{
+	enum { RUNNING, STOPPED, CRASHED, TIMES };
+	struct txns *t = test->priv;
+	unsigned int n, when;
+	ssize_t len;
+	s64 base;
+
+	/* The closed segments have more entries than are read at once. */
+	t->fix->config.segment_bytes = 36000;
+	txn_fill(test, 680);
+	/* The oldest transaction that is left began in a segment that retention removes. */
+	KUNIT_ASSERT_EQ(test, kbr_log_set_start(&t->fix->log, txn_base(t, 1)), 0);
+	KUNIT_ASSERT_EQ(test, kbr_log_purge(&t->fix->log, t->end, 1000000), 1);
+	KUNIT_ASSERT_EQ(test, txn_base(t, 3), txn_base(t, 0));
+	for (n = 0; n < 3 * TIMES * TXN_HARMS; n++) {
+		base = txn_base(t, n);
+		when = n / 3 % TIMES;
+		len = txn_read_index(t, base, t->fix->buf);
+		KUNIT_ASSERT_GT(test, len, n % 3 < 2 ? 120 * 34 : 0);
+		if (when != RUNNING)
+			KUNIT_ASSERT_EQ(test, when == STOPPED ? fix_close(t->fix) : fix_crash(t->fix, 0), 0);
+		KUNIT_ASSERT_TRUE(test, txn_harm(t, base, n / 3 / TIMES));
+		if (when != RUNNING)
+			KUNIT_ASSERT_EQ(test, txn_reopen(t, when == STOPPED), 0);
+		KUNIT_ASSERT_STREQ_MSG(test, txn_check_read(t, base) ?: "", "", "case %u", n);
+		/* The last segment's entries are in memory, so only a start reads its file. */
+		if (when == RUNNING && n % 3 == 2)
+			KUNIT_ASSERT_EQ(test, fix_close(t->fix) ?: txn_reopen(t, true), 0);
+		else if (when == RUNNING)
+			kbr_log_checkpoint(&t->fix->log);
+		KUNIT_ASSERT_EQ_MSG(test, txn_read_index(t, base, t->fix->out), len, "case %u", n);
+		KUNIT_ASSERT_EQ_MSG(test, memcmp(t->fix->out, t->fix->buf, len), 0, "case %u", n);
+	}
+}
+
+/* A directory without checksums gets them at its first start. Outdated ones only cost a rebuild. */
+static void txn_test_older_version(struct kunit *test)
+{
+	struct txns *t = test->priv;
+	s64 base[2];
+	char path[64];
+
+	txn_fill(test, 60);
+	base[0] = txn_base(t, 0);
+	base[1] = txn_base(t, 1);
+	KUNIT_ASSERT_EQ(test, fix_close(t->fix), 0);
+	txn_unlink(t, base[0], ".abortsum");
+	txn_path(path, base[1], ".abortsum");
+	kbr_ram_damage(t->fix->dir, path, 3, 1);
+	KUNIT_ASSERT_EQ(test, txn_reopen(t, true), 0);
+	KUNIT_EXPECT_STREQ(test, txn_check_read(t, 0) ?: "", "");
+	KUNIT_ASSERT_EQ(test, fix_crash(t->fix, 0), 0);
+	KUNIT_ASSERT_TRUE(test, txn_harm(t, base[0], TXN_DELETE));
+	KUNIT_ASSERT_TRUE(test, txn_harm(t, base[1], TXN_CUT_ENTRY));
+	KUNIT_ASSERT_EQ(test, txn_reopen(t, false), 0);
+	KUNIT_EXPECT_STREQ(test, txn_check_read(t, 0) ?: "", "");
+}
+
+/* The power fails at each step of a rebuild: of an index with a checksum, without one, and without any other index. */
+static void txn_test_rebuild_crashes(struct kunit *test)
+{
+	struct txns *t = test->priv;
+	struct kbr_ram_stats before, after;
+	unsigned int n, kind, steps = 1;
+	s64 base;
+
+	txn_fill(test, 40);
+	base = txn_base(t, 0);
+	for (kind = 0; kind < 3; kind++) {
+		/* The first round is not interrupted, and counts the steps. */
+		for (n = 0; n <= steps; n++) {
+			KUNIT_ASSERT_EQ(test, fix_close(t->fix), 0);
+			if (kind)
+				txn_unlink(t, base, ".abortsum");
+			if (kind == 2)
+				txn_unlink(t, base, ".index");
+			KUNIT_ASSERT_TRUE(test, txn_harm(t, base, kind == 1 ? TXN_CUT_BYTE : TXN_DELETE));
+			kbr_dir_sync(t->fix->dir, FIX_NAME);
+			kbr_ram_get_stats(t->fix->dir, &before);
+			if (n)
+				kbr_ram_fail(t->fix->dir, KBR_RAM_ANY, n - 1, 0, -EIO, NULL);
+			txn_reopen(t, true);
+			kbr_ram_get_stats(t->fix->dir, &after);
+			if (!n)
+				steps = after.calls - before.calls;
+			KUNIT_ASSERT_EQ(test, fix_crash(t->fix, n % 2 ? U64_MAX : n), 0);
+			KUNIT_ASSERT_EQ_MSG(test, txn_reopen(t, false), 0, "kind %u, step %u", kind, n);
+			KUNIT_ASSERT_STREQ_MSG(test, txn_check_read(t, 0) ?: "", "", "kind %u, step %u", kind, n);
+		}
+	}
+}
+
+/* An index that cannot be written is served from memory, and written when there is space. */
+static void txn_test_rebuild_full(struct kunit *test)
+{
+	struct txns *t = test->priv;
+	ssize_t len;
+	int i;
+
+	txn_fill(test, 60);
+	len = txn_read_index(t, 0, t->fix->buf);
+	KUNIT_ASSERT_EQ(test, fix_close(t->fix), 0);
+	KUNIT_ASSERT_TRUE(test, txn_harm(t, 0, TXN_DELETE));
+	for (i = 0; i < 2; i++) {
+		KUNIT_ASSERT_EQ(test, fix_crash(t->fix, U64_MAX), 0);
+		kbr_ram_fail(t->fix->dir, KBR_RAM_WRITE, 2, 0, -ENOSPC, ".txnindex");
+		KUNIT_ASSERT_EQ(test, txn_reopen(t, !i), 0);
+		kbr_log_checkpoint(&t->fix->log);
+		KUNIT_EXPECT_STREQ(test, txn_check_read(t, 0) ?: "", "");
+	}
+	kbr_ram_heal(t->fix->dir);
+	kbr_log_checkpoint(&t->fix->log);
+	KUNIT_ASSERT_EQ(test, txn_read_index(t, 0, t->fix->out), len);
+	KUNIT_EXPECT_EQ(test, memcmp(t->fix->out, t->fix->buf, len), 0);
+}
+
+/* If the segment is damaged, too, its markers are not known: readers get an error, and a start stops there. */
+static void txn_test_rebuild_damaged_log(struct kunit *test)
+{
+	struct txns *t = test->priv;
+	char path[64];
+	s64 base;
+
+	txn_fill(test, 60);
+	base = txn_base(t, 1);
+	txn_path(path, base, ".log");
+	KUNIT_ASSERT_EQ(test, kbr_ram_damage(t->fix->dir, path, 16, 0x40), 0);
+	KUNIT_ASSERT_TRUE(test, txn_harm(t, base, TXN_EMPTY));
+	KUNIT_EXPECT_STREQ(test, txn_check_read(t, 0) ?: "", "the aborted transactions can't be read");
+	KUNIT_ASSERT_EQ(test, fix_close(t->fix), 0);
+	KUNIT_ASSERT_EQ(test, fix_open(t->fix, true, t->point, 0), 0);
+	KUNIT_EXPECT_EQ(test, t->fix->report.damaged_offset, base);
+	txn_forget(t, kbr_log_end(&t->fix->log));
+	KUNIT_EXPECT_STREQ(test, txn_check_read(t, 0) ?: "", "");
+}
+
+/* A start reads no closed segment: neither of a log without aborted transactions, nor of one with good indexes. */
+static void txn_test_start_reads_nothing(struct kunit *test)
+{
+	struct txns *t = test->priv;
+	int i;
+
+	for (i = 0; i < 2; i++) {
+		while (!txn_base(t, 1))
+			KUNIT_ASSERT_EQ(test, txn_append_data(t, 0, 4) ?: txn_append_marker(t, 0, true), 0);
+		if (i)
+			txn_fill(test, 60);
+		t->point = t->end;
+		KUNIT_ASSERT_EQ(test, fix_close(t->fix), 0);
+		KUNIT_EXPECT_FALSE(test, fix_exists(t->fix, "00000000000000000000.abortsum"));
+		kbr_ram_fail(t->fix->dir, KBR_RAM_READ, 0, 0, -EIO, "00000000000000000000.log");
+		KUNIT_ASSERT_EQ(test, txn_reopen(t, true), 0);
+		kbr_ram_heal(t->fix->dir);
+	}
+}
+
 static struct kunit_case txn_cases[] = {
 	KUNIT_CASE(txn_test_stable),
 	KUNIT_CASE(txn_test_guard),
 	KUNIT_CASE(txn_test_fencing),
 	KUNIT_CASE(txn_test_random),
+	KUNIT_CASE(txn_test_random_damage),
+	KUNIT_CASE(txn_test_damage),
+	KUNIT_CASE(txn_test_older_version),
+	KUNIT_CASE(txn_test_rebuild_crashes),
+	KUNIT_CASE(txn_test_rebuild_full),
+	KUNIT_CASE(txn_test_rebuild_damaged_log),
+	KUNIT_CASE(txn_test_start_reads_nothing),
 	{}
 };
 

@@ -9,7 +9,6 @@ that was not written, and serves the undamaged partitions completely. A second s
 as the first.
 """
 import itertools
-import json
 import os
 import random
 import shutil
@@ -146,20 +145,6 @@ def start():
     return done.returncode, done.stdout.decode(errors="replace").strip()
 
 
-def repair_txn_indexes():
-    """They have no checksum. Do what "kbroker log check" says, once a broker has had its chance to stumble over them."""
-    said = subprocess.run(("kbroker", "log", "check", "--json", f"{DIR}/txn-0"), stdout=subprocess.PIPE, stderr=subprocess.DEVNULL).stdout
-    damaged = {problem["file"] for partition in json.loads(said) for problem in partition["problems"]
-               if problem["severity"] == "error" and problem["file"].endswith(".txnindex")}
-    if not damaged:
-        return
-    if not start()[0]:
-        if os.path.exists("/dev/kbroker/txn/0"):
-            read_all("txn", 0)
-        kbroker("broker", "stop")
-    subprocess.run(["rm", "-rf", *damaged, *(path.replace(".txnindex", ".index") for path in damaged)], check=True)
-
-
 def one(number, known):
     """One directory; returns what is wrong with what came of it, or None, and if it started."""
     rng = random.Random(SEED * 1000003 + number)
@@ -170,14 +155,13 @@ def one(number, known):
     # as often a file beside the logs as one of the many in them
     top = [f for f in all_files if os.path.dirname(f) == DIR or "__cluster" in f]
     picked = [rng.choice(top if rng.random() < 0.3 else all_files) for _ in range(rng.choice([1, 1, 1, 2, 3]))]
-    # Aborted records stay hidden, or the check names the damage to the files that list them.
+    # Aborted records stay hidden, whatever becomes of the files that list them.
     if number % 4 == 0:
-        picked = [rng.choice([f for f in all_files if "/txn-0/" in f and f.endswith((".txnindex", ".snapshot"))])]
+        picked = [rng.choice([f for f in all_files if "/txn-0/" in f and f.endswith((".txnindex", ".abortsum", ".snapshot"))])]
     done = [damage(rng, path) for path in dict.fromkeys(picked) if os.path.isfile(path)]
     what = f"{number} ({template}): " + "; ".join(done)
     touched = {os.path.relpath(p, DIR).split("/")[0] for p in picked}
     outer = any("/" not in os.path.relpath(p, DIR) for p in picked) or "__cluster_metadata-0" in touched
-    repair_txn_indexes()
     status, said = start()
     if status:
         if not said or "kbroker" not in said:
