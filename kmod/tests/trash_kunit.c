@@ -406,6 +406,206 @@ static void kbr_trash_test_compacted(struct kunit *test)
 	kbr_test_exit(tb);
 }
 
+/* ---- records behind damage ---- */
+
+/* The log has so many batches of one size, and 15 of them in a segment. */
+#define KBR_REST_TEST_BATCHES	40
+#define KBR_REST_TEST_SEGMENT	15
+
+/* A disk after a crash, on which all records of topic t were acknowledged and are behind the recovery point */
+static struct kbr_dir *kbr_rest_test_disk(struct kbr_test_broker *tb, u32 *size)
+{
+	char *value = kunit_kzalloc(tb->test, 1001, GFP_KERNEL);
+	struct kbr_topic *topic;
+	struct kbr_dir *disk;
+	int i;
+
+	KUNIT_ASSERT_NOT_NULL(tb->test, value);
+	/* This is the magic byte of a batch. */
+	memset(value, 2, 1000);
+	KUNIT_ASSERT_EQ(tb->test, kbr_test_start(tb), 0);
+	KUNIT_ASSERT_EQ(tb->test, kbr_test_create(tb, "t", 1, "segment.bytes", "16384"), 0);
+	for (i = 0; i < KBR_REST_TEST_BATCHES; i++)
+		KUNIT_ASSERT_EQ(tb->test, kbr_trash_test_produce(tb, "t", 0, value), i);
+	topic = kbr_test_topic(tb, "t");
+	*size = div_u64(kbr_log_size(&kbr_topic_partition(topic, 0)->log), KBR_REST_TEST_BATCHES);
+	kbr_topic_put(topic);
+	disk = kbr_ram_crash(tb->dir, U64_MAX);
+	KUNIT_ASSERT_NOT_NULL(tb->test, disk);
+	kbr_dir_unlink(disk, "recovery-point-offset-checkpoint");
+	return disk;
+}
+
+static void kbr_rest_test_use(struct kbr_test_broker *tb, struct kbr_dir *disk)
+{
+	kbr_test_stop(tb);
+	kbr_test_set_disk(tb, kbr_ram_crash(disk, U64_MAX));
+}
+
+static void kbr_rest_test_damage(struct kbr_test_broker *tb, u32 size, unsigned int batch, u32 pos, u8 mask)
+{
+	char path[40];
+
+	snprintf(path, sizeof(path), "t-0/%020u.log", rounddown(batch, KBR_REST_TEST_SEGMENT));
+	KUNIT_ASSERT_EQ(tb->test, kbr_ram_damage(tb->dir, path, batch % KBR_REST_TEST_SEGMENT * size + pos, mask), 0);
+}
+
+/* The bytes of the segments that the newest copy has on the disk; 0: there is none */
+static u64 kbr_rest_test_kept(struct kbr_test_broker *tb)
+{
+	char name[KBR_KEPT_NAME_SIZE], path[KBR_KEPT_NAME_SIZE + 32];
+	struct kbr_file *file;
+	struct kbr_kept kept;
+	u64 bytes = 0;
+	int i;
+
+	if (!kbr_trash_test_count(tb, &kept))
+		return 0;
+	KUNIT_EXPECT_TRUE(tb->test, kept.diverged);
+	kbr_kept_dir(&kept, 0, name);
+	for (i = 0; i < KBR_REST_TEST_BATCHES; i++) {
+		snprintf(path, sizeof(path), "%s/%020d.log", name, i);
+		if (kbr_file_open(tb->dir, path, KBR_FILE_RDONLY, &file))
+			continue;
+		bytes += kbr_file_size(file);
+		kbr_file_close(file);
+	}
+	return bytes;
+}
+
+/* All whole batches behind damage are kept, wherever it is. A torn tail is not. */
+static void kbr_trash_test_rest(struct kunit *test)
+{
+	static const struct {
+		unsigned int batch, pos, mask, also, end, kept;
+	} cases[] = {
+		{ 5, 100, 1, 0, 5, 34 },	/* a record */
+		{ 5, 11, 1, 0, 5, 34 },		/* the length */
+		{ 5, 9, 1, 0, 5, 34 },		/* the length, which then leads beyond the file */
+		{ 5, 16, 1, 0, 5, 34 },		/* the magic byte */
+		{ 5, 7, 8, 0, 14, 34 },		/* the offset, which no CRC covers: the next batch seems wrong */
+		{ 14, 100, 1, 0, 14, 25 },	/* the last batch of a segment */
+		{ 15, 16, 1, 0, 15, 24 },	/* the first one */
+		{ 5, 100, 1, 6, 5, 33 },	/* two in a row */
+		{ 5, 100, 1, 20, 5, 33 },	/* two segments */
+		{ 38, 11, 1, 0, 38, 1 },
+		{ 39, 100, 1, 0, 39, 0 },
+		{ 38, 100, 1, 39, 38, 0 },
+	};
+	struct kbr_test_broker *tb = kbr_test_init(test);
+	struct kbr_kept kept;
+	struct kbr_dir *disk;
+	unsigned int i;
+	u32 size;
+
+	disk = kbr_rest_test_disk(tb, &size);
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
+		kbr_rest_test_use(tb, disk);
+		kbr_rest_test_damage(tb, size, cases[i].batch, cases[i].pos, cases[i].mask);
+		if (cases[i].also)
+			kbr_rest_test_damage(tb, size, cases[i].also, 16, 1);
+		KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+		KUNIT_EXPECT_EQ_MSG(test, kbr_trash_test_count(tb, &kept), !!cases[i].kept, "case %u", i);
+		KUNIT_EXPECT_EQ_MSG(test, kbr_rest_test_kept(tb), cases[i].kept * size, "case %u", i);
+		KUNIT_EXPECT_EQ_MSG(test, kbr_trash_test_produce(tb, "t", 0, "x"), cases[i].end, "case %u", i);
+	}
+	kbr_dir_put(disk);
+	kbr_test_exit(tb);
+}
+
+/* The power fails at each step of such a start. The next one ends with a complete copy as the newest. */
+static void kbr_trash_test_rest_crashes(struct kunit *test)
+{
+	struct kbr_test_broker *tb = kbr_test_init(test);
+	struct kbr_file *file;
+	struct kbr_topic *topic;
+	struct kbr_dir *disk;
+	bool done = false;
+	unsigned int n;
+	u32 size;
+
+	disk = kbr_rest_test_disk(tb, &size);
+	for (n = 0; n < 1000 && !done; n++) {
+		kbr_rest_test_use(tb, disk);
+		kbr_rest_test_damage(tb, size, 5, 100, 1);
+		/* Most writes are those of the copy's batches. */
+		kbr_ram_fail(tb->dir, KBR_RAM_CHANGES & ~KBR_RAM_WRITE, n, 0, -EIO, NULL);
+		topic = kbr_test_start(tb) ? NULL : kbr_test_topic(tb, "t");
+		done = topic && kbr_partition_state(kbr_topic_partition(topic, 0)) == KBR_PARTITION_LEADER;
+		kbr_topic_put(topic);
+		kbr_test_crash(tb, n % 3 == 2 ? n : n % 3 ? U64_MAX : 0);
+		KUNIT_ASSERT_EQ_MSG(test, kbr_test_start(tb), 0, "step %u: %s", n, tb->why.text);
+		if (kbr_rest_test_kept(tb) != 34 * size) {
+			KUNIT_FAIL(test, "step %u: the copy has %llu bytes", n, kbr_rest_test_kept(tb));
+			break;
+		}
+		KUNIT_EXPECT_EQ_MSG(test, kbr_trash_test_produce(tb, "t", 0, "x"), 5, "step %u", n);
+		KUNIT_ASSERT_EQ(test, kbr_file_open(tb->dir, "t-0/00000000000000000005.aside", 0, &file), -ENOENT);
+	}
+	KUNIT_EXPECT_TRUE(test, done);
+	kbr_dir_put(disk);
+	kbr_test_exit(tb);
+}
+
+/* A copy that fails leaves the log whole for the next start. Only a full disk gives the records up. */
+static void kbr_trash_test_rest_errors(struct kunit *test)
+{
+	struct kbr_test_broker *tb = kbr_test_init(test);
+	struct kbr_dir *disk;
+	u64 total, avail;
+	u32 size;
+	int i;
+
+	disk = kbr_rest_test_disk(tb, &size);
+	for (i = 0; i < 3; i++) {
+		kbr_rest_test_use(tb, disk);
+		kbr_rest_test_damage(tb, size, 5, 100, 1);
+		kbr_dir_stat_space(tb->dir, &total, &avail);
+		if (i == 2)
+			kbr_ram_set_space(tb->dir, total - avail + 20 * size);
+		else
+			kbr_ram_fail(tb->dir, KBR_RAM_WRITE, 9, 0, i ? -ENOSPC : -EIO, "-delete/");
+		KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+		KUNIT_EXPECT_EQ(test, kbr_rest_test_kept(tb), 0);
+		KUNIT_EXPECT_EQ_MSG(test, kbr_trash_test_produce(tb, "t", 0, "x") == 5, i > 0, "case %d", i);
+		kbr_test_crash(tb, 0);
+		KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+		KUNIT_EXPECT_EQ_MSG(test, kbr_rest_test_kept(tb), i ? 0 : 34 * size, "case %d", i);
+	}
+	kbr_dir_put(disk);
+	kbr_test_exit(tb);
+}
+
+/* Thousands of headers, each of a batch that reaches to the end of the segment, are not all checked. */
+static void kbr_trash_test_rest_bounded(struct kunit *test)
+{
+	struct kbr_batch batch = { .base_offset = 1, .records_count = 1 };
+	struct kbr_test_broker *tb = kbr_test_init(test);
+	u8 header[KBR_BATCH_HEADER_LEN];
+	struct kbr_ram_stats before, after;
+	struct kbr_file *file;
+	struct kbr_dir *disk;
+	u32 size, i;
+
+	disk = kbr_rest_test_disk(tb, &size);
+	kbr_rest_test_use(tb, disk);
+	kbr_dir_put(disk);
+	KUNIT_ASSERT_EQ(test, kbr_file_open(tb->dir, "t-0/00000000000000000000.log", 0, &file), 0);
+	for (i = 0; i < 2000; i++) {
+		batch.size = (2000 - i) * sizeof(header);
+		kbr_batch_encode_header(&batch, header);
+		kbr_file_write(file, header, sizeof(header), size + i * sizeof(header));
+	}
+	kbr_file_close(file);
+	kbr_ram_get_stats(tb->dir, &before);
+	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+	kbr_ram_get_stats(tb->dir, &after);
+	/* Each check in vain is followed by a read. */
+	KUNIT_EXPECT_LT(test, after.calls - before.calls, 1000);
+	KUNIT_EXPECT_EQ(test, kbr_rest_test_kept(tb), 25 * size);
+	kbr_test_exit(tb);
+}
+
 static struct kunit_case kbr_trash_test_cases[] = {
 	KUNIT_CASE(kbr_trash_test_undelete_both),
 	KUNIT_CASE(kbr_trash_test_txn),
@@ -414,6 +614,10 @@ static struct kunit_case kbr_trash_test_cases[] = {
 	KUNIT_CASE(kbr_trash_test_full),
 	KUNIT_CASE(kbr_trash_test_enough),
 	KUNIT_CASE(kbr_trash_test_crashes),
+	KUNIT_CASE(kbr_trash_test_rest),
+	KUNIT_CASE(kbr_trash_test_rest_crashes),
+	KUNIT_CASE(kbr_trash_test_rest_errors),
+	KUNIT_CASE(kbr_trash_test_rest_bounded),
 	{}
 };
 
