@@ -116,6 +116,7 @@ struct check {
 
 #define TXN_INDEX_REPAIR \
 	"stop the broker and remove this file and the segment's .index, so that the next start rebuilds them"
+#define TXN_INDEX_REBUILT "; the next start rebuilds it"
 #define TRUNCATED "; the broker removes it at its next start"
 
 static kb_printf(5, 6) void problem(struct check *c, bool error, const char *file, int64_t pos,
@@ -447,39 +448,57 @@ static bool has_offset_index(const struct check *c, int64_t base)
 	return has;
 }
 
-/* The file has no checksum, and the broker believes it. */
+/* Does the segment have a checksum that its .txnindex, @len bytes at @buf or NULL, does not match? */
+static bool fails_checksum(const struct check *c, int64_t base, const char *buf, size_t len)
+{
+	char *path = kb_logdir_file(&c->dir, base, ".abortsum");
+	size_t size;
+	char *sum = kb_file_read(path, KB_SMALL_FILE_MAX, &size);
+	bool fails = sum && (!buf || !len || size != 8 || (uint64_t)kb_be(sum, 4) * KB_TXNINDEX_ENTRY != len ||
+			     (uint32_t)kb_be(sum + 4, 4) != kbr_crc32c(0, buf, len));
+
+	free(sum);
+	free(path);
+	return fails;
+}
+
+/* The broker believes a file that matches its checksum, or has none and is well-formed. */
 static void check_txn_index(struct check *c, int64_t base, bool repaired)
 {
 	char *path = kb_logdir_file(&c->dir, base, ".txnindex"), *buf;
-	const char *repair = repaired ? "" : "; " TXN_INDEX_REPAIR;
 	int64_t previous = base > 0 ? base - 1 : 0;
 	size_t len, at, next = 0;
 
 	buf = kb_file_read(path, KB_SMALL_FILE_MAX, &len);
 	if (!buf && errno != ENOENT)
 		problem(c, true, path, -1, "%s", strerror(errno));
-	/* The next start rebuilds both. */
-	if (!buf && !has_offset_index(c, base))
-		next = c->txns.count;
-	if (buf && len % KB_TXNINDEX_ENTRY)
-		problem(c, !repaired, path, -1, "the size of %zu bytes is not a multiple of the entry size%s",
-			len, repair);
+	if (fails_checksum(c, base, buf, len)) {
+		problem(c, false, path, -1, "%s" TXN_INDEX_REBUILT, buf ? "wrong checksum" : "missing");
+		goto out;
+	}
+	/* The next start rebuilds it. */
+	if (buf ? !len : !has_offset_index(c, base))
+		goto out;
+	if (buf && len % KB_TXNINDEX_ENTRY) {
+		problem(c, false, path, -1, "the size of %zu bytes is not a multiple of the entry size" TXN_INDEX_REBUILT,
+			len);
+		goto out;
+	}
 	for (at = 0; buf && at + KB_TXNINDEX_ENTRY <= len; at += KB_TXNINDEX_ENTRY) {
 		int64_t version = kb_be(buf + at, 2), first = kb_be(buf + at + 10, 8);
 		int64_t last = kb_be(buf + at + 18, 8);
 
-		/* The broker may drop all entries from one of these two on. */
 		if (version) {
-			problem(c, !repaired, path, (int64_t)at, "unknown version %" PRId64 "%s", version, repair);
-			break;
+			problem(c, false, path, (int64_t)at, "unknown version %" PRId64 TXN_INDEX_REBUILT, version);
+			goto out;
 		}
 		if (first > last || last <= previous) {
-			problem(c, !repaired, path, (int64_t)at, "offset %" PRId64 " does not increase%s",
-				last, repair);
-			break;
+			problem(c, false, path, (int64_t)at, "offset %" PRId64 " does not increase" TXN_INDEX_REBUILT, last);
+			goto out;
 		}
 		if (!find_offset(c, last)) {
-			problem(c, !repaired, path, (int64_t)at, "no batch has offset %" PRId64 "%s", last, repair);
+			problem(c, !repaired, path, (int64_t)at, "no batch has offset %" PRId64 "%s", last,
+				repaired ? "" : "; " TXN_INDEX_REPAIR);
 		} else if (last >= c->log_start) {
 			bool believed = is_believed(c, last);
 
@@ -493,6 +512,7 @@ static void check_txn_index(struct check *c, int64_t base, bool repaired)
 		previous = last;
 	}
 	pass_aborts(c, path, &next, INT64_MAX);
+out:
 	c->txns.count = 0;
 	free(buf);
 	free(path);
