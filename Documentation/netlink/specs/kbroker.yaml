@@ -3246,7 +3246,7 @@ attribute-sets:
         type: flag
         doc: |
           It is not a whole replica, but the end of one: records that may have been
-          committed, and that the leader lacks.
+          committed, and that the leader lacks or that a start found behind damage.
   -
     name: latency-bucket
     doc: How many took a time between two limits.
