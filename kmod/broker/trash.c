@@ -665,7 +665,8 @@ int kbr_trash_copy_rest(struct kbr_partition *part, struct kbr_log_rest *rest)
 	/* A full disk would remove the copy at once, and a partition that is offline could not free any space. */
 	else if (!ret || ret == -ENOSPC || ret == -EDQUOT)
 		pr_warn("%s: %s: the log ends at damage at offset %lld, before records %lld to %lld, which may have been acknowledged; removed them, since %s\n",
-			broker, log, at, first, last, ret ? "the disk has no space for a copy" : "deleted records are not kept");
+			broker, log, at, first, last,
+			ret ? "the disk has no space for a copy" : "deleted records are not kept");
 	else
 		return ret;
 	return 0;

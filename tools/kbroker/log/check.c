@@ -480,8 +480,8 @@ static void check_txn_index(struct check *c, int64_t base, bool repaired)
 	if (buf ? !len : !has_offset_index(c, base))
 		goto out;
 	if (buf && len % KB_TXNINDEX_ENTRY) {
-		problem(c, false, path, -1, "the size of %zu bytes is not a multiple of the entry size" TXN_INDEX_REBUILT,
-			len);
+		problem(c, false, path, -1,
+			"the size of %zu bytes is not a multiple of the entry size" TXN_INDEX_REBUILT, len);
 		goto out;
 	}
 	for (at = 0; buf && at + KB_TXNINDEX_ENTRY <= len; at += KB_TXNINDEX_ENTRY) {
@@ -493,7 +493,8 @@ static void check_txn_index(struct check *c, int64_t base, bool repaired)
 			goto out;
 		}
 		if (first > last || last <= previous) {
-			problem(c, false, path, (int64_t)at, "offset %" PRId64 " does not increase" TXN_INDEX_REBUILT, last);
+			problem(c, false, path, (int64_t)at, "offset %" PRId64 " does not increase" TXN_INDEX_REBUILT,
+				last);
 			goto out;
 		}
 		if (!find_offset(c, last)) {
