@@ -77,7 +77,9 @@ def main(nodes):
 
     say(whole(nodes, "hasty") and values(two, "hasty") == LINES[:4], "without the wait the others follow the short log")
     found = notices(two)
-    say(len(found) == 1 and "hasty/0" in found[0]["text"] and not notices(one), "top names what they have set aside")
+    say(len(found) == 1 and "hasty/0" in found[0]["text"], "top names what they have set aside")
+    say(sorted(notice["text"].split()[1] for notice in notices(one)) == ["hasty/0", "pair/0", "t/0"],
+        "and what the first broker has found behind its damage")
     two.stop_broker()
     start(two)
     say(notices(two) == found, "also after a restart")
