@@ -388,7 +388,7 @@ again:
 			return err;
 		open = kbr_open_current(iocb->ki_filp);
 	}
-	/* Q4: splice() has waited already, before it locked its pipe. */
+	/* Q4: splice() has waited already, before it took the bytes from its pipe. */
 	if (kbr_open_has_quotas(open) && !(iov_iter_is_bvec(from) && is_sync_kiocb(iocb))) {
 		err = kbr_open_wait_quota(open, KBR_QUOTA_PRODUCE, nonblock || nowait);
 		if (err)

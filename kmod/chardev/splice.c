@@ -2,16 +2,34 @@
 /*
  * splice() between a device and a pipe: W15, W16 and Q4 of the ABI.
  *
- * The kernel's generic functions would wait for records and quotas with the pipe
- * locked, even for a caller that must not wait.
+ * The pipe is never locked while the broker reads or writes. Both can wait for a file
+ * system that is being frozen, and the freeze waits for a splice() from the same pipe to
+ * one of its files, which waits for the pipe's lock. The kernel's generic functions keep
+ * the pipe locked, also while they wait for records, quotas and syncs.
  */
 #include <linux/bvec.h>
 #include <linux/pipe_fs_i.h>
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 #include <linux/splice.h>
+#include <linux/wait_bit.h>
+#include <linux/xarray.h>
 
 #include "chardev/open.h"
+
+/* The pipes for which a device is being read, by their addresses */
+static DEFINE_XARRAY(kbr_splice_filling);
+
+static struct pipe_buffer *kbr_splice_slot(const struct pipe_inode_info *pipe, unsigned int slot)
+{
+	return &pipe->bufs[slot & (pipe->ring_size - 1)];
+}
+
+static void kbr_splice_wake_readers(struct pipe_inode_info *pipe)
+{
+	wake_up_interruptible(&pipe->rd_wait);
+	kill_fasync(&pipe->fasync_readers, SIGIO, POLL_IN);
+}
 
 static bool kbr_splice_pipe_full(const struct pipe_inode_info *pipe)
 {
@@ -19,10 +37,17 @@ static bool kbr_splice_pipe_full(const struct pipe_inode_info *pipe)
 			 READ_ONCE(pipe->max_usage));
 }
 
-/*
- * W16: wait for records with the pipe unlocked, then for space again, since
- * others may have filled the pipe meanwhile.
- */
+/* ---- from a device ---- */
+
+static int kbr_splice_check_readers(const struct pipe_inode_info *pipe)
+{
+	if (pipe->readers)
+		return 0;
+	send_sig(SIGPIPE, current, 0);
+	return -EPIPE;
+}
+
+/* W16: wait for records with the pipe unlocked. */
 static int kbr_splice_wait(struct kbr_open *open, struct pipe_inode_info *pipe)
 {
 	int err;
@@ -32,20 +57,70 @@ static int kbr_splice_wait(struct kbr_open *open, struct pipe_inode_info *pipe)
 	if (!err)
 		err = wait_event_interruptible(*kbr_open_wait_queue(open), kbr_reader_ready(open));
 	pipe_lock(pipe);
-	while (!err && pipe->readers && kbr_splice_pipe_full(pipe)) {
+	return err;
+}
+
+/*
+ * Wait until the pipe has room and no other device is read for it. Devices take turns so
+ * that they do not count on the same room, and so that their records do not mix.
+ */
+static int kbr_splice_begin_turn(struct pipe_inode_info *pipe, bool nonblock)
+{
+	int err;
+
+	while (!(err = kbr_splice_check_readers(pipe))) {
+		if (kbr_splice_pipe_full(pipe)) {
+			if (nonblock)
+				return -EAGAIN;
+			pipe_unlock(pipe);
+			err = wait_event_interruptible(pipe->wr_wait,
+						       !READ_ONCE(pipe->readers) ||
+						       !kbr_splice_pipe_full(pipe));
+		} else {
+			err = xa_insert(&kbr_splice_filling, (unsigned long)pipe, pipe, GFP_KERNEL);
+			if (err != -EBUSY)
+				return err;
+			pipe_unlock(pipe);
+			err = wait_var_event_interruptible(pipe, !xa_load(&kbr_splice_filling,
+									  (unsigned long)pipe));
+		}
+		pipe_lock(pipe);
+		if (err)
+			break;
+	}
+	return err;
+}
+
+static void kbr_splice_end_turn(struct pipe_inode_info *pipe)
+{
+	xa_erase(&kbr_splice_filling, (unsigned long)pipe);
+	smp_mb();	/* wake_up_var() looks for waiters without a lock */
+	wake_up_var(pipe);
+}
+
+/* A pipe wakes only those who sleep interruptibly. */
+static int kbr_splice_wake_killable(struct wait_queue_entry *wait, unsigned int mode, int sync,
+				    void *key)
+{
+	return woken_wake_function(wait, TASK_NORMAL, sync, key);
+}
+
+/* W16: others may have filled the pipe during the read, whose records cannot be put back. */
+static int kbr_splice_need_room(struct pipe_inode_info *pipe)
+{
+	DEFINE_WAIT_FUNC(wait, kbr_splice_wake_killable);
+
+	while (pipe->readers && kbr_splice_pipe_full(pipe)) {
+		if (fatal_signal_pending(current))
+			return -EINTR;
+		kbr_splice_wake_readers(pipe);
+		add_wait_queue(&pipe->wr_wait, &wait);
 		pipe_unlock(pipe);
-		err = wait_event_interruptible(pipe->wr_wait,
-					       !READ_ONCE(pipe->readers) ||
-					       !kbr_splice_pipe_full(pipe));
+		wait_woken(&wait, TASK_KILLABLE | TASK_FREEZABLE, MAX_SCHEDULE_TIMEOUT);
+		remove_wait_queue(&pipe->wr_wait, &wait);
 		pipe_lock(pipe);
 	}
-	if (err)
-		return -ERESTARTSYS;
-	if (!pipe->readers) {
-		send_sig(SIGPIPE, current, 0);
-		return -EPIPE;
-	}
-	return 0;
+	return kbr_splice_check_readers(pipe);
 }
 
 static unsigned int kbr_splice_alloc(struct bio_vec *pages, unsigned int count)
@@ -61,20 +136,23 @@ static unsigned int kbr_splice_alloc(struct bio_vec *pages, unsigned int count)
 	return i;
 }
 
-/* The first @bytes of @pages into the pipe, which has room; the other pages are freed. */
-static void kbr_splice_hand_over(struct pipe_inode_info *pipe, struct bio_vec *pages,
-				 unsigned int count, size_t bytes)
+/* Move the first @bytes of @pages into the pipe, and free the other pages. */
+static int kbr_splice_hand_over(struct pipe_inode_info *pipe, struct bio_vec *pages,
+				unsigned int count, size_t bytes)
 {
 	unsigned int i;
+	int err = 0;
 
 	for (i = 0; i < count; i++) {
 		size_t len = min_t(size_t, bytes, PAGE_SIZE);
 
-		if (!len) {
+		if (len && !err)
+			err = kbr_splice_need_room(pipe);
+		if (!len || err) {
 			__free_page(pages[i].bv_page);
 			continue;
 		}
-		pipe->bufs[pipe->head & (pipe->ring_size - 1)] = (struct pipe_buffer) {
+		*kbr_splice_slot(pipe, pipe->head) = (struct pipe_buffer) {
 			.page = pages[i].bv_page,
 			.len = len,
 			.ops = &nosteal_pipe_buf_ops,
@@ -82,33 +160,37 @@ static void kbr_splice_hand_over(struct pipe_inode_info *pipe, struct bio_vec *p
 		pipe->head++;
 		bytes -= len;
 	}
+	return err;
 }
 
-/* One try, as kbr_open_try_read(). The pipe is locked. */
+/* One try, as kbr_open_try_read(). The pipe is locked before and after it. */
 static ssize_t kbr_splice_try(struct kbr_open *open, struct pipe_inode_info *pipe, size_t len,
 			      bool nowait, bool again)
 {
-	unsigned int used = pipe_occupancy(pipe->head, pipe->tail), count;
 	struct bio_vec *pages;
+	unsigned int count;
 	struct iov_iter to;
 	ssize_t ret;
 
-	if (used >= pipe->max_usage)
-		return -EAGAIN;
-	count = min_t(size_t, pipe->max_usage - used, DIV_ROUND_UP(len, PAGE_SIZE));
+	ret = kbr_splice_begin_turn(pipe, nowait);
+	if (ret)
+		return ret;
+	count = min_t(size_t, pipe->max_usage - pipe_occupancy(pipe->head, pipe->tail),
+		      DIV_ROUND_UP(len, PAGE_SIZE));
 	pages = kvcalloc(count, sizeof(*pages), GFP_KERNEL_ACCOUNT);
-	if (!pages)
-		return -ENOMEM;
-	count = kbr_splice_alloc(pages, count);
+	count = pages ? kbr_splice_alloc(pages, count) : 0;
 	ret = -ENOMEM;
 	if (!count)
 		goto out;
 	len = min_t(size_t, len, (size_t)count * PAGE_SIZE);
 	iov_iter_bvec(&to, ITER_DEST, pages, count, len);
+	pipe_unlock(pipe);
 	ret = kbr_open_try_read(open, &to, nowait, again);
-	kbr_splice_hand_over(pipe, pages, count, ret > 0 ? ret : 0);
+	pipe_lock(pipe);
+	ret = kbr_splice_hand_over(pipe, pages, count, ret > 0 ? ret : 0) ?: ret;
 out:
 	kvfree(pages);
+	kbr_splice_end_turn(pipe);
 	return ret;
 }
 
@@ -149,10 +231,137 @@ ssize_t kbr_open_splice_read(struct file *file, loff_t *ppos, struct pipe_inode_
 		if (signal_pending(current))
 			return -ERESTARTSYS;
 		cond_resched();
-		err = kbr_splice_wait(open, pipe);
+		err = kbr_splice_wait(open, pipe) ?: kbr_splice_check_readers(pipe);
 		if (err)
 			return err;
 	}
+}
+
+/* ---- to a device ---- */
+
+/**
+ * struct kbr_splice_taken - the bytes that were taken from a pipe for a write
+ * @bufs: their buffers, each with a reference
+ * @vecs: the same for an iterator
+ * @count: entries of both
+ * @bytes: their sum
+ */
+struct kbr_splice_taken {
+	struct pipe_buffer *bufs;
+	struct bio_vec *vecs;
+	unsigned int count;
+	size_t bytes;
+};
+
+/*
+ * The actor for __splice_from_pipe(), which waits for data: take all that is wanted, so that
+ * no other reader gets it as well. The emptied buffers stay in the pipe. They keep writers
+ * from using the room that is needed to put bytes back.
+ */
+static int kbr_splice_take(struct pipe_inode_info *pipe, struct pipe_buffer *buf,
+			   struct splice_desc *sd)
+{
+	unsigned int slot, used = pipe_occupancy(pipe->head, pipe->tail);
+	struct kbr_splice_taken *taken = sd->u.data;
+	struct pipe_buffer *own;
+
+	taken->bufs = kvcalloc(used, sizeof(*taken->bufs), GFP_KERNEL_ACCOUNT);
+	taken->vecs = kvcalloc(used, sizeof(*taken->vecs), GFP_KERNEL_ACCOUNT);
+	if (!taken->bufs || !taken->vecs)
+		return -ENOMEM;
+	for (slot = pipe->tail; slot != pipe->head && taken->bytes < sd->total_len; slot++) {
+		buf = kbr_splice_slot(pipe, slot);
+		if (!buf->len)
+			continue;
+		if (pipe_buf_confirm(pipe, buf) || !pipe_buf_get(pipe, buf))
+			return -EFAULT;
+		own = &taken->bufs[taken->count];
+		*own = *buf;
+		/* As in tee(), a second reference may neither be stolen nor be written to. */
+		own->flags &= ~(PIPE_BUF_FLAG_GIFT | PIPE_BUF_FLAG_CAN_MERGE);
+		own->len = min_t(size_t, buf->len, sd->total_len - taken->bytes);
+		taken->vecs[taken->count++] = (struct bio_vec) {
+			.bv_page = own->page,
+			.bv_offset = own->offset,
+			.bv_len = own->len,
+		};
+		taken->bytes += own->len;
+		buf->offset += own->len;
+		buf->len -= own->len;
+		/* read() would take an empty packet for the end of the file. */
+		if (!buf->len)
+			buf->flags &= ~PIPE_BUF_FLAG_PACKET;
+	}
+	return 0;
+}
+
+/* Put @own in front of what the pipe has. Return: false if there is no room. */
+static bool kbr_splice_put_back(struct pipe_inode_info *pipe, struct pipe_buffer *own)
+{
+	struct pipe_buffer *first = kbr_splice_slot(pipe, pipe->tail);
+
+	/* It is the beginning of a buffer that was not emptied, or that a writer has added to. */
+	if (!pipe_empty(pipe->head, pipe->tail) && first->page == own->page &&
+	    first->offset == own->offset + own->len) {
+		first->offset = own->offset;
+		first->len += own->len;
+		return true;
+	}
+	if (kbr_splice_pipe_full(pipe))
+		return false;
+	*kbr_splice_slot(pipe, --pipe->tail) = *own;
+	own->ops = NULL;
+	return true;
+}
+
+/* Return the last @left bytes to the pipe, and release the others. Return: false if some are lost. */
+static bool kbr_splice_settle(struct pipe_inode_info *pipe, struct kbr_splice_taken *taken,
+			      size_t left)
+{
+	struct pipe_buffer *own;
+	bool whole = true;
+
+	pipe_lock(pipe);
+	while (!pipe_empty(pipe->head, pipe->tail) && !kbr_splice_slot(pipe, pipe->tail)->len) {
+		pipe_buf_release(pipe, kbr_splice_slot(pipe, pipe->tail));
+		pipe->tail++;
+	}
+	while (taken->count) {
+		own = &taken->bufs[--taken->count];
+		if (own->len > left) {
+			own->offset += own->len - left;
+			own->len = left;
+		}
+		left -= own->len;
+		if (own->len && whole)
+			whole = kbr_splice_put_back(pipe, own);
+		if (own->ops)
+			pipe_buf_release(pipe, own);
+	}
+	if (!pipe_empty(pipe->head, pipe->tail))
+		kbr_splice_wake_readers(pipe);
+	pipe_unlock(pipe);
+	wake_up_interruptible(&pipe->wr_wait);
+	kill_fasync(&pipe->fasync_writers, SIGIO, POLL_OUT);
+	return whole;
+}
+
+/* Each write is one batch, so it may take several. */
+static ssize_t kbr_splice_write_taken(struct file *file, loff_t *ppos,
+				      const struct kbr_splice_taken *taken)
+{
+	struct iov_iter from;
+	size_t done = 0;
+	ssize_t ret;
+
+	do {
+		iov_iter_bvec(&from, ITER_SOURCE, taken->vecs, taken->count, taken->bytes);
+		iov_iter_advance(&from, done);
+		ret = vfs_iter_write(file, &from, ppos, 0);
+		if (ret > 0)
+			done += ret;
+	} while (ret > 0 && done < taken->bytes && !signal_pending(current));
+	return done ?: ret;
 }
 
 /**
@@ -164,16 +373,32 @@ ssize_t kbr_open_splice_read(struct file *file, loff_t *ppos, struct pipe_inode_
  * @flags: SPLICE_F_*
  *
  * The call takes what the pipe has at most, so it waits for a quota only once.
- * Return: as write().
+ * Return: as write(); -EIO bytes that were not written are lost (W15a).
  */
 ssize_t kbr_open_splice_write(struct pipe_inode_info *pipe, struct file *file, loff_t *ppos,
 			      size_t len, unsigned int flags)
 {
 	struct kbr_open *open = kbr_open_current(file);
-	int err = 0;
+	struct kbr_splice_taken taken = { };
+	struct splice_desc sd = { .total_len = len, .flags = flags, .u.data = &taken };
+	ssize_t ret = 0;
 
 	if (kbr_open_has_quotas(open))
-		err = kbr_open_wait_quota(open, KBR_QUOTA_PRODUCE,
+		ret = kbr_open_wait_quota(open, KBR_QUOTA_PRODUCE,
 					  (file->f_flags & O_NONBLOCK) || (flags & SPLICE_F_NONBLOCK));
-	return err ?: iter_file_splice_write(pipe, file, ppos, len, flags);
+	if (ret)
+		return ret;
+	pipe_lock(pipe);
+	ret = __splice_from_pipe(pipe, &sd, kbr_splice_take);
+	pipe_unlock(pipe);
+	if (taken.bytes) {
+		ret = kbr_splice_write_taken(file, ppos, &taken);
+		if (!kbr_splice_settle(pipe, &taken, taken.bytes - (ret > 0 ? ret : 0))) {
+			ret = -EIO;
+			kbr_open_fail_txn(kbr_open_current(file), ret);
+		}
+	}
+	kvfree(taken.bufs);
+	kvfree(taken.vecs);
+	return ret;
 }
