@@ -78,6 +78,9 @@ static int kbr_chardev_open(struct inode *inode, struct file *file)
 	struct kbr_devnode node;
 	int err;
 
+	/* N7c: access mode 3 would need none of the topic's permissions. */
+	if (!(file->f_mode & (FMODE_READ | FMODE_WRITE)))
+		return -EINVAL;
 	err = kbr_devnode_lookup(iminor(inode), &node);
 	if (err)
 		return err;

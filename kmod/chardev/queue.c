@@ -303,9 +303,6 @@ int kbr_jobs_open(struct kbr_open *open, struct kbr_devnode_group *node, struct 
 	struct kbr_open_queue *queue;
 	int err;
 
-	/* Access mode 3 opens a device without any permission of its topic. */
-	if (!(file->f_mode & FMODE_READ))
-		return -EINVAL;
 	queue = kzalloc(sizeof(*queue), GFP_KERNEL_ACCOUNT);
 	if (!queue)
 		return -ENOMEM;

@@ -71,6 +71,18 @@ check_equal "N7: a node made by mknod works" "$(timeout 60 head -n 1 /run/kbnode
 check_equal "N7: for the owner" "$(user timeout 60 head -n 1 /run/kbnode)" one
 check_fails "N7: and obeys the topic, whatever its own mode" "Permission denied" \
 	setpriv --reuid 4 --regid 4 --clear-groups cat /run/kbnode
+mode_3='import errno, os, sys
+for path in sys.argv[1:]:
+    try:
+        os.open(path, 3)
+        print("opened")
+    except OSError as error:
+        print(errno.errorcode[error.errno])'
+check_equal "N7c: access mode 3 is no way around it" \
+	"$(setpriv --reuid 4 --regid 4 --clear-groups /usr/bin/python3 -c "$mode_3" /run/kbnode)" EINVAL
+check_equal "N7c: it opens no node, no directory, and no open device again" \
+	"$(python3 -c "$mode_3" $D/t/{0,all,@g,+q} /proc/self/fd/7 $D/t $D 7<$D/t/0 | xargs)" \
+	"EINVAL EINVAL EROFS EROFS EINVAL EISDIR EISDIR"
 chmod 600 /run/kbnode
 check_fails "N7: both must permit" "Permission denied" user cat /run/kbnode
 if user unshare -Ur true 2>/dev/null; then
