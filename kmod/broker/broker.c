@@ -3,9 +3,13 @@
  * Brokers as objects: their references, their names, and the queue of their
  * operations. ops/broker_ops.c starts, stops and alters them.
  */
+#define pr_fmt(fmt) "kbroker: " fmt
+
 #include <linux/memcontrol.h>
+#include <linux/printk.h>
 #include <linux/slab.h>
 #include <linux/string.h>
+#include <linux/suspend.h>
 #include <linux/uuid.h>
 
 #include "base/clock.h"
@@ -23,6 +27,8 @@
 /* Guards the list of names; inner to every admin mutex, held briefly. */
 static DEFINE_MUTEX(kbr_brokers_lock);
 static LIST_HEAD(kbr_brokers);
+/* The machine hibernates or restores an image, so the list must stay empty. */
+static bool kbr_brokers_hibernating;
 
 /* Brokers that exist, published or not: the module stays until there are none. */
 static atomic_t kbr_brokers_count = ATOMIC_INIT(0);
@@ -229,6 +235,9 @@ int kbr_broker_publish(struct kbr_broker *broker, struct kbr_refusal *why)
 	int err = 0;
 
 	mutex_lock(&kbr_brokers_lock);
+	if (kbr_brokers_hibernating)
+		err = kbr_refuse(why, -EAGAIN, 0,
+				 "the machine is hibernating or restoring an image; try again afterwards");
 	list_for_each_entry(other, &kbr_brokers, node) {
 		if (!strcmp(other->name, broker->name)) {
 			err = kbr_refuse(why, -EEXIST, 0,
@@ -257,6 +266,38 @@ void kbr_broker_unlist(struct kbr_broker *broker)
 	mutex_unlock(&kbr_brokers_lock);
 	wake_up_all(&kbr_brokers_wait);
 }
+
+/*
+ * Linux wakes the network and the disks to save its image, so a broker would acknowledge
+ * records that the resumed one writes over. Restoring an image ends a broker without a stop.
+ */
+static int kbr_brokers_pm_notify(struct notifier_block *nb, unsigned long action, void *data)
+{
+	struct kbr_broker *broker = NULL;
+
+	mutex_lock(&kbr_brokers_lock);
+	switch (action) {
+	case PM_HIBERNATION_PREPARE:
+	case PM_RESTORE_PREPARE:
+		broker = list_first_entry_or_null(&kbr_brokers, struct kbr_broker, node);
+		if (broker)
+			pr_warn("%s: cannot hibernate or restore an image while a broker runs; run 'kbroker broker stop --all' first, or suspend to RAM\n",
+				broker->name);
+		else
+			kbr_brokers_hibernating = true;
+		break;
+	case PM_POST_HIBERNATION:
+	case PM_POST_RESTORE:
+		kbr_brokers_hibernating = false;
+		break;
+	}
+	mutex_unlock(&kbr_brokers_lock);
+	return broker ? notifier_from_errno(-EBUSY) : NOTIFY_DONE;
+}
+
+static struct notifier_block kbr_brokers_pm_notifier = {
+	.notifier_call = kbr_brokers_pm_notify,
+};
 
 void kbr_broker_put_dirs(struct kbr_broker *broker)
 {
@@ -388,6 +429,7 @@ unlock:
 
 int kbr_broker_init(void)
 {
+	unsigned int sleep_flags;
 	int err;
 
 	err = kbr_partition_init();
@@ -395,14 +437,20 @@ int kbr_broker_init(void)
 		return err;
 	/* Not for reclaim: nobody waits for memory here, and it waits for SRCU's work. */
 	kbr_release_wq = alloc_workqueue("kbr-release", WQ_UNBOUND, 0);
-	if (kbr_release_wq)
-		return 0;
-	kbr_partition_exit();
-	return -ENOMEM;
+	if (!kbr_release_wq) {
+		kbr_partition_exit();
+		return -ENOMEM;
+	}
+	/* The lock waits for a hibernation that is past its notifiers. Only a second registration can fail. */
+	sleep_flags = lock_system_sleep();
+	register_pm_notifier(&kbr_brokers_pm_notifier);
+	unlock_system_sleep(sleep_flags);
+	return 0;
 }
 
 void kbr_broker_exit(void)
 {
+	unregister_pm_notifier(&kbr_brokers_pm_notifier);
 	wait_event(kbr_brokers_wait, !atomic_read(&kbr_brokers_count));
 	/* Waits for the last release to return, too. */
 	destroy_workqueue(kbr_release_wq);

@@ -3775,7 +3775,7 @@ operations:
       doc: |
         Start a broker in this network namespace. The reply has the id of an
         operation. EEXIST means that a broker is already running here or that
-        its name is in use.
+        its name is in use, EAGAIN that the machine is hibernating.
       attribute-set: broker
       flags: [ admin-perm ]
       do:
