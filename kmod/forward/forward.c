@@ -414,22 +414,18 @@ static void kbr_forward_renumber_locked(struct kbr_forward_stream *stream)
 	}
 }
 
-/* Give it its sequences. -EAGAIN: there is no producer id yet. */
-static int kbr_forward_number_locked(struct kbr_forward_batch *batch)
+/* Give it its sequences. */
+static void kbr_forward_number_locked(struct kbr_forward_batch *batch)
 {
 	struct kbr_forward_stream *stream = batch->stream;
-	int err;
 
 	if (stream->producer_id < 0) {
-		err = kbr_producer_id_take(kbr_forward_broker(stream), &stream->producer_id);
-		if (err)
-			return err;
+		stream->producer_id = kbr_producer_id_take(kbr_forward_broker(stream));
 		stream->epoch = 0;
 	}
 	batch->sequence = stream->next;
 	batch->sequenced = true;
 	stream->next = ((u32)stream->next + batch->records) & S32_MAX;
-	return 0;
 }
 
 /* The next of @stream that may go now, or NULL. */
@@ -451,10 +447,9 @@ static struct kbr_forward_batch *kbr_forward_pick_locked(struct kbr_forward_stre
 			continue;
 		if (batch->txn_id && stream->in_flight)
 			break;
-		if (batch->own || batch->sequenced || !kbr_forward_number_locked(batch))
-			return batch;
-		kbr_backoff_wait(&stream->backoff, KBR_FORWARD_RETRY_MS);
-		break;
+		if (!batch->own && !batch->sequenced)
+			kbr_forward_number_locked(batch);
+		return batch;
 	}
 	return NULL;
 }

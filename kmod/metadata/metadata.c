@@ -501,7 +501,7 @@ void kbr_metadata_of_broker(struct kbr_broker *broker, struct kbr_metadata_broke
 		.uid = from_kuid(&init_user_ns, broker->uid),
 		.gid = from_kgid(&init_user_ns, broker->gid),
 		.mode = broker->mode,
-		.producer_ids = broker->producer_ids->end,
+		.producer_ids = broker->producer_ids->reserved,
 		.configs = broker->static_set,
 		.dynamic = broker->dynamic_set,
 		.defaults = broker->default_set,

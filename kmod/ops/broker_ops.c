@@ -27,7 +27,6 @@
 #include "control/fetcher_ops.h"
 #include "control/op.h"
 #include "metadata/metadata.h"
-#include "metadata/producer_id.h"
 #include "ops/broker_ops.h"
 #include "ops/broker_parts.h"
 #include "ops/broker_start.h"

@@ -140,8 +140,7 @@ static int kbr_start_found_broker(struct kbr_broker *broker, struct kbr_metadata
 		WRITE_ONCE(broker->gid, make_kgid(&init_user_ns, found->gid));
 	if (broker->inherit_mode)
 		WRITE_ONCE(broker->mode, found->mode);
-	broker->producer_ids->next = found->producer_ids;
-	broker->producer_ids->end = found->producer_ids;
+	broker->producer_ids->reserved = found->producer_ids;
 	down_write(&broker->topics_sem);
 	swap(broker->dynamic_set, found->dynamic);
 	swap(broker->default_set, found->defaults);

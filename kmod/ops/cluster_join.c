@@ -13,20 +13,9 @@
 #include "control/event.h"
 #include "control/op.h"
 #include "metadata/broker_dir.h"
-#include "metadata/producer_id.h"
 #include "ops/broker_ops.h"
 #include "ops/cluster_join.h"
 #include "ops/entry_ops.h"
-
-static int kbr_cluster_update(struct kbr_broker *broker, const struct kbr_cluster_change *change,
-			      struct kbr_refusal *why)
-{
-	int err = kbr_cluster_apply(broker, change, why);
-
-	/* Producer ids are made of the broker epoch. */
-	wake_up_all(&broker->producer_ids->wait);
-	return err;
-}
 
 /* A broker becomes a member: an operation, since it is written to the disk. */
 struct kbr_join_task {
@@ -96,7 +85,7 @@ static int kbr_cluster_join_run(struct kbr_task *task)
 		if (!err)
 			kbr_event_raise(broker->knet, &event);
 	}
-	return err ?: kbr_cluster_update(broker, change, why);
+	return err ?: kbr_cluster_apply(broker, change, why);
 }
 
 static int kbr_cluster_join(struct kbr_broker *broker, const struct kbr_cluster_change *change,
@@ -165,6 +154,6 @@ int kbr_cluster_set(struct kbr_broker *broker, const struct kbr_cluster_change *
 		return err;
 	if (!kbr_cluster_is_member(broker))
 		return kbr_cluster_join(broker, change, op_id, why);
-	return kbr_cluster_update(broker, change, why);
+	return kbr_cluster_apply(broker, change, why);
 }
 KBR_EXPORT_IF_KUNIT(kbr_cluster_set);

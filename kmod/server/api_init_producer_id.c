@@ -3,13 +3,10 @@
  * InitProducerId, versions 0 to 5: assigns an id to an idempotent producer. With
  * a transactional id, the coordinator of that assigns the next epoch.
  */
-#include "base/error.h"
 #include "broker/broker.h"
 #include "metadata/producer_id.h"
 #include "server/txn_request.h"
 
-/* How long a client waits for the disk, ms; it asks again then */
-#define KBR_INIT_PRODUCER_ID_MS	10000
 /* First version in which a transactional producer names the id that it has */
 #define KBR_INIT_NAMES_ID	3
 /* First version that knows PRODUCER_FENCED */
@@ -29,19 +26,13 @@ static void kbr_init_producer_id_put(struct kbr_request *req, struct kbr_txn_req
 
 static s16 kbr_init_producer_id_ask(struct kbr_request *req, struct kbr_txn_request *tr)
 {
-	struct kbr_broker *broker = kbr_request_broker(req);
-	int err = kbr_producer_id_take(broker, &tr->next.id);
-
-	if (err != -EAGAIN)
-		return kbr_error_to_kafka(err);
-	tr->progress.head = &broker->producer_ids->wait;
-	return KBR_TXN_WAIT;
+	tr->next.id = kbr_producer_id_take(kbr_request_broker(req));
+	return KBR_KAFKA_NONE;
 }
 
 static const struct kbr_txn_request_calls kbr_init_producer_id_calls = {
 	.ask = kbr_init_producer_id_ask,
 	.answer = kbr_init_producer_id_put,
-	.late = KBR_KAFKA_TIMED_OUT,
 };
 
 /* ---- transactional producers ---- */
@@ -81,10 +72,8 @@ static enum kbr_request_state kbr_init_producer_id_start(struct kbr_request *req
 		tr->who.producer_id = kbr_get_s64(&req->body);
 		tr->who.producer_epoch = kbr_get_s16(&req->body);
 	}
-	if (tr->who.id.len < 0) {
+	if (tr->who.id.len < 0)
 		tr->calls = &kbr_init_producer_id_calls;
-		tr->deadline = ktime_add_ms(req->received, KBR_INIT_PRODUCER_ID_MS);
-	}
 	code = kbr_init_producer_id_check(req, &tr->who.id);
 	if (code) {
 		kbr_init_producer_id_put(req, tr, code);

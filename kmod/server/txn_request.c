@@ -56,8 +56,8 @@ enum kbr_request_state kbr_txn_request_run(struct kbr_request *req, bool expired
 		kbr_waiter_add_head(&req->waiter, head);
 	}
 	if (code == KBR_TXN_WAIT)
-		code = tr->calls->late ?: tr->progress.txn ? KBR_KAFKA_CONCURRENT_TRANSACTIONS :
-							KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+		code = tr->progress.txn ? KBR_KAFKA_CONCURRENT_TRANSACTIONS :
+					  KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 	tr->calls->answer(req, tr, code);
 	return KBR_REQUEST_DONE;
 }

@@ -18,12 +18,10 @@ struct kbr_txn_request;
  * @ask: ask the coordinator: one of Kafka's errors, or KBR_TXN_WAIT and @tr->progress.head; may be
  *	called again and again
  * @answer: write the response
- * @late: error if the coordinator has no answer in time, 0: depends on what it does
  */
 struct kbr_txn_request_calls {
 	s16 (*ask)(struct kbr_request *req, struct kbr_txn_request *tr);
 	void (*answer)(struct kbr_request *req, struct kbr_txn_request *tr, s16 code);
-	s16 late;
 };
 
 /**

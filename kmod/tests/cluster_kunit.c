@@ -1124,27 +1124,20 @@ static void kbr_leave_test_net_exit(struct kunit *test)
 	kbr_test_exit(tb);
 }
 
-/* Producer ids are made of the broker epoch, which no other start of any broker has. */
+/* A member's producer ids are above those of every standalone broker, and positive whatever its epoch is. */
 static void kbr_cluster_test_producer_ids(struct kunit *test)
 {
 	struct kbr_test_broker *tb = kbr_test_init(test);
 	struct kbr_broker *broker;
-	s64 id[4];
 
 	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
 	KUNIT_ASSERT_EQ(test, kbr_test_join(tb, kbr_test_cluster_id, -1), 0);
 	broker = kbr_test_get(tb);
-	KUNIT_EXPECT_EQ(test, kbr_producer_id_take(broker, &id[0]), -EAGAIN);
-	KUNIT_ASSERT_EQ(test, kbr_test_epoch(tb, 5), 0);
-	KUNIT_EXPECT_EQ(test, kbr_producer_id_take(broker, &id[0]), 0);
-	KUNIT_EXPECT_EQ(test, kbr_producer_id_take(broker, &id[1]), 0);
-	KUNIT_ASSERT_EQ(test, kbr_test_epoch(tb, 6), 0);
-	KUNIT_EXPECT_EQ(test, kbr_producer_id_take(broker, &id[2]), 0);
+	KUNIT_EXPECT_GE(test, kbr_producer_id_take(broker), 1LL << 62);
 	KUNIT_ASSERT_EQ(test, kbr_test_epoch(tb, 1LL << 35), 0);
-	KUNIT_EXPECT_EQ(test, kbr_producer_id_take(broker, &id[3]), -EOVERFLOW);
-	KUNIT_EXPECT_EQ(test, id[0], 5LL << 28);
-	KUNIT_EXPECT_EQ(test, id[1], id[0] + 1);
-	KUNIT_EXPECT_EQ(test, id[2], 6LL << 28);
+	atomic64_set(&broker->producer_ids->last, S64_MAX - 1);
+	KUNIT_EXPECT_EQ(test, kbr_producer_id_take(broker), (3LL << 61) - 1);
+	KUNIT_EXPECT_EQ(test, kbr_producer_id_take(broker), 1LL << 62);
 	kbr_broker_put(broker);
 	kbr_test_exit(tb);
 }

@@ -1045,13 +1045,14 @@ static void kbr_fetch_test_leader_epoch(struct kunit *test)
 	kbr_fetch_test_end(&ft);
 }
 
-/* An id each; the first waits for the disk. */
+/* Each request gets the next id, and none waits for the disk. */
 static void kbr_fetch_test_init_producer_id(struct kunit *test)
 {
 	struct kbr_test_request *tr;
 	struct kbr_fetch_test ft;
 	struct kbr_wire_reader *r;
 	unsigned int i;
+	s64 id, first = 0;
 	s16 version;
 
 	kbr_fetch_test_begin(test, &ft);
@@ -1066,14 +1067,17 @@ static void kbr_fetch_test_init_producer_id(struct kunit *test)
 			kbr_put_s16(&tr->body, -1);
 		}
 		kbr_put_tags(&tr->body);
-		kbr_ram_hold_syncs(ft.ts->tb->dir, !i);
+		kbr_ram_hold_syncs(ft.ts->tb->dir, true);
 		kbr_test_send(tr);
-		KUNIT_EXPECT_EQ(test, tr->req.state, i ? KBR_REQUEST_DONE : KBR_REQUEST_PARKED);
+		KUNIT_EXPECT_EQ(test, tr->req.state, KBR_REQUEST_DONE);
 		kbr_ram_hold_syncs(ft.ts->tb->dir, false);
 		KUNIT_ASSERT_EQ(test, kbr_test_finish(tr), KBR_REQUEST_DONE);
 		kbr_get_s32(r);
 		KUNIT_EXPECT_EQ(test, kbr_get_s16(r), 0);
-		KUNIT_EXPECT_EQ(test, kbr_get_s64(r), i);
+		id = kbr_get_s64(r);
+		first = first ?: id;
+		KUNIT_EXPECT_GT(test, id, 0);
+		KUNIT_EXPECT_EQ(test, id, first + i);
 		KUNIT_EXPECT_EQ(test, kbr_get_s16(r), 0);
 		kbr_get_tags(r);
 		kbr_fetch_test_done(tr);

@@ -109,7 +109,7 @@ static void kbr_fwd_decode(struct kbr_fwd_test *ft, const struct kbr_forward_sen
 	KUNIT_EXPECT_EQ(ft->test, kbr_batch_check_crc(ft->buf, sent->size), 0);
 }
 
-/* What is sent next on @route: the first producer id, or a failure before, may take a moment. */
+/* What is sent next on @route: after a failure that may take a moment. */
 static struct kbr_forward_sent *kbr_fwd_next(struct kbr_fwd_test *ft, struct kbr_forward_route *route)
 {
 	struct kbr_forward_sent *sent = kbr_forward_next(ft->broker, route);

@@ -1,141 +1,102 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/*
- * Producer ids: each one is assigned once, across starts, stops, crashes and blocks, and a
- * rewrite of the metadata log keeps them.
- */
+/* Producer ids of a standalone broker: their range, and that no start repeats those of another. */
 #include <kunit/test.h>
-#include <linux/bitmap.h>
-#include <linux/slab.h>
 
 #include "tests/lib/broker_test.h"
-#include "control/config_set.h"
 #include "metadata/metadata.h"
 #include "metadata/producer_id.h"
 #include "ops/broker_ops.h"
 
-#define KBR_ID_TEST_MAX	8000
+#define KBR_ID_TEST_STARTS	6
+#define KBR_ID_TEST_IDS		2500
+/* Two random starts come this close less than once in a billion runs. */
+#define KBR_ID_TEST_APART	(1LL << 25)
 
-struct kbr_id_test {
-	struct kbr_test_broker *tb;
-	unsigned long *seen;
-};
-
-static void kbr_id_test_begin(struct kunit *test, struct kbr_id_test *it)
+/* The first of many ids of the running broker, which follow each other */
+static s64 kbr_id_test_take_many(struct kbr_test_broker *tb)
 {
-	it->tb = kbr_test_init(test);
-	it->seen = kunit_kcalloc(test, BITS_TO_LONGS(KBR_ID_TEST_MAX), sizeof(long), GFP_KERNEL);
-	KUNIT_ASSERT_NOT_NULL(test, it->seen);
-	KUNIT_ASSERT_EQ(test, kbr_test_start(it->tb), 0);
-}
+	struct kbr_broker *broker = kbr_test_get(tb);
+	s64 first = kbr_producer_id_take(broker);
+	unsigned int i;
 
-/* As a client does: wait where there is none, or the error. */
-static int kbr_id_test_take(struct kbr_broker *broker, s64 *id)
-{
-	long left;
-	int err = 0;
-
-	left = wait_event_timeout(broker->producer_ids->wait,
-				  (err = kbr_producer_id_take(broker, id)) != -EAGAIN,
-				  msecs_to_jiffies(KBR_TEST_PATIENCE_MS));
-	return left ? err : -ETIMEDOUT;
-}
-
-static void kbr_id_test_take_many(struct kbr_id_test *it, unsigned int count)
-{
-	struct kunit *test = it->tb->test;
-	struct kbr_broker *broker = kbr_test_get(it->tb);
-	s64 id = -1;
-
-	while (count--) {
-		KUNIT_ASSERT_EQ(test, kbr_id_test_take(broker, &id), 0);
-		KUNIT_ASSERT_GE(test, id, 0);
-		KUNIT_ASSERT_LT(test, id, KBR_ID_TEST_MAX);
-		KUNIT_ASSERT_FALSE_MSG(test, test_bit(id, it->seen), "%lld was given twice", id);
-		set_bit(id, it->seen);
-	}
+	KUNIT_EXPECT_EQ(tb->test, first >> 61, 1);
+	for (i = 1; i < KBR_ID_TEST_IDS; i++)
+		KUNIT_EXPECT_EQ(tb->test, kbr_producer_id_take(broker), first + i);
 	kbr_broker_put(broker);
+	return first;
 }
 
 static void kbr_id_test_unique(struct kunit *test)
 {
-	struct kbr_broker_change change = { .owner = { .set_mode = true, .mode = 0600 } };
-	struct kbr_broker *broker;
-	struct kbr_id_test it;
-	u32 op = 0;
-	int err;
+	struct kbr_test_broker *tb = kbr_test_init(test);
+	s64 first[KBR_ID_TEST_STARTS];
+	unsigned int i, earlier;
 
-	kbr_id_test_begin(test, &it);
-	kbr_id_test_take_many(&it, 2500);
-	kbr_test_stop(it.tb);
-	KUNIT_ASSERT_EQ(test, kbr_test_start(it.tb), 0);
-	kbr_id_test_take_many(&it, 10);
-
-	/* whatever else is written about the broker keeps them */
-	err = kbr_broker_alter(it.tb->knet, &change, &op, &it.tb->why);
-	KUNIT_ASSERT_EQ(test, kbr_test_wait_op(it.tb, err, op), 0);
-	kbr_test_crash(it.tb, 1);
-	KUNIT_ASSERT_EQ(test, kbr_test_start(it.tb), 0);
-	broker = kbr_test_get(it.tb);
-	KUNIT_EXPECT_EQ(test, broker->mode, 0660);
-	kbr_broker_put(broker);
-	kbr_id_test_take_many(&it, 10);
-
-	/* and the next start, which has other settings, does not forget them either */
-	kbr_test_crash(it.tb, 2);
-	KUNIT_ASSERT_EQ(test, kbr_config_set_put(&it.tb->configs, "num.partitions", "2"), 0);
-	KUNIT_ASSERT_EQ(test, kbr_test_start(it.tb), 0);
-	kbr_id_test_take_many(&it, 10);
-	kbr_test_exit(it.tb);
+	for (i = 0; i < KBR_ID_TEST_STARTS; i++) {
+		KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+		first[i] = kbr_id_test_take_many(tb);
+		for (earlier = 0; earlier < i; earlier++)
+			KUNIT_EXPECT_GT(test, abs(first[i] - first[earlier]), KBR_ID_TEST_APART);
+		if (i % 2)
+			kbr_test_stop(tb);
+		else
+			kbr_test_crash(tb, i + 1);
+	}
+	kbr_test_exit(tb);
 }
 
-/* History is forgotten, ids are not. */
-static void kbr_id_test_compact(struct kunit *test)
+/* After the last id of the range comes its first. */
+static void kbr_id_test_wrap(struct kunit *test)
 {
-	struct kbr_id_test it;
+	struct kbr_test_broker *tb = kbr_test_init(test);
+	struct kbr_broker *broker;
+
+	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+	broker = kbr_test_get(tb);
+	atomic64_set(&broker->producer_ids->last, -2);
+	KUNIT_EXPECT_EQ(test, kbr_producer_id_take(broker), (1LL << 62) - 1);
+	KUNIT_EXPECT_EQ(test, kbr_producer_id_take(broker), 1LL << 61);
+	kbr_broker_put(broker);
+	kbr_test_exit(tb);
+}
+
+/* The count of an older version outlasts a change of the broker, a rewrite of the metadata log, and a crash. */
+static void kbr_id_test_reserved(struct kunit *test)
+{
+	struct kbr_broker_change change = { .owner = { .set_mode = true, .mode = 0600 } };
+	struct kbr_test_broker *tb = kbr_test_init(test);
 	struct kbr_broker *broker;
 	char name[16];
 	unsigned int i;
+	u32 op = 0;
+	int err;
 
-	kbr_id_test_begin(test, &it);
-	kbr_id_test_take_many(&it, 10);
-	broker = kbr_test_get(it.tb);
+	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+	broker = kbr_test_get(tb);
+	broker->producer_ids->reserved = 3000;
+	err = kbr_broker_alter(tb->knet, &change, &op, &tb->why);
+	KUNIT_ASSERT_EQ(test, kbr_test_wait_op(tb, err, op), 0);
 	for (i = 0; i < 2000 && !kbr_log_start(broker->metadata_log); i++) {
 		snprintf(name, sizeof(name), "t%u", i);
-		KUNIT_ASSERT_EQ(test, kbr_test_create(it.tb, name, 1, NULL, NULL), 0);
-		KUNIT_ASSERT_EQ(test, kbr_test_delete(it.tb, name), 0);
+		KUNIT_ASSERT_EQ(test, kbr_test_create(tb, name, 1, NULL, NULL), 0);
+		KUNIT_ASSERT_EQ(test, kbr_test_delete(tb, name), 0);
 	}
 	KUNIT_EXPECT_GT(test, kbr_log_start(broker->metadata_log), 0);
 	kbr_broker_put(broker);
-	kbr_test_crash(it.tb, 3);
-	KUNIT_ASSERT_EQ(test, kbr_test_start(it.tb), 0);
-	kbr_id_test_take_many(&it, 10);
-	kbr_test_exit(it.tb);
-}
-
-/* A disk that fails is told to one who waits, and tried again for the next. */
-static void kbr_id_test_error(struct kunit *test)
-{
-	struct kbr_broker *broker;
-	struct kbr_id_test it;
-	s64 id = -1;
-
-	kbr_id_test_begin(test, &it);
-	broker = kbr_test_get(it.tb);
-	kbr_ram_fail(it.tb->dir, KBR_RAM_WRITE, 0, 1, -ENOSPC, "__cluster_metadata-0/");
-	KUNIT_EXPECT_EQ(test, kbr_id_test_take(broker, &id), -ENOSPC);
-	KUNIT_EXPECT_EQ(test, kbr_id_test_take(broker, &id), 0);
-	kbr_test_stop(it.tb);
-	while (!kbr_producer_id_take(broker, &id))
-		;
-	KUNIT_EXPECT_EQ(test, kbr_producer_id_take(broker, &id), -ENODEV);
+	for (i = 1; i <= 2; i++) {
+		kbr_test_crash(tb, i);
+		KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+	}
+	broker = kbr_test_get(tb);
+	KUNIT_EXPECT_EQ(test, broker->producer_ids->reserved, 3000);
 	kbr_broker_put(broker);
-	kbr_test_exit(it.tb);
+	kbr_test_exit(tb);
 }
 
 static struct kunit_case kbr_id_test_cases[] = {
 	KUNIT_CASE(kbr_id_test_unique),
-	KUNIT_CASE(kbr_id_test_compact),
-	KUNIT_CASE(kbr_id_test_error),
+	KUNIT_CASE(kbr_id_test_wrap),
+	KUNIT_CASE(kbr_id_test_reserved),
 	{}
 };
 

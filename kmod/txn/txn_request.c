@@ -146,15 +146,6 @@ static bool kbr_txn_has_room(struct kbr_txn_progress *progress)
 	return false;
 }
 
-static s16 kbr_txn_take_id(struct kbr_txn_progress *progress, s64 *id)
-{
-	struct kbr_broker *broker = progress->txn->txns->broker;
-	int err = kbr_producer_id_take(broker, id);
-
-	return err == -EAGAIN ? kbr_txn_wait_for(progress, &broker->producer_ids->wait) :
-				kbr_txn_code(progress, err);
-}
-
 /* Abort the open transaction, and answer the request after that. */
 static s16 kbr_txn_abort_first(struct kbr_txn_progress *progress, bool fence)
 {
@@ -171,7 +162,6 @@ static s16 kbr_txn_init_locked(struct kbr_txn_progress *progress, const struct k
 	struct kbr_txn *txn = progress->txn;
 	struct kbr_txn_status next = KBR_TXN_NOTHING;
 	enum kbr_txn_init how;
-	s16 code;
 
 	progress->was_open |= txn->now.state == KBR_TXN_ONGOING;
 	if (progress->open_only && (!progress->was_open || txn->now.state == KBR_TXN_COMPLETE_COMMIT))
@@ -189,11 +179,8 @@ static s16 kbr_txn_init_locked(struct kbr_txn_progress *progress, const struct k
 		return kbr_txn_abort_first(progress, who->producer_id < 0);
 	if (!kbr_txn_has_room(progress))
 		return KBR_TXN_WAIT;
-	if (how == KBR_TXN_INIT_NEW_ID || next.producer.id < 0) {
-		code = kbr_txn_take_id(progress, &next.producer.id);
-		if (code)
-			return code;
-	}
+	if (how == KBR_TXN_INIT_NEW_ID || next.producer.id < 0)
+		next.producer.id = kbr_producer_id_take(txn->txns->broker);
 	next.timeout_ms = timeout_ms;
 	return kbr_txn_code(progress, kbr_txn_change_locked(txn, &next, &progress->change));
 }
@@ -381,7 +368,6 @@ static s16 kbr_txn_raise_end_locked(struct kbr_txn_progress *progress, const str
 {
 	struct kbr_txn *txn = progress->txn;
 	struct kbr_txn_status next = txn->now;
-	s16 code;
 
 	if (next.producer.epoch < 0)
 		return KBR_KAFKA_INVALID_PRODUCER_ID_MAPPING;
@@ -406,9 +392,8 @@ static s16 kbr_txn_raise_end_locked(struct kbr_txn_progress *progress, const str
 		next.start_ms = kbr_clock_now_ms();
 		next.set = NULL;
 	}
-	code = next.producer.epoch == KBR_TXN_EPOCH_LAST ? kbr_txn_take_id(progress, &next.next_id) : 0;
-	if (code)
-		return code;
+	if (next.producer.epoch == KBR_TXN_EPOCH_LAST)
+		next.next_id = kbr_producer_id_take(txn->txns->broker);
 	next.state = commit ? KBR_TXN_PREPARE_COMMIT : KBR_TXN_PREPARE_ABORT;
 	kbr_txn_raise(&next);
 	kbr_txn_set_get(next.set);

@@ -77,6 +77,20 @@ async function main() {
 	const times = await admin.fetchTopicOffsetsByTimestamp(topic, 1700000000025);
 	equal('offsets by time', times.find(t => t.partition === 0).offset, '25');
 
+	// Producer ids are above 2^53. The coordinator would refuse one that the client has rounded.
+	const transactional = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner, transactionalId: topic,
+		idempotent: true, maxInFlightRequests: 1, retry: { retries: 10 } });
+	await transactional.connect();
+	const transaction = await transactional.transaction();
+	await transaction.send({ topic, messages: [{ partition: 2, value: 'committed' }] });
+	await transaction.commit();
+	await transactional.disconnect();
+	await eventually(async () => {
+		if ((await admin.fetchTopicOffsets(topic)).find(o => o.partition === 2).high !== '2')
+			throw new Error('the transaction has no marker');
+	});
+	say(true, 'a transaction is committed');
+
 	const config = async name => {
 		const { resources } = await admin.describeConfigs({ includeSynonyms: true,
 			resources: [{ type: ConfigResourceTypes.TOPIC, name: topic, configNames: [name] }] });

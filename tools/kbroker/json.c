@@ -219,6 +219,16 @@ void kb_json_s64(struct kb_json *js, const char *key, int64_t val)
 	fprintf(js->out, "%" PRId64, val);
 }
 
+void kb_json_big(struct kb_json *js, const char *key, int64_t val)
+{
+	char name[64];
+
+	kb_json_s64(js, key, val);
+	snprintf(name, sizeof(name), "%s_text", key);
+	begin(js, name);
+	fprintf(js->out, "\"%" PRId64 "\"", val);
+}
+
 void kb_json_u64(struct kb_json *js, const char *key, uint64_t val)
 {
 	begin(js, key);

@@ -39,6 +39,8 @@ void kb_json_string(struct kb_json *js, const char *key, const char *val);
 void kb_json_name(struct kb_json *js, const char *key, const char *name);
 void kb_json_bytes(struct kb_json *js, const char *key, const void *val, size_t len);
 void kb_json_s64(struct kb_json *js, const char *key, int64_t val);
+/* a number, and beside it KEY_text, a string for readers that round numbers above 2^53 */
+void kb_json_big(struct kb_json *js, const char *key, int64_t val);
 void kb_json_u64(struct kb_json *js, const char *key, uint64_t val);
 void kb_json_double(struct kb_json *js, const char *key, double val);
 void kb_json_bool(struct kb_json *js, const char *key, bool val);

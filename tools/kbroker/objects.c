@@ -152,7 +152,7 @@ const struct kb_attr_def kb_partition_attrs[] = {
 	{ KBROKER_A_PARTITION_COMPACTED_END, KB_ATTR_S64, "compacted_end" },
 	{ KBROKER_A_PARTITION_COMPACTION_PERCENT, KB_ATTR_U32, "compaction_percent" },
 	{ KBROKER_A_PARTITION_LAST_STABLE_OFFSET, KB_ATTR_S64, "last_stable_offset" },
-	{ KBROKER_A_PARTITION_TXN_PRODUCER, KB_ATTR_S64, "transaction_producer_id" },
+	{ KBROKER_A_PARTITION_TXN_PRODUCER, KB_ATTR_BIG, "transaction_producer_id" },
 	{ KBROKER_A_PARTITION_TXN_OFFSET, KB_ATTR_S64, "transaction_offset" },
 	{ KBROKER_A_PARTITION_TXN_BEGAN_MS, KB_ATTR_U64, "transaction_began_ms" },
 	{ 0 }
@@ -266,7 +266,7 @@ const struct kb_attr_def kb_transaction_attrs[] = {
 	{ KBROKER_A_TRANSACTION_BROKER, KB_ATTR_TEXT, "broker" },
 	{ KBROKER_A_TRANSACTION_ID, KB_ATTR_TEXT, "transactional_id" },
 	{ KBROKER_A_TRANSACTION_STATE, KB_ATTR_WORD, "state", WORDS(transaction_states) },
-	{ KBROKER_A_TRANSACTION_PRODUCER_ID, KB_ATTR_S64, "producer_id" },
+	{ KBROKER_A_TRANSACTION_PRODUCER_ID, KB_ATTR_BIG, "producer_id" },
 	{ KBROKER_A_TRANSACTION_PRODUCER_EPOCH, KB_ATTR_U16, "producer_epoch" },
 	{ KBROKER_A_TRANSACTION_TIMEOUT_MS, KB_ATTR_U32, "timeout_ms" },
 	{ KBROKER_A_TRANSACTION_BEGAN_MS, KB_ATTR_U64, "began_ms" },
@@ -624,6 +624,9 @@ static void json_value(struct kb_json *js, const struct kb_attr_def *def, const 
 		break;
 	case KB_ATTR_S64:
 		kb_json_s64(js, def->name, kb_attr_s64(attr));
+		break;
+	case KB_ATTR_BIG:
+		kb_json_big(js, def->name, kb_attr_s64(attr));
 		break;
 	case KB_ATTR_ERRNO:
 		kb_json_string(js, def->name, kb_errno_name((int)kb_attr_u32(attr)));

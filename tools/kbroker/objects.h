@@ -23,6 +23,7 @@ enum kb_attr_kind {
 	KB_ATTR_U64,
 	KB_ATTR_S32,
 	KB_ATTR_S64,
+	KB_ATTR_BIG,		/* s64, usually above 2^53 */
 	KB_ATTR_ERRNO,		/* u32 */
 	KB_ATTR_UUID,
 	KB_ATTR_FLAG,

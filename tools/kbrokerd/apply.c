@@ -17,7 +17,7 @@
 
 /* Highest first leader epoch that an upgrade sets; it leaves as many for later */
 #define EPOCH_FLOOR_MAX	(1 << 30)
-/* Highest broker epoch that a recovery accepts: ids of producers have no room for more */
+/* Highest broker epoch that a recovery accepts: modules up to 0.3.0 make producer ids of epochs */
 #define BROKER_EPOCH_MAX	(1LL << 34)
 /* The topic with the offsets that consumer groups commit */
 #define OFFSETS_TOPIC	"__consumer_offsets"

@@ -421,9 +421,9 @@ void kbd_recover_try_end(struct kbd_state *state)
 		return;
 	reports = reports_collect(state, &count);
 	/*
-	 * Only now is the next epoch above those that any broker had, and ids of producers are made of
-	 * epochs. The daemons register again when their heartbeats are refused. A broker that was
-	 * removed has not reported its epoch.
+	 * Only now is the next epoch above those that any broker had, and modules up to 0.3.0 make
+	 * producer ids of epochs. The daemons register again when their heartbeats are refused. A
+	 * broker that was removed has not reported its epoch.
 	 *
 	 * A rescue has begun with new epochs. Its brokers are active at once, or an unclean election
 	 * could take the first one that is back for the best one.

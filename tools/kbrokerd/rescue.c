@@ -104,7 +104,7 @@ void kbd_rescue_begin(struct kbd_state *state, u64 last, const struct kbd_surviv
 	state->rescuing = true;
 	if (state->epoch_floor < KBD_RECOVER_EPOCH_MAX)
 		state->epoch_floor += KBD_RESCUE_EPOCHS;
-	/* The ids of producers are made of broker epochs. New ones also void the reports of an earlier recovery. */
+	/* Modules of 0.3.0 make producer ids of epochs. New ones also void the reports of an earlier recovery. */
 	state->next_epoch += KBD_RESCUE_EPOCHS;
 	for (i = 0; i < brokers->count; i++) {
 		brokers->broker[i].epoch = state->next_epoch++;

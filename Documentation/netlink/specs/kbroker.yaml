@@ -935,8 +935,8 @@ attribute-sets:
         type: u64
         byte-order: big-endian
         doc: |
-          All smaller producer ids are reserved. Only in the metadata log, after
-          a producer has asked for an id.
+          Versions up to 0.3.0 have reserved all smaller producer ids. Only in the
+          metadata log.
       -
         name: now
         type: flag

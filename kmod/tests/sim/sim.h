@@ -301,6 +301,7 @@ struct sim_link {
  * @life: broker epoch of this start, -1 not registered yet
  * @since: place of that registration in the controller's log
  * @joined: life in which it was told its epoch, -1 none
+ * @starts: how often its broker has started
  */
 struct sim_node {
 	struct kbr_test_broker *tb;
@@ -326,6 +327,7 @@ struct sim_node {
 	s64 life;
 	unsigned int since;
 	s64 joined;
+	unsigned int starts;
 };
 
 /**

@@ -7,6 +7,7 @@
 #include "broker/partition_life.h"
 #include "broker/trash.h"
 #include "control/config_set.h"
+#include "metadata/producer_id.h"
 #include "ops/cluster_join.h"
 #include "ops/topic_ops.h"
 #include "tests/sim/sim_txn.h"
@@ -228,6 +229,8 @@ void sim_node_start(struct sim *s, unsigned int i)
 	if (!sim_expect(s, !err, "a broker does not start", i, err, 0))
 		return;
 	node->broker = kbr_test_get(node->tb);
+	/* The seed alone decides a run, so its producer ids are not random. */
+	atomic64_set(&node->broker->producer_ids->last, ((s64)i << 48) + ((s64)node->starts++ << 28));
 	kbr_cluster_describe(node->broker, &info);
 	if (info.state == KBR_CLUSTER_STANDALONE || s->habits.level >= 2)
 		err = sim_node_join(s, node);

@@ -77,6 +77,8 @@ def main():
     ids = show("transaction", "list")
     equal("transaction list", [(txn["transactional_id"], txn["state"], txn["producer_id"], txn["partitions"]) for txn in ids],
           [(NAME, "ongoing", who[0], 1)])
+    equal("the id is also a string, for programs that would round it", (ids[0]["producer_id_text"], part["transaction_producer_id_text"]),
+          (str(who[0]),) * 2)
     equal("transaction describe", show("transaction", "describe", NAME)["partition_list"], ["txn/0"])
     say(subprocess.run(["kbroker", "transaction", "describe", "nobody"], stderr=subprocess.DEVNULL, check=False).returncode != 0,
         "an id that nobody has used")

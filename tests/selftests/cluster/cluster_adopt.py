@@ -150,7 +150,7 @@ def main(nodes):
         say(wait_for(lambda: followed() == written), "a member of a group has read each record once")
         kcat.kill()
     equal("the transaction goes on", (txn.produce(("txn", 0), None, [b"after"], 60)[0], txn.end(True, 60)), (0, 0))
-    say(Connection((one.address, PORT)).producer_id()[1] > 1 << 37, "producer ids are new ones")
+    say(Connection((one.address, PORT)).producer_id()[1] >= 1 << 62 > txn.who[0], "producer ids are above those of the standalone broker")
     say(json.loads(one.run("replica", "list", "secret/0", "--json"))[0]["leader_epoch"] > EPOCH, "leader epochs rise")
     equal("a user logs in at the second listener", try_login((one.address, 9093), "alice b", "secret"), None)
     one.run("topic", "undelete", "gone")

@@ -106,7 +106,7 @@ def main(nodes):
     does("a second rescue is refused", one, "cluster rescue --yes", "needs no rescue", 1)
     fresh = txn_client.Producer([one], "fresh", 2)
     fresh.init(60000)
-    say(fresh.who[0] > old_nodes(nodes) > txn.who[0], "new producer ids are above theirs")
+    say(all(abs(fresh.who[0] - theirs) > 1 << 28 for theirs in (old_nodes(nodes), txn.who[0])), "new producer ids are far from theirs")
 
     for node in nodes[1:]:
         shutil.rmtree(node.dir)

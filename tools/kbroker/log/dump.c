@@ -107,7 +107,7 @@ static void batch_json(struct kb_json *js, const struct kb_seg *seg, bool crc_ok
 	kb_json_s64(js, "max_timestamp", b->max_timestamp);
 	if (b->attributes & KBR_BATCH_DELETE_HORIZON)
 		kb_json_s64(js, "delete_horizon", b->base_timestamp);
-	kb_json_s64(js, "producer_id", b->producer_id);
+	kb_json_big(js, "producer_id", b->producer_id);
 	kb_json_s64(js, "producer_epoch", b->producer_epoch);
 	kb_json_s64(js, "base_sequence", b->base_sequence);
 	kb_json_bool(js, "transactional", b->attributes & KBR_BATCH_TRANSACTIONAL);
@@ -394,7 +394,9 @@ static void dump_entry(struct dump *d, const struct field *fields, const char *p
 	if (kb.json)
 		kb_json_object(&d->js, NULL);
 	for (f = fields; f->name; f++) {
-		if (kb.json)
+		if (kb.json && !strcmp(f->name, "producer_id"))
+			kb_json_big(&d->js, f->name, kb_be(p + f->at, f->bytes));
+		else if (kb.json)
 			kb_json_s64(&d->js, f->name, kb_be(p + f->at, f->bytes));
 		else
 			printf("%s%s %" PRId64, f == fields ? "  " : "\t", f->name,
