@@ -36,7 +36,7 @@ check_equal "it passes, and warns of nothing" "$? $(cat "$T_TMP/errors")" "0 "
 result() { json "$1" <"$T_TMP/result"; }
 diag "$(result '*["%s %d ms," % (s["step"], s["ms"]) for s in d["steps"]], d["kernel_log"]')"
 check_equal "each step has run" "$(result '*[s["step"] + ":" + s["result"] for s in d["steps"]]')" \
-	"$(echo {setup,start,topics,devices,kafka,groups,restart,recovery,delete}:ok \
+	"$(echo {setup,start,topics,flushes,devices,kafka,groups,restart,recovery,delete}:ok \
 		{cluster,replicate,failover,compare}:$cluster {cleanup,kernel}:ok)"
 check_equal "it names the machine" "$(result 'd["kernel"], d["architecture"], d["page_size"]')" \
 	"$(uname -rm) $(getconf PAGESIZE)"

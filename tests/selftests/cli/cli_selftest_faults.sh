@@ -94,14 +94,13 @@ clean tmpfs "$T_TMP/memory"
 
 # ---- a step that hangs ----
 small_disk "$T_TMP/disk" 400M
-mount -o remount,nobarrier "$T_TMP/disk"
 before=$(traces "$T_DIR")
 fsfreeze -f "$T_TMP/disk"
 "${selftest[@]}" --dir "$T_TMP/disk" --timeout 2s --json 2>"$T_TMP/out" | cat >"$T_TMP/result"
 fsfreeze -u "$T_TMP/disk"
 said "a frozen disk ends the step" "step setup failed: no end after 2 s .*while creating"
 check_equal "and the cleaning up" "$(json '*[s["result"] for s in d["steps"]], d["fit"]' <"$T_TMP/result")" "failed failed ok False"
-check_equal "nobarrier is not fit" "$(json 'd["file_system_fit"], "nobarrier" in d["file_system_remark"]' <"$T_TMP/result")" "False True"
+check_equal "a loop device in memory is not fit" "$(json 'd["file_system_fit"], "in memory" in d["file_system_remark"]' <"$T_TMP/result")" "False True"
 check "which goes on when the disk does" wait_for 120 is_clean "$T_TMP/disk"
 
 # ---- the kernel's log ----

@@ -22,6 +22,7 @@
 #include "cluster/node_tls.h"
 #include "cluster/setup.h"
 #include "configs.h"
+#include "fitness/fitness.h"
 #include "kbroker.h"
 #include "objects.h"
 #include "records/device.h"
@@ -399,6 +400,8 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 		kb_server_file_note(file, name);
 	if (ret == KB_OK)
 		kb_configs_warn_broker(&nl, file->path);
+	if (ret == KB_OK)
+		kb_fit_warn(dir, !kb_opt_has("no-wait"));
 	kb_nl_close(&nl);
 	free(dir);
 	return ret;

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/random.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -34,7 +35,6 @@ static struct {
 	struct utsname kernel;
 	bool tested;
 	char module[64];
-	struct kb_test_fs fs;
 } machine;
 
 /* A broker's first start needs an empty directory, so the test prefers the one above, on the same file system. */
@@ -120,7 +120,7 @@ static void describe_machine(const struct kb_test *test)
 	snprintf(series, sizeof(series), " %u.%u ", major, minor);
 	machine.tested = strstr(" " KBR_TESTED_KERNELS " ", series);
 	kb_module_value("version", machine.module, sizeof(machine.module));
-	kb_test_judge_fs(test->parent, &machine.fs);
+	kb_fit_examine(test->fs, test->parent);
 	if (kb.json)
 		return;
 	kb_field("linux", "%s; %s", machine.kernel.release, machine.tested ? "kbroker is tested on this series" :
@@ -128,7 +128,6 @@ static void describe_machine(const struct kb_test *test)
 	kb_field("architecture", "%s, pages of %ld KiB", machine.kernel.machine, sysconf(_SC_PAGESIZE) / 1024);
 	kb_field("module", "%s", machine.module);
 	kb_field("directory", "%s", test->parent);
-	kb_field("file system", "%s; it %s", machine.fs.type, machine.fs.remark);
 	putchar('\n');
 }
 
@@ -145,12 +144,12 @@ static void print_json(const struct kb_test *test, bool fit)
 	kb_json_s64(&js, "page_size", sysconf(_SC_PAGESIZE));
 	kb_json_string(&js, "module", machine.module);
 	kb_json_string(&js, "directory", test->parent);
-	kb_json_string(&js, "file_system", machine.fs.type);
-	if (machine.fs.fit < 0)
+	kb_json_string(&js, "file_system", test->fs->type);
+	if (test->fs->fit == KB_FIT_UNKNOWN)
 		kb_json_null(&js, "file_system_fit");
 	else
-		kb_json_bool(&js, "file_system_fit", machine.fs.fit);
-	kb_json_string(&js, "file_system_remark", machine.fs.remark);
+		kb_json_bool(&js, "file_system_fit", test->fs->fit == KB_FIT);
+	kb_json_string(&js, "file_system_remark", test->fs->remark);
 	kb_json_array(&js, "steps");
 	for (i = 0; i < test->result_count; i++) {
 		const struct kb_test_result *result = &test->results[i];
@@ -183,9 +182,11 @@ static int conclude(const struct kb_test *test)
 		if (!failed && test->results[i].status == KB_REFUSED)
 			failed = &test->results[i];
 	}
+	kb_fit_conclude(test->fs);
 	if (kb.json) {
-		print_json(test, !failed && machine.fs.fit);
+		print_json(test, !failed && test->fs->fit != KB_UNFIT);
 	} else {
+		kb_field("file system", "%s; it %s", test->fs->type, test->fs->remark);
 		for (i = 0; i < test->log_count; i++)
 			kb_field("kernel log", "%s", test->log[i]);
 		putchar('\n');
@@ -196,13 +197,13 @@ static int conclude(const struct kb_test *test)
 		return kb_fail(0,
 			       "if the cause is not plain, run 'kbroker report' now, and send its file and this output to the maintainers",
 			       "step %s failed: %s", failed->step, failed->message);
-	if (!machine.fs.fit)
-		return kb_fail(0, "keep the logs on ext4 with its journal, xfs or btrfs, and test that with --dir",
+	if (test->fs->fit == KB_UNFIT)
+		return kb_fail(0, test->fs->remedy,
 			       "the kernel has passed, but %s (%s) is not fit for a broker's logs: it %s",
-			       test->parent, machine.fs.type, machine.fs.remark);
+			       test->parent, test->fs->type, test->fs->remark);
 	if (!kb.json)
 		printf("%s%s.\nThe test cannot show that the disk keeps what it has flushed when the power fails.\n",
-		       machine.fs.fit > 0 ? "This kernel and this file system are fit for kbroker" :
+		       test->fs->fit == KB_FIT ? "This kernel and this file system are fit for kbroker" :
 		       "This kernel is fit for kbroker, and this file system works but may not be durable",
 		       skipped ? ", as far as the steps that ran can tell" : "");
 	return kb_out_check();
@@ -223,6 +224,9 @@ static int cmd_selftest(int argc, char **argv)
 		return kb_fail(EPERM, "run this as root", "the test starts brokers, which only root may do");
 	if (getrandom(&id, sizeof(id), 0) != sizeof(id))
 		return kb_fail(errno, NULL, "cannot read random numbers: %s", strerror(errno));
+	test.fs = mmap(NULL, sizeof(*test.fs), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	if (test.fs == MAP_FAILED)
+		return kb_fail(errno, NULL, "cannot allocate memory: %s", strerror(errno));
 	snprintf(test.id, sizeof(test.id), "%08" PRIx32, id);
 	ret = check_module() ?: find_dir(&test) ?: kb_test_make_namespaces(&test);
 	if (ret == KB_OK) {

@@ -15,6 +15,7 @@
 
 #include <linux/kbroker_netlink.h>
 
+#include "fitness/fitness.h"
 #include "kbroker.h"
 
 #define KB_TEST_NODES		3
@@ -28,7 +29,7 @@
 #define KB_TEST_DIR		"/run/selftest"
 /* A broker's name is this, the test's id, a dash and its node.id */
 #define KB_TEST_BROKER		"selftest-"
-#define KB_TEST_STEPS_MAX	16
+#define KB_TEST_STEPS_MAX	17
 #define KB_TEST_LOG_MAX		40
 #define KB_TEST_DOING_SIZE	400
 /* A third result of a step, with the reason reported */
@@ -77,6 +78,7 @@ struct kb_test_result {
  * @timeout_ms: --timeout
  * @nodes: the first one also has the standalone broker
  * @doing: text in shared memory, for the message about a step that hangs
+ * @fs: the judgement of the file system, in shared memory
  * @end: in the worker, the number of records that each partition must have
  * @consumed: and the number that the group has committed
  * @interrupted: a signal has ended a step
@@ -95,6 +97,7 @@ struct kb_test {
 	int64_t timeout_ms;
 	struct kb_test_node nodes[KB_TEST_NODES];
 	char *doing;
+	struct kb_fitness *fs;
 	int64_t end;
 	int64_t consumed;
 	bool interrupted;
@@ -135,21 +138,6 @@ struct kb_test_partition {
 	int64_t committed;
 	int64_t end;
 };
-
-/**
- * struct kb_test_fs - a file system
- * @type: its type
- * @fit: 1, 0, or -1 if that is not known
- * @remark: the reason, as what follows "it"
- */
-struct kb_test_fs {
-	char type[32];
-	int fit;
-	const char *remark;
-};
-
-/* file_system.c */
-void kb_test_judge_fs(const char *dir, struct kb_test_fs *fs);
 
 /* kernel_log.c */
 void kb_test_log_open(struct kb_test *test);
@@ -193,6 +181,9 @@ int kb_test_fetch(struct kb_test *test);
 
 /* steps.c; ended by an entry without name */
 extern const struct kb_test_step kb_test_steps[];
+
+/* step_flushes.c */
+int kb_test_flushes(struct kb_test *test);
 
 /* steps_cluster.c */
 int kb_test_cluster(struct kb_test *test);

@@ -203,6 +203,7 @@ const struct kb_test_step kb_test_steps[] = {
 	{ "setup", "a directory and namespaces of its own", kb_test_setup },
 	{ "start", "a broker starts and locks its directory", step_start },
 	{ "topics", "events, lists and devices follow a topic", step_topics },
+	{ "flushes", "the flushes of disks with a write cache are counted", kb_test_flushes },
 	{ "devices", "lines and batches come back from several segments", step_devices },
 	{ "kafka", "a Kafka client produces and fetches", step_kafka },
 	{ "groups", "a group consumes and commits", step_groups },
