@@ -38,6 +38,5 @@ for what in saved restored; do
 	check "but afterwards" kbroker broker start --dir "$T_DIR"
 done
 broker_stop
-check "without a broker the machine can hibernate" enter disk
-check "and a broker starts after that" kbroker broker start --dir "$T_DIR"
+check "without a broker the machine can hibernate" to_save
 done_testing

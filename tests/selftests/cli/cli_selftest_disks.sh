@@ -1,13 +1,12 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
-# long
+# kernels: 6.12
 # timeout: 1800
 #
 # "kbroker selftest" and "broker start" find all disks below a file system, and count their flushes.
 . "$(dirname "$0")/../lib.sh"
 
-[ -z "${KBROKER_SELFTEST_UML:-}" ] || skip_all "the user-mode kernel has only ext4, and no stacked devices"
-modprobe -a loop dm-mod raid1
+modprobe -a loop dm-mod raid1 xfs btrfs
 mnt=$T_TMP/mnt
 mkdir "$mnt" "$T_DIR"
 for name in a b c; do
@@ -87,7 +86,6 @@ fit "ext4 with an external journal"
 dropping "$B" unfit "a journal without flushes" "$B"
 umount "$mnt"
 
-modprobe xfs
 mkfs.xfs -q -f -K -m reflink=0 -l "logdev=$b,size=64m" -r "rtdev=$c" "$a" || bail "cannot make an XFS"
 use -o "logdev=$b,rtdev=$c" "$a"
 dropping "$C" fit "XFS with a log device, and a realtime device that is not used"
