@@ -22,6 +22,10 @@ PASSWORD = "of alice"
 LISTS = {"user": (("user", "list"), ()), "mapping": (("user", "mappings"), ()), "acl": (("acl", "list"), ()),
          "quota": (("quota", "list"), ()), "deleted": (("topic", "list", "--deleted"), ("topic", "id", "partitions"))}
 
+# Figures of a queue that depend neither on the clock nor on its workers
+FIGURES = "accepted", "retries", "dead_letters", "failed"
+ALL_KINDS = (*LISTS, "queue", "group-configs")
+
 
 def shorten(text):
     """A long value is compared by its length and checksum."""
@@ -56,8 +60,21 @@ def listed(ask, kind):
                   for item in json.loads(ask(*argv, "--json")))
 
 
-def content(ask, kinds=LISTS):
-    """All lines. @ask: runs the command with these arguments and returns what it prints; @kinds: which of LISTS"""
+def queues(ask):
+    """The line of each queue"""
+    names = sorted(group["group"] for group in json.loads(ask("group", "list", "--json")) if group["type"] == "share")
+    return [f"queue {group['group']} {json.dumps({key: group['queue'][key] for key in FIGURES})}"
+            for group in json.loads(ask("group", "describe", *names, "--json"))]
+
+
+def group_configs(ask):
+    """The line of each group that has configs"""
+    return sorted(f"group-configs {group['group']} {json.dumps(group['configs'], sort_keys=True)}"
+                  for group in json.loads(ask("group", "configs", "--json")))
+
+
+def content(ask, kinds=ALL_KINDS):
+    """All lines. @ask: runs the command with these arguments and returns what it prints; @kinds: which of ALL_KINDS"""
     broker = json.loads(ask("broker", "describe", "--json"))
     keys = "id", "directory_id", "uid", "gid", "mode", "configs"
     found = [f"broker {json.dumps({key: broker[key] for key in keys}, sort_keys=True)}"]
@@ -73,7 +90,20 @@ def content(ask, kinds=LISTS):
     for name in names:
         if not name.startswith(("__", OPEN)):
             found += records(ask, name)
+    found += queues(ask) if "queue" in kinds else []
+    found += group_configs(ask) if "group-configs" in kinds else []
     return found + committed(ask) + [line for kind in LISTS if kind in kinds for line in listed(ask, kind)]
+
+
+def backups(ask, place):
+    """The id and the figures of each backup"""
+    return [f"{each['id']} {each['topics_count']} {each['records']} {each['bytes']}"
+            for each in json.loads(ask("backup", "list", place, "--json"))]
+
+
+def level(node):
+    """The level of a node's cluster"""
+    return json.loads(node.run("cluster", "status", "--json", "--daemon-dir", node.daemon_dir))["level"]
 
 
 def differences(wanted, found):

@@ -3,8 +3,8 @@
 # long
 # timeout: 600
 """Released daemons with the current module, replaced by current ones one node after the other
-while clients write: both versions decide together meanwhile. KBROKER_RELEASED_VERSION=1 takes those of 0.1.0
-instead of 0.2.0.
+while clients write: both versions decide together meanwhile. KBROKER_RELEASED_VERSION=1 or 2 takes those of 0.1.0
+or 0.2.0 instead of 0.3.0.
 """
 import os
 import signal
@@ -16,7 +16,7 @@ PARTITIONS = 3
 
 
 def begin():
-    cluster_nodes.Node.program = os.environ["KBROKER_RELEASED"] + f"/{os.environ.get('KBROKER_RELEASED_VERSION', '2')}/tools/kbrokerd"
+    cluster_nodes.Node.program = os.environ["KBROKER_RELEASED"] + f"/{os.environ.get('KBROKER_RELEASED_VERSION', '3')}/tools/kbrokerd"
     return cluster_nodes.cluster()
 
 

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """fill.py OUT alone|cluster stopped|cut: with the version of kbroker that runs here, fill
 the directory of a broker, or those of a cluster of three with its daemons; stop it or cut
-the power; and pack the directories into OUT, with a text of what is in them. Run by
-tests/released/make.
+the power; and pack the directories into OUT, with a text of what is in them. The broker that is
+stopped also leaves its backups. "fill.py OUT mirrors stopped" packs two brokers and the files of
+the mirrors between them. Run by tests/released/make.
 """
 import fcntl
 import glob
@@ -14,9 +15,12 @@ import subprocess
 import sys
 import time
 
-from content import FAR_FUTURE_MS, LATE, OPEN, PASSWORD, alone, connect, content, coordinator
+from backup_lib import PLACE
+from content import FAR_FUTURE_MS, LATE, OPEN, PASSWORD, alone, backups, connect, content, coordinator, level, queues
 import cluster_nodes
 from device_lib import DIR, batch, kbroker, set_acks, wait_for
+import mirrors
+from queue_lib import ACCEPT, DEAD, EXPLICIT, HOUR_MS, REJECT, RELEASE, Worker, dead_letters
 import txn_client
 
 DISK = "/var/lib/kbroker"
@@ -52,7 +56,7 @@ class Filler:
 
     def __init__(self, ask, devices, leader, nodes):
         self.ask, self.devices, self.leader, self.nodes = ask, devices, leader, nodes
-        self.extra = []
+        self.extra, self.workers = [], []
 
     def topic(self, name, partitions, *configs):
         self.ask("topic", "create", name, "--partitions", str(partitions),
@@ -177,6 +181,36 @@ class Filler:
                 self.extra.append(f"transaction {name} {version} {number} {epoch}")
         must(lambda: self.ask("consume", "transactions", "--from-beginning", "--exit").count("committed") == 4, "markers are written")
 
+    def queues(self):
+        """Jobs in each state. The worker that holds some stays until the broker ends."""
+        configs = {"thumbnails": ("share.delivery.count.limit=3", "share.retry.backoff.ms=0"),
+                   "stuck": (DEAD + "auto.create.topics.enable=false",),
+                   "future": ("share.auto.offset.reset=latest",)}
+        for group, lines in configs.items():
+            self.ask("group", "alter", group, *(word for line in lines for word in ("--config", line)))
+        self.topic("jobs", 1)
+        self.write("jobs", "accepted\ndead\ndelayed\ndue\nheld\nretried\nfinished\n")
+        worker = Worker("jobs", "thumbnails", 7, EXPLICIT, dev=self.devices)
+        jobs = {job.value.decode(): job for job in worker.gather(7)}
+        for value, kind, delay_ms in (("accepted", ACCEPT, 0), ("dead", REJECT, 0), ("delayed", RELEASE, DAY_MS),
+                                      ("due", RELEASE, HOUR_MS // 2), ("finished", ACCEPT, 0), ("retried", RELEASE, 0)):
+            worker.ack(kind, jobs[value], delay_ms)
+        worker.take()
+        must(lambda: dead_letters("dlq.jobs.thumbnails", 1, self.devices), "the dead letter is written")
+        self.write("jobs", "waiting\n")
+        self.topic("refused", 1)
+        self.write("refused", "kept\n")
+        stuck = Worker("refused", "stuck", 1, EXPLICIT, dev=self.devices)
+        stuck.ack(REJECT, stuck.take())
+        self.workers = [worker, stuck]
+        must(lambda: '"dead_letters": 1, "failed": 0' in "".join(queues(self.ask)), "its job is finished")
+        for each in self.workers:
+            each.sync()
+
+    def close(self):
+        for worker in self.workers:
+            worker.close()
+
     def security(self, everywhere):
         """A user, a mapping, quotas, and ACLs that protect one topic. @everywhere: options for a config of all brokers"""
         with open("/run/password", "w", encoding="utf-8") as file:
@@ -197,6 +231,7 @@ class Filler:
         self.producers()
         self.compacted()
         self.transactions()
+        self.queues()
         self.security(everywhere)
         self.extra.append(f"clock {int(time.time())}")
 
@@ -226,7 +261,7 @@ def pack(out, name, directory, wanted):
     with open(f"{out}/{name}.txt", "w", encoding="utf-8") as file:
         file.write(HEADER + "".join(line + "\n" for line in wanted))
     # The daemons prepare files for later entries: only a copy has holes there.
-    copy = f"{DISK}/copy"
+    copy = f"{DISK}/copy-{name}"
     subprocess.run(("cp", "-a", "--sparse=always", directory, copy), check=True)
     subprocess.run(f"tar -C {copy} -cS --numeric-owner --sort=name --exclude=socket --exclude=pid --exclude=out . | "
                    f"xz -9e >{out}/{name}.tar.xz", shell=True, check=True)
@@ -239,14 +274,20 @@ def fill_alone(out, end):
             *(word for config in CONFIGS for word in ("--config", config)))
     filler = Filler(kbroker, "/dev/kbroker", lambda topic, partition: ("127.0.0.1", 9092), alone(kbroker))
     filler.fill()
+    if end == "stopped":
+        kbroker("backup", PLACE)
     filler.again()
+    filler.produce("gzip", ["after the first backup"])
     wanted = content(kbroker) + filler.extra
     if end == "cut":
         filler.late()
         cut_power()
         subprocess.run(("kbroker", "broker", "stop", "--crash"), check=False)
+        filler.close()
         boot()
     else:
+        kbroker("backup", PLACE)
+        pack(out, "backups", PLACE, [f"backup {line}" for line in backups(kbroker, PLACE)])
         kbroker("broker", "stop")
     pack(out, f"alone-{end}", DIR, wanted)
 
@@ -279,7 +320,7 @@ def fill_cluster(out, end):
         filler.fill("--all-brokers")
         for path in glob.glob(f"{cluster_nodes.ROOT}/daemon*/*"):
             sync(path)  # "kbroker cluster init" does it, unlike the selftests
-        wanted = agreed(nodes) + filler.extra
+        wanted = agreed(nodes) + filler.extra + [f"level {level(nodes[0])}"]
         if end == "cut":
             filler.late()
             cut_power()
@@ -287,15 +328,20 @@ def fill_cluster(out, end):
             node.stop_broker(*(("--crash",) if end == "cut" else ()))
         for node in nodes:
             node.kill_daemon(signal.SIGKILL if end == "cut" else signal.SIGTERM)
+        filler.close()
         if end == "cut":
             boot()
         pack(out, f"cluster-{end}", cluster_nodes.ROOT, wanted)
     cluster_nodes.run(main)
 
 
+def fill_mirrors(out, _):
+    mirrors.fill(lambda directory, lines: pack(out, "mirrors", directory, lines))
+
+
 def main():
     out, kind, end = sys.argv[1:]
-    {"alone": fill_alone, "cluster": fill_cluster}[kind](out, end)
+    {"alone": fill_alone, "cluster": fill_cluster, "mirrors": fill_mirrors}[kind](out, end)
 
 
 main()

@@ -6,14 +6,17 @@ import contextlib
 import json
 import os
 import shutil
+import signal
 import subprocess
 import time
 
 from adopt_lib import Machine
-from content import FAR_FUTURE_MS, OPEN, PASSWORD, alone, connect, content, coordinator, differences
+from content import FAR_FUTURE_MS, OPEN, PASSWORD, alone, connect, content, coordinator, differences, level
 import cluster_nodes
 import device_lib
 from device_lib import DIR, batch, equal, kbroker, say, wait_for
+from queue_lib import Worker, brief, dead_letters, put, remaining
+from queue_view_lib import shows
 from sasl_lib import authenticate, produced, try_login
 import txn_client
 
@@ -21,7 +24,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 DUPLICATE, DENIED, OUT_OF_ORDER = 0, 29, 45
 SASL_PORT = 9093
 # Kinds of lines that content() does not find: the test uses what they describe.
-USED = ("producer", "transaction", "clock")
+USED = ("producer", "transaction", "clock", "level")
 
 
 def unpack(version, name, directory):
@@ -31,6 +34,12 @@ def unpack(version, name, directory):
     subprocess.run(("tar", "-C", directory, "-xJf", f"{HERE}/{version}/{name}.tar.xz"), check=True)
     with open(f"{HERE}/{version}/{name}.txt", encoding="utf-8") as file:
         return [line for line in file.read().splitlines() if not line.startswith("#")]
+
+
+def released_command(version):
+    """The command of that version, as content() takes it"""
+    return lambda *argv: subprocess.run((f"{os.environ['KBROKER_RELEASED']}/{version}/tools/kbroker", *argv),
+                                        check=True, text=True, stdout=subprocess.PIPE).stdout
 
 
 def of_kind(wanted, kind):
@@ -115,6 +124,35 @@ def committed_values(ask, topic):
                   if line.startswith("="))
 
 
+def work_off(name, wanted, ask, devices):
+    """Each queue goes on with its unfinished jobs, and keeps its dead letters and its configs."""
+    if not of_kind(wanted, "queue"):
+        return
+    jobs = {value.decode(): attempt for value, attempt in map(brief, remaining("jobs", "thumbnails", dev=devices))}
+    equal(f"{name}: the jobs that were held, are due or wait are delivered", sorted(jobs), ["due", "held", "retried", "waiting"])
+    say(jobs.get("waiting") == 1 and jobs.get("due") == 2 and jobs.get("retried", 0) >= 2, f"{name}: their failures count", str(jobs))
+    shows(f"{name}: the job that was delayed by a day stays so", "thumbnails", ask, delayed=1, waiting=0)
+    ask("group", "redrive", "thumbnails")
+    with Worker("jobs", "thumbnails", dev=devices) as worker:
+        equal(f"{name}: the dead letter is given to its queue again", worker.take().value, b"dead")
+    # With ACLs, only the owner may be able to read a dead-letter topic.
+    ask("topic", "create", "dlq.refused.stuck", "--partitions", "1", "--mode", "0600")
+    with Worker("refused", "stuck", dev=devices) as worker:
+        say(worker.idle(), f"{name}: a rejected job is not delivered again")
+        equal(f"{name}: it becomes a dead letter once that has a topic",
+              [letter["value"] for letter in dead_letters("dlq.refused.stuck", 1, devices)], [b"kept"])
+    equal(f"{name}: a new queue begins at the end, as its config says", begins_at(ask, devices, "future"), b"new")
+
+
+def begins_at(ask, devices, group):
+    """The first job of a new queue"""
+    with Worker("refused", group, dev=devices) as worker:
+        wait_for(lambda: worker.idle() and any(each["queue"]["next_offset"] is not None for each in json.loads(
+            ask("group", "describe", group, "--json"))[0]["offsets"]))
+        put("refused", b"new", dev=devices)
+        return worker.take().value
+
+
 def log_in(name, wanted, ask, host):
     """Passwords and ACLs still decide. @ask, @host: of the broker that leads the topic "secret" """
     ask("listener", "add", "--sasl", f"{host}:{SASL_PORT}")
@@ -160,8 +198,7 @@ def run_alone(version, name):
     def test(wanted):
         start()
         compare(f"{name}: all is there", wanted, kbroker)
-        compare(f"{name}: the released command finds it, too", wanted, lambda *argv: subprocess.run(
-            (f"{os.environ['KBROKER_RELEASED']}/{version}/tools/kbroker", *argv), check=True, text=True, stdout=subprocess.PIPE).stdout)
+        compare(f"{name}: the released command finds it, too", wanted, released_command(version))
         kbroker("broker", "stop")
         check = subprocess.run(("kbroker", "log", "check", DIR), stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
         say(not check.returncode, f"{name}: after a stop the logs are well") or print("#", check.stdout.replace("\n", "\n# "))
@@ -169,6 +206,7 @@ def run_alone(version, name):
         compare(f"{name}: all is there after another start", wanted, kbroker)
         go_on(name, wanted, leader)
         end_transactions(name, wanted, kbroker, alone(kbroker), leader)
+        work_off(name, wanted, kbroker, "/dev/kbroker")
         if of_kind(wanted, "user"):
             log_in(name, wanted, kbroker, "127.0.0.1")
         undelete(name, wanted, kbroker)
@@ -201,6 +239,7 @@ def run_adopted(version, name):
         compare(f"{name}: all is there", wanted, node.run, 60)
         go_on(name, wanted, leader)
         end_transactions(name, wanted, node.run, [node], leader)
+        work_off(name, wanted, node.run, f"/dev/{node.name}")
         if of_kind(wanted, "user"):
             log_in(name, wanted, node.run, node.address)
         undelete(name, wanted, node.run)
@@ -208,8 +247,10 @@ def run_adopted(version, name):
     cluster_nodes.run(main, lambda: [Machine(1)])
 
 
-def run_cluster(version, name):
-    """The test of the directories of three nodes with their daemons"""
+def run_cluster(version, name, rolling=False):
+    """The test of the directories of three nodes with their daemons. @rolling: the released daemons start, and are
+    replaced one after the other.
+    """
     wanted, clock = [], contextlib.ExitStack()
 
     def begin():
@@ -217,6 +258,8 @@ def run_cluster(version, name):
         clock.enter_context(hour_later(wanted))
         nodes = [cluster_nodes.Node(number) for number in (1, 2, 3)]
         for node in nodes:
+            if rolling:
+                node.program = f"{os.environ['KBROKER_RELEASED']}/{version}/tools/kbrokerd"
             node.start_broker()
             node.start_daemon()
         return nodes
@@ -232,7 +275,17 @@ def run_cluster(version, name):
         if not say(wait_for(lambda: nodes[0].alive() == {1, 2, 3}), f"{name}: the nodes find each other") or \
                 not say(all(cluster_nodes.whole(nodes, *part) for part in parts), f"{name}: all replicas are in sync"):
             return
+        for number, in of_kind(wanted, "level"):
+            equal(f"{name}: the cluster has its level", level(nodes[0]), int(number))
         for node in nodes:
+            if rolling:
+                node.stop_broker()
+                node.kill_daemon(signal.SIGTERM)
+                node.program = "kbrokerd"
+                node.start_broker()
+                node.start_daemon()
+                say(wait_for(lambda: all(other.alive() == {1, 2, 3} for other in nodes)) and
+                    all(cluster_nodes.whole(nodes, *part) for part in parts), f"{name}: node {node.id} is upgraded, and in sync")
             compare(f"{name}: all is there at node {node.id}", wanted, node.run, 60)
 
         def leading(topic, partition):
@@ -245,6 +298,7 @@ def run_cluster(version, name):
             return leading(*part).address, cluster_nodes.PORT
         go_on(name, wanted, leader)
         end_transactions(name, wanted, nodes[0].run, nodes, leader)
+        work_off(name, wanted, nodes[2].run, f"/dev/{nodes[2].name}")
         if of_kind(wanted, "user"):
             log_in(name, wanted, leading("secret", 0).run, leading("secret", 0).address)
         undelete(name, wanted, nodes[0].run)

@@ -1,0 +1,6 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+"""The directory of a broker that was stopped, of 0.3.0"""
+from opened import run_alone
+
+run_alone("3", "alone-stopped")
