@@ -29,6 +29,7 @@ from disks_lib import Disks, set_flushes
 from layouts import LAYOUTS
 
 MOUNT = "/run/disks"
+BALLAST = f"{MOUNT}/ballast"
 FIFREEZE, FITHAW = 0xC0045877, 0xC0045878
 CHECKPOINT_MS = "log.flush.offset.checkpoint.interval.ms"
 # Each partition has two writers, so that some always wait for the next sync.
@@ -92,17 +93,23 @@ class Bench:
             raise RuntimeError(f"{command}: {done.stdout.strip()}")
 
     @contextlib.contextmanager
-    def running(self, prepare: str, *configs: str) -> Iterator[None]:
-        """The file system is mounted meanwhile, and the broker runs."""
+    def mounted(self, prepare: str) -> Iterator[None]:
         with contextlib.ExitStack() as undo:
             self.shell(prepare)
             undo.callback(self.shell, self.layout.release)
             kind, device, options = (string.Template(word).substitute(self.names).encode() for word in self.layout.mount)
             libc("mount", device, MOUNT.encode(), kind, ctypes.c_ulong(0), options)
             undo.callback(libc, "umount", MOUNT.encode())
-            self.broker.start(*configs)
-            undo.callback(self.broker.stop)
             yield
+
+    @contextlib.contextmanager
+    def running(self, prepare: str, *configs: str) -> Iterator[None]:
+        with self.mounted(prepare):
+            self.broker.start(*configs)
+            try:
+                yield
+            finally:
+                self.broker.stop()
 
     def fresh(self, *configs: str) -> contextlib.AbstractContextManager[None]:
         self.disks.erase()
@@ -136,14 +143,16 @@ class Bench:
         self.wrong += [f"{when}: {sentence}" for sentence in wrong]
 
     def recover(self) -> None:
-        """Each image must have what was acknowledged before it, and take a new record."""
+        """Each image must have what was acknowledged before it, and take a new record unless it is full."""
         for name, acks in self.images.items():
             self.disks.load(name)
             self.opened += 1
             try:
                 with self.running(self.layout.assemble):
                     self.judge(name, acks)
-                    self.wrong += [f"{name}: {sentence}" for sentence in verify.write_on(self.broker, {"phase": list(acks)[-1]})]
+                    if not os.path.exists(BALLAST):
+                        wrong = verify.write_on(self.broker, {"phase": list(acks)[-1]})
+                        self.wrong += [f"{name}: {sentence}" for sentence in wrong]
             except (OSError, RuntimeError, TypeError) as error:
                 self.wrong.append(f"{name}: {error}")
 
@@ -235,6 +244,17 @@ def fill(fd: int) -> None:
         sync_file_system()
 
 
+def occupy(name: str, size: int) -> None:
+    with open(f"{MOUNT}/{name}", "wb") as file:
+        os.posix_fallocate(file.fileno(), 0, size)
+
+
+def free(name: str) -> None:
+    # XFS frees the blocks of a deleted file only later.
+    os.truncate(f"{MOUNT}/{name}", 0)
+    sync_file_system()
+
+
 def write_until_full(bench: Bench, sizes: Sequence[int]) -> None:
     with bench.load("first", sizes) as load:
         load.join()
@@ -250,7 +270,8 @@ def await_checkpoint(bench: Bench, started: float, ballast: int) -> None:
         return 0
 
     before = written()
-    # The change may use the broker's reserve, and the rest of that is taken away before the checkpoint is due.
+    # The change needs some room, and the rest of that is taken away before the checkpoint is due.
+    free("for the config")
     bench.configure(f"{CHECKPOINT_MS}={int((time.monotonic() - started + 3) * 1000)}")
     fill(ballast)
     if not wait_for(lambda: written() != before or bench.log.matching("cannot write the offset checkpoints"), 120):
@@ -266,12 +287,11 @@ def full(bench: Bench) -> None:
     with bench.fresh(f"{CHECKPOINT_MS}={2**31 - 1}", "log.retention.check.interval.ms=500"):
         started = time.monotonic()
         bench.create("first")
-        with open(f"{MOUNT}/room", "wb") as room, open(f"{MOUNT}/ballast", "wb") as ballast:
-            # The writers get the last megabytes.
-            os.posix_fallocate(room.fileno(), 0, 2 << 20)
+        occupy("for the writers", 2 << 20)
+        occupy("for the config", 256 << 10)
+        with open(BALLAST, "wb") as ballast:
             fill(ballast.fileno())
-            room.truncate(0)
-            sync_file_system()
+            free("for the writers")
             write_until_full(bench, (30000,))
             fill(ballast.fileno())
             write_until_full(bench, LARGE)
@@ -284,17 +304,36 @@ def full(bench: Bench) -> None:
             bench.broker.start()
             bench.judge("after a restart on the full disk", bench.acks)
             write_until_full(bench, (30000,))
-        os.unlink(f"{MOUNT}/ballast")
+        os.unlink(BALLAST)
         if not wait_for(writes):
             bench.wrong.append("writing does not resume when there is space")
         bench.save("power cut after there was space again", share=0)
     bench.recover()
 
 
+def verdict(bench: Bench) -> None:
+    bench.disks.erase()
+    # The selftest wants 256 MiB.
+    bench.names["MIB"] = "299"
+    with bench.mounted(bench.layout.make), subprocess.Popen(
+            ("kbroker", "selftest", "--dir", MOUNT, "--timeout", "10m"), stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+            text=True) as selftest:
+        said = ""
+        for line in selftest.stdout or ():
+            said += line
+            # The later steps add nothing to the verdict.
+            if line.startswith("flushes"):
+                selftest.terminate()
+    if not re.search(f"^file system.*; it {bench.layout.verdict}", said, re.MULTILINE):
+        bench.wrong.append(said)
+
+
+ROWS = [name for name in LAYOUTS if name != "ext4-discard"]
 KINDS = {
-    "cut": (cut, [name for name in LAYOUTS if name != "ext4-discard"], "power cuts lose no acknowledged record"),
+    "cut": (cut, ROWS, "power cuts lose no acknowledged record"),
     "full": (full, ["ext4", "ext4-discard", "xfs", "btrfs"], "a full disk refuses writers, and loses nothing"),
     "freeze": (freeze, ["ext4", "xfs", "btrfs"], "a snapshot has all that was acknowledged, and writing resumes"),
+    "verdict": (verdict, ROWS, "kbroker selftest says what the table says"),
     "control": (control, ["ext4", "xfs-realtime"], "a loss is found if one disk gets no flushes"),
 }
 SETS = {kind: [f"{kind}:{name}" for name in layouts] for kind, (_, layouts, _) in KINDS.items()} | {

@@ -23,7 +23,7 @@ class Layout(NamedTuple):
 
 
 def ext4(device: str, options: str = "") -> str:
-    return f"mkfs.ext4 -q -F -b 4096 -N 1024 -E lazy_itable_init=0,lazy_journal_init=1,nodiscard {options} {device} ${{MIB}}M"
+    return f"mkfs.ext4 -q -F -b 4096 -N 1024 -m 0 -E lazy_itable_init=0,lazy_journal_init=1,nodiscard {options} {device} ${{MIB}}M"
 
 
 def xfs(options: str = "") -> str:
