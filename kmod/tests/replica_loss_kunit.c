@@ -272,7 +272,7 @@ static void kbr_loss_test_disk_fails(struct kunit *test)
 
 	kbr_loss_begin(test, &lt);
 	kbr_loss_fill(&lt, 4);
-	kbr_ram_fail(lt.tb->dir, KBR_RAM_SYNC, 0, 1, -EIO, "-stray");
+	kbr_ram_fail(lt.tb->dir, KBR_RAM_SYNC, 0, 1, -EIO, "-delete/");
 	KUNIT_EXPECT_EQ(test, kbr_loss_cut(&lt, 2), -EIO);
 	KUNIT_EXPECT_EQ(test, kbr_log_end(&lt.part->log), 6);
 	kbr_loss_expect_kept(&lt, 6);
