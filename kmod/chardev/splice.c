@@ -8,17 +8,56 @@
  * the pipe locked, also while they wait for records, quotas and syncs.
  */
 #include <linux/bvec.h>
+#include <linux/hashtable.h>
 #include <linux/pipe_fs_i.h>
 #include <linux/sched/signal.h>
 #include <linux/slab.h>
 #include <linux/splice.h>
 #include <linux/wait_bit.h>
-#include <linux/xarray.h>
 
 #include "chardev/open.h"
 
-/* The pipes for which a device is being read, by their addresses */
-static DEFINE_XARRAY(kbr_splice_filling);
+/**
+ * struct kbr_splice_turn - keeps other splices with devices from one end of a pipe while the pipe is unlocked
+ * @node: in kbr_splice_turns while the turn lasts
+ * @end: the wait queue of that end
+ */
+struct kbr_splice_turn {
+	struct hlist_node node;
+	wait_queue_head_t *end;
+};
+
+static DEFINE_HASHTABLE(kbr_splice_turns, 6);
+static DEFINE_SPINLOCK(kbr_splice_lock);
+
+static bool kbr_splice_is_busy(const struct kbr_splice_turn *turn)
+{
+	const struct kbr_splice_turn *other;
+	bool busy = false;
+
+	spin_lock(&kbr_splice_lock);
+	hash_for_each_possible(kbr_splice_turns, other, node, (unsigned long)turn->end)
+		busy |= other->end == turn->end;
+	spin_unlock(&kbr_splice_lock);
+	return busy;
+}
+
+/* The pipe is locked, and has been since it was found not to be busy. */
+static void kbr_splice_begin_turn(struct kbr_splice_turn *turn)
+{
+	spin_lock(&kbr_splice_lock);
+	hash_add(kbr_splice_turns, &turn->node, (unsigned long)turn->end);
+	spin_unlock(&kbr_splice_lock);
+}
+
+static void kbr_splice_end_turn(struct kbr_splice_turn *turn)
+{
+	spin_lock(&kbr_splice_lock);
+	hash_del(&turn->node);
+	spin_unlock(&kbr_splice_lock);
+	smp_mb();	/* wake_up_var() looks for waiters without a lock */
+	wake_up_var(turn->end);
+}
 
 static struct pipe_buffer *kbr_splice_slot(const struct pipe_inode_info *pipe, unsigned int slot)
 {
@@ -64,7 +103,7 @@ static int kbr_splice_wait(struct kbr_open *open, struct pipe_inode_info *pipe)
  * Wait until the pipe has room and no other device is read for it. Devices take turns so
  * that they do not count on the same room, and so that their records do not mix.
  */
-static int kbr_splice_begin_turn(struct pipe_inode_info *pipe, bool nonblock)
+static int kbr_splice_wait_to_fill(struct pipe_inode_info *pipe, struct kbr_splice_turn *turn, bool nonblock)
 {
 	int err;
 
@@ -76,26 +115,18 @@ static int kbr_splice_begin_turn(struct pipe_inode_info *pipe, bool nonblock)
 			err = wait_event_interruptible(pipe->wr_wait,
 						       !READ_ONCE(pipe->readers) ||
 						       !kbr_splice_pipe_full(pipe));
-		} else {
-			err = xa_insert(&kbr_splice_filling, (unsigned long)pipe, pipe, GFP_KERNEL);
-			if (err != -EBUSY)
-				return err;
+		} else if (kbr_splice_is_busy(turn)) {
 			pipe_unlock(pipe);
-			err = wait_var_event_interruptible(pipe, !xa_load(&kbr_splice_filling,
-									  (unsigned long)pipe));
+			err = wait_var_event_interruptible(turn->end, !kbr_splice_is_busy(turn));
+		} else {
+			kbr_splice_begin_turn(turn);
+			return 0;
 		}
 		pipe_lock(pipe);
 		if (err)
 			break;
 	}
 	return err;
-}
-
-static void kbr_splice_end_turn(struct pipe_inode_info *pipe)
-{
-	xa_erase(&kbr_splice_filling, (unsigned long)pipe);
-	smp_mb();	/* wake_up_var() looks for waiters without a lock */
-	wake_up_var(pipe);
 }
 
 /* A pipe wakes only those who sleep interruptibly. */
@@ -120,7 +151,8 @@ static int kbr_splice_need_room(struct pipe_inode_info *pipe)
 		remove_wait_queue(&pipe->wr_wait, &wait);
 		pipe_lock(pipe);
 	}
-	return kbr_splice_check_readers(pipe);
+	/* A FIFO keeps them for its next reader. */
+	return kbr_splice_pipe_full(pipe) ? kbr_splice_check_readers(pipe) : 0;
 }
 
 static unsigned int kbr_splice_alloc(struct bio_vec *pages, unsigned int count)
@@ -167,12 +199,13 @@ static int kbr_splice_hand_over(struct pipe_inode_info *pipe, struct bio_vec *pa
 static ssize_t kbr_splice_try(struct kbr_open *open, struct pipe_inode_info *pipe, size_t len,
 			      bool nowait, bool again)
 {
+	struct kbr_splice_turn turn = { .end = &pipe->wr_wait };
 	struct bio_vec *pages;
 	unsigned int count;
 	struct iov_iter to;
 	ssize_t ret;
 
-	ret = kbr_splice_begin_turn(pipe, nowait);
+	ret = kbr_splice_wait_to_fill(pipe, &turn, nowait);
 	if (ret)
 		return ret;
 	count = min_t(size_t, pipe->max_usage - pipe_occupancy(pipe->head, pipe->tail),
@@ -190,7 +223,7 @@ static ssize_t kbr_splice_try(struct kbr_open *open, struct pipe_inode_info *pip
 	ret = kbr_splice_hand_over(pipe, pages, count, ret > 0 ? ret : 0) ?: ret;
 out:
 	kvfree(pages);
-	kbr_splice_end_turn(pipe);
+	kbr_splice_end_turn(&turn);
 	return ret;
 }
 
@@ -245,12 +278,14 @@ ssize_t kbr_open_splice_read(struct file *file, loff_t *ppos, struct pipe_inode_
  * @vecs: the same for an iterator
  * @count: entries of both
  * @bytes: their sum
+ * @turn: lasts until the rest is back, if any bytes were taken; so the stream keeps its order
  */
 struct kbr_splice_taken {
 	struct pipe_buffer *bufs;
 	struct bio_vec *vecs;
 	unsigned int count;
 	size_t bytes;
+	struct kbr_splice_turn turn;
 };
 
 /*
@@ -265,6 +300,8 @@ static int kbr_splice_take(struct pipe_inode_info *pipe, struct pipe_buffer *buf
 	struct kbr_splice_taken *taken = sd->u.data;
 	struct pipe_buffer *own;
 
+	if (kbr_splice_is_busy(&taken->turn))
+		return -EBUSY;
 	taken->bufs = kvcalloc(used, sizeof(*taken->bufs), GFP_KERNEL_ACCOUNT);
 	taken->vecs = kvcalloc(used, sizeof(*taken->vecs), GFP_KERNEL_ACCOUNT);
 	if (!taken->bufs || !taken->vecs)
@@ -379,7 +416,7 @@ ssize_t kbr_open_splice_write(struct pipe_inode_info *pipe, struct file *file, l
 			      size_t len, unsigned int flags)
 {
 	struct kbr_open *open = kbr_open_current(file);
-	struct kbr_splice_taken taken = { };
+	struct kbr_splice_taken taken = { .turn.end = &pipe->rd_wait };
 	struct splice_desc sd = { .total_len = len, .flags = flags, .u.data = &taken };
 	ssize_t ret = 0;
 
@@ -388,15 +425,22 @@ ssize_t kbr_open_splice_write(struct pipe_inode_info *pipe, struct file *file, l
 					  (file->f_flags & O_NONBLOCK) || (flags & SPLICE_F_NONBLOCK));
 	if (ret)
 		return ret;
-	pipe_lock(pipe);
-	ret = __splice_from_pipe(pipe, &sd, kbr_splice_take);
-	pipe_unlock(pipe);
+	do {
+		if (wait_var_event_interruptible(taken.turn.end, !kbr_splice_is_busy(&taken.turn)))
+			return -ERESTARTSYS;
+		pipe_lock(pipe);
+		ret = kbr_splice_is_busy(&taken.turn) ? -EBUSY : __splice_from_pipe(pipe, &sd, kbr_splice_take);
+		if (taken.bytes)
+			kbr_splice_begin_turn(&taken.turn);
+		pipe_unlock(pipe);
+	} while (ret == -EBUSY);
 	if (taken.bytes) {
 		ret = kbr_splice_write_taken(file, ppos, &taken);
 		if (!kbr_splice_settle(pipe, &taken, taken.bytes - (ret > 0 ? ret : 0))) {
 			ret = -EIO;
 			kbr_open_fail_txn(kbr_open_current(file), ret);
 		}
+		kbr_splice_end_turn(&taken.turn);
 	}
 	kvfree(taken.bufs);
 	kvfree(taken.vecs);

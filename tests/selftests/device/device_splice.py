@@ -128,9 +128,28 @@ def failures():
     equal("W15a: unless another reader has made room for them", (result, left), ("EIO", more))
 
 
+def in_order():
+    """Two splices from one pipe wait behind a write through the same open, and then both fail."""
+    fd = open_(topic("order"), os.O_WRONLY, RECORD)
+    out, into, _ = pipe()
+    wrong = b"\xff" * 100 + b"\xfe" * 100
+    os.write(into, wrong)
+    with frozen():
+        threads = [Thread(os.write, fd, record(b"first"))]
+        waits_for_thaw(threads[0])
+        for _ in range(2):
+            threads.append(Thread(os.splice, out, fd, 100))
+            wait_for(lambda: unread(out) <= 100)
+            threads[-1].sleeps()
+        equal("W15a: a second splice from the pipe takes nothing before the first has ended", unread(out), 100)
+    for thread in threads:
+        thread.result()
+    equal("W15a: so the bytes that both leave are in order", drain(out), wrong)
+
+
 def reading():
     """The broker must open old segments again. That waits for a frozen file system unless their names are cached."""
-    nodes = [topic(name, 1, "segment.bytes=16384") for name in ("old1", "old2")]
+    nodes = [topic(name, 1, "segment.bytes=16384") for name in ("old1", "old2", "old3")]
     line = b"r" * 2999 + b"\n"
     for node in nodes * 8:
         with open(node, "wb", buffering=0) as device:
@@ -151,6 +170,10 @@ def reading():
         say(waits_for_thaw(splicer), "splice() from the device waits for a frozen file system")
         second = Thread(os.splice, fds[1], blocking, len(line))
         second.sleeps()
+        fifo_out, fifo = os.pipe()
+        orphan = Thread(os.splice, fds[2], fifo, len(line))
+        waits_for_thaw(orphan)
+        os.close(fifo_out)
         full = Thread(fill, into).result()
         free = full == b"f" * (2 * PAGE)
         say(free, "W16: without blocking writers of the pipe")
@@ -159,6 +182,8 @@ def reading():
     if free:
         equal("W16: it waits for room, and loses nothing", (splicer.result(), second.result(), got + drain(out)),
               (len(line), len(line), full + 2 * line))
+        equal("W16: records stay in a pipe whose reader has left meanwhile",
+              (orphan.result(), drain(os.open(f"/proc/self/fd/{fifo}", os.O_RDONLY | os.O_NONBLOCK))), (len(line), line))
     return free
 
 
@@ -217,6 +242,7 @@ def main():
     # With a pipe that stays locked the others would hang the machine.
     if all([writing(), reading()]):
         failures()
+        in_order()
         sharing()
         snapshot()
 
