@@ -80,6 +80,9 @@ static void judge_volume(struct kb_fitness *fs, size_t index)
 	for (i = 0; i < fs->disk_count; i++)
 		if (fs->disks[i].volume == index)
 			flushed += fs->disks[i].flushed;
+	if (volume->records && !volume->opaque && !volume->missed && flushed < fs->rounds)
+		kb_fit_lower(fs, KB_FIT_UNKNOWN, "could not be measured, because only %u of %u syncs reached %s", flushed,
+			     fs->rounds, volume->name);
 	if (volume->opaque || !volume->missed || (!volume->records && (flushed || volume->missed <= fs->rounds / 2)))
 		return;
 	kb_fit_lower(fs, KB_UNFIT, "did not flush the write cache of %s in %u of %u syncs", volume->name,
