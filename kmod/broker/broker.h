@@ -396,7 +396,8 @@ struct kbr_broker *kbr_broker_alloc(struct kbr_net *knet, const struct kbr_broke
 /**
  * kbr_broker_publish() - put it on the list of names, which takes a reference
  *
- * Return: 0; -EEXIST, -EBUSY: another broker of this kernel has its name or its directory.
+ * Return: 0; -EEXIST, -EBUSY: another broker of this kernel has its name or its directory;
+ * -EAGAIN: the machine is hibernating.
  */
 int kbr_broker_publish(struct kbr_broker *broker, struct kbr_refusal *why);
 /** kbr_broker_unlist() - take it off the list of names, whose reference is then the caller's */

@@ -9,6 +9,8 @@
 
 void kbr_producer_ids_init(struct kbr_broker *broker)
 {
+	/* Early in a boot, the clones of one machine could draw the same number. */
+	wait_for_random_bytes();
 	atomic64_set(&broker->producer_ids->last, get_random_u64());
 }
 
