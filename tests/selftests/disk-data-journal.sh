@@ -12,13 +12,16 @@ mount -o data=journal,commit=600 "$loop" /run/journal || bail "cannot mount it"
 mkdir /run/journal/dir
 kbroker broker start --dir /run/journal/dir >"$T_TMP/out" 2>&1 || { diag "$(cat "$T_TMP/out")"; bail "the broker does not start"; }
 at_end "kbroker broker stop"
-topic_create t --partitions 1 --config flush.policy=async
-
-# Each further write keeps the page in the journal's running transaction, and so out of its place.
-echo synced | dd of=/dev/kbroker/t/0 conv=fsync status=none
-echo unsynced >/dev/kbroker/t/0
+topic_create t --partitions 1
+echo synced >/dev/kbroker/t/0
 check "the broker crashes" kbroker broker stop --crash
-printf torn >>/run/journal/dir/t-0/00000000000000000000.log
+
+# A second sync without a write would put the page in its place, and the stop may have made one. So the segment
+# is written and synced once more. An incomplete append then keeps the page in the journal's running transaction.
+segment=/run/journal/dir/t-0/00000000000000000000.log
+dd if=$segment of=$segment.new conv=fsync status=none
+mv $segment.new $segment
+printf torn >>$segment
 check "and recovers" kbroker broker start --dir /run/journal/dir
 check_equal "the synced record is there" "$(kbroker consume t --exit | head -n 1)" synced
 check "the broker stops" kbroker broker stop
