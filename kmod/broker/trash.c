@@ -36,6 +36,8 @@
 #define KBR_KEPT_TAIL		(strlen(KBR_KEPT_MARK) + KBR_KEPT_DIGITS + strlen(KBR_KEPT_SUFFIX))
 /* Other programs get this part of the file system before it is full */
 #define KBR_TRASH_FREE_PART	100
+/* Without space for a copy, a start takes at most so many bytes behind damage for an unsynced tail */
+#define KBR_TRASH_TORN_MAX	(64U << 20)
 /* One for each partition that a broker may have */
 #define KBR_TRASH_COUNT_MAX	KBR_BROKER_PARTITIONS_MAX
 
@@ -609,7 +611,7 @@ static int kbr_kept_open_mark(struct kbr_dir *dir, const char *name, unsigned in
 static int kbr_trash_keep_end(struct kbr_partition *part, u64 bytes, s64 from, struct kbr_log_rest *rest)
 {
 	struct kbr_broker *broker = part->topic->broker;
-	char name[KBR_KEPT_NAME_SIZE], tmp[32];
+	char name[KBR_KEPT_NAME_SIZE], tmp[KBR_KEPT_NAME_SIZE];
 	struct kbr_kept *kept;
 	u64 total, avail;
 	int err;
@@ -623,8 +625,8 @@ static int kbr_trash_keep_end(struct kbr_partition *part, u64 bytes, s64 from, s
 	if (!kept)
 		return -ENOMEM;
 	kbr_kept_dir(kept, part->index, name);
-	/* A start removes a directory of this name, so a crash leaves no incomplete copy. */
-	snprintf(tmp, sizeof(tmp), "%016llx-delete", kept->key);
+	/* A start removes a directory of this name, as Kafka does, so a crash leaves no incomplete copy. */
+	snprintf(tmp, sizeof(tmp), "%.200s-%u.%032llx-delete", kept->name, part->index, kept->key);
 	err = rest ? kbr_log_copy_rest(&part->log, rest, tmp, part->topic->id) :
 		     kbr_log_copy_tail(&part->log, from, tmp, part->topic->id, &broker->dead);
 	err = err ?: kbr_kept_open_mark(broker->dir, tmp, KBR_FILE_CREATE) ?: kbr_dir_sync(broker->dir, tmp) ?:
@@ -657,13 +659,24 @@ int kbr_trash_copy_rest(struct kbr_partition *part, struct kbr_log_rest *rest)
 {
 	const char *broker = part->topic->broker->name, *log = part->log.name;
 	s64 at = rest->from.offset, first = rest->first, last = rest->last;
-	int ret = kbr_trash_keep_end(part, rest->bytes, 0, rest);
+	u64 bytes = rest->bytes;
+	bool full;
+	int ret;
 
+	if (READ_ONCE(part->topic->broker->give_up))
+		return -ECANCELED;
+	ret = kbr_trash_keep_end(part, bytes, 0, rest);
+	full = ret == -ENOSPC || ret == -EDQUOT;
+	if (full && bytes > KBR_TRASH_TORN_MAX) {
+		pr_warn("%s: %s: no space to set aside records %lld to %lld behind damage at offset %lld; free %llu MiB and 2 percent of the disk, or set the topic's file.delete.delay.ms to 0 to lose them, and start again\n",
+			broker, log, first, last, at, (bytes >> 20) + 1);
+		return ret;
+	}
 	if (ret > 0)
 		pr_warn("%s: %s: the log ends at damage at offset %lld, before records %lld to %lld, which may have been acknowledged; set them aside\n",
 			broker, log, at, first, last);
 	/* A full disk would remove the copy at once, and a partition that is offline could not free any space. */
-	else if (!ret || ret == -ENOSPC || ret == -EDQUOT)
+	else if (!ret || full)
 		pr_warn("%s: %s: the log ends at damage at offset %lld, before records %lld to %lld, which may have been acknowledged; removed them, since %s\n",
 			broker, log, at, first, last,
 			ret ? "the disk has no space for a copy" : "deleted records are not kept");
@@ -671,6 +684,7 @@ int kbr_trash_copy_rest(struct kbr_partition *part, struct kbr_log_rest *rest)
 		return ret;
 	return 0;
 }
+KBR_EXPORT_IF_KUNIT(kbr_trash_copy_rest);
 
 int kbr_trash_clear_way(struct kbr_partition *part)
 {

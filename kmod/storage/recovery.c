@@ -728,7 +728,16 @@ struct kbr_replay {
 	struct kbr_log_border good;
 };
 
-static int kbr_recovery_replay_segment(struct kbr_replay *replay, struct kbr_segment *seg, s64 from)
+/* One bit tells an abort from a commit, and one a marker from data. */
+static int kbr_recovery_replay_check(struct kbr_scan *scan, const struct kbr_batch *batch)
+{
+	const void *body;
+
+	return kbr_scan_body(scan, batch, &body) ?: kbr_batch_check_crc(body, batch->size);
+}
+
+/* Note the batches of @seg from @from on; -EBADMSG there is damage at @replay->good */
+static int kbr_recovery_replay_batches(struct kbr_replay *replay, struct kbr_segment *seg, s64 from)
 {
 	struct kbr_log *log = replay->log;
 	struct kbr_files *files = kbr_files_get(log, seg);
@@ -739,16 +748,14 @@ static int kbr_recovery_replay_segment(struct kbr_replay *replay, struct kbr_seg
 
 	if (IS_ERR(files))
 		return READ_ONCE(seg->removed) ? -ESTALE : PTR_ERR(files);
-	/* Without all its markers, an index that is rebuilt would show aborted records as committed. */
-	replay->strict = replay->until && seg->base >= replay->markers_from && READ_ONCE(seg->aborted);
-	replay->base = seg->base;
-	replay->good = (struct kbr_log_border) { .offset = seg->base };
 	err = kbr_segment_locate(log, seg, files, from, size, &pos, &batch);
+	replay->good = (struct kbr_log_border) { from, pos };
 	if (err == 1)
 		err = kbr_scan_start(&scan, files->log, pos, size, KBR_RECOVERY_HEADERS);
 	if (!err && pos < size) {
 		while ((err = kbr_scan_header(&scan, &batch)) == 1) {
-			err = replay->note(replay, &scan, &batch);
+			err = replay->strict ? kbr_recovery_replay_check(&scan, &batch) : 0;
+			err = err ?: replay->note(replay, &scan, &batch);
 			if (err)
 				break;
 			kbr_scan_next(&scan, &batch);
@@ -757,16 +764,30 @@ static int kbr_recovery_replay_segment(struct kbr_replay *replay, struct kbr_seg
 		kbr_scan_stop(&scan);
 	}
 	kbr_files_put(files);
-	if (replay->strict)
-		return err;
 	/* A commit may lie behind the damage, and a later abort must not take its records. */
 	if (err == -EBADMSG && replay->until) {
 		kbr_producer_table_destroy(replay->producers);
 		replay->producers = NULL;
 		kbr_txn_open_clear(replay->open);
 	}
+	return err;
+}
+
+/* The same, but only damage that matters is an error. @next: where the segment behind it begins */
+static int kbr_recovery_replay_segment(struct kbr_replay *replay, struct kbr_segment *seg, s64 from, s64 next)
+{
+	s64 start = kbr_log_start(replay->log);
+	int err;
+
+	/* Without all its markers, an index that is rebuilt would show aborted records as committed. */
+	replay->strict = replay->until && seg->base >= replay->markers_from && READ_ONCE(seg->aborted);
+	replay->base = seg->base;
+	err = kbr_recovery_replay_batches(replay, seg, from);
+	/* Deleted records stay in the file, and so does damage among them. */
+	if (err == -EBADMSG && replay->until && replay->good.offset < start)
+		err = start < min(next, kbr_log_end(replay->log)) ? kbr_recovery_replay_batches(replay, seg, start) : 0;
 	/* damage below the recovery point is found by readers and by the scrub */
-	return err == -EBADMSG ? 0 : err;
+	return err == -EBADMSG && !replay->strict ? 0 : err;
 }
 
 static s64 kbr_recovery_first_base(struct kbr_log *log)
@@ -791,7 +812,7 @@ static int kbr_recovery_replay(struct kbr_replay *replay, s64 from)
 		if (!seg)
 			return -ESTALE;
 		if (kbr_segment_size(seg) && kbr_log_end(replay->log) > from)
-			err = kbr_recovery_replay_segment(replay, seg, at);
+			err = kbr_recovery_replay_segment(replay, seg, at, next);
 		kbr_segment_put(seg);
 	}
 	return err;
@@ -816,9 +837,6 @@ static int kbr_recovery_note_marker(struct kbr_replay *replay, struct kbr_scan *
 	int ret;
 
 	ret = kbr_scan_body(scan, batch, &body);
-	/* One bit tells an abort from a commit. */
-	if (!ret && replay->strict)
-		ret = kbr_batch_check_crc(body, batch->size);
 	if (ret)
 		return ret;
 	/* One that can't be read ends the transaction, too. */
@@ -1083,6 +1101,7 @@ static int kbr_recovery_rebuild_aborts(struct kbr_recovery *rec, s64 end)
 	unsigned int first, i;
 	int err = 0;
 
+	rec->log->start = rec->start;
 	rec->log->end = rec->offset;
 	/* Each run of them begins with the snapshot before it, whatever became of older segments. */
 	for (first = 0; first < list->count && !err; first = i + 1) {

@@ -332,9 +332,12 @@ static struct kbr_aborts *kbr_aborts_read_all(struct kbr_log *log, struct kbr_se
 	bool damaged = err == -EBADMSG;
 	struct kbr_aborts *aborts;
 
-	if (damaged) {
+	if (damaged && READ_ONCE(seg->removed)) {
+		err = -ESTALE;
+	} else if (damaged) {
+		kbr_aborts_report(log, seg);
 		list.count = 0;
-		err = READ_ONCE(seg->removed) ? -ESTALE : kbr_log_find_aborts(log, seg->base, &list);
+		err = kbr_log_find_aborts(log, seg->base, &list);
 	}
 	aborts = err < 0 ? ERR_PTR(err) : kbr_aborts_from_list(&list, damaged) ?: ERR_PTR(-ENOMEM);
 	kvfree(list.txn);
@@ -345,8 +348,7 @@ static int kbr_aborts_replace_locked(struct kbr_log *log, struct kbr_segment *se
 {
 	if (IS_ERR(new))
 		return PTR_ERR(new);
-	if (new->rebuilt)
-		kbr_aborts_report(log, seg);
+	WRITE_ONCE(seg->aborts_failed, 0);
 	kbr_aborts_publish(log, seg, new);
 	return 0;
 }
@@ -360,14 +362,21 @@ static int kbr_aborts_load_locked(struct kbr_log *log, struct kbr_segment *seg)
 static int kbr_aborts_repair(struct kbr_log *log, struct kbr_segment *seg)
 {
 	u16 cuts = READ_ONCE(log->cuts);
-	struct kbr_aborts *new = kbr_aborts_read_all(log, seg);
+	s64 attempt = kbr_log_start(log) + 1;
+	struct kbr_aborts *new;
 	int err;
 
+	/* The segment is damaged, too. Only a cut, or the deletion of records, can change that. */
+	if (READ_ONCE(seg->aborts_failed) == attempt)
+		return READ_ONCE(seg->removed) ? -ESTALE : -EBADMSG;
+	new = kbr_aborts_read_all(log, seg);
 	mutex_lock(&log->lock);
 	err = seg->removed || cuts != log->cuts ? -ESTALE : 0;
 	/* Another reader may have been faster. */
 	if (!err && kbr_aborts_of_locked(log, seg)->sparse) {
 		err = kbr_aborts_replace_locked(log, seg, new);
+		if (err == -EBADMSG)
+			WRITE_ONCE(seg->aborts_failed, attempt);
 		new = NULL;
 	}
 	mutex_unlock(&log->lock);
@@ -407,11 +416,11 @@ static int kbr_aborts_read_file(struct kbr_log *log, s64 base, const char *suffi
 	return err;
 }
 
-/* The entries of a .txnindex; -EBADMSG it has none, or not only entries */
-static struct kbr_aborts *kbr_aborts_decode(struct kbr_log *log, s64 base)
+/* The entries of a .txnindex; -ENODATA it is empty; -EBADMSG it has not only entries */
+static struct kbr_aborts *kbr_aborts_decode(struct kbr_log *log, const struct kbr_segment *seg)
 {
 	/* No marker has offset 0, so zeros are no entry. */
-	s64 before = max(base - 1, 0LL);
+	s64 before = max(seg->base - 1, 0LL);
 	const struct kbr_txn_disk *d;
 	struct kbr_txn_aborted txn;
 	struct kbr_aborts *aborts;
@@ -419,7 +428,8 @@ static struct kbr_aborts *kbr_aborts_decode(struct kbr_log *log, s64 base)
 	char *buf;
 	int err;
 
-	err = kbr_aborts_read_file(log, base, KBR_SUFFIX_TXN, KBR_SEGMENT_BYTES_MAX, &buf, &len);
+	/* An entry is smaller than its marker. */
+	err = kbr_aborts_read_file(log, seg->base, KBR_SUFFIX_TXN, seg->size, &buf, &len);
 	if (err)
 		return ERR_PTR(err);
 	aborts = kbr_aborts_grown(NULL, len / sizeof(*d));
@@ -434,20 +444,31 @@ static struct kbr_aborts *kbr_aborts_decode(struct kbr_log *log, s64 base)
 	if (!aborts || (len && aborts->count * sizeof(*d) == len))
 		return aborts ?: ERR_PTR(-ENOMEM);
 	kvfree(aborts);
-	return ERR_PTR(-EBADMSG);
+	return ERR_PTR(len ? -EBADMSG : -ENODATA);
 }
 
-static struct kbr_txn_sum kbr_aborts_sum(const struct kbr_aborts *aborts)
+/* The checksum of the first @count entries, which is at least 1 */
+static struct kbr_txn_sum kbr_aborts_sum(const struct kbr_aborts *aborts, u32 count)
 {
 	return (struct kbr_txn_sum) {
-		.count = cpu_to_be32(aborts->count),
-		.crc = cpu_to_be32(aborts->txn[aborts->count - 1].crc),
+		.count = cpu_to_be32(count),
+		.crc = cpu_to_be32(aborts->txn[count - 1].crc),
 	};
+}
+
+static bool kbr_aborts_lacks_sum(struct kbr_log *log, s64 base)
+{
+	struct kbr_file *file;
+	int err = kbr_aborts_open(log, base, KBR_SUFFIX_SUM, KBR_FILE_RDONLY, &file);
+
+	if (!err)
+		kbr_file_close(file);
+	return err == -ENOENT;
 }
 
 int kbr_aborts_check_locked(struct kbr_log *log, struct kbr_segment *seg)
 {
-	struct kbr_aborts *aborts = kbr_aborts_decode(log, seg->base);
+	struct kbr_aborts *aborts = kbr_aborts_decode(log, seg);
 	struct kbr_txn_sum sum;
 	size_t len;
 	char *buf;
@@ -457,7 +478,7 @@ int kbr_aborts_check_locked(struct kbr_log *log, struct kbr_segment *seg)
 		err = PTR_ERR(aborts);
 		goto bad;
 	}
-	sum = kbr_aborts_sum(aborts);
+	sum = kbr_aborts_sum(aborts, aborts->count);
 	err = kbr_aborts_read_file(log, seg->base, KBR_SUFFIX_SUM, sizeof(sum), &buf, &len);
 	if (!err) {
 		err = len == sizeof(sum) && !memcmp(buf, &sum, len) ? 0 : -EBADMSG;
@@ -475,7 +496,9 @@ int kbr_aborts_check_locked(struct kbr_log *log, struct kbr_segment *seg)
 bad:
 	if (err == -ENOMEM)
 		return err;
-	kbr_aborts_report(log, seg);
+	/* Older versions leave an empty index after a cut. */
+	if (err != -ENODATA || !kbr_aborts_lacks_sum(log, seg->base))
+		kbr_aborts_report(log, seg);
 	return kbr_aborts_empty_locked(log, seg);
 }
 
@@ -586,6 +609,22 @@ static int kbr_aborts_unlink(struct kbr_log *log, s64 base)
 	       kbr_dir_sync(log->env->dir, log->name);
 }
 
+/* A good index gets its first checksum atomically, since an empty checksum file would condemn it. */
+static int kbr_aborts_first_sum(struct kbr_log *log, s64 base, const struct kbr_aborts *aborts)
+{
+	struct kbr_txn_sum sum;
+	char *path;
+	int err;
+
+	if (!aborts->stale || !aborts->saved || !kbr_aborts_lacks_sum(log, base))
+		return 0;
+	sum = kbr_aborts_sum(aborts, aborts->saved);
+	path = kbr_segment_path(log, base, KBR_SUFFIX_SUM);
+	err = path ? kbr_checkpoint_replace(log->env->dir, path, &sum, sizeof(sum)) : -ENOMEM;
+	kfree(path);
+	return err;
+}
+
 /* Write what the files of @seg lack. The caller closes @file, and syncs it if this returns 1. */
 static int kbr_aborts_write_locked(struct kbr_log *log, struct kbr_segment *seg, struct kbr_file *file[2])
 {
@@ -606,7 +645,8 @@ static int kbr_aborts_write_locked(struct kbr_log *log, struct kbr_segment *seg,
 		aborts->rebuilt &= aborts->stale;
 		return err;
 	}
-	err = kbr_aborts_open(log, seg->base, KBR_SUFFIX_SUM, KBR_FILE_CREATE, &file[1]);
+	err = kbr_aborts_first_sum(log, seg->base, aborts) ?:
+	      kbr_aborts_open(log, seg->base, KBR_SUFFIX_SUM, KBR_FILE_CREATE, &file[1]);
 	/* Half of a rebuilt index would be believed if a crash left it without a checksum file. */
 	if (!err && aborts->rebuilt)
 		err = kbr_dir_sync(log->env->dir, log->name);
@@ -617,7 +657,7 @@ static int kbr_aborts_write_locked(struct kbr_log *log, struct kbr_segment *seg,
 		kbr_txn_disk_encode(&aborts->txn[i], &d);
 		err = kbr_file_write(file[0], &d, sizeof(d), (loff_t)i * sizeof(d));
 	}
-	sum = kbr_aborts_sum(aborts);
+	sum = kbr_aborts_sum(aborts, aborts->count);
 	if (!err && kbr_file_size(file[1]) > sizeof(sum))
 		err = kbr_file_truncate(file[1], sizeof(sum));
 	return err ?: kbr_file_write(file[1], &sum, sizeof(sum), 0) ?: 1;
@@ -649,8 +689,9 @@ int kbr_aborts_save(struct kbr_log *log, struct kbr_segment *seg)
 		return ret;
 	mutex_lock(&log->lock);
 	aborts = kbr_aborts_of_locked(log, seg);
-	if (cuts == log->cuts && !aborts->sparse) {
-		aborts->saved = min(count, aborts->count);
+	/* The repair after a failed sync may shorten the list without counting a cut. */
+	if (cuts == log->cuts && !aborts->sparse && aborts->count >= count) {
+		aborts->saved = count;
 		aborts->stale = false;
 		aborts->rebuilt = false;
 		kbr_aborts_drop_closed(log, seg);

@@ -576,6 +576,30 @@ static void kbr_trash_test_rest_errors(struct kunit *test)
 	kbr_test_exit(tb);
 }
 
+/* More than an unsynced tail is given up for lack of space only if deleted records are not kept. */
+static void kbr_trash_test_rest_large(struct kunit *test)
+{
+	struct kbr_test_broker *tb = kbr_test_init(test);
+	struct kbr_log_rest rest;
+	struct kbr_topic *topic;
+	u64 total, avail;
+	int i;
+
+	KUNIT_ASSERT_EQ(test, kbr_test_start(tb), 0);
+	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "t", 1, "segment.bytes", "16384"), 0);
+	KUNIT_ASSERT_EQ(test, kbr_test_create(tb, "u", 1, "file.delete.delay.ms", "0"), 0);
+	kbr_dir_stat_space(tb->dir, &total, &avail);
+	kbr_ram_set_space(tb->dir, total - avail + (1 << 20));
+	for (i = 0; i < 3; i++) {
+		rest = (struct kbr_log_rest) { .bytes = (64 << 20) + !!i };
+		topic = kbr_test_topic(tb, i < 2 ? "t" : "u");
+		KUNIT_EXPECT_EQ_MSG(test, kbr_trash_copy_rest(kbr_topic_partition(topic, 0), &rest),
+				    i == 1 ? -ENOSPC : 0, "case %d", i);
+		kbr_topic_put(topic);
+	}
+	kbr_test_exit(tb);
+}
+
 /* Thousands of headers, each of a batch that reaches to the end of the segment, are not all checked. */
 static void kbr_trash_test_rest_bounded(struct kunit *test)
 {
@@ -617,6 +641,7 @@ static struct kunit_case kbr_trash_test_cases[] = {
 	KUNIT_CASE(kbr_trash_test_rest),
 	KUNIT_CASE(kbr_trash_test_rest_crashes),
 	KUNIT_CASE(kbr_trash_test_rest_errors),
+	KUNIT_CASE(kbr_trash_test_rest_large),
 	KUNIT_CASE(kbr_trash_test_rest_bounded),
 	{}
 };

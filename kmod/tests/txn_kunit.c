@@ -743,6 +743,72 @@ static void txn_test_rebuild_damaged_log(struct kunit *test)
 	KUNIT_EXPECT_STREQ(test, txn_check_read(t, 0) ?: "", "");
 }
 
+/* Damage among deleted records stops no rebuild. Until they are deleted, readers do not repeat the attempt. */
+static void txn_test_rebuild_deleted_damage(struct kunit *test)
+{
+	struct txns *t = test->priv;
+	struct kbr_aborted_list list = {};
+	char path[64];
+	s64 start;
+
+	txn_fill(test, 60);
+	start = txn_base(t, 1) / 2;
+	txn_path(path, 0, ".log");
+	KUNIT_ASSERT_EQ(test, kbr_ram_damage(t->fix->dir, path, KBR_BATCH_HEADER_LEN + 10, 1), 0);
+	KUNIT_ASSERT_TRUE(test, txn_harm(t, 0, TXN_EMPTY));
+	KUNIT_EXPECT_EQ(test, kbr_aborts_list(&t->fix->log, 0, S64_MAX, &list), -EBADMSG);
+	kbr_ram_fail(t->fix->dir, KBR_RAM_READ, 0, 0, -EIO, "00000000000000000000.log");
+	KUNIT_EXPECT_EQ(test, kbr_aborts_list(&t->fix->log, 0, S64_MAX, &list), -EBADMSG);
+	kbr_ram_heal(t->fix->dir);
+	kvfree(list.txn);
+	KUNIT_ASSERT_EQ(test, kbr_log_set_start(&t->fix->log, start), 0);
+	KUNIT_EXPECT_STREQ(test, txn_check_read(t, start) ?: "", "");
+	KUNIT_ASSERT_EQ(test, fix_close(t->fix), 0);
+	KUNIT_ASSERT_TRUE(test, txn_harm(t, 0, TXN_EMPTY));
+	KUNIT_ASSERT_EQ(test, fix_open(t->fix, true, t->point, start), 0);
+	KUNIT_EXPECT_EQ(test, t->fix->report.damaged_offset, -1);
+	KUNIT_EXPECT_EQ(test, kbr_log_start(&t->fix->log), start);
+	KUNIT_ASSERT_EQ(test, kbr_log_end(&t->fix->log), t->end);
+	KUNIT_EXPECT_STREQ(test, txn_check_read(t, start) ?: "", "");
+}
+
+/* An abort whose marker has lost its control bit is not left out of a new index. */
+static void txn_test_rebuild_hidden_marker(struct kunit *test)
+{
+	struct txns *t = test->priv;
+	char path[64];
+	u64 pos;
+
+	KUNIT_ASSERT_EQ(test, txn_append_data(t, 0, 1), 0);
+	pos = kbr_log_size(&t->fix->log);
+	KUNIT_ASSERT_EQ(test, txn_append_marker(t, 0, false), 0);
+	txn_fill(test, 60);
+	KUNIT_ASSERT_EQ(test, fix_close(t->fix), 0);
+	txn_path(path, 0, ".log");
+	/* This is the low byte of the attributes. */
+	KUNIT_ASSERT_EQ(test, kbr_ram_damage(t->fix->dir, path, pos + 22, KBR_BATCH_CONTROL), 0);
+	KUNIT_ASSERT_TRUE(test, txn_harm(t, 0, TXN_EMPTY));
+	KUNIT_ASSERT_EQ(test, fix_open(t->fix, true, t->point, 0), 0);
+	KUNIT_EXPECT_EQ(test, t->fix->report.damaged_offset, 1);
+}
+
+/* A first checksum that cannot be written leaves no file that would make the next start rebuild the index. */
+static void txn_test_first_sum_full(struct kunit *test)
+{
+	struct txns *t = test->priv;
+
+	txn_fill(test, 60);
+	KUNIT_ASSERT_EQ(test, fix_close(t->fix), 0);
+	txn_unlink(t, 0, ".abortsum");
+	kbr_ram_fail(t->fix->dir, KBR_RAM_WRITE, 0, 0, -ENOSPC, ".abortsum");
+	KUNIT_ASSERT_EQ(test, txn_reopen(t, true), 0);
+	KUNIT_EXPECT_FALSE(test, fix_exists(t->fix, "00000000000000000000.abortsum"));
+	kbr_ram_heal(t->fix->dir);
+	kbr_log_checkpoint(&t->fix->log);
+	KUNIT_EXPECT_TRUE(test, fix_exists(t->fix, "00000000000000000000.abortsum"));
+	KUNIT_EXPECT_STREQ(test, txn_check_read(t, 0) ?: "", "");
+}
+
 /* A start reads no closed segment: neither of a log without aborted transactions, nor of one with good indexes. */
 static void txn_test_start_reads_nothing(struct kunit *test)
 {
@@ -774,6 +840,9 @@ static struct kunit_case txn_cases[] = {
 	KUNIT_CASE(txn_test_rebuild_crashes),
 	KUNIT_CASE(txn_test_rebuild_full),
 	KUNIT_CASE(txn_test_rebuild_damaged_log),
+	KUNIT_CASE(txn_test_rebuild_deleted_damage),
+	KUNIT_CASE(txn_test_rebuild_hidden_marker),
+	KUNIT_CASE(txn_test_first_sum_full),
 	KUNIT_CASE(txn_test_start_reads_nothing),
 	{}
 };

@@ -308,7 +308,7 @@ static void check_asides(struct kb_watch *watch)
 		    word ? kbroker("topic undelete %s --partition %" PRIu32 " --as %.200s-%" PRIu32 "-rescued", word,
 				   aside->partition, word, aside->partition) : kbroker("topic list --deleted"),
 		    "Partition %s/%" PRIu32
-		    " may lack records that were acknowledged. This broker has set aside its copy for a time.",
+		    " may lack records that were acknowledged. This broker has set aside its copy for a time. Check whether the partition has them again before you produce any of them.",
 		    aside->topic, aside->partition);
 		free(word);
 	}
