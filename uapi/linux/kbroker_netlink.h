@@ -84,7 +84,7 @@ enum kbroker_topic_state {
  * @KBROKER_PARTITION_STATE_OFFLINE: not open, or failed to open
  * @KBROKER_PARTITION_STATE_LEADER: accepts writes
  * @KBROKER_PARTITION_STATE_REPAIRING: a sync of the disk failed, and the
- *   unsynced records are being read back
+ *   unsynced records are being cut off
  * @KBROKER_PARTITION_STATE_FAILED: stopped at damage or at an I/O error
  * @KBROKER_PARTITION_STATE_DELETED: deleted
  * @KBROKER_PARTITION_STATE_FOLLOWER: copies the leader's records, or waits for
