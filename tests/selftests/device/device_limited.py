@@ -87,19 +87,23 @@ def group():
 def frozen():
     node, top = topic("frozen", 1), os.path.dirname(DIR)
 
-    def waits(process):
-        with open(f"/proc/{process.pid}/syscall", encoding="ascii") as call, open(f"/proc/{process.pid}/stat", encoding="ascii") as stat:
-            return call.read().split()[1:2] == ["0x1"] and stat.read().rsplit(")", 1)[1].split()[0]
+    def state(process):
+        with open(f"/proc/{process.pid}/stat", encoding="ascii") as stat:
+            return stat.read().rsplit(")", 1)[1].split()[0]
+
+    def one_has_no_worker():
+        writers.sort(key=state)
+        return "".join(map(state, writers)) == "D" * os.cpu_count() + "S"
 
     subprocess.run(("fsfreeze", "-f", top), check=True)
     try:
-        writers = []
-        with open(node, "wb") as out:
-            for state in "D" * os.cpu_count() + "S":
-                writers.append(subprocess.Popen(("nice", "sh", "-c", f"exec >{out.name}; echo line")))
-                wait_for(lambda: waits(writers[-1]) == state)
+        writers = [subprocess.Popen(("nice", "sh", "-c", f"exec 3>{node}; echo open; echo line >&3"), stdout=subprocess.PIPE)
+                   for _ in range(os.cpu_count() + 1)]
+        for writer in writers:
+            writer.stdout.readline()
+        say(wait_for(one_has_no_worker), "on a frozen disk there is a worker for each processor, and a further writer waits")
         writers[-1].terminate()
-        say(wait_for(lambda: writers[-1].poll() == -signal.SIGTERM), "on a frozen disk a signal ends a writer that has no worker yet")
+        say(wait_for(lambda: writers[-1].poll() == -signal.SIGTERM), "a signal ends that wait")
     finally:
         subprocess.run(("fsfreeze", "-u", top), check=True)
     equal("the others finish after the thaw", [writer.wait(60) for writer in writers[:-1]], [0] * os.cpu_count())
