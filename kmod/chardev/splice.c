@@ -76,6 +76,11 @@ static bool kbr_splice_pipe_full(const struct pipe_inode_info *pipe)
 			 READ_ONCE(pipe->max_usage));
 }
 
+static bool kbr_splice_pipe_readable(const struct pipe_inode_info *pipe)
+{
+	return !pipe_empty(READ_ONCE(pipe->head), READ_ONCE(pipe->tail)) || !READ_ONCE(pipe->writers);
+}
+
 /* ---- from a device ---- */
 
 static int kbr_splice_check_readers(const struct pipe_inode_info *pipe)
@@ -289,7 +294,7 @@ struct kbr_splice_taken {
 };
 
 /*
- * The actor for __splice_from_pipe(), which waits for data: take all that is wanted, so that
+ * The actor for __splice_from_pipe(): take all that is wanted, so that
  * no other reader gets it as well. The emptied buffers stay in the pipe. They keep writers
  * from using the room that is needed to put bytes back.
  */
@@ -417,7 +422,8 @@ ssize_t kbr_open_splice_write(struct pipe_inode_info *pipe, struct file *file, l
 {
 	struct kbr_open *open = kbr_open_current(file);
 	struct kbr_splice_taken taken = { .turn.end = &pipe->rd_wait };
-	struct splice_desc sd = { .total_len = len, .flags = flags, .u.data = &taken };
+	/* A wait for data inside would end by freeing the emptied buffers of the splice whose turn it is. */
+	struct splice_desc sd = { .total_len = len, .flags = flags | SPLICE_F_NONBLOCK, .u.data = &taken };
 	ssize_t ret = 0;
 
 	if (kbr_open_has_quotas(open))
@@ -433,6 +439,8 @@ ssize_t kbr_open_splice_write(struct pipe_inode_info *pipe, struct file *file, l
 		if (taken.bytes)
 			kbr_splice_begin_turn(&taken.turn);
 		pipe_unlock(pipe);
+		if (ret == -EAGAIN && !(flags & SPLICE_F_NONBLOCK))
+			ret = wait_event_interruptible(pipe->rd_wait, kbr_splice_pipe_readable(pipe)) ?: -EBUSY;
 	} while (ret == -EBUSY);
 	if (taken.bytes) {
 		ret = kbr_splice_write_taken(file, ppos, &taken);
