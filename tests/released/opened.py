@@ -128,7 +128,14 @@ def work_off(name, wanted, ask, devices):
     """Each queue goes on with its unfinished jobs, and keeps its dead letters and its configs."""
     if not of_kind(wanted, "queue"):
         return
-    jobs = {value.decode(): attempt for value, attempt in map(brief, remaining("jobs", "thumbnails", dev=devices))}
+    jobs = {}
+
+    def has_due():
+        """A timer ends a delay that ran out while the broker was off, so that job can come after the others."""
+        jobs.update((value.decode(), attempt) for value, attempt in map(brief, remaining("jobs", "thumbnails", dev=devices)))
+        return "due" in jobs
+
+    wait_for(has_due)
     equal(f"{name}: the jobs that were held, are due or wait are delivered", sorted(jobs), ["due", "held", "retried", "waiting"])
     say(jobs.get("waiting") == 1 and jobs.get("due") == 2 and jobs.get("retried", 0) >= 2, f"{name}: their failures count", str(jobs))
     shows(f"{name}: the job that was delayed by a day stays so", "thumbnails", ask, delayed=1, waiting=0)
