@@ -39,7 +39,7 @@ def cgroup(directory, limit):
         return started[-1]
 
     os.mkdir(LIMITED)
-    put(f"{LIMITED}/memory.max", "32M")
+    put(f"{LIMITED}/memory.max", "192M")
     put(f"{LIMITED}/io.max", f"{disk} {limit}")
     try:
         yield start
@@ -72,7 +72,7 @@ def writer():
     with tempfile.NamedTemporaryFile(dir="/run") as source, cgroup(DIR, "wbps=102400") as start:
         source.write(data)
         source.flush()
-        own = start(f"dd if=/dev/zero of={DIR}.own bs=64k count=4000 status=none")
+        own = start(f"dd if=/dev/zero of={DIR}.own bs=64k count=8000 status=none")
         say(wait_for(lambda: "balance_dirty_pages" in stack(own)), "a cgroup that writes a file of its own is throttled")
         lines = start(f"dd if={source.name} of={node} bs={LINE_BYTES} status=none")
         ends_outside("its writes to a partition are not throttled there", lines, "balance_dirty_pages")
