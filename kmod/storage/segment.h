@@ -69,8 +69,6 @@
  *	(READ_ONCE; for good)
  * @snapshot_dirty: the snapshot named for @base is, too (log->lock)
  * @aborted: it has markers of aborted transactions (READ_ONCE; written under log->lock)
- * @aborts_failed: 1 + the log's start when damage kept these from being rebuilt; else 0
- *	(READ_ONCE; written under log->lock)
  * @aborts: these, or their checksums if all are in .txnindex (RCU; written under log->lock)
  */
 struct kbr_segment {
@@ -105,7 +103,6 @@ struct kbr_segment {
 	bool snapshot_dirty;
 	bool aborted;
 	u32 written_s;
-	s64 aborts_failed;
 	struct kbr_aborts __rcu *aborts;
 };
 

@@ -68,6 +68,7 @@ static struct kbr_aborts *kbr_aborts_grown(const struct kbr_aborts *old, size_t 
 	new->stale = old && old->stale;
 	new->rebuilt = old && old->rebuilt;
 	new->sparse = false;
+	new->failed = 0;
 	if (new->count)
 		memcpy(new->txn, old->txn, new->count * sizeof(*new->txn));
 	return new;
@@ -348,7 +349,6 @@ static int kbr_aborts_replace_locked(struct kbr_log *log, struct kbr_segment *se
 {
 	if (IS_ERR(new))
 		return PTR_ERR(new);
-	WRITE_ONCE(seg->aborts_failed, 0);
 	kbr_aborts_publish(log, seg, new);
 	return 0;
 }
@@ -364,10 +364,14 @@ static int kbr_aborts_repair(struct kbr_log *log, struct kbr_segment *seg)
 	u16 cuts = READ_ONCE(log->cuts);
 	s64 attempt = kbr_log_start(log) + 1;
 	struct kbr_aborts *new;
+	bool failed;
 	int err;
 
+	mutex_lock(&log->lock);
+	failed = kbr_aborts_of_locked(log, seg)->failed == attempt;
+	mutex_unlock(&log->lock);
 	/* The segment is damaged, too. Only a cut, or the deletion of records, can change that. */
-	if (READ_ONCE(seg->aborts_failed) == attempt)
+	if (failed)
 		return READ_ONCE(seg->removed) ? -ESTALE : -EBADMSG;
 	new = kbr_aborts_read_all(log, seg);
 	mutex_lock(&log->lock);
@@ -376,7 +380,7 @@ static int kbr_aborts_repair(struct kbr_log *log, struct kbr_segment *seg)
 	if (!err && kbr_aborts_of_locked(log, seg)->sparse) {
 		err = kbr_aborts_replace_locked(log, seg, new);
 		if (err == -EBADMSG)
-			WRITE_ONCE(seg->aborts_failed, attempt);
+			kbr_aborts_of_locked(log, seg)->failed = attempt;
 		new = NULL;
 	}
 	mutex_unlock(&log->lock);

@@ -69,6 +69,7 @@ struct kbr_txn_aborted {
 /**
  * struct kbr_aborts - those of one segment, by the offsets of their markers
  * @rcu: freed after a grace period, since readers take no lock
+ * @failed: 1 + the log's start when damage kept the entries from being rebuilt; else 0 (log->lock)
  * @count: entries (release/acquire; written under log->lock)
  * @saved: those that are in the file (log->lock)
  * @room: entries that fit @txn
@@ -79,6 +80,7 @@ struct kbr_txn_aborted {
  */
 struct kbr_aborts {
 	struct rcu_head rcu;
+	s64 failed;
 	u32 count;
 	u32 saved;
 	u32 room;
