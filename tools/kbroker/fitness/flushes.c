@@ -70,19 +70,23 @@ void kb_fit_count(struct kb_fitness *fs, enum kb_fit_span span)
 	fs->rounds += span == KB_FIT_ROUND;
 }
 
-/* A file system also writes metadata that no sync waits for, so a volume without the records gets more leeway. */
-static void judge_volume(struct kb_fitness *fs, size_t index)
+static unsigned int flushes_of(const struct kb_fitness *fs, size_t volume)
 {
-	const struct kb_fit_volume *volume = &fs->volumes[index];
 	unsigned int flushed = 0;
 	size_t i;
 
 	for (i = 0; i < fs->disk_count; i++)
-		if (fs->disks[i].volume == index)
+		if (fs->disks[i].volume == volume)
 			flushed += fs->disks[i].flushed;
-	if (volume->records && !volume->opaque && !volume->missed && flushed < fs->rounds)
-		kb_fit_lower(fs, KB_FIT_UNKNOWN, "could not be measured, because only %u of %u syncs reached %s", flushed,
-			     fs->rounds, volume->name);
+	return flushed;
+}
+
+/* A file system also writes metadata that no sync waits for, so a volume without the records gets more leeway. */
+static void judge_volume(struct kb_fitness *fs, size_t index)
+{
+	const struct kb_fit_volume *volume = &fs->volumes[index];
+	unsigned int flushed = flushes_of(fs, index);
+
 	if (volume->opaque || !volume->missed || (!volume->records && (flushed || volume->missed <= fs->rounds / 2)))
 		return;
 	kb_fit_lower(fs, KB_UNFIT, "did not flush the write cache of %s in %u of %u syncs", volume->name,
@@ -102,6 +106,8 @@ static void judge_disk(struct kb_fitness *fs, const struct kb_fit_disk *disk)
 		why = "not each write to it was flushed, but a layer above may have kept a copy";
 	else if (disk->noisy * NOISE > disk->flushed)
 		why = "other programs flush it, too; try again when it is quiet";
+	else if (records && !fs->volumes[disk->volume].opaque && flushes_of(fs, disk->volume) < fs->rounds)
+		why = "not each sync has reached it";
 	if (why)
 		kb_fit_lower(fs, KB_FIT_UNKNOWN, "could not be measured on the disk %s, because %s", disk->name, why);
 }
