@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """A real server of S3 on loopback (rclone), and a proxy before it that makes requests fail."""
+import contextlib
 import http.client
 import http.server
 import os
@@ -94,13 +95,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.rfile.read()
 
     def forward(self, body):
-        upstream = http.client.HTTPConnection("127.0.0.1", self.server.upstream)
-        try:
+        """rclone gets one request at a time. After concurrent PUTs in one directory it may serve half an object with status 200."""
+        with self.server.turn, contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.server.upstream)) as upstream:
             upstream.request(self.command, self.path, body, {k: v for k, v in self.headers.items() if k.lower() != "expect"})
             response = upstream.getresponse()
             return response.status, response.read(), {}
-        finally:
-            upstream.close()
 
     def serve(self):
         with self.server.lock:
@@ -147,7 +146,7 @@ class Proxy(http.server.ThreadingHTTPServer):
     def __init__(self, server, fault=lambda method, path: None):
         super().__init__(("127.0.0.1", 0), Handler)
         self.upstream, self.fault = server.port, fault
-        self.lock, self.stalled = threading.Lock(), threading.Event()
+        self.lock, self.turn, self.stalled = threading.Lock(), threading.Lock(), threading.Event()
         self.requests, self.connections, self.faults = [], 0, 0
         self.endpoint = f"http://127.0.0.1:{self.server_port}"
         threading.Thread(target=self.serve_forever, args=(0.02,), daemon=True).start()
