@@ -151,7 +151,7 @@ def members(daemon):
     return voters, leaders[0] if leaders else None
 
 
-def join_request(number, address, level=6):
+def join_request(number, address, level=7):
     """The first release says nothing of levels: 0."""
     daemon = attr(1, struct.pack(">I", number)) + attr(2, address.encode() + b"\0")
     uuid = bytes(range(16))
@@ -260,8 +260,8 @@ def levels():
     # not while the one that is not there is tried again
     ok(wait_for(lambda: one.request(leave_request(13)) != 16) and wait_for(lambda: two.request(upgrade) == 0),
        "without it the level rises")
-    ok("the cluster is now at level 6" in one.log() and
-       wait_for(lambda: "the cluster is now at level 6" in two.log()), "everywhere")
+    ok("the cluster is now at level 7" in one.log() and
+       wait_for(lambda: "the cluster is now at level 7" in two.log()), "everywhere")
     ok(one.request(join_request(13, "127.0.0.1:1", 0)) == 22, "and it cannot join any more")
     for daemon in (one, two):
         daemon.end(signal.SIGTERM)
@@ -410,7 +410,7 @@ def mixed(number, first, second, name):
         one.request(upgrade)
     two.start()
     ok(wait_for(lambda: members(two)[0] == both and glob.glob(f"{two.dir}/raft/snapshot-*.meta")) and
-       wait_for(lambda: "the cluster is now at level 6" in two.log()), f"{name}: the other installs its snapshot")
+       wait_for(lambda: "the cluster is now at level 7" in two.log()), f"{name}: the other installs its snapshot")
     ok(wait_for(lambda: two.request(upgrade) == 0) and two.request(leave_request(99)) == 2,
        f"{name}: the other's requests are committed, or refused with the right errno")
     one.end(signal.SIGKILL)

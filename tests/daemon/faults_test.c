@@ -5,6 +5,8 @@
  *
  *	faults_test DIRECTORY
  */
+#include <errno.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -192,6 +194,68 @@ static void founder_has_files(void)
 		_exit(1);
 }
 
+/* Another member may have an entry of the old term that this one sent, but did not store. */
+static void new_term(void)
+{
+	await_lead();
+	if (raft_current_term((struct raft *)raft) < 2)
+		_exit(1);
+}
+
+static int change_status = 1;
+
+static void change_done(void *arg, int status)
+{
+	(void)arg;
+	change_status = status;
+}
+
+/* Return: the last entry, which member 1 is to acknowledge. */
+static raft_index add_spare(void)
+{
+	await_lead();
+	kbd_raft_add(raft, 1, 0, "127.0.0.1:1", change_done, NULL);
+	while (change_status == 1)
+		uv_run(&loop, UV_RUN_ONCE);
+	change_status = 1;
+	return raft_last_index((struct raft *)raft);
+}
+
+/* The member has all entries. From now on the leader takes its own disk for full. */
+static void acknowledge(raft_index index)
+{
+	struct raft_message message = {
+		.type = RAFT_APPEND_ENTRIES_RESULT, .server_id = kbd_raft_id(1, 0), .server_address = "127.0.0.1:1",
+		/* The feature says that it reports its free space, which is none. */
+		.append_entries_result = {
+			.term = raft_current_term((struct raft *)raft), .last_log_index = index, .features = 1,
+		},
+	};
+
+	raft_set_capacity_threshold((struct raft *)raft, USHRT_MAX);
+	receive(io, &message);
+}
+
+/* The library would call the request that was freed when the leadership ends. */
+static void change_refused(void)
+{
+	acknowledge(add_spare());
+	if (kbd_raft_assign(raft, 1, KBD_RAFT_VOTER, change_done, NULL) != -ENOSPC || ((struct raft *)raft)->legacy.change)
+		_exit(1);
+}
+
+static void change_refused_later(void)
+{
+	raft_index index = add_spare();
+
+	if (kbd_raft_assign(raft, 1, KBD_RAFT_VOTER, change_done, NULL))
+		_exit(2);
+	acknowledge(index);
+	uv_run(&loop, UV_RUN_NOWAIT);
+	if (change_status != -ENOSPC)
+		_exit(1);
+}
+
 /* What the library does not initialize is not zero by chance. */
 static __attribute__((__noinline__, __no_sanitize_address__)) void soil_stack(void)
 {
@@ -208,7 +272,9 @@ static void rejects_old_term(void)
 	struct raft_message message = { .server_id = 9, .server_address = "127.0.0.1:0" };
 	int i;
 
-	await_lead();
+	/* The only voter would not answer at all. */
+	add_spare();
+	((struct raft *)raft)->configuration.servers[1].role = RAFT_VOTER;
 	for (i = 0; i < 2; i++) {
 		message.type = i ? RAFT_INSTALL_SNAPSHOT : RAFT_APPEND_ENTRIES;
 		sent.type = 0;
@@ -232,6 +298,9 @@ static const struct {
 	{ "or a write to a segment fails", write_fails, GAVE_UP },
 	{ "or a segment cannot be cut", cut_fails, GAVE_UP },
 	{ "the first daemon needs no new file for its next term", founder_has_files, 0 },
+	{ "the only voter leads in a new term", new_term, 0 },
+	{ "a change of the members that is refused is forgotten", change_refused, 0 },
+	{ "one that is refused after its catch-up ends", change_refused_later, 0 },
 	{ "the rejection of an old term claims no entries", rejects_old_term, 0 },
 };
 

@@ -654,6 +654,64 @@ static void restarts(void)
 	until(all_have(proposed));
 }
 
+/* Directory and promises are both from before, so that only the leader can notice. */
+static void regains_entries(void)
+{
+	struct node *node = follower();
+	char saved[2][300];
+
+	snprintf(saved[0], sizeof(saved[0]), "%s.saved", node->dir);
+	snprintf(saved[1], sizeof(saved[1]), "%s.saved", node->promises);
+	stop(node);
+	copy(node->dir, saved[0]);
+	copy(node->promises, saved[1]);
+	start(node, false);
+	propose(3);
+	until(leader() && believed(node) == raft_last_index((struct raft *)leader()->log));
+	stop(node);
+	copy(saved[0], node->dir);
+	copy(saved[1], node->promises);
+	start(node, false);
+	until(all_have(proposed));
+}
+
+static void hands_over(void)
+{
+	struct node *node = follower();
+
+	expect(kbd_raft_remove(leader()->log, leader()->id, change_done, NULL) == -EINVAL);
+	while (!node->leads) {
+		if (leader())
+			kbd_raft_transfer(leader()->log, node->id);
+		uv_run(&loop, UV_RUN_ONCE);
+	}
+	propose(1);
+	until(all_have(proposed));
+}
+
+/* The leader of two needs the vote of a member that has not got the entry which gives it that vote. */
+static void votes_unknowingly(void)
+{
+	struct node *first, *second = follower(), *third = nodes;
+
+	first = leader();
+	while (third == first || third == second)
+		third++;
+	expect(!change(third, REMOVE, -ENOENT));
+	stop(third);
+	change_status = 1;
+	expect(!finished(kbd_raft_assign(first->log, second->id, KBD_RAFT_STANDBY, change_done, NULL)));
+	until(believed(second) == raft_last_index((struct raft *)first->log));
+	stop(second);
+	change_status = 1;
+	expect(finished(kbd_raft_assign(first->log, second->id, KBD_RAFT_VOTER, change_done, NULL)) == -EREMOTE);
+	until(!first->leads);
+	start(second, false);
+	start(third, false);
+	expect(!add(third));
+	until(all_have(proposed));
+}
+
 /* With heartbeats that are far between: a follower does not wait for one. */
 static void tells_at_once(void)
 {
@@ -688,6 +746,9 @@ static const struct {
 	{ "a change of the members among other entries", hears_of_changes },
 	{ "one that lost its disk is added anew; what it said before comes late", loses_disk },
 	{ "an old copy of a log is found", finds_old_copy },
+	{ "a member that has lost acknowledged entries gets them again", regains_entries },
+	{ "the leader hands over, and does not remove itself", hands_over },
+	{ "a member votes although it does not know that it may", votes_unknowingly },
 	{ "all keep what they had over a restart", restarts },
 	{ "followers learn at once what is committed", tells_at_once },
 };

@@ -32,7 +32,7 @@ SOURCES	:= $(wildcard $(TOP)/tests/unit/*.c) \
 	$(addprefix $(TOP)/tools/kbrokerd/,election.c encode.c entries.c state.c apply.c apply_leaders.c apply_topics.c recover.c rescue.c adopt.c compare.c controller.c request.c session.c updates.c voters.c) \
 	$(wildcard $(TOP)/tools/kbrokerd/planner*.c) \
 	$(addprefix $(TOP)/tools/kbrokerd/,goals.c goals_wire.c sizes.c forecast.c tend.c progress.c) \
-	$(addprefix $(TOP)/tools/kbrokerd/,listeners.c routes.c) \
+	$(addprefix $(TOP)/tools/kbrokerd/,listeners.c routes.c health.c history.c) \
 	$(addprefix $(TOP)/tools/kbroker/,properties.c when.c) $(TOP)/tools/tlsd/principal.c
 
 all: $(COMPILERS:%=$(BUILD)/%/unit) $(if $(filter gcc,$(COMPILERS)),$(BUILD)/gcc/replay $(BUILD)/corpus)

@@ -10,6 +10,8 @@
 
 #include "controller.h"
 #include "goals.h"
+#include "health.h"
+#include "history.h"
 #include "tap.h"
 
 #define NODES		8
@@ -45,6 +47,7 @@ static struct world {
 		bool daemon;
 		bool full;
 		bool wiped;
+		bool walled;
 		s64 epoch;
 	} node[NODES];
 	u64 bytes;		/* of each partition */
@@ -105,9 +108,15 @@ static bool on_dismiss(void *arg, s32 id)
 	return !w.outvoted;
 }
 
+static enum kbd_reach_result on_reach(void *arg, s32 id)
+{
+	(void)arg;
+	return w.node[id].walled ? KBD_REACH_NO : KBD_REACH_YES;
+}
+
 static const struct kbd_controller_ops ops = {
 	.propose = on_propose, .reply = on_reply, .applied = on_applied, .random = on_random, .log = on_log,
-	.has_daemon = on_has_daemon, .dismiss = on_dismiss,
+	.has_daemon = on_has_daemon, .dismiss = on_dismiss, .reach = on_reach,
 };
 
 static void apply(const struct kbd_buf *entry, u64 token)
@@ -762,6 +771,261 @@ static void maintenance(void)
 	end();
 }
 
+static void single_replicas(void)
+{
+	begin(KBD_LEVEL, 1);
+	create("t", 6, 1, NULL);
+	boot(2, "");
+	pass(15);
+	expect(replicas(1) == 6 && !kbd_goals_flags(w.state, 2));
+	end();
+}
+
+/* The number of findings of @kind, for a cluster whose daemons are those of @facts */
+static unsigned int found(enum kbd_finding_kind kind, struct kbd_health_facts *facts)
+{
+	struct kbd_attr attr, finding[KBD_FINDING_END];
+	struct kbd_buf buf = { 0 };
+	unsigned int count = 0;
+	size_t pos = 0;
+
+	kbd_controller_facts(w.ctl, facts, w.now);
+	kbd_begin(&buf, KBD_ANSWER);
+	kbd_health_put(&buf, w.state, facts);
+	on_reply(NULL, 0, buf.data, buf.len);
+	kbd_buf_free(&buf);
+	while (kbd_each(w.answer.body, w.answer.len, &pos, &attr)) {
+		if (attr.type != KBD_A_FINDING)
+			continue;
+		kbd_open(&attr, finding, KBD_FINDING_END);
+		count += !kind || kbd_u8(&finding[KBD_FINDING_KIND]) == kind;
+	}
+	return count;
+}
+
+#define FOUND(kind)	found(kind, &(struct kbd_health_facts) { 0 })
+
+static u32 health(enum kbd_health_attr which)
+{
+	struct kbd_attr attr[KBD_HEALTH_END];
+
+	kbd_open(&w.answer.attr[KBD_A_HEALTH], attr, KBD_HEALTH_END);
+	return kbd_u32(&attr[which]);
+}
+
+static void racks_again(void)
+{
+	static const char *const racks[] = { "", "a", "a", "b", "c" };
+	s32 id;
+
+	begin(KBD_LEVEL, 0);
+	for (id = 1; id <= 4; id++)
+		boot(id, racks[id]);
+	create("t", 12, 3, NULL);
+	GOAL(KBD_TO_HEAL, .after = 5000);
+	w.node[4].alive = false;
+	pass(40);
+	expect_eq(replicas(4), 0);
+	w.node[4].alive = true;
+	pass(1);
+	expect(FOUND(KBD_FOUND_FEW_RACKS) && health(KBD_HEALTH_FEW_RACKS) == 12);
+	pass(60);
+	expect_eq(replicas(4), 12);
+	expect_eq(FOUND(0), 0);
+	end();
+}
+
+static void cancelled_reassignment(void)
+{
+	struct kbd_ref ref = { 0 };
+
+	begin(KBD_LEVEL, 2);
+	GOAL(KBD_TO_HEAL, .off = true);
+	ref.topic = create("t", 1, 2, "2");
+	boot(3, "");
+	boot(4, "");
+	w.frozen = true;
+	expect_eq(reassign("t", 0, SET(3, 4)), 0);
+	catch_up(&ref, 3);
+	w.node[2].alive = false;
+	pass(2);
+	expect(reassign("t", 0, SET(1, 2)) == EBUSY && says("broker 3"));
+	expect_eq(ref.topic->partition->isr.count, 2);
+	expect_eq(reassign("t", 0, SET(1, 3)), 0);
+	end();
+}
+
+static void removed_target(void)
+{
+	struct kbd_buf buf = { 0 };
+
+	begin(KBD_LEVEL, 2);
+	GOAL(KBD_TO_HEAL, .off = true);
+	create("t", 1, 2, NULL);
+	boot(3, "");
+	w.node[3].alive = false;
+	pass(2);
+	expect_eq(GOAL(KBD_TO_MOVE, .to = SET(1, 3)), 0);
+	pass(2);
+	expect(listed(KBD_A_GOAL) && says("leave --id 3"));
+	begin_as(&buf, KBD_REMOVE, 3);
+	expect_eq(ask(&buf), 0);
+	expect_eq(listed(KBD_A_GOAL), 0);
+	end();
+}
+
+static void two_dead(void)
+{
+	begin(KBD_LEVEL, 5);
+	create("t", 10, 3, NULL);
+	expect_eq(GOAL(KBD_TO_REPLACE, .node = 1), EBUSY);
+	w.node[1].alive = false;
+	w.node[2].alive = false;
+	pass(2);
+	expect(listed(KBD_A_MESSAGE) && says("heal --now"));
+	expect(!GOAL(KBD_TO_REPLACE, .node = 1) && !GOAL(KBD_TO_REPLACE, .node = 2));
+	expect_eq(listed(KBD_A_GOAL), 2);
+	pass(60);
+	expect(!replicas(1) && !replicas(2) && !listed(KBD_A_GOAL));
+	w.node[1].alive = true;
+	w.node[2].alive = true;
+	pass(60);
+	expect(replicas(1) == 6 && !kbd_goals_flags(w.state, 1));
+	end();
+}
+
+static void cramped(void)
+{
+	begin_uneven();
+	w.node[4].full = true;
+	expect_eq(GOAL(KBD_TO_REBALANCE), 0);
+	pass(10);
+	expect(!listed(KBD_A_GOAL) && !replicas(4));
+	PLAN(KBD_TO_REBALANCE);
+	pass(1);
+	expect(!PLAN(KBD_TO_REBALANCE) && says("stay uneven"));
+	end();
+}
+
+static void unreachable(void)
+{
+	begin(KBD_LEVEL, 3);
+	create("t", 12, 3, NULL);
+	w.node[4].walled = true;
+	boot(4, "");
+	pass(15);
+	expect(!replicas(4) && FOUND(KBD_FOUND_BROKER_UNREACHED));
+	create("u", 4, 3, NULL);
+	expect(replicas(4) == 3 && !leaders(4));
+	w.node[4].walled = false;
+	pass(30);
+	expect(replicas(4) == 12 && leaders(4) == 4 && !FOUND(0));
+	end();
+}
+
+static void pause_node(s32 id)
+{
+	w.node[id].alive = false;
+	pass(2);
+	w.node[id].alive = true;
+}
+
+static void pauses(void)
+{
+	int round;
+
+	begin(KBD_LEVEL, 3);
+	create("t", 3, 3, NULL);
+	pause_node(1);
+	pass(310);
+	expect_eq(leaders(1), 1);
+	for (round = 0; round < 4; round++) {
+		pause_node(1);
+		pass(310);
+		expect_eq(leaders(1), 0);
+	}
+	pass(900);
+	expect_eq(leaders(1), 1);
+	end();
+}
+
+static void judgement(void)
+{
+	struct kbd_health_daemon daemons[] = {
+		{ .id = 1, .rack = "a", .voter = true, .answers = true, .up = true },
+		{ .id = 2, .rack = "b", .voter = true, .answers = true, .up = true },
+		{ .id = 3, .rack = "c", .voter = true, .answers = true, .up = true },
+	};
+	struct kbd_health_facts facts = { .daemons = 3, .daemon = daemons };
+
+	begin(KBD_LEVEL, 3);
+	create("t", 3, 3, NULL);
+	expect_eq(found(0, &facts), 0);
+	expect(health(KBD_HEALTH_VOTERS_MAY_FAIL) == 1 && health(KBD_HEALTH_BROKERS_MAY_FAIL) == 1);
+	daemons[1].rack = "a";
+	expect(found(0, &facts) == 1 && found(KBD_FOUND_VOTES_IN_RACK, &facts));
+	daemons[2].up = false;
+	expect(found(KBD_FOUND_DAEMON_BEHIND, &facts) && !health(KBD_HEALTH_VOTERS_MAY_FAIL));
+	daemons[2].answers = false;
+	expect(found(KBD_FOUND_DAEMON_SILENT, &facts) && health(KBD_HEALTH_VOTERS_UP) == 2);
+	w.node[3].alive = false;
+	pass(1);
+	expect(FOUND(0) == 2 && FOUND(KBD_FOUND_BROKER_DOWN) && FOUND(KBD_FOUND_BEHIND));
+	expect_eq(health(KBD_HEALTH_BROKERS_MAY_FAIL), 0);
+	create("u", 4, 2, NULL);
+	expect(FOUND(KBD_FOUND_FEW_REPLICAS) && health(KBD_HEALTH_FEW_REPLICAS) == 4);
+	w.node[2].alive = false;
+	pass(1);
+	expect(FOUND(KBD_FOUND_READ_ONLY) && !FOUND(KBD_FOUND_LEADERLESS));
+	w.node[1].alive = false;
+	pass(1);
+	expect(FOUND(KBD_FOUND_LEADERLESS));
+	end();
+}
+
+static bool differs(const struct kbd_state *state)
+{
+	struct kbd_buf buf = { 0 };
+	struct kbd_message msg;
+	char why[KBD_WHY_SIZE];
+	bool result;
+
+	kbd_begin(&buf, KBD_HEARTBEAT);
+	kbd_history_put(&buf, state);
+	result = !kbd_decode(&msg, buf.data, buf.len, why) && kbd_controller_differs(w.ctl, &msg);
+	kbd_buf_free(&buf);
+	return result;
+}
+
+static void history(void)
+{
+	struct kbd_buf buf = { 0 };
+	struct kbd_result result;
+	struct kbd_message msg;
+	struct kbd_state *copy;
+	size_t at;
+
+	begin(KBD_LEVEL, 1);
+	kbd_state_save(w.state, &buf);
+	expect(!kbd_snapshot_is_damaged(buf.data, buf.len));
+	for (at = 0; at < buf.len; at++) {
+		buf.data[at] ^= 4;
+		expect(kbd_snapshot_is_damaged(buf.data, buf.len));
+		buf.data[at] ^= 4;
+	}
+	copy = kbd_state_load(buf.data, buf.len, result.text);
+	create("t", 1, 1, NULL);
+	create("u", 1, 1, NULL);
+	expect(!differs(w.state) && !differs(copy));
+	kbd_begin(&buf, KBD_ELECT);
+	kbd_decode(&msg, buf.data, buf.len, result.text);
+	kbd_apply(copy, copy->index + 1, &msg, &result);
+	expect(differs(copy));
+	kbd_state_free(copy);
+	kbd_buf_free(&buf);
+	end();
+}
+
 const struct tap_case goals_cases[] = {
 	{ "goals: an upgraded cluster moves nothing until healing is on", upgraded },
 	{ "goals: a rebalance makes a few large moves at a time, and its rate ends with it", rebalance },
@@ -777,5 +1041,15 @@ const struct tap_case goals_cases[] = {
 	{ "goals: a newcomer gets nothing that the operator has placed", pinned },
 	{ "goals: a newcomer waits for a silent node, and the operator hears why", late_share },
 	{ "goals: a node in maintenance leads only what no other can", maintenance },
+	{ "goals: a newcomer gets no partition's only replica", single_replicas },
+	{ "goals: a rack that returns after healing gets a replica of each partition", racks_again },
+	{ "goals: a cancelled reassignment drops no replica that the partition needs", cancelled_reassignment },
+	{ "goals: a list of moves ends when a broker in it is removed", removed_target },
+	{ "goals: two dead nodes are replaced when the operator says so", two_dead },
+	{ "goals: a rebalance that full disks have stopped says so", cramped },
+	{ "goals: a broker that cannot be reached gets no share and does not lead", unreachable },
+	{ "goals: a broker that keeps pausing does not get its leaderships back", pauses },
+	{ "health: problems, warnings, and how much more may fail", judgement },
+	{ "history: other entries and damaged snapshots are noticed", history },
 	{ }
 };

@@ -535,6 +535,7 @@ static void test_life(void)
 			expect_touched(before, world.state);
 			expect_places(world.state);
 			before->index = world.state->index;
+			before->history = world.state->history;
 			/* an in-sync set refused for a member moves the partition epoch */
 			if (world.result.err && world.result.err != EHOSTUNREACH)
 				expect_same(before, world.state);

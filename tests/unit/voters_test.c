@@ -109,10 +109,28 @@ static void takes_turns(void)
 	expect_eq(kbd_voters_next(members, count, KBD_VOTERS_MAX, 4, &role), 2);
 }
 
+/* The first five nodes are in two racks. */
+static void racks(void)
+{
+	static const char *const names[] = { "a", "a", "a", "b", "b", "c", "c" };
+	unsigned int votes[3] = { 0 }, i;
+
+	have(7);
+	for (i = 0; i < count; i++) {
+		members[i].rack = names[i];
+		members[i].up = true;
+	}
+	settle(KBD_VOTERS_MAX);
+	for (i = 0; i < count; i++)
+		votes[*names[i] - 'a'] += members[i].role == KBD_RAFT_VOTER;
+	expect(votes[0] == 2 && votes[1] == 2 && votes[2] == 1);
+}
+
 const struct tap_case voters_cases[] = {
 	{ "voters: all daemons of a small cluster vote", all_of_few },
 	{ "voters: five daemons of a large cluster vote", five_of_many },
 	{ "voters: an observer takes the place of a silent voter", silent_voter },
 	{ "voters: a member that does not answer keeps no other one from voting", takes_turns },
+	{ "voters: no rack keeps a majority of the votes", racks },
 	{ }
 };

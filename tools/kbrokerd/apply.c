@@ -395,7 +395,8 @@ static void apply_sessions(struct kbd_applying *apply)
 		broker->fenced = !broker->fenced;
 		/* A node that healing has replaced comes back as a newcomer. */
 		if (broker->flags & KBD_NODE_IS_REPLACED)
-			broker->flags = (broker->flags & ~KBD_NODE_IS_REPLACED) | KBD_NODE_IS_NEW;
+			broker->flags = (broker->flags & ~(KBD_NODE_IS_REPLACED | KBD_NODE_IS_GIVEN_UP)) |
+					KBD_NODE_IS_NEW;
 		changed[count++] = broker->id;
 	}
 	/* Only now, so that no broker is elected that the same command fences. */
@@ -429,6 +430,9 @@ static void apply_remove(struct kbd_applying *apply)
 		return kbd_refuse(apply, EBUSY, "broker %d still has replicas of %u partitions: reassign them first",
 				  id, kbd_member_find(apply->state, id)->replicas.count);
 	kbd_apply_remove(apply->state, id);
+	/* A list of moves that names the broker can never end. */
+	if (apply->state->level >= 7)
+		kbd_goals_sweep(apply->state);
 }
 
 /* ---- recovery from an old copy (level 4) ---- */
@@ -614,6 +618,8 @@ void kbd_apply(struct kbd_state *state, u64 index, const struct kbd_message *msg
 	memset(result, 0, sizeof(*result));
 	result->epoch = -1;
 	state->index = index;
+	if (state->level >= KBD_HISTORY_LEVEL)
+		state->history = kbd_checksum(state->history + (index << 8) + msg->kind, msg->body, msg->len);
 	state->touched.brokers = false;
 	state->touched.topics = false;
 	state->touched.refs.count = 0;

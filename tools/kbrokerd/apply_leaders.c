@@ -184,7 +184,9 @@ static void check_elected(struct kbd_applying *apply, const struct kbd_partition
 	else if (!unclean && part->leader != part->replicas.id[0])
 		kbd_refuse(apply, EHOSTUNREACH, "the preferred leader, broker %d, is %s", part->replicas.id[0],
 			   kbd_goals_flags(apply->state, part->replicas.id[0]) & KBD_NODE_IS_MAINTAINED ?
-			   "in maintenance" : "not active or not in sync");
+			   "in maintenance" :
+			   kbd_goals_flags(apply->state, part->replicas.id[0]) & KBD_NODE_IS_UNREACHED ?
+			   "not reachable" : "not active or not in sync");
 }
 
 void kbd_apply_elect(struct kbd_applying *apply)
@@ -250,6 +252,23 @@ void kbd_apply_appoint(struct kbd_applying *apply)
 			appoint(apply, &attr);
 }
 
+/* A new target drops at once the replicas that only the old one has. The partition may have come to need them. */
+static bool refuse_drop(struct kbd_applying *apply, const struct kbd_partition *part, const struct kbd_set *target)
+{
+	struct kbd_partition next = *part;
+	int i;
+
+	if (kbd_partition_reassign(&next, &apply->state->brokers, target, apply->state->level) != KBD_OK ||
+	    next.isr.count >= part->isr.count || next.isr.count >= target->count)
+		return false;
+	for (i = 0; kbd_set_has(&next.isr, part->isr.id[i]);)
+		i++;
+	kbd_refuse(apply, EBUSY,
+		   "this would drop broker %d, which is in sync, while others of the list are not: wait for those, or keep broker %d in the list",
+		   part->isr.id[i], part->isr.id[i]);
+	return true;
+}
+
 void kbd_apply_reassign(struct kbd_applying *apply)
 {
 	struct kbd_attr replica[KBROKER_A_REPLICA_MAX + 1];
@@ -265,6 +284,8 @@ void kbd_apply_reassign(struct kbd_applying *apply)
 	if (!kbd_ids(&replica[KBROKER_A_REPLICA_REPLICAS], &target))
 		return kbd_refuse_decision(apply, KBD_INVALID);
 	if (!kbd_all_known(apply, &target, &topic->partition[number].replicas))
+		return;
+	if (apply->state->level >= 7 && refuse_drop(apply, &topic->partition[number], &target))
 		return;
 	before = topic->partition[number].replicas;
 	refusal = kbd_partition_reassign(&topic->partition[number], &apply->state->brokers,

@@ -7,8 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "checkup.h"
 #include "daemon.h"
 #include "goals.h"
+#include "outcast.h"
 
 /* Most accepted connections, and most requests from all of them */
 #define CONNS_MAX	512
@@ -18,6 +20,8 @@
 #define ANSWER_MS	60000
 /* The same for heartbeats, and for requests of the session that found no controller */
 #define SESSION_MS	1000
+/* How long a command's request waits for this daemon to hear of a controller, before it finds out why */
+#define GUESS_MS	1000
 
 /**
  * struct kbd_call - a request without an answer
@@ -27,6 +31,7 @@
  * @session: it came from the session
  * @token: the client's token
  * @passed: another daemon passed it on to this one
+ * @scout: it is this daemon's own question whether it is still a member
  * @sent: the controller has it
  * @above: connection on which it was sent there; NULL if this daemon is the controller
  * @since_ms: when it arrived
@@ -42,6 +47,7 @@ struct kbd_call {
 	bool session;
 	u64 token;
 	bool passed;
+	bool scout;
 	bool sent;
 	struct kbd_frames *above;
 	bool answered;
@@ -143,8 +149,8 @@ void kbd_calls_refuse(struct kbd_daemon *daemon, u64 id, int err, const char *te
 	if (err)
 		kbd_put_text(&buf, KBD_A_MESSAGE, text);
 	/* A rescue should begin at the survivor that has heard most. */
-	if (err == ENOTCONN)
-		kbd_put_u64(&buf, KBD_A_INDEX, kbd_controller_state(daemon->ctl)->index);
+	if (err == ENOTCONN && daemon->raft)
+		kbd_put_u64(&buf, KBD_A_INDEX, kbd_raft_last(daemon->raft));
 	kbd_calls_reply(daemon, id, buf.data, buf.len);
 	kbd_buf_free(&buf);
 }
@@ -160,28 +166,46 @@ static void lose(struct kbd_daemon *daemon, struct kbd_call *call)
 
 /* ---- passing requests to the controller ---- */
 
-static void carry_out(struct kbd_daemon *daemon, struct kbd_call *call)
+/* Return: false if the request has to wait, because another daemon is about to become the controller. */
+static bool handle(struct kbd_daemon *daemon, u64 id, const u8 *data, size_t len)
 {
 	struct kbd_message msg;
 	char why[KBD_WHY_SIZE];
+
+	if (kbd_decode(&msg, data, len, why))
+		kbd_calls_refuse(daemon, id, EPROTO, why);
+	else if (msg.kind == KBD_JOIN)
+		kbd_members_join(daemon, id, &msg);
+	else if (msg.kind == KBD_LEAVE)
+		return kbd_members_leave(daemon, id, &msg);
+	else if (msg.kind == KBD_HANDOVER)
+		return kbd_members_hand_over(daemon, id, &msg);
+	else if (msg.kind == KBD_UPGRADE)
+		kbd_members_upgrade(daemon, id);
+	else if (msg.kind == KBD_HEALTH)
+		kbd_checkup_begin(daemon, id, &msg);
+	else if (msg.kind == KBD_HEARTBEAT && kbd_controller_differs(daemon->ctl, &msg))
+		kbd_calls_refuse(daemon, id, EILSEQ, "the daemon has applied other entries than the controller");
+	else if (msg.kind == KBD_HEARTBEAT && msg.attr[KBD_A_EPOCH].data)
+		kbd_members_heard(daemon, id, &msg);
+	else
+		kbd_controller_rpc(daemon->ctl, id, data, len, uv_now(&daemon->loop));
+	return true;
+}
+
+static void carry_out(struct kbd_daemon *daemon, struct kbd_call *call)
+{
 	u8 *data = call->data;
 
-	/* @call may be answered and freed before this function returns. */
+	/* @call may be answered and freed before handle() returns true. */
 	call->data = NULL;
 	call->sent = true;
-	if (kbd_decode(&msg, data, call->len, why))
-		kbd_calls_refuse(daemon, call->id, EPROTO, why);
-	else if (msg.kind == KBD_JOIN)
-		kbd_members_join(daemon, call->id, &msg);
-	else if (msg.kind == KBD_LEAVE)
-		kbd_members_leave(daemon, call->id, &msg);
-	else if (msg.kind == KBD_UPGRADE)
-		kbd_members_upgrade(daemon, call->id);
-	else if (msg.kind == KBD_HEARTBEAT && msg.attr[KBD_A_EPOCH].data)
-		kbd_members_heard(daemon, call->id, &msg);
-	else
-		kbd_controller_rpc(daemon->ctl, call->id, data, call->len, uv_now(&daemon->loop));
-	free(data);
+	if (handle(daemon, call->id, data, call->len)) {
+		free(data);
+		return;
+	}
+	call->data = data;
+	call->sent = false;
 }
 
 static void above_linked(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer, int status)
@@ -219,12 +243,16 @@ static s32 guess_controller(struct kbd_daemon *daemon, const char **address)
 }
 
 /* Connect to the present controller. Return: false if there is no connection yet. */
-static bool reach(struct kbd_daemon *daemon)
+static bool reach(struct kbd_daemon *daemon, const struct kbd_call *call)
 {
 	const char *address = NULL;
 	s32 leader = daemon->raft ? kbd_raft_leader(daemon->raft, &address) : -1;
+	bool lost = leader < 0 && (call->scout || (call->conn && daemon->removed));
 
-	if (daemon->raft && kbd_goals_departed(kbd_controller_state(daemon->ctl), daemon->conf.self.id))
+	if (leader >= 0)
+		daemon->removed = false;
+	if (daemon->raft &&
+	    (lost || kbd_goals_departed(kbd_controller_state(daemon->ctl), daemon->conf.self.id)))
 		leader = guess_controller(daemon, &address);
 	if (leader == daemon->conf.self.id || leader < 0 || !address)
 		return false;
@@ -247,21 +275,56 @@ static bool reach(struct kbd_daemon *daemon)
 
 static void route(struct kbd_daemon *daemon, struct kbd_call *call)
 {
-	if (daemon->leads) {
+	/* While the role is being handed over, other requests wait for the next controller. */
+	if (call->kind == KBD_HEARTBEAT ? daemon->leads : kbd_daemon_leads(daemon)) {
 		carry_out(daemon, call);
 	} else if (call->passed) {
 		kbd_calls_refuse(daemon, call->id, ENOTCONN, "this daemon is not the controller");
-	} else if (reach(daemon)) {
+	} else if (daemon->diverged) {
+		kbd_calls_refuse(daemon, call->id, EILSEQ, daemon->trouble);
+	} else if (reach(daemon, call)) {
 		call->sent = true;
 		call->above = daemon->above;
 		kbd_frames_send(daemon->above, call->id, KBD_FRAME_PASSED, call->data, call->len);
 	}
 }
 
+/* After a restart, a daemon that was removed has no leader to tell it so. */
+static void send_scout(struct kbd_daemon *daemon)
+{
+	struct kbd_buf buf = { 0 };
+	struct kbd_call *call;
+
+	for (call = daemon->calls; call; call = call->next)
+		if (call->scout)
+			return;
+	kbd_begin(&buf, KBD_STATUS);
+	call_new(daemon, 0, buf.data, buf.len)->scout = true;
+	daemon->n_calls++;
+	kbd_buf_free(&buf);
+}
+
+static bool lists_daemon(const struct kbd_message *status, s32 id)
+{
+	struct kbd_attr attr, member[KBD_DAEMON_END];
+	size_t pos = 0;
+
+	while (kbd_each(status->body, status->len, &pos, &attr)) {
+		if (attr.type != KBD_A_DAEMON)
+			continue;
+		kbd_open(&attr, member, KBD_DAEMON_END);
+		if ((s32)kbd_u32(&member[KBD_DAEMON_ID]) == id)
+			return true;
+	}
+	return false;
+}
+
 static void above_frame(void *arg, struct kbd_frames *conn, u64 token, u8 flags, const void *data,
 			size_t len)
 {
 	struct kbd_daemon *daemon = arg;
+	struct kbd_call *call = call_find(daemon, token);
+	struct kbd_raft_member member;
 	struct kbd_message msg;
 	char why[KBD_WHY_SIZE];
 
@@ -269,10 +332,11 @@ static void above_frame(void *arg, struct kbd_frames *conn, u64 token, u8 flags,
 		kbd_frames_close(conn);
 		return;
 	}
+	if (kbd_u32(&msg.attr[KBD_A_ERROR]) == EILSEQ && daemon->raft &&
+	    kbd_members_find(daemon, daemon->above_id, &member))
+		kbd_outcast_diverged(daemon, member.address);
 	/* That daemon is not the controller, so nothing was decided: ask again. */
 	if (kbd_u32(&msg.attr[KBD_A_ERROR]) == ENOTCONN) {
-		struct kbd_call *call = call_find(daemon, token);
-
 		daemon->above_wrong |= conn == daemon->above;
 		if (call && call->above == conn && !call->session) {
 			call->sent = false;
@@ -280,6 +344,8 @@ static void above_frame(void *arg, struct kbd_frames *conn, u64 token, u8 flags,
 			return;
 		}
 	}
+	if (call && call->scout && !kbd_u32(&msg.attr[KBD_A_ERROR]))
+		daemon->removed = !lists_daemon(&msg, daemon->conf.self.id);
 	kbd_calls_reply(daemon, token, data, len);
 }
 
@@ -298,7 +364,8 @@ static void above_closed(void *arg, struct kbd_frames *conn, int status)
 		call->above = NULL;
 		if (call->session)
 			lose(daemon, call);
-		else if (call->kind == KBD_STATUS || call->kind == KBD_PROGRESS || call->kind == KBD_JOIN)
+		else if (call->kind == KBD_STATUS || call->kind == KBD_PROGRESS || call->kind == KBD_JOIN ||
+			 call->kind == KBD_HEALTH || call->kind == KBD_HANDOVER)
 			call->sent = false;
 		else
 			kbd_calls_refuse(daemon, call->id, EAGAIN,
@@ -424,8 +491,10 @@ static void give_up(struct kbd_daemon *daemon, struct kbd_call *call)
 	else if (call->sent)
 		kbd_calls_refuse(daemon, call->id, ETIMEDOUT,
 				 "the controller has not answered; the request may still succeed");
+	else if (daemon->leads)
+		kbd_calls_refuse(daemon, call->id, EAGAIN, "no other daemon has taken over as the controller; try again");
 	else
-		kbd_calls_refuse(daemon, call->id, ENOTCONN,
+		kbd_calls_refuse(daemon, call->id, ENOTCONN, daemon->trouble ?:
 				 "the cluster has no controller: most of its daemons cannot be reached");
 }
 
@@ -444,14 +513,18 @@ void kbd_calls_tick(struct kbd_daemon *daemon)
 {
 	u64 now = uv_now(&daemon->loop);
 	struct kbd_call *call, *next;
+	bool waiting = false;
 
 	for (call = daemon->calls; call; call = next) {
 		next = call->next;
 		if (call->answered)
 			continue;
+		waiting |= call->conn && !call->sent && now - call->since_ms >= GUESS_MS;
 		if (now - call->since_ms >= limit_ms(call))
 			give_up(daemon, call);
-		else if (!call->sent && !call->passed)
+		else if (!call->sent)
 			route(daemon, call);
 	}
+	if (waiting && daemon->raft && !daemon->leads && !daemon->removed)
+		send_scout(daemon);
 }

@@ -11,7 +11,8 @@
 
 #include "compare.h"
 #include "controller.h"
-#include "state.h"
+#include "health.h"
+#include "history.h"
 #include "tend.h"
 
 /* Most requests whose log entries are not applied yet */
@@ -35,6 +36,7 @@
  * @id: node.id
  * @heard_ms: time of its last heartbeat
  * @gone: its daemon reported that the broker has stopped
+ * @full: its disk is full
  * @returned_ms: when it was last unfenced, or last had a full disk
  * @asked: an entry that fences or unfences it was proposed and is not applied yet
  */
@@ -43,6 +45,7 @@ struct session {
 	u64 heard_ms;
 	u64 returned_ms;
 	bool gone;
+	bool full;
 	bool asked;
 };
 
@@ -79,6 +82,7 @@ struct loss {
  * @arg: their first argument
  * @options: timeouts and intervals
  * @state: the cluster's state, from all entries that were applied
+ * @history: its checksums after the last entries
  * @leads: this daemon leads the Raft group
  * @sessions: number of sessions in @session
  * @session: the sessions of the brokers, while this daemon leads
@@ -97,6 +101,7 @@ struct kbd_controller {
 	void *arg;
 	struct kbd_controller_options options;
 	struct kbd_state *state;
+	struct kbd_history history;
 	bool leads;
 	unsigned int sessions;
 	struct session session[KBD_BROKERS_MAX];
@@ -472,7 +477,8 @@ static void heartbeat(struct kbd_controller *ctl, u64 call, const struct kbd_mes
 		return;
 	}
 	/* With a full disk it would only step down again (balance()). */
-	if (kbd_u32(&msg->attr[KBD_A_ERROR]) == ENOSPC)
+	session->full = kbd_u32(&msg->attr[KBD_A_ERROR]) == ENOSPC;
+	if (session->full)
 		session->returned_ms = now_ms;
 	/* Unfence the broker only when its daemon has applied the registration: it may become a leader at once. */
 	if (broker->fenced &&
@@ -483,11 +489,11 @@ static void heartbeat(struct kbd_controller *ctl, u64 call, const struct kbd_mes
 
 /* ---- preferred leaders ---- */
 
-/* Has broker @id been active long enough to get back its leaderships? */
+/* Has broker @id been active long enough to get back its leaderships? One that keeps pausing would lose them again. */
 static bool settled(struct kbd_controller *ctl, s32 id, u64 now_ms)
 {
-	return now_ms - session_get(ctl, id, now_ms)->returned_ms >=
-	       ctl->options.balance_delay_ms;
+	return now_ms - session_get(ctl, id, now_ms)->returned_ms >= ctl->options.balance_delay_ms &&
+	       !kbd_tend_flaps(&ctl->tend, id, now_ms);
 }
 
 /* Elect preferred leaders. Return: true if there may be more partitions to do. */
@@ -556,6 +562,7 @@ int kbd_controller_apply(struct kbd_controller *ctl, u64 index, const void *entr
 		return -EPROTO;
 	}
 	kbd_apply(ctl->state, index, &msg, &result);
+	kbd_history_note(&ctl->history, ctl->state);
 	kbd_tend_applied(&ctl->tend, ctl->state, &msg, result.err, token, now_ms);
 	ctl->contests.current = false;
 	if (ctl->leads && msg.kind == KBD_SESSIONS)
@@ -590,14 +597,21 @@ void kbd_controller_snapshot(const struct kbd_controller *ctl, void **data, size
 int kbd_controller_restore(struct kbd_controller *ctl, const void *data, size_t len)
 {
 	char why[KBD_WHY_SIZE];
-	struct kbd_state *state = kbd_state_load(data, len, why);
+	struct kbd_state *state;
 
+	if (kbd_snapshot_is_damaged(data, len)) {
+		say(ctl, "cannot load a snapshot of the cluster's state: its checksum is wrong");
+		return -EBADMSG;
+	}
+	state = kbd_state_load(data, len, why);
 	if (!state) {
 		say(ctl, "cannot load a snapshot of the cluster's state: %s", why);
 		return -EPROTO;
 	}
 	kbd_state_free(ctl->state);
 	ctl->state = state;
+	ctl->history.count = 0;
+	kbd_history_note(&ctl->history, state);
 	/* Brokers may have come and gone unseen. */
 	ctl->tend.watches = 0;
 	ctl->contests.current = false;
@@ -625,6 +639,25 @@ void kbd_controller_lead(struct kbd_controller *ctl, bool leads, u64 now_ms)
 		answer(ctl, ctl->call[i].call, EAGAIN, -1,
 		       "the controller has changed; the request may have succeeded");
 	ctl->calls = 0;
+}
+
+void kbd_controller_facts(struct kbd_controller *ctl, struct kbd_health_facts *facts, u64 now_ms)
+{
+	unsigned int i;
+
+	for (i = 0; i < ctl->state->brokers.count; i++)
+		facts->full[i] = session_get(ctl, ctl->state->brokers.broker[i].id, now_ms)->full;
+	losses_tidy(ctl, now_ms);
+	for (i = 0; i < ctl->losses; i++)
+		if (ctl->loss[i].last)
+			facts->lost = (struct kbd_ref) {
+				kbd_topic_by_id(ctl->state, ctl->loss[i].topic), ctl->loss[i].partition
+			};
+}
+
+bool kbd_controller_differs(const struct kbd_controller *ctl, const struct kbd_message *heartbeat)
+{
+	return kbd_history_differs(&ctl->history, heartbeat);
 }
 
 void kbd_controller_silent(struct kbd_controller *ctl, s32 id, u64 silent_ms, u64 now_ms)

@@ -20,8 +20,18 @@
 #include <linux/types.h>
 
 struct kbd_controller;
+struct kbd_health_facts;
+struct kbd_message;
 struct kbd_state;
 struct kbd_touched;
+
+/** enum kbd_reach_result - whether the controller can connect to an active broker's listener */
+enum kbd_reach_result {
+	KBD_REACH_UNKNOWN,
+	KBD_REACH_YES,
+	KBD_REACH_FAILING,	/* the last attempt has failed */
+	KBD_REACH_NO,		/* all attempts have failed for some seconds */
+};
 
 /**
  * struct kbd_controller_ops - functions that the controller calls
@@ -39,6 +49,7 @@ struct kbd_touched;
  * @has_daemon: whether node @id is a member of the Raft group, or that is being changed; NULL: none is
  * @dismiss: begin to remove that member; it is called again until the member is gone. Returns false
  *	if the others would have no majority
+ * @reach: whether broker @id can be reached; NULL: all can
  */
 struct kbd_controller_ops {
 	int (*propose)(void *arg, const void *entry, size_t len, u64 token);
@@ -49,6 +60,7 @@ struct kbd_controller_ops {
 	void (*work)(void *arg, void (*fn)(void *job), void *job);
 	bool (*has_daemon)(void *arg, s32 id);
 	bool (*dismiss)(void *arg, s32 id);
+	enum kbd_reach_result (*reach)(void *arg, s32 id);
 };
 
 /**
@@ -96,7 +108,7 @@ int kbd_controller_apply(struct kbd_controller *ctl, u64 index, const void *entr
 /** kbd_controller_snapshot() - encode the present state; the caller frees @data */
 void kbd_controller_snapshot(const struct kbd_controller *ctl, void **data, size_t *len);
 
-/** kbd_controller_restore() - replace the state with that of a snapshot; 0 or -EPROTO */
+/** kbd_controller_restore() - replace the state with that of a snapshot; 0, -EBADMSG if damaged, or -EPROTO */
 int kbd_controller_restore(struct kbd_controller *ctl, const void *data, size_t len);
 
 /**
@@ -133,6 +145,12 @@ unsigned int kbd_controller_tick(struct kbd_controller *ctl, u64 now_ms);
  */
 void kbd_controller_rpc(struct kbd_controller *ctl, u64 call, const void *data, size_t len,
 			u64 now_ms);
+
+/** kbd_controller_facts() - set what the sessions add to the judgement of the cluster's health: full disks, lost logs */
+void kbd_controller_facts(struct kbd_controller *ctl, struct kbd_health_facts *facts, u64 now_ms);
+
+/** kbd_controller_differs() - whether the sender of a heartbeat has applied other entries than this daemon */
+bool kbd_controller_differs(const struct kbd_controller *ctl, const struct kbd_message *heartbeat);
 
 /** kbd_controller_state() - the cluster's state; valid until the next call of a function above */
 const struct kbd_state *kbd_controller_state(const struct kbd_controller *ctl);

@@ -16,11 +16,15 @@
 
 #include "base/base64.h"
 #include "broker_links.h"
+#include "checkup.h"
 #include "daemon.h"
 #include "finder.h"
 #include "guests.h"
 #include "kernel.h"
 #include "opener.h"
+#include "outcast.h"
+#include "reach.h"
+#include "reserve.h"
 #include "resolver.h"
 #include "state.h"
 
@@ -29,6 +33,8 @@
 #define JOIN_MS		1000
 /* Interval of looks at the settings and certificates for TLS */
 #define TLS_MS		1000
+/* Interval of looks at the space for the next start */
+#define RESERVE_MS	10000
 
 static u64 now(struct kbd_daemon *daemon)
 {
@@ -112,7 +118,8 @@ static int raft_restore_state(void *arg, const void *data, size_t len)
 	struct kbd_daemon *daemon = arg;
 	int err = kbd_controller_restore(daemon->ctl, data, len);
 
-	if (err)
+	/* At the start a damaged snapshot is a reason to join again. */
+	if (err && (err != -EBADMSG || daemon->raft))
 		stop(daemon, 1);
 	return err;
 }
@@ -161,6 +168,13 @@ static void raft_lead(void *arg, bool leads)
 	daemon->news = true;
 }
 
+bool kbd_daemon_leads(struct kbd_daemon *daemon)
+{
+	const char *address;
+
+	return daemon->leads && kbd_raft_leader(daemon->raft, &address) == daemon->conf.self.id;
+}
+
 static void raft_silent(void *arg, s32 id, u64 silent_ms)
 {
 	struct kbd_daemon *daemon = arg;
@@ -168,15 +182,25 @@ static void raft_silent(void *arg, s32 id, u64 silent_ms)
 	kbd_controller_silent(daemon->ctl, id, silent_ms, now(daemon));
 }
 
-static void add_door(struct kbd_daemon *daemon, const char *address)
+void kbd_daemon_add_door(struct kbd_daemon *daemon, const char *address)
 {
+	unsigned int i;
+
+	for (i = 0; i < daemon->n_doors; i++)
+		if (!strcmp(daemon->doors[i], address))
+			return;
 	if (*address && daemon->n_doors < KBD_DOORS_MAX)
 		snprintf(daemon->doors[daemon->n_doors++], sizeof(daemon->doors[0]), "%s", address);
 }
 
 static void raft_old_member(void *arg, const char *address)
 {
-	add_door(arg, address);
+	kbd_daemon_add_door(arg, address);
+}
+
+static void raft_superseded(void *arg, const char *address)
+{
+	kbd_outcast_diverged(arg, address);
 }
 
 static const char *raft_locate(void *arg, s32 id, u32 life)
@@ -193,6 +217,7 @@ static const struct kbd_raft_ops raft_ops = {
 	.lead = raft_lead,
 	.silent = raft_silent,
 	.member = raft_old_member,
+	.superseded = raft_superseded,
 	.locate = raft_locate,
 	.log = log_line,
 };
@@ -207,23 +232,31 @@ static void begin_life(struct kbd_daemon *daemon)
 	} while (!*life);
 }
 
+/* A witness has no second directory. */
+static const char *promises_dir(const struct kbd_conf *conf)
+{
+	return *conf->broker_dir ? conf->broker_dir : conf->dir;
+}
+
 /*
- * The daemon's directory is an old copy. Others may count on votes and entries that the copy
+ * The daemon's log is an old copy, or has the @damage that is named. Others may count on votes and entries that it
  * lacks, so the daemon must join the cluster as a new member, as if its directory was lost.
  */
-static int begin_again(struct kbd_daemon *daemon)
+static void begin_again(struct kbd_daemon *daemon, const char *damage)
 {
 	const struct kbd_conf *conf = &daemon->conf;
 
-	kbd_log("%s/raft is an old copy: it lacks what this daemon has acknowledged according to %s/.kbrokerd",
-		conf->dir, conf->broker_dir);
-	if (!daemon->n_doors) {
-		kbd_log("the copy names no other member to join through: see OLD COPIES in kbrokerd(8)");
-		return -ESTALE;
-	}
-	kbd_log("this daemon joins the cluster again");
+	if (damage)
+		kbd_log("the cluster's log is damaged: %s", damage);
+	else
+		kbd_log("%s/raft is an old copy: it lacks what this daemon has acknowledged according to %s/.kbrokerd",
+			conf->dir, promises_dir(conf));
+	if (daemon->n_doors)
+		kbd_log("this daemon joins the cluster again");
+	else
+		kbd_log("the log names no other member to join through, so this daemon waits for one: see OLD COPIES in kbrokerd(8)");
+	kbd_outcast_outdated(daemon, damage);
 	begin_life(daemon);
-	return 0;
 }
 
 static int start_raft(struct kbd_daemon *daemon)
@@ -235,7 +268,7 @@ static int start_raft(struct kbd_daemon *daemon)
 		.address = conf->self.address,
 		.election_ms = conf->election_ms,
 		.bootstrap = conf->bootstrap && !daemon->fresh,
-		.promises = *conf->broker_dir ? conf->broker_dir : NULL,
+		.promises = promises_dir(conf),
 		.fresh = daemon->fresh,
 	};
 	char error[256] = "", dir[256], cluster[KBR_UUID_TEXT_LEN + 1];
@@ -247,10 +280,14 @@ static int start_raft(struct kbd_daemon *daemon)
 	options.cluster = cluster;
 	err = kbd_raft_start(&daemon->loop, kbd_transport_raft(daemon->transport), &options, &raft_ops,
 			     daemon, &daemon->raft, error, sizeof(error));
-	if (err == -ESTALE)
-		return begin_again(daemon);
+	if ((err == -ESTALE || err == -EBADMSG) && !daemon->fresh) {
+		begin_again(daemon, err == -EBADMSG ? error : NULL);
+		return 0;
+	}
 	if (err)
 		kbd_log("cannot read the cluster's log: %s (%s)", error, strerror(-err));
+	else
+		kbd_outcast_cured(daemon);
 	return err;
 }
 
@@ -312,7 +349,15 @@ static void ctl_work(void *arg, void (*fn)(void *job), void *job)
 	uv_queue_work(&daemon->loop, &work->request, work_run, work_done);
 }
 
+static enum kbd_reach_result ctl_reach(void *arg, s32 id)
+{
+	struct kbd_daemon *daemon = arg;
+
+	return kbd_reach_result(daemon->reach, id);
+}
+
 static const struct kbd_controller_ops ctl_ops = {
+	.reach = ctl_reach,
 	.work = ctl_work,
 	.has_daemon = kbd_members_has,
 	.dismiss = kbd_members_dismiss,
@@ -653,7 +698,7 @@ static void join_linked(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer,
 
 static void join(struct kbd_daemon *daemon)
 {
-	if (daemon->joining || (daemon->join_ms && now(daemon) - daemon->join_ms < JOIN_MS))
+	if (!daemon->n_doors || daemon->joining || (daemon->join_ms && now(daemon) - daemon->join_ms < JOIN_MS))
 		return;
 	daemon->join_ms = now(daemon);
 	daemon->joins++;
@@ -724,6 +769,26 @@ static int listen_all(struct kbd_daemon *daemon)
 
 /* ---- time ---- */
 
+static void raft_withdrawn(void *arg)
+{
+	(void)arg;
+}
+
+/* Take no more part in the cluster, but stay to tell the operator why. */
+static void withdraw(struct kbd_daemon *daemon)
+{
+	struct kbd_raft *raft = daemon->raft;
+
+	if (daemon->session)
+		kbd_session_halt(daemon->session);
+	if (!raft)
+		return;
+	if (daemon->leads)
+		raft_lead(daemon, false);
+	kbd_raft_stop(raft, raft_withdrawn);
+	daemon->raft = NULL;
+}
+
 static void ticked(uv_timer_t *timer)
 {
 	struct kbd_daemon *daemon = timer->data;
@@ -731,8 +796,16 @@ static void ticked(uv_timer_t *timer)
 	if (now(daemon) - daemon->tls_ms >= TLS_MS)
 		refresh_tls(daemon);
 	hear_broker(daemon);
-	if (!daemon->raft)
+	if (daemon->diverged)
+		withdraw(daemon);
+	else if (!daemon->raft)
 		join(daemon);
+	if (!daemon->reserve_ms || now(daemon) - daemon->reserve_ms >= RESERVE_MS) {
+		daemon->reserve_ms = now(daemon);
+		kbd_reserve_take(daemon->conf.dir);
+	}
+	kbd_reach_tick(daemon->reach);
+	kbd_checkup_tick(daemon);
 	kbd_controller_tick(daemon->ctl, now(daemon));
 	kbd_finder_tick(daemon->finder);
 	kbd_calls_tick(daemon);
@@ -799,7 +872,9 @@ static int init(struct kbd_daemon *daemon)
 	char dir[256];
 	unsigned int i;
 
-	add_door(daemon, daemon->conf.join);
+	kbd_daemon_add_door(daemon, daemon->conf.join);
+	kbd_outcast_recall(daemon);
+	daemon->reach = kbd_reach_new(daemon);
 	daemon->finder = kbd_finder_new(daemon);
 	kbd_finder_each(daemon->finder, raft_old_member);
 	if (find_member(daemon))
@@ -879,7 +954,7 @@ int kbd_daemon_run(const struct kbd_conf *conf, void (*ready)(void *arg), void *
 	daemon->conf = *conf;
 	uv_loop_init(&daemon->loop);
 	kbd_calls_init(daemon);
-	if (init(daemon) || confine(conf, &lacks) || (daemon->member && start_raft(daemon)) ||
+	if (init(daemon) || confine(conf, &lacks) || (daemon->member && !daemon->diverged && start_raft(daemon)) ||
 	    (daemon->member && !daemon->noted && note_member(daemon)) || init_session(daemon))
 		return 1;
 	uv_timer_start(&daemon->tick, ticked, 0, KBD_TICK_MS);

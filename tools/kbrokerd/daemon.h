@@ -21,9 +21,11 @@
 
 struct kbd_broker_links;
 struct kbd_call;
+struct kbd_checkup;
 struct kbd_guest;
 struct kbd_kernel_io;
 struct kbd_finder;
+struct kbd_reach;
 
 /* Most addresses that a daemon tries in turn to join its cluster again */
 #define KBD_DOORS_MAX	16
@@ -34,11 +36,13 @@ struct kbd_finder;
  * struct kbd_report - the level that a daemon supports, as it last reported
  * @id: its node.id
  * @level: the level
+ * @rack: its rack, or "" if it has reported none
  * @at_ms: when it reported that
  */
 struct kbd_report {
 	s32 id;
 	u32 level;
+	char rack[KBD_RACK_MAX + 1];
 	u64 at_ms;
 };
 
@@ -55,6 +59,11 @@ struct kbd_report {
  * @transport: connections of the Raft library
  * @raft: the replicated log; NULL until the daemon has joined the cluster
  * @finder: where its members are now
+ * @reach: whether the brokers can be reached
+ * @checkups: requests for the cluster's health that wait for their checks
+ * @trouble: why the daemon's log cannot be used (outcast.h), or NULL
+ * @diverged: that log has another history than the cluster's
+ * @reserve_ms: when the space for the next start was last looked after
  * @ctl: the controller
  * @session: the session of the kernel's broker; NULL on a witness
  * @kernel: the connection to the kernel
@@ -79,6 +88,7 @@ struct kbd_report {
  * @above_link: the same while it is being authenticated, or NULL
  * @above_id: node.id of that controller
  * @above_wrong: it could not be reached, or was not the controller
+ * @removed: it has no leader, and a controller has not listed it among the members
  * @change: the member that is being added or removed, or NULL
  * @promoted: the member whose role was last to change
  * @promoted_ms: when the next one may
@@ -106,6 +116,11 @@ struct kbd_daemon {
 	struct kbd_transport *transport;
 	struct kbd_raft *raft;
 	struct kbd_finder *finder;
+	struct kbd_reach *reach;
+	struct kbd_checkup *checkups;
+	const char *trouble;
+	bool diverged;
+	u64 reserve_ms;
 	struct kbd_controller *ctl;
 	struct kbd_session *session;
 	struct kbd_kernel_io *kernel;
@@ -130,6 +145,7 @@ struct kbd_daemon {
 	struct kbd_link *above_link;
 	s32 above_id;
 	bool above_wrong;
+	bool removed;
 	struct kbd_change *change;
 	s32 promoted;
 	u64 promoted_ms;
@@ -164,6 +180,11 @@ int kbd_confine(struct kt_sandbox *sandbox);
  */
 int kbd_daemon_run(const struct kbd_conf *conf, void (*ready)(void *arg), void *arg);
 
+/** kbd_daemon_leads() - whether this daemon is the controller, and is not handing that role over */
+bool kbd_daemon_leads(struct kbd_daemon *daemon);
+/** kbd_daemon_add_door() - note the address of a daemon through which this one can join the cluster again */
+void kbd_daemon_add_door(struct kbd_daemon *daemon, const char *address);
+
 /* ---- calls.c ---- */
 
 /** kbd_calls_init() - call this before the other functions */
@@ -191,8 +212,12 @@ void kbd_calls_work(struct kbd_daemon *daemon);
 bool kbd_members_find(struct kbd_daemon *daemon, s32 id, struct kbd_raft_member *member);
 /** kbd_members_join() - handle KBD_JOIN on the controller */
 void kbd_members_join(struct kbd_daemon *daemon, u64 call, const struct kbd_message *msg);
-/** kbd_members_leave() - handle KBD_LEAVE on the controller */
-void kbd_members_leave(struct kbd_daemon *daemon, u64 call, const struct kbd_message *msg);
+/** kbd_members_leave() - handle KBD_LEAVE on the controller; false if the next controller has to */
+bool kbd_members_leave(struct kbd_daemon *daemon, u64 call, const struct kbd_message *msg);
+/** kbd_members_hand_over() - handle KBD_HANDOVER on the controller; false if the next controller has to */
+bool kbd_members_hand_over(struct kbd_daemon *daemon, u64 call, const struct kbd_message *msg);
+/** kbd_members_rack() - the rack of node @id as far as the controller knows, or "" */
+const char *kbd_members_rack(struct kbd_daemon *daemon, s32 id);
 /**
  * kbd_members_level() - the highest level that this daemon and its kernel's module support
  *

@@ -115,12 +115,13 @@ bool kbd_broker_may_lead(const struct kbd_brokers *brokers, s32 id)
 	return broker && kbd_broker_is_usable(broker);
 }
 
-/* A broker in maintenance leads only what no other one can. */
+/* A broker that is in maintenance, or cannot be reached, leads only what no other one can. */
 static bool kbd_broker_should_lead(const struct kbd_brokers *brokers, s32 id)
 {
 	const struct kbd_broker *broker = kbd_broker_get(brokers, id);
 
-	return broker && kbd_broker_is_usable(broker) && !(broker->flags & KBD_NODE_IS_MAINTAINED);
+	return broker && kbd_broker_is_usable(broker) &&
+	       !(broker->flags & (KBD_NODE_IS_MAINTAINED | KBD_NODE_IS_UNREACHED));
 }
 
 /* ---- in-sync replicas ---- */

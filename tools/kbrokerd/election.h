@@ -40,6 +40,8 @@
 #define KBD_NODE_IS_MAINTAINED	0x2	/* it is in maintenance */
 #define KBD_NODE_IS_REPLACED	0x4	/* it has been silent for too long: healing makes its replicas elsewhere */
 #define KBD_NODE_IS_NEW		0x8	/* healing has yet to give it its share */
+#define KBD_NODE_IS_UNREACHED	0x10	/* level 7: the controller cannot connect to its listener */
+#define KBD_NODE_IS_GIVEN_UP	0x20	/* level 7: the operator has it replaced, however many others are silent */
 
 /* Flags of a partition */
 #define KBD_PART_PACED		0x1	/* the controller has begun its last move, and has yet to elect its leader */

@@ -376,6 +376,27 @@ static const struct kbd_rule daemon_rules[KBD_DAEMON_END] = {
 	[KBD_DAEMON_VOTER]		= NUMBER("voter", 1),
 	[KBD_DAEMON_LEADER]		= NUMBER("controller", 1),
 	[KBD_DAEMON_LIFE]		= NUMBER("life", 4),
+	[KBD_DAEMON_UP]			= NEW_NUMBER(KBD_HEALTH_LEVEL, "up", 1),
+	[KBD_DAEMON_ANSWERS]		= NEW_NUMBER(KBD_HEALTH_LEVEL, "answers", 1),
+	[KBD_DAEMON_SILENT]		= NEW_NUMBER(KBD_HEALTH_LEVEL, "silent", 8),
+	[KBD_DAEMON_LAG]		= NEW_NUMBER(KBD_HEALTH_LEVEL, "lag", 8),
+};
+
+static const struct kbd_rule health_rules[] = {
+	[KBD_HEALTH_VOTERS]		= NUMBER("voters", 4),
+	[KBD_HEALTH_VOTERS_UP]		= NUMBER("voters-up", 4),
+	[KBD_HEALTH_VOTERS_MAY_FAIL]	= NUMBER("voters-may-fail", 4),
+	[KBD_HEALTH_BROKERS_MAY_FAIL]	= NUMBER("brokers-may-fail", 4),
+	[KBD_HEALTH_FEW_REPLICAS]	= NUMBER("few-replicas", 4),
+	[KBD_HEALTH_FEW_RACKS]		= NUMBER("few-racks", 4),
+};
+
+static const struct kbd_rule finding_rules[] = {
+	[KBD_FINDING_KIND]		= NUMBER("finding kind", 1),
+	[KBD_FINDING_PROBLEM]		= NUMBER("finding problem", 1),
+	[KBD_FINDING_NODE]		= NUMBER("finding node", 4),
+	[KBD_FINDING_TEXT]		= TEXT("finding text", KBD_FINDING_TEXT_MAX),
+	[KBD_FINDING_COMMAND]		= TEXT("finding command", KBD_FINDING_TEXT_MAX),
 };
 
 static const struct kbd_rule goal_rules[] = {
@@ -477,6 +498,13 @@ static const struct kbd_rule message_rules[KBD_A_END] = {
 	[KBD_A_PROGRESS]		= GOAL_NEST("progress", progress_rules),
 	[KBD_A_NODE]			= GOAL_NEST("node", node_rules),
 	[KBD_A_MOVE]			= GOAL_NEST("move", move_rules),
+	[KBD_A_HISTORY]			= NEW_NUMBER(KBD_HISTORY_LEVEL, "history", 8),
+	[KBD_A_CHECKSUM]		= NEW_NUMBER(KBD_HISTORY_LEVEL, "checksum", 8),
+	[KBD_A_THOROUGH]		= NEW_NUMBER(KBD_HEALTH_LEVEL, "thorough", 1),
+	[KBD_A_HEALTH]			= { .name = "health", .form = FORM_NEST, RULES(health_rules),
+					    .level = KBD_HEALTH_LEVEL },
+	[KBD_A_FINDING]			= { .name = "finding", .form = FORM_NEST, RULES(finding_rules),
+					    .level = KBD_HEALTH_LEVEL },
 	[KBD_A_RESCUING]		= NEW_NUMBER(6, "rescuing", 1),
 	[KBD_A_RECOVERING]		= NEW_NUMBER(KBD_RECOVER_LEVEL, "recovering", 1),
 	[KBD_A_FOUND]			= { .name = "found", .form = FORM_NEST, RULES(found_rules),
@@ -737,6 +765,17 @@ u64 kbd_u64(const struct kbd_attr *attr)
 const char *kbd_text(const struct kbd_attr *attr)
 {
 	return attr->data ? (const char *)attr->data : "";
+}
+
+/* FNV-1a. Its state is kept relative to the offset basis, so that a new checksum is 0. */
+u64 kbd_checksum(u64 sum, const void *data, size_t len)
+{
+	const u64 basis = 0xcbf29ce484222325ULL, prime = 0x100000001b3ULL;
+	const u8 *at = data;
+
+	for (sum ^= basis; len; len--)
+		sum = (sum ^ *at++) * prime;
+	return sum ^ basis;
 }
 
 u32 kbd_get_be32(const u8 *at)

@@ -25,12 +25,16 @@
 
 #define KBD_VERSION	1
 /* The highest level that this version supports; new clusters begin with it */
-#define KBD_LEVEL	6
+#define KBD_LEVEL	7
+/* The highest level that needs something new of the kernel's module */
+#define KBD_MODULE_LEVEL 6
 #define KBD_RECOVER_LEVEL 4
 #define KBD_COMPARE_LEVEL 5
 #define KBD_ADOPT_LEVEL	6
 #define KBD_GOALS_LEVEL	6
 #define KBD_LISTENERS_LEVEL 6
+#define KBD_HEALTH_LEVEL 7
+#define KBD_HISTORY_LEVEL 7
 #define KBD_HEADER_SIZE	4
 #define KBD_WHY_SIZE	192
 
@@ -47,7 +51,8 @@ enum kbd_kind {
 	 * A broker's heartbeat has KBD_A_PEER: id, epoch, fenced (it has stopped); KBD_A_INDEX: last
 	 * entry applied; KBD_A_ERROR: ENOSPC if its disk is full. A daemon's own one has KBD_A_PEER:
 	 * id, epoch -1; KBD_A_EPOCH: KBD_LEVEL. The first release takes it for that of an unknown
-	 * broker and ignores it.
+	 * broker and ignores it. From level 7 on both have KBD_A_INDEX and KBD_A_HISTORY, and the answer
+	 * is EILSEQ if the sender has applied other entries than the controller.
 	 */
 	KBD_HEARTBEAT,
 	/*
@@ -109,6 +114,12 @@ enum kbd_kind {
 	 * from it; KBD_A_EPOCH_FLOOR: its highest leader epoch
 	 */
 	KBD_ADOPT,
+	/*
+	 * level 7, never an entry: judge the cluster (health.h); KBD_A_THOROUGH. The answer has KBD_A_HEALTH, a
+	 * KBD_A_DAEMON for each member, and a KBD_A_FINDING for each problem and warning.
+	 */
+	KBD_HEALTH,
+	KBD_HANDOVER,		/* never an entry: let another voter be the controller; KBD_A_DAEMON: id */
 	KBD_KINDS
 };
 
@@ -156,6 +167,11 @@ enum kbd_attr_type {
 	KBD_A_LISTENER,			/* nest listener; one with TLS has client-auth */
 	KBD_A_RESCUING,			/* snapshots: u8, kbd_state.rescuing */
 	KBD_A_KEEPS_MIN,		/* snapshots: u8, kbd_partition.keeps_min */
+	KBD_A_HISTORY,			/* u64: kbd_state.history */
+	KBD_A_CHECKSUM,			/* snapshots: u64, the last attribute; kbd_checksum() of all bytes before it */
+	KBD_A_THOROUGH,			/* u8: commit an entry, and connect to the brokers (checkup.h) */
+	KBD_A_HEALTH,			/* nest of enum kbd_health_attr */
+	KBD_A_FINDING,			/* nest of enum kbd_finding_attr */
 	KBD_A_END
 };
 
@@ -176,6 +192,7 @@ enum kbd_goal_kind {
 	KBD_TO_LEAVE,
 	KBD_TO_HEAL,		/* switch healing on, or KBD_GOAL_OFF; without KBD_GOAL_AFTER that time stays */
 	KBD_TO_MAINTAIN,	/* begin the maintenance of KBD_GOAL_NODE, or end it with KBD_GOAL_OFF */
+	KBD_TO_REPLACE,		/* level 7: heal the fenced KBD_GOAL_NODE now, however many others are silent */
 };
 
 /** enum kbd_goal_attr - attributes of a goal */
@@ -241,8 +258,55 @@ enum kbd_daemon_attr {
 	KBD_DAEMON_VOTER,		/* u8: it votes */
 	KBD_DAEMON_LEADER,		/* u8: it is the controller */
 	KBD_DAEMON_LIFE,		/* u32: life of its directory; see raft.h */
+	KBD_DAEMON_UP,			/* u8: it answers and keeps up with the log; this and the rest only for KBD_HEALTH */
+	KBD_DAEMON_ANSWERS,		/* u8: the controller hears from it */
+	KBD_DAEMON_SILENT,		/* u64: milliseconds since its last answer */
+	KBD_DAEMON_LAG,			/* u64: entries that it lacks */
 	KBD_DAEMON_END
 };
+
+/** enum kbd_health_attr - the numbers of a cluster's health, each a u32 */
+enum kbd_health_attr {
+	KBD_HEALTH_VOTERS = 1,
+	KBD_HEALTH_VOTERS_UP,
+	KBD_HEALTH_VOTERS_MAY_FAIL,	/* before the cluster has no controller */
+	KBD_HEALTH_BROKERS_MAY_FAIL,	/* before a partition refuses writes with acks=all */
+	KBD_HEALTH_FEW_REPLICAS,	/* partitions with fewer replicas than usual */
+	KBD_HEALTH_FEW_RACKS,		/* partitions that could be in more racks */
+	KBD_HEALTH_END
+};
+
+/** enum kbd_finding_kind - what can be wrong with a cluster; problems come before warnings */
+enum kbd_finding_kind {
+	KBD_FOUND_STALLED = 1,
+	KBD_FOUND_RECOVERING,
+	KBD_FOUND_LOST_LOG,
+	KBD_FOUND_DAEMON_SILENT,
+	KBD_FOUND_DAEMON_BEHIND,
+	KBD_FOUND_BROKER_DOWN,
+	KBD_FOUND_BROKER_UNREACHED,
+	KBD_FOUND_BROKER_FULL,
+	KBD_FOUND_LEADERLESS,
+	KBD_FOUND_ORPHANS,
+	KBD_FOUND_READ_ONLY,
+	KBD_FOUND_BEHIND,
+	KBD_FOUND_FIRST_WARNING = 64,
+	KBD_FOUND_FEW_REPLICAS = KBD_FOUND_FIRST_WARNING,
+	KBD_FOUND_FEW_RACKS,
+	KBD_FOUND_VOTES_IN_RACK,
+};
+
+/** enum kbd_finding_attr - attributes of a problem or a warning */
+enum kbd_finding_attr {
+	KBD_FINDING_KIND = 1,		/* u8: enum kbd_finding_kind */
+	KBD_FINDING_PROBLEM,		/* u8: it is a problem, not a warning */
+	KBD_FINDING_NODE,		/* u32: the node that it concerns, and on which the command has to run */
+	KBD_FINDING_TEXT,		/* whole sentences */
+	KBD_FINDING_COMMAND,		/* the command that mends it, if there is one */
+	KBD_FINDING_END
+};
+
+#define KBD_FINDING_TEXT_MAX	511
 
 /* Longest host name of a node, and "HOST:PORT". Daemons below KBD_NAMES_LEVEL know only IP addresses. */
 #define KBD_NAME_MAX		200
@@ -352,6 +416,9 @@ u64 kbd_u64(const struct kbd_attr *attr);
 const char *kbd_text(const struct kbd_attr *attr);
 /** kbd_ids() - read a list of ids; false if there are too many, duplicates or negative ones */
 bool kbd_ids(const struct kbd_attr *attr, struct kbd_set *set);
+
+/** kbd_checksum() - continue the checksum @sum, which begins with 0, over @len bytes */
+u64 kbd_checksum(u64 sum, const void *data, size_t len);
 
 u32 kbd_get_be32(const u8 *at);
 u64 kbd_get_be64(const u8 *at);

@@ -27,7 +27,7 @@ static void find_silent(struct kbd_aims *aims, const struct kbd_state *state, s3
 		broker = &state->brokers.broker[i];
 		racks |= !!strcmp(broker->rack, state->brokers.broker[0].rack);
 		if (!broker->fenced || !state->member[i]->replicas.count || broker->id == leaving ||
-		    (broker->flags & KBD_NODE_IS_LEAVING))
+		    (broker->flags & (KBD_NODE_IS_LEAVING | KBD_NODE_IS_GIVEN_UP)))
 			continue;
 		several = first;
 		first = first ?: broker;
@@ -41,11 +41,13 @@ static enum kbd_plan_state broker_state(const struct kbd_broker *broker, s32 lea
 {
 	if (broker->id == leaving || (broker->flags & KBD_NODE_IS_LEAVING))
 		return broker->fenced ? KBD_PLAN_GONE : KBD_PLAN_DRAINING;
+	if (broker->flags & KBD_NODE_IS_GIVEN_UP)
+		return KBD_PLAN_GONE;
 	if ((broker->flags & KBD_NODE_IS_REPLACED) && !(broker->flags & KBD_NODE_IS_MAINTAINED) && !outage)
 		return KBD_PLAN_GONE;
 	if (broker->fenced || broker->stopping)
 		return KBD_PLAN_SILENT;
-	return broker->flags & KBD_NODE_IS_MAINTAINED ? KBD_PLAN_MAINTENANCE : KBD_PLAN_ALIVE;
+	return broker->flags & (KBD_NODE_IS_MAINTAINED | KBD_NODE_IS_UNREACHED) ? KBD_PLAN_MAINTENANCE : KBD_PLAN_ALIVE;
 }
 
 void kbd_aims_find(struct kbd_aims *aims, const struct kbd_state *state, const struct kbd_goal *extra, bool share)
@@ -226,6 +228,27 @@ static struct kbd_plan_move listed_move(const struct kbd_forecast *cast, u32 at)
 	return move;
 }
 
+/* Would the planner copy something if the disks had room? */
+static bool is_cramped(const struct kbd_forecast *cast)
+{
+	struct kbd_plan_broker roomy[KBD_BROKERS_MAX];
+	struct kbd_plan_input input = cast->input;
+	struct kbd_plan plan;
+	bool copies = false;
+	u32 i;
+
+	for (i = 0; i < input.brokers; i++) {
+		roomy[i] = cast->broker[i];
+		roomy[i].disk_size = 0;
+	}
+	input.broker = roomy;
+	kbd_plan_make(&input, &plan);
+	for (i = 0; i < plan.moves; i++)
+		copies |= plan.move[i].copies;
+	kbd_plan_free(&plan);
+	return copies;
+}
+
 /* The planner takes the operator's moves for ones that are under way. They follow its own, which may be urgent. */
 void kbd_forecast_run(void *arg)
 {
@@ -242,6 +265,7 @@ void kbd_forecast_run(void *arg)
 		exchange(&cast->listed[i], &cast->partition[i].target);
 	}
 	kbd_plan_make(&cast->input, plan);
+	cast->cramped = cast->input.wish == KBD_PLAN_EVEN && !plan->moves && is_cramped(cast);
 	for (i = 0; i < count; i++)
 		exchange(&cast->listed[listed[i]], &cast->partition[listed[i]].target);
 	plan->move = reallocarray(plan->move, plan->moves + count + 1, sizeof(*plan->move));

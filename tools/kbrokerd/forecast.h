@@ -58,6 +58,7 @@ unsigned int kbd_aims_factor(const struct kbd_aims *aims, const struct kbd_topic
  * @topic: UUID of each topic, and the index of its first partition
  * @listed: for each partition the replicas that the operator has listed, or none
  * @plan: the result
+ * @cramped: it has no moves only because the disks are too full to even out the brokers
  */
 struct kbd_forecast {
 	atomic_bool ready;
@@ -68,6 +69,7 @@ struct kbd_forecast {
 	struct kbd_forecast_topic *topic;
 	struct kbd_set *listed;
 	struct kbd_plan plan;
+	bool cramped;
 };
 
 /** kbd_forecast_new() - copy the planner's input; @moves is the message of a dry run with a list of moves, or NULL */

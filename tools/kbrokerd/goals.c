@@ -127,8 +127,8 @@ static void undo_move(struct kbd_state *state, const struct kbd_ref *ref)
 		replace(state, ref, &next);
 }
 
-/* Tidy up after moves that have ended, or never will begin. The rate that was asked for ends with the last goal. */
-static void sweep(struct kbd_state *state)
+/* The rate that was asked for ends with the last goal. */
+void kbd_goals_sweep(struct kbd_state *state)
 {
 	bool busy = state->goals.rebalance || kbd_goals_staying(state, KBD_NO_BROKER) < state->brokers.count;
 	struct kbd_walk walk = { 0 };
@@ -334,6 +334,19 @@ static bool check_node(const struct kbd_state *state, const struct kbd_goal *goa
 	return check_leave(state, goal->node, result);
 }
 
+static bool check_replace(const struct kbd_state *state, s32 id, struct kbd_result *result)
+{
+	int at = kbd_broker_place(state, id);
+
+	if (state->level < 7)
+		return deny(result, EOPNOTSUPP, "%s", kbd_level_low);
+	if (at < 0)
+		return deny(result, ENOENT, "broker %d does not exist", id);
+	if (!state->brokers.broker[at].fenced)
+		return deny(result, EBUSY, "broker %d is active: to empty it, run 'kbroker cluster leave --id %d'", id, id);
+	return true;
+}
+
 bool kbd_goals_check(const struct kbd_state *state, const struct kbd_message *msg, struct kbd_result *result)
 {
 	struct kbd_goal goal;
@@ -354,6 +367,8 @@ bool kbd_goals_check(const struct kbd_state *state, const struct kbd_message *ms
 	case KBD_TO_LEAVE:
 	case KBD_TO_MAINTAIN:
 		return check_node(state, &goal, result);
+	case KBD_TO_REPLACE:
+		return check_replace(state, goal.node, result);
 	case KBD_TO_HEAL:
 		if (goal.attr[KBD_GOAL_AFTER].data && kbd_u64(&goal.attr[KBD_GOAL_AFTER]) < AFTER_MS_MIN)
 			return deny(result, EINVAL, "healing must wait for at least a second");
@@ -437,7 +452,7 @@ static void set_heal(struct kbd_state *state, const struct kbd_goal *goal)
 	state->goals.heal = !goal->off;
 	state->goals.after_ms = kbd_u64(&goal->attr[KBD_GOAL_AFTER]) ?: state->goals.after_ms;
 	if (goal->off)
-		clear_flags(state, KBD_NODE_IS_NEW | KBD_NODE_IS_REPLACED);
+		clear_flags(state, KBD_NODE_IS_NEW | KBD_NODE_IS_REPLACED | KBD_NODE_IS_GIVEN_UP);
 }
 
 static void set_maintenance(struct kbd_state *state, struct kbd_broker *broker, bool on)
@@ -461,6 +476,8 @@ static void apply_goal(struct kbd_state *state, const struct kbd_message *msg, s
 		set_heal(state, &goal);
 	} else if (goal.kind == KBD_TO_MAINTAIN) {
 		set_maintenance(state, broker, !goal.off);
+	} else if (goal.kind == KBD_TO_REPLACE) {
+		broker->flags = (broker->flags | KBD_NODE_IS_REPLACED | KBD_NODE_IS_GIVEN_UP) & ~KBD_NODE_IS_NEW;
 	} else if (goal.off) {
 		if (goal.kind == KBD_TO_LEAVE) {
 			cancel_leave(state, broker);
@@ -482,7 +499,7 @@ static void apply_goal(struct kbd_state *state, const struct kbd_message *msg, s
 	if (goal.attr[KBD_GOAL_RATE].data)
 		set_rate(state, kbd_u64(&goal.attr[KBD_GOAL_RATE]));
 	state->goals.index = state->index;
-	sweep(state);
+	kbd_goals_sweep(state);
 }
 
 void kbd_goals_drop(struct kbd_state *state)
@@ -515,6 +532,17 @@ static void depart(struct kbd_state *state, s32 id)
 	kbd_apply_remove(state, id);
 }
 
+static void set_flags(struct kbd_state *state, struct kbd_broker *broker, u32 flags)
+{
+	bool turned = (broker->flags ^ flags) & KBD_NODE_IS_UNREACHED;
+
+	broker->flags = flags;
+	if (turned && !(flags & KBD_NODE_IS_UNREACHED))
+		elect(state, broker->id);
+	if (turned)
+		kbd_apply_broker(state, broker->id);
+}
+
 static void step_node(struct kbd_state *state, const struct kbd_attr *nest)
 {
 	struct kbd_attr attr[KBD_NODE_END];
@@ -533,7 +561,7 @@ static void step_node(struct kbd_state *state, const struct kbd_attr *nest)
 	else if (broker && (flags & KBD_NODE_HAS_LEFT))
 		depart(state, broker->id);
 	else if (broker && (broker->fenced || !(flags & KBD_NODE_IS_REPLACED)))
-		broker->flags = flags;
+		set_flags(state, broker, flags);
 }
 
 static void apply_step(struct kbd_state *state, const struct kbd_message *msg, struct kbd_result *result)
@@ -560,7 +588,7 @@ static void apply_step(struct kbd_state *state, const struct kbd_message *msg, s
 		elect(state, KBD_NO_BROKER);
 	}
 	if (kbd_u8(&msg->attr[KBD_A_LAST]))
-		sweep(state);
+		kbd_goals_sweep(state);
 }
 
 void kbd_goals_apply(struct kbd_state *state, const struct kbd_message *msg, struct kbd_result *result)

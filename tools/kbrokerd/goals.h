@@ -107,6 +107,8 @@ bool kbd_goals_can_settle(const struct kbd_topic *topic, unsigned int factor);
 bool kbd_goals_check(const struct kbd_state *state, const struct kbd_message *msg, struct kbd_result *result);
 /** kbd_goals_apply() - carry out KBD_GOAL or KBD_STEP */
 void kbd_goals_apply(struct kbd_state *state, const struct kbd_message *msg, struct kbd_result *result);
+/** kbd_goals_sweep() - tidy up after moves that have ended, or never will begin */
+void kbd_goals_sweep(struct kbd_state *state);
 /** kbd_goals_drop() - a recovery begins: only the settings for healing and maintenance stay */
 void kbd_goals_drop(struct kbd_state *state);
 

@@ -69,6 +69,9 @@ static void link_done(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer, i
 	if (status)
 		return;
 	kbd_finder_accepted(daemon->finder, tcp, peer);
+	/* A log that is damaged, or older than the other members, does not name them. But they still call. */
+	if (!daemon->raft && peer->purpose == KBD_FOR_RAFT && kbd_is_address(peer->address))
+		kbd_daemon_add_door(daemon, peer->address);
 	if (!is_welcome(daemon, peer))
 		uv_close((uv_handle_t *)tcp, (uv_close_cb)free);
 	else if (peer->purpose == KBD_FOR_BROKER)

@@ -132,16 +132,20 @@ static void name_members(struct kbd_keeper *keeper, const struct raft_configurat
 			keeper->ops->member(keeper->arg, members->servers[i].address);
 }
 
+bool kbd_loaded_members(const struct raft_entry *entries, size_t n_entries, struct raft_configuration *members)
+{
+	while (n_entries && entries[n_entries - 1].type != RAFT_CHANGE)
+		n_entries--;
+	return n_entries && !raft_configuration_decode(&entries[n_entries - 1].buf, members);
+}
+
 /* Name the other members of the last configuration in the log, and free what was loaded. */
 static void give_up(struct kbd_keeper *keeper, struct raft_snapshot *snapshot, struct raft_entry *entries,
 		    size_t n_entries)
 {
 	struct raft_configuration members;
-	size_t i = n_entries;
 
-	while (i && entries[i - 1].type != RAFT_CHANGE)
-		i--;
-	if (i && !raft_configuration_decode(&entries[i - 1].buf, &members)) {
+	if (kbd_loaded_members(entries, n_entries, &members)) {
 		name_members(keeper, &members, keeper->self);
 		raft_configuration_close(&members);
 	} else if (snapshot) {

@@ -3,6 +3,7 @@
  * Notes the daemon's promises (promise.h) in a file outside its directory, in the directory
  * of the broker's logs. A promise reaches the other daemons only when it is noted there. So
  * a daemon that starts from an old copy of its directory finds out, and does not vote.
+ * A witness has the file beside its log, where it reveals a log that has lost its end.
  *
  * The keeper stands between the Raft library and its functions for the disk. Only raft.c
  * has one.
@@ -84,6 +85,8 @@ struct kbd_keeper {
  */
 void kbd_keeper_init(struct kbd_keeper *keeper);
 
+/** kbd_loaded_members() - decode the last change of the members among loaded entries; false if there is none */
+bool kbd_loaded_members(const struct raft_entry *entries, size_t n_entries, struct raft_configuration *members);
 /** kbd_loaded_free() - free what the library has loaded from the disk; @snapshot may be NULL */
 void kbd_loaded_free(struct raft_snapshot *snapshot, struct raft_entry *entries, size_t n_entries);
 

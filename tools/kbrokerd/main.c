@@ -29,6 +29,7 @@
 #include "base/base64.h"
 #include "daemon.h"
 #include "priority.h"
+#include "reserve.h"
 #include "resolver.h"
 #include "survivor.h"
 #include "tls_files.h"
@@ -260,6 +261,7 @@ static int serve(const char *dir, bool background)
 		close(ready[0]);
 		setsid();
 	}
+	kbd_reserve_release(full);
 	status = take_pid_file(full) ?: kbd_survivor_obey(&conf);
 	if (status)
 		return status;

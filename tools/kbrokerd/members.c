@@ -16,6 +16,7 @@
 #include "daemon.h"
 #include "finder.h"
 #include "goals.h"
+#include "history.h"
 #include "kernel.h"
 #include "state.h"
 #include "voters.h"
@@ -65,6 +66,10 @@ static const char *words(int status)
 		return "another daemon has the same id or address; to replace that node, join with its --id";
 	case -ENOENT:
 		return "the cluster has no daemon with this id";
+	case -EDEADLK:
+		return "the other voters would have no majority: first start or remove the nodes that are down";
+	case -ENOSPC:
+		return "the disks of most daemons are full";
 	case -EHOSTUNREACH:
 		return "the daemon does not answer";
 	default:
@@ -106,9 +111,39 @@ static void removed(void *arg, int status)
 		add(change);
 }
 
+/* The entry that removes member @id counts at once, so it needs a majority of the other voters. */
+static bool is_dispensable(struct kbd_daemon *daemon, s32 id)
+{
+	unsigned int voters = 0, up = 0, at;
+	struct kbd_raft_member member;
+
+	for (at = 0; kbd_raft_member(daemon->raft, at, &member); at++) {
+		if (member.id == id || member.role != KBD_RAFT_VOTER)
+			continue;
+		voters++;
+		up += member.up;
+	}
+	return 2 * up > voters;
+}
+
+/* Begin to hand the controller's role to the voter with the most entries. */
+static void step_down(struct kbd_daemon *daemon)
+{
+	struct kbd_raft_member member, best = { .id = -1 };
+	unsigned int at;
+
+	for (at = 0; kbd_raft_member(daemon->raft, at, &member); at++)
+		if (member.id != daemon->conf.self.id && member.role == KBD_RAFT_VOTER && member.up &&
+		    (best.id < 0 || member.stored > best.stored))
+			best = member;
+	if (best.id >= 0 && !kbd_raft_transfer(daemon->raft, best.id))
+		kbd_log("handing the controller's role to daemon %d", best.id);
+}
+
 static void remove_member(struct kbd_change *change)
 {
-	int err = kbd_raft_remove(change->daemon->raft, change->id, removed, change);
+	int err = is_dispensable(change->daemon, change->id) ?
+		  kbd_raft_remove(change->daemon->raft, change->id, removed, change) : -EDEADLK;
 
 	if (err)
 		finish(change, err, words(err));
@@ -242,27 +277,68 @@ void kbd_members_join(struct kbd_daemon *daemon, u64 call, const struct kbd_mess
 		add(change);
 }
 
-void kbd_members_leave(struct kbd_daemon *daemon, u64 call, const struct kbd_message *msg)
+/* A new controller has not heard from all members yet. */
+static bool is_new(struct kbd_daemon *daemon)
+{
+	return uv_now(&daemon->loop) - daemon->leads_ms < (daemon->conf.election_ms ?: KBD_RAFT_ELECTION_MS);
+}
+
+/* Find the member that a request names, or else refuse it. */
+static bool find_named(struct kbd_daemon *daemon, u64 call, const struct kbd_message *msg,
+		       struct kbd_raft_member *member)
 {
 	struct kbd_attr attrs[KBD_DAEMON_END];
-	struct kbd_raft_member member;
-	u32 id;
 
 	kbd_open(&msg->attr[KBD_A_DAEMON], attrs, KBD_DAEMON_END);
-	id = kbd_u32(&attrs[KBD_DAEMON_ID]);
-	if (!attrs[KBD_DAEMON_ID].data || !kbd_members_find(daemon, id, &member)) {
-		kbd_calls_refuse(daemon, call, ENOENT, words(-ENOENT));
-		return;
-	}
-	if (kbd_raft_member(daemon->raft, 0, &member) && !kbd_raft_member(daemon->raft, 1, &member)) {
+	if (attrs[KBD_DAEMON_ID].data && kbd_members_find(daemon, kbd_u32(&attrs[KBD_DAEMON_ID]), member))
+		return true;
+	kbd_calls_refuse(daemon, call, ENOENT, words(-ENOENT));
+	return false;
+}
+
+bool kbd_members_leave(struct kbd_daemon *daemon, u64 call, const struct kbd_message *msg)
+{
+	struct kbd_raft_member member, second;
+
+	if (!find_named(daemon, call, msg, &member))
+		return true;
+	if (!kbd_raft_member(daemon->raft, 1, &second)) {
 		kbd_calls_refuse(daemon, call, EBUSY, "the last daemon of a cluster cannot leave it");
-		return;
-	}
-	if (daemon->change) {
+	} else if (daemon->change) {
 		kbd_calls_refuse(daemon, call, EBUSY, words(-EBUSY));
-		return;
+	} else if (!is_dispensable(daemon, member.id)) {
+		if (is_new(daemon))
+			return false;
+		kbd_calls_refuse(daemon, call, EDEADLK, words(-EDEADLK));
+	} else if (member.id == daemon->conf.self.id) {
+		step_down(daemon);
+		return false;
+	} else {
+		remove_member(change_new(daemon, call, member.id));
 	}
-	remove_member(change_new(daemon, call, id));
+	return true;
+}
+
+bool kbd_members_hand_over(struct kbd_daemon *daemon, u64 call, const struct kbd_message *msg)
+{
+	struct kbd_raft_member member;
+
+	if (!find_named(daemon, call, msg, &member))
+		return true;
+	if (member.id == daemon->conf.self.id) {
+		kbd_calls_refuse(daemon, call, 0, NULL);
+	} else if (member.role != KBD_RAFT_VOTER) {
+		kbd_calls_refuse(daemon, call, EINVAL, "that node is an observer: choose a voter");
+	} else if (member.up) {
+		if (!kbd_raft_transfer(daemon->raft, member.id))
+			kbd_log("handing the controller's role to daemon %d", member.id);
+		return false;
+	} else if (is_new(daemon)) {
+		return false;
+	} else {
+		kbd_calls_refuse(daemon, call, EHOSTUNREACH, "that node's daemon does not answer, or lags behind");
+	}
+	return true;
 }
 
 void kbd_members_put(struct kbd_daemon *daemon, struct kbd_buf *buf)
@@ -294,7 +370,7 @@ int kbd_members_level(const struct kbd_daemon *daemon)
 	if (err)
 		return err;
 	/* level 1 needs no newer module */
-	return kernel.level <= 1 ? 1 : kernel.level < KBD_LEVEL ? (int)kernel.level : KBD_LEVEL;
+	return kernel.level <= 1 ? 1 : kernel.level < KBD_MODULE_LEVEL ? (int)kernel.level : KBD_LEVEL;
 }
 
 /* Report the level that this node supports to the controller, at once if that is another one. */
@@ -316,7 +392,9 @@ static void report(struct kbd_daemon *daemon)
 	nest = kbd_nest(&buf, KBD_A_PEER);
 	kbd_put_u32(&buf, KBROKER_A_PEER_ID, daemon->conf.self.id);
 	kbd_put_u64(&buf, KBROKER_A_PEER_EPOCH, -1);
+	kbd_put_text(&buf, KBROKER_A_PEER_RACK, daemon->conf.endpoint.rack);
 	kbd_nest_end(&buf, nest);
+	kbd_history_put(&buf, kbd_controller_state(daemon->ctl));
 	/* without a broker nobody knows which module it will have */
 	level = kbd_members_level(daemon);
 	kbd_put_u64(&buf, KBD_A_EPOCH, level > 0 ? level : 1);
@@ -332,6 +410,17 @@ static struct kbd_report *report_find(struct kbd_daemon *daemon, s32 id)
 		if (daemon->reports[i].id == id)
 			return &daemon->reports[i];
 	return NULL;
+}
+
+const char *kbd_members_rack(struct kbd_daemon *daemon, s32 id)
+{
+	const struct kbd_state *state = kbd_controller_state(daemon->ctl);
+	const struct kbd_report *from = report_find(daemon, id);
+	int at = kbd_broker_place(state, id);
+
+	if (id == daemon->conf.self.id)
+		return daemon->conf.endpoint.rack;
+	return at >= 0 ? state->brokers.broker[at].rack : from ? from->rack : "";
 }
 
 void kbd_members_heard(struct kbd_daemon *daemon, u64 call, const struct kbd_message *msg)
@@ -355,6 +444,7 @@ void kbd_members_heard(struct kbd_daemon *daemon, u64 call, const struct kbd_mes
 	}
 	from->id = id;
 	from->level = kbd_u64(&msg->attr[KBD_A_EPOCH]);
+	snprintf(from->rack, sizeof(from->rack), "%s", kbd_text(&peer[KBROKER_A_PEER_RACK]));
 	from->at_ms = uv_now(&daemon->loop);
 	kbd_calls_refuse(daemon, call, 0, NULL);
 }
@@ -418,22 +508,13 @@ bool kbd_members_has(void *arg, s32 id)
 
 bool kbd_members_dismiss(void *arg, s32 id)
 {
-	unsigned int voters = 0, heard = 0, at;
 	struct kbd_daemon *daemon = arg;
-	struct kbd_raft_member member;
-	struct kbd_report *from;
 
-	for (at = 0; kbd_raft_member(daemon->raft, at, &member); at++) {
-		if (member.id == id || member.role != KBD_RAFT_VOTER)
-			continue;
-		from = report_find(daemon, member.id);
-		voters++;
-		heard += member.id == daemon->conf.self.id ||
-			 (from && uv_now(&daemon->loop) - from->at_ms < REPORT_MS * 3 / 2);
-	}
-	if (2 * heard <= voters)
-		return false;
-	if (!daemon->change)
+	if (!is_dispensable(daemon, id))
+		return is_new(daemon) || !kbd_daemon_leads(daemon);
+	if (id == daemon->conf.self.id)
+		step_down(daemon);
+	else if (!daemon->change)
 		remove_member(change_new(daemon, 0, id));
 	return true;
 }
@@ -490,6 +571,9 @@ static s32 next_change(struct kbd_daemon *daemon, enum kbd_raft_role *role)
 			.role = member.role,
 			.self = member.id == daemon->conf.self.id,
 			.silent = is_silent(daemon, member.id),
+			/* A new controller learns the racks of witnesses from their first reports. */
+			.up = member.up && uv_now(&daemon->loop) - daemon->leads_ms >= 2ULL * REPORT_MS,
+			.rack = kbd_members_rack(daemon, member.id),
 		};
 	/* In the first release every daemon votes. */
 	return kbd_voters_next(members, count,

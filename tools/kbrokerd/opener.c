@@ -21,12 +21,12 @@ union rights {
 	char space[CMSG_SPACE(sizeof(int))];
 };
 
-/* Create the file only where a broker has its logs: if its disk is not mounted, the directory is another one. */
+/* Create the file only in a broker's or a daemon's directory: if its disk is not mounted, the path is another one. */
 static int create_file(int dir)
 {
 	int file;
 
-	if (faccessat(dir, "meta.properties", F_OK, 0))
+	if (faccessat(dir, "meta.properties", F_OK, 0) && faccessat(dir, "daemon.conf", F_OK, 0))
 		return -1;
 	file = openat(dir, KBD_KEEPER_FILE, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (file >= 0 && fsync(dir)) {

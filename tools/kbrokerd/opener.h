@@ -23,7 +23,7 @@ int kbd_opener_start(const char *dir);
 /**
  * kbd_opener_open() - open the file for reading and writing; any thread may call this
  * @dir: its directory, unless kbd_opener_start() has named it
- * @create: create it if the directory has a broker's logs
+ * @create: create it if the directory is a broker's or a daemon's
  *
  * Return: a descriptor or a negative errno.
  */

@@ -235,7 +235,9 @@ static void repair_all(struct draft *d, struct kbd_plan *plan)
 	}
 	for (i = 0; i < d->in->partitions; i++) {
 		const struct draft_part *p = draft_part(d, i);
-		bool stays = p->in->target.count || (p->in->pinned && d->in->wish == KBD_PLAN_SHARE);
+		/* Nobody has asked for a share, so it does not entrust the only copy to a node that has just come. */
+		bool stays = p->in->target.count ||
+			     (d->in->wish == KBD_PLAN_SHARE && (p->in->pinned || p->set.count == 1));
 
 		draft_mark(d, d->movable, p, !stays && p->in->leader != KBD_NO_BROKER && can_end(d, p, &p->set));
 	}

@@ -70,7 +70,7 @@ struct kbd_plan_partition {
 /** enum kbd_plan_wish - how much the plan does; each includes the first */
 enum kbd_plan_wish {
 	KBD_PLAN_REPAIR,	/* empty the brokers that are draining or gone, and reach the factors */
-	KBD_PLAN_SHARE,		/* move replicas and leaderships to newcomers, and to no others */
+	KBD_PLAN_SHARE,		/* move replicas and leaderships to newcomers alone, but no single replica */
 	KBD_PLAN_EVEN,		/* even out racks, replicas, bytes and leaders */
 };
 

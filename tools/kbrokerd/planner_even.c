@@ -559,7 +559,7 @@ static void even_places(struct draft *d)
 	u32 i;
 	int b;
 
-	for (i = 0; all && d->racks > 1 && i < d->in->partitions; i++)
+	for (i = 0; d->in->wish != KBD_PLAN_REPAIR && d->racks > 1 && i < d->in->partitions; i++)
 		widen_racks(d, &d->part[i]);
 	for (i = 0; i < d->topics; i++)
 		for (b = 0; d->topic[i].transactions && b < d->brokers; b++)

@@ -113,6 +113,9 @@ static void put_goals(struct kbd_buf *buf, const struct kbd_state *state, const 
 	for (i = 0; i < state->brokers.count; i++)
 		if (state->brokers.broker[i].flags & KBD_NODE_IS_LEAVING)
 			kbd_goal_put(buf, KBD_TO_LEAVE, state->brokers.broker[i].id, NULL, 0);
+	for (i = 0; i < state->brokers.count; i++)
+		if ((state->brokers.broker[i].flags & KBD_NODE_IS_GIVEN_UP) && state->member[i]->replicas.count)
+			kbd_goal_put(buf, KBD_TO_REPLACE, state->brokers.broker[i].id, NULL, 0);
 	for (i = 0; i < goals->departures; i++)
 		if (goals->departed[i].flags & KBD_NODE_IS_LEAVING)
 			kbd_goal_put(buf, KBD_TO_LEAVE, goals->departed[i].id, NULL, 0);
@@ -170,6 +173,16 @@ static bool share_waits(const struct kbd_state *state, const struct kbd_aims *ai
 	return false;
 }
 
+static s32 find_unreached(const struct kbd_state *state)
+{
+	unsigned int i;
+
+	for (i = 0; i < state->brokers.count; i++)
+		if (!state->brokers.broker[i].fenced && (state->brokers.broker[i].flags & KBD_NODE_IS_UNREACHED))
+			return state->brokers.broker[i].id;
+	return KBD_NO_BROKER;
+}
+
 /* Write what is in the way to @text, which has MESSAGE_SIZE bytes and stays as it is if there is nothing. */
 static void explain(char *text, const struct kbd_tend *tend, const struct kbd_state *state,
 		    const struct kbd_survey *survey, const struct kbd_forecast *cast, u64 now_ms)
@@ -180,7 +193,11 @@ static void explain(char *text, const struct kbd_tend *tend, const struct kbd_st
 		     cast && cast->input.wish == KBD_PLAN_EVEN ? survey->aims.silent : KBD_NO_BROKER;
 	struct kbd_ref ref;
 
-	if (cast && cast->plan.stucks && kbd_forecast_find(cast, state, cast->plan.stuck[0].partition, &ref))
+	if (cast && (cast->plan.stucks || cast->input.wish == KBD_PLAN_EVEN) && find_unreached(state) != KBD_NO_BROKER)
+		snprintf(text, MESSAGE_SIZE,
+			 "broker %d cannot be reached, and gets no replicas: see 'kbroker cluster status'",
+			 find_unreached(state));
+	else if (cast && cast->plan.stucks && kbd_forecast_find(cast, state, cast->plan.stuck[0].partition, &ref))
 		snprintf(text, MESSAGE_SIZE, "%.50s/%u%s cannot move: %s", ref.topic->name, ref.partition,
 			 cast->plan.stucks > 1 ? " and others" : "",
 			 kbd_plan_obstacle_text(cast->plan.stuck[0].obstacle));
@@ -195,8 +212,13 @@ static void explain(char *text, const struct kbd_tend *tend, const struct kbd_st
 		snprintf(text, MESSAGE_SIZE,
 			 "without the leaving node's daemon the others would have no majority: start or remove the silent nodes");
 	else if (state->goals.heal && survey->aims.outage)
+		snprintf(text, MESSAGE_SIZE, "healing waits while several nodes are silent: start them, or %s",
+			 state->level >= 7 ? "replace them with 'kbroker cluster heal --now LIST'" :
+					     "remove them with 'kbroker cluster leave --id N'");
+	else if (cast && cast->cramped)
 		snprintf(text, MESSAGE_SIZE,
-			 "healing waits while several nodes are silent: start them, or remove them with 'kbroker cluster leave --id N'");
+			 "the brokers stay uneven, since moves fill no disk beyond %d %%: free disk space, or add a node",
+			 KBD_PLAN_FULL_PERCENT);
 	else if (unreported != KBD_NO_BROKER)
 		snprintf(text, MESSAGE_SIZE,
 			 "broker %d does not report its sizes: look at its disk and its daemon's log", unreported);

@@ -15,13 +15,21 @@
 
 #include <raft/uv.h>
 
+#include "followers.h"
 #include "keeper.h"
 #include "raft.h"
+#include "raft_private.h"
 
 /* This file works around bugs of that version, reads a private field, and relies on who frees a snapshot. */
 #if RAFT_VERSION_NUMBER != 2201
 #error "kbrokerd needs libraft 0.22.1"
 #endif
+
+/* Election timeouts after which a member counts as silent, and as behind if it lacks an entry for so long */
+#define SILENT_TIMEOUTS	2
+#define BEHIND_TIMEOUTS	8
+/* Election timeouts for which another leader must be heard. One without a majority steps down after the first. */
+#define RIVAL_TIMEOUTS	8
 
 struct waiting {
 	struct raft_apply request;
@@ -49,8 +57,10 @@ struct kbd_raft {
 	struct raft_message early;
 	uv_prepare_t watch;
 	struct raft_barrier barrier;
-	/* the empty entry of tell_committed() */
+	/* the empty entry of kbd_raft_sync() */
 	struct raft_barrier notice;
+	struct raft_transfer transfer;
+	struct kbd_followers followers;
 	const struct kbd_raft_ops *ops;
 	void *arg;
 	/* entries that this daemon proposed and that are not applied yet, by index */
@@ -58,13 +68,20 @@ struct kbd_raft {
 	unsigned int n_waiting;
 	bool barrier_waits;
 	bool notice_waits;
+	bool transfers;
+	/* the log or its snapshot could not be read */
+	bool damaged;
 	/* followers may not know yet that the last entries are committed */
 	bool untold;
 	bool elected;
 	bool leads;
-	/* the last leader, and when this daemon last heard from it */
+	/* the last leader, when this daemon last heard from it, and when it last got entries or a heartbeat */
 	raft_id followed;
 	u64 heard_ms;
+	u64 led_ms;
+	/* since when the only voter has heard from another leader without a pause, and when it last did */
+	u64 rival_ms;
+	u64 rival_last_ms;
 	unsigned int election_ms;
 	void (*stopped)(void *arg);
 };
@@ -180,8 +197,10 @@ static int fsm_snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsign
 static int fsm_restore(struct raft_fsm *fsm, struct raft_buffer *buf)
 {
 	struct kbd_raft *log = fsm->data;
+	int err = log->ops->restore(log->arg, buf->base, buf->len);
 
-	if (log->ops->restore(log->arg, buf->base, buf->len))
+	log->damaged = err == -EBADMSG;
+	if (err)
 		return RAFT_MALFORMED;
 	raft_free(buf->base);
 	return 0;
@@ -309,6 +328,83 @@ static int send_message(struct raft_io *io, struct raft_io_send *request, const 
 	return must(log, log->inner.send(io, request, &copy, done));
 }
 
+/* ---- the only voter ---- */
+
+static bool votes_alone(const struct raft_configuration *members, raft_id self)
+{
+	unsigned int voters = 0, i;
+	bool votes = false;
+
+	for (i = 0; i < members->n; i++) {
+		voters += members->servers[i].role == RAFT_VOTER;
+		votes |= members->servers[i].role == RAFT_VOTER && members->servers[i].id == self;
+	}
+	return votes && voters == 1;
+}
+
+/*
+ * libraft 0.22 lets the only voter lead without a new term. A leader sends entries before it has stored them, so after
+ * a crash it could write others with the same index and term, and no member would notice the difference.
+ */
+static int load(struct raft_io *io, raft_term *term, raft_id *voted_for, struct raft_snapshot **snapshot,
+		raft_index *start_index, struct raft_entry *entries[], size_t *n_entries)
+{
+	struct kbd_raft *log = log_of(io);
+	struct raft_configuration members;
+	bool alone;
+	int rv;
+
+	rv = log->inner.load(io, term, voted_for, snapshot, start_index, entries, n_entries);
+	log->damaged = (rv == RAFT_CORRUPT || rv == RAFT_MALFORMED) && !log->keeper.outdated;
+	if (rv)
+		return rv;
+	if (kbd_loaded_members(*entries, *n_entries, &members)) {
+		alone = votes_alone(&members, log->raft.id);
+		raft_configuration_close(&members);
+	} else {
+		alone = *snapshot && votes_alone(&(*snapshot)->configuration, log->raft.id);
+	}
+	if (!alone)
+		return 0;
+	*voted_for = log->raft.id;
+	return set_term(io, ++*term) ?: set_vote(io, *voted_for);
+}
+
+static void drop_message(struct raft_message *message)
+{
+	if (message->type == RAFT_APPEND_ENTRIES && message->append_entries.n_entries) {
+		raft_free(message->append_entries.entries[0].batch);
+		raft_free(message->append_entries.entries);
+	} else if (message->type == RAFT_INSTALL_SNAPSHOT) {
+		raft_configuration_close(&message->install_snapshot.conf);
+		raft_free(message->install_snapshot.data.base);
+	}
+}
+
+/*
+ * No other daemon can be elected while this one is the only voter. If another one leads all the same, it was removed
+ * and will step down, or this log is an old copy. The library would mix both histories, so it must not hear of that
+ * leader or of its term. Return: true if @message is to be dropped.
+ */
+static bool is_from_rival(struct kbd_raft *log, const struct raft_message *message)
+{
+	raft_term term = raft_current_term(&log->raft);
+	u64 now = uv_now(log->keeper.loop);
+
+	if (!log->elected || !votes_alone(&log->raft.configuration, log->raft.id))
+		return false;
+	if (message->type == RAFT_APPEND_ENTRIES_RESULT)
+		return message->append_entries_result.term > term;
+	if (message->type != RAFT_APPEND_ENTRIES && message->type != RAFT_INSTALL_SNAPSHOT)
+		return false;
+	if (now - log->rival_last_ms > SILENT_TIMEOUTS * log->election_ms)
+		log->rival_ms = now;
+	log->rival_last_ms = now;
+	if (now - log->rival_ms >= RIVAL_TIMEOUTS * log->election_ms)
+		log->ops->superseded(log->arg, message->server_address);
+	return true;
+}
+
 /* ---- messages from other daemons ---- */
 
 /* Let the library handle entries or a snapshot. It answers an old term before it returns. */
@@ -376,8 +472,7 @@ static void drop_early(struct kbd_raft *log)
 {
 	if (!log->early.server_address)
 		return;
-	raft_configuration_close(&log->early.install_snapshot.conf);
-	raft_free(log->early.install_snapshot.data.base);
+	drop_message(&log->early);
 	free((char *)log->early.server_address);
 	log->early.server_address = NULL;
 }
@@ -399,16 +494,44 @@ static void receive_snapshot(struct kbd_raft *log, struct raft_message *message)
 		abort();
 }
 
+/* A member that rejects an entry which it has acknowledged has lost a part of its log. It gets that part again. */
+static void receive_result(struct kbd_raft *log, struct raft_message *message)
+{
+	const struct raft_append_entries_result result = message->append_entries_result;
+	raft_id id = message->server_id;
+	raft_index stored;
+
+	log->receive(&log->keeper.io, message);
+	if (log->stopped || result.term != raft_current_term(&log->raft) || raft_match_index(&log->raft, id, &stored))
+		return;
+	if (result.rejected && result.rejected <= stored) {
+		kbd_raft_forget_progress(&log->raft, id);
+		stored = 0;
+	}
+	kbd_followers_hear(&log->followers, id, stored, raft_last_index(&log->raft), uv_now(log->keeper.loop));
+}
+
 static void receive(struct raft_io *io, struct raft_message *message)
 {
 	struct kbd_raft *log = log_of(io);
+	u64 now = uv_now(log->keeper.loop);
 
-	if (message->server_id == log->followed)
-		log->heard_ms = uv_now(log->keeper.loop);
-	if (message->type == RAFT_APPEND_ENTRIES)
+	if (message->server_id == log->followed) {
+		log->heard_ms = now;
+		if (message->type == RAFT_APPEND_ENTRIES || message->type == RAFT_INSTALL_SNAPSHOT)
+			log->led_ms = now;
+	}
+	if (is_from_rival(log, message))
+		drop_message(message);
+	else if (message->type == RAFT_APPEND_ENTRIES)
 		receive_entries(log, message);
 	else if (message->type == RAFT_INSTALL_SNAPSHOT)
 		receive_snapshot(log, message);
+	else if (message->type == RAFT_APPEND_ENTRIES_RESULT)
+		receive_result(log, message);
+	else if (message->type == RAFT_REQUEST_VOTE)
+		kbd_raft_receive_vote_request(&log->raft, log->receive, message,
+					      now - log->led_ms >= log->election_ms);
 	else
 		log->receive(io, message);
 }
@@ -439,6 +562,7 @@ static void wrap_io(struct kbd_raft *log)
 
 	the_log = log;
 	log->inner = *io;
+	io->load = load;
 	io->start = listen_first;
 	io->append = append;
 	io->truncate = truncate_log;
@@ -471,6 +595,20 @@ static void notice_committed(struct raft_barrier *request, int status)
 	log->notice_waits = false;
 }
 
+int kbd_raft_sync(struct kbd_raft *log)
+{
+	int rv;
+
+	if (!log->leads || log->stopped)
+		return -EREMOTE;
+	if (log->notice_waits)
+		return 0;
+	log->notice.data = log;
+	rv = raft_barrier(&log->raft, &log->notice, notice_committed);
+	log->notice_waits = !rv;
+	return raft_errno(rv);
+}
+
 /*
  * Followers learn from the next message that an entry is committed. Without other entries
  * that would be a heartbeat, up to two intervals later, while partitions wait for a leader.
@@ -482,10 +620,8 @@ static void tell_committed(struct kbd_raft *log)
 	    raft_last_index(&log->raft) != raft_commit_index(&log->raft))
 		return;
 	log->untold = false;
-	if (log->raft.configuration.n < 2)
-		return;
-	log->notice.data = log;
-	log->notice_waits = !raft_barrier(&log->raft, &log->notice, notice_committed);
+	if (log->raft.configuration.n > 1)
+		kbd_raft_sync(log);
 }
 
 /* Note a new leader, whose first message has just come. */
@@ -498,6 +634,7 @@ static void watch_leader(struct kbd_raft *log)
 	if (id && id != log->followed) {
 		log->followed = id;
 		log->heard_ms = uv_now(log->watch.loop);
+		log->led_ms = log->heard_ms;
 	}
 }
 
@@ -505,8 +642,11 @@ static void watch_leader(struct kbd_raft *log)
 static void watch_leadership(uv_prepare_t *watch)
 {
 	struct kbd_raft *log = watch->data;
+	struct raft_change *stuck = kbd_raft_take_stuck_change(&log->raft);
 	bool elected;
 
+	if (stuck)
+		stuck->cb(stuck, RAFT_NOSPACE);
 	receive_early(log);
 	elected = raft_state(&log->raft) == RAFT_LEADER;
 	if (!elected)
@@ -522,6 +662,10 @@ static void watch_leadership(uv_prepare_t *watch)
 		tell_committed(log);
 	if (!elected || log->leads || log->barrier_waits)
 		return;
+	if (!log->elected) {
+		log->followers.count = 0;
+		log->followers.since_ms = uv_now(watch->loop);
+	}
 	log->elected = true;
 	log->barrier.data = log;
 	log->barrier_waits = !raft_barrier(&log->raft, &log->barrier, barrier_passed);
@@ -646,6 +790,8 @@ int kbd_raft_start(struct uv_loop_s *loop, struct raft_uv_transport *transport,
 		free(log);
 		return raft_errno(rv);
 	}
+	/* The library would set damaged segments aside, and vote as if it had never had their entries. */
+	raft_uv_set_auto_recovery(&log->keeper.io, false);
 	init_keeper(log, loop, options);
 	wrap_io(log);
 	raft_uv_set_connect_retry_delay(&log->keeper.io, election_ms / 2);
@@ -655,7 +801,7 @@ int kbd_raft_start(struct uv_loop_s *loop, struct raft_uv_transport *transport,
 		snprintf(error, error_size, "%s", raft_errmsg(&log->raft));
 		raft_uv_close(&log->keeper.io);
 		free(log);
-		return raft_errno(rv);
+		return rv == RAFT_CORRUPT || rv == RAFT_MALFORMED ? -EBADMSG : raft_errno(rv);
 	}
 	log->raft.data = log;
 	log->election_ms = election_ms;
@@ -674,16 +820,10 @@ int kbd_raft_start(struct uv_loop_s *loop, struct raft_uv_transport *transport,
 		rv = raft_start(&log->raft);
 	if (rv) {
 		snprintf(error, error_size, "%s: %s", options->dir, raft_errmsg(&log->raft));
-		rv = log->keeper.outdated ? -ESTALE : raft_errno(rv);
+		rv = log->keeper.outdated ? -ESTALE : log->damaged ? -EBADMSG : raft_errno(rv);
 		kbd_raft_stop(log, nothing);
 		return rv;
 	}
-	/*
-	 * Terms and votes go to two files in turn, and the first daemon has only one until it sees an election. The
-	 * disk may be full by then.
-	 */
-	if (options->bootstrap)
-		log->inner.set_vote(&log->keeper.io, raft_voted_for(&log->raft));
 	uv_prepare_start(&log->watch, watch_leadership);
 	*result = log;
 	return 0;
@@ -773,10 +913,12 @@ static int change_new(struct kbd_raft *log, void (*done)(void *arg, int status),
 }
 
 /* Return the result of a request to the library, which does not call changed() after an error. */
-static int change_asked(struct change *change, int rv)
+static int change_asked(struct kbd_raft *log, struct change *change, int rv)
 {
-	if (rv)
+	if (rv) {
+		kbd_raft_forget_change(&log->raft, &change->request);
 		free(change);
+	}
 	return raft_errno(rv);
 }
 
@@ -800,7 +942,7 @@ int kbd_raft_add(struct kbd_raft *log, s32 id, u32 life, const char *address,
 
 	if (err)
 		return err;
-	return change_asked(change, member_id(log, id) ? RAFT_DUPLICATEID :
+	return change_asked(log, change, member_id(log, id) ? RAFT_DUPLICATEID :
 			    raft_add(&log->raft, &change->request, kbd_raft_id(id, life), address,
 				     changed));
 }
@@ -819,7 +961,7 @@ int kbd_raft_assign(struct kbd_raft *log, s32 id, enum kbd_raft_role role,
 
 	if (err)
 		return err;
-	return change_asked(change, !member ? RAFT_NOTFOUND :
+	return change_asked(log, change, !member ? RAFT_NOTFOUND :
 			    raft_assign(&log->raft, &change->request, member, roles[role], changed));
 }
 
@@ -827,12 +969,64 @@ int kbd_raft_remove(struct kbd_raft *log, s32 id, void (*done)(void *arg, int st
 {
 	const raft_id member = member_id(log, id);
 	struct change *change;
-	int err = change_new(log, done, arg, &change);
+	int err = member == log->raft.id ? -EINVAL : change_new(log, done, arg, &change);
 
 	if (err)
 		return err;
-	return change_asked(change, !member ? RAFT_NOTFOUND :
+	return change_asked(log, change, !member ? RAFT_NOTFOUND :
 			    raft_remove(&log->raft, &change->request, member, changed));
+}
+
+static void transferred(struct raft_transfer *request)
+{
+	struct kbd_raft *log = request->data;
+
+	log->transfers = false;
+}
+
+int kbd_raft_transfer(struct kbd_raft *log, s32 id)
+{
+	const raft_id member = member_id(log, id);
+	int rv;
+
+	if (!log->leads || log->stopped)
+		return -EREMOTE;
+	if (log->transfers)
+		return -EBUSY;
+	log->transfer.data = log;
+	rv = member ? raft_transfer(&log->raft, &log->transfer, member, transferred) : RAFT_NOTFOUND;
+	log->transfers = !rv;
+	return raft_errno(rv);
+}
+
+u64 kbd_raft_last(struct kbd_raft *log)
+{
+	return raft_last_index(&log->raft);
+}
+
+u64 kbd_raft_committed(struct kbd_raft *log)
+{
+	return raft_commit_index(&log->raft);
+}
+
+static void describe_progress(struct kbd_raft *log, raft_id id, struct kbd_raft_member *member)
+{
+	const struct kbd_follower *follower = kbd_followers_find(&log->followers, id);
+	u64 now = uv_now(log->keeper.loop);
+	raft_index stored = 0;
+
+	if (!log->elected || raft_match_index(&log->raft, id, &stored))
+		return;
+	if (id == log->raft.id) {
+		member->stored = raft_last_index(&log->raft);
+		member->answers = true;
+		member->up = true;
+		return;
+	}
+	member->stored = stored;
+	member->silent_ms = now - (follower ? follower->heard_ms : log->followers.since_ms);
+	member->answers = follower && member->silent_ms < SILENT_TIMEOUTS * log->election_ms;
+	member->up = member->answers && now - follower->level_ms < BEHIND_TIMEOUTS * log->election_ms;
 }
 
 bool kbd_raft_member(struct kbd_raft *log, unsigned int at, struct kbd_raft_member *member)
@@ -841,7 +1035,8 @@ bool kbd_raft_member(struct kbd_raft *log, unsigned int at, struct kbd_raft_memb
 
 	if (at >= members->n)
 		return false;
-	member->id = node_id(members->servers[at].id);
+	*member = (struct kbd_raft_member) { .id = node_id(members->servers[at].id) };
+	describe_progress(log, members->servers[at].id, member);
 	member->life = members->servers[at].id >> 32;
 	member->joined_at = members->servers[at].address;
 	member->address = locate(log, members->servers[at].id, member->joined_at);

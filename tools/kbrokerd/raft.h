@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The log that the daemons of a cluster replicate. Only raft.c and stored.c know which
+ * The log that the daemons of a cluster replicate. Only raft.c, its helpers and stored.c know which
  * Raft library is used.
  *
  * All calls and all operations are on the thread of one libuv loop. No operation
@@ -42,13 +42,16 @@ static inline u64 kbd_raft_id(s32 id, u32 life)
  *	proposed with, or 0 if another daemon proposed it. Returns 0; after another
  *	result no more entries are applied, and the daemon must end
  * @snapshot: encode the present state; the log frees it
- * @restore: replace the state with that of a snapshot; returns 0 or a negative errno
+ * @restore: replace the state with that of a snapshot; returns 0 or a negative errno, which is
+ *	-EBADMSG if the snapshot is damaged
  * @lead: this daemon now leads and has applied all entries that were committed before;
  *	or it no longer leads, and its proposals may never be applied
  * @silent: called after @lead if the previous leader was silent: nothing was heard from
  *	@id for at least @silent_ms
  * @member: the log is an old copy; called for each other member that it names, before
  *	kbd_raft_start() returns -ESTALE
+ * @superseded: this daemon is the only voter in its log, but the daemon at @address keeps leading a group that has it
+ *	as a member. So this log has gone on from an old copy, and must not be used any more
  * @locate: the present address of a member, or NULL for the one that the log has; may be NULL
  * @log: write a line to the daemon's log
  */
@@ -59,6 +62,7 @@ struct kbd_raft_ops {
 	void (*lead)(void *arg, bool leads);
 	void (*silent)(void *arg, s32 id, u64 silent_ms);
 	void (*member)(void *arg, const char *address);
+	void (*superseded)(void *arg, const char *address);
 	const char *(*locate)(void *arg, s32 id, u32 life);
 	void (*log)(void *arg, const char *text);
 };
@@ -97,8 +101,8 @@ struct kbd_raft_options {
  * @ops: must outlive the log
  * @error: filled with a message after an error
  *
- * Return: 0; -ESTALE if the log lacks what the daemon has promised, so that it must join the
- * cluster again with a new life; or another negative errno.
+ * Return: 0; -ESTALE if the log lacks what the daemon has promised, or -EBADMSG if it is damaged, so
+ * that the daemon must join the cluster again with a new life; or another negative errno.
  */
 int kbd_raft_start(struct uv_loop_s *loop, struct raft_uv_transport *transport,
 		   const struct kbd_raft_options *options, const struct kbd_raft_ops *ops, void *arg,
@@ -119,6 +123,22 @@ void kbd_raft_stop(struct kbd_raft *log, void (*done)(void *arg));
  * the process exits.
  */
 int kbd_raft_propose(struct kbd_raft *log, const void *entry, size_t len, u64 token);
+
+/** kbd_raft_sync() - append an empty entry, unless one is on its way; returns like kbd_raft_propose() */
+int kbd_raft_sync(struct kbd_raft *log);
+/** kbd_raft_last() - index of the last entry, committed or not */
+u64 kbd_raft_last(struct kbd_raft *log);
+/** kbd_raft_committed() - index of the last entry that this daemon knows to be committed */
+u64 kbd_raft_committed(struct kbd_raft *log);
+
+/**
+ * kbd_raft_transfer() - ask the voter @id to take over the leadership
+ *
+ * No entry can be proposed until that has succeeded, or has failed after an election timeout.
+ *
+ * Return: 0; -EBUSY if a transfer is under way; -ENOENT if @id is no other voter; -EREMOTE.
+ */
+int kbd_raft_transfer(struct kbd_raft *log, s32 id);
 
 /** enum kbd_raft_role - role of a member */
 enum kbd_raft_role {
@@ -141,7 +161,12 @@ int kbd_raft_add(struct kbd_raft *log, s32 id, u32 life, const char *address,
 int kbd_raft_assign(struct kbd_raft *log, s32 id, enum kbd_raft_role role,
 		    void (*done)(void *arg, int status), void *arg);
 
-/** kbd_raft_remove() - remove a member; -ENOENT */
+/**
+ * kbd_raft_remove() - remove another member; -ENOENT
+ *
+ * The leader cannot remove itself (-EINVAL). If it lost its leadership before another member had that entry, it could
+ * not stand for election, and would not vote for a member with a shorter log.
+ */
 int kbd_raft_remove(struct kbd_raft *log, s32 id, void (*done)(void *arg, int status), void *arg);
 
 /**
@@ -151,6 +176,10 @@ int kbd_raft_remove(struct kbd_raft *log, s32 id, void (*done)(void *arg, int st
  * @address: address for other daemons; valid until the loop continues
  * @joined_at: the address that the log has for it, valid as long
  * @role: its role
+ * @stored: the last entry that it has acknowledged; only the leader knows this and the rest
+ * @silent_ms: how long this leader has not heard from it
+ * @answers: it has answered within two election timeouts
+ * @up: it answers, and does not stay behind the leader's log
  */
 struct kbd_raft_member {
 	s32 id;
@@ -158,6 +187,10 @@ struct kbd_raft_member {
 	const char *address;
 	const char *joined_at;
 	enum kbd_raft_role role;
+	u64 stored;
+	u64 silent_ms;
+	bool answers;
+	bool up;
 };
 
 /** kbd_raft_member() - get the member at index @at; false if there are no more */

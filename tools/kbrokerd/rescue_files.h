@@ -12,5 +12,7 @@
 #define KBD_RESCUE_SECRET	"secret.rescue"
 /* The directory that keeps the old log */
 #define KBD_RESCUE_KEPT		"raft.before-rescue.%u"
+/* The first of these */
+#define KBD_RESCUE_FIRST	"raft.before-rescue.1"
 
 #endif /* _KBROKERD_RESCUE_FILES_H */

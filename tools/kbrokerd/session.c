@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "goals.h"
+#include "history.h"
 #include "request.h"
 #include "sizes.h"
 #include "updates.h"
@@ -610,6 +611,20 @@ static bool has_left(struct kbd_session *session)
 	return left;
 }
 
+void kbd_session_halt(struct kbd_session *session)
+{
+	session->halted = true;
+}
+
+static bool is_halted(struct kbd_session *session)
+{
+	if (session->halted && !session->told_halt && !session->ops->busy(session->arg)) {
+		kbd_tell_left(session);
+		session->told_halt = true;
+	}
+	return session->halted;
+}
+
 /* ---- requests to the controller ---- */
 
 static void ask_register(struct kbd_session *session)
@@ -677,7 +692,7 @@ static void ask_heartbeat(struct kbd_session *session)
 
 	kbd_begin(&buf, KBD_HEARTBEAT);
 	put_self(session, &buf);
-	kbd_put_u64(&buf, KBD_A_INDEX, kbd_controller_state(session->ctl)->index);
+	kbd_history_put(&buf, kbd_controller_state(session->ctl));
 	if (session->kernel.full)
 		kbd_put_u32(&buf, KBD_A_ERROR, ENOSPC);
 	ask(session, &buf);
@@ -946,6 +961,7 @@ static int begin(struct kbd_session *session, const struct kbd_kernel *kernel)
 	session->beating = 0;
 	session->asked_ms = 0;
 	session->there = true;
+	session->told_halt = false;
 	return 0;
 }
 
@@ -956,7 +972,7 @@ static int begin(struct kbd_session *session, const struct kbd_kernel *kernel)
 static bool is_too_old(struct kbd_session *session)
 {
 	u32 level = kbd_controller_state(session->ctl)->level;
-	bool too_old = level >= 2 && session->kernel.level < level;
+	bool too_old = level >= 2 && session->kernel.level < level && session->kernel.level < KBD_MODULE_LEVEL;
 	char text[KBD_WHY_SIZE];
 
 	if (too_old && !session->too_old) {
@@ -992,7 +1008,7 @@ void kbd_session_tick(struct kbd_session *session, u64 now_ms)
 	    begin(session, &kernel))
 		return;
 	session->kernel.full = kernel.full;
-	if (is_too_old(session) || has_left(session))
+	if (is_halted(session) || is_too_old(session) || has_left(session))
 		return;
 	if (session->epoch < 0) {
 		if (now_ms - session->asked_ms >= (session->registering ? ASK_AGAIN_MS : ASK_MS))

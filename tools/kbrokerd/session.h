@@ -138,6 +138,8 @@ struct kbd_session *kbd_session_new(const struct kbd_session_ops *ops, void *arg
 void kbd_session_free(struct kbd_session *session);
 /** kbd_session_set_address() - change the IP address at which other brokers reach the broker */
 void kbd_session_set_address(struct kbd_session *session, const char *address);
+/** kbd_session_halt() - fence the broker, and tell it nothing more */
+void kbd_session_halt(struct kbd_session *session);
 /** kbd_session_applied() - the state has changed; the next tick updates the kernel */
 void kbd_session_applied(struct kbd_session *session, const struct kbd_touched *touched);
 /** kbd_session_event() - the kernel has new requests, or some of its events were lost */

@@ -756,6 +756,21 @@ void kbd_state_save(const struct kbd_state *state, struct kbd_buf *buf)
 		save_topic(state->by_name[i], buf);
 	for (i = 0; i < state->deletions; i++)
 		save_deleted(&state->deleted[i], buf);
+	if (state->level < KBD_HISTORY_LEVEL)
+		return;
+	kbd_put_u64(buf, KBD_A_HISTORY, state->history);
+	kbd_put_u64(buf, KBD_A_CHECKSUM, kbd_checksum(0, buf->data, buf->len));
+}
+
+/* The damage may be in any header, so this does not walk the attributes. One of the last two shows the level. */
+bool kbd_snapshot_is_damaged(const void *data, size_t len)
+{
+	static const u8 history[] = { 12, 0, KBD_A_HISTORY, 0 }, checksum[] = { 12, 0, KBD_A_CHECKSUM, 0 };
+	const u8 *end = (const u8 *)data + len;
+
+	if (len < KBD_HEADER_SIZE + 24 || (memcmp(end - 24, history, 4) && memcmp(end - 12, checksum, 4)))
+		return false;
+	return memcmp(end - 12, checksum, 4) || kbd_get_be64(end - 8) != kbd_checksum(0, data, len - 12);
 }
 
 static bool load_broker(struct kbd_state *state, const struct kbd_attr *nest)
@@ -954,6 +969,7 @@ static bool load_all(struct kbd_state *state, const struct kbd_message *msg)
 		return false;
 	memcpy(state->cluster_id, cluster[KBROKER_A_CLUSTER_CLUSTER_ID].data, KBD_UUID_SIZE);
 	state->index = kbd_u64(&msg->attr[KBD_A_INDEX]);
+	state->history = kbd_u64(&msg->attr[KBD_A_HISTORY]);
 	state->next_epoch = kbd_u64(&msg->attr[KBD_A_EPOCH]);
 	kbd_state_set_level(state, kbd_u32(&msg->attr[KBD_A_LEVEL]));
 	state->epoch_floor = kbd_u32(&msg->attr[KBD_A_EPOCH_FLOOR]);

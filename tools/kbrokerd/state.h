@@ -208,6 +208,7 @@ struct kbd_goals {
  * @epoch_floor: first leader epoch of new partitions: above those of all deleted topics; 0 at
  *	level 0
  * @index: Raft index of the last command
+ * @history: checksum of the commands since the cluster has had level 7 (history.h)
  * @next_epoch: broker epoch of the next registration
  * @defaults: has the configs that all brokers have by default, and nothing else; none at
  *	level 0
@@ -232,6 +233,7 @@ struct kbd_state {
 	u32 level;
 	s32 epoch_floor;
 	u64 index;
+	u64 history;
 	s64 next_epoch;
 	struct kbd_topic defaults;
 	struct kbd_entries entries;
@@ -273,6 +275,14 @@ struct kbd_topic *kbd_topic_find(const struct kbd_state *state, const char *name
 struct kbd_topic *kbd_topic_by_id(const struct kbd_state *state, const u8 *id);
 /** kbd_member_find() - find a broker by id; NULL if it is not registered */
 struct kbd_member *kbd_member_find(const struct kbd_state *state, s32 id);
+/** kbd_broker_place() - index of a broker in kbd_state.brokers; -1 if it is not registered */
+static inline int kbd_broker_place(const struct kbd_state *state, s32 id)
+{
+	const struct kbd_broker *broker = kbd_broker_find((struct kbd_brokers *)&state->brokers, id);
+
+	return broker ? broker - state->brokers.broker : -1;
+}
+
 /** kbd_deleted_find() - the last topic to be deleted with a name and, unless it is NULL, this UUID; or NULL */
 struct kbd_deleted *kbd_deleted_find(const struct kbd_state *state, const char *name, const u8 *id);
 bool kbd_deleted_holds(const struct kbd_deleted *deleted, s32 id);
@@ -375,6 +385,9 @@ void kbd_state_save_lost(const struct kbd_ref *ref, s32 id, bool last, struct kb
 
 /** kbd_state_save() - write a snapshot to @buf */
 void kbd_state_save(const struct kbd_state *state, struct kbd_buf *buf);
+
+/** kbd_snapshot_is_damaged() - whether a snapshot has a checksum (level 7), and that does not match */
+bool kbd_snapshot_is_damaged(const void *data, size_t len);
 
 /**
  * kbd_state_load() - create a state from a snapshot

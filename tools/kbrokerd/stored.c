@@ -169,6 +169,8 @@ static int disk_open(struct disk *disk, const char *name)
 		return fail("open", name, strerror(ENOMEM));
 	if (raft_uv_init(&disk->io, &disk->loop, name, &disk->transport) || disk->io.init(&disk->io, 1, ""))
 		return fail("open", name, disk->io.errmsg);
+	/* The library would leave damaged segments out without a word. */
+	raft_uv_set_auto_recovery(&disk->io, false);
 	return 0;
 }
 
@@ -237,7 +239,9 @@ static int load(struct raft_io *io, const char *name, struct kbd_stored_log *log
 
 	if (io->load(io, &log->term, &vote, &snapshot, &start, &entries, &count))
 		return fail("read", name, io->errmsg);
-	if (snapshot) {
+	if (snapshot && kbd_snapshot_is_damaged(snapshot->bufs[0].base, snapshot->bufs[0].len)) {
+		snprintf(why, KBD_WHY_SIZE, "its snapshot is damaged");
+	} else if (snapshot) {
 		log->state = kbd_state_load(snapshot->bufs[0].base, snapshot->bufs[0].len, why);
 		log->last = snapshot->index;
 		take_members(log, &snapshot->configuration);

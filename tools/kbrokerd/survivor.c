@@ -8,8 +8,10 @@
 #include <unistd.h>
 
 #include "daemon.h"
+#include "files.h"
 #include "finder.h"
 #include "opener.h"
+#include "raft.h"
 #include "rescue.h"
 #include "rescue_files.h"
 #include "stored.h"
@@ -54,6 +56,8 @@ static void answered(void *arg, struct kbd_frames *conn, u64 token, u8 flags, co
 	/* An answer that only a later version can read is no refusal. */
 	if (kbd_decode(&msg, data, len, why) || !kbd_u32(&msg.attr[KBD_A_ERROR]))
 		inquiry->found = "working";
+	else if (kbd_u32(&msg.attr[KBD_A_ERROR]) == EILSEQ && inquiry->answers)
+		inquiry->found = "outdated";
 	else if (kbd_u64(&msg.attr[KBD_A_INDEX]) > inquiry->last)
 		inquiry->found = "ahead";
 }
@@ -80,8 +84,9 @@ static void linked(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer, int 
 		return;
 	/* Another node may have the address by now. It can still show that the cluster works. */
 	inquiry->answers = peer->id == inquiry->member->id;
+	/* A daemon with another life has lost the log with which it voted. */
 	if (inquiry->answers)
-		inquiry->found = "answers";
+		inquiry->found = peer->life == inquiry->member->life ? "answers" : "outdated";
 	inquiry->conn = kbd_frames_new((uv_stream_t *)tcp, &ops, inquiry);
 	if (!inquiry->conn)
 		return;
@@ -132,6 +137,7 @@ static struct inquiry *inquire(const struct kbd_daemon *daemon, const struct kbd
 {
 	struct inquiry *all = calloc(log->members + 1, sizeof(*all));
 	const struct kbd_identity *self = &daemon->conf.self;
+	const char *own = access(KBD_OUTDATED, F_OK) && access(KBD_DIVERGED, F_OK) ? "self" : "outdated";
 	char given[sizeof(all->address)];
 	unsigned int i;
 
@@ -141,7 +147,7 @@ static struct inquiry *inquire(const struct kbd_daemon *daemon, const struct kbd
 		const struct kbd_stored_member *member = &log->member[i];
 		bool other = member->id != self->id;
 
-		all[i] = (struct inquiry) { member, log->last, other ? "silent" : "self", .due = other };
+		all[i] = (struct inquiry) { member, log->last, other ? "silent" : own, .due = other };
 		strcpy(all[i].address, kbd_finder_address(daemon->finder, member->id, member->life) ?: member->address);
 	}
 	ask_round(self, all);
@@ -271,25 +277,43 @@ static int read_order(unsigned int *number, struct kbd_survivors *survivors)
 	return ok ? 0 : failed("read", KBD_RESCUE_ORDER);
 }
 
+/* Without a log the cluster consists of the survivors' brokers, which report all topics. */
+static void imagine_log(const struct kbd_conf *conf, const struct kbd_survivors *survivors, struct kbd_stored_log *log)
+{
+	unsigned int i;
+
+	*log = (struct kbd_stored_log) { .state = kbd_state_new() };
+	memcpy(log->state->cluster_id, conf->self.cluster, KBD_UUID_SIZE);
+	log->state->goals.heal = true;
+	for (i = 0; i < survivors->count; i++)
+		kbd_state_add_broker(log->state, survivors->id[i]);
+}
+
 /* Write the log of a Raft group that has only this daemon, with what the log @kept knows. */
 static int found_group(const struct kbd_conf *conf, const char *kept, const struct kbd_survivors *survivors)
 {
-	char promises[sizeof(conf->broker_dir) + sizeof(KBD_KEEPER_FILE) + 1];
 	struct kbd_identity self = conf->self;
 	struct kbd_stored_log log;
 	int err;
 
-	if (kbd_stored_read(kept, &log))
+	if (!kbd_raft_there(kept))
+		imagine_log(conf, survivors, &log);
+	else if (kbd_stored_read(kept, &log))
 		return 1;
 	kbd_conf_read_life(conf->dir, &self.life);
 	kbd_rescue_begin(log.state, log.last, survivors);
 	err = kbd_stored_empty("raft") ?: kbd_stored_write("raft", log.state, log.term + KBD_RESCUE_EPOCHS, &self);
 	kbd_stored_free(&log);
-	/* Promises to the old group are void. If the broker's disk is not there, the new term outdates them. */
-	snprintf(promises, sizeof(promises), "%s/" KBD_KEEPER_FILE, conf->broker_dir);
-	if (!err && *conf->broker_dir)
-		unlink(promises);
 	return err;
+}
+
+/* Promises to the old group are void. If the broker's disk is not there, the new term outdates them. */
+static void forget_promises(const struct kbd_conf *conf)
+{
+	char path[sizeof(conf->broker_dir) + sizeof(KBD_KEEPER_FILE) + 1];
+
+	snprintf(path, sizeof(path), "%s/" KBD_KEEPER_FILE, *conf->broker_dir ? conf->broker_dir : ".");
+	unlink(path);
 }
 
 /* Each step can be repeated, since the old log is kept first and the new one is made of that copy. */
@@ -302,14 +326,17 @@ static int obey(const struct kbd_conf *conf)
 	if (read_order(&number, &survivors))
 		return 1;
 	snprintf(kept, sizeof(kept), KBD_RESCUE_KEPT, number);
-	if (access(kept, F_OK) && !access("raft", F_OK) && kbd_stored_copy("raft", kept))
+	/* An empty copy stands for a missing log, so that a second attempt does not take the new log for the old one. */
+	if (access(kept, F_OK) && (access("raft", F_OK) ? kbd_stored_empty(kept) : kbd_stored_copy("raft", kept)))
 		return 1;
 	if (kbd_stored_sync("."))
 		return 1;
 	if (survivors.count ? found_group(conf, kept, &survivors) :
 	    kbd_stored_empty("raft") || remove_if_there(KBD_JOINED))
 		return 1;
-	if (remove_if_there(KBD_ADDRESSES) || remove_if_there(KBD_ADDRESSES_CONF))
+	if (survivors.count)
+		forget_promises(conf);
+	if (remove_if_there(KBD_DIVERGED) || remove_if_there(KBD_ADDRESSES) || remove_if_there(KBD_ADDRESSES_CONF))
 		return 1;
 	if (rename(KBD_RESCUE_SECRET, "secret") && errno != ENOENT)
 		return failed("rename", KBD_RESCUE_SECRET);

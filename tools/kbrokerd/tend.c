@@ -23,6 +23,8 @@
 #define FAREWELL_MS	1000
 /* How long the brokers go on reporting their sizes after these were last needed */
 #define SIZES_MS	3000
+/* A broker that has paused twice within this time is expected to pause again. */
+#define FLAPS_MS	(15 * 60 * 1000)
 /* Healing doubles its rate, up to a limit, whenever its copies have gained nothing for this time. */
 #define HURRY_MS	30000
 #define HURRY_RATE_MAX	(64 * KBD_MOVE_RATE)
@@ -45,6 +47,31 @@ struct round {
 
 /* ---- brokers over time ---- */
 
+static void watch_broker(struct kbd_watch *watch, const struct kbd_broker *broker, u64 now_ms)
+{
+	if (watch->fenced && !broker->fenced && watch->epoch == broker->epoch) {
+		watch->returned_ms[1] = watch->returned_ms[0];
+		watch->returned_ms[0] = now_ms;
+	}
+	if (watch->fenced != broker->fenced) {
+		watch->fenced = broker->fenced;
+		watch->since_ms = now_ms;
+		watch->used_ms = now_ms;
+	}
+	if (!broker->fenced)
+		watch->epoch = broker->epoch;
+}
+
+bool kbd_tend_flaps(const struct kbd_tend *tend, s32 id, u64 now_ms)
+{
+	const struct kbd_watch *watch;
+
+	for (watch = tend->watch; watch < tend->watch + tend->watches; watch++)
+		if (watch->id == id)
+			return watch->returned_ms[1] && now_ms - watch->returned_ms[1] < FLAPS_MS;
+	return false;
+}
+
 static void watch_brokers(struct kbd_tend *tend, const struct kbd_state *state, u64 now_ms)
 {
 	struct kbd_watch old[KBD_BROKERS_MAX];
@@ -56,10 +83,11 @@ static void watch_brokers(struct kbd_tend *tend, const struct kbd_state *state, 
 
 		while (at < tend->watches && old[at].id < broker->id)
 			at++;
-		if (at < tend->watches && old[at].id == broker->id && old[at].fenced == broker->fenced)
+		if (at < tend->watches && old[at].id == broker->id)
 			tend->watch[i] = old[at];
 		else
-			tend->watch[i] = (struct kbd_watch) { broker->id, broker->fenced, now_ms, now_ms };
+			tend->watch[i] = (struct kbd_watch) { broker->id, broker->fenced, now_ms, now_ms, -1 };
+		watch_broker(&tend->watch[i], broker, now_ms);
 		if (state->member[i]->replicas.count || !(broker->flags & KBD_NODE_IS_LEAVING))
 			tend->watch[i].used_ms = now_ms;
 	}
@@ -228,6 +256,24 @@ static bool plan_is_due(const struct round *round)
 	return (round->survey.repairs || tend->skipped) && age_ms >= tend->pause_ms;
 }
 
+static enum kbd_reach_result reach_of(const struct kbd_tend *tend, s32 id)
+{
+	return tend->ops->reach ? tend->ops->reach(tend->arg, id) : KBD_REACH_YES;
+}
+
+/* Within seconds the controller has connected to a newcomer, or has marked it as unreachable. */
+static bool awaits_newcomer(const struct round *round)
+{
+	const struct kbd_brokers *brokers = &round->state->brokers;
+	const struct kbd_broker *broker;
+
+	for (broker = brokers->broker; broker < brokers->broker + brokers->count; broker++)
+		if (!broker->fenced && (broker->flags & KBD_NODE_IS_NEW) && !(broker->flags & KBD_NODE_IS_UNREACHED) &&
+		    reach_of(round->tend, broker->id) != KBD_REACH_YES)
+			return true;
+	return false;
+}
+
 static void renew_plan(struct round *round)
 {
 	const struct kbd_survey *survey = &round->survey;
@@ -236,7 +282,8 @@ static void renew_plan(struct round *round)
 
 	if (!needed || (tend->cast && tend->cast->input.wish != survey->aims.wish))
 		drop_plan(tend);
-	if (!needed || tend->next || !plan_is_due(round) || !need_sizes(tend, round->state, round->now_ms))
+	if (!needed || tend->next || !plan_is_due(round) || !need_sizes(tend, round->state, round->now_ms) ||
+	    awaits_newcomer(round))
 		return;
 	tend->outdated = false;
 	tend->next = kbd_forecast_new(round->state, &survey->aims, &tend->sizes, NULL);
@@ -377,12 +424,19 @@ static void tend_brokers(struct round *round, bool balanced)
 	for (i = 0; i < state->brokers.count; i++) {
 		const struct kbd_broker *broker = &state->brokers.broker[i];
 		const struct kbd_watch *watch = &round->tend->watch[i];
+		enum kbd_reach_result reach = reach_of(round->tend, broker->id);
 
 		if (round->now_ms - watch->used_ms >= FAREWELL_MS)
 			put_node(round, broker->id, KBD_NODE_HAS_LEFT, "has no replicas left: removing its broker");
+		else if (reach == KBD_REACH_NO && !(broker->flags & KBD_NODE_IS_UNREACHED))
+			put_node(round, broker->id, broker->flags | KBD_NODE_IS_UNREACHED,
+				 "cannot be reached: giving its leaderships to other brokers");
+		else if (reach == KBD_REACH_YES && (broker->flags & KBD_NODE_IS_UNREACHED))
+			put_node(round, broker->id, broker->flags & ~KBD_NODE_IS_UNREACHED, "can be reached");
 		else if (balanced && aims->state[i] == KBD_PLAN_ALIVE && (broker->flags & KBD_NODE_IS_NEW))
 			put_node(round, broker->id, broker->flags & ~KBD_NODE_IS_NEW, "has got its share");
-		else if (state->goals.heal && !aims->outage && broker->fenced && !(broker->flags & ~KBD_NODE_IS_NEW) &&
+		else if (state->goals.heal && !aims->outage && broker->fenced &&
+			 !(broker->flags & ~(KBD_NODE_IS_NEW | KBD_NODE_IS_UNREACHED)) &&
 			 state->member[i]->replicas.count && round->now_ms - watch->since_ms >= state->goals.after_ms)
 			put_node(round, broker->id, KBD_NODE_IS_REPLACED,
 				 "has been silent for too long: making its replicas again on other brokers");

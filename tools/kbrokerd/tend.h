@@ -17,12 +17,16 @@
  * @fenced: its broker is fenced
  * @since_ms: when that last changed
  * @used_ms: when it last had replicas, or was not leaving
+ * @epoch: its broker epoch when it was last active, or -1
+ * @returned_ms: when it last became active again without a restart, and the time before that; 0 if never
  */
 struct kbd_watch {
 	s32 id;
 	bool fenced;
 	u64 since_ms;
 	u64 used_ms;
+	s64 epoch;
+	u64 returned_ms[2];
 };
 
 /**
@@ -129,18 +133,12 @@ void kbd_tend_tick(struct kbd_tend *tend, const struct kbd_state *state, bool le
 /** kbd_tend_try() - begin the dry run of KBD_PLAN, which a later tick answers; false if @result refuses it */
 bool kbd_tend_try(struct kbd_tend *tend, const struct kbd_state *state, u64 call, const struct kbd_message *msg,
 		  u64 now_ms, struct kbd_result *result);
+/** kbd_tend_flaps() - whether broker @id has lately been fenced more than once, although it kept running */
+bool kbd_tend_flaps(const struct kbd_tend *tend, s32 id, u64 now_ms);
 /** kbd_tend_survey() - look at all partitions */
 void kbd_tend_survey(struct kbd_tend *tend, const struct kbd_state *state, u64 now_ms, struct kbd_survey *survey);
 /** kbd_tend_answer() - answer KBD_PROGRESS, or KBD_PLAN if there is a @trial */
 void kbd_tend_answer(struct kbd_tend *tend, const struct kbd_state *state, u64 call, const struct kbd_forecast *trial,
 		     u64 now_ms);
-
-/** kbd_broker_place() - index of a broker in kbd_state.brokers; -1 if it is not registered */
-static inline int kbd_broker_place(const struct kbd_state *state, s32 id)
-{
-	const struct kbd_broker *broker = kbd_broker_find((struct kbd_brokers *)&state->brokers, id);
-
-	return broker ? broker - state->brokers.broker : -1;
-}
 
 #endif /* _KBROKERD_TEND_H */

@@ -130,6 +130,8 @@ struct found_report {
  * @sizes_due: the controller has asked for the sizes of the logs since they were last reported
  * @sizes_ms: when that was
  * @left: the node has left the cluster, which was logged
+ * @halted: the broker must take no part in the cluster
+ * @told_halt: it was fenced for that reason
  * @now_ms: time of the last kbd_session_tick()
  * @token: the last one that was used for a message to the controller
  * @registering: token of the registration that waits for its answer, or 0
@@ -187,6 +189,8 @@ struct kbd_session {
 	bool sizes_due;
 	u64 sizes_ms;
 	bool left;
+	bool halted;
+	bool told_halt;
 	u64 now_ms;
 	u64 token;
 	u64 registering;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* Which members of the Raft group vote; see voters.h. */
-#include <stddef.h>
+#include <string.h>
 
 #include "voters.h"
 
@@ -39,22 +39,47 @@ static s32 next(const struct kbd_voter *members, unsigned int count, s32 after,
 	return next < 0 ? first : next;
 }
 
-/* The voter that can best be spared: a silent one, otherwise that with the highest id */
+static unsigned int votes_in_rack(const struct kbd_voter *members, unsigned int count, const struct kbd_voter *member)
+{
+	unsigned int votes = 0, i;
+
+	for (i = 0; i < count; i++)
+		votes += members[i].role == KBD_RAFT_VOTER && !strcmp(members[i].rack ?: "", member->rack ?: "");
+	return votes;
+}
+
+/* The voter that can best be spared: a silent one, otherwise one of the rack with most votes, with the highest id */
 static s32 least_needed(const struct kbd_voter *members, unsigned int count)
 {
-	const struct kbd_voter *least = NULL;
+	s64 most = -1, rank;
 	unsigned int i;
 
 	for (i = 0; i < count; i++) {
-		const struct kbd_voter *member = &members[i];
-
-		if (member->role != KBD_RAFT_VOTER || member->self)
+		if (members[i].role != KBD_RAFT_VOTER || members[i].self)
 			continue;
-		if (!least || member->silent > least->silent ||
-		    (member->silent == least->silent && member->id > least->id))
-			least = member;
+		rank = (s64)members[i].silent << 48 | (s64)votes_in_rack(members, count, &members[i]) << 32 | members[i].id;
+		if (rank > most)
+			most = rank;
 	}
-	return least ? least->id : -1;
+	return most < 0 ? -1 : (s32)(most & 0x7fffffff);
+}
+
+/* An observer whose rack has at least two votes fewer than another one, or -1 */
+static s32 outvoted(const struct kbd_voter *members, unsigned int count)
+{
+	unsigned int most = 0, fewest = count, votes, i;
+	s32 id = -1;
+
+	for (i = 0; i < count; i++) {
+		votes = votes_in_rack(members, count, &members[i]);
+		if (votes > most)
+			most = votes;
+		if (members[i].role == KBD_RAFT_STANDBY && members[i].up && !members[i].silent && votes < fewest) {
+			fewest = votes;
+			id = members[i].id;
+		}
+	}
+	return fewest + 2 <= most ? id : -1;
 }
 
 s32 kbd_voters_next(const struct kbd_voter *members, unsigned int count, unsigned int most, s32 after,
@@ -76,6 +101,8 @@ s32 kbd_voters_next(const struct kbd_voter *members, unsigned int count, unsigne
 		id = next(members, count, after, may_vote);
 	else if (silent)
 		id = next(members, count, after, can_replace);
+	if (id < 0)
+		id = outvoted(members, count);
 	if (id < 0) {
 		*role = KBD_RAFT_STANDBY;
 		id = next(members, count, after, has_no_entries);

@@ -2,7 +2,8 @@
 /*
  * Which members of the Raft group vote. Each decision of the controller waits for the
  * disks of most voters, so five vote in a large cluster, and the others are observers:
- * they get all entries. If a voter is silent for long, an observer takes its place.
+ * they get all entries. If a voter is silent for long, an observer takes its place. The votes are
+ * spread over the racks, so that the loss of one leaves a majority if it can.
  */
 #ifndef _KBROKERD_VOTERS_H
 #define _KBROKERD_VOTERS_H
@@ -21,12 +22,16 @@
  * @role: its role
  * @self: it is the controller
  * @silent: it was silent for KBD_VOTERS_SILENT_MS
+ * @up: it answers now, and keeps up with the log
+ * @rack: its rack; members with "" or NULL are in one rack
  */
 struct kbd_voter {
 	s32 id;
 	enum kbd_raft_role role;
 	bool self;
 	bool silent;
+	bool up;
+	const char *rack;
 };
 
 /**

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* Collects the facts for the judgement of a cluster's health; see checkup.h. */
+#include <errno.h>
+#include <stdlib.h>
+
+#include "checkup.h"
+#include "daemon.h"
+#include "health.h"
+#include "reach.h"
+
+/* Election timeouts for which a thorough checkup waits for the disks */
+#define WAIT_TIMEOUTS	12
+
+/**
+ * struct kbd_checkup - a request that waits for the end of its checks
+ * @next: the next one
+ * @call: the request
+ * @index: the entry that has to be committed, and stored by all members
+ * @stalled: errno of the failure to append that entry, or 0
+ * @since_ms: when the request came
+ */
+struct kbd_checkup {
+	struct kbd_checkup *next;
+	u64 call;
+	u64 index;
+	int stalled;
+	u64 since_ms;
+};
+
+static void answer(struct kbd_daemon *daemon, const struct kbd_checkup *checkup)
+{
+	const struct kbd_state *state = kbd_controller_state(daemon->ctl);
+	static struct kbd_health_daemon daemons[KBD_REPORTS_MAX];
+	struct kbd_health_facts facts = { .daemon = daemons, .stalled = checkup->stalled };
+	struct kbd_raft_member member;
+	struct kbd_buf buf = { 0 };
+	unsigned int i;
+
+	while (facts.daemons < KBD_REPORTS_MAX && kbd_raft_member(daemon->raft, facts.daemons, &member))
+		daemons[facts.daemons++] = (struct kbd_health_daemon) {
+			.id = member.id,
+			.rack = kbd_members_rack(daemon, member.id),
+			.voter = member.role == KBD_RAFT_VOTER,
+			.leader = member.id == daemon->conf.self.id,
+			.answers = member.answers,
+			.up = member.up && member.stored >= checkup->index,
+			.silent_ms = member.silent_ms,
+			.lag = kbd_raft_last(daemon->raft) - member.stored,
+		};
+	if (!facts.stalled && kbd_raft_committed(daemon->raft) < checkup->index)
+		facts.stalled = ETIMEDOUT;
+	for (i = 0; i < state->brokers.count; i++)
+		facts.unreached[i] = kbd_reach_result(daemon->reach, state->brokers.broker[i].id) >= KBD_REACH_FAILING;
+	kbd_controller_facts(daemon->ctl, &facts, uv_now(&daemon->loop));
+	kbd_begin(&buf, KBD_ANSWER);
+	kbd_put_u32(&buf, KBD_A_ERROR, 0);
+	kbd_health_put(&buf, state, &facts);
+	kbd_calls_reply(daemon, checkup->call, buf.data, buf.len);
+	kbd_buf_free(&buf);
+}
+
+void kbd_checkup_begin(struct kbd_daemon *daemon, u64 call, const struct kbd_message *msg)
+{
+	struct kbd_checkup *checkup;
+
+	if (kbd_controller_state(daemon->ctl)->level < KBD_HEALTH_LEVEL) {
+		kbd_calls_refuse(daemon, call, EOPNOTSUPP, kbd_level_low);
+		return;
+	}
+	if (!kbd_u8(&msg->attr[KBD_A_THOROUGH])) {
+		answer(daemon, &(struct kbd_checkup) { .call = call });
+		return;
+	}
+	checkup = malloc(sizeof(*checkup));
+	if (!checkup)
+		abort();
+	*checkup = (struct kbd_checkup) { .next = daemon->checkups, .call = call, .since_ms = uv_now(&daemon->loop) };
+	checkup->stalled = -kbd_raft_sync(daemon->raft);
+	checkup->index = kbd_raft_last(daemon->raft);
+	daemon->checkups = checkup;
+	kbd_reach_again(daemon->reach);
+}
+
+static bool has_ended(struct kbd_daemon *daemon, const struct kbd_checkup *checkup)
+{
+	u64 election_ms = daemon->conf.election_ms ?: KBD_RAFT_ELECTION_MS;
+	u64 age_ms = uv_now(&daemon->loop) - checkup->since_ms;
+	struct kbd_raft_member member;
+	unsigned int at;
+
+	if (age_ms >= WAIT_TIMEOUTS * election_ms && age_ms > KBD_REACH_MS + 2 * KBD_TICK_MS)
+		return true;
+	for (at = 0; kbd_raft_member(daemon->raft, at, &member); at++) {
+		/* Members have not had the time to answer a controller that is new, or that has just added them. */
+		bool awaited = member.answers || member.silent_ms < 2 * election_ms ||
+			       (member.role == KBD_RAFT_SPARE && age_ms < 2 * election_ms);
+
+		if (awaited && (!member.up || member.stored < checkup->index))
+			return false;
+	}
+	return kbd_raft_committed(daemon->raft) >= checkup->index && !kbd_reach_busy(daemon->reach);
+}
+
+void kbd_checkup_tick(struct kbd_daemon *daemon)
+{
+	struct kbd_checkup **at = &daemon->checkups, *checkup;
+
+	while ((checkup = *at)) {
+		if (!kbd_daemon_leads(daemon) || checkup->stalled == EREMOTE) {
+			kbd_calls_refuse(daemon, checkup->call, EAGAIN, "the controller has changed; try again");
+		} else if (has_ended(daemon, checkup)) {
+			answer(daemon, checkup);
+		} else {
+			at = &checkup->next;
+			continue;
+		}
+		*at = checkup->next;
+		free(checkup);
+	}
+}

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* A daemon whose log cannot be used; see outcast.h. */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "daemon.h"
+#include "files.h"
+#include "outcast.h"
+
+static const char old_copy[] =
+	"this daemon's log is an old copy, and no controller has let it join again: see OLD COPIES in kbrokerd(8)";
+static const char damage[] =
+	"this daemon's log is damaged, and no controller has let it join again: start the other nodes; if they are no majority, run 'kbroker cluster rescue'";
+static const char other_history[] =
+	"this node has gone on from an old copy of its directories, and has another history than the cluster: see RESTORED NODES in kbroker-cluster(8)";
+
+static const char *path_of(const struct kbd_daemon *daemon, const char *name, char path[PATH_MAX])
+{
+	snprintf(path, PATH_MAX, "%s/%s", daemon->conf.dir, name);
+	return path;
+}
+
+/* The file is empty, so that a full disk takes it. Without it the next start finds the same out again. */
+static void mark(const struct kbd_daemon *daemon, const char *name)
+{
+	int dir = open(daemon->conf.dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	int file = dir < 0 ? -1 : openat(dir, name, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+
+	if (file < 0 || fsync(dir))
+		kbd_log("cannot write %s/%s: %s", daemon->conf.dir, name, strerror(errno));
+	if (file >= 0)
+		close(file);
+	if (dir >= 0)
+		close(dir);
+}
+
+void kbd_outcast_outdated(struct kbd_daemon *daemon, bool damaged)
+{
+	daemon->trouble = damaged ? damage : old_copy;
+	mark(daemon, KBD_OUTDATED);
+}
+
+void kbd_outcast_cured(struct kbd_daemon *daemon)
+{
+	char path[PATH_MAX];
+
+	daemon->trouble = NULL;
+	unlink(path_of(daemon, KBD_OUTDATED, path));
+}
+
+static void give_up(struct kbd_daemon *daemon)
+{
+	daemon->diverged = true;
+	daemon->trouble = other_history;
+	kbd_log("%s", other_history);
+}
+
+void kbd_outcast_diverged(struct kbd_daemon *daemon, const char *address)
+{
+	if (daemon->diverged)
+		return;
+	kbd_log("the controller at %s has other entries than this daemon", address);
+	mark(daemon, KBD_DIVERGED);
+	give_up(daemon);
+}
+
+void kbd_outcast_recall(struct kbd_daemon *daemon)
+{
+	char path[PATH_MAX];
+
+	if (!access(path_of(daemon, KBD_DIVERGED, path), F_OK))
+		give_up(daemon);
+}

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: GPL-2.0-or-later */
+/*
+ * Remedies for libraft 0.22.1 that change its private state or call a private function. Each one names what it
+ * assumes of the library, so check them all before you allow another version. Only raft.c uses them.
+ */
+#ifndef _KBROKERD_RAFT_PRIVATE_H
+#define _KBROKERD_RAFT_PRIVATE_H
+
+#include <stdbool.h>
+
+#include <raft/uv.h>
+
+/**
+ * kbd_raft_receive_vote_request() - let a member answer a candidate, even if it does not know that it votes
+ * @receive: the library's function that handles @message
+ * @leaderless: the member has not heard from its leader for an election timeout
+ *
+ * The entry that makes a member a voter may be in the candidate's log alone. The candidate then needs that vote.
+ */
+void kbd_raft_receive_vote_request(struct raft *raft, raft_io_recv_cb receive, struct raft_message *message,
+				   bool leaderless);
+
+/** kbd_raft_forget_progress() - make the leader find out again which entries the member @id has */
+void kbd_raft_forget_progress(struct raft *raft, raft_id id);
+
+/** kbd_raft_forget_change() - make the library drop @change, for which it has returned an error */
+void kbd_raft_forget_change(struct raft *raft, const struct raft_change *change);
+
+/** kbd_raft_take_stuck_change() - take a change of the members from a leader that will never end it; or NULL */
+struct raft_change *kbd_raft_take_stuck_change(struct raft *raft);
+
+#endif /* _KBROKERD_RAFT_PRIVATE_H */

@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: GPL-2.0-or-later
+/* The controller's connections to the brokers' listeners; see reach.h. */
+#include <stdlib.h>
+
+#include "daemon.h"
+#include "reach.h"
+#include "state.h"
+
+/* Time between two attempts while they fail, and after which the broker counts as unreachable */
+#define AGAIN_MS	500
+#define FAILING_MS	3000
+
+/**
+ * struct attempt - a connection that is being made
+ * @tcp: the connection; it is the first member, so that free() takes it
+ * @request: for libuv
+ * @target: its broker, or NULL if the result no longer matters
+ */
+struct attempt {
+	uv_tcp_t tcp;
+	uv_connect_t request;
+	struct target *target;
+};
+
+/**
+ * struct target - an active broker
+ * @id: node.id
+ * @epoch: its broker epoch
+ * @result: what is known
+ * @due: kbd_reach_again() waits for the next result
+ * @tried_ms: when the last attempt began
+ * @failing_ms: when the first of the attempts that have failed in a row began
+ * @attempt: the one that is under way, or NULL
+ */
+struct target {
+	s32 id;
+	s64 epoch;
+	enum kbd_reach_result result;
+	bool due;
+	u64 tried_ms;
+	u64 failing_ms;
+	struct attempt *attempt;
+};
+
+/**
+ * struct kbd_reach - see reach.h
+ * @daemon: the daemon
+ * @target: the brokers, in the order of kbd_state.brokers. One that changes its place is tried again
+ */
+struct kbd_reach {
+	struct kbd_daemon *daemon;
+	struct target target[KBD_BROKERS_MAX];
+};
+
+static void abandon(struct target *target)
+{
+	if (!target->attempt)
+		return;
+	target->attempt->target = NULL;
+	uv_close((uv_handle_t *)&target->attempt->tcp, (uv_close_cb)free);
+	target->attempt = NULL;
+}
+
+static void finish(struct target *target, bool reached, u64 now_ms)
+{
+	abandon(target);
+	target->due = false;
+	if (target->result < KBD_REACH_FAILING)
+		target->failing_ms = target->tried_ms;
+	if (reached)
+		target->result = KBD_REACH_YES;
+	else
+		target->result = now_ms - target->failing_ms >= FAILING_MS ? KBD_REACH_NO : KBD_REACH_FAILING;
+}
+
+static void connected(uv_connect_t *request, int status)
+{
+	struct attempt *attempt = request->data;
+
+	if (attempt->target)
+		finish(attempt->target, !status, uv_now(attempt->tcp.loop));
+}
+
+static void attempt(struct kbd_daemon *daemon, struct target *target, const struct kbd_member *member)
+{
+	u64 now_ms = uv_now(&daemon->loop);
+	struct sockaddr_storage at;
+	struct attempt *new;
+
+	target->tried_ms = now_ms;
+	if (uv_ip4_addr(member->address, member->port, (struct sockaddr_in *)&at) &&
+	    uv_ip6_addr(member->address, member->port, (struct sockaddr_in6 *)&at)) {
+		finish(target, true, now_ms);
+		return;
+	}
+	if (daemon->conf.self.tls == KBROKER_CLUSTER_TLS_REQUIRED) {
+		finish(target, member->listeners.len, now_ms);
+		return;
+	}
+	new = malloc(sizeof(*new));
+	if (!new || uv_tcp_init(&daemon->loop, &new->tcp))
+		abort();
+	new->request.data = new;
+	new->target = target;
+	target->attempt = new;
+	if (uv_tcp_connect(&new->request, &new->tcp, (struct sockaddr *)&at, connected))
+		finish(target, false, now_ms);
+}
+
+void kbd_reach_tick(struct kbd_reach *reach)
+{
+	struct kbd_daemon *daemon = reach->daemon;
+	const struct kbd_state *state = kbd_controller_state(daemon->ctl);
+	/* A single broker may serve only its devices. */
+	unsigned int count = daemon->leads && state->level >= KBD_HEALTH_LEVEL && state->brokers.count > 1 ?
+			     state->brokers.count : 0, i;
+	u64 now_ms = uv_now(&daemon->loop);
+
+	for (i = 0; i < KBD_BROKERS_MAX; i++) {
+		const struct kbd_broker *broker = i < count && !state->brokers.broker[i].fenced ?
+						  &state->brokers.broker[i] : NULL;
+		struct target *target = &reach->target[i];
+
+		if (!broker || broker->id != target->id || broker->epoch != target->epoch) {
+			abandon(target);
+			*target = (struct target) {
+				.id = broker ? broker->id : KBD_NO_BROKER, .epoch = broker ? broker->epoch : -1, .due = broker,
+			};
+		}
+		if (target->attempt && now_ms - target->tried_ms >= KBD_REACH_MS)
+			finish(target, false, now_ms);
+		else if (broker && !target->attempt &&
+			 (target->due || (target->result != KBD_REACH_YES && now_ms - target->tried_ms >= AGAIN_MS)))
+			attempt(daemon, target, state->member[i]);
+	}
+}
+
+void kbd_reach_again(struct kbd_reach *reach)
+{
+	struct target *target;
+
+	for (target = reach->target; target < reach->target + KBD_BROKERS_MAX; target++)
+		target->due = target->id != KBD_NO_BROKER;
+	kbd_reach_tick(reach);
+}
+
+bool kbd_reach_busy(const struct kbd_reach *reach)
+{
+	unsigned int i;
+
+	for (i = 0; i < KBD_BROKERS_MAX; i++)
+		if (reach->target[i].due)
+			return true;
+	return false;
+}
+
+enum kbd_reach_result kbd_reach_result(const struct kbd_reach *reach, s32 id)
+{
+	const struct kbd_state *state = kbd_controller_state(reach->daemon->ctl);
+	int at = kbd_broker_place(state, id);
+
+	if (state->level < KBD_HEALTH_LEVEL || state->brokers.count < 2)
+		return KBD_REACH_YES;
+	return at >= 0 && reach->target[at].id == id ? reach->target[at].result : KBD_REACH_UNKNOWN;
+}
+
+struct kbd_reach *kbd_reach_new(struct kbd_daemon *daemon)
+{
+	struct kbd_reach *reach = calloc(1, sizeof(*reach));
+	unsigned int i;
+
+	if (!reach)
+		abort();
+	reach->daemon = daemon;
+	for (i = 0; i < KBD_BROKERS_MAX; i++)
+		reach->target[i].id = KBD_NO_BROKER;
+	return reach;
+}
