@@ -110,7 +110,8 @@ int kb_setup_check_broker(const struct kb_setup *setup, const struct kb_running 
 			       running->id);
 	if (check_topics(setup, running) != KB_OK || kb_running_check_tls(running, &setup->tls) != KB_OK)
 		return KB_REFUSED;
-	if (running->member && (!setup->member[0] || memcmp(running->cluster, setup->token.cluster, KB_UUID_SIZE))) {
+	if (running->member && !setup->survivors &&
+	    (!setup->member[0] || memcmp(running->cluster, setup->token.cluster, KB_UUID_SIZE))) {
 		kbr_base64_print(running->cluster, KB_UUID_SIZE, cluster);
 		return kb_fail(EEXIST,
 			       "a broker's directory belongs to one cluster for good: give an empty one with --dir",
@@ -141,17 +142,18 @@ int kb_run_self(const char *const argv[])
 	return WIFEXITED(status) ? WEXITSTATUS(status) : KB_REFUSED;
 }
 
-static const char *logs_dir(void)
+/** kb_logs_dir() - --dir, or its default */
+const char *kb_logs_dir(void)
 {
 	return kb_opt_get("dir") ? kb_opt_get("dir") : "/var/lib/kbroker";
 }
 
-/** kb_logs_node() - node.id of the broker whose logs are in --dir, -1 if there are none */
-int64_t kb_logs_node(void)
+/** kb_logs_node_in() - node.id of the broker whose logs are in @dir, -1 if there are none */
+int64_t kb_logs_node_in(const char *dir)
 {
 	char id[32];
 
-	kb_read_key(logs_dir(), "meta.properties", "node.id", id, sizeof(id));
+	kb_read_key(dir, "meta.properties", "node.id", id, sizeof(id));
 	return id[0] ? strtoll(id, NULL, 10) : -1;
 }
 
@@ -164,11 +166,11 @@ int64_t kb_logs_node(void)
 int kb_setup_check_logs(const struct kb_setup *setup)
 {
 	unsigned char cluster[KB_UUID_SIZE];
-	const char *dir = logs_dir();
+	const char *dir = kb_logs_dir();
 	char id[32];
 
 	kb_read_key(dir, "meta.properties", "cluster.id", id, sizeof(id));
-	if (!id[0] || (setup->member[0] && !kb_uuid_parse(id, cluster) &&
+	if (!id[0] || ((setup->member[0] || setup->survivors) && !kb_uuid_parse(id, cluster) &&
 		       !memcmp(cluster, setup->token.cluster, KB_UUID_SIZE)))
 		return KB_OK;
 	return kb_fail(EEXIST, "delete them if nobody needs them, or give another directory with --dir",
@@ -200,7 +202,7 @@ void kb_setup_stop_broker(void)
  */
 int kb_setup_start_broker(const struct kb_setup *setup)
 {
-	const char *dir = logs_dir();
+	const char *dir = kb_logs_dir();
 	struct kb_running running;
 	char id[16];
 	const char *const argv[] = { "kbroker", "broker", "start", "--quiet", "--name", kb_broker_name(), "--dir", dir,

@@ -187,7 +187,8 @@ static int cmd_set(int argc, char **argv)
 const struct kb_cmd kb_cmds_cluster[] = {
 	{ "init", NULL, "create a cluster with this machine as its first node", kb_cluster_init_opts, kb_cluster_init },
 	{ "join", "HOST", "make this machine a node of an existing cluster", kb_cluster_join_opts, kb_cluster_join },
-	{ "status", NULL, "show the brokers and daemons of the cluster", kb_cluster_daemon_opts, kb_cluster_status },
+	{ "status", NULL, "show the cluster's nodes, its problems, and how much more may fail", kb_cluster_status_opts,
+	  kb_cluster_status },
 	{ "token", NULL, "print the command with which another machine joins the cluster", kb_cluster_daemon_opts,
 	  kb_cluster_token },
 	{ "address", "HOST...", "give this node a new address or name, or several nodes with ID=HOST",
@@ -204,6 +205,7 @@ const struct kb_cmd kb_cmds_cluster[] = {
 	  kb_cluster_heal_opts, kb_cluster_heal },
 	{ "maintenance", "on|off", "take a node's leaderships away and suspend healing for it",
 	  kb_cluster_maintenance_opts, kb_cluster_maintenance },
+	{ "handover", NULL, "let another voter be the controller", kb_cluster_handover_opts, kb_cluster_handover },
 	{ "reassign", "TOPIC/PARTITION...", "move partitions to other brokers",
 	  kb_cluster_reassign_opts, kb_cluster_reassign },
 	{ "elect", "[TOPIC/PARTITION...]", "elect the preferred replicas as leaders", kb_cluster_elect_opts,

@@ -81,6 +81,15 @@ char *kb_daemon_of(const char *broker)
 	return NULL;
 }
 
+bool kb_daemon_has(const char *dir, const char *name)
+{
+	char *path = kb_asprintf("%s/%s", dir, name);
+	bool there = !access(path, F_OK);
+
+	free(path);
+	return there;
+}
+
 /* ---- requests ---- */
 
 int kb_daemon_check(const char *dir)
@@ -99,21 +108,22 @@ int kb_daemon_check(const char *dir)
 }
 
 /* Return: a socket or a negative errno. */
-static int connect_to(const char *dir)
+static int connect_to(const char *dir, int seconds)
 {
 	struct sockaddr_un at = { .sun_family = AF_UNIX };
-	struct timeval limit = { .tv_sec = ANSWER_S };
+	struct timeval limit = { .tv_sec = seconds };
 	int fd, err;
 
 	if ((size_t)snprintf(at.sun_path, sizeof(at.sun_path), "%s/%s", dir, KBD_SOCKET) >=
 	    sizeof(at.sun_path))
 		return -ENAMETOOLONG;
 	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	err = fd < 0 || connect(fd, (struct sockaddr *)&at, sizeof(at)) ? errno : 0;
-	if (!err) {
-		setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
+	/* The limit for sending also holds for connecting to a daemon that accepts nobody. */
+	err = fd < 0 || setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit)) ||
+	      setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit)) ||
+	      connect(fd, (struct sockaddr *)&at, sizeof(at)) ? errno : 0;
+	if (!err)
 		return fd;
-	}
 	if (fd >= 0)
 		close(fd);
 	return -err;
@@ -121,7 +131,7 @@ static int connect_to(const char *dir)
 
 static int open_socket(const char *dir)
 {
-	int fd = connect_to(dir), err = -fd;
+	int fd = connect_to(dir, ANSWER_S), err = -fd;
 
 	if (fd >= 0)
 		return fd;
@@ -206,7 +216,8 @@ static bool repeatable(const struct kbd_buf *request)
 {
 	enum kbd_kind kind = request->data[1];
 
-	return kind == KBD_STATUS || kind == KBD_REASSIGN || kind == KBD_ELECT || kind == KBD_UPGRADE;
+	return kind == KBD_STATUS || kind == KBD_REASSIGN || kind == KBD_ELECT || kind == KBD_UPGRADE ||
+	       kind == KBD_HEALTH || kind == KBD_HANDOVER;
 }
 
 int kb_daemon_ask(struct kbd_buf *request, struct kb_answer *answer, const char *what)
@@ -238,10 +249,18 @@ int kb_daemon_ask(struct kbd_buf *request, struct kb_answer *answer, const char 
 
 int kb_daemon_try(const struct kbd_buf *request, struct kb_answer *answer)
 {
-	char why[KBD_WHY_SIZE], *dir = kb_daemon_dir();
-	int fd = connect_to(dir), err;
+	char *dir = kb_daemon_dir();
+	int err = kb_daemon_try_at(dir, ANSWER_S, request, answer);
 
 	free(dir);
+	return err;
+}
+
+int kb_daemon_try_at(const char *dir, int seconds, const struct kbd_buf *request, struct kb_answer *answer)
+{
+	int fd = connect_to(dir, seconds), err;
+	char why[KBD_WHY_SIZE];
+
 	answer->data = NULL;
 	if (fd < 0)
 		return fd;

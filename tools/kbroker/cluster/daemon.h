@@ -29,6 +29,9 @@ char *kb_daemon_dir_of(const char *broker);
 /* directory of the daemon that @broker belongs to, --daemon-dir or the default, to be freed; NULL without a cluster */
 char *kb_daemon_of(const char *broker);
 
+/* whether the daemon's directory @dir has the file @name */
+bool kb_daemon_has(const char *dir, const char *name);
+
 /* KB_OK if @dir is a daemon's directory, whether or not it is running; else KB_REFUSED (reported) */
 int kb_daemon_check(const char *dir);
 
@@ -49,6 +52,8 @@ int kb_daemon_ask(struct kbd_buf *request, struct kb_answer *answer, const char 
  * Return: 0, the errno of a refusal, or a negative errno if this node's daemon did not answer.
  */
 int kb_daemon_try(const struct kbd_buf *request, struct kb_answer *answer);
+/** kb_daemon_try_at() - the same to the daemon in @dir, which has @seconds to answer */
+int kb_daemon_try_at(const char *dir, int seconds, const struct kbd_buf *request, struct kb_answer *answer);
 /* Report the refusal in @answer, free it, and return KB_REFUSED */
 int kb_answer_refused(struct kb_answer *answer, const char *what);
 void kb_answer_free(struct kb_answer *answer);
@@ -73,6 +78,8 @@ extern const struct kb_opt kb_cluster_init_opts[];
 extern const struct kb_opt kb_cluster_join_opts[];
 extern const struct kb_opt kb_cluster_address_opts[];
 extern const struct kb_opt kb_cluster_daemon_opts[];
+extern const struct kb_opt kb_cluster_status_opts[];
+extern const struct kb_opt kb_cluster_handover_opts[];
 extern const struct kb_opt kb_cluster_recover_opts[];
 extern const struct kb_opt kb_cluster_rescue_opts[];
 extern const struct kb_opt kb_cluster_rekey_opts[];
@@ -97,6 +104,7 @@ int kb_cluster_rebalance(int argc, char **argv);
 int kb_cluster_heal(int argc, char **argv);
 int kb_cluster_maintenance(int argc, char **argv);
 int kb_cluster_status(int argc, char **argv);
+int kb_cluster_handover(int argc, char **argv);
 int kb_cluster_reassign(int argc, char **argv);
 int kb_cluster_elect(int argc, char **argv);
 int kb_cluster_tls(int argc, char **argv);

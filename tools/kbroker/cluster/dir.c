@@ -10,6 +10,10 @@
 #include <unistd.h>
 
 #include "cluster/adopt.h"
+#include "cluster/unfinished.h"
+#include "kbrokerd/files.h"
+#include "kbrokerd/opener.h"
+#include "kbrokerd/rescue_files.h"
 #include "records/device.h"
 
 #define NEW_SECRET	"secret.new"
@@ -17,7 +21,9 @@
 /* Files of a daemon's directory, in the order in which they are removed */
 static const char *const names[] = { "daemon.conf", "secret", "pid", "socket", "log", "joined", "raft",
 				     NEW_SECRET, KBD_TLS_CONF, KBD_TLS_NODE, KBD_TLS_AUTHORITY,
-				     KBD_ADDRESSES, KBD_ADDRESSES_CONF, KB_ADOPT_JOURNAL };
+				     KBD_ADDRESSES, KBD_ADDRESSES_CONF, KBD_RESERVE, KBD_OUTDATED, KBD_DIVERGED,
+				     KBD_KEEPER_FILE, KBD_RESCUE_ORDER, "daemon.conf.new", KB_ADOPT_JOURNAL,
+				     KB_UNFINISHED };
 
 /* Also takes copies that somebody has kept, like "log.1" */
 static bool is_daemons(const char *name)
@@ -262,14 +268,16 @@ int kb_setup_write_conf(const struct kb_setup *setup)
 			   kb_opt_get("rack") ? "rack=" : "", kb_opt_get("rack") ? kb_opt_get("rack") : "",
 			   kb_opt_get("rack") ? "\n" : "", setup->member[0] ? "join=" : "bootstrap=1",
 			   setup->member, "\n");
-	ret = kb_daemon_file_write(setup->dir, "daemon.conf", text);
+	ret = kb_daemon_file_write(setup->dir, "daemon.conf.new", text) ?:
+	      kb_daemon_file_rename(setup->dir, "daemon.conf.new", "daemon.conf");
 	free(text);
 	free(host);
 	free(broker);
 	return ret;
 }
 
-static void empty_raft(const char *dir)
+/** kb_daemon_log_remove() - remove the files of the replicated log in the daemon's directory @dir */
+void kb_daemon_log_remove(const char *dir)
 {
 	char *path = kb_asprintf("%s/raft", dir);
 	DIR *raft = opendir(path);
@@ -293,7 +301,7 @@ void kb_daemon_dir_remove(const char *dir, bool log)
 	size_t i;
 
 	if (log)
-		empty_raft(dir);
+		kb_daemon_log_remove(dir);
 	for (i = 0; i < ARRAY_SIZE(names); i++) {
 		path = kb_asprintf("%s/%s", dir, names[i]);
 		if (unlink(path))

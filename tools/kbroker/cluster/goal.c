@@ -80,7 +80,7 @@ static void put_goal(struct kbd_buf *buf, const struct kb_goal *goal)
 	kbd_put_u8(buf, KBD_GOAL_KIND, goal->kind);
 	if (goal->off)
 		kbd_put_u8(buf, KBD_GOAL_OFF, 1);
-	if (goal->kind == KBD_TO_LEAVE || goal->kind == KBD_TO_MAINTAIN)
+	if (goal->kind == KBD_TO_LEAVE || goal->kind == KBD_TO_MAINTAIN || goal->kind == KBD_TO_REPLACE)
 		kbd_put_u32(buf, KBD_GOAL_NODE, goal->node);
 	if (goal->topic)
 		kbd_put_text(buf, KBD_GOAL_TOPIC, goal->topic);
@@ -133,6 +133,18 @@ int kb_goal_set(const struct kb_goal *goal, uint64_t *index)
 	return ret;
 }
 
+/* A rebalance ends when it has done what it can. Only another plan shows whether that was everything. */
+static int check_even(const struct kb_goal *goal)
+{
+	struct kb_outlook plan = { 0 };
+	int ret = ask(KBD_PLAN, goal, &plan);
+
+	if (ret == KB_OK && plan.obstacle[0])
+		ret = kb_fail(ENOSPC, NULL, "the rebalance has stopped short of its goal: %s", plan.obstacle);
+	kb_outlook_free(&plan);
+	return ret;
+}
+
 static int carry_out(const struct kb_goal *goal, const struct kb_outlook *plan)
 {
 	uint64_t index = 0;
@@ -144,7 +156,7 @@ static int carry_out(const struct kb_goal *goal, const struct kb_outlook *plan)
 	if (ret != KB_OK)
 		return ret;
 	if (!kb_opt_has("no-wait"))
-		return kb_goal_wait(goal, index);
+		return kb_goal_wait(goal, index) ?: (goal->kind == KBD_TO_REBALANCE ? check_even(goal) : KB_OK);
 	hint = kb_goal_hint(goal);
 	kb_remark("started; %s", hint);
 	free(hint);

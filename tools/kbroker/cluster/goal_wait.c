@@ -48,6 +48,8 @@ char *kb_goal_hint(const struct kb_goal *goal)
 {
 	char command[32] = "rebalance";
 
+	if (goal->kind == KBD_TO_REPLACE)
+		return kb_strdup("'kbroker cluster rebalance --status' shows more, 'kbroker cluster heal off' cancels");
 	if (goal->kind == KBD_TO_LEAVE)
 		snprintf(command, sizeof(command), "leave --id %u", goal->node);
 	return kb_asprintf("'kbroker cluster rebalance --status' shows more, 'kbroker cluster %s --cancel' cancels",
@@ -60,7 +62,7 @@ static bool find_goal(const struct kb_goal *goal, const struct kb_outlook *outlo
 
 	while (kb_outlook_next(outlook, &pos, KBD_A_GOAL, attrs, KBD_GOAL_END))
 		if (kbd_u8(&attrs[KBD_GOAL_KIND]) == goal->kind &&
-		    (goal->kind != KBD_TO_LEAVE || kbd_u32(&attrs[KBD_GOAL_NODE]) == goal->node) &&
+		    (!attrs[KBD_GOAL_NODE].data || kbd_u32(&attrs[KBD_GOAL_NODE]) == goal->node) &&
 		    (!goal->topic || !strcmp(kbd_text(&attrs[KBD_GOAL_TOPIC]), goal->topic)))
 			return true;
 	return false;
@@ -144,6 +146,10 @@ static int take_answer(struct waiter *waiter, const struct kb_outlook *outlook)
 	if (found)
 		return kb_fail(ECANCELED, NULL, "another command has asked for replication factor %u instead",
 			       kbd_u16(&listed[KBD_GOAL_FACTOR]));
+	if (goal->kind == KBD_TO_REPLACE && kb_outlook_node(outlook, goal->node, node) &&
+	    kbd_u32(&node[KBD_NODE_REPLICAS]))
+		return kb_fail(ECANCELED, NULL, "node %u keeps its replicas: %s", goal->node,
+			       node[KBD_NODE_SILENT].data ? "healing was switched off" : "it is active again");
 	if (goal->kind == KBD_TO_LEAVE ? kb_outlook_node(outlook, goal->node, node) :
 					 outlook->cancelled > waiter->index)
 		return kb_fail(ECANCELED, "finished moves stay; repeat the command to make the others",

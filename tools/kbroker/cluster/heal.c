@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* "kbroker cluster heal": show or set whether the cluster moves replicas by itself. */
+#include <errno.h>
 #include <string.h>
 
 #include "cluster/goal.h"
@@ -10,6 +11,8 @@
 
 const struct kb_opt kb_cluster_heal_opts[] = {
 	{ "after", 0, "TIME", "how long a node may be silent before it is replaced, like 15m or 2h" },
+	{ "now", 0, "LIST", "replace these silent nodes at once, however many others are silent" },
+	KB_OPT_BEGIN,
 	KB_OPT_DAEMON_DIR,
 	{ 0 }
 };
@@ -57,6 +60,37 @@ static int keep_switch(struct kb_goal *goal)
 	return ret;
 }
 
+/* --now. All nodes are checked first, so that a mistake in the list changes nothing. */
+static int replace(void)
+{
+	struct kb_goal goal = { .kind = KBD_TO_REPLACE, .failure = "cannot replace the node" };
+	struct kbd_attr node[KBD_NODE_END];
+	struct kb_outlook outlook = { 0 };
+	struct kb_ids ids;
+	int ret = kb_ids_parse("--now", kb_opt_get("now"), &ids) ?: kb_outlook_get(&outlook, goal.failure);
+	size_t i;
+
+	for (i = 0; ret == KB_OK && i < ids.count; i++) {
+		if (!kb_outlook_node(&outlook, (uint32_t)ids.id[i], node))
+			ret = kb_fail(ENOENT, "'kbroker cluster status' lists the brokers", "broker %d does not exist",
+				      ids.id[i]);
+		else if (!node[KBD_NODE_SILENT].data)
+			ret = kb_fail(EBUSY, "'kbroker cluster leave' empties a node that runs", "broker %d is active",
+				      ids.id[i]);
+	}
+	kb_outlook_free(&outlook);
+	kb_signals_catch();
+	for (i = 0; ret == KB_OK && i < ids.count; i++) {
+		goal.node = (uint32_t)ids.id[i];
+		ret = kb_goal_set(&goal, NULL);
+	}
+	for (i = 0; ret == KB_OK && !kb_opt_has("no-wait") && i < ids.count; i++) {
+		goal.node = (uint32_t)ids.id[i];
+		ret = kb_goal_wait(&goal, UINT64_MAX);
+	}
+	return ret != KB_OK || kb.quiet ? ret : show();
+}
+
 /** kb_cluster_heal() - "cluster heal" */
 int kb_cluster_heal(int argc, char **argv)
 {
@@ -65,6 +99,10 @@ int kb_cluster_heal(int argc, char **argv)
 
 	if (ret != KB_OK)
 		return ret;
+	if (kb_opt_has("now"))
+		return argc || goal.after_ms ? kb_usage("--now does not go with 'on', 'off' or --after") : replace();
+	if (kb_opt_has("no-wait"))
+		return kb_usage("--no-wait needs --now");
 	if (!argc && !goal.after_ms)
 		return show();
 	ret = argc ? kb_goal_arg_switch(&goal, argv[0]) : keep_switch(&goal);

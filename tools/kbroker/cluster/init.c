@@ -12,12 +12,16 @@
 #include "broker/modprobe.h"
 #include "clients/listener.h"
 #include "cluster/adopt.h"
+#include "cluster/unfinished.h"
+#include "kbrokerd/rescue_files.h"
 #include "objects.h"
 #include "records/device.h"
 
 #define BROKER_PORT	9092
 /* How long the broker may take to become an active member */
 #define MEMBER_MS	60000
+/* Machines that join at the same time choose the same id, and all but one try the next. */
+#define ID_TRIES	8
 
 #define SETUP_OPTS \
 	{ "dir", 'd', "DIR", \
@@ -37,6 +41,7 @@
 
 const struct kb_opt kb_cluster_init_opts[] = {
 	{ "yes", 'y', NULL, "restart a broker with topics without asking, even if programs read its devices" },
+	{ "rescue", 0, "LIST", "make the cluster of the logs of these brokers, when no daemon's log is left" },
 	SETUP_OPTS,
 	{ 0 }
 };
@@ -71,15 +76,16 @@ void kb_daemon_last_message(const char *dir, char *line, size_t size)
 
 static bool done(const struct kb_setup *setup)
 {
-	char *path = kb_asprintf("%s/joined", setup->dir);
-	bool joined = !setup->member[0] || !access(path, F_OK);
+	bool joined = kb_daemon_has(setup->dir, "joined");
 	struct kb_running running;
 
-	free(path);
-	if (!joined || setup->witness)
+	if (setup->witness)
 		return joined;
 	kb_running_get(kb_broker_name(), &running);
-	return running.state == KBROKER_CLUSTER_STATE_ACTIVE;
+	/* The brokers of a rescued cluster become active only when all survivors are there. */
+	if (setup->awaited || kb_daemon_has(setup->dir, KBD_RESCUE_FIRST))
+		return joined && running.member;
+	return (joined || !setup->member[0]) && running.state == KBROKER_CLUSTER_STATE_ACTIVE;
 }
 
 /** kb_setup_wait_member() - wait until the cluster has accepted the daemon, and the broker is an active member */
@@ -87,7 +93,7 @@ int kb_setup_wait_member(const struct kb_setup *setup)
 {
 	struct timespec step = { 0, KB_STEP_NS };
 	int64_t end = kb_mono_ms() + MEMBER_MS;
-	char message[512], hint[160];
+	char message[512];
 
 	while (!done(setup)) {
 		if (kb_daemon_pid(setup->dir) && kb_mono_ms() < end) {
@@ -95,12 +101,9 @@ int kb_setup_wait_member(const struct kb_setup *setup)
 			continue;
 		}
 		kb_daemon_last_message(setup->dir, message, sizeof(message));
-		snprintf(hint, sizeof(hint),
-			 "the daemon keeps trying; once it has joined, run %s for the other nodes",
-			 setup->listener_tls ? "'kbroker broker stop' and 'kbroker cluster start'" :
-			 setup->sasl ? "'kbroker listener add --sasl'" : "'kbroker listener add'");
 		if (kb_daemon_pid(setup->dir))
-			return kb_fail(ETIMEDOUT, kb_adopt_is_unfinished(setup->dir) ? NULL : hint,
+			return kb_fail(ETIMEDOUT, kb_adopt_is_unfinished(setup->dir) ? NULL :
+				       "the daemon keeps trying; run the command again to finish",
 				       "this node has not joined the cluster yet: %s", message);
 		return kb_fail(ECONNREFUSED, NULL, "cannot join the cluster: %s", message);
 	}
@@ -124,6 +127,15 @@ static int64_t free_id(const char *lines)
 		line += !!line;
 	}
 	return id;
+}
+
+/** kb_lines_have() - do the @lines of kb_setup_ask() have a "broker" or "daemon" with @id? */
+bool kb_lines_have(const char *lines, const char *kind, int64_t id)
+{
+	char start[32];
+	int len = snprintf(start, sizeof(start), "\n%s %" PRId64 " ", kind, id);
+
+	return !strncmp(lines, start + 1, len - 1) || strstr(lines, start);
 }
 
 #define KB_HINT_PORT \
@@ -175,8 +187,10 @@ static int ask_cluster(struct kb_setup *setup)
 			      "cannot join the cluster: %.*s", (int)strcspn(out, "\n"), out);
 	else if (setup->id < 0)
 		setup->id = free_id(out);
-	if (!status)
+	if (!status) {
+		setup->awaited = kb_lines_have(out, "broker", setup->id) && !kb_lines_have(out, "daemon", setup->id);
 		kb_setup_find_login(setup, out);
+	}
 	free(out);
 	return ret;
 }
@@ -257,21 +271,28 @@ static int check_node(struct kb_setup *setup, struct kb_running *running)
 	if (running->found)
 		setup->id = running->id;
 	else if (setup->id < 0)
-		setup->id = kb_logs_node();
+		setup->id = kb_logs_node_in(kb_logs_dir());
 	return ret;
 }
 
 /* @started: the broker was not running; @missing: its listener is still to be added */
-static int prepare_broker(struct kb_setup *setup, const struct kb_running *running, bool *started, bool *missing)
+static int prepare_broker(struct kb_setup *setup, struct kb_running *running, bool *started, bool *missing)
 {
 	int ret;
 
 	if (setup->witness)
 		return KB_OK;
+	/* Only a broker that has just started reports its logs, and has no connection that has proved the old secret. */
+	if (running->found && running->member && setup->awaited) {
+		kb_opt_set("dir", kb_strdup(running->dir));
+		kb_setup_stop_broker();
+		running->found = false;
+	}
 	/* A command that may yet be refused opens no listener. */
 	*missing = setup->login || kb_adopt_is_needed(running);
 	if (running->found)
 		return kb_setup_find_listener(setup, missing);
+	kb_unfinished_note_logs(kb_logs_dir());
 	ret = kb_setup_try_listener(setup);
 	if (ret == KB_OK)
 		ret = kb_setup_start_broker(setup);
@@ -326,22 +347,35 @@ static int make_member(struct kb_setup *setup, bool missing)
 
 	if (!setup->member[0])
 		kb_running_get(kb_broker_name(), &running);
-	if (kb_adopt_is_needed(&running))
+	/* That has a journal of its own. */
+	if (kb_adopt_is_needed(&running)) {
+		kb_unfinished_end(setup->dir);
 		return kb_adopt(setup, missing);
-	ret = kb_setup_write_conf(setup) ?: kb_setup_check_certificate(setup) ?: kb_setup_check_login(setup) ?:
-	      kb_daemon_start(setup->dir) ?: kb_setup_wait_member(setup);
+	}
+	ret = kb_setup_order_rescue(setup) ?: kb_setup_write_conf(setup) ?: kb_setup_check_certificate(setup) ?:
+	      kb_setup_check_login(setup) ?: kb_daemon_start(setup->dir) ?: kb_setup_wait_member(setup);
 	return ret ?: kb_setup_finish_listener(setup, missing);
 }
 
-/* What both commands do once they have the token */
-static int set_up(struct kb_setup *setup)
+/* Has another node joined with the id that this one has chosen? */
+static bool id_is_taken(struct kb_setup *setup)
+{
+	char *lines = NULL;
+	bool taken = setup->member[0] && !kb_opt_has("id") && kb_daemon_has(setup->dir, "daemon.conf") &&
+		     !kb_setup_ask(setup, "secret", &lines) && kb_lines_have(lines, "daemon", setup->id);
+
+	free(lines);
+	return taken;
+}
+
+/* What both commands do once they have the token. @again is set if another id would help. */
+static int set_up(struct kb_setup *setup, bool *again)
 {
 	struct kb_running running = { 0 };
-	bool started = false, missing = false;
-	int ret = check_node(setup, &running);
+	bool started = false, missing = false, undone;
+	int ret = check_node(setup, &running) ?: kb_daemon_dir_make(setup->dir) ?: kb_unfinished_lock(setup->dir);
 
-	if (ret == KB_OK)
-		ret = kb_daemon_dir_make(setup->dir);
+	*again = false;
 	if (ret != KB_OK)
 		return ret;
 	ret = kb_setup_write_secret(setup) ?: write_tls(setup);
@@ -353,13 +387,19 @@ static int set_up(struct kb_setup *setup)
 		ret = prepare_broker(setup, &running, &started, &missing);
 	if (ret == KB_OK)
 		ret = make_member(setup, missing);
-	if (ret == KB_OK)
+	if (ret == KB_OK) {
+		kb_unfinished_end(setup->dir);
 		warn_of_file(setup);
+	}
 	/* The daemon keeps trying, or the next command goes on. */
-	if (ret == KB_OK || kb_daemon_pid(setup->dir) || kb_adopt_is_unfinished(setup->dir))
+	if (ret == KB_OK || kb_daemon_pid(setup->dir) || kb_adopt_is_unfinished(setup->dir) ||
+	    (kb_daemon_has(setup->dir, "joined") && kb_daemon_has(setup->dir, "daemon.conf")))
 		return ret;
-	if (started)
+	undone = !setup->witness && kb_unfinished_undo_logs(setup->dir);
+	if (started && !undone)
 		kb_setup_stop_broker();
+	*again = (undone || setup->witness) && id_is_taken(setup);
+	kb_unfinished_end(setup->dir);
 	kb_daemon_dir_remove(setup->dir, false);
 	return ret;
 }
@@ -384,16 +424,32 @@ static int make_token(struct kb_setup *setup)
 	return KB_OK;
 }
 
+/* Take up an earlier command, but let "init" not complete a "join", nor the other way round. */
+static int resume(struct kb_setup *setup, bool founds, bool *member)
+{
+	char founder[4];
+	int ret = kb_unfinished_resume(setup, member);
+
+	kb_read_key(setup->dir, "daemon.conf", "bootstrap", founder, sizeof(founder));
+	*member = *member && founds == !!founder[0];
+	return ret;
+}
+
 /** kb_cluster_init() - "cluster init" */
 int kb_cluster_init(int argc, char **argv)
 {
 	struct kb_setup setup = { 0 };
-	bool complete = false;
+	bool complete = false, member = false, again;
 	int ret;
 
-	ret = check_setup(&setup) ?: kb_adopt_resume(&setup, &complete);
-	if (ret == KB_OK && !complete)
-		ret = check_new(&setup) ?: kb_setup_find_address(&setup) ?: make_token(&setup) ?: set_up(&setup);
+	ret = check_setup(&setup) ?: kb_adopt_resume(&setup, &complete) ?: resume(&setup, true, &member);
+	if (ret == KB_OK && member)
+		ret = kb_unfinished_complete(setup.dir) ?: kb_setup_read(&setup);
+	else if (ret == KB_OK && !complete)
+		ret = check_new(&setup) ?: kb_setup_find_address(&setup) ?: make_token(&setup) ?:
+		      kb_setup_take_logs(&setup) ?: set_up(&setup, &again);
+	if (ret == KB_OK && kb_opt_has("rescue"))
+		kb_setup_print_rescued();
 	if (ret == KB_OK && setup.listener_tls) {
 		char *authority = kb_node_tls_authority(setup.dir, &setup.tls);
 
@@ -409,24 +465,48 @@ int kb_cluster_init(int argc, char **argv)
 	return ret;
 }
 
+static int join_anew(struct kb_setup *setup, const char *host)
+{
+	int ret = check_new(setup) ?: kb_setup_find_token(setup), tries = ID_TRIES;
+	bool again = true;
+
+	if (ret == KB_OK && kb_opt_get("address"))
+		ret = kb_setup_find_address(setup);
+	ret = ret ?: kb_setup_find_member(setup, host);
+	if (ret == KB_OK && !setup->address[0])
+		ret = kb_no_address();
+	if (ret != KB_OK)
+		return ret;
+	for (ret = set_up(setup, &again); again && --tries; ret = set_up(setup, &again)) {
+		kb_remark("another node has joined with id %" PRId64 " in the meantime: trying the next one", setup->id);
+		setup->id = -1;
+	}
+	return ret;
+}
+
+/* The node is a member already, but only of the cluster that the token names. */
+static int join_on(struct kb_setup *setup)
+{
+	struct kb_setup given = { 0 };
+	int ret = kb_setup_find_token(&given) ?: kb_setup_read(setup);
+
+	if (ret == KB_OK && memcmp(&given.token, &setup->token, sizeof(given.token)))
+		ret = check_new(setup);
+	kb_setup_release(&given);
+	return ret ?: kb_unfinished_complete(setup->dir);
+}
+
 /** kb_cluster_join() - "cluster join HOST" */
 int kb_cluster_join(int argc, char **argv)
 {
 	struct kb_setup setup = { 0 };
+	bool member = false;
 	int ret;
 
 	(void)argc;
-	ret = check_setup(&setup) ?: check_new(&setup);
+	ret = check_setup(&setup) ?: resume(&setup, false, &member);
 	if (ret == KB_OK)
-		ret = kb_setup_find_token(&setup);
-	if (ret == KB_OK && kb_opt_get("address"))
-		ret = kb_setup_find_address(&setup);
-	if (ret == KB_OK)
-		ret = kb_setup_find_member(&setup, argv[0]);
-	if (ret == KB_OK && !setup.address[0])
-		ret = kb_no_address();
-	if (ret == KB_OK)
-		ret = set_up(&setup);
+		ret = member ? join_on(&setup) : join_anew(&setup, argv[0]);
 	if (ret == KB_OK)
 		kb_note("node %" PRId64 " has joined the cluster%s; 'kbroker cluster status' shows all nodes", setup.id,
 			setup.witness ? " as a witness" : "");

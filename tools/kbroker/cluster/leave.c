@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "cluster/goal.h"
+#include "cluster/health.h"
 #include "cluster/setup.h"
 #include "records/device.h"
 
@@ -182,6 +183,22 @@ static int check_identity(const struct kb_goal *goal, const struct member *membe
 		       "the cluster's node %u is at %s, but this one is at %s", goal->node, member->daemon, own);
 }
 
+/* A node that is @drained first waits for the others by itself. Any other one must not lose its broker in vain. */
+static int check_majority(const struct kb_goal *goal, const struct member *member, bool drained)
+{
+	struct kb_health health = { 0 };
+	bool needed = member->daemons > 1 && kb_health_try(&health) && kb_health_needs(&health, (int32_t)goal->node, true);
+
+	kb_health_free(&health);
+	if (needed && !drained)
+		return kb_fail(EDEADLK, "first start or remove the nodes that are down; 'kbroker cluster status' shows them",
+			       "without node %u the other voters would have no majority", goal->node);
+	if (needed)
+		kb_warn("without node %u the other voters have no majority, so its daemon stays until they are up",
+			goal->node);
+	return KB_OK;
+}
+
 /* @outlook: NULL if the cluster cannot drain a node */
 static int leave(const struct kb_goal *goal, const struct kb_outlook *outlook)
 {
@@ -200,6 +217,9 @@ static int leave(const struct kb_goal *goal, const struct kb_outlook *outlook)
 		return kb_fail(EBUSY,
 			       "to end the cluster, run 'kbroker broker stop' and 'kbroker cluster stop', and empty both directories",
 			       "node %u is the last one, so no other can take over from it", goal->node);
+	ret = check_majority(goal, &member, busy || (outlook && kb_goal_listed(goal, outlook)));
+	if (ret != KB_OK)
+		return ret;
 	if (dry_run && !member.found && (member.daemon[0] || goal->own)) {
 		kb_remark("node %u has no broker, so nothing would move", goal->node);
 		return KB_OK;

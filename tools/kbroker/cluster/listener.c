@@ -76,6 +76,19 @@ static void take_listener(const struct kb_nl_msg *msg, void *arg)
 	snprintf(at->host, sizeof(at->host), "%s", kb_attr_text(msg->attrs[KBROKER_A_LISTENER_ADVERTISED_HOST]));
 }
 
+/** kb_setup_has_listener() - whether the running broker listens at the address and port of @setup */
+bool kb_setup_has_listener(const struct kb_setup *setup)
+{
+	struct listening at = { .setup = setup };
+	struct kb_nl nl;
+
+	if (kb_nl_connect(&nl))
+		return false;
+	kb_nl_call(&nl, kb_nl_request(&nl, KBROKER_CMD_LISTENER_GET, NLM_F_DUMP), take_listener, &at);
+	kb_nl_close(&nl);
+	return at.found || at.in_the_way;
+}
+
 /**
  * kb_setup_add_listener() - make the broker listen where the other nodes expect it
  * @setup: address and port

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "cluster/goal.h"
+#include "cluster/handover.h"
 
 #define POLL_MS		200
 /* The command gives up if no leadership has moved for this time. */
@@ -132,6 +133,36 @@ static int await_handover(uint32_t id, struct impact *impact)
 		       KB_PLURAL(impact->leads));
 }
 
+/* Other voters in maintenance may go down at any time, too. */
+static bool ends_majority(const struct kb_health *health, int32_t id)
+{
+	struct kbd_attr node[KBD_NODE_END];
+	struct kb_outlook outlook = { 0 };
+	struct kb_health_daemon daemon;
+	bool known = !kb_outlook_try(&outlook);
+	uint32_t staying = 0;
+	size_t pos = 0;
+
+	while (kb_health_next_daemon(health, &pos, &daemon))
+		staying += daemon.voter && daemon.up && daemon.id != id &&
+			   !(known && kb_outlook_node(&outlook, (uint32_t)daemon.id, node) &&
+			     (kbd_u32(&node[KBD_NODE_FLAGS]) & KBD_NODE_IS_MAINTAINED));
+	kb_outlook_free(&outlook);
+	return kb_health_daemon(health, id, &daemon) && daemon.voter && 2 * staying <= health->number[KBD_HEALTH_VOTERS];
+}
+
+/* The loss of the controller delays the next election of a leader. */
+static int relieve_controller(const struct kb_health *health, int32_t id)
+{
+	struct kb_health_daemon daemon;
+	int32_t next;
+
+	if (!kb_health_daemon(health, id, &daemon) || !daemon.leader)
+		return KB_OK;
+	next = kb_handover_choose(health);
+	return next < 0 ? KB_OK : kb_handover(next);
+}
+
 static void warn(const struct impact *impact)
 {
 	const struct affected *lost = &impact->unavailable, *stuck = &impact->read_only;
@@ -149,7 +180,7 @@ static void warn(const struct impact *impact)
 		kb_remark("first bring other nodes back in sync, or use 'kbroker topic alter --replication-factor'");
 }
 
-static void print_json(const struct impact *impact)
+static void print_json(const struct impact *impact, const struct kb_health *health, bool no_majority)
 {
 	struct kb_json js;
 
@@ -159,6 +190,8 @@ static void print_json(const struct impact *impact)
 	kb_json_u64(&js, "leads", impact->leads);
 	kb_json_known(&js, "unavailable", impact->known ? (int64_t)impact->unavailable.count : -1);
 	kb_json_known(&js, "read_only", impact->known ? (int64_t)impact->read_only.count : -1);
+	if (health->known)
+		kb_json_bool(&js, "ends_majority", no_majority);
 	kb_json_object_end(&js);
 	kb_json_finish(&js);
 }
@@ -167,23 +200,34 @@ static int begin(const struct kb_goal *goal)
 {
 	bool dry_run = kb_opt_has("dry-run");
 	int ret = dry_run ? KB_OK : kb_goal_set(goal, NULL);
+	struct kb_health health = { 0 };
 	struct impact impact;
+	bool no_majority;
 
 	if (ret == KB_OK)
 		ret = measure(goal->node, &impact);
 	if (ret == KB_OK && !dry_run && !kb_opt_has("no-wait"))
 		ret = await_handover(goal->node, &impact);
-	if (ret != KB_OK)
+	if (ret == KB_OK && kb_health_try(&health) && !dry_run)
+		ret = relieve_controller(&health, impact.id);
+	if (ret != KB_OK) {
+		kb_health_free(&health);
 		return ret;
+	}
+	no_majority = health.known && ends_majority(&health, impact.id);
 	if (kb.json)
-		print_json(&impact);
+		print_json(&impact, &health, no_majority);
 	else if (dry_run)
 		printf("node %u would hand over %u of %u leaderships\n", goal->node, impact.leads - impact.keeps,
 		       impact.leads);
 	else if (!kb.quiet)
 		printf("node %u is in maintenance and leads %u partition%s\n", goal->node, impact.leads,
 		       KB_PLURAL(impact.leads));
+	if (no_majority)
+		kb_warn("the cluster will have no controller while node %d is down: too few of the other voters are up",
+			impact.id);
 	warn(&impact);
+	kb_health_free(&health);
 	return KB_OK;
 }
 

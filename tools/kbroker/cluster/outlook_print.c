@@ -148,6 +148,8 @@ static void print_node(const struct kbd_attr *node)
 			printf("%s; start it, or if it is gone for good, run 'kbroker cluster leave --id %u'",
 			       replicas ? "" : " and has no replicas", id);
 		putchar('\n');
+	} else if (flags & KBD_NODE_IS_UNREACHED) {
+		printf("node %u cannot be reached, so it gets no replicas and hands over its leaderships\n", id);
 	} else if (flags & KBD_NODE_IS_NEW) {
 		printf("node %u is getting its share of the replicas\n", id);
 	}
@@ -317,12 +319,15 @@ static void json_goal(struct kb_json *js, const struct kbd_attr *goal)
 		[KBD_TO_REPLICATE] = "replication_factor",
 		[KBD_TO_MOVE] = "file",
 		[KBD_TO_LEAVE] = "leave",
+		[KBD_TO_MAINTAIN] = "maintenance",
+		[KBD_TO_HEAL] = "heal",
+		[KBD_TO_REPLACE] = "replace",
 	};
 	u8 kind = kbd_u8(&goal[KBD_GOAL_KIND]);
 
 	kb_json_object(js, NULL);
 	kb_json_string(js, "kind", kinds[kind < ARRAY_SIZE(kinds) ? kind : 0]);
-	if (kind == KBD_TO_LEAVE)
+	if (kind == KBD_TO_LEAVE || kind == KBD_TO_REPLACE)
 		kb_json_u64(js, "id", kbd_u32(&goal[KBD_GOAL_NODE]));
 	if (kind == KBD_TO_REPLICATE)
 		kb_json_string(js, "topic", kbd_text(&goal[KBD_GOAL_TOPIC]));

@@ -43,15 +43,6 @@ struct rescue {
 	char *survivors;
 };
 
-static bool has_file(const struct rescue *rescue, const char *name)
-{
-	char *path = kb_asprintf("%s/%s", rescue->node.dir, name);
-	bool there = !access(path, F_OK);
-
-	free(path);
-	return there;
-}
-
 /* Number of old logs that rescues have kept */
 static unsigned int count_kept(const struct rescue *rescue)
 {
@@ -60,17 +51,8 @@ static unsigned int count_kept(const struct rescue *rescue)
 
 	do {
 		snprintf(name, sizeof(name), KBD_RESCUE_KEPT, ++count);
-	} while (has_file(rescue, name));
+	} while (kb_daemon_has(rescue->node.dir, name));
 	return count - 1;
-}
-
-/* Do the @lines of "kbrokerd --ask" have a "broker" or "daemon" with @id? */
-static bool is_listed(const char *lines, const char *kind, int64_t id)
-{
-	char start[32];
-	int len = snprintf(start, sizeof(start), "\n%s %" PRId64 " ", kind, id);
-
-	return !strncmp(lines, start + 1, len - 1) || strstr(lines, start);
 }
 
 static void print_tls(const struct kb_setup *node)
@@ -185,7 +167,7 @@ static int check_awaited(struct rescue *rescue)
 	else if (status)
 		ret = kb_fail(ECONNREFUSED, "'kbroker cluster rescue' on the first survivor prints the command again",
 			      "cannot join the rescued cluster: %.*s", (int)strcspn(lines, "\n"), lines);
-	else if (is_listed(lines, "daemon", node->id) || is_listed(lines, "broker", node->id) != !!rescue->broker[0])
+	else if (kb_lines_have(lines, "daemon", node->id) || kb_lines_have(lines, "broker", node->id) != !!rescue->broker[0])
 		ret = kb_fail(ESTALE,
 			      "save records that only it has with 'kbroker log dump', then empty both of its directories and run 'kbroker cluster join'",
 			      "the cluster does not wait for node %" PRId64 ": it has gone on without this node",
@@ -286,7 +268,7 @@ static unsigned int list_awaited(const char *lines, FILE *out)
 	int id;
 
 	for (line = lines; line; line = strchr(line + 1, '\n')) {
-		if (sscanf(line, " broker %d", &id) != 1 || is_listed(lines, "daemon", id))
+		if (sscanf(line, " broker %d", &id) != 1 || kb_lines_have(lines, "daemon", id))
 			continue;
 		if (out)
 			fprintf(out, "%s%d", count ? "," : "", id);
@@ -336,6 +318,7 @@ static void print_result(const struct rescue *rescue, const char *lines)
 		puts("\nIf one of them is lost after all, run 'kbroker cluster leave --id N'.");
 	}
 	if (awaited || (rescue->survivors && strchr(rescue->survivors, ','))) {
+		puts("One that has lost its daemon's directory needs 'kbroker cluster join' with the token below.");
 		puts("Run this on each other survivor:");
 		kb_setup_print_rescue(&rescue->node);
 		return;
@@ -371,6 +354,18 @@ static int check_options(void)
 	return KB_OK;
 }
 
+static int check_directory(const struct rescue *rescue)
+{
+	if (access(rescue->node.dir, R_OK) && errno != ENOENT)
+		return kb_daemon_check(rescue->node.dir);
+	if (kb_daemon_has(rescue->node.dir, "daemon.conf"))
+		return KB_OK;
+	return kb_fail(ENOENT,
+		       kb_opt_has("join") ? "run 'kbroker cluster join' with the same address and token: the broker keeps its logs" :
+		       "begin on a survivor that has one; if none has, see --rescue of 'kbroker cluster init'",
+		       "this machine is not a node of a cluster: it has no daemon's directory %s", rescue->node.dir);
+}
+
 /** kb_cluster_rescue() - "cluster rescue" */
 int kb_cluster_rescue(int argc, char **argv)
 {
@@ -383,8 +378,8 @@ int kb_cluster_rescue(int argc, char **argv)
 	kb_read_key(rescue.node.dir, "daemon.conf", "broker", rescue.broker, sizeof(rescue.broker));
 	kb_read_key(rescue.node.dir, "daemon.conf", "node.id", id, sizeof(id));
 	rescue.node.id = atoi(id);
-	rescue.begun = has_file(&rescue, KBD_RESCUE_ORDER);
-	ret = check_options() ?: kb_setup_read(&rescue.node) ?: check_module(&rescue);
+	rescue.begun = kb_daemon_has(rescue.node.dir, KBD_RESCUE_ORDER);
+	ret = check_options() ?: check_directory(&rescue) ?: kb_setup_read(&rescue.node) ?: check_module(&rescue);
 	if (ret == KB_OK && !rescue.begun)
 		ret = kb_opt_has("join") ? prepare_other(&rescue) : prepare_first(&rescue);
 	if (ret == KB_OK && rescue.begun)

@@ -43,6 +43,8 @@
  * @tls: TLS between the nodes
  * @member: "ADDRESS:PORT" of the daemon through which it joins, "" for a new cluster
  * @member_name: its "NAME:PORT" if a name was given and is still to be tried, else ""
+ * @survivors: for a cluster that is made of brokers' logs, the ids of these brokers; else NULL
+ * @awaited: a rescued cluster waits for the report of this node's logs
  * @token: what a node needs to join
  * @token.cluster: UUID of the cluster
  * @token.secret: its secret
@@ -67,6 +69,8 @@ struct kb_setup {
 	struct kb_node_tls tls;
 	char member[KB_HOST_PORT_SIZE];
 	char member_name[KB_HOST_PORT_SIZE];
+	const char *survivors;
+	bool awaited;
 	struct {
 		unsigned char cluster[KB_UUID_SIZE];
 		unsigned char secret[KBD_SECRET_SIZE];
@@ -106,7 +110,13 @@ void kb_daemon_last_message(const char *dir, char *line, size_t size);
 int kb_setup_wait_member(const struct kb_setup *setup);
 int kb_setup_check_certificate(struct kb_setup *setup);
 int kb_setup_ask(struct kb_setup *setup, const char *secret, char **out);
+bool kb_lines_have(const char *lines, const char *kind, int64_t id);
 void kb_setup_release(struct kb_setup *setup);
+
+/* from_logs.c */
+int kb_setup_take_logs(struct kb_setup *setup);
+int kb_setup_order_rescue(const struct kb_setup *setup);
+void kb_setup_print_rescued(void);
 
 /* login.c */
 void kb_setup_find_login(struct kb_setup *setup, const char *lines);
@@ -131,7 +141,8 @@ int kb_setup_find_address(struct kb_setup *setup);
 void kb_running_get(const char *name, struct kb_running *running);
 int kb_running_check_tls(const struct kb_running *running, const struct kb_node_tls *tls);
 int kb_run_self(const char *const argv[]);
-int64_t kb_logs_node(void);
+const char *kb_logs_dir(void);
+int64_t kb_logs_node_in(const char *dir);
 int kb_setup_check_broker(const struct kb_setup *setup, const struct kb_running *running);
 int kb_setup_check_logs(const struct kb_setup *setup);
 int kb_setup_start_broker(const struct kb_setup *setup);
@@ -142,6 +153,7 @@ int kb_listeners_follow(const struct kb_setup *node, const char *old_ip, const c
 
 /* listener.c */
 int kb_try_listen(const char *ip, int64_t port);
+bool kb_setup_has_listener(const struct kb_setup *setup);
 int kb_setup_try_listener(const struct kb_setup *setup);
 int kb_setup_add_listener(const struct kb_setup *setup);
 int kb_setup_finish_listener(const struct kb_setup *setup, bool missing);
@@ -150,6 +162,7 @@ int kb_setup_find_listener(struct kb_setup *setup, bool *missing);
 /* dir.c */
 int kb_daemon_dir_make(const char *path);
 void kb_daemon_dir_remove(const char *dir, bool log);
+void kb_daemon_log_remove(const char *dir);
 int kb_daemon_file_write(const char *dir, const char *name, const char *text);
 int kb_daemon_file_rename(const char *dir, const char *from, const char *to);
 int kb_daemon_conf_set(const char *dir, const char *name, const char *const pairs[]);

@@ -10,7 +10,7 @@
 
 #include "broker/config_file.h"
 #include "broker/container.h"
-#include "cluster/setup.h"
+#include "cluster/unfinished.h"
 #include "kbrokerd/rpc.h"
 
 /* The broker of kbroker.service */
@@ -195,7 +195,9 @@ int kb_cluster_start(int argc, char **argv)
 
 	(void)argc;
 	(void)argv;
-	if (ret == KB_OK) {
+	if (ret == KB_OK && kb_unfinished_is(dir) && !kb_opt_has("no-broker")) {
+		ret = kb_unfinished_complete(dir);
+	} else if (ret == KB_OK) {
 		/* The daemon can vote even if the broker's disk is lost. */
 		if (kb_daemon_pid(dir))
 			kb_note("the daemon of %s is already running", dir);

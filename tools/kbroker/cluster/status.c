@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* "kbroker cluster status": brokers and daemons as the controller knows them. */
+#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/daemon.h"
+#include "cluster/health.h"
 #include "cluster/listeners_status.h"
 #include "cluster/outlook.h"
 #include "cluster/redundancy.h"
@@ -12,6 +13,12 @@
 #include "json.h"
 #include "objects.h"
 #include "records/device.h"
+
+const struct kb_opt kb_cluster_status_opts[] = {
+	{ "check", 0, NULL, "end with status 0 only if the cluster has no problem" },
+	KB_OPT_DAEMON_DIR,
+	{ 0 }
+};
 
 /**
  * struct count - partitions and replicas, counted from the kernel's list
@@ -172,11 +179,13 @@ static void print_brokers(const struct kbd_message *msg, const struct count *cou
 	kb_table_print(tab);
 }
 
-static void print_daemons(const struct kbd_message *msg)
+static void print_daemons(const struct kbd_message *msg, const struct kb_health *health)
 {
-	static const char *const heads[] = { "DAEMON", "ADDRESS", "ROLE" };
-	struct kb_table *tab = kb_table_new(heads, ARRAY_SIZE(heads));
+	static const char *const heads[] = { "DAEMON", "ADDRESS", "ROLE", "SILENT", "LAG" };
+	struct kb_table *tab = kb_table_new(heads, ARRAY_SIZE(heads) - (health->known ? 0 : 2));
 	struct kbd_attr attr, daemon[KBD_DAEMON_END];
+	struct kb_health_daemon seen;
+	char span[24];
 	size_t pos = 0;
 
 	while (kbd_each(msg->body, msg->len, &pos, &attr)) {
@@ -186,6 +195,13 @@ static void print_daemons(const struct kbd_message *msg)
 		kb_table_cell(tab, "%" PRIu32, kbd_u32(&daemon[KBD_DAEMON_ID]));
 		kb_table_cell(tab, "%s", kbd_text(&daemon[KBD_DAEMON_ADDRESS]));
 		kb_table_cell(tab, "%s", role_of(daemon, "observer"));
+		if (kb_health_daemon(health, (int32_t)kbd_u32(&daemon[KBD_DAEMON_ID]), &seen)) {
+			kb_table_cell(tab, "%s", seen.answers ? "-" : kb_human_span((int64_t)seen.silent_ms, span));
+			kb_table_cell(tab, "%" PRIu64, seen.lag);
+		} else if (health->known) {
+			kb_table_cell(tab, "-");
+			kb_table_cell(tab, "-");
+		}
 	}
 	kb_table_print(tab);
 }
@@ -302,9 +318,10 @@ static void json_brokers(struct kb_json *js, const struct kbd_message *msg, cons
 	kb_json_array_end(js);
 }
 
-static void json_daemons(struct kb_json *js, const struct kbd_message *msg)
+static void json_daemons(struct kb_json *js, const struct kbd_message *msg, const struct kb_health *health)
 {
 	struct kbd_attr attr, daemon[KBD_DAEMON_END];
+	struct kb_health_daemon seen;
 	size_t pos = 0;
 
 	kb_json_array(js, "daemons");
@@ -316,6 +333,11 @@ static void json_daemons(struct kb_json *js, const struct kbd_message *msg)
 		kb_json_u64(js, "id", kbd_u32(&daemon[KBD_DAEMON_ID]));
 		kb_json_string(js, "address", kbd_text(&daemon[KBD_DAEMON_ADDRESS]));
 		kb_json_string(js, "role", role_of(daemon, "spare"));
+		if (kb_health_daemon(health, (int32_t)kbd_u32(&daemon[KBD_DAEMON_ID]), &seen)) {
+			kb_json_bool(js, "up", seen.up);
+			kb_json_u64(js, "silent_ms", seen.silent_ms);
+			kb_json_u64(js, "lag", seen.lag);
+		}
 		kb_json_object_end(js);
 	}
 	kb_json_array_end(js);
@@ -382,14 +404,17 @@ static void json_warnings(struct kb_json *js, const struct kbd_message *msg, con
 	kb_json_array_end(js);
 }
 
-static void show_json(const struct kbd_message *msg, const struct count *count, const struct kb_outlook *outlook)
+static void show_json(const struct kbd_message *msg, const struct count *count, const struct kb_outlook *outlook,
+		      const struct kb_health *health)
 {
 	struct kb_json js;
 
 	kb_json_init(&js, stdout, true);
 	kb_json_object(&js, NULL);
 	json_brokers(&js, msg, count, outlook);
-	json_daemons(&js, msg);
+	json_daemons(&js, msg, health);
+	if (health->known)
+		kb_health_json(&js, health);
 	kb_status_json_listeners(&js, msg);
 	kb_json_u64(&js, "level", kbd_u64(&msg->attr[KBD_A_EPOCH]));
 	if (outlook) {
@@ -428,10 +453,30 @@ static void note_brokers(const struct kbd_message *msg, struct kb_redundancy *ow
 	}
 }
 
+/* --check */
+static int judge(const struct kb_health *health)
+{
+	char *dir = kb_daemon_dir(), id[16];
+	struct kb_health_daemon self;
+
+	kb_read_key(dir, "daemon.conf", "node.id", id, sizeof(id));
+	free(dir);
+	if (!health->known)
+		return kb_fail(EOPNOTSUPP, "once all nodes have this version, run 'kbroker cluster upgrade'",
+			       "cannot check a cluster below level %d", KBD_HEALTH_LEVEL);
+	if (!kb_health_daemon(health, atoi(id), &self))
+		return kb_fail(EIDRM, "'kbroker cluster leave' stops it", "this node is no longer a member of the cluster");
+	if (health->problems)
+		return kb_fail(EAGAIN, NULL, "the cluster has %" PRIu32 " problem%s", health->problems,
+			       KB_PLURAL(health->problems));
+	return KB_OK;
+}
+
 int kb_cluster_status(int argc, char **argv)
 {
 	struct count *count = kb_alloc(sizeof(*count));
 	struct kb_outlook outlook = { 0 };
+	struct kb_health health = { 0 };
 	struct kbd_buf buf = { 0 };
 	struct kb_answer answer;
 	struct member member;
@@ -445,6 +490,11 @@ int kb_cluster_status(int argc, char **argv)
 	memset(count, 0, sizeof(*count));
 	kbd_begin(&buf, KBD_STATUS);
 	ret = kb_daemon_ask(&buf, &answer, "cannot show the cluster") ?: kb_status_add_listeners(&answer);
+	if (ret == KB_OK && kbd_u64(&answer.msg.attr[KBD_A_EPOCH]) >= KBD_HEALTH_LEVEL) {
+		ret = kb_health_get(&health, "cannot check the cluster");
+		if (ret != KB_OK)
+			kb_answer_free(&answer);
+	}
 	if (ret != KB_OK) {
 		free(count);
 		return ret;
@@ -461,11 +511,11 @@ int kb_cluster_status(int argc, char **argv)
 	count->own.level = (uint32_t)kbd_u64(&answer.msg.attr[KBD_A_EPOCH]);
 	has_outlook = count->own.level >= KBD_GOALS_LEVEL && !kb_outlook_try(&outlook);
 	if (kb.json) {
-		show_json(&answer.msg, count, has_outlook ? &outlook : NULL);
+		show_json(&answer.msg, count, has_outlook ? &outlook : NULL, &health);
 	} else {
 		print_brokers(&answer.msg, count);
 		printf("\n");
-		print_daemons(&answer.msg);
+		print_daemons(&answer.msg, &health);
 		kb_status_print_listeners(&answer.msg);
 		print_level(&answer.msg);
 		if (has_outlook) {
@@ -478,13 +528,19 @@ int kb_cluster_status(int argc, char **argv)
 			       count->leaderless, count->behind);
 		if (answer.msg.attr[KBD_A_MESSAGE].data)
 			printf("%s\n", kbd_text(&answer.msg.attr[KBD_A_MESSAGE]));
+		if (health.known)
+			kb_health_print(&health);
 		print_moves(&answer.msg);
 		print_lost(&answer.msg);
 		kb_status_warn_listeners(NULL, &answer.msg);
 		print_warnings(count);
 	}
+	ret = kb_out_check();
+	if (ret == KB_OK && kb_opt_has("check"))
+		ret = judge(&health);
+	kb_health_free(&health);
 	kb_outlook_free(&outlook);
 	kb_answer_free(&answer);
 	free(count);
-	return kb_out_check();
+	return ret;
 }

@@ -64,7 +64,8 @@ int kb_survey_take(const char *dir, const char *survivors, struct kb_survey *sur
 	if (status == KB_USAGE && survivors)
 		return kb_usage("--survivors: %s", strsep(&rest, "\n"));
 	if (status)
-		return kb_fail(EIO, "nothing was changed; remove the cause, or begin on another survivor",
+		return kb_fail(EIO,
+			       "nothing was changed; remove the cause, or begin on another survivor; if no daemon has a log left, see --rescue of 'kbroker cluster init'",
 			       "cannot rescue the cluster: %s", strsep(&rest, "\n"));
 	while (rest)
 		take_line(survey, strsep(&rest, "\n"));
@@ -90,9 +91,11 @@ const struct kb_survey_node *kb_survey_find(const struct kb_survey *survey, cons
 	return NULL;
 }
 
-static bool answers(const struct kb_survey_node *node)
+/* A daemon that is named as a survivor may have lost its log, and one that is outdated has. */
+static bool can_vote(const struct kb_survey_node *node)
 {
-	return strcmp(node->found, "silent") && strcmp(node->found, "foreign");
+	return node->voter && strcmp(node->found, "silent") && strcmp(node->found, "foreign") &&
+	       strcmp(node->found, "outdated");
 }
 
 bool kb_survey_has_majority(const struct kb_survey *survey)
@@ -101,7 +104,7 @@ bool kb_survey_has_majority(const struct kb_survey *survey)
 
 	for (i = 0; i < survey->nodes; i++) {
 		voters += survey->node[i].voter;
-		there += survey->node[i].voter && (survey->node[i].survives || answers(&survey->node[i]));
+		there += can_vote(&survey->node[i]);
 	}
 	return 2 * there > voters;
 }
@@ -181,6 +184,8 @@ static void print_risks(const struct kb_survey *survey)
 	}
 	printf("\n%u of %u partitions may have lost records:\n\n", count, survey->partitions);
 	kb_table_print(tab);
+	puts("\nA survivor may still have a replica that was moved away lately: 'kbroker topic list --deleted'");
+	puts("shows it there, and 'kbroker topic undelete --partition' copies its records into a new topic.");
 	puts("\nGroups may skip or repeat records afterwards, and transactions may stay open:");
 	puts("see 'rescue' in kbroker-cluster(8).");
 }

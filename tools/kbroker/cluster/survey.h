@@ -73,7 +73,7 @@ int kb_survey_take(const char *dir, const char *survivors, struct kb_survey *sur
 void kb_survey_free(struct kb_survey *survey);
 /** kb_survey_find() - the first node whose daemon is in the state @found, or NULL */
 const struct kb_survey_node *kb_survey_find(const struct kb_survey *survey, const char *found);
-/** kb_survey_has_majority() - whether most voters answer or survive */
+/** kb_survey_has_majority() - whether most voters answer, and have the log with which they voted */
 bool kb_survey_has_majority(const struct kb_survey *survey);
 /** kb_survey_ids() - the ids of the survivors, or of the others, with commas; to be freed */
 char *kb_survey_ids(const struct kb_survey *survey, bool survives);

@@ -295,6 +295,22 @@ static void check_replicas(struct kb_watch *watch)
 		    refuse, refuse == 1 ? " refuses" : "s refuse", now->topics[refusing->topic].name, refusing->index);
 }
 
+/* Other lines say what this broker knows by itself. A topic with few replicas may be what its owner wants. */
+static void check_health(struct kb_watch *watch)
+{
+	struct kb_finding found;
+	size_t pos = 0;
+
+	while (kb_health_next_finding(&watch->now.health, &pos, &found)) {
+		if (found.kind == KBD_FOUND_BROKER_DOWN || found.kind == KBD_FOUND_FEW_REPLICAS ||
+		    (found.kind >= KBD_FOUND_LEADERLESS && found.kind <= KBD_FOUND_BEHIND) ||
+		    (found.kind == KBD_FOUND_BROKER_FULL && found.node == watch->now.broker.id))
+			continue;
+		add(watch, found.problem ? KB_NOTICE_ERROR : KB_NOTICE_WARNING, kbroker("cluster status"), "%s",
+		    found.text);
+	}
+}
+
 static void check_asides(struct kb_watch *watch)
 {
 	const struct kb_snap *now = &watch->now;
@@ -538,6 +554,7 @@ void kb_notices_find(struct kb_watch *watch, const struct kb_snap *before)
 		check_membership(watch);
 		check_replicas(watch);
 		check_peers(watch);
+		check_health(watch);
 		check_redundancy(watch);
 	}
 	check_asides(watch);

@@ -465,6 +465,18 @@ static int take_asides(struct kb_nl *nl, struct kb_snap *snap)
 	return err == -EOPNOTSUPP ? 0 : err;
 }
 
+/* A daemon without a controller would only keep the page waiting. */
+static void take_health(struct kb_snap *snap)
+{
+	char *dir;
+
+	if (!snap->cluster.daemon || snap->cluster.controller_lost || snap->cluster.level < KBD_HEALTH_LEVEL)
+		return;
+	dir = kb_daemon_dir_of(snap->broker.name);
+	kb_health_glance(dir, &snap->health);
+	free(dir);
+}
+
 static int take_all(struct kb_nl *nl, struct kb_snap *snap)
 {
 	int err = nl->sock ? 0 : kb_nl_connect(nl);
@@ -488,6 +500,7 @@ static int take_all(struct kb_nl *nl, struct kb_snap *snap)
 		err = take_partitions(nl, snap);
 	if (!err)
 		err = take_processes(nl, snap);
+	take_health(snap);
 	kb_mirrors_read(snap->broker.name, &snap->mirrors);
 	kb_mirrors_add_missing(snap->broker.name, &snap->mirrors);
 	return err;
@@ -543,6 +556,7 @@ void kb_snap_free(struct kb_snap *snap)
 	free(snap->asides);
 	free(snap->listeners);
 	free(snap->requests);
+	kb_health_free(&snap->health);
 	kb_mirrors_free(&snap->mirrors);
 	kb_groups_free(&snap->groups);
 	free(snap->lags);

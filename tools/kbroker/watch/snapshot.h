@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "cluster/health.h"
 #include "groups/groups.h"
 #include "mirror/status.h"
 #include "nl.h"
@@ -291,6 +292,7 @@ struct kb_snap_cluster {
  * @reason: what that error means
  * @broker: the broker
  * @cluster: its cluster
+ * @health: the controller's judgement of it, if this user may ask the daemon
  * @disk: its disk
  * @topics: topics, by name
  * @topics_count: how many
@@ -321,6 +323,7 @@ struct kb_snap {
 	char reason[KB_NL_REASON_SIZE];
 	struct kb_snap_broker broker;
 	struct kb_snap_cluster cluster;
+	struct kb_health health;
 	struct kb_snap_disk disk;
 	struct kb_snap_topic *topics;
 	size_t topics_count;

@@ -180,6 +180,27 @@ static void peer_metrics(const struct metrics *m)
 			now->peers[i].address, !now->peers[i].fenced);
 }
 
+static void health_metrics(const struct metrics *m)
+{
+	const uint32_t *number = m->now->health.number;
+
+	if (!m->now->health.known)
+		return;
+	one(m, "kbroker_cluster_problems", "gauge", "Problems that 'kbroker cluster status' lists.",
+	    m->now->health.problems);
+	one(m, "kbroker_cluster_voters", "gauge", "Daemons that vote.", number[KBD_HEALTH_VOTERS]);
+	one(m, "kbroker_cluster_voters_up", "gauge", "Voters that answer the controller and keep up with its log.",
+	    number[KBD_HEALTH_VOTERS_UP]);
+	one(m, "kbroker_cluster_voters_may_fail", "gauge", "Further voters that may fail without losing the controller.",
+	    number[KBD_HEALTH_VOTERS_MAY_FAIL]);
+	one(m, "kbroker_cluster_brokers_may_fail", "gauge",
+	    "Further brokers that may fail without a partition refusing writes.", number[KBD_HEALTH_BROKERS_MAY_FAIL]);
+	one(m, "kbroker_cluster_partitions_few_replicas", "gauge", "Partitions with fewer replicas than usual.",
+	    number[KBD_HEALTH_FEW_REPLICAS]);
+	one(m, "kbroker_cluster_partitions_few_racks", "gauge", "Partitions that could be in more racks.",
+	    number[KBD_HEALTH_FEW_RACKS]);
+}
+
 static void replica_metrics(const struct metrics *m)
 {
 	size_t i, held = 0, leads = 0, behind = 0, refuse = 0, offline = 0, leaderless = 0;
@@ -592,6 +613,8 @@ void kb_web_metrics(FILE *out, const struct kb_watch *watch, bool open)
 		listener_metrics(&m);
 		if (m.speaks)
 			peer_metrics(&m);
+		if (m.speaks)
+			health_metrics(&m);
 		replica_metrics(&m);
 		topic_metrics(&m);
 		transaction_metrics(&m);

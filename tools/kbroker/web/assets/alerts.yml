@@ -35,6 +35,14 @@ groups:
         annotations:
           summary: "No broker has a session with a controller"
           description: "Most of the daemons are missing. Start them: kbroker cluster start."
+      - alert: KbrokerVoterDown
+        expr: max by (job) (kbroker_cluster_voters - kbroker_cluster_voters_up) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} of the daemons that vote are silent or lag behind"
+          description: "kbroker cluster status names them, and says how many more may fail."
       - alert: KbrokerWritesRefused
         expr: sum by (job) (kafka_server_replicamanager_underminisrpartitioncount) > 0
         for: 1m

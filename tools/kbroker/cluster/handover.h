@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* Moving the controller's role to another voter. */
+#ifndef KBROKER_TOOL_HANDOVER_H
+#define KBROKER_TOOL_HANDOVER_H
+
+#include "cluster/health.h"
+
+/** kb_handover_choose() - a voter that is up and not the controller, if possible one out of maintenance; or -1 */
+int32_t kb_handover_choose(const struct kb_health *health);
+/** kb_handover() - make node @id the controller; KB_OK or KB_REFUSED (reported) */
+int kb_handover(int32_t id);
+
+#endif /* KBROKER_TOOL_HANDOVER_H */

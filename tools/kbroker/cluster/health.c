@@ -1,0 +1,242 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* Asks the controller for its judgement of the cluster, and prints it; see health.h. */
+#include <errno.h>
+#include <inttypes.h>
+
+#include "cluster/health.h"
+#include "cluster/outlook.h"
+
+#define GLANCE_S	1
+/* The controller may change in the meantime. */
+#define TRIES		5
+
+static void open_answer(struct kb_health *health)
+{
+	struct kbd_attr number[KBD_HEALTH_END];
+	struct kb_finding finding;
+	size_t pos = 0, i;
+
+	health->known = true;
+	kbd_open(&health->answer.msg.attr[KBD_A_HEALTH], number, KBD_HEALTH_END);
+	for (i = 0; i < KBD_HEALTH_END; i++)
+		health->number[i] = kbd_u32(&number[i]);
+	while (kb_health_next_finding(health, &pos, &finding))
+		health->problems += finding.problem;
+}
+
+static void begin_request(struct kbd_buf *buf, bool thorough, struct kb_health *health)
+{
+	*health = (struct kb_health){ 0 };
+	kbd_begin(buf, KBD_HEALTH);
+	kbd_put_u8(buf, KBD_A_THOROUGH, thorough);
+}
+
+int kb_health_get(struct kb_health *health, const char *what)
+{
+	struct kbd_buf buf = { 0 };
+	int ret;
+
+	begin_request(&buf, true, health);
+	ret = kb_daemon_ask(&buf, &health->answer, what);
+	if (ret == KB_OK)
+		open_answer(health);
+	return ret;
+}
+
+/* A daemon of an older version cannot pass the answer on, so the level has to be known first. */
+static bool has_level(void)
+{
+	struct kbd_buf buf = { 0 };
+	struct kb_answer answer;
+	bool has;
+
+	kbd_begin(&buf, KBD_STATUS);
+	has = !kb_daemon_try(&buf, &answer) && kbd_u64(&answer.msg.attr[KBD_A_EPOCH]) >= KBD_HEALTH_LEVEL;
+	kb_answer_free(&answer);
+	kbd_buf_free(&buf);
+	return has;
+}
+
+bool kb_health_try(struct kb_health *health)
+{
+	int err = has_level() ? EAGAIN : EOPNOTSUPP, tries;
+	struct kbd_buf buf = { 0 };
+
+	begin_request(&buf, true, health);
+	for (tries = 0; err == EAGAIN && tries < TRIES; tries++) {
+		kb_answer_free(&health->answer);
+		err = kb_daemon_try(&buf, &health->answer);
+	}
+	kbd_buf_free(&buf);
+	if (!err)
+		open_answer(health);
+	return !err;
+}
+
+void kb_health_glance(const char *dir, struct kb_health *health)
+{
+	struct kbd_buf buf = { 0 };
+
+	begin_request(&buf, false, health);
+	if (!kb_daemon_try_at(dir, GLANCE_S, &buf, &health->answer))
+		open_answer(health);
+	kbd_buf_free(&buf);
+}
+
+void kb_health_free(struct kb_health *health)
+{
+	kb_answer_free(&health->answer);
+	*health = (struct kb_health){ 0 };
+}
+
+static bool next_nest(const struct kb_health *health, size_t *pos, int type, struct kbd_attr *attrs, unsigned int count)
+{
+	struct kbd_attr attr;
+
+	while (health->known && kbd_each(health->answer.msg.body, health->answer.msg.len, pos, &attr)) {
+		if (attr.type == type) {
+			kbd_open(&attr, attrs, count);
+			return true;
+		}
+	}
+	return false;
+}
+
+bool kb_health_next_finding(const struct kb_health *health, size_t *pos, struct kb_finding *finding)
+{
+	struct kbd_attr attr[KBD_FINDING_END];
+
+	if (!next_nest(health, pos, KBD_A_FINDING, attr, KBD_FINDING_END))
+		return false;
+	*finding = (struct kb_finding){
+		.kind = kbd_u8(&attr[KBD_FINDING_KIND]),
+		.problem = kbd_u8(&attr[KBD_FINDING_PROBLEM]),
+		.node = attr[KBD_FINDING_NODE].data ? (int32_t)kbd_u32(&attr[KBD_FINDING_NODE]) : -1,
+		.text = kbd_text(&attr[KBD_FINDING_TEXT]),
+		.command = kbd_text(&attr[KBD_FINDING_COMMAND]),
+	};
+	return true;
+}
+
+bool kb_health_next_daemon(const struct kb_health *health, size_t *pos, struct kb_health_daemon *daemon)
+{
+	struct kbd_attr attr[KBD_DAEMON_END];
+
+	if (!next_nest(health, pos, KBD_A_DAEMON, attr, KBD_DAEMON_END))
+		return false;
+	*daemon = (struct kb_health_daemon){
+		.id = (int32_t)kbd_u32(&attr[KBD_DAEMON_ID]),
+		.voter = kbd_u8(&attr[KBD_DAEMON_VOTER]),
+		.leader = kbd_u8(&attr[KBD_DAEMON_LEADER]),
+		.answers = kbd_u8(&attr[KBD_DAEMON_ANSWERS]),
+		.up = kbd_u8(&attr[KBD_DAEMON_UP]),
+		.silent_ms = kbd_u64(&attr[KBD_DAEMON_SILENT]),
+		.lag = kbd_u64(&attr[KBD_DAEMON_LAG]),
+	};
+	return true;
+}
+
+bool kb_health_daemon(const struct kb_health *health, int32_t id, struct kb_health_daemon *daemon)
+{
+	size_t pos = 0;
+
+	while (kb_health_next_daemon(health, &pos, daemon))
+		if (daemon->id == id)
+			return true;
+	return false;
+}
+
+bool kb_health_needs(const struct kb_health *health, int32_t id, bool removed)
+{
+	struct kb_health_daemon daemon;
+
+	return kb_health_daemon(health, id, &daemon) && daemon.voter &&
+	       2 * (health->number[KBD_HEALTH_VOTERS_UP] - daemon.up) <= health->number[KBD_HEALTH_VOTERS] - removed;
+}
+
+/* ---- output ---- */
+
+static void print_margin(uint32_t count, const char *what, const char *or_else)
+{
+	if (count)
+		printf("%" PRIu32 " more %s%s may fail", count, what, KB_PLURAL(count));
+	else
+		printf("no further %s may fail", what);
+	printf(" %s\n", or_else);
+}
+
+void kb_health_print(const struct kb_health *health)
+{
+	struct kb_finding finding;
+	size_t pos = 0;
+
+	printf("voters that are up: %" PRIu32 " of %" PRIu32 "; ", health->number[KBD_HEALTH_VOTERS_UP],
+	       health->number[KBD_HEALTH_VOTERS]);
+	print_margin(health->number[KBD_HEALTH_VOTERS_MAY_FAIL], "voter", "without losing the controller");
+	print_margin(health->number[KBD_HEALTH_BROKERS_MAY_FAIL], "broker", "without a partition refusing writes");
+	while (kb_health_next_finding(health, &pos, &finding)) {
+		printf("\n%s: %s\n", finding.problem ? "problem" : "warning", finding.text);
+		if (finding.command[0] && finding.node >= 0)
+			printf("  on node %" PRId32 ": %s\n", finding.node, finding.command);
+		else if (finding.command[0])
+			printf("  %s\n", finding.command);
+	}
+}
+
+static const char *kind_name(uint8_t kind)
+{
+	static const char *const names[] = {
+		[KBD_FOUND_STALLED] = "stalled",
+		[KBD_FOUND_RECOVERING] = "recovering",
+		[KBD_FOUND_LOST_LOG] = "lost_log",
+		[KBD_FOUND_DAEMON_SILENT] = "daemon_silent",
+		[KBD_FOUND_DAEMON_BEHIND] = "daemon_behind",
+		[KBD_FOUND_BROKER_DOWN] = "broker_down",
+		[KBD_FOUND_BROKER_UNREACHED] = "broker_unreachable",
+		[KBD_FOUND_BROKER_FULL] = "disk_full",
+		[KBD_FOUND_LEADERLESS] = "leaderless",
+		[KBD_FOUND_ORPHANS] = "no_eligible_replica",
+		[KBD_FOUND_READ_ONLY] = "read_only",
+		[KBD_FOUND_BEHIND] = "under_replicated",
+		[KBD_FOUND_FEW_REPLICAS] = "few_replicas",
+		[KBD_FOUND_FEW_RACKS] = "few_racks",
+		[KBD_FOUND_VOTES_IN_RACK] = "votes_in_one_rack",
+	};
+
+	return kind < ARRAY_SIZE(names) && names[kind] ? names[kind] : "unknown";
+}
+
+static void json_findings(struct kb_json *js, const char *key, const struct kb_health *health, bool problems)
+{
+	struct kb_finding finding;
+	size_t pos = 0;
+
+	kb_json_array(js, key);
+	while (kb_health_next_finding(health, &pos, &finding)) {
+		if (finding.problem != problems)
+			continue;
+		kb_json_object(js, NULL);
+		kb_json_string(js, "kind", kind_name(finding.kind));
+		if (finding.node >= 0)
+			kb_json_s64(js, "node", finding.node);
+		kb_json_string(js, "text", finding.text);
+		if (finding.command[0])
+			kb_json_string(js, "command", finding.command);
+		kb_json_object_end(js);
+	}
+	kb_json_array_end(js);
+}
+
+void kb_health_json(struct kb_json *js, const struct kb_health *health)
+{
+	kb_json_object(js, "health");
+	kb_json_u64(js, "voters", health->number[KBD_HEALTH_VOTERS]);
+	kb_json_u64(js, "voters_up", health->number[KBD_HEALTH_VOTERS_UP]);
+	kb_json_u64(js, "voters_may_fail", health->number[KBD_HEALTH_VOTERS_MAY_FAIL]);
+	kb_json_u64(js, "brokers_may_fail", health->number[KBD_HEALTH_BROKERS_MAY_FAIL]);
+	kb_json_u64(js, "few_replicas", health->number[KBD_HEALTH_FEW_REPLICAS]);
+	kb_json_u64(js, "few_racks", health->number[KBD_HEALTH_FEW_RACKS]);
+	json_findings(js, "problems", health, true);
+	json_findings(js, "warnings", health, false);
+	kb_json_object_end(js);
+}

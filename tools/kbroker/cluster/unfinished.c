@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* An "init" or a "join" that has not finished; see unfinished.h. */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "cluster/adopt.h"
+#include "cluster/unfinished.h"
+#include "kbrokerd/rescue_files.h"
+#include "records/device.h"
+
+/* The file that this process has locked, or -1 */
+static int locked = -1;
+
+bool kb_unfinished_is(const char *dir)
+{
+	return kb_daemon_has(dir, KB_UNFINISHED);
+}
+
+int kb_unfinished_lock(const char *dir)
+{
+	char *path = kb_asprintf("%s/" KB_UNFINISHED, dir);
+	int fd = locked >= 0 ? locked : open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600), ret = KB_OK;
+
+	if (fd < 0) {
+		ret = kb_fail(errno, NULL, "cannot write %s: %s", path, strerror(errno));
+	} else if (flock(fd, LOCK_EX | LOCK_NB)) {
+		close(fd);
+		ret = kb_fail(EBUSY, "wait for it", "another 'kbroker cluster init' or 'join' is running on this node");
+	} else {
+		locked = fd;
+	}
+	free(path);
+	return ret;
+}
+
+void kb_unfinished_end(const char *dir)
+{
+	char *path = kb_asprintf("%s/" KB_UNFINISHED, dir);
+
+	unlink(path);
+	free(path);
+	if (locked >= 0)
+		close(locked);
+	locked = -1;
+}
+
+/* ---- the broker's directory ---- */
+
+static bool is_empty(const char *path)
+{
+	DIR *dir = opendir(path);
+	struct dirent *entry;
+	bool empty = dir || errno == ENOENT;
+
+	while (dir && empty && (entry = readdir(dir)))
+		empty = !strcmp(entry->d_name, ".") || !strcmp(entry->d_name, "..") || !strcmp(entry->d_name, "lost+found");
+	if (dir)
+		closedir(dir);
+	return empty;
+}
+
+void kb_unfinished_note_logs(const char *logs)
+{
+	char *full = kb_full_path(logs);
+
+	if (is_empty(full))
+		dprintf(locked, "empty=%s\n", full);
+	free(full);
+}
+
+static int remove_entry(const char *path, const struct stat *st, int type, struct FTW *at)
+{
+	(void)st;
+	(void)type;
+	if (at->level == 1 && !strcmp(path + at->base, "lost+found"))
+		return 0;
+	return at->level && !strstr(path, "/lost+found/") ? remove(path) : 0;
+}
+
+/* The first start has stored the node's id, which would keep the next command from using another one. */
+bool kb_unfinished_undo_logs(const char *dir)
+{
+	char noted[PATH_MAX], *full;
+	struct kb_running running;
+	bool undone = false;
+
+	kb_read_key(dir, KB_UNFINISHED, "empty", noted, sizeof(noted));
+	kb_running_get(kb_broker_name(), &running);
+	full = realpath(noted, NULL);
+	if (full && running.found && !strcmp(full, running.dir) && !running.topics && !kb_adopt_is_needed(&running) &&
+	    !kb_daemon_has(dir, "joined")) {
+		kb_setup_stop_broker();
+		kb_running_get(kb_broker_name(), &running);
+		undone = !running.found && !nftw(full, remove_entry, 8, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
+	}
+	free(full);
+	return undone;
+}
+
+/* ---- the next command ---- */
+
+static void remove_file(const char *dir, const char *name)
+{
+	char *path = kb_asprintf("%s/%s", dir, name);
+
+	unlink(path);
+	free(path);
+}
+
+int kb_unfinished_resume(struct kb_setup *setup, bool *member)
+{
+	char id[16], founder[4];
+	int ret;
+
+	*member = false;
+	if (!kb_unfinished_is(setup->dir))
+		return KB_OK;
+	ret = kb_unfinished_lock(setup->dir);
+	if (ret == KB_OK && !kb_daemon_has(setup->dir, "joined") && kb_daemon_pid(setup->dir))
+		ret = kb_daemon_stop(setup->dir);
+	*member = ret == KB_OK && kb_daemon_has(setup->dir, "joined") && kb_daemon_has(setup->dir, "daemon.conf");
+	if (ret != KB_OK)
+		return ret;
+	kb_read_key(setup->dir, "daemon.conf", "node.id", id, sizeof(id));
+	kb_read_key(setup->dir, "daemon.conf", "bootstrap", founder, sizeof(founder));
+	/* The cluster may have added this daemon, and then has its address. A broker's directory has the id, too. */
+	if (id[0] && (*member || (setup->witness && setup->id < 0)))
+		setup->id = atoi(id);
+	if (*member)
+		return KB_OK;
+	if (founder[0])
+		kb_daemon_log_remove(setup->dir);
+	remove_file(setup->dir, KBD_RESCUE_ORDER);
+	remove_file(setup->dir, "daemon.conf");
+	return KB_OK;
+}
+
+static int64_t read_number(const char *dir, const char *key)
+{
+	char text[16];
+
+	kb_read_key(dir, "daemon.conf", key, text, sizeof(text));
+	return atoi(text);
+}
+
+/* What kb_setup_write_conf() has written of the broker */
+static int read_node(struct kb_setup *node)
+{
+	int ret = kb_setup_read(node);
+
+	if (!kbd_is_name(node->name))
+		node->name[0] = '\0';
+	kb_read_key(node->dir, "daemon.conf", "broker.address", node->address, sizeof(node->address));
+	kb_read_key(node->dir, "daemon.conf", "broker.user", node->user, sizeof(node->user));
+	node->id = read_number(node->dir, "node.id");
+	node->port = read_number(node->dir, "broker.port");
+	node->witness = read_number(node->dir, "witness");
+	return ret;
+}
+
+/* "broker start" refuses logs that are not a member's yet, unless it knows of no daemon. */
+static int start_newcomer(const struct kb_setup *node)
+{
+	char logs[PATH_MAX], cluster[32];
+	const char *const argv[] = { "kbroker", "broker", "start", "--quiet", "--name", kb_broker_name(), "--dir", logs,
+				     "--daemon-dir", "/dev/null", NULL };
+	struct kb_running running;
+
+	kb_read_key(node->dir, "daemon.conf", "broker.dir", logs, sizeof(logs));
+	kb_read_key(logs, "meta.properties", "cluster.id", cluster, sizeof(cluster));
+	kb_running_get(kb_broker_name(), &running);
+	return node->witness || running.found || cluster[0] || kb_logs_node_in(logs) != node->id ? KB_OK :
+	       kb_run_self(argv);
+}
+
+int kb_unfinished_complete(const char *dir)
+{
+	struct kb_setup node = { .dir = kb_strdup(dir) };
+	int ret = kb_unfinished_lock(dir) ?: read_node(&node) ?: start_newcomer(&node) ?: kb_node_start(dir) ?:
+		  kb_setup_wait_member(&node);
+
+	if (ret == KB_OK && !node.witness)
+		ret = kb_setup_finish_listener(&node, !kb_setup_has_listener(&node));
+	if (ret == KB_OK)
+		kb_unfinished_end(dir);
+	kb_setup_release(&node);
+	return ret;
+}

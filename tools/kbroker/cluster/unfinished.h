@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * An "init" or a "join" that has not finished. The command keeps a locked file in the daemon's directory until its last
+ * step. If it is interrupted before the daemon is a member, the next one begins anew. Later the others may count on that
+ * daemon's vote, so the next one goes on.
+ */
+#ifndef KBROKER_TOOL_UNFINISHED_H
+#define KBROKER_TOOL_UNFINISHED_H
+
+#include "cluster/setup.h"
+
+#define KB_UNFINISHED	"joining"
+
+/** kb_unfinished_is() - whether the daemon's directory @dir has that file */
+bool kb_unfinished_is(const char *dir);
+/** kb_unfinished_lock() - create the file unless it is there, and lock it; KB_OK or KB_REFUSED (reported) */
+int kb_unfinished_lock(const char *dir);
+/** kb_unfinished_note_logs() - note that the broker's directory @logs is new or empty, if it is */
+void kb_unfinished_note_logs(const char *logs);
+/** kb_unfinished_undo_logs() - stop a broker that has stored nothing, and empty its directory if that was noted */
+bool kb_unfinished_undo_logs(const char *dir);
+/** kb_unfinished_end() - remove the file */
+void kb_unfinished_end(const char *dir);
+
+/**
+ * kb_unfinished_resume() - take up an earlier command, if there was one
+ * @setup: gets the node's id if that is known
+ * @member: set if the daemon has become a member, so that kb_unfinished_complete() is all that is left to do
+ *
+ * Return: KB_OK or KB_REFUSED (reported).
+ */
+int kb_unfinished_resume(struct kb_setup *setup, bool *member);
+/** kb_unfinished_complete() - start the node in @dir, wait for its broker, and add the listener; reports its errors */
+int kb_unfinished_complete(const char *dir);
+
+#endif /* KBROKER_TOOL_UNFINISHED_H */
