@@ -43,6 +43,7 @@ help:
 	@echo "make check-chaos     ten thousand simulated clusters, and one of machines that die"
 	@echo "make check-one SUITE=NAME    one suite of tests/suites"
 	@echo "make check-races     everything at once on two processors: KASAN, then KCSAN (RACES_SECONDS=180, SEED)"
+	@echo "make check-accidents clusters through commands that are killed, and accidents (ACCIDENTS_SECONDS=600, SEED)"
 	@echo "make fuzz            libFuzzer over every parser, FUZZ_SECONDS=60 each"
 	@echo "make fuzz-kernel     conversations with the module, guided by coverage, for FUZZ_SECONDS=600"
 	@echo "make coverage        line coverage of kmod/ by the KUnit suites"
@@ -114,6 +115,10 @@ check-debug: setup-check
 check-chaos: setup-check
 	@tests/run --verbose simulation clusters queue-clusters chaos machines
 
+check-accidents: setup-check
+	@tests/accidents/run
+	@tests/accidents/run --seconds $(or $(ACCIDENTS_SECONDS),600) $(if $(SEED),--seed $(SEED))
+
 check-races: setup-races
 	@for kernel in smp kcsan; do \
 		tests/races/run --kernel $$kernel --seconds $(or $(RACES_SECONDS),180) $(if $(SEED),--seed $(SEED)) || exit; \
@@ -158,5 +163,5 @@ bench-counts: setup-bench-counts tools
 	@tests/bench/access
 	@tests/bench/transactions
 
-.PHONY: all help modules tools install uninstall deb docs clean demo shell check check-release check-long check-install check-chaos check-races check-debug check-static check-one \
+.PHONY: all help modules tools install uninstall deb docs clean demo shell check check-release check-long check-install check-chaos check-accidents check-races check-debug check-static check-one \
 	kunit selftest interop interop-apps soak fuzz fuzz-kernel coverage bench bench-counts

@@ -1,0 +1,140 @@
+# SPDX-License-Identifier: GPL-2.0-only
+"""An operator who knows only what the messages say, and the pages of the manual to which they point."""
+import re
+import shlex
+import time
+
+from rules import Broken, problems
+
+ROUNDS = 14
+
+
+class Operator:
+    def __init__(self, story):
+        self.story, self.world = story, story.world
+        self.headless = 0   # rounds in which no node has found a controller
+
+    def do(self, machine, *words):
+        done = machine.do(*words)
+        self.story.tell(machine, words, done)
+        return done
+
+    def join_again(self, machine):
+        """The section "Replace a disk" in cluster.rst, after the directories were emptied"""
+        door = self.story.controlled()
+        if door and door is not machine:
+            self.story.join(machine, door, "--id", str(machine.node_id))
+
+    def replace_disk(self, machine):
+        if not any(each is not machine and each.pid() and each.ask("cluster", "status") for each in self.world.nodes()):
+            return
+        self.story.endanger(machine)
+        machine.die()
+        machine.wipe("broker", "daemon")
+        self.join_again(machine)
+
+    def give_up_history(self, machine):
+        """RESTORED NODES in kbroker-cluster(8)"""
+        self.story.disown(machine)
+        self.replace_disk(machine)
+
+    def start(self, machine):
+        done = self.do(machine, "cluster", "start")
+        if "is not a node of a cluster" in done.said:
+            self.join_again(machine)
+        elif "raft is missing" in done.said or "cannot start the daemon" in done.said:
+            machine.kill_daemon()
+            machine.wipe("daemon")
+            self.join_again(machine)
+        elif done.status and "has not joined the cluster yet" not in done.said:
+            self.replace_disk(machine)
+
+    def mend(self, machine, problem):
+        node = self.world.by_id(problem.get("node"))
+        if "node" in problem and not node:
+            self.do(machine, "cluster", "leave", "--id", problem["node"], "--no-wait")
+        elif problem["kind"] == "broker_unreachable":
+            self.do(node, "broker", "stop")
+            self.start(node)
+        elif problem["kind"] in ("broker_down", "daemon_silent"):
+            self.start(node)
+        elif problem["kind"] == "no_eligible_replica":
+            topic, number = problem["command"].split()[-1].split("/")
+            self.story.agree(topic, int(number))
+            self.do(machine, *shlex.split(problem["command"])[1:])
+        elif problem["kind"] == "lost_log":
+            topic = re.search(r"Partition (\S+)/", problem["text"])[1]
+            self.story.load.topics.pop(topic, None)
+            self.do(self.world.brokers()[0], "topic", "delete", topic, "--yes")
+
+    def rescue_from_logs(self, brokers):
+        for machine in self.world.nodes():
+            machine.kill_daemon()
+            machine.wipe("daemon")
+        first = brokers[0]
+        self.do(first, "cluster", "init", *first.options, "--rescue", ",".join(str(each.node_id) for each in brokers), "--yes")
+
+    def rescue(self):
+        """The section "After the loss of the majority" in cluster.rst"""
+        nodes = self.world.nodes()
+        brokers = [each for each in nodes if not each.is_witness and self.story.has_logs(each)]
+        plans = {each: each.ask("cluster", "rescue", "--dry-run") for each in brokers}
+        first = max(filter(plans.get, brokers), key=lambda each: plans[each]["last_entry"], default=None)
+        self.story.rescuing()
+        if not first:
+            if not brokers:
+                return False
+            self.rescue_from_logs(brokers)
+            return True
+        known = {node["id"] for node in plans[first]["nodes"]}
+        others = [each for each in brokers if each is not first and each.node_id in known]
+        done = self.do(first, "cluster", "rescue", "--yes", "--survivors", ",".join(str(each.node_id) for each in (first, *others)))
+        for machine in () if done.status else (each for each in nodes if each is not first):
+            if machine not in others:
+                machine.die()
+                machine.wipe("broker", "daemon")
+            elif self.do(machine, *shlex.split(done.said.strip().splitlines()[-1])[1:]).status:
+                machine.kill_daemon()
+                machine.wipe("daemon")
+        return True
+
+    def look(self):
+        """Ask each node, and act on its message. Return the nodes that have found a controller, with its answer."""
+        found = {}
+        for machine in self.world.nodes():
+            done = machine.do("cluster", "status", "--json")
+            if done.json() and done.json().get("daemons"):
+                found[machine] = done.json()
+                continue
+            self.story.tell(machine, ("cluster", "status"), done)
+            if "RESTORED NODES" in done.said:
+                self.give_up_history(machine)
+            elif "is not running" in done.said or "is not a node" in done.said:
+                self.start(machine)
+        return found
+
+    def restore_health(self):
+        """Return False if nothing is left of the cluster."""
+        left = None
+        for _ in range(ROUNDS):
+            found = self.look()
+            self.headless = 0 if found else self.headless + 1
+            if self.headless >= 2 and not self.rescue():
+                return False
+            for machine, status in list(found.items()):
+                if machine.node_id not in {daemon["id"] for daemon in status["daemons"]}:
+                    self.story.leave_finally(machine)
+                    del found[machine]
+            machine, status = next(iter(found.items()), (None, None))
+            left = problems(status) if status else "there is no controller"
+            if not left and len(found) == len(self.world.nodes()) and not any(map(problems, found.values())):
+                memberships = {tuple(daemon["id"] for daemon in each["daemons"]) for each in found.values()}
+                if len(memberships) == 1 and all(each.is_witness or each.has_broker() for each in found):
+                    return True
+                for each in found:
+                    self.start(each)
+            for problem in left if status else ():
+                self.story.note(f"{machine.id}: {problem.get('text', problem)}")
+                self.mend(machine, problem)
+            time.sleep(4)
+        raise Broken(5, left or "some nodes find no controller, or another one")

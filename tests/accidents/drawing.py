@@ -1,0 +1,60 @@
+# SPDX-License-Identifier: GPL-2.0-only
+"""Draws the steps of a story, each when the one before has been taken."""
+MACHINES = 6
+# Calls at which a command is killed, with the highest number of the call
+CALLS = {"fsync": 4, "sendmsg": 12, "sendto": 12, "wait4": 4, "clock_nanosleep": 4, "unlink": 2, "poll": 4, "recvfrom": 10}
+
+
+def modifiers(rng):
+    call = rng.choice(sorted(CALLS))
+    return rng.choices(("", f" kill={call}:{rng.randint(1, CALLS[call])}", f" crash=read:{rng.randint(1, 40)}", " twice", " beside"),
+                       (8, 6, 2, 2, 2))[0]
+
+
+def joins(story, rng, racks):
+    free = [number for number in range(1, MACHINES + 1) if story.world[number].options is None]
+    if not free:
+        return "wait 1 5"
+    return f"join {free[0]}" + (" witness" if rng.random() < 0.2 else "") + (f" rack={rng.choice('abc')}" if racks else "")
+
+
+def command(story, rng, racks):
+    nodes = story.world.nodes()
+    brokers = [each for each in nodes if not each.is_witness] or nodes
+    node, at = rng.choice(nodes).id, rng.choice(brokers).id
+    factor = rng.randint(1, min(3, len(brokers)))
+    topic = rng.choice(sorted(story.load.topics) or ["none"])
+    ids = ",".join(str(each.node_id or 1) for each in rng.sample(brokers, factor))
+    return rng.choice((
+        joins(story, rng, racks), joins(story, rng, racks), f"leave {node}", f"leave {node} {at}",
+        f"topic {at} t{len(story.steps)} 2 {factor}", f"delete {at} {topic}", f"factor {at} {topic} {factor}",
+        f"rebalance {node} {factor}", f"reassign {node} {topic}/0 {ids}", f"maintenance {at} {rng.choice(('on', 'off'))}",
+        f"heal {node} 8s", f"replace {node} {rng.choice(brokers).node_id or 1}", f"handover {node}", f"elect {node}",
+        f"address {node}", f"rekey {node}", f"stop {node}", f"start {node}", f"rescue {node}"))
+
+
+def accident(story, rng):
+    nodes = story.world.nodes()
+    machine = rng.choice(nodes)
+    node, other, which = machine.id, rng.choice(nodes).id, rng.choice(("", " broker", " daemon"))
+    rack = " ".join(str(each.id) for each in nodes
+                    if each is machine or any(word.startswith("--rack") and word in machine.options for word in each.options))
+    return rng.choice((
+        f"die {node}", f"die {rack}", f"crash {node}", f"pause {node} 2", f"fill {node}",
+        f"flip {node} {rng.choice(('broker', 'daemon'))} {rng.randrange(10 ** 6)}", f"wipe {node}{which}",
+        f"save {node}", f"restore {node}{which}", f"restore {node}{which}", f"block {node} {other}" if other != node else f"die {node}",
+        f"deafen {node}", f"clock 1 {rng.choice((-3000, 86400))}", f"wait 1 {rng.choice((6, 15))}"))
+
+
+def draw(story, rng, count):
+    racks = rng.random() < 0.4
+    yield "init 1" + (" tls" if rng.random() < 0.25 else "") + (" rack=a" if racks else "") + modifiers(rng).replace(" beside", "")
+    yield "topic 1 first 2 1"
+    if rng.random() < 0.3:
+        yield "save 1"
+    for _ in range(rng.randint(1, 3)):
+        yield joins(story, rng, racks) + modifiers(rng)
+    yield f"rebalance 1 {min(3, sum(not each.is_witness for each in story.world.nodes())) or 1}"
+    while len(story.steps) < count and story.world.nodes():
+        kind = rng.choices(("command", "accident", "mend"), (5, 4, 0 if story.calm else 3))[0]
+        yield "mend 1" if kind == "mend" else accident(story, rng) if kind == "accident" else command(story, rng, racks) + modifiers(rng)

@@ -1,0 +1,173 @@
+# SPDX-License-Identifier: GPL-2.0-only
+"""The machines of the accident suite: each has a network namespace, and one disk for both directories."""
+import contextlib
+import json
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import time
+
+from cluster_nodes import ROOT, Node, fill, ip
+
+DISK_MIB = 160
+# An operator interrupts a command that has not ended after so many seconds.
+PATIENCE = 70
+
+
+class Done:
+    def __init__(self, status, said):
+        self.status, self.said = status, said
+
+    def json(self):
+        try:
+            return json.JSONDecoder().raw_decode(self.said[self.said.index("{" if "{" in self.said[:2] else "["):])[0]
+        except ValueError:
+            return None
+
+
+class Machine(Node):
+    def __init__(self, number):
+        super().__init__(number, disk=DISK_MIB)
+        self.daemon_dir = f"{self.disk}/daemon"
+        self.saved = f"{ROOT}/saved{number}"
+        self.forget()
+
+    def forget(self):
+        self.options = None     # of its init or join, while the operator counts it as a node
+        self.node_id = self.id
+        self.paused = None
+
+    @property
+    def is_witness(self):
+        return "--witness" in (self.options or ())
+
+    def begin(self, words, tracer=(), **how):
+        own = ("--daemon-dir", self.daemon_dir) if words[0] == "cluster" or "--replication-factor" in words and words[1] == "alter" else ()
+        argv = (*tracer, "kbroker", "--netns", self.net, "--broker", self.name, *words[:2], *own, *words[2:])
+        return subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, errors="replace",
+                                **{"stderr": subprocess.STDOUT, **how})
+
+    @staticmethod
+    def finish(process, patience=PATIENCE):
+        try:
+            said = process.communicate(timeout=patience)[0]
+        except subprocess.TimeoutExpired:
+            process.send_signal(signal.SIGINT)
+            try:
+                said = process.communicate(timeout=100)[0]
+            except subprocess.TimeoutExpired:
+                process.kill()
+                said = process.communicate()[0]
+        return Done(process.returncode, said)
+
+    def do(self, *words):
+        return self.finish(self.begin([str(word) for word in words]))
+
+    def ask(self, *words):
+        """The JSON of a command, or None"""
+        return self.finish(self.begin([*words, "--json"], stderr=subprocess.DEVNULL)).json()
+
+    def pid(self):
+        """Of its daemon, or None"""
+        with contextlib.suppress(OSError, ValueError):
+            pid = int(pathlib.Path(self.daemon_dir, "pid").read_text(encoding="ascii"))
+            if self.daemon_dir.encode() in pathlib.Path(f"/proc/{pid}/cmdline").read_bytes():
+                return pid
+        return None
+
+    def has_broker(self):
+        return os.path.isdir(f"/dev/{self.name}")
+
+    def kill_daemon(self, how=signal.SIGKILL):
+        pid = self.pid()
+        if pid:
+            os.kill(pid, how)
+        while self.pid():
+            time.sleep(0.01)
+        self.paused = None
+
+    def die(self):
+        self.kill_daemon()
+        if self.has_broker():
+            self.stop_broker("--crash")
+
+    def path(self, which):
+        return self.dir if which == "broker" else self.daemon_dir
+
+    def wipe(self, *which):
+        for each in which:
+            shutil.rmtree(self.path(each), ignore_errors=True)
+
+    def save(self):
+        shutil.rmtree(self.saved, ignore_errors=True)
+        os.makedirs(self.saved)
+        for which in ("broker", "daemon"):
+            if os.path.isdir(self.path(which)):
+                subprocess.run(("cp", "-a", "--sparse=always", self.path(which), f"{self.saved}/{which}"), check=True)
+
+    def put_back(self, *which):
+        for each in which:
+            if os.path.isdir(f"{self.saved}/{each}"):
+                self.wipe(each)
+                subprocess.run(("cp", "-a", f"{self.saved}/{each}", self.path(each)), check=True)
+
+    def fill_disk(self):
+        with contextlib.suppress(OSError):
+            fill(f"{self.disk}/filler")
+
+    def free_disk(self):
+        pathlib.Path(self.disk, "filler").unlink(missing_ok=True)
+
+    def move_to(self, address):
+        ip("-n", self.net, "addr", "flush", "dev", "eth0")
+        ip("-n", self.net, "addr", "add", f"{address}/24", "dev", "eth0")
+        self.address = address
+
+    def block(self, other):
+        """What it sends to the other machine is lost."""
+        ip("-n", self.net, "route", "replace", "blackhole", other.address)
+
+    def unblock(self):
+        ip("-n", self.net, "route", "flush", "type", "blackhole")
+        self.link("up")
+
+    def daemon_log(self):
+        with contextlib.suppress(OSError):
+            return pathlib.Path(self.daemon_dir, "log").read_text(encoding="utf-8", errors="replace")
+        return ""
+
+    def reset(self):
+        self.die()
+        self.free_disk()
+        self.unblock()
+        self.wipe("broker", "daemon")
+        shutil.rmtree(self.saved, ignore_errors=True)
+        if self.address != f"10.99.0.{self.id}":
+            self.move_to(f"10.99.0.{self.id}")
+        self.forget()
+
+
+class World(dict):
+    """Machines by number, which are made when they are first needed"""
+
+    def __missing__(self, number):
+        self[number] = Machine(number)
+        return self[number]
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        for machine in self.values():
+            machine.end()
+
+    def nodes(self):
+        return [machine for _, machine in sorted(self.items()) if machine.options is not None]
+
+    def brokers(self):
+        return [machine for machine in self.nodes() if machine.has_broker()]
+
+    def by_id(self, node_id):
+        return next((machine for machine in self.nodes() if machine.node_id == node_id), None)
