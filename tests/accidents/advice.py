@@ -40,13 +40,13 @@ class Operator:
 
     def start(self, machine):
         done = self.do(machine, "cluster", "start")
-        if "is not a node of a cluster" in done.said:
+        if "is not a node of a cluster" in done.said or "has not finished" in done.said:
             self.join_again(machine)
         elif "raft is missing" in done.said or "cannot start the daemon" in done.said:
             machine.kill_daemon()
             machine.wipe("daemon")
             self.join_again(machine)
-        elif done.status and "has not joined the cluster yet" not in done.said:
+        elif done.status and not re.search("has not joined the cluster yet|runs, but cannot use its log", done.said):
             self.replace_disk(machine)
 
     def mend(self, machine, problem):
@@ -72,7 +72,8 @@ class Operator:
             machine.kill_daemon()
             machine.wipe("daemon")
         first = brokers[0]
-        self.do(first, "cluster", "init", *first.options, "--rescue", ",".join(str(each.node_id) for each in brokers), "--yes")
+        self.do(first, "cluster", "init", *first.options, "--no-sasl", "--yes",
+                "--rescue", ",".join(str(each.node_id) for each in brokers))
 
     def rescue(self):
         """The section "After the loss of the majority" in cluster.rst"""
@@ -84,11 +85,15 @@ class Operator:
         if not first:
             if not brokers:
                 return False
-            self.rescue_from_logs(brokers)
+            if all("--rescue of" in self.do(each, "cluster", "rescue", "--dry-run").said for each in brokers):
+                self.rescue_from_logs(brokers)
             return True
         known = {node["id"] for node in plans[first]["nodes"]}
         others = [each for each in brokers if each is not first and each.node_id in known]
-        done = self.do(first, "cluster", "rescue", "--yes", "--survivors", ",".join(str(each.node_id) for each in (first, *others)))
+        words = ("cluster", "rescue", "--yes", "--survivors", ",".join(str(each.node_id) for each in (first, *others)))
+        done = self.do(first, *words)
+        if "--force" in done.said:
+            done = self.do(first, *words, "--force")
         for machine in () if done.status else (each for each in nodes if each is not first):
             if machine not in others:
                 machine.die()

@@ -105,6 +105,8 @@ def restored_founder():
     one.start()
     ok(commits(one) and members(one)[0] == {5}, "a first daemon that was put back goes on alone")
     two.start()
+    ok(wait_for(lambda: answer(two, message(KIND_STATUS)) is not None) and two.request(message(KIND_STATUS)) == errno.ENOTCONN,
+       "another member does not take it for its controller")
     three.start()
     ok(wait_for(lambda: answer(one, message(KIND_STATUS)) == errno.EILSEQ), "it stops when it meets its cluster")
     ok(commits(two) and members(two)[1] in (6, 7), "which goes on")

@@ -240,7 +240,8 @@ static void acknowledge(raft_index index)
 static void change_refused(void)
 {
 	acknowledge(add_spare());
-	if (kbd_raft_assign(raft, 1, KBD_RAFT_VOTER, change_done, NULL) != -ENOSPC || ((struct raft *)raft)->legacy.change)
+	if (kbd_raft_assign(raft, 1, KBD_RAFT_VOTER, change_done, NULL) != -ENOSPC ||
+	    ((struct raft *)raft)->legacy.change)
 		_exit(1);
 }
 

@@ -205,7 +205,7 @@ def with_its_authority():
     all_in_sync("all replicas are in sync")
     ((line,), shown), = page.blocks("Check the cluster")
     # Which daemon is the controller may differ.
-    type_line("Check the cluster", line, "one", [re.sub(r"controller$|voter$", "...", text) for text in shown])
+    type_line("Check the cluster", line, "one", [re.sub(r"\b(controller|voter)(?= +-)", "...", text) for text in shown])
 
 
 def all_in_sync(name):

@@ -68,17 +68,19 @@ def plans():
 
 
 def waits():
-    exchange("a log gets the time left", [PLAN, SET, *[BUSY] * 5, IDLE], REBALANCE, says="0% done: 1 partition, 30.0 MiB, about 30 s left")
+    exchange("a log gets the time left", [PLAN, SET, *[BUSY] * 5, IDLE, IDLE], REBALANCE, says="0% done: 1 partition, 30.0 MiB, about 30 s left")
     done, fake = exchange("the wait outlasts controller and daemon",
-                          [PLAN, refusal(errno.EAGAIN, "changed"), SET, refusal(errno.ENOTCONN, "none"), lambda *_: b"", BUSY, IDLE],
+                          [PLAN, refusal(errno.EAGAIN, "changed"), SET, refusal(errno.ENOTCONN, "none"), lambda *_: b"", BUSY, IDLE, IDLE],
                           [*REBALANCE, "--json"])
     ok(not fake.answers and json.loads(done.stdout)["state"] == "done" and all(map(json.loads, done.stderr.splitlines())),
        "and prints only JSON", done.stdout, done.stderr)
     stuck = BUSY + text(K.A_MESSAGE, "no room")
-    done, _ = exchange("an obstacle", [PLAN, SET, stuck, stuck, IDLE], REBALANCE)
+    done, _ = exchange("an obstacle", [PLAN, SET, stuck, stuck, IDLE, IDLE], REBALANCE)
     ok(done.stderr.count("moves are waiting: no room") == 1, "is reported once", done.stderr)
     exchange("a cancellation is no success", [PLAN, SET, outlook(0, cancelled=51)], REBALANCE, 1, "cancelled")
-    exchange("unless it was for another goal", [PLAN, SET, outlook(1, EVEN, cancelled=51), outlook(0, cancelled=51)], REBALANCE)
+    exchange("unless it was for another goal", [PLAN, SET, outlook(1, EVEN, cancelled=51), outlook(0, cancelled=51), IDLE], REBALANCE)
+    exchange("nor is an end that leaves the brokers uneven", [PLAN, SET, IDLE, IDLE + text(K.A_MESSAGE, "no room")], REBALANCE, 1,
+             "short of its goal: no room")
     exchange("--no-wait says how to cancel", [PLAN, SET], [*REBALANCE, "--no-wait"], says="rebalance --cancel")
     exchange("a node that is still there has not left", [PLAN, STATE, PLAN, SET, PLAN], ["cluster", "leave", "--id", "1"], 1, "cancelled")
     for name, options, other, stays in (("loses its files", (), 1, False), ("but not in a dry run", ("--dry-run",), 1, True),

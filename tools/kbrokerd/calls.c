@@ -182,6 +182,8 @@ static bool handle(struct kbd_daemon *daemon, u64 id, const u8 *data, size_t len
 		return kbd_members_hand_over(daemon, id, &msg);
 	else if (msg.kind == KBD_UPGRADE)
 		kbd_members_upgrade(daemon, id);
+	else if (msg.kind == KBD_STATUS && kbd_u64(&msg.attr[KBD_A_INDEX]) >= kbd_raft_members_index(daemon->raft))
+		kbd_calls_refuse(daemon, id, ESTALE, "the members have not changed since that entry");
 	else if (msg.kind == KBD_HEALTH)
 		kbd_checkup_begin(daemon, id, &msg);
 	else if (msg.kind == KBD_HEARTBEAT && kbd_controller_differs(daemon->ctl, &msg))
@@ -289,7 +291,10 @@ static void route(struct kbd_daemon *daemon, struct kbd_call *call)
 	}
 }
 
-/* After a restart, a daemon that was removed has no leader to tell it so. */
+/*
+ * After a restart, a daemon that was removed has no leader to tell it so. A controller that has gone on from an old
+ * copy does not list it either, but has not changed its members after this daemon's last entry.
+ */
 static void send_scout(struct kbd_daemon *daemon)
 {
 	struct kbd_buf buf = { 0 };
@@ -299,6 +304,7 @@ static void send_scout(struct kbd_daemon *daemon)
 		if (call->scout)
 			return;
 	kbd_begin(&buf, KBD_STATUS);
+	kbd_put_u64(&buf, KBD_A_INDEX, kbd_raft_last(daemon->raft));
 	call_new(daemon, 0, buf.data, buf.len)->scout = true;
 	daemon->n_calls++;
 	kbd_buf_free(&buf);
@@ -492,7 +498,8 @@ static void give_up(struct kbd_daemon *daemon, struct kbd_call *call)
 		kbd_calls_refuse(daemon, call->id, ETIMEDOUT,
 				 "the controller has not answered; the request may still succeed");
 	else if (daemon->leads)
-		kbd_calls_refuse(daemon, call->id, EAGAIN, "no other daemon has taken over as the controller; try again");
+		kbd_calls_refuse(daemon, call->id, EAGAIN,
+				 "no other daemon has taken over as the controller; try again");
 	else
 		kbd_calls_refuse(daemon, call->id, ENOTCONN, daemon->trouble ?:
 				 "the cluster has no controller: most of its daemons cannot be reached");

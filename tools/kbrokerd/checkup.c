@@ -50,7 +50,7 @@ static void answer(struct kbd_daemon *daemon, const struct kbd_checkup *checkup)
 	if (!facts.stalled && kbd_raft_committed(daemon->raft) < checkup->index)
 		facts.stalled = ETIMEDOUT;
 	for (i = 0; i < state->brokers.count; i++)
-		facts.unreached[i] = kbd_reach_result(daemon->reach, state->brokers.broker[i].id) >= KBD_REACH_FAILING;
+		facts.unreached[i] = kbd_reach_fails(daemon->reach, state->brokers.broker[i].id);
 	kbd_controller_facts(daemon->ctl, &facts, uv_now(&daemon->loop));
 	kbd_begin(&buf, KBD_ANSWER);
 	kbd_put_u32(&buf, KBD_A_ERROR, 0);

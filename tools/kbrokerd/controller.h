@@ -146,7 +146,7 @@ unsigned int kbd_controller_tick(struct kbd_controller *ctl, u64 now_ms);
 void kbd_controller_rpc(struct kbd_controller *ctl, u64 call, const void *data, size_t len,
 			u64 now_ms);
 
-/** kbd_controller_facts() - set what the sessions add to the judgement of the cluster's health: full disks, lost logs */
+/** kbd_controller_facts() - set what the sessions know of the cluster's health: full disks, lost logs */
 void kbd_controller_facts(struct kbd_controller *ctl, struct kbd_health_facts *facts, u64 now_ms);
 
 /** kbd_controller_differs() - whether the sender of a heartbeat has applied other entries than this daemon */

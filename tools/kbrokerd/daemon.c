@@ -254,7 +254,8 @@ static void begin_again(struct kbd_daemon *daemon, const char *damage)
 	if (daemon->n_doors)
 		kbd_log("this daemon joins the cluster again");
 	else
-		kbd_log("the log names no other member to join through, so this daemon waits for one: see OLD COPIES in kbrokerd(8)");
+		kbd_log("the log names no other member to join through, so this daemon waits for one: %s",
+			"see OLD COPIES in kbrokerd(8)");
 	kbd_outcast_outdated(daemon, damage);
 	begin_life(daemon);
 }
@@ -938,7 +939,7 @@ static int confine(const struct kbd_conf *conf, const char **lacks)
 	return err;
 }
 
-int kbd_daemon_run(const struct kbd_conf *conf, void (*ready)(void *arg), void *arg)
+int kbd_daemon_run(const struct kbd_conf *conf, void (*ready)(void *arg, bool stranded), void *arg)
 {
 	struct kbd_daemon *daemon = calloc(1, sizeof(*daemon));
 	int err = *conf->broker_dir ? kbd_opener_start(conf->broker_dir) : 0;
@@ -959,7 +960,7 @@ int kbd_daemon_run(const struct kbd_conf *conf, void (*ready)(void *arg), void *
 		return 1;
 	uv_timer_start(&daemon->tick, ticked, 0, KBD_TICK_MS);
 	uv_prepare_start(&daemon->before_wait, before_wait);
-	ready(arg);
+	ready(arg, !daemon->member && !daemon->n_doors);
 	if (lacks)
 		kbd_log("%s", lacks);
 	kbd_log("daemon %d is listening on %s", conf->self.id, conf->listen);

@@ -174,11 +174,11 @@ int kbd_confine(struct kt_sandbox *sandbox);
 
 /**
  * kbd_daemon_run() - run the daemon until a signal stops it
- * @ready: called once the daemon accepts requests
+ * @ready: called once the daemon accepts requests; it is @stranded if it can use neither its log nor another member
  *
  * Return: exit code of the process.
  */
-int kbd_daemon_run(const struct kbd_conf *conf, void (*ready)(void *arg), void *arg);
+int kbd_daemon_run(const struct kbd_conf *conf, void (*ready)(void *arg, bool stranded), void *arg);
 
 /** kbd_daemon_leads() - whether this daemon is the controller, and is not handing that role over */
 bool kbd_daemon_leads(struct kbd_daemon *daemon);

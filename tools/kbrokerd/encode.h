@@ -57,7 +57,7 @@ enum kbd_kind {
 	KBD_HEARTBEAT,
 	/*
 	 * list all KBD_A_BROKER, KBD_A_DAEMON, and KBD_A_PARTITION if reassigned or lost; KBD_A_EPOCH: level;
-	 * KBD_A_MESSAGE if elections wait for logs
+	 * KBD_A_MESSAGE if elections wait for logs. With KBD_A_INDEX: ESTALE unless the members have changed since
 	 */
 	KBD_STATUS,
 	KBD_ANSWER,		/* KBD_A_ERROR, KBD_A_MESSAGE, KBD_A_EPOCH, KBD_A_INDEX */
@@ -119,7 +119,7 @@ enum kbd_kind {
 	 * KBD_A_DAEMON for each member, and a KBD_A_FINDING for each problem and warning.
 	 */
 	KBD_HEALTH,
-	KBD_HANDOVER,		/* never an entry: let another voter be the controller; KBD_A_DAEMON: id */
+	KBD_HANDOVER,		/* level 7, never an entry: let another voter be the controller; KBD_A_DAEMON: id */
 	KBD_KINDS
 };
 
@@ -258,7 +258,7 @@ enum kbd_daemon_attr {
 	KBD_DAEMON_VOTER,		/* u8: it votes */
 	KBD_DAEMON_LEADER,		/* u8: it is the controller */
 	KBD_DAEMON_LIFE,		/* u32: life of its directory; see raft.h */
-	KBD_DAEMON_UP,			/* u8: it answers and keeps up with the log; this and the rest only for KBD_HEALTH */
+	KBD_DAEMON_UP,			/* u8: it answers and is up to date; from here on only for KBD_HEALTH */
 	KBD_DAEMON_ANSWERS,		/* u8: the controller hears from it */
 	KBD_DAEMON_SILENT,		/* u64: milliseconds since its last answer */
 	KBD_DAEMON_LAG,			/* u64: entries that it lacks */

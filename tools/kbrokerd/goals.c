@@ -343,7 +343,8 @@ static bool check_replace(const struct kbd_state *state, s32 id, struct kbd_resu
 	if (at < 0)
 		return deny(result, ENOENT, "broker %d does not exist", id);
 	if (!state->brokers.broker[at].fenced)
-		return deny(result, EBUSY, "broker %d is active: to empty it, run 'kbroker cluster leave --id %d'", id, id);
+		return deny(result, EBUSY, "broker %d is active: to empty it, run 'kbroker cluster leave --id %d'",
+			    id, id);
 	return true;
 }
 

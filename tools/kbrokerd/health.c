@@ -119,11 +119,11 @@ static void judge_broker(struct kbd_buf *buf, const struct kbd_state *state, con
 
 	if (broker->fenced || broker->stopping)
 		report(buf, KBD_FOUND_BROKER_DOWN, id, START,
-		       "Broker %d is %s. Start it. If the node is lost for good, run 'kbroker cluster leave --id %d'.", id,
-		       broker->fenced ? "not active" : "stopping", id);
+		       "Broker %d is %s. Start it. If the node is lost for good, run 'kbroker cluster leave --id %d'.",
+		       id, broker->fenced ? "not active" : "stopping", id);
 	else if (facts->unreached[at] || (broker->flags & KBD_NODE_IS_UNREACHED))
 		report(buf, KBD_FOUND_BROKER_UNREACHED, id, START,
-		       "Broker %d cannot be reached at %s port %u. Check the firewall. If the broker lacks that listener, stop it first.",
+		       "The controller cannot connect to broker %d at %s port %u. Check the firewalls of both. If the broker lacks that listener, stop it first.",
 		       id, state->member[at]->address, state->member[at]->port);
 	if (!broker->fenced && facts->full[at])
 		report(buf, KBD_FOUND_BROKER_FULL, id, NULL,
@@ -240,7 +240,8 @@ static void judge_partitions(struct kbd_buf *buf, const struct kbd_state *state,
 		    "have replicas that are not in sync", "");
 	if (tally->few_replicas.count)
 		snprintf(command, sizeof(command), "kbroker topic alter --replication-factor %u -- %s",
-			 least(kbd_goals_staying(state, KBD_NO_BROKER), USUAL_FACTOR), tally->few_replicas.first.topic->name);
+			 least(kbd_goals_staying(state, KBD_NO_BROKER), USUAL_FACTOR),
+			 tally->few_replicas.first.topic->name);
 	report_some(buf, KBD_FOUND_FEW_REPLICAS, &tally->few_replicas, command, "has fewer replicas than usual",
 		    "have fewer replicas than usual", "");
 	report_some(buf, KBD_FOUND_FEW_RACKS, &tally->few_racks, "kbroker cluster rebalance", "could be in more racks",

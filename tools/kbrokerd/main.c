@@ -148,6 +148,7 @@ static int take_pid_file(const char *dir)
 		fprintf(stderr, "kbrokerd: the daemon of %s is already running\n", dir);
 		return KBD_EXIT_RUNS;
 	}
+	kbd_reserve_release(dir);
 	len = snprintf(pid, sizeof(pid), "%d\n", (int)getpid());
 	if (ftruncate(fd, 0) || pwrite(fd, pid, len, 0) != len) {
 		fprintf(stderr, "kbrokerd: cannot write %s: %s\n", path, strerror(errno));
@@ -156,6 +157,9 @@ static int take_pid_file(const char *dir)
 	return 0;
 }
 
+#define READY		"READY=1"
+#define STRANDED	"STATUS=waiting for another member\n" READY
+
 /* The parent waits until the child listens; until then the child's messages go to the terminal. */
 static int await_child(int fd, pid_t child)
 {
@@ -163,7 +167,7 @@ static int await_child(int fd, pid_t child)
 	char byte;
 
 	if (read(fd, &byte, 1) == 1)
-		return 0;
+		return byte == STRANDED[0] ? KBD_EXIT_STRANDED : 0;
 	if (waitpid(child, &status, 0) == child && WIFEXITED(status) && WEXITSTATUS(status))
 		return WEXITSTATUS(status);
 	return 1;
@@ -204,9 +208,9 @@ static int reach_systemd(void)
 }
 
 /* The daemon listens. In the background its messages go to DIR/log from now on. */
-static void started(void *arg)
+static void started(void *arg, bool stranded)
 {
-	static const char ready[] = "READY=1";
+	const char *ready = stranded ? STRANDED : READY;
 	const struct start *start = arg;
 
 	if (start->log >= 0) {
@@ -261,7 +265,6 @@ static int serve(const char *dir, bool background)
 		close(ready[0]);
 		setsid();
 	}
-	kbd_reserve_release(full);
 	status = take_pid_file(full) ?: kbd_survivor_obey(&conf);
 	if (status)
 		return status;

@@ -107,6 +107,8 @@ static void removed(void *arg, int status)
 		kbd_log("removed daemon %d from the cluster", change->id);
 	if (status || !*change->address)
 		finish(change, status, words(status));
+	else if (!change->daemon->raft)
+		finish(change, -EREMOTE, words(-EREMOTE));
 	else
 		add(change);
 }
@@ -175,13 +177,14 @@ static struct kbd_change *change_new(struct kbd_daemon *daemon, u64 call, s32 id
 /* Answer @call if node @id cannot join at @address. */
 static bool refuse_address(struct kbd_daemon *daemon, u64 call, s32 id, const char *address)
 {
+	static const u8 no_cluster[KBD_UUID_SIZE];
 	const struct kbd_state *state = kbd_controller_state(daemon->ctl);
 	char host[KBD_DAEMON_ADDRESS_MAX + 1], text[KBD_WHY_SIZE] = "";
 	struct kbd_raft_member member;
 	unsigned int at;
 
 	if (kbd_is_name(kbd_host(address, host)) && state->level < KBD_NAMES_LEVEL) {
-		if (!memcmp(state->cluster_id, (u8[KBD_UUID_SIZE]) { 0 }, KBD_UUID_SIZE))
+		if (!memcmp(state->cluster_id, no_cluster, KBD_UUID_SIZE))
 			kbd_calls_refuse(daemon, call, EBUSY, "the cluster is still being created");
 		else
 			kbd_calls_refuse(daemon, call, EINVAL,
@@ -310,11 +313,11 @@ bool kbd_members_leave(struct kbd_daemon *daemon, u64 call, const struct kbd_mes
 		if (is_new(daemon))
 			return false;
 		kbd_calls_refuse(daemon, call, EDEADLK, words(-EDEADLK));
-	} else if (member.id == daemon->conf.self.id) {
+	} else if (member.id != daemon->conf.self.id) {
+		remove_member(change_new(daemon, call, member.id));
+	} else {
 		step_down(daemon);
 		return false;
-	} else {
-		remove_member(change_new(daemon, call, member.id));
 	}
 	return true;
 }
@@ -325,18 +328,21 @@ bool kbd_members_hand_over(struct kbd_daemon *daemon, u64 call, const struct kbd
 
 	if (!find_named(daemon, call, msg, &member))
 		return true;
-	if (member.id == daemon->conf.self.id) {
+	/* The next controller answers, and one of an older version could not. */
+	if (kbd_controller_state(daemon->ctl)->level < 7) {
+		kbd_calls_refuse(daemon, call, EOPNOTSUPP, kbd_level_low);
+	} else if (member.id == daemon->conf.self.id) {
 		kbd_calls_refuse(daemon, call, 0, NULL);
 	} else if (member.role != KBD_RAFT_VOTER) {
 		kbd_calls_refuse(daemon, call, EINVAL, "that node is an observer: choose a voter");
-	} else if (member.up) {
+	} else if (!member.up) {
+		if (is_new(daemon))
+			return false;
+		kbd_calls_refuse(daemon, call, EHOSTUNREACH, "that node's daemon does not answer, or lags behind");
+	} else {
 		if (!kbd_raft_transfer(daemon->raft, member.id))
 			kbd_log("handing the controller's role to daemon %d", member.id);
 		return false;
-	} else if (is_new(daemon)) {
-		return false;
-	} else {
-		kbd_calls_refuse(daemon, call, EHOSTUNREACH, "that node's daemon does not answer, or lags behind");
 	}
 	return true;
 }

@@ -11,12 +11,12 @@
 #include "files.h"
 #include "outcast.h"
 
-static const char old_copy[] =
-	"this daemon's log is an old copy, and no controller has let it join again: see OLD COPIES in kbrokerd(8)";
-static const char damage[] =
-	"this daemon's log is damaged, and no controller has let it join again: start the other nodes; if they are no majority, run 'kbroker cluster rescue'";
-static const char other_history[] =
-	"this node has gone on from an old copy of its directories, and has another history than the cluster: see RESTORED NODES in kbroker-cluster(8)";
+#define OLD_COPY \
+	"this daemon's log is an old copy, and no controller has let it join again: see OLD COPIES in kbrokerd(8)"
+#define DAMAGE \
+	"this daemon's log is damaged, and no controller has let it join again: start the other nodes, or see DAMAGED LOGS in kbrokerd(8)"
+#define OTHER_HISTORY \
+	"this node has gone on from an old copy of its directories, and has another history than the cluster: see RESTORED NODES in kbroker-cluster(8)"
 
 static const char *path_of(const struct kbd_daemon *daemon, const char *name, char path[PATH_MAX])
 {
@@ -40,7 +40,7 @@ static void mark(const struct kbd_daemon *daemon, const char *name)
 
 void kbd_outcast_outdated(struct kbd_daemon *daemon, bool damaged)
 {
-	daemon->trouble = damaged ? damage : old_copy;
+	daemon->trouble = damaged ? DAMAGE : OLD_COPY;
 	mark(daemon, KBD_OUTDATED);
 }
 
@@ -55,8 +55,8 @@ void kbd_outcast_cured(struct kbd_daemon *daemon)
 static void give_up(struct kbd_daemon *daemon)
 {
 	daemon->diverged = true;
-	daemon->trouble = other_history;
-	kbd_log("%s", other_history);
+	daemon->trouble = OTHER_HISTORY;
+	kbd_log("%s", OTHER_HISTORY);
 }
 
 void kbd_outcast_diverged(struct kbd_daemon *daemon, const char *address)

@@ -323,17 +323,22 @@ void kbd_plan_free(struct kbd_plan *plan)
 	memset(plan, 0, sizeof(*plan));
 }
 
+#define NO_ROOM \
+	"no suitable node has room for it, since moves fill no disk beyond 85 %: free disk space, or add a node"
+#define NO_LEADER \
+	"it has no leader to copy from: start a node that has its records; if they are lost for good, see 'leave' in kbroker-cluster(8)"
+
 const char *kbd_plan_obstacle_text(enum kbd_plan_obstacle obstacle)
 {
 	switch (obstacle) {
 	case KBD_STUCK_BROKERS:
 		return "too few nodes can take a replica: add or start a node, or lower the replication factor";
 	case KBD_STUCK_SPACE:
-		return "no suitable node has room for it, since moves fill no disk beyond 85 %: free disk space, or add a node";
+		return NO_ROOM;
 	case KBD_STUCK_RACK:
 		return "it would be in fewer racks: add or start a node in a rack that has no other replica of it";
 	case KBD_STUCK_LEADER:
-		return "it has no leader to copy from: start a node that has its records; if they are lost for good, see 'leave' in kbroker-cluster(8)";
+		return NO_LEADER;
 	case KBD_STUCK_SILENT:
 		return "another of its replicas is on a node that is down: start that node, or let it leave";
 	case KBD_STUCK_WIDE:

@@ -355,6 +355,9 @@ static int load(struct raft_io *io, raft_term *term, raft_id *voted_for, struct 
 	int rv;
 
 	rv = log->inner.load(io, term, voted_for, snapshot, start_index, entries, n_entries);
+	/* A crash can leave open segments that end before the snapshot. The first attempt has closed them. */
+	if (rv == RAFT_CORRUPT && !log->keeper.outdated)
+		rv = log->inner.load(io, term, voted_for, snapshot, start_index, entries, n_entries);
 	log->damaged = (rv == RAFT_CORRUPT || rv == RAFT_MALFORMED) && !log->keeper.outdated;
 	if (rv)
 		return rv;
@@ -624,6 +627,16 @@ static void tell_committed(struct kbd_raft *log)
 		kbd_raft_sync(log);
 }
 
+/* The others can commit without the leader's disk, so it is judged like theirs. */
+static void watch_own_disk(struct kbd_raft *log)
+{
+	raft_index stored;
+
+	if (!raft_match_index(&log->raft, log->raft.id, &stored))
+		kbd_followers_hear(&log->followers, log->raft.id, stored, raft_last_index(&log->raft),
+				   uv_now(log->keeper.loop));
+}
+
 /* Note a new leader, whose first message has just come. */
 static void watch_leader(struct kbd_raft *log)
 {
@@ -658,8 +671,10 @@ static void watch_leadership(uv_prepare_t *watch)
 			log->ops->lead(log->arg, false);
 		}
 	}
-	if (log->leads)
+	if (log->leads) {
+		watch_own_disk(log);
 		tell_committed(log);
+	}
 	if (!elected || log->leads || log->barrier_waits)
 		return;
 	if (!log->elected) {
@@ -1004,6 +1019,11 @@ u64 kbd_raft_last(struct kbd_raft *log)
 	return raft_last_index(&log->raft);
 }
 
+u64 kbd_raft_members_index(struct kbd_raft *log)
+{
+	return log->raft.configuration_uncommitted_index ?: log->raft.configuration_committed_index ?: 1;
+}
+
 u64 kbd_raft_committed(struct kbd_raft *log)
 {
 	return raft_commit_index(&log->raft);
@@ -1011,18 +1031,15 @@ u64 kbd_raft_committed(struct kbd_raft *log)
 
 static void describe_progress(struct kbd_raft *log, raft_id id, struct kbd_raft_member *member)
 {
-	const struct kbd_follower *follower = kbd_followers_find(&log->followers, id);
 	u64 now = uv_now(log->keeper.loop);
+	const struct kbd_follower *follower;
 	raft_index stored = 0;
 
 	if (!log->elected || raft_match_index(&log->raft, id, &stored))
 		return;
-	if (id == log->raft.id) {
-		member->stored = raft_last_index(&log->raft);
-		member->answers = true;
-		member->up = true;
-		return;
-	}
+	if (id == log->raft.id)
+		watch_own_disk(log);
+	follower = kbd_followers_find(&log->followers, id);
 	member->stored = stored;
 	member->silent_ms = now - (follower ? follower->heard_ms : log->followers.since_ms);
 	member->answers = follower && member->silent_ms < SILENT_TIMEOUTS * log->election_ms;

@@ -128,6 +128,8 @@ int kbd_raft_propose(struct kbd_raft *log, const void *entry, size_t len, u64 to
 int kbd_raft_sync(struct kbd_raft *log);
 /** kbd_raft_last() - index of the last entry, committed or not */
 u64 kbd_raft_last(struct kbd_raft *log);
+/** kbd_raft_members_index() - index of the last change of the members, or of the first entry */
+u64 kbd_raft_members_index(struct kbd_raft *log);
 /** kbd_raft_committed() - index of the last entry that this daemon knows to be committed */
 u64 kbd_raft_committed(struct kbd_raft *log);
 

@@ -124,7 +124,8 @@ void kbd_reach_tick(struct kbd_reach *reach)
 		if (!broker || broker->id != target->id || broker->epoch != target->epoch) {
 			abandon(target);
 			*target = (struct target) {
-				.id = broker ? broker->id : KBD_NO_BROKER, .epoch = broker ? broker->epoch : -1, .due = broker,
+				.id = broker ? broker->id : KBD_NO_BROKER, .epoch = broker ? broker->epoch : -1,
+				.due = broker,
 			};
 		}
 		if (target->attempt && now_ms - target->tried_ms >= KBD_REACH_MS)
@@ -154,7 +155,7 @@ bool kbd_reach_busy(const struct kbd_reach *reach)
 	return false;
 }
 
-enum kbd_reach_result kbd_reach_result(const struct kbd_reach *reach, s32 id)
+static enum kbd_reach_result result_of(const struct kbd_reach *reach, s32 id)
 {
 	const struct kbd_state *state = kbd_controller_state(reach->daemon->ctl);
 	int at = kbd_broker_place(state, id);
@@ -162,6 +163,38 @@ enum kbd_reach_result kbd_reach_result(const struct kbd_reach *reach, s32 id)
 	if (state->level < KBD_HEALTH_LEVEL || state->brokers.count < 2)
 		return KBD_REACH_YES;
 	return at >= 0 && reach->target[at].id == id ? reach->target[at].result : KBD_REACH_UNKNOWN;
+}
+
+bool kbd_reach_fails(const struct kbd_reach *reach, s32 id)
+{
+	return result_of(reach, id) >= KBD_REACH_FAILING;
+}
+
+/* Does the controller reach none of several brokers on other nodes? Then its own network is the likely cause. */
+static bool is_blind(const struct kbd_reach *reach)
+{
+	const struct target *target;
+	unsigned int failing = 0;
+
+	for (target = reach->target; target < reach->target + KBD_BROKERS_MAX; target++) {
+		if (target->id == reach->daemon->conf.self.id)
+			continue;
+		if (target->result == KBD_REACH_YES)
+			return false;
+		failing += target->result >= KBD_REACH_FAILING;
+	}
+	return failing > 1;
+}
+
+enum kbd_reach_result kbd_reach_result(const struct kbd_reach *reach, s32 id)
+{
+	const struct kbd_state *state = kbd_controller_state(reach->daemon->ctl);
+	enum kbd_reach_result result = result_of(reach, id);
+
+	if (result != KBD_REACH_NO || !is_blind(reach))
+		return result;
+	/* A newcomer has no leadership to lose. */
+	return state->brokers.broker[kbd_broker_place(state, id)].flags & KBD_NODE_IS_NEW ? result : KBD_REACH_FAILING;
 }
 
 struct kbd_reach *kbd_reach_new(struct kbd_daemon *daemon)

@@ -34,5 +34,7 @@
 
 /* Exit status if a daemon of this directory is running: kbrokerd.service does not restart it then */
 #define KBD_EXIT_RUNS		3
+/* Exit status of --daemon if the daemon runs, but has no log to use and knows no member to join through */
+#define KBD_EXIT_STRANDED	4
 
 #endif /* _KBROKERD_RPC_H */

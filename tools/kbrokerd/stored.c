@@ -237,7 +237,9 @@ static int load(struct raft_io *io, const char *name, struct kbd_stored_log *log
 	raft_id vote;
 	bool ok;
 
-	if (io->load(io, &log->term, &vote, &snapshot, &start, &entries, &count))
+	/* raft.c says why a second attempt can succeed. */
+	if (io->load(io, &log->term, &vote, &snapshot, &start, &entries, &count) &&
+	    io->load(io, &log->term, &vote, &snapshot, &start, &entries, &count))
 		return fail("read", name, io->errmsg);
 	if (snapshot && kbd_snapshot_is_damaged(snapshot->bufs[0].base, snapshot->bufs[0].len)) {
 		snprintf(why, KBD_WHY_SIZE, "its snapshot is damaged");

@@ -326,7 +326,7 @@ static int obey(const struct kbd_conf *conf)
 	if (read_order(&number, &survivors))
 		return 1;
 	snprintf(kept, sizeof(kept), KBD_RESCUE_KEPT, number);
-	/* An empty copy stands for a missing log, so that a second attempt does not take the new log for the old one. */
+	/* An empty copy stands for a missing log, or a second attempt would take the new log for the old one. */
 	if (access(kept, F_OK) && (access("raft", F_OK) ? kbd_stored_empty(kept) : kbd_stored_copy("raft", kept)))
 		return 1;
 	if (kbd_stored_sync("."))

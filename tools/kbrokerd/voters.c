@@ -57,7 +57,8 @@ static s32 least_needed(const struct kbd_voter *members, unsigned int count)
 	for (i = 0; i < count; i++) {
 		if (members[i].role != KBD_RAFT_VOTER || members[i].self)
 			continue;
-		rank = (s64)members[i].silent << 48 | (s64)votes_in_rack(members, count, &members[i]) << 32 | members[i].id;
+		rank = (s64)members[i].silent << 48 | (s64)votes_in_rack(members, count, &members[i]) << 32 |
+		       members[i].id;
 		if (rank > most)
 			most = rank;
 	}

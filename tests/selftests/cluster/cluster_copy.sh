@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 #
 # A daemon's log that was restored from an old copy lacks topics that were created later. A daemon
-# without others to join does not start with it before its notes are deleted. The kernel must not
+# without others to join does not use it before its notes are deleted. The kernel must not
 # lose these topics, and the steps of kbrokerd(8) bring the cluster back with them.
 . "$(dirname "$0")/../lib.sh"
 
@@ -54,6 +54,7 @@ for how in now crash; do
 	restore
 	kbroker broker stop "--$how"
 	check_fails "$how: the daemon refuses an old copy" "raft is an old copy.*" cluster start --no-broker
+	cluster stop
 	rm "$T_DIR/.kbrokerd"
 	check "$how: it starts without its notes" cluster start
 	check "$how: it refuses the broker" wait_for 60 grep -q "their log may be an old copy" "$daemon/log"

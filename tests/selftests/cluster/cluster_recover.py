@@ -5,6 +5,7 @@
 fallen behind since. After "cluster recover" no acknowledged record is missing: of a topic that the copy
 knows, of those that it lacks, and of a deleted one.
 """
+import os
 import shutil
 import subprocess
 
@@ -65,6 +66,7 @@ def main(nodes):
     for node in nodes:
         shutil.rmtree(f"{node.daemon_dir}/raft")
         shutil.move(f"{node.daemon_dir}/copy", f"{node.daemon_dir}/raft")
+        os.unlink(f"{node.daemon_dir}/.kbrokerd")
     for node in nodes:
         node.start_daemon()
     say(wait_for(lambda: recover(one) is None), "the copies are restored, and the recovery begins")

@@ -181,13 +181,15 @@ int kb_setup_check_logs(const struct kb_setup *setup)
  * kb_setup_stop_broker() - stop a broker that kb_setup_start_broker() has started
  *
  * It stops at once: there is no daemon that could move its leaderships away.
+ *
+ * Return: KB_OK, or the exit status of what failed (reported).
  */
-void kb_setup_stop_broker(void)
+int kb_setup_stop_broker(void)
 {
 	const char *const argv[] = { "kbroker", "--quiet", "--broker", kb_broker_name(), "broker", "stop", "--now",
 				     NULL };
 
-	kb_run_self(argv);
+	return kb_run_self(argv);
 }
 
 /**

@@ -74,18 +74,20 @@ int kb_setup_take_logs(struct kb_setup *setup)
 	kb_read_key(logs, "meta.properties", "cluster.id", cluster, sizeof(cluster));
 	id = kb_logs_node_in(logs);
 	if (kb_uuid_parse(cluster, setup->token.cluster))
-		return kb_fail(ENOENT, "name the broker's directory with --dir", FAILS ": %s has no logs of a cluster", logs);
+		return kb_fail(ENOENT, "name the broker's directory with --dir",
+			       FAILS ": %s has no logs of a cluster", logs);
 	if (!is_named(&ids, id))
 		return kb_usage("--rescue: the list lacks this broker, whose id is %d", (int)id);
 	if (has_kept_log(setup->dir))
-		return kb_fail(EEXIST, "move the daemon's directory away", FAILS ": %s has the log of an earlier rescue",
-			       setup->dir);
+		return kb_fail(EEXIST, "move the daemon's directory away",
+			       FAILS ": %s has the log of an earlier rescue", setup->dir);
 	setup->survivors = kb_ids_text(&ids, survivors);
 	setup->awaited = true;
+	setup->login = "the old cluster may have required one";
 	return confirm(survivors);
 }
 
-/** kb_setup_order_rescue() - with --rescue, leave the order for the daemon's first start; KB_OK or KB_REFUSED (reported) */
+/** kb_setup_order_rescue() - with --rescue, leave the order for the daemon's first start; reports its errors */
 int kb_setup_order_rescue(const struct kb_setup *setup)
 {
 	char *order;

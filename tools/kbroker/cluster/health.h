@@ -62,6 +62,8 @@ struct kb_health_daemon {
 int kb_health_get(struct kb_health *health, const char *what);
 /** kb_health_try() - the same, but report nothing; false if there is no answer, as below level 7 */
 bool kb_health_try(struct kb_health *health);
+/** kb_health_try_at() - the same for a caller that knows the cluster's @level */
+bool kb_health_try_at(uint64_t level, struct kb_health *health);
 /** kb_health_glance() - ask the daemon in @dir for what the controller knows already; takes a second at most */
 void kb_health_glance(const char *dir, struct kb_health *health);
 void kb_health_free(struct kb_health *health);

@@ -10,6 +10,7 @@
 
 #include "broker/config_file.h"
 #include "broker/modprobe.h"
+#include "broker/restart.h"
 #include "clients/listener.h"
 #include "cluster/adopt.h"
 #include "cluster/unfinished.h"
@@ -83,7 +84,7 @@ static bool done(const struct kb_setup *setup)
 		return joined;
 	kb_running_get(kb_broker_name(), &running);
 	/* The brokers of a rescued cluster become active only when all survivors are there. */
-	if (setup->awaited || kb_daemon_has(setup->dir, KBD_RESCUE_FIRST))
+	if (setup->awaited || setup->member_suffices || kb_daemon_has(setup->dir, KBD_RESCUE_FIRST))
 		return joined && running.member;
 	return (joined || !setup->member[0]) && running.state == KBROKER_CLUSTER_STATE_ACTIVE;
 }
@@ -282,12 +283,6 @@ static int prepare_broker(struct kb_setup *setup, struct kb_running *running, bo
 
 	if (setup->witness)
 		return KB_OK;
-	/* Only a broker that has just started reports its logs, and has no connection that has proved the old secret. */
-	if (running->found && running->member && setup->awaited) {
-		kb_opt_set("dir", kb_strdup(running->dir));
-		kb_setup_stop_broker();
-		running->found = false;
-	}
 	/* A command that may yet be refused opens no listener. */
 	*missing = setup->login || kb_adopt_is_needed(running);
 	if (running->found)
@@ -339,8 +334,22 @@ static void warn_of_file(const struct kb_setup *setup)
 			KB_SERVICE_FILE, name);
 }
 
-/* @missing: the broker's listener is still to be added */
-static int make_member(struct kb_setup *setup, bool missing)
+/* Only a broker that has just started reports its logs, and has no connection that has proved the old secret. */
+static int start_daemon(const struct kb_setup *setup, bool restarts)
+{
+	struct kb_restart restart = { 0 };
+	int ret = restarts ? kb_restart_prepare(&restart) ?: kb_setup_stop_broker() : KB_OK;
+
+	if (ret == KB_OK) {
+		ret = kb_daemon_start(setup->dir);
+		ret = kb_restart_start(&restart) ?: ret;
+	}
+	kb_restart_free(&restart);
+	return ret;
+}
+
+/* @missing: the broker's listener is still to be added; @ran: the broker was running before this command */
+static int make_member(struct kb_setup *setup, bool missing, bool ran)
 {
 	struct kb_running running = { 0 };
 	int ret;
@@ -353,7 +362,7 @@ static int make_member(struct kb_setup *setup, bool missing)
 		return kb_adopt(setup, missing);
 	}
 	ret = kb_setup_order_rescue(setup) ?: kb_setup_write_conf(setup) ?: kb_setup_check_certificate(setup) ?:
-	      kb_setup_check_login(setup) ?: kb_daemon_start(setup->dir) ?: kb_setup_wait_member(setup);
+	      kb_setup_check_login(setup) ?: start_daemon(setup, ran && setup->awaited) ?: kb_setup_wait_member(setup);
 	return ret ?: kb_setup_finish_listener(setup, missing);
 }
 
@@ -373,9 +382,11 @@ static int set_up(struct kb_setup *setup, bool *again)
 {
 	struct kb_running running = { 0 };
 	bool started = false, missing = false, undone;
-	int ret = check_node(setup, &running) ?: kb_daemon_dir_make(setup->dir) ?: kb_unfinished_lock(setup->dir);
+	int ret = check_node(setup, &running) ?: kb_daemon_dir_make(setup->dir);
 
 	*again = false;
+	/* Another command may have made a node of this machine meanwhile. */
+	ret = ret ?: check_new(setup) ?: kb_unfinished_lock(setup->dir) ?: check_new(setup);
 	if (ret != KB_OK)
 		return ret;
 	ret = kb_setup_write_secret(setup) ?: write_tls(setup);
@@ -386,7 +397,7 @@ static int set_up(struct kb_setup *setup, bool *again)
 	if (ret == KB_OK)
 		ret = prepare_broker(setup, &running, &started, &missing);
 	if (ret == KB_OK)
-		ret = make_member(setup, missing);
+		ret = make_member(setup, missing, running.member);
 	if (ret == KB_OK) {
 		kb_unfinished_end(setup->dir);
 		warn_of_file(setup);
@@ -424,15 +435,27 @@ static int make_token(struct kb_setup *setup)
 	return KB_OK;
 }
 
-/* Take up an earlier command, but let "init" not complete a "join", nor the other way round. */
-static int resume(struct kb_setup *setup, bool founds, bool *member)
+/* The daemon of an earlier command has become a member, so the options of that command hold. */
+static int go_on(struct kb_setup *setup)
 {
-	char founder[4];
-	int ret = kb_unfinished_resume(setup, member);
+	bool listener_tls = setup->listener_tls;
+	int ret = kb_setup_read(setup);
+	const char *lacking = NULL;
+	char user[KB_USER_SIZE];
 
-	kb_read_key(setup->dir, "daemon.conf", "bootstrap", founder, sizeof(founder));
-	*member = *member && founds == !!founder[0];
-	return ret;
+	kb_read_key(setup->dir, "daemon.conf", "broker.user", user, sizeof(user));
+	if (kb_opt_has("tls") && !setup->tls.mode)
+		lacking = "--tls";
+	else if (listener_tls && !setup->listener_tls && !setup->witness)
+		lacking = "TLS for clients";
+	else if (kb_opt_has("sasl") && !setup->sasl && !setup->witness)
+		lacking = "--sasl";
+	else if (setup->user[0] && strcmp(setup->user, user) && !setup->witness)
+		lacking = "this --listener-user";
+	if (ret == KB_OK && lacking)
+		return kb_fail(EEXIST, "'kbroker cluster start' completes it as it was; change the node afterwards",
+			       "this node is a member already, by an earlier command without %s", lacking);
+	return ret ?: kb_unfinished_complete(setup->dir, true);
 }
 
 /** kb_cluster_init() - "cluster init" */
@@ -442,9 +465,10 @@ int kb_cluster_init(int argc, char **argv)
 	bool complete = false, member = false, again;
 	int ret;
 
-	ret = check_setup(&setup) ?: kb_adopt_resume(&setup, &complete) ?: resume(&setup, true, &member);
+	ret = check_setup(&setup) ?: kb_adopt_resume(&setup, &complete) ?:
+	      kb_unfinished_resume(&setup, true, &member);
 	if (ret == KB_OK && member)
-		ret = kb_unfinished_complete(setup.dir) ?: kb_setup_read(&setup);
+		ret = go_on(&setup);
 	else if (ret == KB_OK && !complete)
 		ret = check_new(&setup) ?: kb_setup_find_address(&setup) ?: make_token(&setup) ?:
 		      kb_setup_take_logs(&setup) ?: set_up(&setup, &again);
@@ -467,7 +491,7 @@ int kb_cluster_init(int argc, char **argv)
 
 static int join_anew(struct kb_setup *setup, const char *host)
 {
-	int ret = check_new(setup) ?: kb_setup_find_token(setup), tries = ID_TRIES;
+	int ret = check_new(setup), tries = ID_TRIES;
 	bool again = true;
 
 	if (ret == KB_OK && kb_opt_get("address"))
@@ -478,7 +502,8 @@ static int join_anew(struct kb_setup *setup, const char *host)
 	if (ret != KB_OK)
 		return ret;
 	for (ret = set_up(setup, &again); again && --tries; ret = set_up(setup, &again)) {
-		kb_remark("another node has joined with id %" PRId64 " in the meantime: trying the next one", setup->id);
+		kb_remark("another node has joined with id %" PRId64 " in the meantime: trying the next one",
+			  setup->id);
 		setup->id = -1;
 	}
 	return ret;
@@ -487,13 +512,13 @@ static int join_anew(struct kb_setup *setup, const char *host)
 /* The node is a member already, but only of the cluster that the token names. */
 static int join_on(struct kb_setup *setup)
 {
-	struct kb_setup given = { 0 };
-	int ret = kb_setup_find_token(&given) ?: kb_setup_read(setup);
+	struct kb_setup stored = { .dir = kb_strdup(setup->dir) };
+	int ret = kb_setup_read(&stored);
 
-	if (ret == KB_OK && memcmp(&given.token, &setup->token, sizeof(given.token)))
+	if (ret == KB_OK && memcmp(&stored.token, &setup->token, sizeof(stored.token)))
 		ret = check_new(setup);
-	kb_setup_release(&given);
-	return ret ?: kb_unfinished_complete(setup->dir);
+	kb_setup_release(&stored);
+	return ret ?: go_on(setup);
 }
 
 /** kb_cluster_join() - "cluster join HOST" */
@@ -504,7 +529,10 @@ int kb_cluster_join(int argc, char **argv)
 	int ret;
 
 	(void)argc;
-	ret = check_setup(&setup) ?: resume(&setup, false, &member);
+	ret = check_setup(&setup);
+	if (ret == KB_OK && !kb_unfinished_is(setup.dir))
+		ret = check_new(&setup);
+	ret = ret ?: kb_setup_find_token(&setup) ?: kb_unfinished_resume(&setup, false, &member);
 	if (ret == KB_OK)
 		ret = member ? join_on(&setup) : join_anew(&setup, argv[0]);
 	if (ret == KB_OK)

@@ -47,12 +47,14 @@ static int ask_id(enum kbd_kind kind, int nest_type, int id_type, uint32_t id, c
  * @fenced: it is fenced
  * @daemon: address of its daemon; "" if that is no member
  * @daemons: daemons of the whole cluster
+ * @level: the cluster's level
  */
 struct member {
 	bool found;
 	bool fenced;
 	char daemon[KB_HOST_PORT_SIZE];
 	unsigned int daemons;
+	uint64_t level;
 };
 
 static int find_broker(uint32_t id, struct member *member)
@@ -68,6 +70,7 @@ static int find_broker(uint32_t id, struct member *member)
 	ret = kb_daemon_ask(&buf, &answer, "cannot remove a node from the cluster");
 	if (ret != KB_OK)
 		return ret;
+	member->level = kbd_u64(&answer.msg.attr[KBD_A_EPOCH]);
 	while (kbd_each(answer.msg.body, answer.msg.len, &pos, &attr)) {
 		if (attr.type == KBD_A_DAEMON) {
 			kbd_open(&attr, attrs, KBD_DAEMON_END);
@@ -187,11 +190,13 @@ static int check_identity(const struct kb_goal *goal, const struct member *membe
 static int check_majority(const struct kb_goal *goal, const struct member *member, bool drained)
 {
 	struct kb_health health = { 0 };
-	bool needed = member->daemons > 1 && kb_health_try(&health) && kb_health_needs(&health, (int32_t)goal->node, true);
+	bool needed = member->daemons > 1 && kb_health_try_at(member->level, &health) &&
+		      kb_health_needs(&health, (int32_t)goal->node, true);
 
 	kb_health_free(&health);
 	if (needed && !drained)
-		return kb_fail(EDEADLK, "first start or remove the nodes that are down; 'kbroker cluster status' shows them",
+		return kb_fail(EDEADLK,
+			       "first start or remove the nodes that are down; 'kbroker cluster status' shows them",
 			       "without node %u the other voters would have no majority", goal->node);
 	if (needed)
 		kb_warn("without node %u the other voters have no majority, so its daemon stays until they are up",

@@ -148,7 +148,8 @@ static bool ends_majority(const struct kb_health *health, int32_t id)
 			   !(known && kb_outlook_node(&outlook, (uint32_t)daemon.id, node) &&
 			     (kbd_u32(&node[KBD_NODE_FLAGS]) & KBD_NODE_IS_MAINTAINED));
 	kb_outlook_free(&outlook);
-	return kb_health_daemon(health, id, &daemon) && daemon.voter && 2 * staying <= health->number[KBD_HEALTH_VOTERS];
+	return kb_health_daemon(health, id, &daemon) && daemon.voter &&
+	       2 * staying <= health->number[KBD_HEALTH_VOTERS];
 }
 
 /* The loss of the controller delays the next election of a leader. */

@@ -23,6 +23,7 @@ const struct kb_opt kb_cluster_rescue_opts[] = {
 	{ "dry-run", 0, NULL, "only show the survivors, and the partitions that may have lost records" },
 	{ "yes", 'y', NULL, "do not ask" },
 	{ "survivors", 0, "LIST", "ids of the nodes that go on (default: this one, and those whose daemons answer)" },
+	{ "force", 0, NULL, "go on although the survivors are a majority: some have lost their daemon's log" },
 	{ "join", 0, "HOST", "at the other survivors: the node on which the rescue has begun" },
 	{ "token", 't', "TOKEN", "with --join: the token that the rescue printed; -: read it from standard input" },
 	KB_OPT_DAEMON_DIR,
@@ -81,6 +82,10 @@ static int check_survey(const struct kb_survey *survey)
 	if (kb_survey_has_majority(survey))
 		return kb_fail(EBUSY,
 			       "run 'kbroker cluster start' on them; if they elect no controller, see the logs of their daemons",
+			       "the cluster needs no rescue: the nodes that are left are a majority");
+	if (kb_survey_names_majority(survey) && !kb_opt_has("force"))
+		return kb_fail(EBUSY,
+			       "run 'kbroker cluster start' on them; if too many of them have lost their daemon's log, add --force",
 			       "the cluster needs no rescue: the nodes that are left are a majority");
 	if (foreign && !kb_opt_has("survivors"))
 		return kb_fail(EEXIST,
@@ -167,7 +172,8 @@ static int check_awaited(struct rescue *rescue)
 	else if (status)
 		ret = kb_fail(ECONNREFUSED, "'kbroker cluster rescue' on the first survivor prints the command again",
 			      "cannot join the rescued cluster: %.*s", (int)strcspn(lines, "\n"), lines);
-	else if (kb_lines_have(lines, "daemon", node->id) || kb_lines_have(lines, "broker", node->id) != !!rescue->broker[0])
+	else if (kb_lines_have(lines, "daemon", node->id) ||
+		 kb_lines_have(lines, "broker", node->id) != !!rescue->broker[0])
 		ret = kb_fail(ESTALE,
 			      "save records that only it has with 'kbroker log dump', then empty both of its directories and run 'kbroker cluster join'",
 			      "the cluster does not wait for node %" PRId64 ": it has gone on without this node",
@@ -207,7 +213,7 @@ static int check_module(const struct rescue *rescue)
 
 	if (rescue->broker[0])
 		kb_running_get(rescue->broker, &running);
-	if (!running.found || running.level >= KBD_LEVEL)
+	if (!running.found || running.level >= KBD_MODULE_LEVEL)
 		return KB_OK;
 	return kb_fail(EOPNOTSUPP, "run 'kbroker upgrade --force' first",
 		       "cannot rescue the cluster: the module that is loaded is older than this command");
@@ -360,8 +366,8 @@ static int check_directory(const struct rescue *rescue)
 		return kb_daemon_check(rescue->node.dir);
 	if (kb_daemon_has(rescue->node.dir, "daemon.conf"))
 		return KB_OK;
-	return kb_fail(ENOENT,
-		       kb_opt_has("join") ? "run 'kbroker cluster join' with the same address and token: the broker keeps its logs" :
+	return kb_fail(ENOENT, kb_opt_has("join") ?
+		       "run 'kbroker cluster join' with the same address and token: the broker keeps its logs" :
 		       "begin on a survivor that has one; if none has, see --rescue of 'kbroker cluster init'",
 		       "this machine is not a node of a cluster: it has no daemon's directory %s", rescue->node.dir);
 }

@@ -45,6 +45,7 @@
  * @member_name: its "NAME:PORT" if a name was given and is still to be tried, else ""
  * @survivors: for a cluster that is made of brokers' logs, the ids of these brokers; else NULL
  * @awaited: a rescued cluster waits for the report of this node's logs
+ * @member_suffices: the command does not wait for the broker to become active
  * @token: what a node needs to join
  * @token.cluster: UUID of the cluster
  * @token.secret: its secret
@@ -71,6 +72,7 @@ struct kb_setup {
 	char member_name[KB_HOST_PORT_SIZE];
 	const char *survivors;
 	bool awaited;
+	bool member_suffices;
 	struct {
 		unsigned char cluster[KB_UUID_SIZE];
 		unsigned char secret[KBD_SECRET_SIZE];
@@ -146,7 +148,7 @@ int64_t kb_logs_node_in(const char *dir);
 int kb_setup_check_broker(const struct kb_setup *setup, const struct kb_running *running);
 int kb_setup_check_logs(const struct kb_setup *setup);
 int kb_setup_start_broker(const struct kb_setup *setup);
-void kb_setup_stop_broker(void);
+int kb_setup_stop_broker(void);
 
 /* relisten.c */
 int kb_listeners_follow(const struct kb_setup *node, const char *old_ip, const char *old_host);

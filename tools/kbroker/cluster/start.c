@@ -41,6 +41,8 @@ int kb_daemon_start(const char *dir)
 	char *const argv[] = { "kbrokerd", "--dir", (char *)dir, "--daemon", NULL };
 	int status = kb_daemon_run(argv, NULL);
 
+	if (status == KBD_EXIT_STRANDED)
+		return kb_fail(ESTALE, NULL, "the daemon of %s runs, but cannot use its log", dir);
 	if (status > 0 && status != KBD_EXIT_RUNS)
 		return kb_fail(EIO, NULL, "cannot start the daemon of %s", dir);
 	return status < 0 ? KB_REFUSED : KB_OK;
@@ -196,7 +198,7 @@ int kb_cluster_start(int argc, char **argv)
 	(void)argc;
 	(void)argv;
 	if (ret == KB_OK && kb_unfinished_is(dir) && !kb_opt_has("no-broker")) {
-		ret = kb_unfinished_complete(dir);
+		ret = kb_unfinished_complete(dir, false);
 	} else if (ret == KB_OK) {
 		/* The daemon can vote even if the broker's disk is lost. */
 		if (kb_daemon_pid(dir))

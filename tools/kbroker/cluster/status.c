@@ -465,7 +465,8 @@ static int judge(const struct kb_health *health)
 		return kb_fail(EOPNOTSUPP, "once all nodes have this version, run 'kbroker cluster upgrade'",
 			       "cannot check a cluster below level %d", KBD_HEALTH_LEVEL);
 	if (!kb_health_daemon(health, atoi(id), &self))
-		return kb_fail(EIDRM, "'kbroker cluster leave' stops it", "this node is no longer a member of the cluster");
+		return kb_fail(EIDRM, "'kbroker cluster leave' stops it",
+			       "this node is no longer a member of the cluster");
 	if (health->problems)
 		return kb_fail(EAGAIN, NULL, "the cluster has %" PRIu32 " problem%s", health->problems,
 			       KB_PLURAL(health->problems));

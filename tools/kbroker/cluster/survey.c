@@ -98,15 +98,28 @@ static bool can_vote(const struct kb_survey_node *node)
 	       strcmp(node->found, "outdated");
 }
 
-bool kb_survey_has_majority(const struct kb_survey *survey)
+static bool is_majority(const struct kb_survey *survey, bool with_named)
 {
 	size_t voters = 0, there = 0, i;
 
 	for (i = 0; i < survey->nodes; i++) {
-		voters += survey->node[i].voter;
-		there += can_vote(&survey->node[i]);
+		const struct kb_survey_node *node = &survey->node[i];
+
+		voters += node->voter;
+		there += can_vote(node) ||
+			 (with_named && node->voter && node->survives && !strcmp(node->found, "silent"));
 	}
 	return 2 * there > voters;
+}
+
+bool kb_survey_has_majority(const struct kb_survey *survey)
+{
+	return is_majority(survey, false);
+}
+
+bool kb_survey_names_majority(const struct kb_survey *survey)
+{
+	return is_majority(survey, true);
 }
 
 char *kb_survey_ids(const struct kb_survey *survey, bool survives)

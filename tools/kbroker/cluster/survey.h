@@ -75,6 +75,8 @@ void kb_survey_free(struct kb_survey *survey);
 const struct kb_survey_node *kb_survey_find(const struct kb_survey *survey, const char *found);
 /** kb_survey_has_majority() - whether most voters answer, and have the log with which they voted */
 bool kb_survey_has_majority(const struct kb_survey *survey);
+/** kb_survey_names_majority() - the same, if the silent survivors were started and had their logs */
+bool kb_survey_names_majority(const struct kb_survey *survey);
 /** kb_survey_ids() - the ids of the survivors, or of the others, with commas; to be freed */
 char *kb_survey_ids(const struct kb_survey *survey, bool survives);
 /** kb_survey_print() - print the nodes and the partitions, as text or JSON */

@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <ftw.h>
 #include <stdlib.h>
 #include <string.h>
@@ -52,24 +53,44 @@ void kb_unfinished_end(const char *dir)
 
 /* ---- the broker's directory ---- */
 
-static bool is_empty(const char *path)
+static bool is_nothing(const char *name)
+{
+	return !strcmp(name, ".") || !strcmp(name, "..") || !strcmp(name, "lost+found");
+}
+
+/* What a broker without topics stores */
+static bool is_of_first_start(const char *name)
+{
+	static const char *const patterns[] = {
+		"meta.properties", ".lock", ".kafka_cleanshutdown", ".broker-epoch", ".reserve", ".clock*",
+		"*-checkpoint", "highest-leader-epoch", "__cluster_metadata-0",
+	};
+	size_t i;
+
+	for (i = 0; i < ARRAY_SIZE(patterns); i++)
+		if (!fnmatch(patterns[i], name, 0))
+			return true;
+	return is_nothing(name);
+}
+
+static bool has_only(const char *path, bool (*allowed)(const char *name))
 {
 	DIR *dir = opendir(path);
 	struct dirent *entry;
-	bool empty = dir || errno == ENOENT;
+	bool only = dir || errno == ENOENT;
 
-	while (dir && empty && (entry = readdir(dir)))
-		empty = !strcmp(entry->d_name, ".") || !strcmp(entry->d_name, "..") || !strcmp(entry->d_name, "lost+found");
+	while (dir && only && (entry = readdir(dir)))
+		only = allowed(entry->d_name);
 	if (dir)
 		closedir(dir);
-	return empty;
+	return only;
 }
 
 void kb_unfinished_note_logs(const char *logs)
 {
 	char *full = kb_full_path(logs);
 
-	if (is_empty(full))
+	if (has_only(full, is_nothing))
 		dprintf(locked, "empty=%s\n", full);
 	free(full);
 }
@@ -97,7 +118,8 @@ bool kb_unfinished_undo_logs(const char *dir)
 	    !kb_daemon_has(dir, "joined")) {
 		kb_setup_stop_broker();
 		kb_running_get(kb_broker_name(), &running);
-		undone = !running.found && !nftw(full, remove_entry, 8, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
+		undone = !running.found && has_only(full, is_of_first_start) &&
+			 !nftw(full, remove_entry, 8, FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
 	}
 	free(full);
 	return undone;
@@ -113,7 +135,17 @@ static void remove_file(const char *dir, const char *name)
 	free(path);
 }
 
-int kb_unfinished_resume(struct kb_setup *setup, bool *member)
+/* The next command may lack --dir, because the broker was running when the earlier one began. */
+static void keep_logs_dir(const char *dir)
+{
+	char logs[PATH_MAX];
+
+	kb_read_key(dir, "daemon.conf", "broker.dir", logs, sizeof(logs));
+	if (logs[0] && !kb_opt_has("dir"))
+		kb_opt_set("dir", kb_strdup(logs));
+}
+
+int kb_unfinished_resume(struct kb_setup *setup, bool founds, bool *member)
 {
 	char id[16], founder[4];
 	int ret;
@@ -122,18 +154,23 @@ int kb_unfinished_resume(struct kb_setup *setup, bool *member)
 	if (!kb_unfinished_is(setup->dir))
 		return KB_OK;
 	ret = kb_unfinished_lock(setup->dir);
-	if (ret == KB_OK && !kb_daemon_has(setup->dir, "joined") && kb_daemon_pid(setup->dir))
-		ret = kb_daemon_stop(setup->dir);
-	*member = ret == KB_OK && kb_daemon_has(setup->dir, "joined") && kb_daemon_has(setup->dir, "daemon.conf");
 	if (ret != KB_OK)
 		return ret;
 	kb_read_key(setup->dir, "daemon.conf", "node.id", id, sizeof(id));
 	kb_read_key(setup->dir, "daemon.conf", "bootstrap", founder, sizeof(founder));
+	if (id[0] && founds != !!founder[0])
+		return kb_fail(EEXIST, kb_daemon_has(setup->dir, "joined") ? "run that again" :
+			       "run that again; to give it up, run 'kbroker cluster stop' and remove the daemon's directory",
+			       "'kbroker cluster %s' has not finished on this node", founder[0] ? "init" : "join");
+	if (!kb_daemon_has(setup->dir, "joined") && kb_daemon_pid(setup->dir) && kb_daemon_stop(setup->dir) != KB_OK)
+		return KB_REFUSED;
+	*member = id[0] && kb_daemon_has(setup->dir, "joined");
 	/* The cluster may have added this daemon, and then has its address. A broker's directory has the id, too. */
 	if (id[0] && (*member || (setup->witness && setup->id < 0)))
 		setup->id = atoi(id);
 	if (*member)
 		return KB_OK;
+	keep_logs_dir(setup->dir);
 	if (founder[0])
 		kb_daemon_log_remove(setup->dir);
 	remove_file(setup->dir, KBD_RESCUE_ORDER);
@@ -164,8 +201,11 @@ static int read_node(struct kb_setup *node)
 	return ret;
 }
 
-/* "broker start" refuses logs that are not a member's yet, unless it knows of no daemon. */
-static int start_newcomer(const struct kb_setup *node)
+/*
+ * "broker start" refuses logs that are not a member's yet, unless it knows of no daemon. So the broker becomes a member
+ * without a listener, and stops again for a start with its configuration file.
+ */
+static int admit_newcomer(const struct kb_setup *node)
 {
 	char logs[PATH_MAX], cluster[32];
 	const char *const argv[] = { "kbroker", "broker", "start", "--quiet", "--name", kb_broker_name(), "--dir", logs,
@@ -175,16 +215,32 @@ static int start_newcomer(const struct kb_setup *node)
 	kb_read_key(node->dir, "daemon.conf", "broker.dir", logs, sizeof(logs));
 	kb_read_key(logs, "meta.properties", "cluster.id", cluster, sizeof(cluster));
 	kb_running_get(kb_broker_name(), &running);
-	return node->witness || running.found || cluster[0] || kb_logs_node_in(logs) != node->id ? KB_OK :
-	       kb_run_self(argv);
+	if (node->witness || running.found || cluster[0] || kb_logs_node_in(logs) != node->id)
+		return KB_OK;
+	return kb_node_start_daemon(node->dir, false) ?: kb_run_self(argv) ?: kb_setup_wait_member(node) ?:
+	       kb_setup_stop_broker();
 }
 
-int kb_unfinished_complete(const char *dir)
+static int check_name(const struct kb_setup *node)
 {
-	struct kb_setup node = { .dir = kb_strdup(dir) };
-	int ret = kb_unfinished_lock(dir) ?: read_node(&node) ?: start_newcomer(&node) ?: kb_node_start(dir) ?:
-		  kb_setup_wait_member(&node);
+	char name[KBROKER_BROKER_NAME_MAX + 1];
 
+	kb_read_key(node->dir, "daemon.conf", "broker", name, sizeof(name));
+	if (node->witness || !strcmp(name, kb_broker_name()))
+		return KB_OK;
+	return kb_fail(EINVAL, "name it with --broker",
+		       "the command that has not finished on this node was for broker %s", name);
+}
+
+int kb_unfinished_complete(const char *dir, bool until_active)
+{
+	struct kb_setup node = { .dir = kb_strdup(dir), .member_suffices = !until_active };
+	int ret = kb_unfinished_lock(dir);
+
+	if (ret == KB_OK && !kb_daemon_has(dir, "joined"))
+		ret = kb_fail(ENOENT, "run it again", "'kbroker cluster init' or 'join' has not finished on this node");
+	ret = ret ?: read_node(&node) ?: check_name(&node) ?: admit_newcomer(&node) ?: kb_node_start(dir) ?:
+	      kb_setup_wait_member(&node);
 	if (ret == KB_OK && !node.witness)
 		ret = kb_setup_finish_listener(&node, !kb_setup_has_listener(&node));
 	if (ret == KB_OK)

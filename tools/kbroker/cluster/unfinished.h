@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
  * An "init" or a "join" that has not finished. The command keeps a locked file in the daemon's directory until its last
- * step. If it is interrupted before the daemon is a member, the next one begins anew. Later the others may count on that
- * daemon's vote, so the next one goes on.
+ * step. If it is interrupted before the daemon is a member, the next one begins anew. Later the others may count on
+ * that daemon's vote, so the next one goes on.
  */
 #ifndef KBROKER_TOOL_UNFINISHED_H
 #define KBROKER_TOOL_UNFINISHED_H
@@ -25,12 +25,19 @@ void kb_unfinished_end(const char *dir);
 /**
  * kb_unfinished_resume() - take up an earlier command, if there was one
  * @setup: gets the node's id if that is known
+ * @founds: this command is "init"; an earlier command of the other kind is refused
  * @member: set if the daemon has become a member, so that kb_unfinished_complete() is all that is left to do
  *
  * Return: KB_OK or KB_REFUSED (reported).
  */
-int kb_unfinished_resume(struct kb_setup *setup, bool *member);
-/** kb_unfinished_complete() - start the node in @dir, wait for its broker, and add the listener; reports its errors */
-int kb_unfinished_complete(const char *dir);
+int kb_unfinished_resume(struct kb_setup *setup, bool founds, bool *member);
+/**
+ * kb_unfinished_complete() - start a node whose daemon has become a member, wait for its broker, and add the listener
+ * @dir: the daemon's directory
+ * @until_active: wait until the broker is active, and not only a member
+ *
+ * Return: KB_OK, or the exit status of what failed (reported).
+ */
+int kb_unfinished_complete(const char *dir, bool until_active);
 
 #endif /* KBROKER_TOOL_UNFINISHED_H */

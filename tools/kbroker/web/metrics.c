@@ -191,8 +191,8 @@ static void health_metrics(const struct metrics *m)
 	one(m, "kbroker_cluster_voters", "gauge", "Daemons that vote.", number[KBD_HEALTH_VOTERS]);
 	one(m, "kbroker_cluster_voters_up", "gauge", "Voters that answer the controller and keep up with its log.",
 	    number[KBD_HEALTH_VOTERS_UP]);
-	one(m, "kbroker_cluster_voters_may_fail", "gauge", "Further voters that may fail without losing the controller.",
-	    number[KBD_HEALTH_VOTERS_MAY_FAIL]);
+	one(m, "kbroker_cluster_voters_may_fail", "gauge",
+	    "Further voters that may fail without losing the controller.", number[KBD_HEALTH_VOTERS_MAY_FAIL]);
 	one(m, "kbroker_cluster_brokers_may_fail", "gauge",
 	    "Further brokers that may fail without a partition refusing writes.", number[KBD_HEALTH_BROKERS_MAY_FAIL]);
 	one(m, "kbroker_cluster_partitions_few_replicas", "gauge", "Partitions with fewer replicas than usual.",
