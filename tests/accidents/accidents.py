@@ -3,6 +3,7 @@
 # timeout: 1000000
 # allow: kbroker.*
 """Runs lists of steps, drawn or kept, and shortens those that break a rule. tests/README.rst has the rules."""
+import faulthandler
 import os
 import pathlib
 import random
@@ -17,11 +18,14 @@ from world import World
 STEPS = 14
 # Runs that are spent on shortening one list
 SHRINK_RUNS = 12
+# Simulated seconds after which a list is taken to hang
+HANG = 3000
 
 
 def play(world, steps):
     """Return the steps that were taken, and the rule that they have broken, or None."""
     story = Story(world)
+    faulthandler.dump_traceback_later(HANG, exit=True)
     try:
         for line in steps(story) if callable(steps) else steps:
             story.take(line)

@@ -339,7 +339,7 @@ class Story:
     def step_deafen(self, machine):
         """Its broker's port is closed to everybody."""
         for listener in machine.ask("listener", "list") or ():
-            machine.do("listener", "delete", listener["id"])
+            machine.do("listener", "delete", listener["listener"])
 
     def step_clock(self, _, seconds):
         self.skew += int(seconds)

@@ -47,18 +47,19 @@ class Machine(Node):
         own = ("--daemon-dir", self.daemon_dir) if words[0] == "cluster" or "--replication-factor" in words and words[1] == "alter" else ()
         argv = (*tracer, "kbroker", "--netns", self.net, "--broker", self.name, *words[:2], *own, *words[2:])
         return subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, errors="replace",
-                                **{"stderr": subprocess.STDOUT, **how})
+                                start_new_session=True, **{"stderr": subprocess.STDOUT, **how})
 
     @staticmethod
     def finish(process, patience=PATIENCE):
+        """Interrupt a command that waits, as an operator would. The signal is for the group, because strace ignores it."""
         try:
             said = process.communicate(timeout=patience)[0]
         except subprocess.TimeoutExpired:
-            process.send_signal(signal.SIGINT)
+            os.killpg(process.pid, signal.SIGINT)
             try:
                 said = process.communicate(timeout=100)[0]
             except subprocess.TimeoutExpired:
-                process.kill()
+                os.killpg(process.pid, signal.SIGKILL)
                 said = process.communicate()[0]
         return Done(process.returncode, said)
 
