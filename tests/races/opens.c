@@ -291,6 +291,14 @@ static void choose(struct thread *t)
 	racing = dice(t, 4) ? 2 : THREADS;
 }
 
+/* A transaction ends only once, so an end that has yet to succeed needs another beginning. */
+static void refused(enum call call, int error)
+{
+	refusals[call] = error;
+	if ((call == TXN_COMMIT || call == TXN_ABORT) && !(succeeded & 1u << call))
+		succeeded &= ~(1u << TXN_BEGIN);
+}
+
 static void *race(void *arg)
 {
 	struct thread *t = arg;
@@ -313,7 +321,7 @@ static void *race(void *arg)
 			else if (errno == EFAULT)
 				err(1, "call %d on %s", t->call, path);
 			else
-				refusals[t->call] = errno;
+				refused(t->call, errno);
 			if (changed && dice(t, 2))
 				break;
 		}
