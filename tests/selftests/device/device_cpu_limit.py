@@ -24,10 +24,10 @@ def throttled():
         return int(dict(line.split() for line in stream)["nr_throttled"])
 
 
-def beside(node, writer):
-    """How long each write took while the limited writer was stopped so many times, and its stacks before each"""
+def beside(node, writer, written):
+    """How long each write took until the limited writer had stopped and written so many times, and its stacks before each"""
     fd, times, stacks = open_(node, os.O_WRONLY), [], []
-    while throttled() < PERIODS and writer.poll() is None:
+    while min(throttled(), written()) < PERIODS and writer.poll() is None:
         with open(f"/proc/{writer.pid}/stack", encoding="ascii") as stream:
             stacks.append(stream.read())
         began = time.monotonic()
@@ -44,11 +44,17 @@ def main():
     put(f"{LIMITED}/cpu.max", "30000 1000000")
     node = topic("t", 1, "flush.policy=async", "segment.bytes=16777216", "retention.bytes=67108864")
     # Few records in large writes: it spends most of its time with the log's lock.
-    program = f"import os\nline = bytes(200000) + b'\\n'\nopen('{LIMITED}/cgroup.procs', 'wb', 0).write(b'0')\nwhile os.write(1, line): pass"
+    program = (f"import os\nline = bytes(200000) + b'\\n'\nopen('{LIMITED}/cgroup.procs', 'wb', 0).write(b'0')\n"
+               "while os.write(1, line): os.write(2, b'.')")
+    marks = os.memfd_create("a byte for each write")
+
+    def written():
+        return os.fstat(marks).st_size
+
     with open(node, "wb") as out:
-        writer = subprocess.Popen(("python3", "-c", program), stdout=out)
+        writer = subprocess.Popen(("python3", "-c", program), stdout=out, stderr=marks)
     try:
-        times, stacks = beside(node, writer)
+        times, stacks = beside(node, writer, written)
         equal("the limited writer is stopped again and again, and goes on", writer.poll(), None)
     finally:
         put(f"{LIMITED}/cpu.max", "max")
@@ -64,7 +70,9 @@ def main():
         inside = [stack for stack in stacks if "kbr_log_append" in stack]
         say(not inside, "it is never found in an append, not even once", "".join(inside[:1]))
     fd = open_(node)
-    say(position(fd)["high_watermark"] > len(times) + PERIODS, "the records of both are there")
+    # The writer may have been killed between a write and its mark.
+    limited = position(fd)["high_watermark"] - len(times)
+    say(limited - written() in (0, 1), "the records of both are there", f"{limited} records of {written()} writes")
     os.close(fd)
 
 
