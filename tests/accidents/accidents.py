@@ -71,9 +71,11 @@ def main(_):
             judge(world, path.stem, [line for line in lines if line and not line.startswith("#")])
         alarm = os.environ.get("KBROKER_ACCIDENTS_ALARM")
         seed = int(os.environ.get("KBROKER_ACCIDENTS_SEED", 0))
-        while alarm and not pathlib.Path(alarm).read_bytes():
+        while alarm:
             judge(world, f"seed {seed}", lambda story, rng=random.Random(seed): draw(story, rng, STEPS))
             seed += 1
+            if os.path.exists(alarm):
+                break
 
 
 run(main, begin=list)

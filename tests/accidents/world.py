@@ -79,7 +79,7 @@ class Machine(Node):
         return None
 
     def has_broker(self):
-        return os.path.isdir(f"/dev/{self.name}")
+        return os.path.ismount(f"/dev/{self.name}")
 
     def kill_daemon(self, how=signal.SIGKILL):
         pid = self.pid()
