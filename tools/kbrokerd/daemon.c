@@ -775,7 +775,7 @@ static void raft_withdrawn(void *arg)
 	(void)arg;
 }
 
-/* Take no more part in the cluster, but stay to tell the operator why. */
+/* The daemon takes no more part in the cluster, but keeps running to report the cause. */
 static void withdraw(struct kbd_daemon *daemon)
 {
 	struct kbd_raft *raft = daemon->raft;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-/* What the leader has heard from the members; see followers.h. */
+/* Tracks the members' answers to the leader; see followers.h. */
 #include <stddef.h>
 
 #include "followers.h"

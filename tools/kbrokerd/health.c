@@ -24,7 +24,7 @@ struct some {
 
 /**
  * struct tally - the partitions of a cluster
- * @leaderless: those without a leader, but with a replica that has all committed records
+ * @leaderless: partitions without a leader, but with a replica that has all committed records
  * @orphans: those without such a replica
  * @read_only: those with a leader, but too few replicas in sync for writes
  * @behind: those with a replica out of sync, other than one that a move adds

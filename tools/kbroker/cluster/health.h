@@ -25,8 +25,8 @@ struct kb_health {
  * @kind: enum kbd_finding_kind
  * @problem: it is a problem
  * @node: the node that it concerns, or -1
- * @text: what is wrong
- * @command: what mends it, on @node if there is one; or ""
+ * @text: description of the problem or warning
+ * @command: command that mends it, to be run on @node if there is one; or ""
  */
 struct kb_finding {
 	uint8_t kind;

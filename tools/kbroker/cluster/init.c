@@ -377,7 +377,7 @@ static bool id_is_taken(struct kb_setup *setup)
 	return taken;
 }
 
-/* What both commands do once they have the token. @again is set if another id would help. */
+/* Set the node up once "init" or "join" has the token. @again is set if another id would help. */
 static int set_up(struct kb_setup *setup, bool *again)
 {
 	struct kb_running running = { 0 };

@@ -58,7 +58,7 @@ static bool is_nothing(const char *name)
 	return !strcmp(name, ".") || !strcmp(name, "..") || !strcmp(name, "lost+found");
 }
 
-/* What a broker without topics stores */
+/* Does a broker without topics store a file with this @name? */
 static bool is_of_first_start(const char *name)
 {
 	static const char *const patterns[] = {
@@ -186,7 +186,7 @@ static int64_t read_number(const char *dir, const char *key)
 	return atoi(text);
 }
 
-/* What kb_setup_write_conf() has written of the broker */
+/* Read the broker's settings that kb_setup_write_conf() has written. */
 static int read_node(struct kb_setup *node)
 {
 	int ret = kb_setup_read(node);
