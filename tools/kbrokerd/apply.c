@@ -431,7 +431,7 @@ static void apply_remove(struct kbd_applying *apply)
 				  id, kbd_member_find(apply->state, id)->replicas.count);
 	kbd_apply_remove(apply->state, id);
 	/* A list of moves that names the broker can never end. */
-	if (apply->state->level >= 7)
+	if (apply->state->level >= KBD_SAFE_MOVES_LEVEL)
 		kbd_goals_sweep(apply->state);
 }
 

@@ -285,7 +285,7 @@ void kbd_apply_reassign(struct kbd_applying *apply)
 		return kbd_refuse_decision(apply, KBD_INVALID);
 	if (!kbd_all_known(apply, &target, &topic->partition[number].replicas))
 		return;
-	if (apply->state->level >= 7 && refuse_drop(apply, &topic->partition[number], &target))
+	if (apply->state->level >= KBD_SAFE_MOVES_LEVEL && refuse_drop(apply, &topic->partition[number], &target))
 		return;
 	before = topic->partition[number].replicas;
 	refusal = kbd_partition_reassign(&topic->partition[number], &apply->state->brokers,

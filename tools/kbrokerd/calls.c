@@ -11,6 +11,7 @@
 #include "daemon.h"
 #include "goals.h"
 #include "outcast.h"
+#include "reach.h"
 
 /* Most accepted connections, and most requests from all of them */
 #define CONNS_MAX	512
@@ -134,6 +135,8 @@ void kbd_calls_reply(struct kbd_daemon *daemon, u64 id, const void *data, size_t
 	kbd_copy(&buf, data, len);
 	if (daemon->leads && call->kind == KBD_STATUS)
 		kbd_members_put(daemon, &buf);
+	if (daemon->leads && call->kind == KBD_HEARTBEAT)
+		kbd_checkup_put_probe(daemon, &buf);
 	if (call->conn)
 		kbd_frames_send(call->conn, call->token, KBD_FRAME_ANSWER, buf.data, buf.len);
 	kbd_buf_free(&buf);
@@ -350,6 +353,8 @@ static void above_frame(void *arg, struct kbd_frames *conn, u64 token, u8 flags,
 			return;
 		}
 	}
+	if (msg.attr[KBD_A_PROBE].data)
+		kbd_reach_probe(daemon->reach, kbd_u64(&msg.attr[KBD_A_PROBE]));
 	if (call && call->scout && !kbd_u32(&msg.attr[KBD_A_ERROR]))
 		daemon->removed = !lists_daemon(&msg, daemon->conf.self.id);
 	kbd_calls_reply(daemon, token, data, len);

@@ -10,6 +10,8 @@
 
 /* Election timeouts for which a thorough checkup waits for the disks */
 #define WAIT_TIMEOUTS	12
+/* Ticks in which another daemon hears of a round of connections, and reports its end */
+#define PROBE_TICKS	10
 
 /**
  * struct kbd_checkup - a request that waits for the end of its checks
@@ -49,8 +51,13 @@ static void answer(struct kbd_daemon *daemon, const struct kbd_checkup *checkup)
 		};
 	if (!facts.stalled && kbd_raft_committed(daemon->raft) < checkup->index)
 		facts.stalled = ETIMEDOUT;
-	for (i = 0; i < state->brokers.count; i++)
-		facts.unreached[i] = kbd_reach_fails(daemon->reach, state->brokers.broker[i].id);
+	for (i = 0; i < state->brokers.count; i++) {
+		s32 id = state->brokers.broker[i].id;
+		const struct kbd_report *from = id == daemon->conf.self.id ? NULL : kbd_members_report(daemon, id);
+
+		facts.unreached[i] = kbd_reach_fails(daemon->reach, id);
+		facts.cut_from[i] = from ? from->unreached : KBD_NO_BROKER;
+	}
 	kbd_controller_facts(daemon->ctl, &facts, uv_now(&daemon->loop));
 	kbd_begin(&buf, KBD_ANSWER);
 	kbd_put_u32(&buf, KBD_A_ERROR, 0);
@@ -81,6 +88,24 @@ void kbd_checkup_begin(struct kbd_daemon *daemon, u64 call, const struct kbd_mes
 	kbd_reach_again(daemon->reach);
 }
 
+void kbd_checkup_put_probe(struct kbd_daemon *daemon, struct kbd_buf *buf)
+{
+	/* The newest request is the first. */
+	if (daemon->checkups)
+		kbd_put_u64(buf, KBD_A_PROBE, daemon->checkups->index);
+}
+
+/* Has the daemon of active broker @id yet to report its connections? */
+static bool is_probing(struct kbd_daemon *daemon, s32 id, const struct kbd_checkup *checkup)
+{
+	const struct kbd_state *state = kbd_controller_state(daemon->ctl);
+	const struct kbd_report *from = kbd_members_report(daemon, id);
+	int at = kbd_broker_place(state, id);
+
+	return id != daemon->conf.self.id && at >= 0 && !state->brokers.broker[at].fenced &&
+	       (!from || from->probed < checkup->index);
+}
+
 static bool has_ended(struct kbd_daemon *daemon, const struct kbd_checkup *checkup)
 {
 	u64 election_ms = daemon->conf.election_ms ?: KBD_RAFT_ELECTION_MS;
@@ -88,14 +113,14 @@ static bool has_ended(struct kbd_daemon *daemon, const struct kbd_checkup *check
 	struct kbd_raft_member member;
 	unsigned int at;
 
-	if (age_ms >= WAIT_TIMEOUTS * election_ms && age_ms > KBD_REACH_MS + 2 * KBD_TICK_MS)
+	if (age_ms >= WAIT_TIMEOUTS * election_ms && age_ms > KBD_REACH_MS + PROBE_TICKS * KBD_TICK_MS)
 		return true;
 	for (at = 0; kbd_raft_member(daemon->raft, at, &member); at++) {
 		/* Members have not had the time to answer a controller that is new, or that has just added them. */
 		bool awaited = member.answers || member.silent_ms < 2 * election_ms ||
 			       (member.role == KBD_RAFT_SPARE && age_ms < 2 * election_ms);
 
-		if (awaited && (!member.up || member.stored < checkup->index))
+		if (awaited && (!member.up || member.stored < checkup->index || is_probing(daemon, member.id, checkup)))
 			return false;
 	}
 	return kbd_raft_committed(daemon->raft) >= checkup->index && !kbd_reach_busy(daemon->reach);

@@ -33,16 +33,20 @@ struct kbd_reach;
 #define KBD_REPORTS_MAX	(2 * KBD_BROKERS_MAX)
 
 /**
- * struct kbd_report - the level that a daemon supports, as it last reported
+ * struct kbd_report - what a daemon has last reported to the controller
  * @id: its node.id
- * @level: the level
+ * @level: the level that it supports
  * @rack: its rack, or "" if it has reported none
+ * @probed: its last round of connections to the brokers (reach.h)
+ * @unreached: a broker to which it cannot connect, or KBD_NO_BROKER
  * @at_ms: when it reported that
  */
 struct kbd_report {
 	s32 id;
 	u32 level;
 	char rack[KBD_RACK_MAX + 1];
+	u64 probed;
+	s32 unreached;
 	u64 at_ms;
 };
 
@@ -97,6 +101,7 @@ struct kbd_report {
  * @reports: levels that the daemons reported to this controller
  * @reported_to: the controller to which this daemon last reported its level
  * @reported_ms: when that was
+ * @reported_probe: the round of connections that it has reported then
  * @fresh: the life of its directory is a new one, in which it has promised nothing
  * @doors: addresses of daemons through which it can join the cluster
  * @n_doors: number of @doors
@@ -154,6 +159,7 @@ struct kbd_daemon {
 	struct kbd_report reports[KBD_REPORTS_MAX];
 	s32 reported_to;
 	u64 reported_ms;
+	u64 reported_probe;
 	bool fresh;
 	char doors[KBD_DOORS_MAX][KBD_DAEMON_ADDRESS_MAX + 1];
 	unsigned int n_doors;
@@ -216,6 +222,8 @@ void kbd_members_join(struct kbd_daemon *daemon, u64 call, const struct kbd_mess
 bool kbd_members_leave(struct kbd_daemon *daemon, u64 call, const struct kbd_message *msg);
 /** kbd_members_hand_over() - handle KBD_HANDOVER on the controller; false if the next controller has to */
 bool kbd_members_hand_over(struct kbd_daemon *daemon, u64 call, const struct kbd_message *msg);
+/** kbd_members_report() - the report of node @id, or NULL if this controller has had none lately */
+const struct kbd_report *kbd_members_report(struct kbd_daemon *daemon, s32 id);
 /** kbd_members_rack() - the rack of node @id as far as the controller knows, or "" */
 const char *kbd_members_rack(struct kbd_daemon *daemon, s32 id);
 /**

@@ -501,6 +501,8 @@ static const struct kbd_rule message_rules[KBD_A_END] = {
 	[KBD_A_HISTORY]			= NEW_NUMBER(KBD_HISTORY_LEVEL, "history", 8),
 	[KBD_A_CHECKSUM]		= NEW_NUMBER(KBD_HISTORY_LEVEL, "checksum", 8),
 	[KBD_A_THOROUGH]		= NEW_NUMBER(KBD_HEALTH_LEVEL, "thorough", 1),
+	[KBD_A_PROBE]			= NEW_NUMBER(KBD_HEALTH_LEVEL, "probe", 8),
+	[KBD_A_UNREACHED]		= NEW_NUMBER(KBD_HEALTH_LEVEL, "unreached", 4),
 	[KBD_A_HEALTH]			= { .name = "health", .form = FORM_NEST, RULES(health_rules),
 					    .level = KBD_HEALTH_LEVEL },
 	[KBD_A_FINDING]			= { .name = "finding", .form = FORM_NEST, RULES(finding_rules),

@@ -35,6 +35,10 @@
 #define KBD_LISTENERS_LEVEL 6
 #define KBD_HEALTH_LEVEL 7
 #define KBD_HISTORY_LEVEL 7
+#define KBD_HANDOVER_LEVEL 7
+#define KBD_REPLACE_LEVEL 7
+/* From here on a reassignment keeps replicas in sync, and the removal of a broker ends the moves that name it. */
+#define KBD_SAFE_MOVES_LEVEL 7
 #define KBD_HEADER_SIZE	4
 #define KBD_WHY_SIZE	192
 
@@ -52,7 +56,9 @@ enum kbd_kind {
 	 * entry applied; KBD_A_ERROR: ENOSPC if its disk is full. A daemon's own one has KBD_A_PEER:
 	 * id, epoch -1; KBD_A_EPOCH: KBD_LEVEL. The first release takes it for that of an unknown
 	 * broker and ignores it. From level 7 on both have KBD_A_INDEX and KBD_A_HISTORY, and the answer
-	 * is EILSEQ if the sender has applied other entries than the controller.
+	 * is EILSEQ if the sender has applied other entries than the controller. KBD_A_PROBE in an answer asks the
+	 * daemon to connect to all brokers. Its own heartbeats have the last such number that it has finished with,
+	 * and KBD_A_UNREACHED.
 	 */
 	KBD_HEARTBEAT,
 	/*
@@ -172,6 +178,8 @@ enum kbd_attr_type {
 	KBD_A_THOROUGH,			/* u8: commit an entry, and connect to the brokers (checkup.h) */
 	KBD_A_HEALTH,			/* nest of enum kbd_health_attr */
 	KBD_A_FINDING,			/* nest of enum kbd_finding_attr */
+	KBD_A_PROBE,			/* u64: number of a round of connections to the brokers (reach.h) */
+	KBD_A_UNREACHED,		/* u32: a broker to which the sender cannot connect */
 	KBD_A_END
 };
 
@@ -290,6 +298,7 @@ enum kbd_finding_kind {
 	KBD_FOUND_ORPHANS,
 	KBD_FOUND_READ_ONLY,
 	KBD_FOUND_BEHIND,
+	KBD_FOUND_BROKERS_CUT,
 	KBD_FOUND_FIRST_WARNING = 64,
 	KBD_FOUND_FEW_REPLICAS = KBD_FOUND_FIRST_WARNING,
 	KBD_FOUND_FEW_RACKS,

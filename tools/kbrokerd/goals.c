@@ -338,7 +338,7 @@ static bool check_replace(const struct kbd_state *state, s32 id, struct kbd_resu
 {
 	int at = kbd_broker_place(state, id);
 
-	if (state->level < 7)
+	if (state->level < KBD_REPLACE_LEVEL)
 		return deny(result, EOPNOTSUPP, "%s", kbd_level_low);
 	if (at < 0)
 		return deny(result, ENOENT, "broker %d does not exist", id);

@@ -111,6 +111,26 @@ static void judge_votes(struct kbd_buf *buf, const struct kbd_health_facts *fact
 
 /* ---- brokers ---- */
 
+static bool is_unreached(const struct kbd_state *state, const struct kbd_health_facts *facts, unsigned int at)
+{
+	return facts->unreached[at] || (state->brokers.broker[at].flags & KBD_NODE_IS_UNREACHED);
+}
+
+/* A broker that is down, or that the controller cannot reach either, has a finding of its own. */
+static void judge_connections(struct kbd_buf *buf, const struct kbd_state *state, const struct kbd_health_facts *facts,
+			      unsigned int at)
+{
+	const struct kbd_broker *from = &state->brokers.broker[at];
+	int to = kbd_broker_place(state, facts->cut_from[at]);
+
+	if (to < 0 || from->fenced || state->brokers.broker[to].fenced || state->brokers.broker[to].stopping ||
+	    is_unreached(state, facts, to))
+		return;
+	report(buf, KBD_FOUND_BROKERS_CUT, from->id, NULL,
+	       "Broker %d cannot connect to broker %d at %s, so it cannot copy that broker's logs. Check the firewalls and routes of both.",
+	       from->id, facts->cut_from[at], state->member[to]->address);
+}
+
 static void judge_broker(struct kbd_buf *buf, const struct kbd_state *state, const struct kbd_health_facts *facts,
 			 unsigned int at)
 {
@@ -121,10 +141,11 @@ static void judge_broker(struct kbd_buf *buf, const struct kbd_state *state, con
 		report(buf, KBD_FOUND_BROKER_DOWN, id, START,
 		       "Broker %d is %s. Start it. If the node is lost for good, run 'kbroker cluster leave --id %d'.",
 		       id, broker->fenced ? "not active" : "stopping", id);
-	else if (facts->unreached[at] || (broker->flags & KBD_NODE_IS_UNREACHED))
+	else if (is_unreached(state, facts, at))
 		report(buf, KBD_FOUND_BROKER_UNREACHED, id, START,
 		       "The controller cannot connect to broker %d at %s port %u. Check the firewalls of both. If the broker lacks that listener, stop it first.",
 		       id, state->member[at]->address, state->member[at]->port);
+	judge_connections(buf, state, facts, at);
 	if (!broker->fenced && facts->full[at])
 		report(buf, KBD_FOUND_BROKER_FULL, id, NULL,
 		       "The disk of broker %d is full. Free some space, delete a topic, or lower its retention.", id);

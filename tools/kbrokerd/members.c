@@ -18,6 +18,7 @@
 #include "goals.h"
 #include "history.h"
 #include "kernel.h"
+#include "reach.h"
 #include "state.h"
 #include "voters.h"
 
@@ -329,7 +330,7 @@ bool kbd_members_hand_over(struct kbd_daemon *daemon, u64 call, const struct kbd
 	if (!find_named(daemon, call, msg, &member))
 		return true;
 	/* The next controller answers, and one of an older version could not. */
-	if (kbd_controller_state(daemon->ctl)->level < 7) {
+	if (kbd_controller_state(daemon->ctl)->level < KBD_HANDOVER_LEVEL) {
 		kbd_calls_refuse(daemon, call, EOPNOTSUPP, kbd_level_low);
 	} else if (member.id == daemon->conf.self.id) {
 		kbd_calls_refuse(daemon, call, 0, NULL);
@@ -379,21 +380,24 @@ int kbd_members_level(const struct kbd_daemon *daemon)
 	return kernel.level <= 1 ? 1 : kernel.level < KBD_MODULE_LEVEL ? (int)kernel.level : KBD_LEVEL;
 }
 
-/* Report the level that this node supports to the controller, at once if that is another one. */
+/* Report to the controller: regularly, and at once if that is another one or waits for a round of connections. */
 static void report(struct kbd_daemon *daemon)
 {
 	const char *address;
 	s32 leader = daemon->raft ? kbd_raft_leader(daemon->raft, &address) : -1;
-	u64 now = uv_now(&daemon->loop);
+	u64 now = uv_now(&daemon->loop), probed = kbd_reach_probed(daemon->reach);
+	s32 unreached = kbd_reach_failing(daemon->reach);
 	struct kbd_buf buf = { 0 };
 	size_t nest;
 	int level;
 
 	if (leader < 0 || leader == daemon->conf.self.id ||
-	    (leader == daemon->reported_to && now - daemon->reported_ms < REPORT_MS))
+	    (leader == daemon->reported_to && probed == daemon->reported_probe &&
+	     now - daemon->reported_ms < REPORT_MS))
 		return;
 	daemon->reported_to = leader;
 	daemon->reported_ms = now;
+	daemon->reported_probe = probed;
 	kbd_begin(&buf, KBD_HEARTBEAT);
 	nest = kbd_nest(&buf, KBD_A_PEER);
 	kbd_put_u32(&buf, KBROKER_A_PEER_ID, daemon->conf.self.id);
@@ -401,6 +405,11 @@ static void report(struct kbd_daemon *daemon)
 	kbd_put_text(&buf, KBROKER_A_PEER_RACK, daemon->conf.endpoint.rack);
 	kbd_nest_end(&buf, nest);
 	kbd_history_put(&buf, kbd_controller_state(daemon->ctl));
+	/* Daemons connect to the brokers from level 7 on, so an older controller gets neither attribute. */
+	if (probed)
+		kbd_put_u64(&buf, KBD_A_PROBE, probed);
+	if (unreached != KBD_NO_BROKER)
+		kbd_put_u32(&buf, KBD_A_UNREACHED, unreached);
 	/* without a broker nobody knows which module it will have */
 	level = kbd_members_level(daemon);
 	kbd_put_u64(&buf, KBD_A_EPOCH, level > 0 ? level : 1);
@@ -416,6 +425,13 @@ static struct kbd_report *report_find(struct kbd_daemon *daemon, s32 id)
 		if (daemon->reports[i].id == id)
 			return &daemon->reports[i];
 	return NULL;
+}
+
+const struct kbd_report *kbd_members_report(struct kbd_daemon *daemon, s32 id)
+{
+	const struct kbd_report *from = report_find(daemon, id);
+
+	return from && uv_now(&daemon->loop) - from->at_ms < REPORTED_MS ? from : NULL;
 }
 
 const char *kbd_members_rack(struct kbd_daemon *daemon, s32 id)
@@ -451,6 +467,8 @@ void kbd_members_heard(struct kbd_daemon *daemon, u64 call, const struct kbd_mes
 	from->id = id;
 	from->level = kbd_u64(&msg->attr[KBD_A_EPOCH]);
 	snprintf(from->rack, sizeof(from->rack), "%s", kbd_text(&peer[KBROKER_A_PEER_RACK]));
+	from->probed = kbd_u64(&msg->attr[KBD_A_PROBE]);
+	from->unreached = msg->attr[KBD_A_UNREACHED].data ? (s32)kbd_u32(&msg->attr[KBD_A_UNREACHED]) : KBD_NO_BROKER;
 	from->at_ms = uv_now(&daemon->loop);
 	kbd_calls_refuse(daemon, call, 0, NULL);
 }
@@ -459,15 +477,14 @@ void kbd_members_heard(struct kbd_daemon *daemon, u64 call, const struct kbd_mes
 static bool find_old(struct kbd_daemon *daemon, char *list, size_t size)
 {
 	struct kbd_raft_member member;
-	struct kbd_report *from;
+	const struct kbd_report *from;
 	unsigned int at;
 	size_t len = 0;
 
 	for (at = 0; kbd_raft_member(daemon->raft, at, &member); at++) {
-		from = report_find(daemon, member.id);
+		from = kbd_members_report(daemon, member.id);
 		if (member.id == daemon->conf.self.id ? kbd_members_level(daemon) >= KBD_LEVEL :
-		    from && from->level >= KBD_LEVEL &&
-		    uv_now(&daemon->loop) - from->at_ms < REPORTED_MS)
+		    from && from->level >= KBD_LEVEL)
 			continue;
 		if (len + 16 < size)
 			len += snprintf(list + len, size - len, "%s%d", len ? ", " : "", member.id);

@@ -213,8 +213,8 @@ static void explain(char *text, const struct kbd_tend *tend, const struct kbd_st
 			 "without the leaving node's daemon the others would have no majority: start or remove the silent nodes");
 	else if (state->goals.heal && survey->aims.outage)
 		snprintf(text, MESSAGE_SIZE, "healing waits while several nodes are silent: start them, or %s",
-			 state->level >= 7 ? "replace them with 'kbroker cluster heal --now LIST'" :
-					     "remove them with 'kbroker cluster leave --id N'");
+			 state->level >= KBD_REPLACE_LEVEL ? "replace them with 'kbroker cluster heal --now LIST'" :
+							     "remove them with 'kbroker cluster leave --id N'");
 	else if (cast && cast->cramped)
 		snprintf(text, MESSAGE_SIZE,
 			 "the brokers stay uneven, since moves fill no disk beyond %d %%: free disk space, or add a node",

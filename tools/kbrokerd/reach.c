@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
-/* The controller's connections to the brokers' listeners; see reach.h. */
+/* A daemon's test connections to the brokers; see reach.h. */
 #include <stdlib.h>
 
 #include "daemon.h"
@@ -31,6 +31,8 @@ struct attempt {
  * @tried_ms: when the last attempt began
  * @failing_ms: when the first of the attempts that have failed in a row began
  * @attempt: the one that is under way, or NULL
+ * @link: the same if it goes to the broker's daemon
+ * @daemon: this daemon
  */
 struct target {
 	s32 id;
@@ -40,20 +42,30 @@ struct target {
 	u64 tried_ms;
 	u64 failing_ms;
 	struct attempt *attempt;
+	struct kbd_link *link;
+	struct kbd_daemon *daemon;
 };
 
 /**
  * struct kbd_reach - see reach.h
  * @daemon: the daemon
+ * @leads: it was the controller at the last tick. A new controller acts only on fresh results
+ * @probe: the last round that the controller has asked for
+ * @probed: the last one that has ended
  * @target: the brokers, in the order of kbd_state.brokers. One that changes its place is tried again
  */
 struct kbd_reach {
 	struct kbd_daemon *daemon;
+	bool leads;
+	u64 probe;
+	u64 probed;
 	struct target target[KBD_BROKERS_MAX];
 };
 
 static void abandon(struct target *target)
 {
+	if (target->link)
+		kbd_link_cancel(target->link);
 	if (!target->attempt)
 		return;
 	target->attempt->target = NULL;
@@ -81,6 +93,31 @@ static void connected(uv_connect_t *request, int status)
 		finish(attempt->target, !status, uv_now(attempt->tcp.loop));
 }
 
+static void linked(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer, int status)
+{
+	struct target *target = arg;
+
+	target->link = NULL;
+	if (tcp)
+		uv_close((uv_handle_t *)tcp, (uv_close_cb)free);
+	if (status != -ECANCELED)
+		finish(target, !status && peer->id == target->id, uv_now(&target->daemon->loop));
+}
+
+static void attempt_daemon(struct kbd_daemon *daemon, struct target *target, const struct kbd_member *member)
+{
+	struct kbd_raft_member other;
+
+	if (daemon->leads || target->id == daemon->conf.self.id || !kbd_members_find(daemon, target->id, &other)) {
+		finish(target, member->listeners.len, target->tried_ms);
+		return;
+	}
+	target->link = kbd_link_connect(&daemon->loop, &daemon->conf.self, other.address, KBD_FOR_REQUESTS, linked,
+					target);
+	if (!target->link)
+		finish(target, false, target->tried_ms);
+}
+
 static void attempt(struct kbd_daemon *daemon, struct target *target, const struct kbd_member *member)
 {
 	u64 now_ms = uv_now(&daemon->loop);
@@ -94,7 +131,7 @@ static void attempt(struct kbd_daemon *daemon, struct target *target, const stru
 		return;
 	}
 	if (daemon->conf.self.tls == KBROKER_CLUSTER_TLS_REQUIRED) {
-		finish(target, member->listeners.len, now_ms);
+		attempt_daemon(daemon, target, member);
 		return;
 	}
 	new = malloc(sizeof(*new));
@@ -107,13 +144,18 @@ static void attempt(struct kbd_daemon *daemon, struct target *target, const stru
 		finish(target, false, now_ms);
 }
 
+static bool is_trying(const struct target *target)
+{
+	return target->attempt || target->link;
+}
+
 void kbd_reach_tick(struct kbd_reach *reach)
 {
 	struct kbd_daemon *daemon = reach->daemon;
 	const struct kbd_state *state = kbd_controller_state(daemon->ctl);
+	bool tries = daemon->raft && (daemon->leads || daemon->session) && state->level >= KBD_HEALTH_LEVEL;
 	/* A single broker may serve only its devices. */
-	unsigned int count = daemon->leads && state->level >= KBD_HEALTH_LEVEL && state->brokers.count > 1 ?
-			     state->brokers.count : 0, i;
+	unsigned int count = tries && state->brokers.count > 1 ? state->brokers.count : 0, i;
 	u64 now_ms = uv_now(&daemon->loop);
 
 	for (i = 0; i < KBD_BROKERS_MAX; i++) {
@@ -121,19 +163,23 @@ void kbd_reach_tick(struct kbd_reach *reach)
 						  &state->brokers.broker[i] : NULL;
 		struct target *target = &reach->target[i];
 
-		if (!broker || broker->id != target->id || broker->epoch != target->epoch) {
+		if (!broker || broker->id != target->id || broker->epoch != target->epoch ||
+		    daemon->leads != reach->leads) {
 			abandon(target);
 			*target = (struct target) {
 				.id = broker ? broker->id : KBD_NO_BROKER, .epoch = broker ? broker->epoch : -1,
-				.due = broker,
+				.due = broker, .daemon = daemon,
 			};
 		}
-		if (target->attempt && now_ms - target->tried_ms >= KBD_REACH_MS)
+		if (is_trying(target) && now_ms - target->tried_ms >= KBD_REACH_MS)
 			finish(target, false, now_ms);
-		else if (broker && !target->attempt &&
+		else if (broker && !is_trying(target) &&
 			 (target->due || (target->result != KBD_REACH_YES && now_ms - target->tried_ms >= AGAIN_MS)))
 			attempt(daemon, target, state->member[i]);
 	}
+	reach->leads = daemon->leads;
+	if (!kbd_reach_busy(reach))
+		reach->probed = reach->probe;
 }
 
 void kbd_reach_again(struct kbd_reach *reach)
@@ -153,6 +199,29 @@ bool kbd_reach_busy(const struct kbd_reach *reach)
 		if (reach->target[i].due)
 			return true;
 	return false;
+}
+
+void kbd_reach_probe(struct kbd_reach *reach, u64 probe)
+{
+	if (probe == reach->probe || reach->probed != reach->probe)
+		return;
+	reach->probe = probe;
+	kbd_reach_again(reach);
+}
+
+u64 kbd_reach_probed(const struct kbd_reach *reach)
+{
+	return reach->probed;
+}
+
+s32 kbd_reach_failing(const struct kbd_reach *reach)
+{
+	const struct target *target;
+
+	for (target = reach->target; target < reach->target + KBD_BROKERS_MAX; target++)
+		if (target->id != reach->daemon->conf.self.id && target->result >= KBD_REACH_FAILING)
+			return target->id;
+	return KBD_NO_BROKER;
 }
 
 static enum kbd_reach_result result_of(const struct kbd_reach *reach, s32 id)
