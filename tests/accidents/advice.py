@@ -38,6 +38,17 @@ class Operator:
         self.story.disown(machine)
         self.replace_disk(machine)
 
+    def share_token(self):
+        """OTHER TOKENS in kbroker-cluster(8)"""
+        tokens = {each: each.token() for each in self.world.nodes()}
+        last = next((token for token in reversed(self.story.tokens) if token in tokens.values()), None)
+        for machine in (each for each in tokens if last and tokens[each] not in (None, last)):
+            machine.stop_broker("--now")
+            self.do(machine, "cluster", "stop")
+            self.do(machine, "cluster", "rekey", "--token", last)
+            self.start(machine)
+            self.headless = 0
+
     def start(self, machine):
         done = self.do(machine, "cluster", "start")
         if "is not a node of a cluster" in done.said or "has not finished" in done.said:
@@ -82,6 +93,7 @@ class Operator:
         plans = {each: each.ask("cluster", "rescue", "--dry-run") for each in brokers}
         first = max(filter(plans.get, brokers), key=lambda each: plans[each]["last_entry"], default=None)
         self.story.rescuing()
+        self.story.tokens.clear()
         if not first:
             if not brokers:
                 return False
@@ -114,6 +126,8 @@ class Operator:
             self.story.tell(machine, ("cluster", "status"), done)
             if "RESTORED NODES" in done.said:
                 self.give_up_history(machine)
+            elif "OTHER TOKENS" in done.said:
+                self.share_token()
             elif "is not running" in done.said or "is not a node" in done.said:
                 self.start(machine)
         return found

@@ -11,7 +11,6 @@ import contextlib
 import os
 import pathlib
 import re
-import shlex
 import signal
 import subprocess
 import threading
@@ -38,6 +37,7 @@ class Story:
         self.rescued = set()
         self.restored = {}      # machine: how many records of each partition were acknowledged when it was put back
         self.common = ()        # options of init and of each join
+        self.tokens = []        # those that rekey has made since the last rescue
         self.besides, self.tracers = [], []
         self.calm = True        # status has shown no problem after the last step
         self.skew = 0
@@ -159,11 +159,11 @@ class Story:
         machine.options += ["--address", machine.address]
 
     def join(self, machine, door, *more):
-        line = shlex.split(door.do("cluster", "token").said)
-        if "--token" not in line:
+        token = door.token()
+        if not token:
             return Done(1, "")
         machine.options[-1] = machine.address
-        done = self.command(machine, ["cluster", "join", door.address, *machine.options, *more, "--token", line[-1]],
+        done = self.command(machine, ["cluster", "join", door.address, *machine.options, *more, "--token", token],
                             self.is_member(machine), must=True)
         self.learn_id(machine)
         return done
@@ -251,6 +251,7 @@ class Story:
             each.stop_broker("--now")
             each.do("cluster", "stop")
         said = self.command(machine, ["cluster", "rekey", "--new"]).said.split()
+        self.tokens.append(machine.token())
         for each in nodes:
             if each is not machine and "--token" in said:
                 each.do("cluster", "rekey", "--token", said[said.index("--token") + 1])

@@ -70,6 +70,10 @@ class Machine(Node):
         """The JSON of a command, or None"""
         return self.finish(self.begin([*words, "--json"], stderr=subprocess.DEVNULL)).json()
 
+    def token(self):
+        words = self.do("cluster", "token").said.split()
+        return words[-1] if "--token" in words else None
+
     def pid(self):
         """Of its daemon, or None"""
         with contextlib.suppress(OSError, ValueError):

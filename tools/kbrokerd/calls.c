@@ -23,6 +23,8 @@
 #define SESSION_MS	1000
 /* How long a command's request waits for this daemon to hear of a controller, before it finds out why */
 #define GUESS_MS	1000
+/* Interval in which a daemon without a controller asks the other voters by itself */
+#define SCOUT_MS	1000
 
 /**
  * struct kbd_call - a request without an answer
@@ -169,6 +171,15 @@ static void lose(struct kbd_daemon *daemon, struct kbd_call *call)
 
 /* ---- passing requests to the controller ---- */
 
+static void answer_scout(struct kbd_daemon *daemon, u64 id, const struct kbd_message *msg, const u8 *data, size_t len)
+{
+	kbd_outcast_compare_members(daemon, msg);
+	if (kbd_u64(&msg->attr[KBD_A_INDEX]) >= kbd_raft_members_index(daemon->raft))
+		kbd_calls_refuse(daemon, id, ESTALE, "the members have not changed since that entry");
+	else
+		kbd_controller_rpc(daemon->ctl, id, data, len, uv_now(&daemon->loop));
+}
+
 /* Return: false if the request has to wait, because another daemon is about to become the controller. */
 static bool handle(struct kbd_daemon *daemon, u64 id, const u8 *data, size_t len)
 {
@@ -185,8 +196,8 @@ static bool handle(struct kbd_daemon *daemon, u64 id, const u8 *data, size_t len
 		return kbd_members_hand_over(daemon, id, &msg);
 	else if (msg.kind == KBD_UPGRADE)
 		kbd_members_upgrade(daemon, id);
-	else if (msg.kind == KBD_STATUS && kbd_u64(&msg.attr[KBD_A_INDEX]) >= kbd_raft_members_index(daemon->raft))
-		kbd_calls_refuse(daemon, id, ESTALE, "the members have not changed since that entry");
+	else if (msg.kind == KBD_STATUS && msg.attr[KBD_A_INDEX].data)
+		answer_scout(daemon, id, &msg, data, len);
 	else if (msg.kind == KBD_HEALTH)
 		kbd_checkup_begin(daemon, id, &msg);
 	else if (msg.kind == KBD_HEARTBEAT && kbd_controller_differs(daemon->ctl, &msg))
@@ -213,12 +224,37 @@ static void carry_out(struct kbd_daemon *daemon, struct kbd_call *call)
 	call->sent = false;
 }
 
+/* A daemon that refuses this one is a likelier cause of a missing controller than the network. */
+static void note_refusal(struct kbd_daemon *daemon, const struct kbd_proved *peer, int status)
+{
+	if (status == -EACCES)
+		snprintf(daemon->refusal, sizeof(daemon->refusal),
+			 "this node finds no controller, and node %d has another token: see OTHER TOKENS in kbroker-cluster(8)",
+			 daemon->above_id);
+	else if (status == -EKEYREJECTED)
+		snprintf(daemon->refusal, sizeof(daemon->refusal),
+			 "this node finds no controller, and TLS with node %d fails: %.110s", daemon->above_id, peer->why);
+	else
+		return;
+	daemon->refusal_ms = uv_now(&daemon->loop);
+}
+
+static const char *why_no_controller(struct kbd_daemon *daemon)
+{
+	if (daemon->trouble)
+		return daemon->trouble;
+	if (*daemon->refusal && uv_now(&daemon->loop) - daemon->refusal_ms < WAIT_MS)
+		return daemon->refusal;
+	return "the cluster has no controller: most of its daemons cannot be reached";
+}
+
 static void above_linked(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer, int status)
 {
 	struct kbd_daemon *daemon = arg;
 
 	daemon->above_link = NULL;
 	daemon->above_wrong = status || peer->id != daemon->above_id;
+	note_refusal(daemon, peer, status);
 	if (status)
 		return;
 	if (peer->id != daemon->above_id) {
@@ -295,8 +331,8 @@ static void route(struct kbd_daemon *daemon, struct kbd_call *call)
 }
 
 /*
- * After a restart, a daemon that was removed has no leader to tell it so. A controller that has gone on from an old
- * copy does not list it either, but has not changed its members after this daemon's last entry.
+ * A daemon without a controller asks the other voters in turn. It may have been removed while it was stopped, and no
+ * leader would tell it so. Or one of them has gone on from an old copy, and learns that from the question.
  */
 static void send_scout(struct kbd_daemon *daemon)
 {
@@ -308,7 +344,9 @@ static void send_scout(struct kbd_daemon *daemon)
 			return;
 	kbd_begin(&buf, KBD_STATUS);
 	kbd_put_u64(&buf, KBD_A_INDEX, kbd_raft_last(daemon->raft));
+	kbd_outcast_put_members(daemon, &buf);
 	call_new(daemon, 0, buf.data, buf.len)->scout = true;
+	daemon->scout_ms = uv_now(&daemon->loop);
 	daemon->n_calls++;
 	kbd_buf_free(&buf);
 }
@@ -506,8 +544,7 @@ static void give_up(struct kbd_daemon *daemon, struct kbd_call *call)
 		kbd_calls_refuse(daemon, call->id, EAGAIN,
 				 "no other daemon has taken over as the controller; try again");
 	else
-		kbd_calls_refuse(daemon, call->id, ENOTCONN, daemon->trouble ?:
-				 "the cluster has no controller: most of its daemons cannot be reached");
+		kbd_calls_refuse(daemon, call->id, ENOTCONN, why_no_controller(daemon));
 }
 
 /*
@@ -526,6 +563,7 @@ void kbd_calls_tick(struct kbd_daemon *daemon)
 	u64 now = uv_now(&daemon->loop);
 	struct kbd_call *call, *next;
 	bool waiting = false;
+	const char *address;
 
 	for (call = daemon->calls; call; call = next) {
 		next = call->next;
@@ -537,6 +575,8 @@ void kbd_calls_tick(struct kbd_daemon *daemon)
 		else if (!call->sent)
 			route(daemon, call);
 	}
-	if (waiting && daemon->raft && !daemon->leads && !daemon->removed)
+	if (!daemon->raft || !daemon->scout_ms || kbd_raft_leader(daemon->raft, &address) >= 0)
+		daemon->scout_ms = now;
+	if ((waiting || now - daemon->scout_ms >= SCOUT_MS) && daemon->raft && !daemon->leads && !daemon->removed)
 		send_scout(daemon);
 }

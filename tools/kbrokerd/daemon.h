@@ -93,6 +93,9 @@ struct kbd_report {
  * @above_id: node.id of that controller
  * @above_wrong: it could not be reached, or was not the controller
  * @removed: it has no leader, and a controller has not listed it among the members
+ * @scout_ms: when it last had a leader, or asked the other voters why it has none
+ * @refusal: why another daemon has last refused this one, or ""
+ * @refusal_ms: when that was
  * @change: the member that is being added or removed, or NULL
  * @promoted: the member whose role was last to change
  * @promoted_ms: when the next one may
@@ -151,6 +154,9 @@ struct kbd_daemon {
 	s32 above_id;
 	bool above_wrong;
 	bool removed;
+	u64 scout_ms;
+	char refusal[KBD_WHY_SIZE];
+	u64 refusal_ms;
 	struct kbd_change *change;
 	s32 promoted;
 	u64 promoted_ms;

@@ -63,7 +63,9 @@ enum kbd_kind {
 	KBD_HEARTBEAT,
 	/*
 	 * list all KBD_A_BROKER, KBD_A_DAEMON, and KBD_A_PARTITION if reassigned or lost; KBD_A_EPOCH: level;
-	 * KBD_A_MESSAGE if elections wait for logs. With KBD_A_INDEX: ESTALE unless the members have changed since
+	 * KBD_A_MESSAGE if elections wait for logs. With KBD_A_INDEX: ESTALE unless the members have changed since.
+	 * A daemon without a controller adds KBD_A_DAEMON: id, address; and KBD_A_EPOCH: the index of its last
+	 * committed change of the members
 	 */
 	KBD_STATUS,
 	KBD_ANSWER,		/* KBD_A_ERROR, KBD_A_MESSAGE, KBD_A_EPOCH, KBD_A_INDEX */

@@ -63,9 +63,32 @@ void kbd_outcast_diverged(struct kbd_daemon *daemon, const char *address)
 {
 	if (daemon->diverged)
 		return;
-	kbd_log("the controller at %s has other entries than this daemon", address);
+	kbd_log("the daemon at %s has other committed entries than this one", address);
 	mark(daemon, KBD_DIVERGED);
 	give_up(daemon);
+}
+
+void kbd_outcast_put_members(struct kbd_daemon *daemon, struct kbd_buf *buf)
+{
+	size_t nest = kbd_nest(buf, KBD_A_DAEMON);
+
+	kbd_put_u32(buf, KBD_DAEMON_ID, daemon->conf.self.id);
+	kbd_put_text(buf, KBD_DAEMON_ADDRESS, daemon->conf.self.address);
+	kbd_nest_end(buf, nest);
+	kbd_put_u64(buf, KBD_A_EPOCH, kbd_raft_members_committed(daemon->raft));
+}
+
+void kbd_outcast_compare_members(struct kbd_daemon *daemon, const struct kbd_message *status)
+{
+	struct kbd_attr other[KBD_DAEMON_END];
+	struct kbd_raft_member member;
+
+	kbd_open(&status->attr[KBD_A_DAEMON], other, KBD_DAEMON_END);
+	/* A leader that is not the only voter may just have been deposed. */
+	if (kbd_raft_votes_alone(daemon->raft) && kbd_is_address(kbd_text(&other[KBD_DAEMON_ADDRESS])) &&
+	    !kbd_members_find(daemon, kbd_u32(&other[KBD_DAEMON_ID]), &member) &&
+	    kbd_u64(&status->attr[KBD_A_EPOCH]) > kbd_raft_members_index(daemon->raft))
+		kbd_outcast_diverged(daemon, kbd_text(&other[KBD_DAEMON_ADDRESS]));
 }
 
 void kbd_outcast_recall(struct kbd_daemon *daemon)

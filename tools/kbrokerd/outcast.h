@@ -9,7 +9,7 @@
 #ifndef _KBROKERD_OUTCAST_H
 #define _KBROKERD_OUTCAST_H
 
-#include <stdbool.h>
+#include "encode.h"
 
 struct kbd_daemon;
 
@@ -17,8 +17,12 @@ struct kbd_daemon;
 void kbd_outcast_outdated(struct kbd_daemon *daemon, bool damaged);
 /** kbd_outcast_cured() - the daemon has a log that it can use */
 void kbd_outcast_cured(struct kbd_daemon *daemon);
-/** kbd_outcast_diverged() - the log has another history than the controller at @address; the next tick stops it */
+/** kbd_outcast_diverged() - the log has another history than the daemon at @address; the next tick stops it */
 void kbd_outcast_diverged(struct kbd_daemon *daemon, const char *address);
+/** kbd_outcast_put_members() - append to a KBD_STATUS what kbd_outcast_compare_members() needs */
+void kbd_outcast_put_members(struct kbd_daemon *daemon, struct kbd_buf *buf);
+/** kbd_outcast_compare_members() - on the controller: give up if it lacks a change that the sender has committed */
+void kbd_outcast_compare_members(struct kbd_daemon *daemon, const struct kbd_message *status);
 /** kbd_outcast_recall() - find out whether an earlier start has found such a history */
 void kbd_outcast_recall(struct kbd_daemon *daemon);
 

@@ -1024,6 +1024,16 @@ u64 kbd_raft_members_index(struct kbd_raft *log)
 	return log->raft.configuration_uncommitted_index ?: log->raft.configuration_committed_index ?: 1;
 }
 
+u64 kbd_raft_members_committed(struct kbd_raft *log)
+{
+	return log->raft.configuration_committed_index;
+}
+
+bool kbd_raft_votes_alone(struct kbd_raft *log)
+{
+	return votes_alone(&log->raft.configuration, log->raft.id);
+}
+
 u64 kbd_raft_committed(struct kbd_raft *log)
 {
 	return raft_commit_index(&log->raft);

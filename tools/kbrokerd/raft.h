@@ -130,6 +130,10 @@ int kbd_raft_sync(struct kbd_raft *log);
 u64 kbd_raft_last(struct kbd_raft *log);
 /** kbd_raft_members_index() - index of the last change of the members, or of the first entry */
 u64 kbd_raft_members_index(struct kbd_raft *log);
+/** kbd_raft_members_committed() - index of the last such change that is known to be committed, or 0 */
+u64 kbd_raft_members_committed(struct kbd_raft *log);
+/** kbd_raft_votes_alone() - whether this daemon is the only voter */
+bool kbd_raft_votes_alone(struct kbd_raft *log);
 /** kbd_raft_committed() - index of the last entry that this daemon knows to be committed */
 u64 kbd_raft_committed(struct kbd_raft *log);
 
