@@ -74,7 +74,8 @@ def main(_):
         while alarm:
             judge(world, f"seed {seed}", lambda story, rng=random.Random(seed): draw(story, rng, STEPS))
             seed += 1
-            if os.path.exists(alarm):
+            # The machine remembers that a name is missing, but it reads a directory anew.
+            if os.listdir(alarm):
                 break
 
 

@@ -40,6 +40,7 @@ class Story:
         self.tokens = []        # those that rekey has made since the last rescue
         self.besides, self.tracers = [], []
         self.calm = True        # status has shown no problem after the last step
+        self.hampered = False   # a connection may be blocked, or a disk full
         self.skew = 0
         self.began = time.monotonic()
         self.local = threading.local()
@@ -193,9 +194,12 @@ class Story:
 
     def step_leave(self, machine, at=None):
         node, at = machine.node_id, self.world[int(at)] if at else machine
+        controlled = not (self.hampered or self.besides or self.tracers or "crash" in self.local.how) and self.controlled()
         done = self.command(at, ["cluster", "leave", "--id", node], lambda status: all(each["id"] != node for each in status["daemons"]))
         if not done.status and (at is machine or not machine.pid()):
             machine.reset()
+        if controlled and self.world.nodes() and not self.comes_true(bool):
+            raise Broken(3 if done.status else 2, f"after 'leave --id {node}' the cluster has no controller")
 
     def step_topic(self, machine, name, partitions, factor):
         done = self.command(machine, ["topic", "create", name, "--partitions", partitions, "--replication-factor", factor],
@@ -290,6 +294,7 @@ class Story:
                 os.kill(pid, signal.SIGCONT)
 
     def step_fill(self, machine):
+        self.hampered = True
         machine.fill_disk()
 
     def step_flip(self, machine, which, seed):
@@ -331,6 +336,7 @@ class Story:
         self.restored[machine] = {place: len(acked) for place, acked in self.load.acked.items()}
 
     def step_block(self, machine, *others):
+        self.hampered = True
         for number in others:
             machine.block(self.world[int(number)])
 
@@ -358,7 +364,7 @@ class Story:
             process.terminate()
             process.wait()
         self.tracers = []
-        self.calm = False
+        self.calm = self.hampered = False
         if not Operator(self).restore_health():
             self.note("nothing is left of the cluster")
             self.load.topics.clear()
