@@ -172,14 +172,6 @@ static int start_broker(struct kb_nl *nl, const struct kb_restart *broker)
 
 /* ---- the steps ---- */
 
-static void remove_file(const char *dir, const char *name)
-{
-	char *path = kb_asprintf("%s/%s", dir, name);
-
-	unlink(path);
-	free(path);
-}
-
 /* The directory is new, and so may its parents be. Without it a member's topics would be out of reach. */
 static int sync_daemon_dir(const char *dir)
 {
@@ -254,7 +246,7 @@ static int hand_over(struct kb_nl *nl, struct kb_setup *setup, const struct kb_a
 	int ret;
 
 	/* With the notes of an earlier attempt's daemon, this one would take its log for an old copy. */
-	remove_file(adoption->broker.dir, KBD_KEEPER_FILE);
+	kb_remove_file(adoption->broker.dir, KBD_KEEPER_FILE);
 	ret = kb_setup_write_conf(setup) ?: kb_setup_check_certificate(setup) ?: sync_daemon_dir(setup->dir) ?:
 	      kb_adopt_move_policies(nl, adoption) ?: kb_adopt_read_configs(nl, adoption, &defaults, &adopt) ?:
 	      stop_broker(nl) ?: start_daemon(setup->dir) ?: wait_begun() ?:
@@ -297,7 +289,7 @@ static int complete_member(struct kb_nl *nl, struct kb_setup *setup, const struc
 	ret = ret ?: kb_setup_finish_listener(setup, missing);
 	ret = ret ?: kb_adopt_dir_tidy(adoption->broker.dir);
 	if (ret == KB_OK) {
-		remove_file(setup->dir, KB_ADOPT_JOURNAL);
+		kb_remove_file(setup->dir, KB_ADOPT_JOURNAL);
 		warn_of_clients(nl, setup, &adoption->broker);
 	}
 	return ret;

@@ -44,6 +44,14 @@ char *kb_daemon_dir(void)
 	return dir ? kb_strdup(dir) : kb_daemon_dir_of(kb_broker_name());
 }
 
+void kb_remove_file(const char *dir, const char *name)
+{
+	char *path = kb_asprintf("%s/%s", dir, name);
+
+	unlink(path);
+	free(path);
+}
+
 void kb_read_key(const char *dir, const char *name, const char *key, char *value, size_t size)
 {
 	char *path = kb_asprintf("%s/%s", dir, name), *line = NULL;

@@ -66,6 +66,8 @@ void kb_answer_free(struct kb_answer *answer);
  * Return: its exit status, or -1 if it could not be run (reported).
  */
 int kb_daemon_run(char *const argv[], char **out);
+/** kb_remove_file() - remove file @name of @dir, if that is possible */
+void kb_remove_file(const char *dir, const char *name);
 /* value of the line KEY=VALUE in file @name of @dir; "" if there is none */
 void kb_read_key(const char *dir, const char *name, const char *key, char *value, size_t size);
 /* pid of the daemon that has locked the file @path, 0 if it is not running */

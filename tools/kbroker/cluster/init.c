@@ -299,10 +299,7 @@ static int prepare_broker(struct kb_setup *setup, struct kb_running *running, bo
 /* Settings that an earlier node has left in the directory do not count. */
 static int write_tls(const struct kb_setup *setup)
 {
-	char *path = kb_asprintf("%s/" KBD_TLS_CONF, setup->dir);
-
-	unlink(path);
-	free(path);
+	kb_remove_file(setup->dir, KBD_TLS_CONF);
 	return setup->tls.mode ? kb_node_tls_write(setup->dir, KBD_TLS_CONF, &setup->tls) : KB_OK;
 }
 

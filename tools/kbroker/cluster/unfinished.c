@@ -42,10 +42,7 @@ int kb_unfinished_lock(const char *dir)
 
 void kb_unfinished_end(const char *dir)
 {
-	char *path = kb_asprintf("%s/" KB_UNFINISHED, dir);
-
-	unlink(path);
-	free(path);
+	kb_remove_file(dir, KB_UNFINISHED);
 	if (locked >= 0)
 		close(locked);
 	locked = -1;
@@ -127,14 +124,6 @@ bool kb_unfinished_undo_logs(const char *dir)
 
 /* ---- the next command ---- */
 
-static void remove_file(const char *dir, const char *name)
-{
-	char *path = kb_asprintf("%s/%s", dir, name);
-
-	unlink(path);
-	free(path);
-}
-
 /* The next command may lack --dir, because the broker was running when the earlier one began. */
 static void keep_logs_dir(const char *dir)
 {
@@ -173,8 +162,8 @@ int kb_unfinished_resume(struct kb_setup *setup, bool founds, bool *member)
 	keep_logs_dir(setup->dir);
 	if (founder[0])
 		kb_daemon_log_remove(setup->dir);
-	remove_file(setup->dir, KBD_RESCUE_ORDER);
-	remove_file(setup->dir, "daemon.conf");
+	kb_remove_file(setup->dir, KBD_RESCUE_ORDER);
+	kb_remove_file(setup->dir, "daemon.conf");
 	return KB_OK;
 }
 
