@@ -76,7 +76,7 @@ class Operator:
         elif problem["kind"] == "lost_log":
             topic = re.search(r"Partition (\S+)/", problem["text"])[1]
             self.story.load.topics.pop(topic, None)
-            self.do(self.world.brokers()[0], "topic", "delete", topic, "--yes")
+            self.do(self.world.brokers()[0], "topic", "delete", topic)
 
     def rescue_from_logs(self, brokers):
         for machine in self.world.nodes():

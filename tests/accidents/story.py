@@ -211,7 +211,7 @@ class Story:
     def step_delete(self, machine, name):
         with self.load.lock:
             self.load.topics.pop(name, None)
-        self.command(machine, ["topic", "delete", name, "--yes"], lambda _: (name, 0) not in self.layout())
+        self.command(machine, ["topic", "delete", name], lambda _: (name, 0) not in self.layout())
 
     def step_factor(self, machine, name, factor):
         self.command(machine, ["topic", "alter", name, "--replication-factor", factor],
