@@ -30,6 +30,8 @@
 #define BEHIND_TIMEOUTS	8
 /* Election timeouts for which another leader must be heard. One without a majority steps down after the first. */
 #define RIVAL_TIMEOUTS	8
+/* Time between two attempts to make the first segment on a full disk */
+#define PREPARE_MS	2000
 
 struct waiting {
 	struct raft_apply request;
@@ -75,6 +77,9 @@ struct kbd_raft {
 	bool untold;
 	bool elected;
 	bool leads;
+	/* the library has a segment or makes one by itself; otherwise when to try again */
+	bool prepared;
+	u64 prepare_ms;
 	/* the last leader, when this daemon last heard from it, and when it last got entries or a heartbeat */
 	raft_id followed;
 	u64 heard_ms;
@@ -291,6 +296,7 @@ static int append(struct raft_io *io, struct raft_io_append *request, const stru
 	if (!appending)
 		return must(log, RAFT_NOMEM);
 	*appending = (struct appending) { .request.data = appending, .log = log, .theirs = request, .done = done };
+	log->prepared = true;
 	rv = log->inner.append(io, &appending->request, entries, n, appended);
 	if (rv)
 		free(appending);
@@ -637,6 +643,18 @@ static void watch_own_disk(struct kbd_raft *log)
 				   uv_now(log->keeper.loop));
 }
 
+static void watch_room(struct kbd_raft *log)
+{
+	u64 now = uv_now(log->watch.loop);
+
+	if (log->prepared || now < log->prepare_ms)
+		return;
+	log->prepared = kbd_raft_prepare_segments(&log->keeper.io);
+	if (!log->prepared && !log->prepare_ms)
+		log->ops->log(log->arg, "the disk is too full for the cluster's log: this daemon waits for 8 MiB");
+	log->prepare_ms = now + PREPARE_MS;
+}
+
 /* Note a new leader, whose first message has just come. */
 static void watch_leader(struct kbd_raft *log)
 {
@@ -661,6 +679,7 @@ static void watch_leadership(uv_prepare_t *watch)
 	if (stuck)
 		stuck->cb(stuck, RAFT_NOSPACE);
 	receive_early(log);
+	watch_room(log);
 	elected = raft_state(&log->raft) == RAFT_LEADER;
 	if (!elected)
 		watch_leader(log);

@@ -9,8 +9,10 @@
 #error "kbrokerd needs libraft 0.22.1"
 #endif
 
-/* The static archive has this function, but no header declares it. */
+/* The static archive has these functions, but no header declares them. */
 int progressRebuildArray(struct raft *raft, const struct raft_configuration *members);
+void UvPrepareStart(void *uv);
+unsigned int UvPrepareCount(void *uv);
 
 static struct raft_server *find(const struct raft_configuration *members, raft_id id)
 {
@@ -84,4 +86,16 @@ struct raft_change *kbd_raft_take_stuck_change(struct raft *raft)
 		return NULL;
 	raft->legacy.change = NULL;
 	return change;
+}
+
+/*
+ * Assumptions: the library makes its first segments once, in UvPrepareStart(), and others only for an append. A leader
+ * refuses entries while most voters have no segment. Before the first append no segment is being made, so
+ * UvPrepareStart() may run again.
+ */
+bool kbd_raft_prepare_segments(struct raft_io *io)
+{
+	if (!UvPrepareCount(io->impl))
+		UvPrepareStart(io->impl);
+	return UvPrepareCount(io->impl);
 }

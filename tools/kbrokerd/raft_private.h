@@ -29,4 +29,11 @@ void kbd_raft_forget_change(struct raft *raft, const struct raft_change *change)
 /** kbd_raft_take_stuck_change() - take a change of the members from a leader that will never end it; or NULL */
 struct raft_change *kbd_raft_take_stuck_change(struct raft *raft);
 
+/**
+ * kbd_raft_prepare_segments() - make the segments for which the start had no room; only before the first append
+ *
+ * Return: true if the log has a segment for new entries.
+ */
+bool kbd_raft_prepare_segments(struct raft_io *io);
+
 #endif /* _KBROKERD_RAFT_PRIVATE_H */

@@ -9,8 +9,8 @@
 #include "files.h"
 #include "reserve.h"
 
-/* A start writes a few blocks, and then frees the unused parts of its segments. */
-#define RESERVE_BYTES	(512 << 10)
+/* A start writes a few blocks, and needs a segment of 8 MiB. A clean stop has given back the unused segments. */
+#define RESERVE_BYTES	((8 << 20) + (512 << 10))
 
 void kbd_reserve_release(const char *dir)
 {
