@@ -126,6 +126,8 @@ class Operator:
             self.story.tell(machine, ("cluster", "status"), done)
             if "RESTORED NODES" in done.said:
                 self.give_up_history(machine)
+            elif "with other directories" in done.said:
+                self.replace_disk(machine)
             elif "OTHER TOKENS" in done.said:
                 self.share_token()
             elif "is not running" in done.said or "is not a node" in done.said:

@@ -209,10 +209,35 @@ static bool handle(struct kbd_daemon *daemon, u64 id, const u8 *data, size_t len
 	return true;
 }
 
+/*
+ * A daemon that was removed still passes on its command's requests, but its broker must not come back. One whose id
+ * another machine has taken must not act in that one's name at all. Return: true if @call has been refused.
+ */
+static bool refuse_former_member(struct kbd_daemon *daemon, struct kbd_call *call)
+{
+	u64 sender = call->conn && call->passed ? kbd_frames_peer(call->conn) : 0;
+	struct kbd_raft_member member;
+	bool listed;
+
+	if (!sender)
+		return false;
+	listed = kbd_members_find(daemon, kbd_raft_node(sender), &member);
+	if (listed && kbd_raft_id(member.id, member.life) != sender)
+		kbd_calls_refuse(daemon, call->id, EIDRM,
+				 "this node's id has joined the cluster again with other directories: stop this node, and empty its own; join with --id unless another machine has that id");
+	else if (!listed && call->kind == KBD_REGISTER)
+		kbd_calls_refuse(daemon, call->id, EPERM, "this node is no longer a member of the cluster");
+	else
+		return false;
+	return true;
+}
+
 static void carry_out(struct kbd_daemon *daemon, struct kbd_call *call)
 {
 	u8 *data = call->data;
 
+	if (refuse_former_member(daemon, call))
+		return;
 	/* @call may be answered and freed before handle() returns true. */
 	call->data = NULL;
 	call->sent = true;
@@ -236,16 +261,19 @@ static void note_refusal(struct kbd_daemon *daemon, const struct kbd_proved *pee
 			 "this node finds no controller, and TLS with node %d fails: %.110s", daemon->above_id, peer->why);
 	else
 		return;
+	daemon->refusal_err = ENOTCONN;
 	daemon->refusal_ms = uv_now(&daemon->loop);
 }
 
-static const char *why_no_controller(struct kbd_daemon *daemon)
+static void refuse_without_controller(struct kbd_daemon *daemon, u64 id)
 {
 	if (daemon->trouble)
-		return daemon->trouble;
-	if (*daemon->refusal && uv_now(&daemon->loop) - daemon->refusal_ms < WAIT_MS)
-		return daemon->refusal;
-	return "the cluster has no controller: most of its daemons cannot be reached";
+		kbd_calls_refuse(daemon, id, ENOTCONN, daemon->trouble);
+	else if (*daemon->refusal && uv_now(&daemon->loop) - daemon->refusal_ms < WAIT_MS)
+		kbd_calls_refuse(daemon, id, daemon->refusal_err, daemon->refusal);
+	else
+		kbd_calls_refuse(daemon, id, ENOTCONN,
+				 "the cluster has no controller: most of its daemons cannot be reached");
 }
 
 static void above_linked(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer, int status)
@@ -391,6 +419,11 @@ static void above_frame(void *arg, struct kbd_frames *conn, u64 token, u8 flags,
 			return;
 		}
 	}
+	if (call && call->scout && kbd_u32(&msg.attr[KBD_A_ERROR]) == EIDRM) {
+		snprintf(daemon->refusal, sizeof(daemon->refusal), "%s", kbd_text(&msg.attr[KBD_A_MESSAGE]));
+		daemon->refusal_err = EIDRM;
+		daemon->refusal_ms = uv_now(&daemon->loop);
+	}
 	if (msg.attr[KBD_A_PROBE].data)
 		kbd_reach_probe(daemon->reach, kbd_u64(&msg.attr[KBD_A_PROBE]));
 	if (call && call->scout && !kbd_u32(&msg.attr[KBD_A_ERROR]))
@@ -478,14 +511,20 @@ static const struct kbd_frames_ops asker_ops = {
 	.closed = asker_gone,
 };
 
-void kbd_calls_accept(struct kbd_daemon *daemon, uv_stream_t *stream)
+void kbd_calls_accept(struct kbd_daemon *daemon, uv_stream_t *stream, const struct kbd_proved *peer)
 {
+	struct kbd_frames *conn;
+
 	if (daemon->conns >= CONNS_MAX) {
 		uv_close((uv_handle_t *)stream, (uv_close_cb)free);
 		return;
 	}
-	if (kbd_frames_new(stream, &asker_ops, daemon))
-		daemon->conns++;
+	conn = kbd_frames_new(stream, &asker_ops, daemon);
+	if (!conn)
+		return;
+	daemon->conns++;
+	if (peer && peer->id >= 0)
+		kbd_frames_set_peer(conn, kbd_raft_id(peer->id, peer->life));
 }
 
 void kbd_calls_ask(struct kbd_daemon *daemon, u64 token, const void *data, size_t len)
@@ -544,7 +583,7 @@ static void give_up(struct kbd_daemon *daemon, struct kbd_call *call)
 		kbd_calls_refuse(daemon, call->id, EAGAIN,
 				 "no other daemon has taken over as the controller; try again");
 	else
-		kbd_calls_refuse(daemon, call->id, ENOTCONN, why_no_controller(daemon));
+		refuse_without_controller(daemon, call->id);
 }
 
 /*

@@ -405,8 +405,13 @@ static int refresh_tls(struct kbd_daemon *daemon)
 static int session_look(void *arg, struct kbd_kernel *kernel)
 {
 	struct kbd_daemon *daemon = arg;
+	int err = kbd_kernel_look(daemon->kernel, kernel);
 
-	return kbd_kernel_look(daemon->kernel, kernel);
+	if (err || kernel->id == daemon->conf.self.id)
+		return err;
+	kbd_log_rarely("the broker has the logs of node %d, but this is node %d: it stays fenced", kernel->id,
+		       daemon->conf.self.id);
+	return -ENODEV;
 }
 
 static int session_known(void *arg, struct kbd_state *state)
@@ -736,7 +741,7 @@ static void command_comes(uv_stream_t *listener, int status)
 	if (uv_accept(listener, (uv_stream_t *)pipe))
 		uv_close((uv_handle_t *)pipe, (uv_close_cb)free);
 	else
-		kbd_calls_accept(daemon, (uv_stream_t *)pipe);
+		kbd_calls_accept(daemon, (uv_stream_t *)pipe, NULL);
 }
 
 static int listen_all(struct kbd_daemon *daemon)

@@ -95,6 +95,7 @@ struct kbd_report {
  * @removed: it has no leader, and a controller has not listed it among the members
  * @scout_ms: when it last had a leader, or asked the other voters why it has none
  * @refusal: why another daemon has last refused this one, or ""
+ * @refusal_err: the errno for it
  * @refusal_ms: when that was
  * @change: the member that is being added or removed, or NULL
  * @promoted: the member whose role was last to change
@@ -156,6 +157,7 @@ struct kbd_daemon {
 	bool removed;
 	u64 scout_ms;
 	char refusal[KBD_WHY_SIZE];
+	int refusal_err;
 	u64 refusal_ms;
 	struct kbd_change *change;
 	s32 promoted;
@@ -201,8 +203,8 @@ void kbd_daemon_add_door(struct kbd_daemon *daemon, const char *address);
 
 /** kbd_calls_init() - call this before the other functions */
 void kbd_calls_init(struct kbd_daemon *daemon);
-/** kbd_calls_accept() - serve requests on a connection; takes over @stream */
-void kbd_calls_accept(struct kbd_daemon *daemon, uv_stream_t *stream);
+/** kbd_calls_accept() - serve requests on a connection; takes over @stream; @peer is NULL for a command */
+void kbd_calls_accept(struct kbd_daemon *daemon, uv_stream_t *stream, const struct kbd_proved *peer);
 /** kbd_calls_ask() - send a request of this daemon's session; kbd_session_answer() or kbd_session_lost() follows */
 void kbd_calls_ask(struct kbd_daemon *daemon, u64 token, const void *data, size_t len);
 /** kbd_calls_send() - send a request whose answer does not matter */

@@ -14,6 +14,7 @@
  * @stream: the socket
  * @ops: the user's functions
  * @arg: their first argument
+ * @peer: see kbd_frames_set_peer()
  * @in: data that was read and is not handled yet
  * @have: its length
  * @room: bytes allocated for it
@@ -25,6 +26,7 @@ struct kbd_frames {
 	uv_stream_t *stream;
 	const struct kbd_frames_ops *ops;
 	void *arg;
+	u64 peer;
 	u8 *in;
 	size_t have;
 	size_t room;
@@ -195,4 +197,14 @@ void kbd_frames_send(struct kbd_frames *conn, u64 token, u8 flags, const void *d
 		return;
 	}
 	conn->unsent += sending->len;
+}
+
+void kbd_frames_set_peer(struct kbd_frames *conn, u64 peer)
+{
+	conn->peer = peer;
+}
+
+u64 kbd_frames_peer(const struct kbd_frames *conn)
+{
+	return conn->peer;
 }

@@ -32,6 +32,11 @@ struct kbd_frames_ops {
  */
 struct kbd_frames *kbd_frames_new(uv_stream_t *stream, const struct kbd_frames_ops *ops, void *arg);
 
+/** kbd_frames_set_peer() - note Raft's id of the daemon at the other side */
+void kbd_frames_set_peer(struct kbd_frames *conn, u64 peer);
+/** kbd_frames_peer() - that id, or 0 */
+u64 kbd_frames_peer(const struct kbd_frames *conn);
+
 /** kbd_frames_send() - send a frame; the data is copied, and dropped if the connection is closing */
 void kbd_frames_send(struct kbd_frames *conn, u64 token, u8 flags, const void *data, size_t len);
 

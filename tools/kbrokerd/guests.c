@@ -81,7 +81,7 @@ static void link_done(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer, i
 	else if (peer->purpose == KBD_FOR_FINDER)
 		kbd_finder_answer(daemon->finder, tcp);
 	else
-		kbd_calls_accept(daemon, (uv_stream_t *)tcp);
+		kbd_calls_accept(daemon, (uv_stream_t *)tcp, peer);
 }
 
 static bool is_members(struct kbd_daemon *daemon, const char *host)

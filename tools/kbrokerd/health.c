@@ -79,7 +79,7 @@ static void put_daemon(struct kbd_buf *buf, const struct kbd_health_daemon *daem
 	kbd_nest_end(buf, nest);
 	if (!daemon->answers)
 		report(buf, KBD_FOUND_DAEMON_SILENT, daemon->id, START,
-		       "The daemon of node %d does not answer. Start it, and check its port. If the node is lost for good, run 'kbroker cluster leave --id %d'.",
+		       "The daemon of node %d does not answer. Start it. If it runs, check its port, and run 'kbroker cluster status' there. If the node is lost for good, run 'kbroker cluster leave --id %d'.",
 		       daemon->id, daemon->id);
 	else if (!daemon->up)
 		report(buf, KBD_FOUND_DAEMON_BEHIND, daemon->id, NULL,
@@ -137,11 +137,15 @@ static void judge_broker(struct kbd_buf *buf, const struct kbd_state *state, con
 	const struct kbd_broker *broker = &state->brokers.broker[at];
 	s32 id = broker->id;
 
-	if (broker->fenced || broker->stopping)
+	if (broker->fenced && state->rescuing)
+		report(buf, KBD_FOUND_BROKER_DOWN, id, NULL,
+		       "The rescue waits for broker %d. Run there the command that the rescue has printed. If the node is lost for good, run 'kbroker cluster leave --id %d'.",
+		       id, id);
+	else if (broker->fenced || broker->stopping)
 		report(buf, KBD_FOUND_BROKER_DOWN, id, START,
 		       "Broker %d is %s. Start it. If the node is lost for good, run 'kbroker cluster leave --id %d'.",
 		       id, broker->fenced ? "not active" : "stopping", id);
-	else if (is_unreached(state, facts, at))
+	else if (is_unreached(state, facts, at) && !state->recovering)
 		report(buf, KBD_FOUND_BROKER_UNREACHED, id, START,
 		       "The controller cannot connect to broker %d at %s port %u. Check the firewalls of both. If the broker lacks that listener, stop it first.",
 		       id, state->member[at]->address, state->member[at]->port);
@@ -214,7 +218,7 @@ static void count_partitions(struct tally *tally, const struct kbd_state *state)
 	u16 rack[KBD_BROKERS_MAX];
 
 	racks = number_racks(&state->brokers, rack);
-	tally->may_fail = staying ? staying - 1 : 0;
+	tally->may_fail = staying && !state->recovering ? staying - 1 : 0;
 	while ((part = kbd_state_walk(state, &walk))) {
 		replicas = kbd_goals_replicas(part);
 		needed = least(kbd_partition_minimum(part), part->replicas.count) ?: 1;

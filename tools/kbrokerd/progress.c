@@ -87,7 +87,8 @@ static void put_nodes(struct kbd_buf *buf, const struct kbd_tend *tend, const st
 
 		kbd_put_u32(buf, KBD_NODE_ID, state->brokers.broker[i].id);
 		kbd_put_u32(buf, KBD_NODE_FLAGS, state->brokers.broker[i].flags);
-		if (tend->watch[i].fenced)
+		/* During a recovery no broker has replicas yet. */
+		if (tend->watch[i].fenced && !state->recovering)
 			kbd_put_u64(buf, KBD_NODE_SILENT, now_ms - tend->watch[i].since_ms);
 		kbd_put_u32(buf, KBD_NODE_REPLICAS, now[i].replicas);
 		kbd_put_u32(buf, KBD_NODE_LEADERS, now[i].leaders);

@@ -110,15 +110,10 @@ static struct kbd_raft *log_of(struct raft_io *io)
 	return (void *)((char *)io - offsetof(struct kbd_raft, keeper.io));
 }
 
-static s32 node_id(raft_id id)
-{
-	return (s32)((u32)id - 1);
-}
-
 /* Where a member is now; @address if it has not moved */
 static const char *locate(const struct kbd_raft *log, raft_id id, const char *address)
 {
-	return (log->ops->locate ? log->ops->locate(log->arg, node_id(id), id >> 32) : NULL) ?: address;
+	return (log->ops->locate ? log->ops->locate(log->arg, kbd_raft_node(id), id >> 32) : NULL) ?: address;
 }
 
 static int raft_errno(int error)
@@ -593,7 +588,7 @@ static void barrier_passed(struct raft_barrier *request, int status)
 	log->leads = true;
 	log->ops->lead(log->arg, true);
 	if (log->followed && log->followed != log->raft.id && silent_ms >= log->election_ms)
-		log->ops->silent(log->arg, node_id(log->followed), silent_ms);
+		log->ops->silent(log->arg, kbd_raft_node(log->followed), silent_ms);
 }
 
 static void notice_committed(struct raft_barrier *request, int status)
@@ -963,7 +958,7 @@ static raft_id member_id(const struct kbd_raft *log, s32 id)
 	unsigned int i;
 
 	for (i = 0; i < members->n; i++)
-		if (node_id(members->servers[i].id) == id)
+		if (kbd_raft_node(members->servers[i].id) == id)
 			return members->servers[i].id;
 	return 0;
 }
@@ -1081,7 +1076,7 @@ bool kbd_raft_member(struct kbd_raft *log, unsigned int at, struct kbd_raft_memb
 
 	if (at >= members->n)
 		return false;
-	*member = (struct kbd_raft_member) { .id = node_id(members->servers[at].id) };
+	*member = (struct kbd_raft_member) { .id = kbd_raft_node(members->servers[at].id) };
 	describe_progress(log, members->servers[at].id, member);
 	member->life = members->servers[at].id >> 32;
 	member->joined_at = members->servers[at].address;
@@ -1096,5 +1091,5 @@ s32 kbd_raft_leader(struct kbd_raft *log, const char **address)
 	raft_id id = 0;
 
 	raft_leader(&log->raft, &id, address);
-	return id ? node_id(id) : -1;
+	return id ? kbd_raft_node(id) : -1;
 }

@@ -36,6 +36,12 @@ static inline u64 kbd_raft_id(s32 id, u32 life)
 	return (u64)life << 32 | ((u32)id + 1);
 }
 
+/** kbd_raft_node() - the node.id in such an id */
+static inline s32 kbd_raft_node(u64 id)
+{
+	return (s32)((u32)id - 1);
+}
+
 /**
  * struct kbd_raft_ops - functions that the log calls
  * @apply: apply a committed entry. @index increases; @token is the one that it was

@@ -164,6 +164,20 @@ static int find_listeners(struct kb_listeners *listeners)
 #define DISK_HINT \
 	"mount the right disk; if it was lost, run 'kbroker cluster stop', remove %s, and add --id %s to the command that 'kbroker cluster token' prints on another node"
 
+/* Commands would act on one node and stop the broker of another. */
+static int check_node_id(const char *name, const char *daemon, const char *dir)
+{
+	char ours[16], theirs[16];
+
+	kb_read_key(daemon, "daemon.conf", "node.id", ours, sizeof(ours));
+	kb_read_key(dir, "meta.properties", "node.id", theirs, sizeof(theirs));
+	if (!ours[0] || !theirs[0] || atoi(ours) == atoi(theirs))
+		return KB_OK;
+	return kb_fail(EXDEV, "mount this node's own disk, and give that one back to its node",
+		       "cannot start broker %s: this is node %s (see %s), but %s has the logs of node %s", name, ours,
+		       daemon, dir, theirs);
+}
+
 /*
  * If this machine is a node of a cluster, but the broker's directory does not say
  * so, its disk was lost or is not mounted. A broker started there would be
@@ -174,8 +188,10 @@ static int check_cluster(const char *name, const char *daemon, const char *dir)
 	char cluster[64], id[16], *hint;
 
 	kb_read_key(dir, "meta.properties", "cluster.id", cluster, sizeof(cluster));
-	if (!daemon || cluster[0])
+	if (!daemon)
 		return KB_OK;
+	if (cluster[0])
+		return check_node_id(name, daemon, dir);
 	if (kb_adopt_is_unfinished(daemon))
 		return kb_fail(EBUSY, "run it again: it starts the broker, with all its topics",
 			       "cannot start broker %s: 'kbroker cluster init' has not finished", name);

@@ -114,7 +114,7 @@ int kb_setup_check_broker(const struct kb_setup *setup, const struct kb_running 
 	    (!setup->member[0] || memcmp(running->cluster, setup->token.cluster, KB_UUID_SIZE))) {
 		kbr_base64_print(running->cluster, KB_UUID_SIZE, cluster);
 		return kb_fail(EEXIST,
-			       "a broker's directory belongs to one cluster for good: give an empty one with --dir",
+			       "a broker's directory belongs to one cluster for good: give an empty one with --dir, or see --rescue of 'kbroker cluster init'",
 			       "broker %s already belongs to cluster %s", kb_broker_name(), cluster);
 	}
 	return KB_OK;
@@ -173,7 +173,8 @@ int kb_setup_check_logs(const struct kb_setup *setup)
 	if (!id[0] || ((setup->member[0] || setup->survivors) && !kb_uuid_parse(id, cluster) &&
 		       !memcmp(cluster, setup->token.cluster, KB_UUID_SIZE)))
 		return KB_OK;
-	return kb_fail(EEXIST, "delete them if nobody needs them, or give another directory with --dir",
+	return kb_fail(EEXIST,
+		       "join that cluster, or see --rescue of 'kbroker cluster init' if none of its daemons is left; otherwise give another directory with --dir",
 		       "the logs in %s belong to cluster %s", dir, id);
 }
 

@@ -104,7 +104,7 @@ int kb_setup_wait_member(const struct kb_setup *setup)
 		kb_daemon_last_message(setup->dir, message, sizeof(message));
 		if (kb_daemon_pid(setup->dir))
 			return kb_fail(ETIMEDOUT, kb_adopt_is_unfinished(setup->dir) ? NULL :
-				       "the daemon keeps trying; run the command again to finish",
+				       "the daemon keeps trying, and 'kbroker cluster status' says whether the cluster waits for other nodes; run the command again to finish",
 				       "this node has not joined the cluster yet: %s", message);
 		return kb_fail(ECONNREFUSED, NULL, "cannot join the cluster: %s", message);
 	}

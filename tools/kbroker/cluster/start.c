@@ -10,6 +10,7 @@
 
 #include "broker/config_file.h"
 #include "broker/container.h"
+#include "broker/mounts.h"
 #include "cluster/unfinished.h"
 #include "kbrokerd/rpc.h"
 
@@ -145,6 +146,16 @@ char *kb_node_config(const char *name)
 	return kb_strdup(KB_SERVICE_FILE);
 }
 
+/* A start that was interrupted may have left a broker without its devices. */
+static int mount_devices(const char *name)
+{
+	char *path = kb_asprintf("/dev/%s", name);
+	int ret = kb_mounted(name, NULL) ? KB_OK : kb_mount(name, path);
+
+	free(path);
+	return ret;
+}
+
 /* Start the broker with the directory that it had when this node joined the cluster; a witness has none. */
 static int start_broker(const char *daemon, bool by_unit)
 {
@@ -158,7 +169,7 @@ static int start_broker(const char *daemon, bool by_unit)
 		return KB_OK;
 	kb_running_get(name, &running);
 	if (running.found)
-		return KB_OK;
+		return mount_devices(name);
 	if (by_unit && has_unit(daemon, "kbroker.service"))
 		return restart_unit("kbroker.service");
 	file = kb_node_config(name);

@@ -453,6 +453,14 @@ static void note_brokers(const struct kbd_message *msg, struct kb_redundancy *ow
 	}
 }
 
+static int ask_status(struct kb_answer *answer)
+{
+	struct kbd_buf buf = { 0 };
+
+	kbd_begin(&buf, KBD_STATUS);
+	return kb_daemon_ask(&buf, answer, "cannot show the cluster") ?: kb_status_add_listeners(answer);
+}
+
 /* --check */
 static int judge(const struct kb_health *health)
 {
@@ -478,7 +486,6 @@ int kb_cluster_status(int argc, char **argv)
 	struct count *count = kb_alloc(sizeof(*count));
 	struct kb_outlook outlook = { 0 };
 	struct kb_health health = { 0 };
-	struct kbd_buf buf = { 0 };
 	struct kb_answer answer;
 	struct member member;
 	struct kbd_attr attr;
@@ -489,14 +496,14 @@ int kb_cluster_status(int argc, char **argv)
 	(void)argc;
 	(void)argv;
 	memset(count, 0, sizeof(*count));
-	kbd_begin(&buf, KBD_STATUS);
-	ret = kb_daemon_ask(&buf, &answer, "cannot show the cluster") ?: kb_status_add_listeners(&answer);
+	ret = ask_status(&answer);
 	if (ret == KB_OK && kbd_u64(&answer.msg.attr[KBD_A_EPOCH]) >= KBD_HEALTH_LEVEL) {
-		ret = kb_health_get(&health, "cannot check the cluster");
-		if (ret != KB_OK)
-			kb_answer_free(&answer);
+		/* The checks take time, and the tables should show the cluster that they have judged. */
+		kb_answer_free(&answer);
+		ret = kb_health_get(&health, "cannot check the cluster") ?: ask_status(&answer);
 	}
 	if (ret != KB_OK) {
+		kb_health_free(&health);
 		free(count);
 		return ret;
 	}

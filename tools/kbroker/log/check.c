@@ -117,7 +117,7 @@ struct check {
 #define TXN_INDEX_REPAIR \
 	"stop the broker and remove this file and the segment's .index, so that the next start rebuilds them"
 #define TXN_INDEX_REBUILT "; the next start rebuilds it"
-#define TRUNCATED "; the broker removes it at its next start"
+#define TRUNCATED "; the next start ends the log here, and sets aside the whole batches that follow"
 
 static kb_printf(5, 6) void problem(struct check *c, bool error, const char *file, int64_t pos,
 				    const char *fmt, ...)
