@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Checks the checksums of sealed segments in the background, a few bytes per
+ * Checks the checksums of the logs in the background, a few bytes per
  * second, so that damage is found while a good copy still exists. storage
  * reads the segments.
  */
@@ -24,6 +24,15 @@
 /* Partitions looked at in one run when none has anything to read */
 #define KBR_SCRUB_PARTITIONS	1000
 
+/*
+ * The active segment may stay for days, and no follower gets past damage in it. It is read only if another replica
+ * could replace it: otherwise the partition would stop for nothing.
+ */
+static bool kbr_scrub_has_copies(const struct kbr_partition *part)
+{
+	return part->replicas && READ_ONCE(part->replicas->state.replicas.count) > 1 && !kbr_replica_is_elsewhere(part);
+}
+
 /* Read up to @budget bytes of @part; true once it is through. */
 static bool kbr_scrub_step(struct kbr_partition *part, size_t budget)
 {
@@ -35,7 +44,7 @@ static bool kbr_scrub_step(struct kbr_partition *part, size_t budget)
 	idx = srcu_read_lock(&broker->io);
 	if (!kbr_topic_gone(part->topic) && kbr_partition_opened(part) &&
 	    kbr_partition_serves(part)) {
-		if (!kbr_log_scrub(&part->log, &part->scrub, budget, &damage))
+		if (!kbr_log_scrub(&part->log, &part->scrub, budget, kbr_scrub_has_copies(part), &damage))
 			through = part->scrub.offset == S64_MAX;
 		/* What delete-records took out of the log may still be in the file. */
 		if (damage.offset >= 0 && damage.end <= kbr_log_start(&part->log))
@@ -106,6 +115,9 @@ void kbr_scrub_run(struct kbr_broker *broker, s64 now_ms)
 		if (kbr_scrub_step(part, step)) {
 			broker->scrub_index++;
 			looked++;
+			/* The last step has read the active segment. */
+			if (kbr_scrub_has_copies(part))
+				budget -= step;
 		} else {
 			budget -= step;
 		}

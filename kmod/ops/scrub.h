@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* The scrub: checksums of sealed segments, a little at a time; see scrub.c. */
+/* The scrub: checksums of the logs, a little at a time; see scrub.c. */
 #ifndef _KBR_OPS_SCRUB_H
 #define _KBR_OPS_SCRUB_H
 

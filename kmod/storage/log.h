@@ -835,14 +835,15 @@ struct kbr_log_damage {
 };
 
 /**
- * kbr_log_scrub() - verify checksums of sealed segments, a piece at a time
+ * kbr_log_scrub() - verify the checksums of a log, a piece at a time
  * @pos: in/out: where to go on (zeroed: the beginning); offset is S64_MAX when through
  * @budget: bytes to read at most (one batch at least)
+ * @active: also verify the synced part of the active segment
  * @damage: out: what was found; the next call then goes on with the next segment
  *
  * Return: 0, or why nothing could be read.
  */
-int kbr_log_scrub(struct kbr_log *log, struct kbr_log_pos *pos, size_t budget,
+int kbr_log_scrub(struct kbr_log *log, struct kbr_log_pos *pos, size_t budget, bool active,
 		  struct kbr_log_damage *damage);
 
 /**

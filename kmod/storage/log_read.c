@@ -589,8 +589,8 @@ int kbr_log_search_max_timestamp(struct kbr_log *log, s64 *at, s64 *max)
 }
 KBR_EXPORT_IF_KUNIT(kbr_log_search_max_timestamp);
 
-/* Check one piece of a segment from pos->file_pos on; file_pos is moved, to the end at damage. */
-static int kbr_log_scrub_piece(struct kbr_files *files, struct kbr_log_pos *pos, u32 size,
+/* Check one piece of a segment from pos->file_pos on; file_pos is moved, to the end at damage or at @until. */
+static int kbr_log_scrub_piece(struct kbr_files *files, struct kbr_log_pos *pos, u32 size, s64 until,
 			       size_t budget, struct kbr_log_damage *damage)
 {
 	struct kbr_batch batch = { }, after;
@@ -616,9 +616,9 @@ static int kbr_log_scrub_piece(struct kbr_files *files, struct kbr_log_pos *pos,
 		pos->offset = kbr_batch_last_offset(&batch) + 1;
 		kbr_scan_next(&scan, &batch);
 		done += batch.size;
-	} while (done < budget);
+	} while (done < budget && pos->offset < until);
 	kbr_scan_stop(&scan);
-	pos->file_pos = scan.pos;
+	pos->file_pos = pos->offset < until ? scan.pos : size;
 	if (err == -EBADMSG || err == -EIO) {
 		damage->offset = pos->offset;
 		/* the next batch vouches for itself and for where this one ends, or the next segment does */
@@ -632,14 +632,25 @@ static int kbr_log_scrub_piece(struct kbr_files *files, struct kbr_log_pos *pos,
 	return err;
 }
 
-int kbr_log_scrub(struct kbr_log *log, struct kbr_log_pos *pos, size_t budget,
+/* A cut changes the files under a reader. It holds the lock, and changes the generation before and afterwards. */
+static bool kbr_log_was_cut(struct kbr_log *log, u32 generation)
+{
+	bool cut;
+
+	mutex_lock(&log->lock);
+	cut = generation != log->generation;
+	mutex_unlock(&log->lock);
+	return cut;
+}
+
+int kbr_log_scrub(struct kbr_log *log, struct kbr_log_pos *pos, size_t budget, bool active,
 		  struct kbr_log_damage *damage)
 {
 	/* first, as in kbr_log_try_map() */
 	u32 generation = smp_load_acquire(&log->generation);
 	struct kbr_segment *seg;
 	struct kbr_files *files;
-	s64 next, start;
+	s64 next, start, until;
 	int err;
 
 	damage->offset = -1;
@@ -651,8 +662,9 @@ int kbr_log_scrub(struct kbr_log *log, struct kbr_log_pos *pos, size_t budget,
 	seg = kbr_log_segment_get(log, pos->hint ? pos->base : pos->offset, &next);
 	if (!seg)
 		return 0;
-	if (next == S64_MAX) {
-		/* the active segment was checked when it was written */
+	/* What is not synced may yet be taken back. */
+	until = next == S64_MAX ? kbr_log_synced(log) : S64_MAX;
+	if (next == S64_MAX && (!active || pos->offset >= until)) {
 		kbr_segment_put(seg);
 		pos->offset = S64_MAX;
 		return 0;
@@ -671,12 +683,12 @@ int kbr_log_scrub(struct kbr_log *log, struct kbr_log_pos *pos, size_t budget,
 	if (!err) {
 		u32 size = kbr_segment_size(seg);
 
-		damage->end = next;
-		err = kbr_log_scrub_piece(files, pos, size, budget, damage);
+		damage->end = min(next, until);
+		err = kbr_log_scrub_piece(files, pos, size, until, budget, damage);
 		kbr_files_put(files);
 		if (!err && pos->file_pos >= size) {
 			/* A gap before the next segment: one is missing, or was cut. */
-			if (damage->offset < 0 && pos->offset < next && !log->may_gap)
+			if (damage->offset < 0 && pos->offset < next && next != S64_MAX && !log->may_gap)
 				damage->offset = pos->offset;
 			pos->offset = next;
 			pos->hint = false;
@@ -684,6 +696,9 @@ int kbr_log_scrub(struct kbr_log *log, struct kbr_log_pos *pos, size_t budget,
 	}
 	if (err == -ENOENT && READ_ONCE(seg->removed))
 		err = 0;
+	/* Damage among the deleted records of the active segment would otherwise reach to each new end. */
+	if (damage->offset >= 0 && ((next == S64_MAX && damage->offset < start) || kbr_log_was_cut(log, generation)))
+		damage->offset = -1;
 	kbr_segment_put(seg);
 	return err;
 }

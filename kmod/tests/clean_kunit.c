@@ -964,7 +964,7 @@ static void clean_test_readers(struct kunit *test)
 	s64 offset, found;
 
 	KUNIT_ASSERT_EQ(test, kbr_log_map(&c->fix->log, &pos, S64_MAX, 3000, &slice), 1);
-	KUNIT_ASSERT_EQ(test, kbr_log_scrub(&c->fix->log, &scrub, 3000, &damage), 0);
+	KUNIT_ASSERT_EQ(test, kbr_log_scrub(&c->fix->log, &scrub, 3000, false, &damage), 0);
 	KUNIT_ASSERT_EQ(test, clean_pass(c, 1 << 20), 0);
 	KUNIT_ASSERT_EQ(test, kbr_file_read(slice.file, header, sizeof(header), slice.pos),
 			(ssize_t)sizeof(header));
@@ -980,7 +980,7 @@ static void clean_test_readers(struct kunit *test)
 	KUNIT_EXPECT_GT(test, batch.base_offset, 3LL);
 	kbr_log_unmap(&slice);
 	do {
-		KUNIT_ASSERT_EQ(test, kbr_log_scrub(&c->fix->log, &scrub, 3000, &damage), 0);
+		KUNIT_ASSERT_EQ(test, kbr_log_scrub(&c->fix->log, &scrub, 3000, false, &damage), 0);
 		KUNIT_ASSERT_EQ(test, damage.offset, -1LL);
 	} while (scrub.offset != S64_MAX);
 	KUNIT_EXPECT_EQ(test, fix_find_time(c->fix, c->now_ms, S64_MAX, &offset, &found), 0);

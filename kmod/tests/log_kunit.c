@@ -631,7 +631,7 @@ static void log_scrubs(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_ram_damage(fix->dir, FIX_NAME "/00000000000000000140.log", 3000,
 					     0x10), 0);
 	while (pos.offset != S64_MAX && ++rounds < 1000) {
-		KUNIT_ASSERT_EQ(test, kbr_log_scrub(&fix->log, &pos, 4000, &damage), 0);
+		KUNIT_ASSERT_EQ(test, kbr_log_scrub(&fix->log, &pos, 4000, false, &damage), 0);
 		if (damage.offset >= 0)
 			bad = damage;
 	}
@@ -639,6 +639,41 @@ static void log_scrubs(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, bad.end, 170LL);
 	KUNIT_EXPECT_GT(test, rounds, 10U);
 	KUNIT_EXPECT_LT(test, rounds, 40U);
+}
+
+/* The last damage that a whole scrub finds; its offset is -1 if there is none */
+static struct kbr_log_damage log_scrub_all(struct kunit *test, bool active)
+{
+	struct kbr_log_damage damage, bad = { .offset = -1 };
+	struct fix *fix = test->priv;
+	struct kbr_log_pos pos = { };
+	unsigned int rounds = 0;
+
+	while (pos.offset != S64_MAX) {
+		KUNIT_ASSERT_LT(test, ++rounds, 1000U);
+		KUNIT_ASSERT_EQ(test, kbr_log_scrub(&fix->log, &pos, 2000, active, &damage), 0);
+		if (damage.offset >= 0)
+			bad = damage;
+	}
+	return bad;
+}
+
+static void log_scrubs_active(struct kunit *test)
+{
+	struct fix *fix = test->priv;
+
+	log_fill(test, 5, 1000);
+	KUNIT_ASSERT_EQ(test, fix_close(fix), 0);
+	KUNIT_ASSERT_EQ(test, fix_open(fix, true, 50, 0), 0);
+	KUNIT_EXPECT_EQ(test, log_scrub_all(test, true).offset, -1LL);
+	log_fill(test, 3, 2000);
+	KUNIT_ASSERT_EQ(test, kbr_ram_damage(fix->dir, FIX_NAME "/00000000000000000000.log",
+					     kbr_log_size(&fix->log) - 10, 0x10), 0);
+	KUNIT_EXPECT_EQ_MSG(test, log_scrub_all(test, true).offset, -1LL, "the damaged batch is not synced");
+	KUNIT_ASSERT_EQ(test, kbr_ram_damage(fix->dir, FIX_NAME "/00000000000000000000.log", 3000, 0x10), 0);
+	KUNIT_EXPECT_EQ(test, log_scrub_all(test, false).offset, -1LL);
+	KUNIT_EXPECT_EQ(test, log_scrub_all(test, true).offset, 20LL);
+	KUNIT_EXPECT_EQ(test, log_scrub_all(test, true).end, 30LL);
 }
 
 /* One that is missing between two others is damage, too. */
@@ -654,7 +689,7 @@ static void log_scrubs_gaps(struct kunit *test)
 	KUNIT_ASSERT_EQ(test, kbr_dir_unlink(fix->dir, FIX_NAME "/00000000000000000140.log"), 0);
 	KUNIT_ASSERT_EQ(test, fix_open(fix, true, 600, 0), 0);
 	while (pos.offset != S64_MAX && ++rounds < 1000) {
-		KUNIT_ASSERT_EQ(test, kbr_log_scrub(&fix->log, &pos, 1 << 20, &damage), 0);
+		KUNIT_ASSERT_EQ(test, kbr_log_scrub(&fix->log, &pos, 1 << 20, false, &damage), 0);
 		if (damage.offset >= 0)
 			bad = damage;
 	}
@@ -707,6 +742,7 @@ static struct kunit_case log_cases[] = {
 	KUNIT_CASE(log_keeps_no_file_open),
 	KUNIT_CASE(log_cap_on_files),
 	KUNIT_CASE(log_scrubs),
+	KUNIT_CASE(log_scrubs_active),
 	KUNIT_CASE(log_scrubs_gaps),
 	KUNIT_CASE(log_deletes),
 	{}

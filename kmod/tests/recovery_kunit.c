@@ -742,7 +742,7 @@ static s64 rec_scrub(struct kunit *test)
 	struct fix *fix = test->priv;
 
 	while (pos.offset != S64_MAX && damage.offset < 0)
-		KUNIT_ASSERT_EQ(test, kbr_log_scrub(&fix->log, &pos, 1 << 20, &damage), 0);
+		KUNIT_ASSERT_EQ(test, kbr_log_scrub(&fix->log, &pos, 1 << 20, false, &damage), 0);
 	return damage.offset;
 }
 

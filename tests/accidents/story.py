@@ -22,6 +22,8 @@ from rules import Broken, check_records, check_status
 from world import Done
 
 BOTH = ("broker", "daemon")
+# The scrub takes a second for each partition.
+SCRUB_SECONDS = 25
 
 
 def tracer(modifier, *more):
@@ -41,6 +43,7 @@ class Story:
         self.besides, self.tracers = [], []
         self.calm = True        # status has shown no problem after the last step
         self.hampered = False   # a connection may be blocked, or a disk full
+        self.rotten = False     # a broker may have damage that only its scrub finds
         self.skew = 0
         self.began = time.monotonic()
         self.local = threading.local()
@@ -301,6 +304,7 @@ class Story:
         """Change a byte of a file that the product has written for itself."""
         if which == "broker":
             self.endanger(machine)
+            self.rotten = True
         machine.die()
         top = pathlib.Path(machine.path(which), "raft" if which == "daemon" else "")
         files = sorted(path for path in top.rglob("*") if path.is_file() and path.stat().st_size and path.name != "meta.properties")
@@ -403,6 +407,9 @@ class Story:
         self.await_besides()
         self.note("the accidents end")
         self.step_mend(None)
+        if self.rotten and self.world.brokers():
+            time.sleep(SCRUB_SECONDS)
+            self.step_mend(None)
         if self.world.brokers():
             check_status(self, self.world.brokers()[0])
             self.load.stop()

@@ -60,7 +60,7 @@ def state(node, name):
 
 
 def damage(node, name):
-    """A bit of a record in the middle of the first segment, which is sealed"""
+    """A bit of a record in the middle of the first segment"""
     path = segments(node, name)[0]
     with open(path, "r+b") as stream:
         stream.seek(os.path.getsize(path) // 2)
@@ -164,6 +164,13 @@ def main(nodes):
     mended(nodes, "t", "a partition's directory is gone")
     for node in nodes:
         say(lines(node, "t") == [line(number) for number in range(written)], "all that was acknowledged is there, once, in order")
+
+    nodes[0].run("topic", "create", "short", "--replication-factor", "3")
+    say(whole(nodes, "short") and produce(nodes[0], "short", range(100)), "a topic has only its active segment")
+    since, leader = mark(), leads(nodes, "short")
+    damage(leader, "short")
+    say(wait_for(lambda: f"{leader.name}: short-0: deleted the damaged log" in said(since)), "its leader finds damage there")
+    mended(nodes, "short", "a leader's active segment is damaged")
 
     # Nothing was noted yet of what it has.
     nodes[0].run("topic", "create", "young", "--replication-factor", "3")
