@@ -2,7 +2,7 @@
 """Draws the steps of a story, each when the one before has been taken."""
 MACHINES = 6
 # Calls at which a command is killed, with the highest number of the call
-CALLS = {"fsync": 4, "sendmsg": 12, "sendto": 12, "wait4": 4, "clock_nanosleep": 4, "unlink": 2, "poll": 4, "recvfrom": 10}
+CALLS = {"fsync": 4, "sendmsg": 12, "sendto": 12, "wait4": 4, "clock_nanosleep": 4, "unlink": 2, "poll": 4, "recvfrom": 10, "mount": 1}
 
 
 def modifiers(rng):

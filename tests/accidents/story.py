@@ -11,6 +11,7 @@ import contextlib
 import os
 import pathlib
 import re
+import shutil
 import signal
 import subprocess
 import threading
@@ -76,7 +77,7 @@ class Story:
             safe = set(self.load.partitions())
             views = [each.ask("replica", "list") for each in self.world.brokers() if each is not machine]
             for each in (each for view in views for each in view or ()):
-                if machine.node_id in each["replicas"] and not set(each["isr"]) - {machine.node_id}:
+                if machine.node_id in each.get("replicas", ()) and not set(each["isr"]) - {machine.node_id}:
                     safe.discard((each["topic"], each["partition"]))
             self.excused |= set(self.load.partitions()) - (safe if any(views) else set())
             machine.die()
@@ -266,7 +267,8 @@ class Story:
             each.do("cluster", "start")
 
     def step_start(self, machine):
-        self.command(machine, ["cluster", "start"])
+        if not self.command(machine, ["cluster", "start"]).status and not machine.is_witness and not machine.has_broker():
+            raise Broken(2, "'cluster start' has left the node without devices")
 
     def step_stop(self, machine):
         self.command(machine, ["broker", "stop"])
@@ -339,6 +341,43 @@ class Story:
         machine.put_back(*which or BOTH)
         self.restored[machine] = {place: len(acked) for place, acked in self.load.acked.items()}
 
+    def step_swap(self, machine, number):
+        """Two machines get each other's disks for a start, and then their own again."""
+        other = self.world[int(number)]
+        for attempt in (True, False):
+            machine.die()
+            other.die()
+            for source, target in (machine.dir, machine.saved + ".swap"), (other.dir, machine.dir), (machine.saved + ".swap", other.dir):
+                shutil.move(source, target)
+            if attempt and not self.command(machine, ["cluster", "start"]).status:
+                raise Broken(2, "a node has started with the logs of another one")
+
+    def step_haunt(self, machine, at):
+        """A node that was removed while it was dead starts again."""
+        at, node = self.world[int(at)], machine.node_id
+        machine.die()
+        time.sleep(2)
+        self.command(at, ["cluster", "leave", "--id", node])
+        machine.do("cluster", "start")
+        time.sleep(3)
+        if any(each["id"] == node for each in at.ask("cluster", "status")["brokers"]):
+            raise Broken(2, f"broker {node} has come back after 'leave'")
+        machine.reset()
+
+    def step_supplant(self, machine, number):
+        """Another machine takes the id of a dead node, which then starts again."""
+        new, node = self.world[int(number)], machine.node_id
+        machine.die()
+        for each in self.world.nodes():
+            each.do("cluster", "address", f"{node}={new.address}")
+        self.options(new, ())
+        self.join(new, self.controlled(), "--id", node)
+        machine.do("cluster", "start")
+        said = machine.do("cluster", "status", "--check").said
+        if "with other directories" not in said:
+            raise Broken(5, f"the old machine says: {said}")
+        machine.reset()
+
     def step_block(self, machine, *others):
         self.hampered = True
         for number in others:
@@ -364,10 +403,6 @@ class Story:
         for machine in self.world.values():
             machine.unblock()
             machine.free_disk()
-        for process in self.tracers:
-            process.terminate()
-            process.wait()
-        self.tracers = []
         self.calm = self.hampered = False
         if not Operator(self).restore_health():
             self.note("nothing is left of the cluster")
@@ -395,8 +430,16 @@ class Story:
             return
         self.run_step(*step)
         self.await_besides()
+        self.end_tracers()
         nodes = [each for each in self.world.nodes() if each.pid()]
         self.calm = bool(nodes) and check_status(self, nodes[len(self.steps) % len(nodes)]) and len(nodes) == len(self.world.nodes())
+
+    def end_tracers(self):
+        """A daemon is still busy with a command for a moment after that has ended."""
+        time.sleep(1 if self.tracers else 0)
+        while self.tracers:
+            self.tracers[0].terminate()
+            self.tracers.pop(0).wait()
 
     def await_besides(self):
         while self.besides:
@@ -405,6 +448,7 @@ class Story:
 
     def conclude(self):
         self.await_besides()
+        self.end_tracers()
         self.note("the accidents end")
         self.step_mend(None)
         if self.rotten and self.world.brokers():
@@ -419,9 +463,7 @@ class Story:
     def end(self):
         self.await_besides()
         self.load.stop()
-        for process in self.tracers:
-            process.kill()
-            process.wait()
+        self.end_tracers()
         for machine in self.world.values():
             self.told += [f"daemon {machine.id}: {line[11:]}" for line in machine.daemon_log().splitlines()[-14:]]
             machine.reset()

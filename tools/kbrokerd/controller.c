@@ -37,6 +37,7 @@
  * @heard_ms: time of its last heartbeat
  * @gone: its daemon reported that the broker has stopped
  * @full: its disk is full
+ * @refusing: its kernel keeps refusing updates
  * @returned_ms: when it was last unfenced, or last had a full disk
  * @asked: an entry that fences or unfences it was proposed and is not applied yet
  */
@@ -46,6 +47,7 @@ struct session {
 	u64 returned_ms;
 	bool gone;
 	bool full;
+	bool refusing;
 	bool asked;
 };
 
@@ -478,6 +480,7 @@ static void heartbeat(struct kbd_controller *ctl, u64 call, const struct kbd_mes
 	}
 	/* With a full disk it would only step down again (balance()). */
 	session->full = kbd_u32(&msg->attr[KBD_A_ERROR]) == ENOSPC;
+	session->refusing = kbd_u32(&msg->attr[KBD_A_ERROR]) == EIO;
 	if (session->full)
 		session->returned_ms = now_ms;
 	/* Unfence the broker only when its daemon has applied the registration: it may become a leader at once. */
@@ -645,8 +648,12 @@ void kbd_controller_facts(struct kbd_controller *ctl, struct kbd_health_facts *f
 {
 	unsigned int i;
 
-	for (i = 0; i < ctl->state->brokers.count; i++)
-		facts->full[i] = session_get(ctl, ctl->state->brokers.broker[i].id, now_ms)->full;
+	for (i = 0; i < ctl->state->brokers.count; i++) {
+		const struct session *session = session_get(ctl, ctl->state->brokers.broker[i].id, now_ms);
+
+		facts->full[i] = session->full;
+		facts->refusing[i] = session->refusing;
+	}
 	losses_tidy(ctl, now_ms);
 	for (i = 0; i < ctl->losses; i++)
 		if (ctl->loss[i].last)

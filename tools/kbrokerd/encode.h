@@ -53,9 +53,9 @@ enum kbd_kind {
 	KBD_REMOVE,		/* remove a broker; KBD_A_PEER: id */
 	/*
 	 * A broker's heartbeat has KBD_A_PEER: id, epoch, fenced (it has stopped); KBD_A_INDEX: last
-	 * entry applied; KBD_A_ERROR: ENOSPC if its disk is full. A daemon's own one has KBD_A_PEER:
-	 * id, epoch -1; KBD_A_EPOCH: KBD_LEVEL. The first release takes it for that of an unknown
-	 * broker and ignores it. From level 7 on both have KBD_A_INDEX and KBD_A_HISTORY, and the answer
+	 * entry applied; KBD_A_ERROR: ENOSPC if its disk is full, or EIO if its kernel keeps refusing updates.
+	 * A daemon's own one has KBD_A_PEER: id, epoch -1; KBD_A_EPOCH: KBD_LEVEL. The first release takes it for that
+	 * of an unknown broker and ignores it. From level 7 on both have KBD_A_INDEX and KBD_A_HISTORY, and the answer
 	 * is EILSEQ if the sender has applied other entries than the controller. KBD_A_PROBE in an answer asks the
 	 * daemon to connect to all brokers. Its own heartbeats have the last such number that it has finished with,
 	 * and KBD_A_UNREACHED.
@@ -301,6 +301,7 @@ enum kbd_finding_kind {
 	KBD_FOUND_READ_ONLY,
 	KBD_FOUND_BEHIND,
 	KBD_FOUND_BROKERS_CUT,
+	KBD_FOUND_BROKER_REFUSES,
 	KBD_FOUND_FIRST_WARNING = 64,
 	KBD_FOUND_FEW_REPLICAS = KBD_FOUND_FIRST_WARNING,
 	KBD_FOUND_FEW_RACKS,

@@ -60,6 +60,7 @@ struct place {
  * @unsaved: the daemon's file is out of date
  * @round_ms: when the next round is due
  * @turn: counts the members that were asked for news
+ * @knocking: a connection of knock() is open
  * @reached: the local IP address to which a member has connected last, or ""
  */
 struct kbd_finder {
@@ -70,6 +71,7 @@ struct kbd_finder {
 	bool unsaved;
 	u64 round_ms;
 	unsigned int turn;
+	bool knocking;
 	char reached[INET6_ADDRSTRLEN];
 };
 
@@ -428,6 +430,65 @@ static void search_all(struct kbd_finder *finder)
 		search(place_of(finder, member.id, member.life));
 }
 
+/* ---- a member whose log is still empty ---- */
+
+static void door_answered(void *arg, struct kbd_frames *conn, u64 token, u8 flags, const void *data, size_t len)
+{
+	struct kbd_attr attr, member[KBD_DAEMON_END];
+	struct kbd_daemon *daemon = arg;
+	char why[KBD_WHY_SIZE];
+	struct kbd_message msg;
+	size_t pos = 0;
+
+	(void)token;
+	(void)flags;
+	kbd_frames_close(conn);
+	if (kbd_decode(&msg, data, len, why))
+		return;
+	while (kbd_each(msg.body, msg.len, &pos, &attr)) {
+		if (attr.type != KBD_A_DAEMON)
+			continue;
+		kbd_open(&attr, member, KBD_DAEMON_END);
+		if ((s32)kbd_u32(&member[KBD_DAEMON_ID]) != daemon->conf.self.id &&
+		    kbd_is_address(kbd_text(&member[KBD_DAEMON_ADDRESS])))
+			kbd_daemon_add_door(daemon, kbd_text(&member[KBD_DAEMON_ADDRESS]));
+	}
+}
+
+static void door_closed(void *arg, struct kbd_frames *conn, int status)
+{
+	struct kbd_daemon *daemon = arg;
+
+	(void)conn;
+	(void)status;
+	daemon->finder->knocking = false;
+}
+
+static const struct kbd_frames_ops door_ops = {
+	.frame = door_answered,
+	.closed = door_closed,
+};
+
+static void door_linked(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer, int status)
+{
+	struct kbd_daemon *daemon = arg;
+
+	(void)peer;
+	daemon->finder->knocking = !status && kbd_frames_new((uv_stream_t *)tcp, &door_ops, daemon);
+}
+
+/* A daemon that has moved before it got its first entry knows no members. So it connects to the others in turn. */
+static void knock(struct kbd_finder *finder)
+{
+	struct kbd_daemon *daemon = finder->daemon;
+
+	if (kbd_raft_last(daemon->raft) || !daemon->n_doors || finder->knocking)
+		return;
+	finder->knocking = kbd_link_connect(&daemon->loop, &daemon->conf.self,
+					    daemon->doors[finder->turn++ % daemon->n_doors], KBD_FOR_FINDER,
+					    door_linked, daemon);
+}
+
 /* ---- this node ---- */
 
 static void note_own_move(struct kbd_finder *finder)
@@ -469,6 +530,7 @@ void kbd_finder_tick(struct kbd_finder *finder)
 	if (finder->unsaved)
 		save(finder);
 	search_all(finder);
+	knock(finder);
 }
 
 void kbd_finder_accepted(struct kbd_finder *finder, const uv_tcp_t *tcp, const struct kbd_proved *peer)

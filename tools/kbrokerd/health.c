@@ -153,6 +153,10 @@ static void judge_broker(struct kbd_buf *buf, const struct kbd_state *state, con
 	if (!broker->fenced && facts->full[at])
 		report(buf, KBD_FOUND_BROKER_FULL, id, NULL,
 		       "The disk of broker %d is full. Free some space, delete a topic, or lower its retention.", id);
+	if (!broker->fenced && facts->refusing[at])
+		report(buf, KBD_FOUND_BROKER_REFUSES, id, NULL,
+		       "Broker %d cannot carry out a change, such as a new topic. Its disk may be full: its daemon's log has the cause.",
+		       id);
 }
 
 /* ---- partitions ---- */

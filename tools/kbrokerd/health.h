@@ -37,6 +37,7 @@ struct kbd_health_daemon {
  * @daemon: the members of the Raft group
  * @stalled: 0 if entries commit; ENOSPC if most disks are full; otherwise another errno
  * @full: for each broker, in the order of kbd_state.brokers: its disk is full
+ * @refusing: likewise: its kernel keeps refusing the controller's changes
  * @unreached: likewise: the last connection to its listener has failed
  * @cut_from: likewise: another broker to which its node cannot connect, or KBD_NO_BROKER
  * @lost: a partition that has lost a log and has no other whole one; its topic is NULL if there is none
@@ -46,6 +47,7 @@ struct kbd_health_facts {
 	const struct kbd_health_daemon *daemon;
 	int stalled;
 	bool full[KBD_BROKERS_MAX];
+	bool refusing[KBD_BROKERS_MAX];
 	bool unreached[KBD_BROKERS_MAX];
 	s32 cut_from[KBD_BROKERS_MAX];
 	struct kbd_ref lost;

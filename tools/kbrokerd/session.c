@@ -34,6 +34,8 @@
  * refuses to lead, and the kernel's own requests are answered all the same
  */
 #define REFUSING_MS	3000
+/* The same until the cluster's status reports it */
+#define REFUSING_TOLD_MS 1000
 /* Most partitions for which other leaders are requested at once */
 #define UNLED_MAX	100
 /*
@@ -686,6 +688,12 @@ static void ask_moved(struct kbd_session *session)
 	ask_register(session);
 }
 
+static bool keeps_refusing(struct kbd_session *session)
+{
+	return session->refusing_ms && session->now_ms - session->refusing_ms >= REFUSING_TOLD_MS &&
+	       (session->unsure || (session->resent && session->ops->busy(session->arg)));
+}
+
 static void ask_heartbeat(struct kbd_session *session)
 {
 	struct kbd_buf buf = { 0 };
@@ -695,6 +703,8 @@ static void ask_heartbeat(struct kbd_session *session)
 	kbd_history_put(&buf, kbd_controller_state(session->ctl));
 	if (session->kernel.full)
 		kbd_put_u32(&buf, KBD_A_ERROR, ENOSPC);
+	else if (keeps_refusing(session))
+		kbd_put_u32(&buf, KBD_A_ERROR, EIO);
 	ask(session, &buf);
 	session->beating = session->token;
 	session->asked_ms = session->now_ms;

@@ -194,6 +194,7 @@ static const char *kind_name(uint8_t kind)
 		[KBD_FOUND_BROKER_DOWN] = "broker_down",
 		[KBD_FOUND_BROKER_UNREACHED] = "broker_unreachable",
 		[KBD_FOUND_BROKERS_CUT] = "brokers_disconnected",
+		[KBD_FOUND_BROKER_REFUSES] = "change_refused",
 		[KBD_FOUND_BROKER_FULL] = "disk_full",
 		[KBD_FOUND_LEADERLESS] = "leaderless",
 		[KBD_FOUND_ORPHANS] = "no_eligible_replica",

@@ -106,6 +106,10 @@ int kb_setup_wait_member(const struct kb_setup *setup)
 			return kb_fail(ETIMEDOUT, kb_adopt_is_unfinished(setup->dir) ? NULL :
 				       "the daemon keeps trying, and 'kbroker cluster status' says whether the cluster waits for other nodes; run the command again to finish",
 				       "this node has not joined the cluster yet: %s", message);
+		if (setup->member[0] && kb_daemon_has(setup->dir, "joined"))
+			return kb_fail(ESRCH, "run the command again to finish",
+				       "this node's daemon has joined the cluster, but has ended since; its last message was: %s",
+				       message);
 		return kb_fail(ECONNREFUSED, NULL, "cannot join the cluster: %s", message);
 	}
 	return KB_OK;
