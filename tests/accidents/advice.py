@@ -22,8 +22,10 @@ class Operator:
     def join_again(self, machine):
         """The section "Replace a disk" in cluster.rst, after the directories were emptied"""
         door = self.story.controlled()
-        if door and door is not machine:
-            self.story.join(machine, door, "--id", str(machine.node_id))
+        if door and door is not machine and "has moved here" in self.story.join(machine, door, "--id", machine.node_id).said:
+            for other in (each for each in self.world.nodes() if each is not machine):
+                self.do(other, "cluster", "address", f"{machine.node_id}={machine.address}")
+            self.story.join(machine, door, "--id", machine.node_id)
 
     def replace_disk(self, machine):
         if not any(each is not machine and each.pid() and each.ask("cluster", "status") for each in self.world.nodes()):
