@@ -492,7 +492,7 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	{ "log.retention.check.interval.ms", NULL, KBR_CONFIG_S64, BROKER(retention_check_ms),
 	  1, INT_MAX, 300000 },
 	/*
-	 * How fast the broker reads old segments in the background and compares checksums, to find
+	 * How fast the broker reads its logs in the background and compares checksums, to find
 	 * damage early. 0: the check is off.
 	 * Unit: bytes a second
 	 * Kafka: has no such check.

@@ -204,7 +204,7 @@ const struct kbr_config_text kbr_config_texts[] = {
 	{ "log.roll.ms", KBR_CONFIG_TYPE_LONG,
 	  "Default for topics without segment.ms. A partition begins a new segment when a record is this much newer than the first records of the current one, or when the current one is this old, even if it is not full. Retention can then delete the old segment. In a compacted topic, max.compaction.lag.ms applies instead if it is shorter." },
 	{ "log.scrub.bytes.per.second", KBR_CONFIG_TYPE_LONG,
-	  "How fast the broker reads old segments in the background and compares checksums, to find damage early. 0: the check is off." },
+	  "How fast the broker reads its logs in the background and compares checksums, to find damage early. 0: the check is off." },
 	{ "log.segment.bytes", KBR_CONFIG_TYPE_INT,
 	  "Default for topics without segment.bytes. A partition begins a new segment file before the current one grows beyond this size, which therefore limits a batch, too. Only whole segments are deleted." },
 	{ "log.segment.delete.delay.ms", KBR_CONFIG_TYPE_LONG,

@@ -21,21 +21,29 @@
 #define KBR_SCRUB_BYTES_MAX	(64u << 20)
 /* One call of storage, so that a deletion need not wait for long */
 #define KBR_SCRUB_STEP_BYTES	(1u << 20)
+/* What opening an active segment counts as, so that many small ones are not opened in one run */
+#define KBR_SCRUB_OPEN_BYTES	(64u << 10)
 /* Partitions looked at in one run when none has anything to read */
 #define KBR_SCRUB_PARTITIONS	1000
 
 /*
- * The active segment may stay for days, and no follower gets past damage in it. It is read only if another replica
- * could replace it: otherwise the partition would stop for nothing.
+ * The active segment may stay for days, and no follower gets past damage in it. It is read only while another replica
+ * is in sync: otherwise the partition would stop for nothing.
  */
-static bool kbr_scrub_has_copies(const struct kbr_partition *part)
+static bool kbr_scrub_has_copy(struct kbr_partition *part)
 {
-	return part->replicas && READ_ONCE(part->replicas->state.replicas.count) > 1 && !kbr_replica_is_elsewhere(part);
+	enum kbroker_replica_role role;
+	struct kbr_replica_state state;
+
+	return kbr_replica_get(part, &state, &role) &&
+	       state.isr.count > kbr_id_set_has(&state.isr, READ_ONCE(part->topic->broker->id));
 }
 
-/* Read up to @budget bytes of @part; true once it is through. */
-static bool kbr_scrub_step(struct kbr_partition *part, size_t budget)
+/* Read a step of @part, and take it from @budget; true once the partition is through. */
+static bool kbr_scrub_step(struct kbr_partition *part, u64 *budget)
 {
+	u64 step = min_t(u64, *budget, KBR_SCRUB_STEP_BYTES);
+	bool active = kbr_scrub_has_copy(part);
 	struct kbr_broker *broker = part->topic->broker;
 	struct kbr_log_damage damage = { .offset = -1 };
 	bool through = true;
@@ -44,8 +52,12 @@ static bool kbr_scrub_step(struct kbr_partition *part, size_t budget)
 	idx = srcu_read_lock(&broker->io);
 	if (!kbr_topic_gone(part->topic) && kbr_partition_opened(part) &&
 	    kbr_partition_serves(part)) {
-		if (!kbr_log_scrub(&part->log, &part->scrub, budget, kbr_scrub_has_copies(part), &damage))
+		if (!kbr_log_scrub(&part->log, &part->scrub, step, active, &damage))
 			through = part->scrub.offset == S64_MAX;
+		if (!through)
+			*budget -= step;
+		else if (active && kbr_log_size(&part->log))
+			*budget -= min(step, kbr_log_size(&part->log) + KBR_SCRUB_OPEN_BYTES);
 		/* What delete-records took out of the log may still be in the file. */
 		if (damage.offset >= 0 && damage.end <= kbr_log_start(&part->log))
 			damage.offset = -1;
@@ -100,7 +112,6 @@ void kbr_scrub_run(struct kbr_broker *broker, s64 now_ms)
 
 	broker->scrub_ms = now_ms;
 	while (budget && looked < KBR_SCRUB_PARTITIONS && !READ_ONCE(broker->dead)) {
-		size_t step = min_t(u64, budget, KBR_SCRUB_STEP_BYTES);
 		struct kbr_partition *part;
 		struct kbr_topic *topic;
 
@@ -112,14 +123,9 @@ void kbr_scrub_run(struct kbr_broker *broker, s64 now_ms)
 			kbr_topic_put(topic);
 			break;
 		}
-		if (kbr_scrub_step(part, step)) {
+		if (kbr_scrub_step(part, &budget)) {
 			broker->scrub_index++;
 			looked++;
-			/* The last step has read the active segment. */
-			if (kbr_scrub_has_copies(part))
-				budget -= step;
-		} else {
-			budget -= step;
 		}
 		kbr_topic_put(topic);
 		cond_resched();

@@ -655,16 +655,15 @@ int kbr_log_scrub(struct kbr_log *log, struct kbr_log_pos *pos, size_t budget, b
 
 	damage->offset = -1;
 	start = kbr_log_start(log);
-	if (!pos->hint || pos->offset < start || pos->generation != generation) {
-		pos->offset = max(pos->offset, start);
+	if (pos->generation != generation)
 		pos->hint = false;
-	}
-	seg = kbr_log_segment_get(log, pos->hint ? pos->base : pos->offset, &next);
+	/* A segment is read from its beginning, also if the log starts later. */
+	seg = kbr_log_segment_get(log, pos->hint && pos->offset >= start ? pos->base : max(pos->offset, start), &next);
 	if (!seg)
 		return 0;
 	/* What is not synced may yet be taken back. */
 	until = next == S64_MAX ? kbr_log_synced(log) : S64_MAX;
-	if (next == S64_MAX && (!active || pos->offset >= until)) {
+	if (next == S64_MAX && (!active || max(pos->offset, start) >= until)) {
 		kbr_segment_put(seg);
 		pos->offset = S64_MAX;
 		return 0;

@@ -676,6 +676,17 @@ static void log_scrubs_active(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, log_scrub_all(test, true).end, 30LL);
 }
 
+static void log_scrubs_after_start(struct kunit *test)
+{
+	struct fix *fix = test->priv;
+
+	log_fill(test, 10, 1000);
+	KUNIT_ASSERT_EQ(test, fix_close(fix), 0);
+	KUNIT_ASSERT_EQ(test, fix_open(fix, true, 100, 0), 0);
+	KUNIT_ASSERT_EQ(test, kbr_log_set_start(&fix->log, 70), 0);
+	KUNIT_EXPECT_EQ(test, log_scrub_all(test, true).offset, -1LL);
+}
+
 /* One that is missing between two others is damage, too. */
 static void log_scrubs_gaps(struct kunit *test)
 {
@@ -743,6 +754,7 @@ static struct kunit_case log_cases[] = {
 	KUNIT_CASE(log_cap_on_files),
 	KUNIT_CASE(log_scrubs),
 	KUNIT_CASE(log_scrubs_active),
+	KUNIT_CASE(log_scrubs_after_start),
 	KUNIT_CASE(log_scrubs_gaps),
 	KUNIT_CASE(log_deletes),
 	{}

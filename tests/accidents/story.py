@@ -23,8 +23,8 @@ from rules import Broken, check_records, check_status
 from world import Done
 
 BOTH = ("broker", "daemon")
-# The scrub takes a second for each partition.
-SCRUB_SECONDS = 25
+# The scrub runs every five seconds.
+SCRUB_SECONDS = 12
 
 
 def tracer(modifier, *more):
