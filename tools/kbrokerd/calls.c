@@ -249,12 +249,23 @@ static void carry_out(struct kbd_daemon *daemon, struct kbd_call *call)
 	call->sent = false;
 }
 
+/* Unless a command waits, a scout asks one voter. The next one asks another a second later. */
+static void end_scout(struct kbd_daemon *daemon)
+{
+	struct kbd_call *call = daemon->calls;
+
+	while (call && !call->scout)
+		call = call->next;
+	if (call && !call->sent && !daemon->command_waits)
+		call_free(daemon, call);
+}
+
 /* A daemon that refuses this one is a likelier cause of a missing controller than the network. */
 static void note_refusal(struct kbd_daemon *daemon, const struct kbd_proved *peer, int status)
 {
 	if (status == -EACCES)
 		snprintf(daemon->refusal, sizeof(daemon->refusal),
-			 "this node finds no controller, and node %d has another token: see OTHER TOKENS in kbroker-cluster(8)",
+			 "this node finds no controller, and node %d refuses it, probably for another token: see OTHER TOKENS in kbroker-cluster(8)",
 			 daemon->above_id);
 	else if (status == -EKEYREJECTED)
 		snprintf(daemon->refusal, sizeof(daemon->refusal),
@@ -283,6 +294,8 @@ static void above_linked(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer
 	daemon->above_link = NULL;
 	daemon->above_wrong = status || peer->id != daemon->above_id;
 	note_refusal(daemon, peer, status);
+	if (daemon->above_wrong && status != -ECANCELED)
+		end_scout(daemon);
 	if (status)
 		return;
 	if (peer->id != daemon->above_id) {
@@ -416,6 +429,7 @@ static void above_frame(void *arg, struct kbd_frames *conn, u64 token, u8 flags,
 		if (call && call->above == conn && !call->session) {
 			call->sent = false;
 			call->above = NULL;
+			end_scout(daemon);
 			return;
 		}
 	}
@@ -614,6 +628,7 @@ void kbd_calls_tick(struct kbd_daemon *daemon)
 		else if (!call->sent)
 			route(daemon, call);
 	}
+	daemon->command_waits = waiting;
 	if (!daemon->raft || !daemon->scout_ms || kbd_raft_leader(daemon->raft, &address) >= 0)
 		daemon->scout_ms = now;
 	if ((waiting || now - daemon->scout_ms >= SCOUT_MS) && daemon->raft && !daemon->leads && !daemon->removed)

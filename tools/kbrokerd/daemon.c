@@ -808,7 +808,7 @@ static void ticked(uv_timer_t *timer)
 		join(daemon);
 	if (!daemon->reserve_ms || now(daemon) - daemon->reserve_ms >= RESERVE_MS) {
 		daemon->reserve_ms = now(daemon);
-		kbd_reserve_take(daemon->conf.dir);
+		kbd_reserve_take(daemon->conf.dir, !daemon->raft || !kbd_raft_waits_for_room(daemon->raft));
 	}
 	kbd_reach_tick(daemon->reach);
 	kbd_checkup_tick(daemon);

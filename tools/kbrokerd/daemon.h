@@ -93,6 +93,7 @@ struct kbd_report {
  * @above_id: node.id of that controller
  * @above_wrong: it could not be reached, or was not the controller
  * @removed: it has no leader, and a controller has not listed it among the members
+ * @command_waits: a request has waited for a controller for a second
  * @scout_ms: when it last had a leader, or asked the other voters why it has none
  * @refusal: why another daemon has last refused this one, or ""
  * @refusal_err: the errno for it
@@ -155,6 +156,7 @@ struct kbd_daemon {
 	s32 above_id;
 	bool above_wrong;
 	bool removed;
+	bool command_waits;
 	u64 scout_ms;
 	char refusal[KBD_WHY_SIZE];
 	int refusal_err;

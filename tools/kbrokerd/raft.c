@@ -1028,6 +1028,11 @@ int kbd_raft_transfer(struct kbd_raft *log, s32 id)
 	return raft_errno(rv);
 }
 
+bool kbd_raft_waits_for_room(struct kbd_raft *log)
+{
+	return !log->prepared && log->prepare_ms;
+}
+
 u64 kbd_raft_last(struct kbd_raft *log)
 {
 	return raft_last_index(&log->raft);

@@ -132,6 +132,8 @@ int kbd_raft_propose(struct kbd_raft *log, const void *entry, size_t len, u64 to
 
 /** kbd_raft_sync() - append an empty entry, unless one is on its way; returns like kbd_raft_propose() */
 int kbd_raft_sync(struct kbd_raft *log);
+/** kbd_raft_waits_for_room() - whether the start has found the disk too full for the log, and that still lasts */
+bool kbd_raft_waits_for_room(struct kbd_raft *log);
 /** kbd_raft_last() - index of the last entry, committed or not */
 u64 kbd_raft_last(struct kbd_raft *log);
 /** kbd_raft_members_index() - index of the last change of the members, or of the first entry */

@@ -9,6 +9,8 @@
 /* Time between two attempts while they fail, and after which the broker counts as unreachable */
 #define AGAIN_MS	500
 #define FAILING_MS	3000
+/* Most connections that begin in one tick: with TLS each one is a handshake */
+#define BEGIN_MAX	8
 
 /**
  * struct attempt - a connection that is being made
@@ -155,7 +157,7 @@ void kbd_reach_tick(struct kbd_reach *reach)
 	const struct kbd_state *state = kbd_controller_state(daemon->ctl);
 	bool tries = daemon->raft && (daemon->leads || daemon->session) && state->level >= KBD_HEALTH_LEVEL;
 	/* A single broker may serve only its devices. */
-	unsigned int count = tries && state->brokers.count > 1 ? state->brokers.count : 0, i;
+	unsigned int count = tries && state->brokers.count > 1 ? state->brokers.count : 0, begun = 0, i;
 	u64 now_ms = uv_now(&daemon->loop);
 
 	for (i = 0; i < KBD_BROKERS_MAX; i++) {
@@ -174,7 +176,8 @@ void kbd_reach_tick(struct kbd_reach *reach)
 		if (is_trying(target) && now_ms - target->tried_ms >= KBD_REACH_MS)
 			finish(target, false, now_ms);
 		else if (broker && !is_trying(target) &&
-			 (target->due || (target->result != KBD_REACH_YES && now_ms - target->tried_ms >= AGAIN_MS)))
+			 (target->due || (target->result != KBD_REACH_YES && now_ms - target->tried_ms >= AGAIN_MS)) &&
+			 begun++ < BEGIN_MAX)
 			attempt(daemon, target, state->member[i]);
 	}
 	reach->leads = daemon->leads;

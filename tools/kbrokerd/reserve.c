@@ -9,8 +9,9 @@
 #include "files.h"
 #include "reserve.h"
 
-/* A start writes a few blocks, and needs a segment of 8 MiB. A clean stop has given back the unused segments. */
-#define RESERVE_BYTES	((8 << 20) + (512 << 10))
+/* A start writes a few blocks. It also needs a segment, because a clean stop has given back the unused ones. */
+#define START_BYTES	(512 << 10)
+#define RESERVE_BYTES	(START_BYTES + (8 << 20))
 
 void kbd_reserve_release(const char *dir)
 {
@@ -20,7 +21,7 @@ void kbd_reserve_release(const char *dir)
 	unlink(path);
 }
 
-void kbd_reserve_take(const char *dir)
+void kbd_reserve_take(const char *dir, bool segment)
 {
 	char path[PATH_MAX];
 	struct stat st;
@@ -32,7 +33,9 @@ void kbd_reserve_take(const char *dir)
 	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return;
-	if (fallocate(fd, 0, 0, RESERVE_BYTES))
+	/* An attempt that fails may keep some blocks. */
+	if ((!segment || fallocate(fd, 0, 0, RESERVE_BYTES)) &&
+	    (ftruncate(fd, START_BYTES) || fallocate(fd, 0, 0, START_BYTES)))
 		unlink(path);
 	close(fd);
 }
