@@ -226,7 +226,7 @@ static bool refuse_former_member(struct kbd_daemon *daemon, struct kbd_call *cal
 		kbd_calls_refuse(daemon, call->id, EIDRM,
 				 "this node's id has joined the cluster again with other directories: stop this node, and empty its own; join with --id unless another machine has that id");
 	else if (!listed && call->kind == KBD_REGISTER)
-		kbd_calls_refuse(daemon, call->id, EPERM, "this node is no longer a member of the cluster");
+		kbd_calls_refuse(daemon, call->id, EIDRM, "this node has left the cluster: stop it, or let it join again");
 	else
 		return false;
 	return true;
