@@ -712,6 +712,25 @@ static void votes_unknowingly(void)
 	until(all_have(proposed));
 }
 
+/* A candidate that lost contact has raised its term again and again. The one with the longer log must learn of it. */
+static void overtakes_term(void)
+{
+	struct node *first = leader(), *second = follower(), *third = nodes;
+
+	while (third == first || third == second)
+		third++;
+	stop(second);
+	propose(3);
+	until(believed(third) == raft_last_index((struct raft *)first->log));
+	stop(third);
+	until(!first->leads);
+	start(second, false);
+	((struct raft *)second->log)->current_term += 5;
+	until(first->leads);
+	start(third, false);
+	until(all_have(proposed));
+}
+
 /* With heartbeats that are far between: a follower does not wait for one. */
 static void tells_at_once(void)
 {
@@ -749,6 +768,7 @@ static const struct {
 	{ "a member that has lost acknowledged entries gets them again", regains_entries },
 	{ "the leader hands over, and does not remove itself", hands_over },
 	{ "a member votes although it does not know that it may", votes_unknowingly },
+	{ "a member with a later term and a shorter log does not prevent an election", overtakes_term },
 	{ "all keep what they had over a restart", restarts },
 	{ "followers learn at once what is committed", tells_at_once },
 };

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 #include <unistd.h>
 
 #include <raft/uv.h>
@@ -316,6 +317,9 @@ static int set_vote(struct raft_io *io, raft_id id)
 /*
  * libraft 0.22 leaves last_log_index uninitialized when it rejects an old term. If the sender leads again
  * by then, it may take that for entries that this daemon has stored.
+ *
+ * It also answers a pre-vote with the candidate's own term. A candidate whose term is too old would be refused for
+ * ever, even if no other member has the log to be elected.
  */
 static int send_message(struct raft_io *io, struct raft_io_send *request, const struct raft_message *message,
 			raft_io_send_cb done)
@@ -326,6 +330,9 @@ static int send_message(struct raft_io *io, struct raft_io_send *request, const 
 	copy.server_address = locate(log, copy.server_id, copy.server_address);
 	if (log->old_term && copy.type == RAFT_APPEND_ENTRIES_RESULT)
 		copy.append_entries_result.last_log_index = 0;
+	if (copy.type == RAFT_REQUEST_VOTE_RESULT && copy.request_vote_result.pre_vote &&
+	    copy.request_vote_result.term < raft_current_term(&log->raft))
+		copy.request_vote_result.term = raft_current_term(&log->raft);
 	return must(log, log->inner.send(io, request, &copy, done));
 }
 
@@ -796,7 +803,7 @@ int kbd_raft_start(struct uv_loop_s *loop, struct raft_uv_transport *transport,
 		   const struct kbd_raft_options *options, const struct kbd_raft_ops *ops, void *arg,
 		   struct kbd_raft **result, char *error, size_t error_size)
 {
-	unsigned int election_ms = options->election_ms ?: KBD_RAFT_ELECTION_MS;
+	unsigned int election_ms = options->election_ms ?: KBD_RAFT_ELECTION_MS, seed;
 	struct kbd_raft *log;
 	int rv;
 
@@ -834,6 +841,9 @@ int kbd_raft_start(struct uv_loop_s *loop, struct raft_uv_transport *transport,
 	}
 	log->raft.data = log;
 	log->election_ms = election_ms;
+	/* The library's seed is the time. Two daemons that start in one millisecond would split every vote. */
+	if (getrandom(&seed, sizeof(seed), 0) == sizeof(seed))
+		raft_seed(&log->raft, seed);
 	raft_set_election_timeout(&log->raft, election_ms);
 	raft_set_heartbeat_timeout(&log->raft, election_ms / (KBD_RAFT_ELECTION_MS / KBD_RAFT_HEARTBEAT_MS));
 	/* a daemon that was cut off must not depose the leader when it returns */
