@@ -226,7 +226,8 @@ static bool refuse_former_member(struct kbd_daemon *daemon, struct kbd_call *cal
 		kbd_calls_refuse(daemon, call->id, EIDRM,
 				 "this node's id has joined the cluster again with other directories: stop this node, and empty its own; join with --id unless another machine has that id");
 	else if (!listed && call->kind == KBD_REGISTER)
-		kbd_calls_refuse(daemon, call->id, EIDRM, "this node has left the cluster: stop it, or let it join again");
+		kbd_calls_refuse(daemon, call->id, EIDRM,
+				 "this node has left the cluster: stop it, or let it join again");
 	else
 		return false;
 	return true;
@@ -269,7 +270,8 @@ static void note_refusal(struct kbd_daemon *daemon, const struct kbd_proved *pee
 			 daemon->above_id);
 	else if (status == -EKEYREJECTED)
 		snprintf(daemon->refusal, sizeof(daemon->refusal),
-			 "this node finds no controller, and TLS with node %d fails: %.110s", daemon->above_id, peer->why);
+			 "this node finds no controller, and TLS with node %d fails: %.110s", daemon->above_id,
+			 peer->why);
 	else
 		return;
 	daemon->refusal_err = ENOTCONN;
