@@ -19,12 +19,15 @@ class Operator:
         self.story.tell(machine, words, done)
         return done
 
+    def announce(self, machine):
+        for other in (each for each in self.world.nodes() if each is not machine):
+            self.do(other, "cluster", "address", f"{machine.node_id}={machine.address}")
+
     def join_again(self, machine):
         """The section "Replace a disk" in cluster.rst, after the directories were emptied"""
         door = self.story.controlled()
         if door and door is not machine and "has moved here" in self.story.join(machine, door, "--id", machine.node_id).said:
-            for other in (each for each in self.world.nodes() if each is not machine):
-                self.do(other, "cluster", "address", f"{machine.node_id}={machine.address}")
+            self.announce(machine)
             self.story.join(machine, door, "--id", machine.node_id)
 
     def replace_disk(self, machine):
@@ -130,6 +133,8 @@ class Operator:
                 self.give_up_history(machine)
             elif "with other directories" in done.said:
                 self.replace_disk(machine)
+            elif "has moved here" in done.said:
+                self.announce(machine)
             elif "OTHER TOKENS" in done.said:
                 self.share_token()
             elif "is not running" in done.said or "is not a node" in done.said:

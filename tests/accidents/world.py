@@ -86,10 +86,10 @@ class Machine(Node):
         return os.path.ismount(f"/dev/{self.name}")
 
     def kill_daemon(self, how=signal.SIGKILL):
-        pid = self.pid()
-        if pid:
-            os.kill(pid, how)
-        while self.pid():
+        # A command that runs beside this step may start another one.
+        while pid := self.pid():
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, how)
             time.sleep(0.01)
         self.paused = None
 

@@ -646,6 +646,14 @@ static void join_answered(void *arg, struct kbd_frames *conn, u64 token, u8 flag
 			stop(daemon, 1);
 		return;
 	}
+	/* No command waits for a daemon that joins again by itself, so it stays to tell the next one. */
+	if (daemon->noted && (err == EEXIST || err == EINVAL)) {
+		snprintf(daemon->refusal, sizeof(daemon->refusal), "this daemon cannot join again: %s",
+			 kbd_text(&msg.attr[KBD_A_MESSAGE]));
+		daemon->trouble = daemon->refusal;
+		kbd_log_rarely("%s", daemon->trouble);
+		return;
+	}
 	kbd_log("the cluster did not accept this daemon: %s", kbd_text(&msg.attr[KBD_A_MESSAGE]));
 	/* Trying again would not help. */
 	if (err == EEXIST || err == EINVAL)

@@ -158,7 +158,7 @@ struct kbd_daemon {
 	bool removed;
 	bool command_waits;
 	u64 scout_ms;
-	char refusal[KBD_WHY_SIZE];
+	char refusal[256];
 	int refusal_err;
 	u64 refusal_ms;
 	struct kbd_change *change;
