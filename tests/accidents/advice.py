@@ -135,7 +135,7 @@ class Operator:
                 self.replace_disk(machine)
             elif "has moved here" in done.said:
                 self.announce(machine)
-            elif "OTHER TOKENS" in done.said:
+            elif "OTHER TOKENS" in done.said or "compare the token" in done.said:
                 self.share_token()
             elif "is not running" in done.said or "is not a node" in done.said:
                 self.start(machine)
