@@ -340,13 +340,15 @@ static bool kbd_tail_continues(const struct kbd_tail *a, const struct kbd_tail *
 
 /*
  * An eligible log that has lost committed records is the beginning of one that has not, so the one that
- * goes furthest has them if any does. Another replica is safe only if it continues that log.
+ * goes furthest has them if any does. Another replica is safe only if it continues that log. But if the
+ * only eligible log may be an old copy, a log of a later epoch has acknowledged records that it lacks.
  */
 s32 kbd_partition_choose(const struct kbd_partition *part, const struct kbd_brokers *brokers,
 			 const struct kbd_tails *tails, struct kbd_set *awaited, bool *unclean)
 {
 	s32 leader = kbd_partition_pick(part, brokers, &part->elr, KBD_NO_BROKER);
 	struct kbd_tail best = { -1, -1 };
+	const struct kbd_broker *only = part->elr.count == 1 ? kbd_broker_get(brokers, part->elr.id[0]) : NULL;
 	const struct kbd_tail *tail;
 	int i;
 
@@ -369,6 +371,10 @@ s32 kbd_partition_choose(const struct kbd_partition *part, const struct kbd_brok
 		if (tail && kbd_tail_continues(tail, &best)) {
 			best = *tail;
 			leader = id;
+		} else if (tail && only && only->rolled_back && kbd_tail_compare(tail, &best) > 0) {
+			best = *tail;
+			leader = id;
+			*unclean = true;
 		}
 		if (needed && !tail)
 			kbd_set_add(awaited, id);
