@@ -155,7 +155,8 @@ def reading():
         with open(node, "wb", buffering=0) as device:
             device.write(line)
     kbroker("broker", "stop")
-    kbroker("broker", "start", "--dir", DIR, "--config", "log.segment.files.max=16")
+    # The scrub would open them first.
+    kbroker("broker", "start", "--dir", DIR, "--config", "log.segment.files.max=16", "--config", "log.scrub.bytes.per.second=0")
     many = topic("many", 24)
     for node in many * 2:
         with open(node, "wb", buffering=0) as device:
