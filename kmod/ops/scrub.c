@@ -21,7 +21,7 @@
 #define KBR_SCRUB_BYTES_MAX	(64u << 20)
 /* One call of storage, so that a deletion need not wait for long */
 #define KBR_SCRUB_STEP_BYTES	(1u << 20)
-/* What opening an active segment counts as, so that many small ones are not opened in one run */
+/* The scrub charges this for opening an active segment, so that one run does not open many small ones. */
 #define KBR_SCRUB_OPEN_BYTES	(64u << 10)
 /* Partitions looked at in one run when none has anything to read */
 #define KBR_SCRUB_PARTITIONS	1000

@@ -661,7 +661,7 @@ int kbr_log_scrub(struct kbr_log *log, struct kbr_log_pos *pos, size_t budget, b
 	seg = kbr_log_segment_get(log, pos->hint && pos->offset >= start ? pos->base : max(pos->offset, start), &next);
 	if (!seg)
 		return 0;
-	/* What is not synced may yet be taken back. */
+	/* The scrub skips unsynced batches, because a failed sync removes them. */
 	until = next == S64_MAX ? kbr_log_synced(log) : S64_MAX;
 	if (next == S64_MAX && (!active || max(pos->offset, start) >= until)) {
 		kbr_segment_put(seg);

@@ -74,7 +74,7 @@ def main(_):
         while alarm:
             judge(world, f"seed {seed}", lambda story, rng=random.Random(seed): draw(story, rng, STEPS))
             seed += 1
-            # The machine remembers that a name is missing, but it reads a directory anew.
+            # The guest's kernel caches the lookup of a missing file, but not the listing of a directory.
             if os.listdir(alarm):
                 break
 

@@ -374,8 +374,8 @@ static void route(struct kbd_daemon *daemon, struct kbd_call *call)
 }
 
 /*
- * A daemon without a controller asks the other voters in turn. It may have been removed while it was stopped, and no
- * leader would tell it so. Or one of them has gone on from an old copy, and learns that from the question.
+ * A daemon without a controller asks the other voters in turn. The answer shows whether this daemon was removed while
+ * it was stopped. The request also lets a controller detect that its own log is an old copy.
  */
 static void send_scout(struct kbd_daemon *daemon)
 {

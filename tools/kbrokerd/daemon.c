@@ -788,7 +788,7 @@ static void raft_withdrawn(void *arg)
 	(void)arg;
 }
 
-/* The daemon takes no more part in the cluster, but keeps running to report the cause. */
+/* The daemon stops Raft and fences its broker, but keeps running to report the cause. */
 static void withdraw(struct kbd_daemon *daemon)
 {
 	struct kbd_raft *raft = daemon->raft;
