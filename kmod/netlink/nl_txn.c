@@ -99,7 +99,8 @@ static struct kbr_txn *kbr_nl_txn_find(struct genl_info *info, struct kbr_txn_in
 	if (txn && kbr_txn_describe(txn, found))
 		return txn;
 	kbr_txn_put(txn);
-	if (code == KBR_KAFKA_NOT_COORDINATOR && !kbr_txns_coordinator(broker, &id, &node))
+	if (code == KBR_KAFKA_NOT_COORDINATOR && !kbr_txns_coordinator(broker, &id, &node) &&
+	    node != READ_ONCE(broker->id))
 		*err = kbr_nl_refuse(info->extack, attr, -EREMOTE,
 				     "broker %d coordinates this transactional id: ask it", node);
 	else if (code == KBR_KAFKA_NOT_COORDINATOR || code == KBR_KAFKA_COORDINATOR_NOT_AVAILABLE ||

@@ -106,7 +106,8 @@ int kbr_group_refuse(struct kbr_broker *broker, struct kbr_refusal *why, s16 cod
 	case KBR_KAFKA_COORDINATOR_LOAD_IN_PROGRESS:
 		return kbr_refuse(why, -EAGAIN, 0, "the broker is still loading its groups; try again");
 	case KBR_KAFKA_NOT_COORDINATOR:
-		if (kbr_groups_coordinator(broker, &text, &id))
+		/* A broker leads the group's partition a moment before it begins to load the group. */
+		if (kbr_groups_coordinator(broker, &text, &id) || id == READ_ONCE(broker->id))
 			return kbr_refuse(why, -EAGAIN, 0, "group %.80s has no coordinator now; try again",
 					  name);
 		return kbr_refuse(why, -EREMOTE, 0, "broker %d coordinates group %.80s", id, name);
@@ -136,6 +137,7 @@ int kbr_group_refuse(struct kbr_broker *broker, struct kbr_refusal *why, s16 cod
 				  KBR_OFFSETS_TOPIC, code);
 	}
 }
+KBR_EXPORT_IF_KUNIT(kbr_group_refuse);
 
 /* ---- waiting ---- */
 

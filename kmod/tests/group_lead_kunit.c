@@ -14,6 +14,7 @@
 #include "tests/lib/group_test.h"
 #include "groups/group_lead.h"
 #include "groups/group_offsets.h"
+#include "ops/group_ops.h"
 
 struct kbr_gle_test {
 	struct kbr_group_test *gt;
@@ -122,6 +123,18 @@ static void kbr_gle_test_moves(struct kunit *test)
 	kbr_gt_end(lt.gt);
 }
 
+/* A broker that leads the partition, but has yet to begin loading it, does not name itself as the one to ask. */
+static void kbr_gle_test_not_yet(struct kunit *test)
+{
+	struct kbr_gle_test lt;
+	struct kbr_refusal why;
+
+	kbr_gle_begin(test, &lt, NULL);
+	kbr_gle_elect(&lt, 1);
+	KUNIT_EXPECT_EQ(test, kbr_group_refuse(lt.gt->broker, &why, KBR_KAFKA_NOT_COORDINATOR, "g"), -EAGAIN);
+	kbr_gt_end(lt.gt);
+}
+
 /* What the leader before may have committed is waited for. */
 static void kbr_gle_test_waits(struct kunit *test)
 {
@@ -173,6 +186,7 @@ static void kbr_gle_test_resigns(struct kunit *test)
 static struct kunit_case kbr_gle_cases[] = {
 	KUNIT_CASE(kbr_gle_test_moves),
 	KUNIT_CASE(kbr_gle_test_resigns),
+	KUNIT_CASE(kbr_gle_test_not_yet),
 	KUNIT_CASE(kbr_gle_test_waits),
 	{}
 };
