@@ -460,12 +460,15 @@ def lines_of(path):
 
 
 def records_of(path):
+    """The records that a partition has now. If retention overtakes the reader, only those that are left count."""
     fd = open_(path, os.O_RDONLY | os.O_NONBLOCK, RECORD)
     out = []
     try:
         while True:
             try:
                 out.append(parse_record(os.read(fd, 4 << 20)))
+            except BrokenPipeError:
+                out.clear()
             except BlockingIOError:
                 return out
     finally:
