@@ -435,6 +435,16 @@ bool kbr_partition_get_tail(struct kbr_partition *part, struct kbr_partition_tai
 }
 KBR_EXPORT_IF_KUNIT(kbr_partition_get_tail);
 
+bool kbr_partition_step_back(struct kbr_partition *part, struct kbr_partition_tail *tail)
+{
+	if (tail->epoch <= 0)
+		return false;
+	kbr_log_epoch_end(&part->log, tail->epoch - 1, &tail->epoch, &tail->end);
+	tail->epoch = tail->end > kbr_log_start(&part->log) ? kbr_log_epoch_at(&part->log, tail->end - 1) : -1;
+	return tail->epoch >= 0;
+}
+KBR_EXPORT_IF_KUNIT(kbr_partition_step_back);
+
 int kbr_partition_delete_records(struct kbr_partition *part, s64 offset)
 {
 	struct kbr_broker *broker = part->topic->broker;

@@ -66,4 +66,10 @@ struct kbr_partition_tail {
 /** kbr_partition_get_tail() - in an operation or an I/O section; false: the broker has no log of @part */
 bool kbr_partition_get_tail(struct kbr_partition *part, struct kbr_partition_tail *tail);
 
+/* Most earlier epochs that a replica reports for an election */
+#define KBR_EARLIER_EPOCHS	4
+
+/** kbr_partition_step_back() - move @tail to the end of the epoch before it; false: the log has none */
+bool kbr_partition_step_back(struct kbr_partition *part, struct kbr_partition_tail *tail);
+
 #endif /* _KBR_BROKER_PARTITION_LIFE_H */

@@ -69,15 +69,24 @@ static int kbr_nl_replica_fill_state(struct sk_buff *skb, struct kbr_partition *
 /* How far the log goes, for an election that compares the logs */
 static int kbr_nl_replica_fill_tail(struct sk_buff *skb, struct kbr_partition *part)
 {
-	struct kbr_partition_tail tail = { .end = -1, .epoch = -1 };
+	struct kbr_partition_tail tail = { .end = -1, .epoch = -1 }, back;
 	struct kbr_broker *broker = part->topic->broker;
 	int idx = srcu_read_lock(&broker->io);
+	__be64 earlier[KBR_EARLIER_EPOCHS][2];
+	unsigned int count;
 
 	if (!kbr_topic_gone(part->topic))
 		kbr_partition_get_tail(part, &tail);
+	back = tail;
+	for (count = 0; count < KBR_EARLIER_EPOCHS && kbr_partition_step_back(part, &back); count++) {
+		earlier[count][0] = cpu_to_be64(back.epoch);
+		earlier[count][1] = cpu_to_be64(back.end);
+	}
 	srcu_read_unlock(&broker->io, idx);
 	return kbr_nl_put_u64(skb, KBROKER_A_REPLICA_LOG_END, tail.end) ?:
-	       kbr_nl_put_u32(skb, KBROKER_A_REPLICA_LAST_EPOCH, tail.epoch);
+	       kbr_nl_put_u32(skb, KBROKER_A_REPLICA_LAST_EPOCH, tail.epoch) ?:
+	       kbr_nl_put_u64(skb, KBROKER_A_REPLICA_HIGH_WATERMARK, min(kbr_partition_hw(part), tail.end)) ?:
+	       nla_put(skb, KBROKER_A_REPLICA_EARLIER_EPOCHS, count * sizeof(earlier[0]), earlier);
 }
 
 /* Attributes of a partition of a member. */

@@ -42,7 +42,7 @@ def accident(story, rng):
     return rng.choice((
         f"die {node}", f"die {rack}", f"crash {node}", f"pause {node} 2", f"fill {node}",
         f"flip {node} {rng.choice(('broker', 'daemon'))} {rng.randrange(10 ** 6)}", f"wipe {node}{which}",
-        f"save {node}", f"restore {node}{which}", f"restore {node}{which}", f"block {node} {other}" if other != node else f"die {node}",
+        f"save {node}", f"snapshot {node}", f"restore {node}{which}", f"restore {node}{which}", f"block {node} {other}" if other != node else f"die {node}",
         f"deafen {node}", f"clock 1 {rng.choice((-3000, 86400))}", f"wait 1 {rng.choice((6, 15))}"))
 
 
@@ -55,6 +55,8 @@ def draw(story, rng, count):
     for _ in range(rng.randint(1, 3)):
         yield joins(story, rng, racks) + modifiers(rng)
     yield f"rebalance 1 {min(3, sum(not each.is_witness for each in story.world.nodes())) or 1}"
+    if rng.random() < 0.3:
+        yield f"snapshot {rng.choice(story.world.nodes() or [story.world[1]]).id}"
     while len(story.steps) < count and story.world.nodes():
         kind = rng.choices(("command", "accident", "mend"), (5, 4, 0 if story.calm else 3))[0]
         yield "mend 1" if kind == "mend" else accident(story, rng) if kind == "accident" else command(story, rng, racks) + modifiers(rng)

@@ -331,6 +331,16 @@ class Story:
         machine.save()
         machine.do("cluster", "start")
 
+    def step_snapshot(self, machine):
+        """Copy the directories of a node that runs."""
+        pid = machine.pid()
+        if not pid:
+            return
+        with self.load.lock, contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGSTOP)
+            machine.save_running()
+            os.kill(pid, signal.SIGCONT)
+
     def step_restore(self, machine, *which):
         if not os.path.isdir(machine.saved):
             return

@@ -112,6 +112,13 @@ class Machine(Node):
             if os.path.isdir(self.path(which)):
                 subprocess.run(("cp", "-a", "--sparse=always", self.path(which), f"{self.saved}/{which}"), check=True)
 
+    def save_running(self):
+        subprocess.run(("fsfreeze", "--freeze", self.disk), check=True)
+        try:
+            self.save()
+        finally:
+            subprocess.run(("fsfreeze", "--unfreeze", self.disk), check=True)
+
     def put_back(self, *which):
         for each in which:
             if os.path.isdir(f"{self.saved}/{each}"):

@@ -749,6 +749,44 @@ static void test_compare(void)
 	}
 }
 
+/* Broker 1 alone is eligible, with records of epoch 1 up to offset 10. */
+static void test_compare_old_copy(void)
+{
+	static const struct {
+		struct kbd_log log[2];
+		s32 leader;
+		bool unclean;
+	} cases[] = {
+		/* Broker 2 contains it. */
+		{ { { { 3, 30 }, 5, 2, { { 2, 20 }, { 1, 10 } } } }, 2, false },
+		/* Broker 2 lacks two of its records, which may have been committed later. */
+		{ { { { 2, 30 }, 8, 1, { { 1, 8 } } } }, 1, true },
+		/* They were not, since broker 2 knows of more that was. */
+		{ { { { 2, 30 }, 11, 1, { { 1, 8 } } } }, 2, true },
+		/* Broker 3 has what was committed; the later epoch of broker 2 has nothing of that kind. */
+		{ { { { 2, 30 }, 10, 1, { { 1, 10 } } }, { { 1, 20 }, 20 } }, 3, true },
+		{ { { { 2, 30 }, 25, 1, { { 1, 10 } } }, { { 1, 20 }, 10 } }, 2, true },
+		/* An unclean election has given up what broker 2 knows. */
+		{ { { { 0, 30 }, 30 } }, 1, false },
+	};
+	static struct kbd_brokers brokers = { 3, { { .id = 1 }, { .id = 2 }, { .id = 3 } } };
+	const struct kbd_partition part = { .replicas = { 3, { 1, 2, 3 } }, .elr = { 1, { 1 } } };
+	struct kbd_set awaited;
+	unsigned int i;
+	bool unclean;
+
+	for (i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		struct kbd_tails tails = { 0 };
+
+		tap_context("case %u", i);
+		kbd_tails_set(&tails, 1, 0, &(struct kbd_log) { { 1, 10 }, 10 });
+		kbd_tails_set(&tails, 2, 0, &cases[i].log[0]);
+		kbd_tails_set(&tails, 3, 0, &cases[i].log[1]);
+		expect_eq(kbd_partition_choose(&part, &brokers, &tails, &awaited, &unclean), cases[i].leader);
+		expect_eq(unclean, cases[i].unclean);
+	}
+}
+
 static void test_compare_late(void)
 {
 	const struct kbd_partition *part = outage(KBD_COMPARE_LEVEL);
@@ -816,6 +854,7 @@ const struct tap_case controller_cases[] = {
 	{ "controller: one that stood still fences nobody for it", test_stall },
 	{ "controller: each request is answered once", test_calls },
 	{ "controller: after an outage the log that goes furthest is elected", test_compare },
+	{ "controller: an eligible log that is an old copy does not lead", test_compare_old_copy },
 	{ "controller: it waits for the other logs only for a time", test_compare_late },
 	{ "controller: it does not wait without a crash, or below level 5", test_compare_not },
 	{ "controller: from level 5 on a partition remembers its last unclean election", test_unclean_epoch },

@@ -428,6 +428,7 @@ const struct kb_attr_def kb_replica_attrs[] = {
 	{ KBROKER_A_REPLICA_REMOVING, KB_ATTR_U16, "removing" },
 	{ KBROKER_A_REPLICA_LOG_END, KB_ATTR_S64, "log_end" },
 	{ KBROKER_A_REPLICA_LAST_EPOCH, KB_ATTR_S32, "last_epoch" },
+	{ KBROKER_A_REPLICA_HIGH_WATERMARK, KB_ATTR_S64, "high_watermark" },
 	{ 0 }
 };
 

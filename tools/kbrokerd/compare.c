@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-or-later
 /* The controller's elections after an outage; see compare.h. */
+#include <endian.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -96,13 +97,29 @@ static void contests_update(struct kbd_contests *all, const struct kbd_state *st
 	*all = next;
 }
 
+static void read_log(const struct kbd_attr *replica, struct kbd_log *log)
+{
+	const struct kbd_attr *earlier = &replica[KBROKER_A_REPLICA_EARLIER_EPOCHS];
+	u64 pair[2];
+
+	*log = (struct kbd_log) {
+		.tail.epoch = kbd_u32(&replica[KBROKER_A_REPLICA_LAST_EPOCH]),
+		.tail.end = kbd_u64(&replica[KBROKER_A_REPLICA_LOG_END]),
+		.committed = kbd_u64(&replica[KBROKER_A_REPLICA_HIGH_WATERMARK]),
+	};
+	for (; log->epochs < earlier->len / sizeof(pair); log->epochs++) {
+		memcpy(pair, earlier->data + log->epochs * sizeof(pair), sizeof(pair));
+		log->earlier[log->epochs] = (struct kbd_tail) { be64toh(pair[0]), be64toh(pair[1]) };
+	}
+}
+
 void kbd_contests_hear(struct kbd_contests *all, const struct kbd_state *state, const struct kbd_message *msg,
 		       u64 now_ms)
 {
 	struct kbd_attr attr, peer[KBROKER_A_PEER_MAX + 1], replica[KBROKER_A_REPLICA_MAX + 1];
 	const struct kbd_broker *broker;
 	struct kbd_contest *contest;
-	struct kbd_tail tail;
+	struct kbd_log log;
 	size_t pos = 0;
 
 	kbd_open(&msg->attr[KBD_A_PEER], peer, KBROKER_A_PEER_MAX + 1);
@@ -121,9 +138,8 @@ void kbd_contests_hear(struct kbd_contests *all, const struct kbd_state *state, 
 		/* Before the broker knew this epoch, its log could still change. */
 		if (!contest || contest->leader_epoch != (s32)kbd_u32(&replica[KBROKER_A_REPLICA_LEADER_EPOCH]))
 			continue;
-		tail.epoch = kbd_u32(&replica[KBROKER_A_REPLICA_LAST_EPOCH]);
-		tail.end = kbd_u64(&replica[KBROKER_A_REPLICA_LOG_END]);
-		kbd_tails_set(&contest->tails, broker->id, broker->epoch, &tail);
+		read_log(replica, &log);
+		kbd_tails_set(&contest->tails, broker->id, broker->epoch, &log);
 	}
 }
 

@@ -301,7 +301,7 @@ int kbd_tail_compare(const struct kbd_tail *a, const struct kbd_tail *b)
 	return (a->end > b->end) - (a->end < b->end);
 }
 
-void kbd_tails_set(struct kbd_tails *tails, s32 id, s64 broker_epoch, const struct kbd_tail *tail)
+void kbd_tails_set(struct kbd_tails *tails, s32 id, s64 broker_epoch, const struct kbd_log *log)
 {
 	int i;
 
@@ -310,17 +310,16 @@ void kbd_tails_set(struct kbd_tails *tails, s32 id, s64 broker_epoch, const stru
 	if (i < 0)
 		return;
 	tails->broker_epoch[i] = broker_epoch;
-	tails->tail[i] = *tail;
+	tails->log[i] = *log;
 }
 
 /* What broker @id has reported since it registered; NULL if nothing, or if it cannot lead */
-static const struct kbd_tail *kbd_tails_find(const struct kbd_tails *tails, const struct kbd_brokers *brokers,
-					     s32 id)
+static const struct kbd_log *kbd_tails_find(const struct kbd_tails *tails, const struct kbd_brokers *brokers, s32 id)
 {
 	int i = kbd_set_find(&tails->from, id);
 
 	return i >= 0 && kbd_broker_may_lead(brokers, id) &&
-	       kbd_broker_get(brokers, id)->epoch == tails->broker_epoch[i] ? &tails->tail[i] : NULL;
+	       kbd_broker_get(brokers, id)->epoch == tails->broker_epoch[i] ? &tails->log[i] : NULL;
 }
 
 bool kbd_partition_waits(const struct kbd_partition *part, const struct kbd_brokers *brokers)
@@ -329,58 +328,103 @@ bool kbd_partition_waits(const struct kbd_partition *part, const struct kbd_brok
 	       kbd_partition_pick(part, brokers, &part->doubted, KBD_NO_BROKER) != KBD_NO_BROKER;
 }
 
-/*
- * Does log @a have all records of @b, and more? A later epoch does not show that: its leader may have
- * been elected before the last records of @b were committed.
+/**
+ * struct kbd_choice - the best log so far
+ * @id: its broker
+ * @tail: how far it goes
+ * @committed: its high watermark
  */
-static bool kbd_tail_continues(const struct kbd_tail *a, const struct kbd_tail *b)
+struct kbd_choice {
+	s32 id;
+	struct kbd_tail tail;
+	s64 committed;
+};
+
+static bool kbd_log_goes_further(const struct kbd_log *log, const struct kbd_choice *best)
 {
+	return kbd_tail_compare(&log->tail, &best->tail) > 0;
+}
+
+/* Whether @log proves that the best one lacks committed records, and proves more of them than others have */
+static bool kbd_log_knows_more(const struct kbd_log *log, const struct kbd_choice *best)
+{
+	return log->committed > best->committed && kbd_log_goes_further(log, best);
+}
+
+/* Whether @log has all records of the best one, and more of the same epoch */
+static bool kbd_log_continues(const struct kbd_log *log, const struct kbd_choice *best)
+{
+	const struct kbd_tail *a = &log->tail, *b = &best->tail;
+
 	return a->end > b->end && (!b->end || (b->epoch >= 0 && a->epoch == b->epoch));
 }
 
 /*
+ * Whether @log has all records of the best one, and some of a later epoch. That epoch alone does not show
+ * it: its leader may have been elected before the last records of the best log were committed.
+ */
+static bool kbd_log_contains(const struct kbd_log *log, const struct kbd_choice *best)
+{
+	unsigned int i;
+
+	for (i = 0; i < log->epochs; i++)
+		if (log->earlier[i].epoch == best->tail.epoch && log->earlier[i].end >= best->tail.end)
+			return true;
+	return kbd_log_continues(log, best);
+}
+
+/* Choose each log of the brokers in @among that is @better than the best so far. Return: whether one was. */
+static bool kbd_choice_improve(struct kbd_choice *best, const struct kbd_set *among, const struct kbd_tails *tails,
+			       const struct kbd_brokers *brokers,
+			       bool (*better)(const struct kbd_log *log, const struct kbd_choice *best))
+{
+	s32 before = best->id;
+	int i;
+
+	for (i = 0; i < among->count; i++) {
+		const struct kbd_log *log = kbd_tails_find(tails, brokers, among->id[i]);
+
+		if (log && better(log, best))
+			*best = (struct kbd_choice) { among->id[i], log->tail, log->committed };
+	}
+	return best->id != before;
+}
+
+/*
  * An eligible log that has lost committed records is the beginning of one that has not, so the one that
- * goes furthest has them if any does. Another replica is safe only if it continues that log. But if the
- * only eligible log may be an old copy, a log of a later epoch has acknowledged records that it lacks.
+ * goes furthest has them if any does. Another replica is safe if it contains that log. It also leads if
+ * the eligible log is an old copy, which shows in its broker's epoch or in the other's high watermark.
  */
 s32 kbd_partition_choose(const struct kbd_partition *part, const struct kbd_brokers *brokers,
 			 const struct kbd_tails *tails, struct kbd_set *awaited, bool *unclean)
 {
-	s32 leader = kbd_partition_pick(part, brokers, &part->elr, KBD_NO_BROKER);
-	struct kbd_tail best = { -1, -1 };
+	struct kbd_choice best = { kbd_partition_pick(part, brokers, &part->elr, KBD_NO_BROKER), { -1, -1 } };
 	const struct kbd_broker *only = part->elr.count == 1 ? kbd_broker_get(brokers, part->elr.id[0]) : NULL;
-	const struct kbd_tail *tail;
+	struct kbd_set eligible = part->replicas;
 	int i;
 
-	for (i = 0; i < part->replicas.count; i++) {
-		s32 id = part->replicas.id[i];
+	kbd_set_keep(&eligible, &part->elr);
+	kbd_choice_improve(&best, &eligible, tails, brokers, kbd_log_goes_further);
+	kbd_choice_improve(&best, &part->replicas, tails, brokers, kbd_log_continues);
+	/* Only a high watermark beyond the end of the best log proves anything. */
+	best.committed = best.tail.end > 0 ? best.tail.end : 0;
+	*unclean = kbd_choice_improve(&best, &part->replicas, tails, brokers, kbd_log_knows_more);
+	kbd_choice_improve(&best, &part->replicas, tails, brokers, kbd_log_contains);
+	if (only && only->rolled_back)
+		*unclean |= kbd_choice_improve(&best, &part->replicas, tails, brokers, kbd_log_goes_further);
 
-		tail = kbd_tails_find(tails, brokers, id);
-		if (tail && kbd_set_has(&part->elr, id) && kbd_tail_compare(tail, &best) > 0) {
-			best = *tail;
-			leader = id;
-		}
-	}
 	awaited->count = 0;
-	*unclean = false;
 	for (i = 0; i < part->replicas.count; i++) {
 		s32 id = part->replicas.id[i];
-		bool needed = part->elr.count == 1 || kbd_set_has(&part->elr, id);
+		const struct kbd_log *log = kbd_tails_find(tails, brokers, id);
 
-		tail = kbd_tails_find(tails, brokers, id);
-		if (tail && kbd_tail_continues(tail, &best)) {
-			best = *tail;
-			leader = id;
-		} else if (tail && only && only->rolled_back && kbd_tail_compare(tail, &best) > 0) {
-			best = *tail;
-			leader = id;
-			*unclean = true;
-		}
-		if (needed && !tail)
+		if (!only && !kbd_set_has(&part->elr, id))
+			continue;
+		if (!log)
 			kbd_set_add(awaited, id);
-		*unclean |= needed && (!tail || tail->end < 0 || kbd_tail_compare(tail, &best) > 0);
+		*unclean |= !log || log->tail.end < 0 || kbd_log_goes_further(log, &best);
 	}
-	return leader;
+	return best.id;
 }
 
 bool kbd_partition_appoint(struct kbd_partition *part, const struct kbd_brokers *brokers, s32 id, bool unclean)

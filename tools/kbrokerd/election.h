@@ -217,20 +217,36 @@ struct kbd_tail {
 /** kbd_tail_compare() - above 0 if @a goes further than @b, below 0 if @b does */
 int kbd_tail_compare(const struct kbd_tail *a, const struct kbd_tail *b);
 
+#define KBD_EARLIER_EPOCHS	4
+
+/**
+ * struct kbd_log - a broker's report on its log. Below level 7 it has only @tail.
+ * @tail: how far the log goes
+ * @committed: the broker's high watermark, which after a crash is that of its last checkpoint
+ * @epochs: number of @earlier
+ * @earlier: where the epochs before that of @tail end
+ */
+struct kbd_log {
+	struct kbd_tail tail;
+	s64 committed;
+	unsigned int epochs;
+	struct kbd_tail earlier[KBD_EARLIER_EPOCHS];
+};
+
 /**
  * struct kbd_tails - what brokers have reported of a partition in one leader epoch without a leader
  * @from: the brokers
  * @broker_epoch: of each of them at that time, in the same order
- * @tail: of their logs, likewise
+ * @log: their logs, likewise
  */
 struct kbd_tails {
 	struct kbd_set from;
 	s64 broker_epoch[KBD_REPLICAS_MAX];
-	struct kbd_tail tail[KBD_REPLICAS_MAX];
+	struct kbd_log log[KBD_REPLICAS_MAX];
 };
 
 /** kbd_tails_set() - note a report, which replaces an earlier one of that broker */
-void kbd_tails_set(struct kbd_tails *tails, s32 id, s64 broker_epoch, const struct kbd_tail *tail);
+void kbd_tails_set(struct kbd_tails *tails, s32 id, s64 broker_epoch, const struct kbd_log *log);
 
 /** kbd_partition_waits() - whether it has no leader although an eligible replica, a doubted one, is active */
 bool kbd_partition_waits(const struct kbd_partition *part, const struct kbd_brokers *brokers);

@@ -313,6 +313,9 @@ static const struct kbd_rule replica_rules[] = {
 	[KBROKER_A_REPLICA_ELR]		= IDS("elr"),
 	[KBROKER_A_REPLICA_LOG_END]	= NEW_NUMBER(KBD_COMPARE_LEVEL, "log-end", 8),
 	[KBROKER_A_REPLICA_LAST_EPOCH]	= NEW_NUMBER(KBD_COMPARE_LEVEL, "last-epoch", 4),
+	[KBROKER_A_REPLICA_HIGH_WATERMARK] = NEW_NUMBER(KBD_HISTORY_LEVEL, "high-watermark", 8),
+	[KBROKER_A_REPLICA_EARLIER_EPOCHS] = { .name = "earlier-epochs", .form = FORM_BYTES,
+					       .max = 16 * KBD_EARLIER_EPOCHS, .level = KBD_HISTORY_LEVEL },
 };
 
 static const struct kbd_rule listener_rules[] = {

@@ -548,6 +548,18 @@ static bool some_election_waits(struct kbd_session *session, const struct kbd_st
 	return session->waits;
 }
 
+/* Copy the report on one log, without what a controller at @level might not know. */
+static void put_tail(struct kbd_buf *buf, const struct kbd_attr *tail, u32 level)
+{
+	size_t nest = kbd_nest(buf, tail->type), pos = 0;
+	struct kbd_attr attr;
+
+	while (kbd_each(tail->data, tail->len, &pos, &attr))
+		if (level >= KBD_HISTORY_LEVEL || attr.type <= KBROKER_A_REPLICA_LAST_EPOCH)
+			kbd_put(buf, attr.type, attr.data, attr.len);
+	kbd_nest_end(buf, nest);
+}
+
 /* Tell the controller how far the logs go, again and again: it does not store that (compare.h). */
 static void report_tails(struct kbd_session *session)
 {
@@ -566,7 +578,7 @@ static void report_tails(struct kbd_session *session)
 		kbd_begin(&buf, KBD_TAILS);
 		put_self(session, &buf);
 		while (buf.len < FOUND_BYTES && kbd_each(tails.data, tails.len, &pos, &attr))
-			kbd_put(&buf, attr.type, attr.data, attr.len);
+			put_tail(&buf, &attr, state->level);
 		ask(session, &buf);
 	}
 	kbd_buf_free(&tails);

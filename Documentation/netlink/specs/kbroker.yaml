@@ -2829,6 +2829,20 @@ attribute-sets:
         type: s32
         byte-order: big-endian
         doc: Leader epoch of that record, or -1. Only with log-end.
+      -
+        name: high-watermark
+        type: s64
+        byte-order: big-endian
+        doc: |
+          Offset below which the replica knows its records to be committed, or
+          -1. Only with log-end.
+      -
+        name: earlier-epochs
+        type: binary
+        doc: |
+          Up to four leader epochs before last-epoch that have records in the
+          log, the latest first. Each is two big-endian 64-bit numbers: the
+          epoch, and the offset behind its last record. Only with log-end.
   -
     name: replica-item
     doc: A partition of the cluster, as the controller has decided.
@@ -4631,6 +4645,8 @@ operations:
             - removing
             - log-end
             - last-epoch
+            - high-watermark
+            - earlier-epochs
             - follower
       dump:
         request:

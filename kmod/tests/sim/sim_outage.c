@@ -81,12 +81,16 @@ static void sim_outage_note(struct sim *s, unsigned int i, unsigned int p)
 {
 	struct kbr_partition *part = s->node[i].replica[p].part;
 	struct kbr_partition_tail tail;
+	struct kbd_log log;
 
 	if (!sim_is_current(s, i, p) || kbr_partition_leader_epoch(part) != s->part[p].tails_epoch)
 		return;
 	kbr_partition_get_tail(part, &tail);
-	kbd_tails_set(&s->part[p].tails, i + 1, s->node[i].joined, &(struct kbd_tail) { tail.epoch, tail.end });
 	sim_trace(s, "tail", sim_at(i, p), tail.epoch, tail.end);
+	log = (struct kbd_log) { { tail.epoch, tail.end }, min(kbr_partition_hw(part), tail.end) };
+	while (log.epochs < KBD_EARLIER_EPOCHS && kbr_partition_step_back(part, &tail))
+		log.earlier[log.epochs++] = (struct kbd_tail) { tail.epoch, tail.end };
+	kbd_tails_set(&s->part[p].tails, i + 1, s->node[i].joined, &log);
 }
 
 bool sim_outage_report(struct sim *s, unsigned int i)
