@@ -122,7 +122,7 @@ class Operator:
 
     def look(self):
         """Ask each node, and act on its message. Return the nodes that have found a controller, with its answer."""
-        found = {}
+        found, lost = {}, []
         for machine in self.world.nodes():
             done = machine.do("cluster", "status", "--json")
             if done.json() and done.json().get("daemons"):
@@ -139,6 +139,11 @@ class Operator:
                 self.share_token()
             elif "is not running" in done.said or "is not a node" in done.said:
                 self.start(machine)
+            elif "if their addresses have changed" in done.said:
+                lost.append(machine)
+        for machine in lost:
+            for other in (each for each in found if each.address != f"10.99.0.{each.id}"):
+                self.do(machine, "cluster", "address", f"{other.node_id}={other.address}")
         return found
 
     def restore_health(self):
