@@ -784,6 +784,11 @@ static void test_compare_old_copy(void)
 		kbd_tails_set(&tails, 3, 0, &cases[i].log[1]);
 		expect_eq(kbd_partition_choose(&part, &brokers, &tails, &awaited, &unclean), cases[i].leader);
 		expect_eq(unclean, cases[i].unclean);
+		/* Nothing is known of a log that its broker cannot read, or has not reported. */
+		kbd_tails_set(&tails, 1, 0, &(struct kbd_log) { { -1, -1 }, -1 });
+		expect_eq(kbd_partition_choose(&part, &brokers, &tails, &awaited, &unclean), 1);
+		tails.broker_epoch[0] = -1;
+		expect_eq(kbd_partition_choose(&part, &brokers, &tails, &awaited, &unclean), 1);
 	}
 }
 

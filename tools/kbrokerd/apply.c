@@ -357,7 +357,6 @@ static void apply_register(struct kbd_applying *apply)
 	} else if (!reg.clean || reg.previous != broker->epoch) {
 		trust = TRUST_SYNCED;
 	}
-	broker->rolled_back = trust == TRUST_SYNCED && reg.previous < broker->epoch;
 	memcpy(broker->directory_id, reg.directory, KBD_UUID_SIZE);
 	memcpy(member->incarnation, reg.incarnation, KBD_UUID_SIZE);
 	broker->epoch = state->next_epoch++;

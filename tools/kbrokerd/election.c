@@ -393,32 +393,33 @@ static bool kbd_choice_improve(struct kbd_choice *best, const struct kbd_set *am
 /*
  * An eligible log that has lost committed records is the beginning of one that has not, so the one that
  * goes furthest has them if any does. Another replica is safe if it contains that log. It also leads if
- * the eligible log is an old copy, which shows in its broker's epoch or in the other's high watermark.
+ * its high watermark shows that the eligible log is an old copy.
  */
 s32 kbd_partition_choose(const struct kbd_partition *part, const struct kbd_brokers *brokers,
 			 const struct kbd_tails *tails, struct kbd_set *awaited, bool *unclean)
 {
 	struct kbd_choice best = { kbd_partition_pick(part, brokers, &part->elr, KBD_NO_BROKER), { -1, -1 } };
-	const struct kbd_broker *only = part->elr.count == 1 ? kbd_broker_get(brokers, part->elr.id[0]) : NULL;
 	struct kbd_set eligible = part->replicas;
 	int i;
 
 	kbd_set_keep(&eligible, &part->elr);
 	kbd_choice_improve(&best, &eligible, tails, brokers, kbd_log_goes_further);
 	kbd_choice_improve(&best, &part->replicas, tails, brokers, kbd_log_continues);
-	/* Only a high watermark beyond the end of the best log proves anything. */
-	best.committed = best.tail.end > 0 ? best.tail.end : 0;
-	*unclean = kbd_choice_improve(&best, &part->replicas, tails, brokers, kbd_log_knows_more);
-	kbd_choice_improve(&best, &part->replicas, tails, brokers, kbd_log_contains);
-	if (only && only->rolled_back)
-		*unclean |= kbd_choice_improve(&best, &part->replicas, tails, brokers, kbd_log_goes_further);
+	*unclean = false;
+	/* A log that cannot be read now may be whole, and longer than all others. */
+	if (best.tail.end >= 0) {
+		/* Only a high watermark beyond the end of the best log proves anything. */
+		best.committed = best.tail.end;
+		*unclean = kbd_choice_improve(&best, &part->replicas, tails, brokers, kbd_log_knows_more);
+		kbd_choice_improve(&best, &part->replicas, tails, brokers, kbd_log_contains);
+	}
 
 	awaited->count = 0;
 	for (i = 0; i < part->replicas.count; i++) {
 		s32 id = part->replicas.id[i];
 		const struct kbd_log *log = kbd_tails_find(tails, brokers, id);
 
-		if (!only && !kbd_set_has(&part->elr, id))
+		if (part->elr.count != 1 && !kbd_set_has(&part->elr, id))
 			continue;
 		if (!log)
 			kbd_set_add(awaited, id);

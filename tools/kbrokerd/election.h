@@ -55,8 +55,6 @@
  * @rack: its rack, or ""
  * @fenced: it has no session, so it leads no partition and is in no ISR
  * @stopping: it is shutting down, so it does not become leader of any partition
- * @rolled_back: it registered without its last epoch, so its directory may be an old copy. Snapshots lack this, so only
- *	kbd_partition_choose() may depend on it
  * @flags: KBD_NODE_IS_*; none below level 6
  */
 struct kbd_broker {
@@ -66,7 +64,6 @@ struct kbd_broker {
 	char rack[KBD_RACK_MAX + 1];
 	bool fenced;
 	bool stopping;
-	bool rolled_back;
 	u32 flags;
 };
 
