@@ -194,7 +194,7 @@ $(BUILD)/gen/web_config.h: FORCE
 $(addprefix $(BUILD)/obj/web/,cmd_web.o library.o server.o): $(BUILD)/gen/web_config.h
 $(BUILD)/obj/web/server.o: $(BUILD)/gen/web_files.h
 
-# Whether libcurl is there, for backups in S3. Earlier versions sign its requests wrongly.
+# Whether libcurl is there, for backups in S3. Earlier versions lack options that they need.
 $(BUILD)/gen/have_curl.h: FORCE
 	@mkdir -p $(dir $@)
 	@if $(PKG_CONFIG) --atleast-version=7.88 libcurl; then echo '#define KB_HAVE_CURL'; fi > $@.tmp

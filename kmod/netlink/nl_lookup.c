@@ -325,7 +325,8 @@ static int kbr_nl_check_group(struct genl_info *info, int type)
 	err = kbr_nl_require(info, type, "the request needs the name of a group");
 	if (!err)
 		err = kbr_nl_check_text(name, info->extack);
-	if (!err && !*(const char *)nla_data(name)) {
+	/* A Kafka client can commit offsets without a group's name, and a restore brings them back. */
+	if (!err && !*(const char *)nla_data(name) && info->genlhdr->cmd != KBROKER_CMD_GROUP_OFFSET_SET) {
 		NL_SET_ERR_MSG_ATTR(info->extack, name, "the group name must not be empty");
 		err = -EINVAL;
 	}

@@ -33,7 +33,7 @@ packages_for()
 	fuzz)       echo clang libclang-rt-dev llvm make libc6-dev 'pkgconf|pkg-config' libzstd-dev liblz4-dev zlib1g-dev libpcre2-dev
 		    echo libuv1-dev libgnutls28-dev libsnappy-dev libjansson-dev nettle-dev ;;
 	checks)     echo sparse perl shellcheck flake8 mypy python3-typeshed python3 python3-yaml python3-jsonschema xz-utils ;;
-	selftests)  echo dmsetup python3 python3-prometheus-client logrotate procps util-linux strace xfsprogs btrfs-progs ;;
+	selftests)  echo dmsetup libsodium23 python3 python3-prometheus-client logrotate procps util-linux strace xfsprogs btrfs-progs ;;
 	disks)      echo dmsetup python3 util-linux xfsprogs btrfs-progs f2fs-tools
 		    # With apt, mdadm is unpacked into the cache.
 		    kb_has_apt || echo mdadm ;;

@@ -15,7 +15,7 @@ import tempfile
 import time
 
 from device_lib import equal, results, say
-from s3_lib import KEY_ID, MISSING, SECRET, Proxy, Server, environment, error, find_rclone, write_config
+from s3_lib import KEY_ID, MISSING, SECRET, Proxy, Server, environment, error, find_rclone, is_signed, write_config
 
 DRIVER = sys.argv[1]
 DATA = random.Random(1).randbytes(300000)
@@ -65,6 +65,7 @@ def settings():
         "comments, blanks and case": file(f"# a\n\n; b\n  Endpoint-URL:\ts3.example:9000/  # c\n  REGION=r1\xa0\n{keys}"),
         "shell variables": file("export AWS_ENDPOINT_URL='https://s3.example:9000'\nAWS_DEFAULT_REGION=r1\n"
                                 f'export AWS_ACCESS_KEY_ID=id\nexport AWS_SECRET_ACCESS_KEY="{SECRET}"\n'),
+        "s3cmd's names": file(f"[default]\nhost_base = s3.example:9000\nregion = r1\naccess_key = id\nsecret_key = {SECRET}\n"),
         "an only section of any name": file("[mine]\ntype = s3\nsession_token =\n" + plain),
         "the default profile": file(f"[other]\nregion = r2\nsession_token = t\n[default]\n{plain}[last]\nregion = r3\n"),
         "an endpoint among the services": file(f"[default]\nservices = mine\nregion = r1\n{keys}[services mine]\ns3 =\n"
@@ -83,6 +84,8 @@ def settings():
     file("[default]\noutput=json\n[profile work]\ns3 =\n    addressing_style = path\nregion = r2\n", path=top / "aws/.aws/config")
     equal("AWS's files", found(url="s3://b", HOME=str(top / "aws")), "https://b.s3.us-east-1.amazonaws.com / us-east-1 d ds -")
     equal("with a profile", found(HOME=str(top / "aws"), AWS_PROFILE="work"), f"https://s3.r2.amazonaws.com/b /p/ r2 id {SECRET} -")
+    equal("by its older variable", found(HOME=str(top / "aws"), AWS_DEFAULT_PROFILE="work"),
+          f"https://s3.r2.amazonaws.com/b /p/ r2 id {SECRET} -")
     refused("an unknown profile", run("s3://b", "config", HOME=str(top / "aws"), AWS_PROFILE="x"), "no file has the profile x")
     refused("no credentials", run("s3://b", "config"), "no access key")
     for name, text, pattern, status in (
@@ -96,7 +99,9 @@ def settings():
         ("a missing CA", f"{keys}ca_bundle = {top}/none\n", "ca_bundle in .* can be read", 1),
         ("a file that is too large", "#" * (2 << 20), "more than 1 MiB", 1),
         ("a misspelt name gets a warning", f"{keys}endpiont = h\n", "line 3 .* resembles endpoint", 0),
-        ("so does http to another machine", f"{keys}endpoint = http://s3.example\n", "does not use TLS", 0),
+        ("so does any unknown name", f"{keys}server_side_encryption = AES256\n", "line 3 .* no such setting", 0),
+        ("an empty endpoint does not mean Amazon", f"{keys}endpoint_url =\n", "line 3: the endpoint is empty", 1),
+        ("http to another machine gets a warning", f"{keys}endpoint = http://s3.example\n", "does not use TLS", 0),
         ("but not to this one", f"{keys}endpoint = http://[::1]:9000\n", r"\A\Z", 0),
     ):
         refused(name, run("--s3-config", file(text), "s3://b", "config"), pattern, status)
@@ -210,6 +215,7 @@ def faults(server):
         ("a bucket that vanishes is not a missing object", error(404, "NoSuchBucket"), "^ENXIO"),
         ("nor is a web server's page", (404, b"<html>Not Found</html>", {}), "^EPROTO"),
         ("nor a refusal", error(403, "AccessDenied"), "^EACCES.* s3:GetObject"),
+        ("a full bucket is no missing permission", error(403, "AccessDenied", "Bucket size quota is reached"), "^EDQUOT"),
         ("a wrong region", error(400, "AuthorizationHeaderMalformed", more="<Region>eu-west-1</Region>"), "set region = eu-west-1"),
         ("a redirect is not followed", error(301, "PermanentRedirect", x_amz_bucket_region="r2", Location="/bucket/f/data"), "region = r2"),
         ("a wrong clock", error(403, "RequestTimeTooSkewed", Date=past), "clock of this machine is 2.* ahead of"),
@@ -237,6 +243,11 @@ def faults(server):
     page = "<ListBucketResult><IsTruncated>true</IsTruncated><NextContinuationToken>{}</NextContinuationToken></ListBucketResult>"
     circle = [(200, page.format(i % 3).encode(), {}) for i in range(50)]
     refused("so does one that goes in a circle", through(after_contact(*circle), "list", "many/"), "repeats its pages")
+
+    with Proxy(server, after_contact((200, page.format("1/a+b/c==").encode(), {}), (200, page.replace("true", "false").encode(), {}))) as proxy:
+        done = run(*config(proxy.endpoint, session_token="to/ken+="), "s3://bucket/f", "list", "many/")
+        equal("a token with +, / and = is encoded and signed", (done.returncode, "token=1%2Fa%2Bb%2Fc%3D%3D&" in proxy.requests[-1].path,
+                                                                [is_signed(each) for each in proxy.requests]), (0, True, [True] * 3))
 
     rng = random.Random(2)
     with Proxy(server, lambda *_: rng.choice(["reset", "lost", "short", error(500, "InternalError")] + [None] * 20)) as proxy:

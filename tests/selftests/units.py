@@ -134,7 +134,8 @@ def backup():
     settings, enable = re.search(r"::\n\n  (echo PLACE.*)\n  (.*)", read(f"{TOP}/Documentation/backup.rst")).groups()
     step("the page's lines start kbroker-backup.timer", re.sub("/etc/kbroker|/backup(?=/)", HOME, settings).replace("/kbroker ", "/place ") +
          f" && {enable} --runtime && systemctl list-timers | grep kbroker-backup.service")
-    step("its service makes backups, and prunes them", f"echo 'PRUNE=--keep 1' >>{HOME}/backup.conf && systemctl start kbroker-backup && "
+    step("its service creates no place, but makes backups, and prunes them", f"! systemctl start kbroker-backup && mkdir {HOME}/place && "
+         f"echo 'PRUNE=--keep 1' >>{HOME}/backup.conf && systemctl start kbroker-backup && "
          f"systemctl start kbroker-backup && kbroker log dump {HOME}/place --topic jobs --format %s | grep -x one && "
          f"[ $(ls {HOME}/place/backups | wc -l) = 1 ] && systemctl stop kbroker-backup.timer")
 

@@ -139,6 +139,7 @@ bool kb_read_size(const char *text, int64_t *val);
 int kb_opt_s64(const char *name, int64_t min, int64_t max, int64_t *val);
 int kb_opt_size(const char *name, int64_t min, int64_t max, int64_t *val);
 int kb_opt_ms(const char *name, int64_t min, int64_t max, int64_t *ms);
+int kb_opt_percent(const char *name, double *fraction);
 int kb_arg_s64(const char *what, const char *text, int64_t min, int64_t max, int64_t *val);
 
 /**

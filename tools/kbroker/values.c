@@ -252,3 +252,25 @@ char *kb_full_path(const char *path)
 	free(dir);
 	return full;
 }
+
+/**
+ * kb_opt_percent() - read an option such as "10%" or "0.5 %"
+ * @name: its long name
+ * @fraction: result, above 0 and at most 1; it stays if the option is not given
+ *
+ * Return: KB_OK or KB_USAGE (reported).
+ */
+int kb_opt_percent(const char *name, double *fraction)
+{
+	const char *text = kb_opt_get(name);
+	double percent;
+	int end = 0;
+
+	if (!text)
+		return KB_OK;
+	if (sscanf(text, "%lf %% %n", &percent, &end) != 1 || !end || text[end] ||
+	    !(percent >= 0.001 && percent <= 100))
+		return kb_usage("--%s: '%s' is not a percentage from 0.001%% to 100%%", name, text);
+	*fraction = percent / 100;
+	return KB_OK;
+}

@@ -10,7 +10,7 @@ static void visit(void *arg, const struct kb_ini_line *line)
 {
 	unsigned int *last = arg;
 
-	FUZZ_HOLDS(line->number > *last && *line->value);
+	FUZZ_HOLDS(line->number > *last);
 	FUZZ_HOLDS(!strpbrk(line->value, "\r\n") && !strpbrk(line->name, "\r\n=") && !strpbrk(line->section, "\r\n]"));
 	*last = line->number;
 }

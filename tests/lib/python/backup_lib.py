@@ -2,6 +2,7 @@
 """Shared by the tests of backups: running the command, records of all kinds, and slowing a command down."""
 import contextlib
 import glob
+import hashlib
 import json
 import os
 import shutil
@@ -100,6 +101,25 @@ def objects(place=PLACE):
 
 def manifests(place=PLACE):
     return sorted(glob.glob(f"{place}/backups/[0-9]*.jsonl"), key=lambda path: int(os.path.basename(path).split("-")[0]))
+
+
+def edit_manifest(path, change):
+    """change() gets the list of its lines, as JSON."""
+    with open(path, "r+b") as file:
+        lines = [json.loads(line) for line in file.readlines()[:-1]]
+        change(lines)
+        text = "".join(json.dumps(line, separators=(",", ":")) + "\n" for line in lines).encode()
+        file.seek(0)
+        file.write(text + b'{"sha256":"%s"}\n' % hashlib.sha256(text).hexdigest().encode())
+        file.truncate()
+
+
+def flip(path):
+    with open(path, "r+b") as file:
+        file.seek(66)
+        byte = file.read(1)
+        file.seek(66)
+        file.write(bytes((byte[0] ^ 1,)))
 
 
 def now_ms():

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """A real server of S3 on loopback (rclone), and a proxy before it that makes requests fail."""
 import contextlib
+import hashlib
+import hmac
 import http.client
 import http.server
 import os
@@ -10,6 +12,7 @@ import socket
 import struct
 import subprocess
 import threading
+import urllib.parse
 
 KEY_ID, SECRET = "TESTKEYID0123456789", "test/Secret+Key=0123456789abcdef"
 MISSING = "there is no rclone with 'serve s3'; Debian's lacks it, and 'tests/lib/setup.sh s3' needs micromamba to fetch one"
@@ -70,6 +73,20 @@ def error(status, code, message="as the test wants", more="", **headers):
     return status, body.encode(), {name.replace("_", "-"): value for name, value in headers.items()}
 
 
+def is_signed(request):
+    """Check a request's signature as Amazon describes it, with the query decoded and encoded again."""
+    scope, names, signature = re.fullmatch(rf"AWS4-HMAC-SHA256 Credential={KEY_ID}/(\S+), ?SignedHeaders=(\S+), ?Signature=(\w+)",
+                                           request.headers["authorization"]).groups()
+    path, _, query = request.path.partition("?")
+    query = urllib.parse.urlencode(sorted(urllib.parse.parse_qsl(query)), quote_via=urllib.parse.quote)
+    text = "\n".join((request.command, path, query, *(f"{name}:{request.headers[name]}" for name in names.split(";")), "", names,
+                      request.headers["x-amz-content-sha256"]))
+    key = f"AWS4{SECRET}".encode()
+    for part in (*scope.split("/"), f"AWS4-HMAC-SHA256\n{request.headers['x-amz-date']}\n{scope}\n{hashlib.sha256(text.encode()).hexdigest()}"):
+        key = hmac.digest(key, part.encode(), "sha256")
+    return key.hex() == signature
+
+
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
@@ -124,7 +141,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.send_response_only(status)
         chunked = fault in ("chunked", "short chunk")
         framing = {"Transfer-Encoding": "chunked"} if chunked else {"Content-Length": len(body)}
-        for name, value in {"Date": self.date_time_string(), **framing, **headers}.items():
+        for name, value in {"Date": self.date_time_string(), **framing, **self.server.more_headers, **headers}.items():
             self.send_header(name, value)
         self.end_headers()
         if chunked:
@@ -145,7 +162,7 @@ class Proxy(http.server.ThreadingHTTPServer):
 
     def __init__(self, server, fault=lambda method, path: None):
         super().__init__(("127.0.0.1", 0), Handler)
-        self.upstream, self.fault = server.port, fault
+        self.upstream, self.fault, self.more_headers = server.port, fault, {}
         self.lock, self.turn, self.stalled = threading.Lock(), threading.Lock(), threading.Event()
         self.requests, self.connections, self.faults = [], 0, 0
         self.endpoint = f"http://127.0.0.1:{self.server_port}"

@@ -8,8 +8,9 @@ import os
 import shutil
 import signal
 import subprocess
+import time
 
-from backup_lib import (MIB, PLACE, as_json, bulk, call, contents, ends_with, extent, finishes, manifests, objects, slowed, write)
+from backup_lib import (MIB, PLACE, as_json, bulk, call, contents, ends_with, extent, finishes, flip, manifests, objects, slowed, write)
 from device_lib import BATCH, DEV, DIR, LINES, batch, equal, fails, kbroker, open_, run, say, topic, wait_for
 
 SIZE = 28
@@ -37,14 +38,6 @@ def has_begun(name):
 
 def remove(name):
     kbroker("topic", "delete", name, "--now")
-
-
-def flip(path):
-    with open(path, "r+b") as file:
-        file.seek(100)
-        byte = file.read(1)
-        file.seek(100)
-        file.write(bytes((byte[0] ^ 1,)))
 
 
 def interrupted_backups():
@@ -85,18 +78,39 @@ def locks():
         say("a prune is running" in process.stderr.readline(), "a backup waits for a prune")
         os.utime(lock, (0, 0))
         equal("until its lock is old", (process.wait(200), os.listdir(f"{PLACE}/locks")), (0, []))
+    with open(lock, "wb"):
+        os.utime(lock, (time.time() + 86400,) * 2)
+    ends_with("a lock that is dated tomorrow holds nobody up", 0, ("backup", PLACE))
+
+    place = f"{PLACE}-gutted"
+    kbroker("backup", place, "--topic", "small")
+    with slowed("backup", place) as process:
+        wait_for(lambda: len(objects(place)) > 1)
+        process.send_signal(signal.SIGSTOP)
+        for path in glob.glob(f"{place}/locks/*"):
+            os.utime(path, (time.time() - 660,) * 2)
+        say(as_json("backup", "prune", place)["removed_objects"], "after a step of the clock, a prune takes a running backup's objects")
+        process.send_signal(signal.SIGCONT)
+        finishes("that backup fails", process, 1, "has removed the lock")
+    equal("and leaves no manifest", len(manifests(place)), 1)
+    shutil.rmtree(place)
 
 
 def full_disk():
-    os.makedirs(f"{PLACE}-full")
+    ends_with("--no-create notices a disk that is not mounted", 1, ("backup", f"{PLACE}-full", "--no-create"), "is mounted")
+    ends_with("a new place beside the logs gets a warning", 0, ("backup", f"{PLACE}-full", "--topic", "small"), "same file system")
+    write(topic("a"), LINES, b"a\n")
     subprocess.run(("mount", "-t", "tmpfs", "-o", "size=4m", "none", f"{PLACE}-full"), check=True)
     try:
+        ends_with("a first backup fills the disk", 1, ("backup", f"{PLACE}-full", "--jobs", "1", "--topic", "a", "--topic", "big"), "prune")
+        equal("a prune frees it", as_json("backup", "prune", f"{PLACE}-full")["removed_objects"], 1)
         kbroker("backup", f"{PLACE}-full", "--topic", "small")
         ends_with("a full disk is named", 1, ("backup", f"{PLACE}-full"), "No space left", "earlier backups are whole")
         equal("and nothing is left half written", glob.glob(f"{PLACE}-full/**/*.part", recursive=True), [])
         ends_with("the earlier backup is whole", 0, ("backup", "verify", f"{PLACE}-full"))
     finally:
         subprocess.run(("umount", f"{PLACE}-full"), check=True)
+    remove("a")
     ends_with("the broker's own directory is refused", 1, ("backup", f"{DIR}/backups"), "broker's own directory")
 
 
@@ -108,10 +122,11 @@ def interrupted_restores():
     fails("a topic refuses producers until its restore has finished", errno.EROFS, write, f"{DEV}/r.big/0", LINES, b"x\n")
     ends_with("it is refused to another restore", 1, ("restore", PLACE, "small", "--as", "r.big"), "another restore")
     bulk(f"{DEV}/big/0", 1)
-    ends_with("a backup leaves it out", 0, ("backup", PLACE), "leaves out topic r.big")
+    ends_with("a backup leaves it out", 1, ("backup", PLACE), "lacks topic r.big")
     with slowed(*command, rate="200k") as process:
         reached = extent(f"{DEV}/r.big/0")[1]
         wait_for(lambda: extent(f"{DEV}/r.big/0")[1] > reached)
+        ends_with("prune refuses while a restore runs", 1, ("backup", "prune", PLACE), "a restore or a verify is running")
         process.send_signal(signal.SIGTERM)
         process.wait(200)
         finishes("SIGTERM ends a restore", process, 1, "run the same command again")
@@ -127,6 +142,7 @@ def interrupted_restores():
 
 
 def damage():
+    kbroker("backup", PLACE)
     big = sorted(path for path in objects() if os.path.getsize(path) > 7 * MIB)
     flip(big[1])
     ends_with("verify names a damaged object", 1, ("backup", "verify", PLACE), f"{big[1]} is damaged", "offsets 16 to 31 of big")
@@ -189,7 +205,8 @@ def overtaken():
               "'--backup 1' restores the earlier one")
     remove("brief")
     kbroker("backup", place, "--exclude", "*")
-    ends_with("log dump misses a topic in a backup that has none", 1, ("log", "dump", place, "--topic", "brief"), "no such topic")
+    ends_with("log dump misses a topic in a backup that has none", 1, ("log", "dump", place, "--topic", "brief", "--backup", "3"),
+              "no such topic")
     shutil.rmtree(place)
 
 

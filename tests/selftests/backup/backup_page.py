@@ -16,14 +16,15 @@ DISK = "/var/lib/kbroker/other-disk"
 def commands(title):
     with open(f"{TOP}/Documentation/backup.rst", encoding="utf-8") as page:
         section = re.search(rf"^{title}\n=+\n(.*?)(?=^[^\n]+\n=+\n|\Z)", page.read(), re.M | re.S)[1]
-    return re.findall(r"^  (\w.*)", section, re.M)
+    return re.findall(r"^  ([\w(].*)", section, re.M)
 
 
 def type_(title):
     lines, output = commands(title), ""
     say(lines, f"'{title}' has commands")
     for line in lines:
-        done = subprocess.run(("bash", "-c", line.replace("/var/lib/kbroker", DIR).replace("/backup/", f"{DISK}/")),
+        done = subprocess.run(("bash", "-c", line.replace("/var/lib/kbroker", DIR).replace("/backup/", f"{DISK}/")
+                               .replace("/etc/kbroker", DISK)),
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
         say(not done.returncode, line, done.stdout)
         output += done.stdout
@@ -35,6 +36,7 @@ def main():
     write(topic("orders"), RECORD, record(b"early", timestamp=now_ms() - 7200_000), record(b"late"))
     orders = state_of("orders")
     type_("Make a backup")
+    type_("Encrypt it")
     kbroker("topic", "delete", "orders")
     say("0 0 early\n0 1 late\n" in type_("Restore a topic"), "the records are printed")
     equal("the topic is back, and beside it as it was", (state_of("orders"), contents(f"{DEV}/orders-before/0")),

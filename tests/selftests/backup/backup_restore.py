@@ -181,10 +181,10 @@ def restore_elsewhere(wanted):
     fresh_broker("log.retention.ms=1000", "log.retention.check.interval.ms=100")
     call("user", "add", "alice", "--password-file", "-", input="another secret\n")
     kbroker("backup", f"{PLACE}-other")
-    ends_with("another broker: the restore warns of its defaults, its users and its lack of ACLs", 0, ("restore", PLACE),
-              "timed keeps retention.ms=604800000", 'another user {"name": "alice"}', "no authorizer.class.name")
+    ends_with("another broker: the restore warns of its defaults and its users", 0, ("restore", PLACE),
+              "timed keeps retention.ms=604800000", 'another user {"name": "alice"}')
     ends_with("it warns of what retention will delete", 0,
-              ("restore", PLACE, "old", "--as", "doomed", "--config", "retention.ms=1h"), "delete up to 1 of the 1 records")
+              ("restore", PLACE, "old", "--as", "doomed", "--config", "retention.ms=1h", "--let-expire"), "delete up to 1 of the 1 records")
     say(wait_for(lambda: not contents(f"{DEV}/doomed/0")), "which it then does")
     equal("while the other topics keep their records", state_of("timed"), wanted["timed"])
     kbroker("backup", PLACE, "--secrets", "no")
@@ -192,10 +192,10 @@ def restore_elsewhere(wanted):
                                                    for one in user["credentials"] for key in one}, {"mechanism", "iterations"})
     ends_with("backups of two brokers in one place need --backup", 1, ("restore", PLACE), "several brokers", "--backup")
     kbroker("user", "remove", "alice")
-    ends_with("a user without a password is named", 0, ("restore", PLACE, "--backup", "4", "--exclude", "*"),
-              "user alice is not restored")
+    ends_with("a user without a password is named", 1, ("restore", PLACE, "--backup", "4", "--exclude", "*"),
+              "lacks user alice", "--without passwords")
     equal("prune keeps the newest of each broker", [name.split("-")[0] for name in
-                                                    as_json("backup", "prune", PLACE, "--keep", "1")["kept"]], ["3", "4"])
+                                                    as_json("backup", "prune", PLACE, "--keep", "1", "--origin", "all")["kept"]], ["3", "4"])
     ends_with("and they are whole", 0, ("backup", "verify", PLACE))
 
 

@@ -72,7 +72,7 @@ def story(proxy):
 
     wanted = [state_of(name) for name in TOPICS]
     fresh_broker()
-    ends("restore", 0, ("restore", URL))
+    ends("restore", 0, ("restore", URL, "--without", "passwords"))
     equal("brings each record back", [state_of(name) for name in TOPICS], wanted)
     copy = topic("copy", 2)
     call("produce", "copy", "--input", "json", input=s3("log", "dump", URL, "--topic", "orders", "--json", "--records").stdout)
@@ -84,6 +84,11 @@ def story(proxy):
     ends("a missing object is named", 1, ("backup", "verify", URL), name, "missing")
     proxy.fault = lambda method, path: (lambda body: body[:-1] + bytes([body[-1] ^ 1])) if path.endswith(name) else None
     ends("so is a damaged one", 1, ("backup", "verify", URL), name)
+    proxy.fault = lambda method, path: error(403, "AccessDenied", "Object quota is reached") if method == "PUT" else None
+    ends("a prune explains a full bucket", 1, ("backup", "prune", URL), "no room even for the lock", "is full")
+    ends("a verify needs no lock there", 0, ("backup", "verify", URL))
+    proxy.fault, proxy.more_headers = lambda *_: None, {"x-amz-version-id": "1"}
+    ends("a prune explains a bucket that keeps versions", 0, ("backup", "prune", URL, "--backup", "2"), "frees no space")
     ends("a missing bucket", 1, ("backup", "list", "s3://none"), "has no bucket none")
 
 

@@ -21,22 +21,23 @@ char *kb_run_key(const struct kb_saved_topic *topic, int32_t partition, const st
 	char id[24], digest[KB_DIGEST_TEXT_SIZE];
 
 	kbr_base64_print(topic->topic.id, sizeof(topic->topic.id), id);
-	snprintf(key, KB_KEY_SIZE, KB_KEY_RECORDS "%.22s/%" PRId32 "/%020" PRId64 "-%020" PRId64 "-%s.log", id,
-		 partition,
-		 run->first, run->end, kb_hex_print(run->digest, KB_DIGEST_LEN, digest));
+	snprintf(key, KB_KEY_SIZE, KB_KEY_RECORDS "%.22s/%" PRId32 "/%020" PRId64 "-%020" PRId64 "-%s.%s", id,
+		 partition, run->first, run->end, kb_hex_print(run->digest, KB_DIGEST_LEN, digest),
+		 run->level ? "list" : "log");
 	return key;
 }
 
 /* The text after a run's key with which @key begins, or NULL */
 static const char *after_run(const char *key)
 {
-	int id = 0, first = 0, end = 0, digest = 0, all = 0;
+	int id = 0, first = 0, end = 0, digest = 0;
 
-	if (sscanf(key, KB_KEY_RECORDS "%*[A-Za-z0-9_-]%n/%*[0-9]/%n%*[0-9]-%*[0-9]-%n%*[0-9a-f]%n.log%n",
-		   &id, &first, &end, &digest, &all) < 0)
+	if (sscanf(key, KB_KEY_RECORDS "%*[A-Za-z0-9_-]%n/%*[0-9]/%n%*[0-9]-%*[0-9]-%n%*[0-9a-f]%n",
+		   &id, &first, &end, &digest) < 0 ||
+	    id != strlen(KB_KEY_RECORDS) + 22 || end - first != 42 || digest - end != 2 * KB_DIGEST_LEN)
 		return NULL;
-	return all && id == strlen(KB_KEY_RECORDS) + 22 && end - first == 42 && digest - end == 2 * KB_DIGEST_LEN ?
-	       key + all : NULL;
+	key += digest;
+	return !strncmp(key, ".log", 4) ? key + 4 : !strncmp(key, ".list", 5) ? key + 5 : NULL;
 }
 
 /* The same for a manifest's key */
@@ -78,6 +79,9 @@ int kb_archive_refuse(int err)
 {
 	if (err == -EINTR)
 		return kb_fail(err, "run the same command again to continue", "interrupted");
+	if (err == -ENOKEY)
+		return kb_fail(err, "all backups of a place have the key of one --key-file, or none", "%s",
+			       kb_store_error());
 	return kb_fail(err, err == -ENOSPC || err == -EDQUOT ?
 		       "earlier backups are whole; free space, as with 'kbroker backup prune', and run it again" : NULL,
 		       "%s", kb_store_error());
@@ -121,16 +125,32 @@ int kb_archive_refresh(struct kb_archive *archive)
 	return err ? kb_archive_refuse(err) : KB_OK;
 }
 
-int kb_archive_open(const char *location, bool create, struct kb_archive *archive)
+static int stop_at_object(void *arg, const char *key, uint64_t size, int64_t modified_ms)
+{
+	(void)arg;
+	(void)size;
+	(void)modified_ms;
+	return !!after_run(key);
+}
+
+static bool has_enough(const struct kb_archive *archive, enum kb_archive_need need)
+{
+	struct kb_store *store = archive->store;
+
+	return archive->count || need < KB_NEEDS_OBJECT ||
+	       (need == KB_NEEDS_OBJECT && store->ops->list(store, KB_KEY_RECORDS, stop_at_object, NULL) > 0);
+}
+
+int kb_archive_open(const char *location, enum kb_archive_need need, struct kb_archive *archive)
 {
 	int ret;
 
 	*archive = (struct kb_archive) { 0 };
-	ret = kb_store_open(location, create, &archive->store);
+	ret = kb_store_open(location, need == KB_NEEDS_NOTHING, &archive->store);
 	if (ret != KB_OK)
 		return ret;
 	ret = kb_archive_refresh(archive);
-	if (ret == KB_OK && !create && !archive->count)
+	if (ret == KB_OK && !has_enough(archive, need))
 		ret = kb_fail(ENOENT,
 			      "name the place that was given to 'kbroker backup'; it has the directory 'backups'",
 			      "there is no backup in %s", archive->store->location);
@@ -181,6 +201,8 @@ int kb_archive_read(const struct kb_archive *archive, size_t index, bool whole, 
 				     key);
 	text = kb_alloc(archive->sizes[index]);
 	err = store->ops->get(store, key, text, archive->sizes[index], &len);
+	if (!err && len > strlen(KB_ENCRYPTED_MAGIC) && !memcmp(text, KB_ENCRYPTED_MAGIC, strlen(KB_ENCRYPTED_MAGIC)))
+		err = kb_store_fail(-ENOKEY, "the key is missing: %s/%s is encrypted", store->location, key);
 	if (!err) {
 		err = kb_manifest_parse(text, len, whole, manifest, why);
 		if (!err && strcmp(manifest->id, archive->ids[index])) {
@@ -256,14 +278,13 @@ static bool has_batches(const struct kb_run *run, const uint8_t *data)
 	return next == run->end;
 }
 
-int kb_run_read(struct kb_store *store, const char *key, const struct kb_run *run, struct kb_buffer *buffer)
+int kb_object_read(struct kb_store *store, const char *key, const struct kb_run *run, void *buf)
 {
 	uint8_t digest[KB_DIGEST_LEN];
 	size_t len = 0;
 	int err;
 
-	kb_buffer_reserve(buffer, run->bytes);
-	err = store->ops->get(store, key, buffer->data, run->bytes, &len);
+	err = store->ops->get(store, key, buf, run->bytes, &len);
 	if (err == -ENOENT)
 		return kb_store_fail(err, "%s/%s is missing", store->location, key);
 	if (err == -EFBIG || (!err && len != run->bytes))
@@ -272,9 +293,23 @@ int kb_run_read(struct kb_store *store, const char *key, const struct kb_run *ru
 				     key, len, run->bytes);
 	if (err)
 		return err;
-	kb_digest(buffer->data, len, digest);
+	kb_digest(buf, len, digest);
+	kb_store_blind(store, digest);
 	if (memcmp(digest, run->digest, sizeof(digest)))
 		return kb_store_fail(-EBADMSG, "%s/%s is damaged: its checksum is wrong", store->location, key);
+	return 0;
+}
+
+int kb_run_read(struct kb_store *store, const char *key, const struct kb_run *run, struct kb_buffer *buffer)
+{
+	int err;
+
+	if (run->level)
+		return kb_store_fail(-EBADMSG, "%s/%s is missing or damaged", store->location, key);
+	kb_buffer_reserve(buffer, run->bytes);
+	err = kb_object_read(store, key, run, buffer->data);
+	if (err)
+		return err;
 	if (!has_batches(run, buffer->data))
 		return kb_store_fail(-EBADMSG, "%s/%s is damaged: it does not have the batches that its name says",
 				     store->location, key);

@@ -9,6 +9,7 @@
 #define KB_KEY_SIZE		160
 #define KB_KEY_MANIFESTS	"backups/"
 #define KB_KEY_RECORDS		"records/"
+#define KB_KEY_STATE		"state/"
 
 /**
  * struct kb_archive - an open store
@@ -26,8 +27,16 @@ struct kb_archive {
 
 /* These report what fails, and return KB_OK, KB_USAGE or KB_REFUSED. */
 
-/** kb_archive_open() - open a store and list its backups; without @create there must be one */
-int kb_archive_open(const char *location, bool create, struct kb_archive *archive);
+/** enum kb_archive_need - what a place must have before it is opened */
+enum kb_archive_need {
+	KB_NEEDS_NOTHING,	/* a directory is created */
+	KB_NEEDS_PLACE,
+	KB_NEEDS_OBJECT,	/* a backup, or what an interrupted one has left */
+	KB_NEEDS_BACKUP,
+};
+
+/** kb_archive_open() - open a store and list its backups */
+int kb_archive_open(const char *location, enum kb_archive_need need, struct kb_archive *archive);
 /** kb_archive_refresh() - list the backups again */
 int kb_archive_refresh(struct kb_archive *archive);
 void kb_archive_close(struct kb_archive *archive);
@@ -54,11 +63,13 @@ struct kb_buffer {
 /** kb_buffer_reserve() - make room for @size bytes; the content is lost */
 void kb_buffer_reserve(struct kb_buffer *buffer, size_t size);
 
+/** kb_object_read() - read the bytes of an object or a list, and compare their size and checksum */
+int kb_object_read(struct kb_store *store, const char *key, const struct kb_run *run, void *buf);
 /**
  * kb_run_read() - read an object, and check it against its manifest
  *
  * After a success the buffer has whole batches with rising offsets, from the run's first one to its end.
- * Return: 0; -ENOENT it is missing; -EBADMSG it is damaged; errors of the store.
+ * Return: 0; -ENOENT it is missing; -EBADMSG it is damaged, or is a lost list; errors of the store.
  */
 int kb_run_read(struct kb_store *store, const char *key, const struct kb_run *run, struct kb_buffer *buffer);
 /** kb_run_is_lost() - does this error of kb_run_read() concern only the object, and will it stay? */
@@ -66,7 +77,7 @@ bool kb_run_is_lost(const struct kb_store *store, int err);
 
 char *kb_run_key(const struct kb_saved_topic *topic, int32_t partition, const struct kb_run *run,
 		 char key[KB_KEY_SIZE]);
-/** kb_key_is_run() - is it named like an object of a backup? */
+/** kb_key_is_run() - is it named like an object or a list of a backup? */
 bool kb_key_is_run(const char *key);
 /** kb_key_is_unfinished() - is it named like what an interrupted write of an object or a manifest leaves? */
 bool kb_key_is_unfinished(const char *key);

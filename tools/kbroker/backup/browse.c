@@ -6,8 +6,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "backup/archive.h"
 #include "backup/browse.h"
+#include "backup/history.h"
+#include "backup/tree.h"
 #include "kbroker.h"
 
 /**
@@ -99,6 +100,12 @@ static int browse(struct browsing *b, const struct kb_manifest *manifest)
 
 		if (!is_chosen(saved->topic.name))
 			continue;
+		if (kb_topic_unfold(b->archive.store, saved, 1))
+			return KB_REFUSED;
+		if (saved->lacks) {
+			kb_fail(ENODATA, NULL, "backup %s lacks %s", manifest->id, saved->lacks);
+			b->failed = true;
+		}
 		for (p = 0; p < saved->topic.partitions && more; p++)
 			if (b->partition < 0 || b->partition == p)
 				more = browse_partition(b, saved, p);
@@ -115,19 +122,24 @@ int kb_backup_browse(const char *place, int64_t from, bool (*visit)(void *arg, c
 	struct browsing b = { .partition = -1, .from = from, .visit = visit, .arg = arg };
 	const char *id = kb_opt_get("backup"), *pattern;
 	struct kb_manifest manifest = { 0 };
-	size_t index, i;
-	int ret;
+	struct kb_history history = { 0 };
+	struct kb_choice choice = { 0 };
+	int ret = KB_OK;
+	size_t index;
 
-	for (i = 0; (pattern = kb_opt_nth("topic", i)); i++)
-		if (kb_check_pattern(pattern))
-			return KB_USAGE;
-	ret = kb_opt_s64("partition", 0, KBROKER_PARTITION_MAX, &b.partition) ?:
-	      kb_archive_open(place, false, &b.archive);
-	if (ret != KB_OK)
+	while (ret == KB_OK && (pattern = kb_opt_nth("topic", choice.count)))
+		ret = kb_choice_add(&choice, pattern);
+	ret = ret ?: kb_opt_s64("partition", 0, KBROKER_PARTITION_MAX, &b.partition) ?:
+	      kb_archive_open(place, KB_NEEDS_BACKUP, &b.archive);
+	if (ret != KB_OK) {
+		free(choice.patterns);
 		return ret;
-	index = b.archive.count - 1;
-	ret = (id ? kb_archive_find(&b.archive, id, &index) : KB_OK) ?:
-	      kb_archive_load(&b.archive, index, true, &manifest) ?: browse(&b, &manifest);
+	}
+	ret = id ? kb_archive_find(&b.archive, id, &index) :
+	      kb_history_load(&b.archive, &history) ?: kb_history_choose(&history, &choice, KB_UNTIL_NONE, &index);
+	ret = ret ?: kb_archive_load(&b.archive, index, true, &manifest) ?: browse(&b, &manifest);
+	kb_history_free(&history);
+	free(choice.patterns);
 	kb_manifest_free(&manifest);
 	kb_archive_close(&b.archive);
 	free(b.buffer.data);

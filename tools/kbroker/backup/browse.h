@@ -6,7 +6,7 @@
 #include "backup/store.h"
 
 #define KB_OPTS_BROWSE \
-	{ "backup", 0, "ID", "of backups: print this one (default: the newest)" }, \
+	{ "backup", 0, "ID", "of backups: print this one (default: the newest that has the topics)" }, \
 	{ "topic", 't', "PATTERN", "of a backup: print only these topics; repeatable" }, \
 	{ "partition", 'p', "N", "of a backup: print only this partition" }, \
 	KB_OPTS_STORE

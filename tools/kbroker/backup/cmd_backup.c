@@ -8,8 +8,11 @@
 static const struct kb_opt make_opts[] = {
 	{ "topic", 't', "PATTERN", "back up only these topics; repeatable" },
 	KB_OPT_EXCLUDE,
-	{ "secrets", 0, "yes|no", "save the hashes of passwords (default: yes in a directory, no in S3)" },
+	{ "secrets", 0, "yes|no", "save the hashes of passwords (default: yes, but in S3 only with a key)" },
 	{ "full", 0, NULL, "write all records again, instead of relying on earlier backups" },
+	{ "accept-partial", 0, NULL, "exit with 0 also if the backup lacks something" },
+	{ "no-create", 0, NULL, "fail if the directory does not exist" },
+	{ "warn-after", 0, "SPAN", "show the age of the last whole backup in 'kbroker top', and warn after this time" },
 	KB_OPT_JOBS,
 	KB_OPTS_STORE,
 	{ 0 }
@@ -24,6 +27,7 @@ static const struct kb_opt list_opts[] = {
 static const struct kb_opt verify_opts[] = {
 	{ "backup", 0, "ID", "check only this backup" },
 	{ "quick", 0, NULL, "check only that each object exists and has its size" },
+	{ "share", 0, "PERCENT", "check only this share of the newest backup, and after each backup another one" },
 	KB_OPT_JOBS,
 	KB_OPTS_STORE,
 	{ 0 }
@@ -32,6 +36,11 @@ static const struct kb_opt verify_opts[] = {
 static const struct kb_opt prune_opts[] = {
 	{ "keep", 0, "N", "keep the newest N backups" },
 	{ "keep-for", 0, "SPAN", "keep the backups that are younger than this, such as 30d" },
+	{ "keep-hourly", 0, "N", "keep the last backup of each of the last N hours that have one" },
+	{ "keep-daily", 0, "N", "the same for days" },
+	{ "keep-monthly", 0, "N", "the same for months" },
+	{ "origin", 0, "ID", "apply these rules to the backups of this broker or cluster, or of 'all'" },
+	{ "sweep-after", 0, "PERCENT", "remove objects only once the backups have added this share" },
 	{ "backup", 0, "ID", "remove this backup; repeatable" },
 	{ "dry-run", 'n', NULL, "show what would be removed" },
 	KB_OPTS_STORE,

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "backup/crew.h"
+#include "backup/lock.h"
 #include "backup/restoring.h"
 #include "broker/mounts.h"
 #include "objects.h"
@@ -23,8 +24,10 @@ static const struct kb_opt restore_opts[] = {
 	  "replicas of each partition (default: as before, if there are enough brokers)" },
 	KB_OPT_CONFIG,
 	KB_OPT_DELETE_CONFIG,
-	{ "without", 0, "acls|users|quotas|offsets", "do not restore these; repeatable" },
+	{ "without", 0, "acls|users|passwords|quotas|offsets|configs", "do not restore these; repeatable" },
 	{ "skip-damaged", 0, NULL, "go on without the records of missing and damaged objects" },
+	{ "accept-partial", 0, NULL, "exit with 0 also if the backups lack something" },
+	{ "let-expire", 0, NULL, "go on although retention deletes most records of a topic" },
 	{ "dry-run", 'n', NULL, "show what would be restored, and change nothing" },
 	KB_OPT_JOBS,
 	KB_OPTS_STORE,
@@ -68,6 +71,11 @@ static int print_json(const struct kb_restoring *r)
 		kb_json_object_end(&js);
 	}
 	kb_json_array_end(&js);
+	kb_json_bool(&js, "partial", r->partial);
+	kb_json_object(&js, "broker_configs");
+	for (i = 0; i < r->configs.count; i++)
+		kb_json_name(&js, r->configs.list[i].name, r->configs.list[i].value);
+	kb_json_object_end(&js);
 	kb_json_object(&js, "settings");
 	for (i = 0; i < KB_SETTING_KINDS; i++)
 		kb_json_u64(&js, kb_setting_type(i), r->stored[i]);
@@ -87,6 +95,8 @@ static int print_text(const struct kb_restoring *r)
 	for (i = 0; i < KB_SETTING_KINDS; i++)
 		if (r->stored[i])
 			kb_field(kb_setting_plural(i), "%zu", r->stored[i]);
+	for (i = 0; i < r->configs.count; i++)
+		kb_field("broker config", "%s=%s", r->configs.list[i].name, r->configs.list[i].value);
 	for (i = 0; i < r->count; i++) {
 		const struct kb_restore_target *target = &r->targets[i];
 
@@ -140,12 +150,9 @@ static int restore(struct kb_restoring *r)
 	size_t i, incomplete = 0;
 	int ret;
 
-	for (i = 0; i < r->count; i++)
-		if (kb_target_unfinished(&r->targets[i]))
-			kb_restore_warn_of_retention(&r->targets[i]);
 	ret = kb_restore_access(r, change);
 	if (ret == KB_OK)
-		ret = change ? create_topics(r) ?: kb_restore_records(r) ?: finish_topics(r) :
+		ret = change ? kb_restore_broker(r) ?: create_topics(r) ?: kb_restore_records(r) ?: finish_topics(r) :
 		      kb_restore_groups(r, false);
 	if (ret == KB_OK && (kb.json || !kb.quiet))
 		ret = kb.json ? print_json(r) : print_text(r);
@@ -156,6 +163,9 @@ static int restore(struct kb_restoring *r)
 			       "put the objects back and run this again, or add --skip-damaged to go on without their records",
 			       "%zu topic%s unfinished and read-only, because the backup is not whole", incomplete,
 			       incomplete == 1 ? " stays" : "s stay");
+	if (ret == KB_OK && r->partial && !kb_opt_has("accept-partial"))
+		return kb_fail(ENODATA, "--backup chooses another backup; --accept-partial accepts this result",
+			       "the restore is partial: it has all but what is named above");
 	return ret;
 }
 
@@ -197,6 +207,7 @@ static void release(struct kb_restoring *r)
 	free(r->targets);
 	free(r->choice.patterns);
 	free(r->root);
+	kb_config_list_free(&r->configs);
 	kb_manifest_free(&r->manifest);
 	kb_catalog_free(&r->catalog);
 	kb_site_free(&r->site);
@@ -206,13 +217,17 @@ static void release(struct kb_restoring *r)
 static int run_restore(int argc, char **argv)
 {
 	struct kb_restoring r = { .until = KB_UNTIL_NONE };
+	struct kb_lock *lock = NULL;
 	int ret;
 
 	kb_signals_catch();
-	ret = read_options(&r, argc, argv) ?: kb_archive_open(argv[0], false, &r.archive);
+	ret = read_options(&r, argc, argv) ?: kb_archive_open(argv[0], KB_NEEDS_BACKUP, &r.archive);
 	if (ret == KB_OK) {
-		ret = kb_nl_open(&r.nl) ?: kb_site_load(&r.nl, &r.site) ?: check_devices(&r) ?: kb_restore_plan(&r) ?:
-		      restore(&r);
+		if (!kb_opt_has("dry-run"))
+			ret = kb_lock_take(r.archive.store, KB_LOCK_READ, &lock) ?: kb_archive_refresh(&r.archive);
+		ret = ret ?: kb_nl_open(&r.nl) ?: kb_site_load(&r.nl, &r.site) ?: check_devices(&r) ?:
+		      kb_restore_plan(&r) ?: restore(&r);
+		kb_lock_release(lock);
 		kb_archive_close(&r.archive);
 	}
 	release(&r);

@@ -19,6 +19,7 @@ void kb_backup_json(struct kb_json *js, const struct kb_manifest *manifest)
 	kb_json_name(js, "host", manifest->host);
 	kb_json_name(js, "selection", manifest->selection);
 	kb_json_bool(js, "secrets", manifest->secrets);
+	kb_json_bool(js, "partial", kb_manifest_is_partial(manifest));
 	kb_json_u64(js, "topics_count", manifest->count);
 	kb_json_s64(js, "records", records);
 	kb_json_s64(js, "bytes", bytes);
@@ -47,11 +48,15 @@ static void backup_row(struct kb_table *tab, const struct kb_manifest *manifest)
 	size_cell(tab, bytes);
 	size_cell(tab, manifest->added);
 	kb_table_cell(tab, "%s", *manifest->selection ? manifest->selection : "-");
+	kb_table_cell(tab, "%s", manifest->origin);
+	kb_table_cell(tab, "%s", kb_manifest_is_partial(manifest) ? "partial" : "whole");
 }
 
 static int list_backups(const struct kb_archive *archive, struct kb_json *js)
 {
-	static const char *const heads[] = { "ID", "HOST", "TOPICS", "RECORDS", "SIZE", "ADDED", "SELECTION" };
+	static const char *const heads[] = {
+		"ID", "HOST", "TOPICS", "RECORDS", "SIZE", "ADDED", "SELECTION", "ORIGIN", "STATE"
+	};
 	struct kb_table *tab = kb.json ? NULL : kb_table_new(heads, ARRAY_SIZE(heads));
 	struct kb_manifest manifest;
 	int ret = KB_OK;
@@ -80,10 +85,14 @@ static int list_backups(const struct kb_archive *archive, struct kb_json *js)
 
 static void topic_json(struct kb_json *js, const struct kb_saved_topic *saved)
 {
+	int64_t objects;
 	int32_t p;
+	size_t i;
 
 	kb_json_object(js, NULL);
 	kb_json_string(js, "name", saved->topic.name);
+	if (saved->lacks)
+		kb_json_name(js, "lacks", saved->lacks);
 	kb_json_s64(js, "replication_factor", saved->topic.replication_factor);
 	kb_json_s64(js, "records", saved->records);
 	kb_json_s64(js, "bytes", saved->bytes);
@@ -93,7 +102,10 @@ static void topic_json(struct kb_json *js, const struct kb_saved_topic *saved)
 		kb_json_s64(js, "partition", p);
 		kb_json_s64(js, "start", saved->parts[p].start);
 		kb_json_s64(js, "end", saved->parts[p].end);
-		kb_json_u64(js, "objects", saved->parts[p].count);
+		kb_json_s64(js, "withheld", saved->parts[p].withheld);
+		for (objects = 0, i = 0; i < saved->parts[p].count; i++)
+			objects += kb_run_objects(&saved->parts[p].runs[i]);
+		kb_json_s64(js, "objects", objects);
 		kb_json_object_end(js);
 	}
 	kb_json_array_end(js);
@@ -106,6 +118,8 @@ static int contents_json(struct kb_json *js, const struct kb_manifest *manifest)
 
 	kb_json_object(js, NULL);
 	kb_backup_json(js, manifest);
+	if (manifest->lacks)
+		kb_json_name(js, "lacks", manifest->lacks);
 	kb_json_object(js, "broker_configs");
 	for (i = 0; i < manifest->broker_configs.count; i++)
 		kb_json_name(js, manifest->broker_configs.list[i].name, manifest->broker_configs.list[i].value);
@@ -139,6 +153,11 @@ static int print_contents(const struct kb_manifest *manifest)
 		kb_field(kb_setting_plural(i), "%zu", json_array_size(manifest->settings[i]));
 	for (i = 0; i < configs->count; i++)
 		kb_field("broker config", "%s=%s", configs->list[i].name, configs->list[i].value);
+	if (manifest->lacks)
+		kb_field("lacks", "%s", manifest->lacks);
+	for (i = 0; i < manifest->count; i++)
+		if (manifest->topics[i].lacks)
+			kb_field("lacks", "%s", manifest->topics[i].lacks);
 	putchar('\n');
 	for (i = 0; i < manifest->count; i++) {
 		const struct kb_saved_topic *saved = &manifest->topics[i];
@@ -174,7 +193,7 @@ int kb_backup_list(int argc, char **argv)
 	int ret;
 
 	(void)argc;
-	ret = kb_archive_open(argv[0], false, &archive);
+	ret = kb_archive_open(argv[0], KB_NEEDS_BACKUP, &archive);
 	if (ret != KB_OK)
 		return ret;
 	kb_json_init(&js, stdout, true);

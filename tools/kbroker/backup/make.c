@@ -9,12 +9,14 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
+#include <sys/stat.h>
 #include <sys/utsname.h>
 #include <time.h>
 
 #include "backup/choice.h"
 #include "backup/commands.h"
 #include "backup/crew.h"
+#include "backup/freshness.h"
 #include "backup/lock.h"
 #include "backup/saving.h"
 #include "backup/site.h"
@@ -25,6 +27,10 @@
 #define DELETION_WAIT_MS	10000
 /* How long groups may be without a coordinator, as while a cluster starts */
 #define COORDINATOR_WAIT_MS	15000
+/* A coordinator needs a moment to abort a transaction that has timed out. */
+#define ABORT_MS		60000
+/* With more objects in the earlier backups, the store is not listed, and only a verify finds a missing one. */
+#define INVENTORY_MAX		20000
 
 static char *add_selection(char *text, const char *option)
 {
@@ -69,7 +75,9 @@ static void describe_backup(struct kb_saving *saving, const struct kb_site *site
 	manifest->host = kb_strdup(uname(&machine) ? "" : machine.nodename);
 	manifest->selection = add_selection(add_selection(kb_strdup(""), "topic"), "exclude");
 	manifest->clustered = site->clustered;
-	manifest->secrets = secrets ? !strcmp(secrets, "yes") : !saving->archive.store->remote;
+	manifest->secrets = secrets ? !strcmp(secrets, "yes") :
+			    !saving->archive.store->remote || kb_store_encrypts(saving->archive.store);
+	saving->hanging_ms = kb_config_number(&site->configs, "transaction.max.timeout.ms") + ABORT_MS;
 	for (i = 0; i < site->configs.count; i++)
 		if (!site->configs.list[i].is_default)
 			kb_config_list_put(&manifest->broker_configs, site->configs.list[i].name,
@@ -77,14 +85,14 @@ static void describe_backup(struct kb_saving *saving, const struct kb_site *site
 	name_backup(saving);
 }
 
-static int take_kinds(struct kb_nl *nl, struct kb_manifest *manifest)
+static int take_kinds(struct kb_nl *nl, struct kb_manifest *manifest, json_t *unusable)
 {
 	const char *key;
 	json_t *setting;
 	int kind;
 
 	for (kind = 0; kind < KB_SETTING_KINDS; kind++) {
-		json_t *by_key = kb_settings_load(nl, kind, manifest->secrets);
+		json_t *by_key = kb_settings_load(nl, kind, manifest->secrets, unusable);
 
 		if (!by_key)
 			return KB_REFUSED;
@@ -97,24 +105,32 @@ static int take_kinds(struct kb_nl *nl, struct kb_manifest *manifest)
 }
 
 /* The broker lists the groups of one coordinator after the other, so it misses those that have none, or move. */
-static int take_settings(struct kb_nl *nl, struct kb_manifest *manifest)
+static int take_settings(struct kb_nl *nl, struct kb_saving *saving)
 {
 	bool needed = kb_choice_has(&(struct kb_choice) { 0 }, KB_OFFSETS_TOPIC), whole;
 	int64_t deadline = kb_mono_ms() + COORDINATOR_WAIT_MS;
+	struct kb_manifest *manifest = &saving->manifest;
+	json_t *unusable = json_object(), *none;
 	int64_t before, after;
-	int tries = 0;
+	int tries = 0, ret;
+	const char *key;
 
 	do {
-		if (kb_site_coordinators(nl, &before) || take_kinds(nl, manifest) || kb_site_coordinators(nl, &after))
-			return KB_REFUSED;
-		whole = before >= 0 && before == after;
+		ret = kb_site_coordinators(nl, &before) ?: take_kinds(nl, manifest, unusable) ?:
+		      kb_site_coordinators(nl, &after);
+		whole = ret != KB_OK || (before >= 0 && before == after);
 		/* One try can outlast the deadline, while it waits for a new coordinator. */
 	} while (!whole && needed && (!tries++ || kb_mono_ms() < deadline) && !kb_poll(NULL, 0, 1000));
-	if (!whole && needed)
-		return kb_fail(EHOSTUNREACH,
-			       "'kbroker cluster status' shows why; '--exclude __consumer_offsets' leaves them out",
-			       "cannot back up the offsets of some groups: they have no coordinator");
-	if (!whole)
+	json_object_foreach(unusable, key, none)
+		kb_saving_lacks(&manifest->lacks, "the setting %s, which is too large for it", key);
+	json_decref(unusable);
+	if (ret != KB_OK)
+		return ret;
+	saving->lacks_offsets = !whole && needed;
+	if (saving->lacks_offsets)
+		kb_saving_lacks(&manifest->lacks,
+				"the present offsets of groups that have no coordinator; '--exclude __consumer_offsets' leaves them out");
+	else if (!whole)
 		kb_warn("the backup lacks the offsets of groups that have no coordinator");
 	if (!manifest->secrets && !kb_opt_has("secrets") && json_array_size(manifest->settings[KB_SETTING_USER]))
 		kb_remark("the backup has the users without their passwords; '--secrets yes' saves the hashes, too");
@@ -165,12 +181,15 @@ static int take_topics(struct kb_nl *nl, struct kb_saving *saving, const struct 
 		ret = kb_topic_load_configs(nl, topic);
 		source = kb_topic_mirror_source(topic);
 		if (source && !strncmp(source, KB_RESTORE_SOURCE, strlen(KB_RESTORE_SOURCE)))
-			kb_warn("the backup leaves out topic %s, because its restore has not finished", topic->name);
+			kb_saving_lacks(&saving->manifest.lacks, "topic %s, because its restore has not finished",
+					topic->name);
 		else if (ret == KB_OK)
 			add_topic(&saving->manifest, topic);
 	}
 	kb_catalog_free(&catalog);
 	saving->topics = kb_alloc(saving->manifest.count * sizeof(*saving->topics));
+	for (i = 0; i < saving->manifest.count; i++)
+		saving->topics[i].errors = kb_alloc(saving->manifest.topics[i].topic.partitions * sizeof(atomic_int));
 	/* This explains it if the devices are not mounted. */
 	if (ret == KB_OK && saving->manifest.count && !kb_mounted(kb_broker_name(), NULL)) {
 		ret = kb_topic_dev_find(saving->manifest.topics[0].topic.name, &dev);
@@ -198,11 +217,28 @@ static size_t adopt(struct kb_saving *saving, struct kb_manifest *old)
 	return left;
 }
 
+static int64_t count_inherited(const struct kb_saving *saving)
+{
+	int64_t count = 0;
+	size_t t, i;
+	int32_t p;
+
+	for (t = 0; t < saving->manifest.count; t++) {
+		const struct kb_saved_topic *previous = &saving->topics[t].previous;
+
+		for (p = 0; p < previous->topic.partitions; p++)
+			for (i = 0; i < previous->parts[p].count && count <= INVENTORY_MAX; i++)
+				count += kb_run_objects(&previous->parts[p].runs[i]);
+	}
+	return count;
+}
+
+/* A full backup reads one manifest too, since that shows whether the key is the place's. */
 static int find_previous(struct kb_saving *saving)
 {
 	size_t i = saving->archive.count;
 	struct kb_manifest old;
-	bool enough = false;
+	bool full = kb_opt_has("full"), enough = false;
 	int err;
 
 	while (i-- && !enough) {
@@ -213,10 +249,15 @@ static int find_previous(struct kb_saving *saving)
 		}
 		if (err)
 			return kb_archive_refuse(err);
-		enough = !adopt(saving, &old) || kb_manifests_alike(&old, &saving->manifest);
+		if (saving->lacks_offsets && !strcmp(old.origin, saving->manifest.origin))
+			kb_saving_keep_offsets(saving, &old);
+		enough = full || !adopt(saving, &old) || kb_manifests_alike(&old, &saving->manifest);
 		kb_manifest_free(&old);
 	}
-	err = kb_inventory_load(saving->archive.store, &saving->inventory);
+	saving->has_inventory = !full && count_inherited(saving) <= INVENTORY_MAX;
+	err = kb_damage_load(saving->archive.store, &saving->damaged);
+	if (!err && saving->has_inventory)
+		err = kb_inventory_load(saving->archive.store, &saving->inventory);
 	return err ? kb_archive_refuse(err) : KB_OK;
 }
 
@@ -273,9 +314,12 @@ static int publish(struct kb_saving *saving, struct kb_lock *lock)
 
 	saving->manifest.finished = kb_now_ms();
 	err = kb_lock_check(lock) ?: kb_archive_write(&saving->archive, &saving->manifest);
-	/* A prune may have taken its objects while this process was suspended. */
-	if (!err && kb_lock_check(lock))
-		err = kb_archive_remove(&saving->archive, saving->manifest.id) ?: kb_lock_check(lock);
+	if (err)
+		return kb_archive_refuse(err);
+	/* A prune that removes the lock from now on sees the manifest. An earlier one may have taken its objects. */
+	err = kb_lock_check(lock);
+	if (err)
+		err = kb_archive_remove(&saving->archive, saving->manifest.id) ?: err;
 	return err ? kb_archive_refuse(err) : KB_OK;
 }
 
@@ -297,6 +341,9 @@ static int print_result(const struct kb_manifest *manifest)
 		       manifest->count, manifest->count == 1 ? "" : "s", records, records == 1 ? "" : "s",
 		       kb_human_bytes(bytes, size), kb_human_bytes(manifest->added, added));
 	}
+	if (kb_manifest_is_partial(manifest) && !kb_opt_has("accept-partial"))
+		return kb_fail(ENODATA, "'kbroker top' shows the causes; --exclude leaves a topic out",
+			       "backup %s is partial: it has all but what is named above", manifest->id);
 	return kb_out_check();
 }
 
@@ -307,17 +354,16 @@ static int save(struct kb_nl *nl, struct kb_saving *saving, const struct kb_site
 	int ret;
 
 	/* A prune may have ended since the store was opened. */
-	ret = kb_lock_take(saving->archive.store, false, &lock) ?: kb_archive_refresh(&saving->archive);
+	ret = kb_lock_take(saving->archive.store, KB_LOCK_BACKUP, &lock) ?: kb_archive_refresh(&saving->archive);
 	if (ret == KB_OK) {
 		describe_backup(saving, site);
-		ret = take_settings(nl, &saving->manifest) ?: take_topics(nl, saving, choice) ?:
-		      kb_saving_find_ends(saving);
+		ret = take_settings(nl, saving) ?: take_topics(nl, saving, choice) ?: kb_saving_find_ends(saving) ?:
+		      find_previous(saving) ?: kb_saving_copy(saving);
 	}
-	if (ret == KB_OK && !kb_opt_has("full"))
-		ret = find_previous(saving);
-	ret = ret ?: kb_saving_copy(saving);
-	for (i = 0; saving->topics && i < saving->manifest.count; i++)
+	for (i = 0; saving->topics && i < saving->manifest.count; i++) {
 		kb_saved_topic_free(&saving->topics[i].previous);
+		free(saving->topics[i].errors);
+	}
 	ret = ret ?: drop_deleted(nl, saving) ?: publish(saving, lock);
 	kb_lock_release(lock);
 	return ret ?: print_result(&saving->manifest);
@@ -340,6 +386,16 @@ static int check_place(const char *place, const struct kb_site *site)
 	return KB_OK;
 }
 
+static void warn_of_disk(const struct kb_archive *archive, const struct kb_site *site)
+{
+	struct stat place, logs;
+
+	if (!archive->count && !archive->store->remote && !stat(archive->store->location, &place) &&
+	    !stat(site->dir, &logs) && place.st_dev == logs.st_dev)
+		kb_warn("%s is on the same file system as the broker's logs; is its own disk mounted?",
+			archive->store->location);
+}
+
 static int read_options(struct kb_choice *choice, int *jobs)
 {
 	const char *pattern;
@@ -357,19 +413,28 @@ int kb_backup_make(int argc, char **argv)
 	struct kb_choice choice = { 0 };
 	struct kb_site site = { 0 };
 	struct kb_nl nl = { 0 };
+	int64_t warn_ms = 0;
 	int ret;
 
 	(void)argc;
 	kb_signals_catch();
-	ret = read_options(&choice, &saving.jobs) ?: kb_nl_open(&nl) ?: kb_site_load(&nl, &site) ?:
-	      check_place(argv[0], &site) ?: kb_archive_open(argv[0], true, &saving.archive);
+	ret = kb_opt_ms("warn-after", 1000, INT64_MAX / 2, &warn_ms);
+	if (ret == KB_OK && warn_ms)
+		kb_freshness_note(argv[0], warn_ms, 0);
+	ret = ret ?: read_options(&choice, &saving.jobs) ?: kb_nl_open(&nl) ?: kb_site_load(&nl, &site) ?:
+	      check_place(argv[0], &site) ?:
+	      kb_archive_open(argv[0], kb_opt_has("no-create") ? KB_NEEDS_PLACE : KB_NEEDS_NOTHING, &saving.archive);
 	if (ret == KB_OK) {
+		warn_of_disk(&saving.archive, &site);
 		kb_manifest_init(&saving.manifest);
 		saving.root = kb_device_root();
 		ret = save(&nl, &saving, &site, &choice);
+		if (ret == KB_OK && warn_ms && !kb_manifest_is_partial(&saving.manifest))
+			kb_freshness_note(argv[0], warn_ms, saving.manifest.started);
 		kb_manifest_free(&saving.manifest);
 		kb_archive_close(&saving.archive);
 	}
+	kb_keys_free(&saving.damaged);
 	free(saving.inventory.list);
 	free(saving.topics);
 	free(saving.root);

@@ -22,6 +22,7 @@ void kb_saved_topic_free(struct kb_saved_topic *topic)
 	for (i = 0; topic->parts && i < topic->topic.partitions; i++)
 		free(topic->parts[i].runs);
 	free(topic->parts);
+	free(topic->lacks);
 	free(topic->topic.name);
 	kb_config_list_free(&topic->topic.configs);
 	json_decref(topic->owner);
@@ -42,6 +43,7 @@ void kb_manifest_free(struct kb_manifest *manifest)
 	free(manifest->origin);
 	free(manifest->host);
 	free(manifest->selection);
+	free(manifest->lacks);
 	*manifest = (struct kb_manifest) { 0 };
 }
 
@@ -113,6 +115,28 @@ bool kb_manifests_alike(const struct kb_manifest *a, const struct kb_manifest *b
 	return !strcmp(a->origin, b->origin) && !strcmp(a->selection, b->selection);
 }
 
+bool kb_manifest_is_partial(const struct kb_manifest *manifest)
+{
+	size_t i;
+
+	for (i = 0; i < manifest->count; i++)
+		if (manifest->topics[i].lacks)
+			return true;
+	return manifest->lacks;
+}
+
+bool kb_saved_topic_has_lists(const struct kb_saved_topic *topic)
+{
+	const struct kb_saved_partition *part;
+	size_t i;
+
+	for (part = topic->parts; part < topic->parts + topic->topic.partitions; part++)
+		for (i = 0; i < part->count; i++)
+			if (part->runs[i].level)
+				return true;
+	return false;
+}
+
 void kb_saved_topic_count(struct kb_saved_topic *topic)
 {
 	const struct kb_saved_partition *part;
@@ -126,8 +150,8 @@ void kb_saved_topic_count(struct kb_saved_topic *topic)
 			/* The first run can have deleted records. */
 			int64_t most = run->end - part->start;
 
-			topic->records += run->records < most ? run->records : most;
-			topic->bytes += run->bytes;
+			topic->records = add(topic->records, run->records < most ? run->records : most);
+			topic->bytes = add(topic->bytes, kb_run_size(run));
 		}
 	}
 }

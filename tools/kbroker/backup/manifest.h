@@ -7,24 +7,30 @@
 #include "backup/values.h"
 #include "transfer/catalog.h"
 
-#define KB_BACKUP_FORMAT	1
+/* A manifest has format 2 only if it names a list. */
+#define KB_BACKUP_FORMAT	2
 /* "NUMBER-TIME-RANDOM" and a NUL */
 #define KB_BACKUP_ID_SIZE	40
 #define KB_MANIFEST_BYTES_MAX	(1u << 30)
 /* An object has at most this size, unless it is one batch */
 #define KB_OBJECT_BYTES		(8u << 20)
+#define KB_LIST_BYTES_MAX	(64u << 10)
+#define KB_LIST_LEVEL_MAX	8
 /* How the mirror.source of a topic begins until its restore has finished */
 #define KB_RESTORE_SOURCE	"restore:"
 
 /**
- * struct kb_run - an object: consecutive batches of a partition
+ * struct kb_run - consecutive batches of a partition: an object, or a list of runs (tree.h)
  * @first: base offset of its first batch
  * @end: offset after its last batch
  * @oldest: least max timestamp of its batches with records; -1 if there are none
  * @newest: largest timestamp of its records, likewise
  * @records: how many it has, without markers
- * @bytes: its size
- * @digest: SHA-256 of its bytes
+ * @bytes: size of the object, or of the list itself
+ * @level: 0 for an object; a list has runs of lower levels
+ * @objects: for a list, the objects below it
+ * @size: their bytes
+ * @digest: SHA-256 of its bytes, after kb_store_blind()
  */
 struct kb_run {
 	int64_t first;
@@ -33,13 +39,28 @@ struct kb_run {
 	int64_t newest;
 	int64_t records;
 	uint32_t bytes;
+	uint32_t level;
+	int64_t objects;
+	int64_t size;
 	uint8_t digest[KB_DIGEST_LEN];
 };
+
+static inline int64_t kb_run_objects(const struct kb_run *run)
+{
+	return run->level ? run->objects : 1;
+}
+
+static inline int64_t kb_run_size(const struct kb_run *run)
+{
+	return run->level ? run->size : run->bytes;
+}
 
 /**
  * struct kb_saved_partition - a partition in a backup
  * @start: its log start; the first run can begin before it
  * @end: the backup has all committed records from @start up to here
+ * @withheld: committed offsets after @end, which an open transaction has kept out
+ * @covered: for a restore with --until: the offset from which records before that time may be missing
  * @last_batch: base offset of the last batch of the last run, by which the next backup recognizes the log
  * @last_header: SHA-256 of that batch's header
  * @runs: with rising offsets
@@ -48,6 +69,8 @@ struct kb_run {
 struct kb_saved_partition {
 	int64_t start;
 	int64_t end;
+	int64_t withheld;
+	int64_t covered;
 	int64_t last_batch;
 	uint8_t last_header[KB_DIGEST_LEN];
 	struct kb_run *runs;
@@ -62,6 +85,7 @@ struct kb_saved_partition {
  * @parts: one for each partition
  * @records: how many it has
  * @bytes: size of its objects
+ * @lacks: what the backup could not save of it, or NULL
  */
 struct kb_saved_topic {
 	struct kb_topic topic;
@@ -70,6 +94,7 @@ struct kb_saved_topic {
 	struct kb_saved_partition *parts;
 	int64_t records;
 	int64_t bytes;
+	char *lacks;
 };
 
 /**
@@ -80,6 +105,7 @@ struct kb_saved_topic {
  * @origin: id of the cluster, or of the directory of a standalone broker
  * @host: name of the machine that made it
  * @selection: the options that chose its topics; "" for all
+ * @lacks: what it could not save apart from its topics, or NULL
  * @clustered: it is of a cluster
  * @secrets: the users have the hashes of their passwords
  * @added: bytes of the objects that it has written
@@ -95,6 +121,7 @@ struct kb_manifest {
 	char *origin;
 	char *host;
 	char *selection;
+	char *lacks;
 	bool clustered;
 	bool secrets;
 	int64_t added;
@@ -114,10 +141,13 @@ struct kb_saved_topic *kb_manifest_find(const struct kb_manifest *manifest, cons
 void kb_manifest_sum(const struct kb_manifest *manifest, int64_t *records, int64_t *bytes);
 /** kb_manifests_alike() - are they of the same broker or cluster, with the same choice of topics? */
 bool kb_manifests_alike(const struct kb_manifest *a, const struct kb_manifest *b);
+/** kb_manifest_is_partial() - does it lack something that it was asked to save? */
+bool kb_manifest_is_partial(const struct kb_manifest *manifest);
 void kb_saved_topic_free(struct kb_saved_topic *topic);
 /** kb_saved_topic_count() - set @topic->records and @topic->bytes from its runs */
 void kb_saved_topic_count(struct kb_saved_topic *topic);
 bool kb_saved_topic_compacted(const struct kb_saved_topic *topic);
+bool kb_saved_topic_has_lists(const struct kb_saved_topic *topic);
 void kb_partition_add_run(struct kb_saved_partition *part, const struct kb_run *run);
 /** kb_partition_find_run() - index of the first run that ends after @offset; the count if none does */
 size_t kb_partition_find_run(const struct kb_saved_partition *part, int64_t offset);
@@ -128,6 +158,7 @@ size_t kb_backup_id_length(const char *text);
 
 /* manifest_write.c: the text, to be freed */
 char *kb_manifest_print(const struct kb_manifest *manifest, size_t *len);
+char *kb_runs_print(const struct kb_run *runs, size_t count, size_t *len);
 
 /**
  * kb_manifest_parse() - read the text of a manifest, which is not trusted
@@ -137,5 +168,7 @@ char *kb_manifest_print(const struct kb_manifest *manifest, size_t *len);
  * Return: 0; -EBADMSG it is damaged; -EPROTONOSUPPORT it has a newer format. After a failure there is nothing to free.
  */
 int kb_manifest_parse(const char *text, size_t len, bool whole, struct kb_manifest *manifest, char why[128]);
+/** kb_runs_parse() - append the runs in the @text of @list to @runs; false if they do not fit to @list */
+bool kb_runs_parse(const char *text, const struct kb_run *list, struct kb_saved_partition *runs);
 
 #endif /* KBROKER_TOOL_BACKUP_MANIFEST_H */

@@ -16,6 +16,9 @@
 #define CONFIGS_MAX	256
 #define CONFIG_BYTES_MAX 40000
 #define SELECTION_MAX	(1 << 18)
+#define LACKS_MAX	4096
+/* Sums of these cannot overflow. */
+#define COUNT_MAX	(INT64_C(1) << 56)
 
 #define HEAD		"{\"kbroker_backup\":"
 #define TRAILER		"{\"sha256\":\"%s\"}\n"
@@ -48,6 +51,11 @@ static bool label(const json_t *line, const char *name, size_t max, char **value
 {
 	*value = kb_value_text(json_object_get(line, name), max);
 	return *value && kb_disarm(*value);
+}
+
+static bool take_lacks(const json_t *line, char **value)
+{
+	return !json_object_get(line, "lacks") || label(line, "lacks", LACKS_MAX, value);
 }
 
 static bool take_configs(json_t *object, bool defaults, struct kb_config_list *configs)
@@ -87,7 +95,7 @@ static bool take_head(struct kb_manifest *manifest, const json_t *line)
 	       number(line, "added", 0, INT64_MAX, &manifest->added) &&
 	       label(line, "origin", KBROKER_HOST_MAX, &manifest->origin) &&
 	       label(line, "host", KBROKER_HOST_MAX, &manifest->host) &&
-	       label(line, "selection", SELECTION_MAX, &manifest->selection) &&
+	       label(line, "selection", SELECTION_MAX, &manifest->selection) && take_lacks(line, &manifest->lacks) &&
 	       take_configs(json_object_get(line, "broker_configs"), false, &manifest->broker_configs);
 }
 
@@ -122,7 +130,7 @@ static bool take_topic(struct parser *p, const json_t *line)
 	return kbr_base64_parse(id, topic->id, sizeof(topic->id)) &&
 	       kb_value_is_id(p->topic->owner) && kb_value_is_id(p->topic->group) &&
 	       number(line, "records", 0, INT64_MAX, &p->topic->records) &&
-	       number(line, "bytes", 0, INT64_MAX, &p->topic->bytes) &&
+	       number(line, "bytes", 0, INT64_MAX, &p->topic->bytes) && take_lacks(line, &p->topic->lacks) &&
 	       take_configs(json_object_get(line, "defaults"), true, &topic->configs) &&
 	       take_configs(json_object_get(line, "configs"), false, &topic->configs);
 }
@@ -137,26 +145,59 @@ static bool take_partition(struct parser *p, const json_t *line)
 	part = &p->topic->parts[p->parts++];
 	return number(line, "start", 0, INT64_MAX - 1, &part->start) &&
 	       number(line, "end", part->start, INT64_MAX - 1, &part->end) &&
+	       (!json_object_get(line, "withheld") || number(line, "withheld", 0, COUNT_MAX, &part->withheld)) &&
 	       number(line, "last_batch", -1, part->end, &part->last_batch) &&
 	       digest(line, "last_header", part->last_header);
 }
 
-static bool take_object(struct parser *p, const json_t *line)
+/* An object, or a list of a level below @level */
+static bool take_run(struct kb_saved_partition *part, const json_t *line, int64_t level)
 {
-	struct kb_saved_partition *part = p->parts ? &p->topic->parts[p->parts - 1] : NULL;
-	struct kb_run run;
+	const char *type = json_string_value(json_object_get(line, "type")) ?: "";
+	bool list = !strcmp(type, "list");
+	struct kb_run run = { 0 };
 	int64_t bytes;
 
-	if (!part || !number(line, "first", part->count ? part->runs[part->count - 1].end : 0, part->end, &run.first) ||
+	if (!list && strcmp(type, "object"))
+		return false;
+	if (list && (!number(line, "level", 1, level - 1, &level) ||
+		     !number(line, "objects", 1, COUNT_MAX, &run.objects) ||
+		     !number(line, "size", 1, COUNT_MAX, &run.size)))
+		return false;
+	if (!number(line, "first", part->count ? part->runs[part->count - 1].end : 0, part->end, &run.first) ||
 	    !number(line, "end", run.first + 1, part->end, &run.end) || run.end <= part->start ||
-	    !number(line, "bytes", KBR_BATCH_HEADER_LEN, KBR_BATCH_BYTES_MAX + KBR_BATCH_PREFIX_LEN, &bytes) ||
-	    !number(line, "records", 0, run.end - run.first, &run.records) || run.records > INT64_C(1) << 40 ||
+	    !number(line, "bytes", KBR_BATCH_HEADER_LEN,
+		    list ? KB_LIST_BYTES_MAX : KBR_BATCH_BYTES_MAX + KBR_BATCH_PREFIX_LEN, &bytes) ||
+	    !number(line, "records", 0, run.end - run.first, &run.records) ||
+	    run.records > (list ? COUNT_MAX : INT64_C(1) << 40) ||
 	    !number(line, "oldest", INT64_MIN, INT64_MAX, &run.oldest) ||
 	    !number(line, "newest", INT64_MIN, INT64_MAX, &run.newest) || !digest(line, "sha256", run.digest))
 		return false;
 	run.bytes = bytes;
+	run.level = list ? level : 0;
 	kb_partition_add_run(part, &run);
 	return true;
+}
+
+bool kb_runs_parse(const char *text, const struct kb_run *list, struct kb_saved_partition *runs)
+{
+	const char *stop = text + list->bytes, *end;
+	bool valid = true;
+
+	runs->start = list->first;
+	runs->end = list->end;
+	for (; valid && text < stop; text = end + 1) {
+		json_t *line;
+
+		end = memchr(text, '\n', stop - text);
+		if (!end)
+			return false;
+		line = json_loadb(text, end - text, JSON_REJECT_DUPLICATES, NULL);
+		valid = line && take_run(runs, line, list->level);
+		json_decref(line);
+	}
+	return valid && runs->count && runs->runs[0].first == list->first &&
+	       runs->runs[runs->count - 1].end == list->end;
 }
 
 static bool take_line(struct parser *p, json_t *line)
@@ -168,8 +209,8 @@ static bool take_line(struct parser *p, json_t *line)
 		return take_head(p->manifest, line);
 	if (!type)
 		return false;
-	if (!strcmp(type, "object"))
-		return take_object(p, line);
+	if (!strcmp(type, "object") || !strcmp(type, "list"))
+		return p->parts && take_run(&p->topic->parts[p->parts - 1], line, KB_LIST_LEVEL_MAX + 1);
 	if (!strcmp(type, "partition"))
 		return take_partition(p, line);
 	if (!strcmp(type, "topic"))
@@ -191,7 +232,8 @@ static bool begins(const char *line, size_t len, const char *start)
 /* The lines that most of a manifest consists of */
 static bool is_detail(const char *line, size_t len)
 {
-	return begins(line, len, "{\"type\":\"object\",") || begins(line, len, "{\"type\":\"offset\",");
+	return begins(line, len, "{\"type\":\"object\",") || begins(line, len, "{\"type\":\"list\",") ||
+	       begins(line, len, "{\"type\":\"offset\",");
 }
 
 /* Returns 0, or the number of the wrong line. */
@@ -244,7 +286,7 @@ int kb_manifest_parse(const char *text, size_t len, bool whole, struct kb_manife
 	}
 	/* The trailer ends the number at the latest. */
 	format = strtol(text + strlen(HEAD), NULL, 10);
-	if (format != KB_BACKUP_FORMAT) {
+	if (format < 1 || format > KB_BACKUP_FORMAT) {
 		snprintf(why, 128, "it has format %ld, which needs a newer version of kbroker", format);
 		return -EPROTONOSUPPORT;
 	}

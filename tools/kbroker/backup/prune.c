@@ -1,127 +1,151 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * "kbroker backup prune". Nothing is removed before all backups that stay were read. Manifests go before
- * objects, so that an interruption leaves no backup with holes.
+ * "kbroker backup prune". It removes manifests, and then sweeps: it removes the objects that no backup needs. So an
+ * interruption leaves no backup with holes. A sweep reads all backups that stay before anything is removed, which is
+ * work for the whole history; --sweep-after therefore puts it off until enough is new.
  */
 #include <errno.h>
 #include <inttypes.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "backup/archive.h"
 #include "backup/commands.h"
+#include "backup/damage.h"
 #include "backup/lock.h"
+#include "backup/pruning.h"
+#include "backup/site.h"
+#include "backup/tree.h"
 #include "kbroker.h"
 
-/**
- * struct series - the backups of one broker or cluster with the same choice of topics
- * @like: only its origin and its selection are set
- * @kept: how many stay so far
- */
-struct series {
-	struct kb_manifest like;
-	int64_t kept;
-};
+/* Deleted records do not stay for longer, however little is new. */
+#define SWEEP_MS	(30 * 24 * 3600 * INT64_C(1000))
+/* Lists are small, so their number counts and not their memory. */
+#define JOBS		16
 
 /**
  * struct pruning - state of the command
  * @archive: the store
  * @lock: NULL with --dry-run
- * @inventory: its objects; those that stay are marked
- * @keep: --keep, or 0
- * @keep_ms: --keep-for, or -1
- * @doomed: for each backup: it is to be removed
- * @series: those that were met
- * @series_count: how many
- * @garbage: the keys that no backup needs
- * @garbage_count: how many
+ * @keep: the rules
+ * @sweep_after: --sweep-after as a fraction, or 0
+ * @state: the backups
+ * @sweeps: this run removes objects
+ * @inventory: the objects; those that stay are marked
+ * @mutex: guards @unread
+ * @unread: lists that stay but are lost; all objects in their ranges stay
+ * @garbage: the objects that no backup needs
  * @bytes: their size
  */
 struct pruning {
 	struct kb_archive archive;
 	struct kb_lock *lock;
+	struct kb_keep keep;
+	double sweep_after;
+	struct kb_prune_state state;
+	bool sweeps;
 	struct kb_inventory inventory;
-	int64_t keep;
-	int64_t keep_ms;
-	bool *doomed;
-	struct series *series;
-	size_t series_count;
-	char **garbage;
-	size_t garbage_count;
+	pthread_mutex_t mutex;
+	struct kb_keys unread;
+	struct kb_keys garbage;
 	uint64_t bytes;
 };
 
-static struct series *series_of(struct pruning *p, const struct kb_manifest *manifest)
-{
-	size_t i;
+/* ---- the backups ---- */
 
-	for (i = 0; i < p->series_count; i++)
-		if (kb_manifests_alike(&p->series[i].like, manifest))
-			return &p->series[i];
-	p->series = kb_realloc(p->series, ++p->series_count * sizeof(*p->series));
-	p->series[i] = (struct series) {
-		.like.origin = kb_strdup(manifest->origin), .like.selection = kb_strdup(manifest->selection),
-	};
-	return &p->series[i];
+static size_t count_of(const struct pruning *p, const char *origin)
+{
+	size_t count = 0, i;
+
+	for (i = 0; i < p->archive.count; i++)
+		count += p->state.heads[i].origin && (!origin || !strcmp(p->state.heads[i].origin, origin));
+	return count;
 }
 
-/* Called for the newest backup first */
-static bool stays(struct pruning *p, const struct kb_manifest *manifest)
+/* In a place that has several brokers or clusters, the rules are for this machine's. */
+static int apply_rules(struct pruning *p)
 {
-	struct series *series = series_of(p, manifest);
-	bool young = p->keep_ms >= 0 && manifest->started >= kb_now_ms() - p->keep_ms;
-	bool keep = (!p->keep && p->keep_ms < 0) || !series->kept || series->kept < p->keep || young;
+	const char *origin = kb_opt_get("origin");
+	size_t all = count_of(p, NULL), i;
+	char *local = NULL;
 
-	series->kept += keep;
-	return keep;
-}
-
-static void mark_objects(struct pruning *p, const struct kb_saved_topic *saved)
-{
-	char key[KB_KEY_SIZE];
-	int32_t index;
-	size_t i;
-
-	for (index = 0; index < saved->topic.partitions; index++) {
-		for (i = 0; i < saved->parts[index].count; i++) {
-			struct kb_stored *stored;
-
-			stored = kb_inventory_find(&p->inventory,
-						   kb_run_key(saved, index, &saved->parts[index].runs[i], key));
-			if (stored)
-				stored->mark = 1;
-		}
+	for (i = 0; i < p->archive.count && !p->state.heads[i].origin; i++)
+		;
+	if (origin && !strcasecmp(origin, "all")) {
+		origin = NULL;
+	} else if (origin && !count_of(p, origin)) {
+		return kb_fail(ENOENT, "'kbroker backup list' shows the origins", "no backup has the origin %s",
+			       origin);
+	} else if (!origin && all && count_of(p, p->state.heads[i].origin) < all) {
+		local = kb_site_origin();
+		if (!local)
+			return kb_fail(EINVAL, "choose one with --origin; 'kbroker backup list' shows them",
+				       "%s has backups of several brokers or clusters, and no broker runs here",
+				       p->archive.store->location);
+		origin = local;
+		kb_remark("backups of other brokers or clusters stay: %zu; --origin prunes those",
+			  all - count_of(p, local));
 	}
+	kb_keep_apply(&p->keep, origin, kb_now_ms(), p->state.heads, p->archive.count);
+	free(local);
+	return KB_OK;
 }
 
 static int choose_backups(struct pruning *p)
 {
-	struct kb_manifest manifest;
+	struct kb_prune_state *state = &p->state;
 	const char *id;
-	size_t i, t;
-	int err;
+	size_t i, index;
 
-	p->doomed = kb_alloc(p->archive.count * sizeof(*p->doomed));
+	state->heads = kb_alloc(p->archive.count * sizeof(*state->heads));
 	for (i = 0; (id = kb_opt_nth("backup", i)); i++) {
-		if (kb_archive_find(&p->archive, id, &t))
+		if (kb_archive_find(&p->archive, id, &index))
 			return KB_REFUSED;
-		p->doomed[t] = true;
+		state->heads[index].doomed = true;
 	}
-	for (i = p->archive.count; i--;) {
-		if (p->doomed[i])
+	if (kb_prune_state_load(&p->archive, state))
+		return KB_REFUSED;
+	p->sweeps = i || state->added >= p->sweep_after * state->stored || llabs(kb_now_ms() - state->swept) > SWEEP_MS;
+	return kb_keep_is_set(&p->keep) ? apply_rules(p) : KB_OK;
+}
+
+/* ---- the objects ---- */
+
+static int mark_runs(const struct kb_tree *tree, const struct kb_saved_partition *part, struct pruning *p)
+{
+	struct kb_saved_partition inner;
+	char key[KB_KEY_SIZE];
+	int err = 0;
+	size_t i;
+
+	for (i = 0; i < part->count && !err; i++) {
+		const struct kb_run *run = &part->runs[i];
+		struct kb_stored *stored = kb_inventory_find(&p->inventory,
+							     kb_run_key(tree->saved, tree->index, run, key));
+
+		if (stored && stored->mark)
 			continue;
-		err = kb_interrupted() ? -EINTR : kb_archive_read(&p->archive, i, true, &manifest);
-		if (err == -EINTR)
-			return kb_archive_refuse(err);
-		if (err)
-			return kb_fail(err, "if that backup is lost, remove it with 'kbroker backup prune --backup ID'",
-				       "nothing was removed: %s", kb_store_error());
-		p->doomed[i] = !stays(p, &manifest);
-		for (t = 0; !p->doomed[i] && t < manifest.count; t++)
-			mark_objects(p, &manifest.topics[t]);
-		kb_manifest_free(&manifest);
+		if (stored)
+			stored->mark = 1;
+		if (!run->level)
+			continue;
+		err = kb_tree_read(tree, run, &inner);
+		if (!err) {
+			err = kb_interrupted() ? -EINTR : mark_runs(tree, &inner, p);
+		} else if (kb_run_is_lost(tree->store, err)) {
+			pthread_mutex_lock(&p->mutex);
+			kb_keys_add(&p->unread, key);
+			pthread_mutex_unlock(&p->mutex);
+			err = 0;
+		}
+		free(inner.runs);
 	}
-	return KB_OK;
+	return err;
+}
+
+static int mark_partition(const struct kb_tree *tree, void *p)
+{
+	return mark_runs(tree, &tree->saved->parts[tree->index], p);
 }
 
 static int take_garbage(void *arg, const char *key, uint64_t size, int64_t modified_ms)
@@ -130,41 +154,95 @@ static int take_garbage(void *arg, const char *key, uint64_t size, int64_t modif
 	const struct kb_stored *stored = kb_inventory_find(&p->inventory, key);
 
 	(void)modified_ms;
-	if (stored ? stored->mark : !kb_key_is_unfinished(key))
-		return 0;
-	if (p->garbage_count % 1024 == 0)
-		p->garbage = kb_realloc(p->garbage, (p->garbage_count + 1024) * sizeof(*p->garbage));
-	p->garbage[p->garbage_count++] = kb_strdup(key);
-	p->bytes += size;
+	if (stored && (stored->mark || kb_keys_overlap(&p->unread, key))) {
+		p->state.stored += size;
+	} else if (stored || kb_key_is_unfinished(key)) {
+		kb_keys_add(&p->garbage, key);
+		p->bytes += size;
+	}
 	return 0;
 }
+
+static int find_garbage(struct pruning *p)
+{
+	struct kb_store *store = p->archive.store;
+	int err = kb_inventory_load(store, &p->inventory), ret = KB_OK;
+	struct kb_manifest manifest;
+	size_t i;
+
+	for (i = p->archive.count; i-- && !err && ret == KB_OK;) {
+		if (p->state.heads[i].doomed)
+			continue;
+		err = kb_archive_read(&p->archive, i, true, &manifest);
+		if (err)
+			return kb_prune_refuse(err);
+		ret = kb_trees_visit(store, manifest.topics, manifest.count, JOBS, mark_partition, p);
+		kb_manifest_free(&manifest);
+	}
+	if (ret != KB_OK)
+		return ret;
+	p->state = (struct kb_prune_state) { p->state.heads, kb_now_ms() };
+	err = err ?: store->ops->list(store, KB_KEY_RECORDS, take_garbage, p) ?:
+	      store->ops->list(store, KB_KEY_MANIFESTS, take_garbage, p);
+	return err ? kb_archive_refuse(err) : KB_OK;
+}
+
+/* ---- removing ---- */
 
 static int may_remove(struct pruning *p)
 {
 	return kb_interrupted() ? -EINTR : kb_lock_check(p->lock);
 }
 
+/* The mark of an object that is missing stays until a backup has written it, or a verify no longer misses it. */
+static int clear_marks(struct pruning *p)
+{
+	struct kb_keys damaged = { 0 };
+	int err = kb_damage_load(p->archive.store, &damaged);
+	size_t i;
+
+	for (i = 0; i < damaged.count && !err; i++) {
+		const struct kb_stored *stored = kb_inventory_find(&p->inventory, damaged.list[i]);
+
+		if (stored && !stored->mark && !kb_keys_overlap(&p->unread, damaged.list[i]))
+			err = kb_damage_clear(p->archive.store, damaged.list[i]);
+	}
+	kb_keys_free(&damaged);
+	return err;
+}
+
 static int remove_all(struct pruning *p)
 {
 	struct kb_store *store = p->archive.store;
+	size_t count = p->garbage.count, i;
 	struct kb_progress progress;
 	int err = 0;
-	size_t i;
 
 	for (i = 0; i < p->archive.count && !err; i++)
-		if (p->doomed[i])
+		if (p->state.heads[i].doomed)
 			err = may_remove(p) ?: kb_archive_remove(&p->archive, p->archive.ids[i]);
 	kb_progress_start(&progress, "prune");
-	for (i = 0; i < p->garbage_count && !err; i++) {
-		int64_t left_ms = i ? (int64_t)((kb_mono_ms() - progress.started_ms) * (p->garbage_count - i) / i) : -1;
+	for (i = 0; i < count && !err; i++) {
+		int64_t left_ms = i ? (int64_t)((kb_mono_ms() - progress.started_ms) * (count - i) / i) : -1;
 		char left[24];
 
-		kb_progress_update(&progress, i, p->garbage_count, "%s left", kb_human_span(left_ms, left));
-		err = may_remove(p) ?: store->ops->remove(store, p->garbage[i]);
+		kb_progress_update(&progress, i, count, "%s left", kb_human_span(left_ms, left));
+		err = may_remove(p) ?: store->ops->remove(store, p->garbage.list[i]);
 	}
 	kb_progress_end(&progress);
-	return err;
+	err = err ?: p->sweeps ? clear_marks(p) : 0;
+	if (err)
+		return kb_archive_refuse(err);
+	/* Without the file the next prune has more work. */
+	err = kb_prune_state_save(&p->archive, &p->state);
+	if (err && err != -ENOSPC && err != -EDQUOT)
+		return kb_archive_refuse(err);
+	if (store->versioned && count)
+		kb_warn("the bucket keeps old versions, so this frees no space until a lifecycle rule expires noncurrent versions");
+	return KB_OK;
 }
+
+/* ---- the command ---- */
 
 static void print_json(const struct pruning *p)
 {
@@ -178,11 +256,12 @@ static void print_json(const struct pruning *p)
 	for (removed = 0; removed < 2; removed++) {
 		kb_json_array(&js, removed ? "removed" : "kept");
 		for (i = 0; i < p->archive.count; i++)
-			if (p->doomed[i] == removed)
+			if (p->state.heads[i].doomed == removed)
 				kb_json_string(&js, NULL, p->archive.ids[i]);
 		kb_json_array_end(&js);
 	}
-	kb_json_u64(&js, "removed_objects", p->garbage_count);
+	kb_json_bool(&js, "swept", p->sweeps);
+	kb_json_u64(&js, "removed_objects", p->garbage.count);
 	kb_json_u64(&js, "removed_bytes", p->bytes);
 	kb_json_object_end(&js);
 	kb_json_finish(&js);
@@ -195,30 +274,25 @@ static void print_text(const struct pruning *p)
 	char size[16];
 
 	for (i = 0; i < p->archive.count; i++) {
-		if (p->doomed[i])
+		if (p->state.heads[i].doomed)
 			printf("%s backup %s\n", verb, p->archive.ids[i]);
-		kept += !p->doomed[i];
+		kept += !p->state.heads[i].doomed;
 	}
-	printf("%s %zu object%s, %s; %zu backup%s\n", verb, p->garbage_count, p->garbage_count == 1 ? "" : "s",
-	       kb_human_bytes(p->bytes, size), kept, kept == 1 ? " stays" : "s stay");
+	if (p->sweeps)
+		printf("%s %zu object%s, %s", verb, p->garbage.count, p->garbage.count == 1 ? "" : "s",
+		       kb_human_bytes(p->bytes, size));
+	else
+		printf("a later prune removes the objects");
+	printf("; %zu backup%s\n", kept, kept == 1 ? " stays" : "s stay");
 }
 
 static int prune(struct pruning *p)
 {
-	struct kb_store *store = p->archive.store;
-	int err;
-
-	if (!kb_opt_has("dry-run") && (kb_lock_take(store, true, &p->lock) || kb_archive_refresh(&p->archive)))
+	if (!kb_opt_has("dry-run") &&
+	    (kb_lock_take(p->archive.store, KB_LOCK_PRUNE, &p->lock) || kb_archive_refresh(&p->archive)))
 		return KB_REFUSED;
-	err = kb_inventory_load(store, &p->inventory);
-	if (!err && choose_backups(p))
+	if (choose_backups(p) || (p->sweeps && find_garbage(p)) || (p->lock && remove_all(p)))
 		return KB_REFUSED;
-	err = err ?: store->ops->list(store, KB_KEY_RECORDS, take_garbage, p) ?:
-	      store->ops->list(store, KB_KEY_MANIFESTS, take_garbage, p);
-	if (!err && p->lock)
-		err = remove_all(p);
-	if (err)
-		return kb_archive_refuse(err);
 	if (kb.json)
 		print_json(p);
 	else if (!kb.quiet)
@@ -229,30 +303,25 @@ static int prune(struct pruning *p)
 /** kb_backup_prune() - "kbroker backup prune PLACE" */
 int kb_backup_prune(int argc, char **argv)
 {
-	const char *span = kb_opt_get("keep-for");
-	struct pruning p = { .keep_ms = -1 };
+	struct pruning p = { .mutex = PTHREAD_MUTEX_INITIALIZER };
+	size_t i;
 	int ret;
 
 	(void)argc;
 	kb_signals_catch();
-	/* A bare number means milliseconds, and "6m" minutes, which would remove nearly all backups. */
-	if (span && !span[strspn(span, "0123456789 ")])
-		return kb_usage("--keep-for: '%s' needs a unit, as in 12h or 30d", span);
-	ret = kb_opt_s64("keep", 1, INT32_MAX, &p.keep) ?: kb_opt_ms("keep-for", 0, INT64_MAX / 2, &p.keep_ms);
-	if (ret == KB_OK && span && p.keep_ms < 3600 * 1000)
-		return kb_usage("--keep-for: '%s' is less than an hour; give hours or days, as in 12h or 180d", span);
-	ret = ret ?: kb_archive_open(argv[0], false, &p.archive);
+	ret = kb_keep_read_options(&p.keep) ?: kb_opt_percent("sweep-after", &p.sweep_after) ?:
+	      kb_archive_open(argv[0], KB_NEEDS_OBJECT, &p.archive);
 	if (ret != KB_OK)
 		return ret;
 	ret = prune(&p);
 	kb_lock_release(p.lock);
-	while (p.series_count)
-		kb_manifest_free(&p.series[--p.series_count].like);
-	while (p.garbage_count)
-		free(p.garbage[--p.garbage_count]);
-	free(p.series);
-	free(p.garbage);
-	free(p.doomed);
+	for (i = 0; p.state.heads && i < p.archive.count; i++) {
+		free(p.state.heads[i].origin);
+		free(p.state.heads[i].selection);
+	}
+	free(p.state.heads);
+	kb_keys_free(&p.unread);
+	kb_keys_free(&p.garbage);
 	free(p.inventory.list);
 	kb_archive_close(&p.archive);
 	return ret;

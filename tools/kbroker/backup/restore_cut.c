@@ -76,12 +76,14 @@ static int cut_partition(struct reading *in, struct cut *cut)
 	cut->offset = part->end;
 	for (i = 0; i < part->count && !ret; i++) {
 		const struct kb_run *run = &part->runs[i];
+		/* A run can begin before the log's start, and one of the next backup before the end of this one. */
+		int64_t from = i ? part->runs[i - 1].end : part->start;
 
 		if (run->newest < cut->until) {
-			cut->records += run->records < run->end - part->start ? run->records : run->end - part->start;
+			cut->records += run->records < run->end - from ? run->records : run->end - from;
 			continue;
 		}
-		ret = kb_interrupted() ? -EINTR : walk_run(in, run, part->start, part->end, stop_at_time, cut);
+		ret = kb_interrupted() ? -EINTR : walk_run(in, run, from, part->end, stop_at_time, cut);
 		if (!kb_run_is_lost(in->r->archive.store, ret))
 			continue;
 		if (!kb_opt_has("skip-damaged"))
@@ -89,7 +91,7 @@ static int cut_partition(struct reading *in, struct cut *cut)
 				       "cannot find where --until cuts %s partition %" PRId32 ": %s",
 				       in->saved->topic.name,
 				       in->index, kb_store_error());
-		cut->offset = run->first > part->start ? run->first : part->start;
+		cut->offset = run->first > from ? run->first : from;
 		kb_warn("%s partition %" PRId32 " ends early, at offset %" PRId64 ": %s", in->saved->topic.name,
 			in->index,
 			cut->offset, kb_store_error());
@@ -186,6 +188,8 @@ static int compare_partition(struct reading *in, int fd, struct kb_restore_targe
 	if (kb_source_position(fd, &at) || at.log_end < end)
 		return KB_OK;
 	target->beyond |= at.log_end > end;
+	if (at.log_start > part->start)
+		target->deleted += (at.log_start < end ? at.log_start : end) - part->start;
 	if (sample_backup(in, part->start, end, &last) || sample_backup(in, end, end + 1, &next))
 		return KB_REFUSED;
 	/* A topic that has the record at which --until cuts was not restored with it. */

@@ -3,15 +3,40 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <linux/crc32c.h>
+#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "backup/restoring.h"
+#include "backup/tree.h"
 #include "base/base64.h"
 #include "kbroker.h"
 #include "records/device.h"
 
-#define HINT_BACKUP	"choose one with --backup; 'kbroker backup list' shows them"
+#define HINT_TOPICS	"'kbroker backup list --backup ID' shows the topics of a backup"
+
+void kb_restore_lacks(struct kb_restoring *r, const char *fmt, ...)
+{
+	char text[2048];
+	va_list ap;
+
+	va_start(ap, fmt);
+	vsnprintf(text, sizeof(text), fmt, ap);
+	va_end(ap);
+	kb_warn("the restore lacks %s", text);
+	r->partial = true;
+}
+
+bool kb_restore_leaves_out(const char *what)
+{
+	const char *word;
+	size_t i;
+
+	for (i = 0; (word = kb_opt_nth("without", i)); i++)
+		if (!strcmp(word, what))
+			return true;
+	return false;
+}
 
 static char *target_name(const char *name)
 {
@@ -74,39 +99,6 @@ static bool was_begun(struct kb_restoring *r, const struct kb_manifest *manifest
 	return false;
 }
 
-/* The first pattern that matches none of its topics, or NULL */
-static const char *unmatched(const struct kb_restoring *r, const struct kb_manifest *manifest)
-{
-	size_t p, t;
-
-	for (p = 0; p < r->choice.count; p++) {
-		for (t = 0; t < manifest->count; t++)
-			if (kb_name_matches(r->choice.patterns[p], manifest->topics[t].topic.name))
-				break;
-		if (t == manifest->count)
-			return r->choice.patterns[p];
-	}
-	return NULL;
-}
-
-/**
- * struct search - the search for a backup, from the newest to the oldest
- * @best: index of the best one so far, or -1
- * @like: its manifest, without the runs
- * @rival: index of one that fits too, but is of another broker or has other topics; or -1
- * @unreadable: index of the oldest one that cannot be read and is newer than @best, or -1
- * @begun: an interrupted run has used @best
- * @warned: of an earlier topic with the same name
- */
-struct search {
-	long best;
-	struct kb_manifest like;
-	long rival;
-	long unreadable;
-	bool begun;
-	bool warned;
-};
-
 /* Producers often create a deleted topic again, and then the newest backup has not the topic that was lost. */
 static bool warn_of_namesake(const struct kb_restoring *r, const struct kb_manifest *best,
 			     const struct kb_manifest *older)
@@ -127,85 +119,58 @@ static bool warn_of_namesake(const struct kb_restoring *r, const struct kb_manif
 	return false;
 }
 
-static void take_best(struct search *s, size_t index, struct kb_manifest *manifest)
+static int find_backup(struct kb_restoring *r, struct kb_history *history, size_t *index)
 {
-	kb_manifest_free(&s->like);
-	s->best = index;
-	s->like = *manifest;
-	*manifest = (struct kb_manifest) { 0 };
-}
-
-static void consider(struct kb_restoring *r, struct search *s, size_t index, struct kb_manifest *manifest)
-{
-	if (was_begun(r, manifest)) {
-		s->best = index;
-		s->begun = true;
-	} else if (unmatched(r, manifest)) {
-		return;
-	} else if (s->best < 0) {
-		take_best(s, index, manifest);
-	} else if (r->choice.count ? strcmp(s->like.origin, manifest->origin) :
-		   !kb_manifests_alike(&s->like, manifest)) {
-		s->rival = s->rival < 0 ? (long)index : s->rival;
-	} else if (manifest->started >= r->until) {
-		/* It has all records before that time too, and retention had deleted fewer of them. */
-		take_best(s, index, manifest);
-	} else if (!s->warned) {
-		s->warned = warn_of_namesake(r, &s->like, manifest);
-	}
-}
-
-static int find_backup(struct kb_restoring *r, size_t *index)
-{
-	struct search s = { .best = -1, .rival = -1, .unreadable = -1 };
-	char **ids = r->archive.ids;
-	struct kb_manifest manifest;
 	size_t i;
-	int err;
 
-	for (i = r->archive.count; i-- && !s.begun;) {
-		err = kb_archive_read(&r->archive, i, false, &manifest);
-		if (!err)
-			consider(r, &s, i, &manifest);
-		else if (err != -EPROTONOSUPPORT && !kb_run_is_lost(r->archive.store, err))
-			return kb_archive_refuse(err);
-		else if (s.best < 0)
-			s.unreadable = i;
-		kb_manifest_free(&manifest);
-	}
-	kb_manifest_free(&s.like);
-	*index = s.best;
-	if (s.begun)
-		return KB_OK;
-	if (s.unreadable >= 0) {
-		*index = s.unreadable;
-		return KB_OK;
-	}
-	if (s.best < 0)
-		return kb_fail(ENOENT, "'kbroker backup list --backup ID' shows the topics of a backup",
-			       r->choice.count == 1 ? "no backup has a topic that matches '%s'" :
-			       "no backup has '%s' and all the other topics", r->choice.patterns[0]);
-	if (s.rival >= 0)
-		return kb_fail(EINVAL, HINT_BACKUP,
-			       "%s has backups of several brokers or choices of topics, such as %s and %s",
-			       r->archive.store->location, ids[s.best], ids[s.rival]);
+	if (!r->archive.count)
+		return kb_fail(ENOENT, NULL, "a prune has removed the last backup in %s", r->archive.store->location);
+	if (kb_history_load(&r->archive, history))
+		return KB_REFUSED;
+	for (*index = r->archive.count; (*index)--;)
+		if (was_begun(r, &history->list[*index]))
+			return KB_OK;
+	if (kb_history_choose(history, &r->choice, r->until, index))
+		return KB_REFUSED;
+	for (i = *index; i--;)
+		if (kb_history_is_alternative(history, &r->choice, *index, i) &&
+		    warn_of_namesake(r, &history->list[*index], &history->list[i]))
+			break;
+	return KB_OK;
+}
+
+static int load_manifest(struct kb_restoring *r, size_t index)
+{
+	struct kb_manifest *manifest = &r->manifest;
+	const char *pattern;
+	size_t i;
+
+	if (kb_archive_load(&r->archive, index, true, manifest))
+		return KB_REFUSED;
+	was_begun(r, manifest);
+	pattern = kb_choice_unmatched(&r->choice, manifest);
+	if (pattern)
+		return kb_fail(ENOENT, HINT_TOPICS, "backup %s has no topic that matches '%s'", manifest->id, pattern);
+	for (i = 0; i < manifest->count; i++)
+		if (kb_choice_has(&r->choice, manifest->topics[i].topic.name) &&
+		    kb_topic_unfold(r->archive.store, &manifest->topics[i], r->jobs))
+			return KB_REFUSED;
 	return KB_OK;
 }
 
 static int load_backup(struct kb_restoring *r)
 {
-	const char *id = kb_opt_get("backup"), *pattern;
+	const char *id = kb_opt_get("backup");
+	struct kb_history history = { 0 };
 	size_t index;
+	int ret;
 
-	if ((id ? kb_archive_find(&r->archive, id, &index) : find_backup(r, &index)) ||
-	    kb_archive_load(&r->archive, index, true, &r->manifest))
-		return KB_REFUSED;
-	was_begun(r, &r->manifest);
-	pattern = unmatched(r, &r->manifest);
-	if (pattern)
-		return kb_fail(ENOENT, "'kbroker backup list --backup ID' shows the topics of a backup",
-			       "backup %s has no topic that matches '%s'", r->manifest.id, pattern);
-	return KB_OK;
+	ret = (id ? kb_archive_find(&r->archive, id, &index) : find_backup(r, &history, &index)) ?:
+	      load_manifest(r, index);
+	if (ret == KB_OK && r->until != KB_UNTIL_NONE)
+		ret = kb_restore_extend(r, &history, index);
+	kb_history_free(&history);
+	return ret;
 }
 
 /* ---- the topics ---- */
@@ -240,6 +205,8 @@ static int choose_targets(struct kb_restoring *r)
 		if (kb_check_topic(target->name))
 			return KB_USAGE;
 	}
+	if (!r->count && (r->choice.count || (*r->manifest.selection && !kb_opt_has("exclude"))))
+		return kb_fail(ENOENT, HINT_TOPICS, "backup %s has no topic to restore", r->manifest.id);
 	if (kb_opt_has("as") && r->count != 1)
 		return kb_usage("--as needs exactly one topic, but %zu are chosen; --prefix renames several", r->count);
 	return KB_OK;
@@ -290,7 +257,32 @@ static int find_state(struct kb_restoring *r, struct kb_restore_target *target)
 		kb_warn("topic %s has grown beyond this backup, and stays so; to go back, delete it first, or use --as",
 			target->name);
 	target->state = KB_TARGET_THERE;
-	return KB_OK;
+	return kb_restore_check_options(r, target, there);
+}
+
+/* A topic that is named needs nothing else of a partial backup, apart from the offsets of groups. */
+static void name_what_lacks(struct kb_restoring *r)
+{
+	const char *lacks = r->manifest.lacks;
+	size_t i;
+
+	if (lacks && (r->whole || (strstr(lacks, "coordinator") && !kb_restore_leaves_out("offsets"))))
+		kb_restore_lacks(r, "what its backup does: %s", lacks);
+	if (r->whole && *r->manifest.selection)
+		kb_remark("backup %s was made with %s", r->manifest.id, r->manifest.selection);
+	for (i = 0; i < r->count; i++) {
+		const struct kb_restore_target *target = &r->targets[i];
+
+		if (target->saved->lacks)
+			kb_restore_lacks(r, "what its backup does: %s", target->saved->lacks);
+		if (r->until != KB_UNTIL_NONE)
+			kb_restore_check_cover(r, target);
+		if (target->state == KB_TARGET_NEW && !r->replicas && target->replicas &&
+		    target->replicas < target->saved->topic.replication_factor)
+			kb_warn("topic %s had %" PRId32 " replicas, and gets %" PRId32
+				", since no more brokers are running",
+				target->name, target->saved->topic.replication_factor, target->replicas);
+	}
 }
 
 int kb_restore_plan(struct kb_restoring *r)
@@ -304,8 +296,12 @@ int kb_restore_plan(struct kb_restoring *r)
 
 		ret = kb_restore_choose_configs(r, target) ?: kb_restore_find_ends(r, target);
 		/* All topics that are in the way are named at once. */
-		if (ret == KB_OK && (check_cut(target) || find_state(r, target)))
+		if (ret == KB_OK && (check_cut(target) || find_state(r, target) || kb_restore_check_retention(target)))
 			refused = true;
 	}
-	return ret ?: refused ? KB_REFUSED : kb_restore_check_owners(r) ?: kb_restore_check_groups(r);
+	ret = ret ?: refused ? KB_REFUSED : kb_restore_check_owners(r) ?: kb_restore_check_groups(r) ?:
+	      kb_restore_plan_broker(r);
+	if (ret == KB_OK)
+		name_what_lacks(r);
+	return ret;
 }

@@ -8,21 +8,11 @@
 #include "groups/groups.h"
 #include "objects.h"
 
-static bool is_left_out(const char *what)
-{
-	const char *word;
-	size_t i;
-
-	for (i = 0; (word = kb_opt_nth("without", i)); i++)
-		if (!strcmp(word, what))
-			return true;
-	return false;
-}
-
 /* Those of @wanted that the broker lacks, or NULL (reported). Frees @wanted. */
 static json_t *find_missing(struct kb_restoring *r, enum kb_setting_kind kind, json_t *wanted, bool warn)
 {
-	json_t *present = json_array_size(wanted) ? kb_settings_load(&r->nl, kind, r->manifest.secrets) : json_object();
+	json_t *present = json_array_size(wanted) ? kb_settings_load(&r->nl, kind, r->manifest.secrets, NULL) :
+			  json_object();
 	json_t *missing = present ? json_array() : NULL, *setting;
 	size_t i;
 
@@ -53,10 +43,13 @@ static int store_missing(struct kb_restoring *r, enum kb_setting_kind kind, json
 	size_t i;
 
 	for (i = 0; ret == KB_OK && (setting = json_array_get(missing, i)); i++) {
-		if (kind == KB_SETTING_USER && !r->manifest.secrets) {
+		if (kind == KB_SETTING_USER && (!r->manifest.secrets || kb_restore_leaves_out("passwords"))) {
 			char *name = kb_disarm(kb_setting_text(setting, "name"));
 
-			kb_warn("user %s is not restored, because the backup has no passwords", name);
+			if (!kb_restore_leaves_out("passwords"))
+				kb_restore_lacks(r,
+						 "user %s: the backup has no passwords; '--without passwords' accepts that",
+						 name);
 			free(name);
 			continue;
 		}
@@ -70,7 +63,7 @@ static int store_missing(struct kb_restoring *r, enum kb_setting_kind kind, json
 
 /* ---- access ---- */
 
-static bool acl_covers(const json_t *acl, const char *topic)
+bool kb_acl_covers(const json_t *acl, const char *topic)
 {
 	const char *name = json_string_value(json_object_get(acl, "name"));
 
@@ -87,7 +80,7 @@ static bool acl_covers(const json_t *acl, const char *topic)
  */
 static json_t *acls_of_targets(struct kb_restoring *r)
 {
-	json_t *present = kb_settings_load(&r->nl, KB_SETTING_ACL, false);
+	json_t *present = kb_settings_load(&r->nl, KB_SETTING_ACL, false, NULL);
 	json_t *wanted = present ? json_array() : NULL, *acl;
 	size_t t, i;
 
@@ -98,10 +91,10 @@ static json_t *acls_of_targets(struct kb_restoring *r)
 			json_t *own;
 			char *key;
 
-			if (!kb_target_unfinished(target) || !acl_covers(acl, target->saved->topic.name))
+			if (!kb_acl_covers(acl, target->saved->topic.name))
 				continue;
 			key = kb_setting_key(KB_SETTING_ACL, acl);
-			if (!json_object_get(present, key) || !acl_covers(acl, target->name)) {
+			if (!json_object_get(present, key) || !kb_acl_covers(acl, target->name)) {
 				own = json_copy(acl);
 				json_object_set_new(own, "pattern", json_integer(KBROKER_ACL_PATTERN_LITERAL));
 				json_object_set_new(own, "name", json_string(target->name));
@@ -114,43 +107,23 @@ static json_t *acls_of_targets(struct kb_restoring *r)
 	return wanted;
 }
 
-static bool config_is(const struct kb_config_list *configs, const char *name, const char *value)
-{
-	const struct kb_config *config = kb_config_list_find(configs, name);
-
-	return !strcmp(config ? config->value : "", value);
-}
-
-static void warn_of_authorizer(const struct kb_restoring *r)
-{
-	const struct kb_config_list *then = &r->manifest.broker_configs, *now = &r->site.configs;
-
-	if (config_is(then, "authorizer.class.name", ""))
-		return;
-	if (config_is(now, "authorizer.class.name", ""))
-		kb_warn("ACLs protected the topics of the backup, but this broker has no authorizer.class.name");
-	else if (config_is(now, "allow.everyone.if.no.acl.found", "true") &&
-		 !config_is(then, "allow.everyone.if.no.acl.found", "true"))
-		kb_warn("topics without ACLs were closed to clients, but this broker has allow.everyone.if.no.acl.found=true");
-}
-
 static int store_all(struct kb_restoring *r, enum kb_setting_kind kind, const char *word, bool change)
 {
-	return is_left_out(word) ? KB_OK : store_missing(r, kind, json_incref(r->manifest.settings[kind]), change);
+	if (kb_restore_leaves_out(word))
+		return KB_OK;
+	return store_missing(r, kind, json_incref(r->manifest.settings[kind]), change);
 }
 
 int kb_restore_access(struct kb_restoring *r, bool change)
 {
 	json_t *acls;
 
-	if (!is_left_out("acls"))
-		warn_of_authorizer(r);
 	if (r->whole)
 		return store_all(r, KB_SETTING_ACL, "acls", change) ?:
 		       store_all(r, KB_SETTING_MAPPING, "users", change) ?:
 		       store_all(r, KB_SETTING_USER, "users", change) ?:
 		       store_all(r, KB_SETTING_QUOTA, "quotas", change);
-	if (is_left_out("acls"))
+	if (kb_restore_leaves_out("acls"))
 		return KB_OK;
 	acls = acls_of_targets(r);
 	return acls ? store_missing(r, KB_SETTING_ACL, acls, change) : KB_REFUSED;
@@ -175,7 +148,8 @@ static int check_id(const json_t *id, bool group)
 
 int kb_restore_check_owners(const struct kb_restoring *r)
 {
-	const json_t *mappings = r->whole && !is_left_out("users") ? r->manifest.settings[KB_SETTING_MAPPING] : NULL;
+	bool mapped = r->whole && !kb_restore_leaves_out("users");
+	const json_t *mappings = mapped ? r->manifest.settings[KB_SETTING_MAPPING] : NULL;
 	json_t *mapping, *group;
 	size_t i, g;
 
@@ -201,13 +175,15 @@ static int compare_saved(const void *name, const void *target)
 	return strcmp(name, ((const struct kb_restore_target *)target)->saved->topic.name);
 }
 
-/* The offsets in the topics that are about to be finished: under their new names, and not beyond their ends */
-static json_t *offsets_of_targets(const struct kb_restoring *r, enum kb_setting_kind kind)
+enum { UNFINISHED = 1, PRESENT = 2 };
+
+/* The offsets in the topics of these @states: under their new names, and not beyond their ends */
+static json_t *offsets_of_targets(const struct kb_restoring *r, enum kb_setting_kind kind, int states)
 {
 	json_t *wanted = json_array(), *saved;
 	size_t i;
 
-	if (is_left_out("offsets") || !r->count)
+	if (kb_restore_leaves_out("offsets") || !r->count)
 		return wanted;
 	json_array_foreach(r->manifest.settings[kind], i, saved) {
 		const char *topic = json_string_value(json_object_get(saved, "topic")) ?: "";
@@ -216,7 +192,8 @@ static json_t *offsets_of_targets(const struct kb_restoring *r, enum kb_setting_
 		int64_t partition = json_integer_value(json_object_get(saved, "partition"));
 		json_t *setting;
 
-		if (!target || !kb_target_unfinished(target) || target->incomplete ||
+		if (!target || !(states & (kb_target_unfinished(target) ? UNFINISHED : PRESENT)) ||
+		    target->incomplete ||
 		    partition >= target->saved->topic.partitions)
 			continue;
 		setting = json_copy(saved);
@@ -257,7 +234,7 @@ static int refuse_members(struct kb_restoring *r, const json_t *missing)
 
 static int check_kind(struct kb_restoring *r, enum kb_setting_kind kind)
 {
-	json_t *missing = find_missing(r, kind, offsets_of_targets(r, kind), false);
+	json_t *missing = find_missing(r, kind, offsets_of_targets(r, kind, UNFINISHED | PRESENT), false);
 	int ret = !missing ? KB_REFUSED : json_array_size(missing) ? refuse_members(r, missing) : KB_OK;
 
 	json_decref(missing);
@@ -292,13 +269,14 @@ static int commit_some(struct kb_restoring *r, const json_t *missing, size_t *at
 	return ret;
 }
 
-static int commit_all(struct kb_restoring *r, enum kb_setting_kind kind, bool change)
+/* In a topic that is present, groups have usually moved on, which needs no warning. */
+static int commit_all(struct kb_restoring *r, enum kb_setting_kind kind, int state, bool change)
 {
-	json_t *missing = find_missing(r, kind, offsets_of_targets(r, kind), true);
+	json_t *missing = find_missing(r, kind, offsets_of_targets(r, kind, state), state == UNFINISHED);
 	int ret = missing ? KB_OK : KB_REFUSED;
 	size_t at = 0;
 
-	r->stored[kind] = json_array_size(missing);
+	r->stored[kind] += json_array_size(missing);
 	while (change && ret == KB_OK && at < json_array_size(missing))
 		ret = commit_some(r, missing, &at, kind == KB_SETTING_QUEUE);
 	json_decref(missing);
@@ -308,7 +286,8 @@ static int commit_all(struct kb_restoring *r, enum kb_setting_kind kind, bool ch
 /* Those of all groups, or of the queues that work on the restored topics */
 static json_t *wanted_group_configs(const struct kb_restoring *r)
 {
-	json_t *queues = offsets_of_targets(r, KB_SETTING_QUEUE), *wanted = json_array(), *setting;
+	json_t *queues = offsets_of_targets(r, KB_SETTING_QUEUE, UNFINISHED | PRESENT);
+	json_t *wanted = json_array(), *setting;
 	size_t i, q;
 
 	json_array_foreach(r->manifest.settings[KB_SETTING_GROUP_CONFIG], i, setting) {
@@ -324,5 +303,7 @@ static json_t *wanted_group_configs(const struct kb_restoring *r)
 int kb_restore_groups(struct kb_restoring *r, bool change)
 {
 	return store_missing(r, KB_SETTING_GROUP_CONFIG, wanted_group_configs(r), change) ?:
-	       commit_all(r, KB_SETTING_OFFSET, change) ?: commit_all(r, KB_SETTING_QUEUE, change);
+	       commit_all(r, KB_SETTING_OFFSET, UNFINISHED, change) ?:
+	       commit_all(r, KB_SETTING_OFFSET, PRESENT, change) ?:
+	       commit_all(r, KB_SETTING_QUEUE, UNFINISHED, change) ?: commit_all(r, KB_SETTING_QUEUE, PRESENT, change);
 }

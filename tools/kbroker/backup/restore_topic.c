@@ -88,8 +88,42 @@ bool kb_restore_same_configs(const struct kb_restore_target *target, const struc
 	       there->uid == kb_value_local_id(target->saved->owner, false);
 }
 
-/* How many of its records retention could delete at once. An object counts whole if its oldest batch has expired. */
-static int64_t count_expired(const struct kb_saved_partition *part, int64_t end, int64_t ms, int64_t bytes)
+static bool same_value(const char *a, const char *b)
+{
+	char *a_end, *b_end;
+
+	return !strcasecmp(a, b) || (strtod(a, &a_end) == strtod(b, &b_end) && a_end > a && !*a_end && !*b_end);
+}
+
+int kb_restore_check_options(const struct kb_restoring *r, const struct kb_restore_target *target,
+			     const struct kb_topic *there)
+{
+	static const char hint[] = "change it with 'kbroker topic alter', or delete it and restore it again";
+	static const char *const options[] = { "config", "delete-config" };
+	int ret = KB_OK;
+	const char *text;
+	size_t o, i;
+
+	if (r->replicas && r->replicas != there->replication_factor)
+		ret = kb_fail(EEXIST, hint, "topic %s is restored already, so --replication-factor has no effect",
+			      target->name);
+	for (o = 0; o < ARRAY_SIZE(options); o++) {
+		for (i = 0; (text = kb_opt_nth(options[o], i)); i++) {
+			char *name = kb_asprintf("%.*s", (int)strcspn(text, "="), text);
+			const struct kb_config *wanted = kb_config_list_find(&target->configs, name);
+			const struct kb_config *has = kb_config_list_find(&there->configs, name);
+
+			if (has && (wanted->value ? !same_value(wanted->value, has->value) : !has->is_default))
+				ret = kb_fail(EEXIST, hint, "topic %s is restored already, so '--%s %s' has no effect",
+					      target->name, options[o], text);
+			free(name);
+		}
+	}
+	return ret;
+}
+
+/* How many of its records retention deletes at once. An object with older and newer ones counts unless @surely. */
+static int64_t count_expired(const struct kb_saved_partition *part, int64_t end, int64_t ms, int64_t bytes, bool surely)
 {
 	int64_t expired = 0, size = 0;
 	size_t i;
@@ -99,7 +133,8 @@ static int64_t count_expired(const struct kb_saved_partition *part, int64_t end,
 	for (i = 0; i < part->count && part->runs[i].first < end; i++) {
 		const struct kb_run *run = &part->runs[i];
 
-		if (run->records && (ms < 0 || run->oldest >= kb_now_ms() - ms) && (bytes < 0 || size <= bytes))
+		if (run->records && (ms < 0 || (surely ? run->newest : run->oldest) >= kb_now_ms() - ms) &&
+		    (bytes < 0 || size - (surely ? run->bytes : 0) <= bytes))
 			break;
 		expired += run->records;
 		size -= run->bytes;
@@ -107,22 +142,52 @@ static int64_t count_expired(const struct kb_saved_partition *part, int64_t end,
 	return expired;
 }
 
-void kb_restore_warn_of_retention(const struct kb_restore_target *target)
+static int check_deleted(const struct kb_restore_target *target)
+{
+	int64_t offsets = 0;
+	int32_t p;
+
+	for (p = 0; p < target->saved->topic.partitions; p++)
+		offsets += target->ends[p] - target->saved->parts[p].start;
+	if (target->deleted > offsets / 2 && !kb_opt_has("let-expire"))
+		return kb_fail(ENODATA,
+			       "delete it, and restore it with '--config retention.ms=-1'; --let-expire accepts it as it is",
+			       "topic %s was restored, but has deleted %" PRId64 " of the backup's %" PRId64
+			       " offsets since", target->name, target->deleted, offsets);
+	if (target->deleted)
+		kb_warn("topic %s has deleted %" PRId64 " of the backup's offsets since it was restored", target->name,
+			target->deleted);
+	return KB_OK;
+}
+
+int kb_restore_check_retention(const struct kb_restore_target *target)
 {
 	const struct kb_config *policy = kb_config_list_find(&target->configs, "cleanup.policy");
 	int64_t ms = kb_config_number(&target->configs, "retention.ms");
 	int64_t bytes = kb_config_number(&target->configs, "retention.bytes");
-	int64_t expired = 0;
+	int64_t most = 0, least = 0;
 	int32_t p;
 
-	if (policy && policy->value && !strstr(policy->value, "delete"))
-		return;
-	for (p = 0; p < target->saved->topic.partitions; p++)
-		expired += count_expired(&target->saved->parts[p], target->ends[p], ms, bytes);
-	if (expired && target->records)
+	if (!kb_target_unfinished(target))
+		return check_deleted(target);
+	if (!target->records || (policy && policy->value && !strstr(policy->value, "delete")))
+		return KB_OK;
+	for (p = 0; p < target->saved->topic.partitions; p++) {
+		most += count_expired(&target->saved->parts[p], target->ends[p], ms, bytes, false);
+		least += count_expired(&target->saved->parts[p], target->ends[p], ms, bytes, true);
+	}
+	if (most > target->records)
+		most = target->records;
+	if (least > target->records / 2 && !kb_opt_has("let-expire"))
+		return kb_fail(ETIME,
+			       "'--config retention.ms=-1 --config retention.bytes=-1' keeps them; --let-expire accepts it",
+			       "retention would delete up to %" PRId64 " of the %" PRId64
+			       " records of topic %s at once", most, target->records, target->name);
+	if (most)
 		kb_warn("retention will delete up to %" PRId64 " of the %" PRId64
 			" records of topic %s once it is restored; '--config retention.ms=-1 --config retention.bytes=-1' keeps them",
-			expired < target->records ? expired : target->records, target->records, target->name);
+			most, target->records, target->name);
+	return KB_OK;
 }
 
 int kb_restore_create(struct kb_restoring *r, const struct kb_restore_target *target)

@@ -10,11 +10,9 @@
 
 #include <stdatomic.h>
 
-#include "backup/archive.h"
-#include "backup/choice.h"
+#include "backup/history.h"
 #include "backup/site.h"
-
-#define KB_UNTIL_NONE	INT64_MAX
+#include "kbroker.h"
 
 enum kb_target_state {
 	KB_TARGET_NEW,
@@ -34,6 +32,7 @@ enum kb_target_state {
  * @ends: the offset at which each partition ends
  * @records: how many it gets
  * @beyond: an existing topic ends later than @ends
+ * @deleted: offsets before @ends that an existing topic has deleted since
  * @incomplete: an object is lost, so it cannot be finished
  * @skipped: objects that were left out with --skip-damaged
  */
@@ -47,6 +46,7 @@ struct kb_restore_target {
 	int64_t *ends;
 	int64_t records;
 	bool beyond;
+	int64_t deleted;
 	atomic_bool incomplete;
 	atomic_size_t skipped;
 };
@@ -66,6 +66,8 @@ struct kb_restore_target {
  * @whole: the command line neither names nor renames topics, so users and the like are restored, too
  * @targets: in the order of the manifest
  * @count: how many
+ * @configs: those that the broker gets
+ * @partial: the result lacks something, which was named
  * @stored: settings of each kind that were restored
  */
 struct kb_restoring {
@@ -82,6 +84,8 @@ struct kb_restoring {
 	bool whole;
 	struct kb_restore_target *targets;
 	size_t count;
+	struct kb_config_list configs;
+	bool partial;
 	size_t stored[KB_SETTING_KINDS];
 };
 
@@ -92,12 +96,28 @@ static inline bool kb_target_unfinished(const struct kb_restore_target *target)
 
 /* restore_plan.c: choose the backup and the targets, and refuse what cannot work; changes nothing */
 int kb_restore_plan(struct kb_restoring *r);
+/** kb_restore_lacks() - say what the result will lack, which makes the exit status 1 */
+void kb_restore_lacks(struct kb_restoring *r, const char *fmt, ...) kb_printf(2, 3);
+/** kb_restore_leaves_out() - is this word given to --without? */
+bool kb_restore_leaves_out(const char *what);
+
+/* restore_until.c */
+/** kb_restore_extend() - add what the next backup of @history knows up to --until to @r->manifest, which is @index */
+int kb_restore_extend(struct kb_restoring *r, const struct kb_history *history, size_t index);
+/** kb_restore_check_cover() - say so if the backups do not reach the time of --until */
+void kb_restore_check_cover(struct kb_restoring *r, const struct kb_restore_target *target);
+
+/* restore_broker.c */
+/** kb_restore_plan_broker() - set @r->configs, and refuse if clients would get more access than they had */
+int kb_restore_plan_broker(struct kb_restoring *r);
+int kb_restore_broker(struct kb_restoring *r);
 
 /* restore_cut.c */
 /** kb_restore_find_ends() - set @target->ends and @target->records */
 int kb_restore_find_ends(struct kb_restoring *r, struct kb_restore_target *target);
 /**
- * kb_restore_compare() - compare the topic @there with the last records that @target would get; set @target->beyond
+ * kb_restore_compare() - compare the topic @there with the last records that @target would get
+ * @target: its @beyond and @deleted are set
  * @verdict: result: negative if they differ; 0 if no record can be compared; else positive
  */
 int kb_restore_compare(struct kb_restoring *r, struct kb_restore_target *target, const struct kb_topic *there,
@@ -108,7 +128,11 @@ int kb_restore_compare(struct kb_restoring *r, struct kb_restore_target *target,
 int kb_restore_choose_configs(const struct kb_restoring *r, struct kb_restore_target *target);
 /** kb_restore_same_configs() - has @there the access and the configs that @target sets? */
 bool kb_restore_same_configs(const struct kb_restore_target *target, const struct kb_topic *there);
-void kb_restore_warn_of_retention(const struct kb_restore_target *target);
+/** kb_restore_check_options() - refuse options that would have no effect on the finished topic @there */
+int kb_restore_check_options(const struct kb_restoring *r, const struct kb_restore_target *target,
+			     const struct kb_topic *there);
+/** kb_restore_check_retention() - warn of the records that retention deletes, and refuse if that is most of them */
+int kb_restore_check_retention(const struct kb_restore_target *target);
 /** kb_restore_create() - create the topic as a mirror that deletes nothing */
 int kb_restore_create(struct kb_restoring *r, const struct kb_restore_target *target);
 /** kb_restore_trim() - let its logs begin where they began */
@@ -120,9 +144,10 @@ int kb_restore_finish(struct kb_restoring *r, struct kb_restore_target *target);
 int kb_restore_records(struct kb_restoring *r);
 
 /* restore_settings.c; without @change they only count, warn and refuse */
+bool kb_acl_covers(const json_t *acl, const char *topic);
 /** kb_restore_access() - ACLs, users, mappings and quotas */
 int kb_restore_access(struct kb_restoring *r, bool change);
-/** kb_restore_groups() - configs and offsets of groups, for the targets that are about to be finished */
+/** kb_restore_groups() - configs and offsets of groups, for the targets that are finished or about to be */
 int kb_restore_groups(struct kb_restoring *r, bool change);
 /** kb_restore_check_owners() - refuse if a topic or a mapping would go to another user or group of Unix */
 int kb_restore_check_owners(const struct kb_restoring *r);

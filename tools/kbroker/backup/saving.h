@@ -1,36 +1,48 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* A backup that is being made. The functions return KB_OK or KB_REFUSED (reported). */
+/* A backup that is being made. Unless they say otherwise, the functions return KB_OK or KB_REFUSED (reported). */
 #ifndef KBROKER_TOOL_BACKUP_SAVING_H
 #define KBROKER_TOOL_BACKUP_SAVING_H
 
 #include <stdatomic.h>
 
-#include "backup/archive.h"
+#include "backup/damage.h"
+#include "backup/tree.h"
+#include "kbroker.h"
 
 /**
  * struct kb_saving_topic - the work on a topic
  * @previous: the topic in the last backup that has it; without a name if there is none
+ * @errors: for each partition, the negative errno with which it could not be read, or 0
  * @gone: its devices have disappeared
  */
 struct kb_saving_topic {
 	struct kb_saved_topic previous;
+	atomic_int *errors;
 	atomic_bool gone;
 };
 
 /**
  * struct kb_saving - a backup that is being made
  * @archive: its destination
- * @inventory: the objects there; empty with --full
+ * @inventory: the objects there, if @has_inventory
+ * @has_inventory: false with --full, and if the earlier backups have too many objects to list them each time
+ * @damaged: the objects that a verify has marked
  * @manifest: the result
  * @topics: one for each topic of @manifest
+ * @lacks_offsets: some groups had no coordinator
+ * @hanging_ms: the age from which an open transaction counts as hanging
  * @root: directory of the devices
  * @jobs: --jobs
  */
 struct kb_saving {
 	struct kb_archive archive;
 	struct kb_inventory inventory;
+	bool has_inventory;
+	struct kb_keys damaged;
 	struct kb_manifest manifest;
 	struct kb_saving_topic *topics;
+	bool lacks_offsets;
+	int64_t hanging_ms;
 	char *root;
 	int jobs;
 };
@@ -39,7 +51,38 @@ struct kb_saving {
 int kb_saving_find_ends(struct kb_saving *saving);
 /** kb_saving_copy() - write the objects that the store lacks, and give each partition its runs */
 int kb_saving_copy(struct kb_saving *saving);
-/** kb_saving_refuse() - report the errno @err of a partition's device */
-int kb_saving_refuse(int err, const char *topic, int32_t partition);
+
+/* saving_partial.c */
+/** kb_saving_lacks() - say what the backup lacks, and note the first such text in @lacks of the manifest or a topic */
+void kb_saving_lacks(char **lacks, const char *fmt, ...) kb_printf(2, 3);
+/** kb_saving_fall_back() - give the partitions that could not be read what the previous backup has of them */
+void kb_saving_fall_back(struct kb_saving *saving);
+/** kb_saving_keep_offsets() - add the offsets of the groups that only the earlier backup @old has */
+void kb_saving_keep_offsets(struct kb_saving *saving, const struct kb_manifest *old);
+
+/**
+ * struct kb_heir - a partition that takes over runs
+ * @saving: the backup
+ * @tree: the partition
+ * @part: gets the runs
+ * @lost: reports an object that is missing or damaged
+ * @copy: writes its records again, and returns whether it could; NULL if the partition takes all runs or none
+ * @arg: for these two
+ * @changes: how many runs were lost; 0 at first
+ */
+struct kb_heir {
+	const struct kb_saving *saving;
+	struct kb_tree tree;
+	struct kb_saved_partition *part;
+	void (*lost)(void *arg, const char *key);
+	bool (*copy)(void *arg, const struct kb_run *lost, struct kb_run *again);
+	void *arg;
+	size_t changes;
+};
+
+/** kb_saving_inherit() - take over the runs of @old, up to one that is lost for good; 0 or an error of the store */
+int kb_saving_inherit(struct kb_heir *heir, const struct kb_saved_partition *old);
+/** kb_saving_has_object() - does the inventory have it, without a mark of damage? */
+bool kb_saving_has_object(const struct kb_saving *saving, const char *key, const struct kb_run *run);
 
 #endif /* KBROKER_TOOL_BACKUP_SAVING_H */

@@ -74,12 +74,14 @@ struct copying {
 /**
  * struct piece - an object between reading and writing
  * @saved: its topic
+ * @work: the same
  * @index: its partition
  * @slot: its place among the runs
  * @run: its description
  */
 struct piece {
 	struct kb_saved_topic *saved;
+	struct kb_saving_topic *work;
 	int32_t index;
 	size_t slot;
 	struct kb_run run;
@@ -90,84 +92,12 @@ static const struct kb_saved_partition *previous_of(const struct kb_saving_topic
 	return index < work->previous.topic.partitions ? &work->previous.parts[index] : NULL;
 }
 
-/* ---- continuing the previous backup ---- */
+/* ---- reading ---- */
 
 static int seek(int fd, int64_t offset)
 {
 	return lseek(fd, offset, SEEK_SET) < 0 ? -errno : 0;
 }
-
-/* Does the log still have the batch with which @old ends? Returns 1, 0 or a negative errno. */
-static int same_log(struct reader *r, const struct kb_saved_partition *old, struct kb_buffer *buffer)
-{
-	uint8_t digest[KB_DIGEST_LEN];
-	ssize_t n;
-
-	if (old->last_batch < 0 || old->runs[old->count - 1].end > r->part->end)
-		return 0;
-	n = seek(r->fd, old->last_batch) ?: kb_source_read(r->fd, buffer, 0, KBR_BATCH_HEADER_LEN, r->part->end);
-	if (n <= 0)
-		return n == -EPIPE ? 0 : n;
-	kb_digest(buffer->data, KBR_BATCH_HEADER_LEN, digest);
-	return !memcmp(digest, old->last_header, sizeof(digest));
-}
-
-/* Takes over the runs of @old, up to one that the store has lost; of a compacted log, all or none. */
-static void inherit(struct copying *c, struct reader *r, const struct kb_saved_partition *old, bool compacted)
-{
-	struct kb_saved_partition *part = r->part;
-	char key[KB_KEY_SIZE];
-	size_t i;
-
-	for (i = kb_partition_find_run(old, part->start); i < old->count; i++) {
-		const struct kb_run *run = &old->runs[i];
-		const struct kb_stored *stored;
-
-		stored = kb_inventory_find(&c->saving->inventory, kb_run_key(r->saved, r->index, run, key));
-		if (!stored || stored->bytes != run->bytes) {
-			kb_crew_say(&c->crew, kb_warn("%s/%s is missing or damaged, so earlier backups are incomplete; "
-						      "this one copies its records again",
-						      c->saving->archive.store->location, key));
-			if (compacted) {
-				part->count = 0;
-				r->next = part->start;
-			}
-			return;
-		}
-		kb_partition_add_run(part, run);
-		r->next = run->end;
-	}
-	part->last_batch = old->last_batch;
-	memcpy(part->last_header, old->last_header, sizeof(part->last_header));
-}
-
-static int continue_previous(struct copying *c, struct reader *r, struct kb_buffer *buffer)
-{
-	const struct kb_saved_partition *old = previous_of(r->work, r->index);
-	bool compacted = kb_saved_topic_compacted(r->saved) || kb_saved_topic_compacted(&r->work->previous);
-	const char *name = r->saved->topic.name;
-	struct kbroker_position at;
-	int same, err;
-
-	if (!old || !old->count || old->runs[old->count - 1].end <= r->part->start)
-		return 0;
-	/* An increment would lack the tombstones that have expired since. */
-	if (compacted && old->end != r->part->end)
-		return 0;
-	same = old->start <= r->part->start ? same_log(r, old, buffer) : 0;
-	if (same > 0)
-		inherit(c, r, old, compacted);
-	if (same)
-		return same < 0 ? same : 0;
-	err = kb_source_position(r->fd, &at);
-	if (!err && !compacted && at.log_start <= old->last_batch)
-		kb_crew_say(&c->crew,
-			    kb_warn("%s partition %" PRId32 " has lost or replaced records since the last backup; "
-					      "this one copies it whole", name, r->index));
-	return err;
-}
-
-/* ---- reading ---- */
 
 /* Offsets that were passed over may have been deleted since the backup began. */
 static int follow_start(struct reader *r)
@@ -254,15 +184,6 @@ static int fill(struct reader *r, struct kb_run *run, struct kb_buffer *buffer)
 	return ret;
 }
 
-static int open_reader(struct copying *c, struct reader *r, struct kb_buffer *buffer)
-{
-	r->fd = kb_source_open(c->saving->root, &r->saved->topic, r->index);
-	if (r->fd < 0)
-		return r->fd;
-	r->began_ms = kb_mono_ms();
-	return continue_previous(c, r, buffer) ?: r->next < r->part->end ? seek(r->fd, r->next) : 0;
-}
-
 static void warn_of_losses(struct copying *c, const struct reader *r)
 {
 	int64_t kept_ms = kb_config_number(&r->saved->topic.configs, "delete.retention.ms");
@@ -276,6 +197,167 @@ static void warn_of_losses(struct copying *c, const struct reader *r)
 			    kb_warn("reading %s partition %" PRId32 " took longer than its delete.retention.ms; "
 					      "the backup can have keys that were deleted meanwhile",
 					      r->saved->topic.name, r->index));
+}
+
+/* ---- writing ---- */
+
+/* Completes the description. Each batch is hashed right after its CRC was checked, while it is in the cache. */
+static bool describe(struct kb_run *run, const uint8_t *data)
+{
+	struct kbr_batch batch;
+	struct sha256_ctx sha;
+	size_t at;
+
+	run->oldest = -1;
+	run->newest = -1;
+	sha256_init(&sha);
+	for (at = 0; at < run->bytes; at += batch.size) {
+		if (kbr_batch_decode(&batch, data + at, run->bytes - at) || kbr_batch_check_crc(data + at, batch.size))
+			return false;
+		sha256_update(&sha, batch.size, data + at);
+		if (!kb_batch_has_records(&batch))
+			continue;
+		if (!run->records || batch.max_timestamp < run->oldest)
+			run->oldest = batch.max_timestamp;
+		if (batch.max_timestamp > run->newest)
+			run->newest = batch.max_timestamp;
+		run->records += batch.records_count;
+	}
+	sha256_digest(&sha, sizeof(run->digest), run->digest);
+	return true;
+}
+
+/* Returns false if a batch is damaged. After an error of the store the crew is stopped. */
+static bool store_run(struct copying *c, const struct kb_saved_topic *saved, int32_t index, struct kb_run *run,
+		      const uint8_t *data)
+{
+	struct kb_store *store = c->saving->archive.store;
+	char key[KB_KEY_SIZE];
+	int err;
+
+	if (!describe(run, data))
+		return false;
+	kb_store_blind(store, run->digest);
+	c->crew.bytes += run->bytes;
+	if (kb_saving_has_object(c->saving, kb_run_key(saved, index, run, key), run))
+		return true;
+	err = store->ops->put(store, key, data, run->bytes);
+	if (!err && kb_keys_have(&c->saving->damaged, key))
+		err = kb_damage_clear(store, key);
+	if (err)
+		kb_crew_stop(&c->crew, kb_archive_refuse(err));
+	pthread_mutex_lock(&c->crew.mutex);
+	c->saving->manifest.added += run->bytes;
+	pthread_mutex_unlock(&c->crew.mutex);
+	return true;
+}
+
+/* ---- continuing the previous backup ---- */
+
+/* Does the log still have the batch with which @old ends? Returns 1, 0 or a negative errno. */
+static int same_log(struct reader *r, const struct kb_saved_partition *old, struct kb_buffer *buffer)
+{
+	uint8_t digest[KB_DIGEST_LEN];
+	ssize_t n;
+
+	if (old->last_batch < 0 || old->runs[old->count - 1].end > r->part->end)
+		return 0;
+	n = seek(r->fd, old->last_batch) ?: kb_source_read(r->fd, buffer, 0, KBR_BATCH_HEADER_LEN, r->part->end);
+	if (n <= 0)
+		return n == -EPIPE ? 0 : n;
+	kb_digest(buffer->data, KBR_BATCH_HEADER_LEN, digest);
+	return !memcmp(digest, old->last_header, sizeof(digest));
+}
+
+/**
+ * struct mending - what the callbacks of a struct kb_heir need
+ * @c: the backup
+ * @r: the partition
+ * @buffer: the thread's
+ */
+struct mending {
+	struct copying *c;
+	struct reader *r;
+	struct kb_buffer *buffer;
+};
+
+static void report_lost(void *arg, const char *key)
+{
+	struct copying *c = ((struct mending *)arg)->c;
+
+	kb_crew_say(&c->crew, kb_warn("%s/%s is missing or damaged, so earlier backups are incomplete; "
+				      "this one copies its records again", c->saving->archive.store->location, key));
+}
+
+/* If the log still has all its batches, the object gets its old name, and the earlier backups are whole again. */
+static bool copy_again(void *arg, const struct kb_run *lost, struct kb_run *again)
+{
+	struct mending *m = arg;
+	struct reader r = *m->r;
+	struct kb_saved_partition range = { .start = r.part->start, .end = lost->end };
+
+	*again = (struct kb_run) { 0 };
+	r.next = lost->first > range.start ? lost->first : range.start;
+	r.part = &range;
+	return !seek(r.fd, r.next) && fill(&r, again, m->buffer) == 1 && range.start == m->r->part->start &&
+	       again->end == lost->end && store_run(m->c, r.saved, r.index, again, m->buffer->data);
+}
+
+/* Small objects at the end are not taken over, so their records are read again and written with the new ones. */
+static int inherit(struct copying *c, struct reader *r, const struct kb_saved_partition *old, bool compacted,
+		   struct kb_buffer *buffer)
+{
+	struct kb_saved_partition *part = r->part;
+	struct kb_heir heir = {
+		c->saving, { c->saving->archive.store, r->saved, r->index }, part, report_lost,
+		compacted ? NULL : copy_again, &(struct mending) { c, r, buffer },
+	};
+	int err = kb_saving_inherit(&heir, old);
+
+	if (err) {
+		kb_crew_stop(&c->crew, kb_archive_refuse(err));
+		return -ECANCELED;
+	}
+	/* The last merge may have failed, at a damaged batch that the objects still have. */
+	if (!compacted && old->end < part->end && !r->work->previous.lacks)
+		part->count -= kb_tree_mergeable(part);
+	r->next = part->count ? part->runs[part->count - 1].end : part->start;
+	return 0;
+}
+
+static int continue_previous(struct copying *c, struct reader *r, struct kb_buffer *buffer)
+{
+	const struct kb_saved_partition *old = previous_of(r->work, r->index);
+	bool compacted = kb_saved_topic_compacted(r->saved) || kb_saved_topic_compacted(&r->work->previous);
+	const char *name = r->saved->topic.name;
+	struct kbroker_position at;
+	int same, err;
+
+	if (!old || !old->count || old->runs[old->count - 1].end <= r->part->start)
+		return 0;
+	/* An increment would lack the tombstones that have expired since. */
+	if (compacted && old->end != r->part->end)
+		return 0;
+	same = old->start <= r->part->start ? same_log(r, old, buffer) : 0;
+	if (same > 0)
+		return inherit(c, r, old, compacted, buffer);
+	if (same)
+		return same;
+	err = kb_source_position(r->fd, &at);
+	if (!err && !compacted && at.log_start <= old->last_batch)
+		kb_crew_say(&c->crew,
+			    kb_warn("%s partition %" PRId32 " has lost or replaced records since the last backup; "
+					      "this one copies it whole", name, r->index));
+	return err;
+}
+
+static int open_reader(struct copying *c, struct reader *r, struct kb_buffer *buffer)
+{
+	r->fd = kb_source_open(c->saving->root, &r->saved->topic, r->index);
+	if (r->fd < 0)
+		return r->fd;
+	r->began_ms = kb_mono_ms();
+	return continue_previous(c, r, buffer) ?: r->next < r->part->end ? seek(r->fd, r->next) : 0;
 }
 
 /* ---- sharing the work ---- */
@@ -371,12 +453,12 @@ static void read_piece(struct copying *c, struct reader *r, struct piece *piece,
 {
 	int ret;
 
-	*piece = (struct piece) { .saved = r->saved, .index = r->index };
-	ret = (r->fd < 0 ? open_reader(c, r, buffer) : 0) ?: fill(r, &piece->run, buffer);
+	*piece = (struct piece) { .saved = r->saved, .work = r->work, .index = r->index };
+	ret = r->work->errors[r->index] ?: (r->fd < 0 ? open_reader(c, r, buffer) : 0) ?: fill(r, &piece->run, buffer);
 	if (ret == -ENODEV)
 		r->work->gone = true;
 	else if (ret < 0)
-		kb_crew_stop(&c->crew, kb_saving_refuse(ret, r->saved->topic.name, r->index));
+		r->work->errors[r->index] = ret;
 	else if (ret)
 		warn_of_losses(c, r);
 	if (ret < 0)
@@ -384,56 +466,12 @@ static void read_piece(struct copying *c, struct reader *r, struct piece *piece,
 	release(c, r, piece, ret);
 }
 
-/* ---- writing ---- */
-
-/* Completes the description. Each batch is hashed right after its CRC was checked, while it is in the cache. */
-static bool describe(struct kb_run *run, const uint8_t *data)
-{
-	struct kbr_batch batch;
-	struct sha256_ctx sha;
-	size_t at;
-
-	run->oldest = -1;
-	run->newest = -1;
-	sha256_init(&sha);
-	for (at = 0; at < run->bytes; at += batch.size) {
-		if (kbr_batch_decode(&batch, data + at, run->bytes - at) || kbr_batch_check_crc(data + at, batch.size))
-			return false;
-		sha256_update(&sha, batch.size, data + at);
-		if (!kb_batch_has_records(&batch))
-			continue;
-		if (!run->records || batch.max_timestamp < run->oldest)
-			run->oldest = batch.max_timestamp;
-		if (batch.max_timestamp > run->newest)
-			run->newest = batch.max_timestamp;
-		run->records += batch.records_count;
-	}
-	sha256_digest(&sha, sizeof(run->digest), run->digest);
-	return true;
-}
-
 static void write_piece(struct copying *c, struct piece *piece, const uint8_t *data)
 {
-	struct kb_store *store = c->saving->archive.store;
-	struct kb_run *run = &piece->run;
-	const struct kb_stored *stored;
-	char key[KB_KEY_SIZE];
-	bool is_new;
-	int err;
-
-	if (!describe(run, data)) {
-		kb_crew_stop(&c->crew, kb_saving_refuse(-EBADMSG, piece->saved->topic.name, piece->index));
-		return;
-	}
-	stored = kb_inventory_find(&c->saving->inventory, kb_run_key(piece->saved, piece->index, run, key));
-	is_new = !stored || stored->bytes != run->bytes;
-	err = is_new ? store->ops->put(store, key, data, run->bytes) : 0;
-	if (err)
-		kb_crew_stop(&c->crew, kb_archive_refuse(err));
-	c->crew.bytes += run->bytes;
+	if (!store_run(c, piece->saved, piece->index, &piece->run, data))
+		piece->work->errors[piece->index] = -EBADMSG;
 	pthread_mutex_lock(&c->crew.mutex);
-	piece->saved->parts[piece->index].runs[piece->slot] = *run;
-	c->saving->manifest.added += is_new ? run->bytes : 0;
+	piece->saved->parts[piece->index].runs[piece->slot] = piece->run;
 	pthread_mutex_unlock(&c->crew.mutex);
 }
 
@@ -452,14 +490,10 @@ static void work(void *arg)
 	free(buffer.data);
 }
 
-static void drop_deleted_runs(struct kb_saved_partition *part)
+/* Retention can have moved the start while the partition was read. */
+static int finish_partition(const struct kb_tree *tree, void *arg)
 {
-	size_t first = kb_partition_find_run(part, part->start);
-
-	if (!first)
-		return;
-	part->count -= first;
-	memmove(part->runs, part->runs + first, part->count * sizeof(*part->runs));
+	return kb_tree_expire(tree, &tree->saved->parts[tree->index]) ?: kb_tree_fold(tree, arg);
 }
 
 int kb_saving_copy(struct kb_saving *saving)
@@ -477,10 +511,12 @@ int kb_saving_copy(struct kb_saving *saving)
 	for (t = 0; t < KB_JOBS_MAX; t++)
 		if (c.readers[t].saved && c.readers[t].fd >= 0)
 			close(c.readers[t].fd);
-	for (t = 0; t < saving->manifest.count; t++) {
-		for (p = 0; p < topics[t].topic.partitions; p++)
-			drop_deleted_runs(&topics[t].parts[p]);
+	if (ret != KB_OK)
+		return ret;
+	kb_saving_fall_back(saving);
+	ret = kb_trees_visit(saving->archive.store, topics, saving->manifest.count, saving->jobs, finish_partition,
+			     NULL);
+	for (t = 0; t < saving->manifest.count; t++)
 		kb_saved_topic_count(&topics[t]);
-	}
 	return ret;
 }

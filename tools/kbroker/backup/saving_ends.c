@@ -14,24 +14,26 @@
 
 #include "backup/saving.h"
 #include "backup/source.h"
-#include "kbroker.h"
+#include "codec/batch.h"
 
 /* For the high watermarks of all partitions together */
 #define COMMIT_WAIT_MS	15000
 /* For the devices of a topic that is being created */
 #define DEVICE_WAIT_MS	2000
 
-int kb_saving_refuse(int err, const char *topic, int32_t partition)
-{
-	char *hint = kb_asprintf("'kbroker partition describe %s' shows its state; --exclude %s leaves the topic out",
-				 topic, topic);
-
-	kb_fail(err, hint, "cannot back up %s partition %" PRId32 ": %s", topic, partition,
-		err == -EBADMSG ? "its log has a damaged batch" :
-		err == -ETIMEDOUT ? "its leader does not answer, or has lost records" : kb_errno_cause(err));
-	free(hint);
-	return KB_REFUSED;
-}
+/**
+ * struct withheld - what open transactions keep out of the backup
+ * @offsets: in all partitions
+ * @age_ms: of the oldest transaction
+ * @topic: where that is
+ * @partition: likewise
+ */
+struct withheld {
+	int64_t offsets;
+	int64_t age_ms;
+	const char *topic;
+	int32_t partition;
+};
 
 static int note_end(int fd, struct kb_saved_partition *part)
 {
@@ -47,26 +49,86 @@ static int set_isolation(int fd, uint32_t isolation)
 	return ioctl(fd, KBROKER_IOC_SET_ISOLATION, &isolation) ? -errno : 0;
 }
 
+/* The age of the open transaction that begins at @offset, by the timestamp of its first batch; 0 if it is not known */
+static int64_t transaction_age(int fd, int64_t offset)
+{
+	struct kb_buffer buffer = { 0 };
+	struct kbr_batch batch;
+	int64_t age = 0;
+	ssize_t n;
+
+	if (set_isolation(fd, KBROKER_READ_UNCOMMITTED) || lseek(fd, offset, SEEK_SET) < 0)
+		return 0;
+	n = kb_source_read(fd, &buffer, 0, KBR_BATCH_HEADER_LEN, offset + 1);
+	if (n > 0 && !kbr_batch_decode(&batch, buffer.data, n) && batch.max_timestamp >= 0 &&
+	    batch.max_timestamp < kb_now_ms())
+		age = kb_now_ms() - batch.max_timestamp;
+	free(buffer.data);
+	return age;
+}
+
 /* Returns 0, 1 if the high watermark has stayed behind, or a negative errno. */
-static int settle_end(int fd, struct kb_saved_partition *part, int64_t deadline)
+static int await_commit(int fd, int64_t *end, int64_t deadline)
 {
 	struct kbroker_position at;
 	int err = set_isolation(fd, KBROKER_READ_UNCOMMITTED);
-	bool behind = false;
 
 	while (!err && !(err = kb_source_position(fd, &at))) {
-		behind = at.high_watermark < part->end && at.high_watermark < at.log_end;
-		if (!behind || kb_mono_ms() > deadline)
-			break;
+		bool behind = at.high_watermark < *end && at.high_watermark < at.log_end;
+
+		if (!behind || kb_mono_ms() > deadline) {
+			*end = at.high_watermark < *end ? at.high_watermark : *end;
+			return behind;
+		}
 		if (kb_poll(NULL, 0, 5) && kb_interrupted())
 			return -EINTR;
 	}
-	err = err ?: set_isolation(fd, KBROKER_READ_COMMITTED) ?: kb_source_position(fd, &at);
-	if (err)
-		return err;
-	part->start = at.log_start;
-	part->end = at.high_watermark > at.log_start ? at.high_watermark : at.log_start;
+	return err;
+}
+
+/* Producers choose their timestamps, so a transaction that seems to hang gets the time to end. Returns as above. */
+static int settle_end(const struct kb_saving *saving, int fd, struct kb_saved_partition *part, int64_t deadline,
+		      int64_t *age_ms)
+{
+	int64_t committed = part->end;
+	int behind = await_commit(fd, &committed, deadline), err = behind < 0 ? behind : 0;
+	struct kbroker_position at;
+
+	do {
+		err = err ?: set_isolation(fd, KBROKER_READ_COMMITTED) ?: kb_source_position(fd, &at);
+		if (err)
+			return err;
+		part->start = at.log_start;
+		part->end = at.high_watermark > at.log_start ? at.high_watermark : at.log_start;
+		part->withheld = committed > part->end ? committed - part->end : 0;
+		*age_ms = part->withheld ? transaction_age(fd, part->end) : 0;
+	} while (*age_ms > saving->hanging_ms && kb_mono_ms() < deadline && !kb_poll(NULL, 0, 200));
 	return behind;
+}
+
+static int settle(struct kb_saving *saving, int fd, struct kb_saved_topic *saved, int32_t p, int64_t deadline,
+		  struct withheld *all)
+{
+	struct kb_saved_partition *part = &saved->parts[p];
+	int64_t age_ms = 0;
+	int ret = settle_end(saving, fd, part, deadline, &age_ms);
+	char span[24];
+
+	if (ret < 0)
+		return ret;
+	if (ret)
+		kb_saving_lacks(&saved->lacks, "%s partition %" PRId32 " from offset %" PRId64
+				" on: its records are not known to be committed", saved->topic.name, p, part->end);
+	if (age_ms > saving->hanging_ms) {
+		kb_saving_lacks(&saved->lacks, "%" PRId64 " offsets of %s partition %" PRId32 " from %" PRId64
+				" on: a transaction there has been hanging for %s", part->withheld,
+				saved->topic.name, p, part->end, kb_human_span(age_ms, span));
+	} else if (part->withheld) {
+		if (!all->offsets || age_ms > all->age_ms)
+			*all = (struct withheld) { all->offsets, age_ms, saved->topic.name, p };
+		all->offsets += part->withheld;
+	}
+	return 0;
 }
 
 static int open_patiently(const char *root, const struct kb_topic *topic, int32_t partition, int64_t *deadline)
@@ -83,7 +145,7 @@ static int open_patiently(const char *root, const struct kb_topic *topic, int32_
 }
 
 /* @settle_by: 0 in the first pass */
-static int visit_all(struct kb_saving *saving, int64_t settle_by)
+static int visit_all(struct kb_saving *saving, int64_t settle_by, struct withheld *withheld)
 {
 	int64_t devices_by = 0;
 	int32_t p;
@@ -93,23 +155,21 @@ static int visit_all(struct kb_saving *saving, int64_t settle_by)
 		struct kb_saved_topic *saved = &saving->manifest.topics[t];
 
 		for (p = 0; p < saved->topic.partitions && !saving->topics[t].gone; p++) {
-			int fd = open_patiently(saving->root, &saved->topic, p, &devices_by), err = fd;
+			int fd, err;
 
-			if (fd >= 0) {
-				err = settle_by ? settle_end(fd, &saved->parts[p], settle_by) :
-				      note_end(fd, &saved->parts[p]);
+			if (saving->topics[t].errors[p])
+				continue;
+			fd = open_patiently(saving->root, &saved->topic, p, &devices_by);
+			err = fd < 0 ? fd : settle_by ? settle(saving, fd, saved, p, settle_by, withheld) :
+			      note_end(fd, &saved->parts[p]);
+			if (fd >= 0)
 				close(fd);
-			}
 			if (kb_interrupted())
 				return kb_archive_refuse(-EINTR);
 			if (err == -ENODEV)
 				saving->topics[t].gone = true;
-			else if (err < 0)
-				return kb_saving_refuse(err, saved->topic.name, p);
-			else if (err)
-				kb_warn("%s partition %" PRId32 " has records that are not known to be committed; "
-					"the backup ends before them, at offset %" PRId64,
-					saved->topic.name, p, saved->parts[p].end);
+			else
+				saving->topics[t].errors[p] = err;
 		}
 	}
 	return KB_OK;
@@ -117,5 +177,15 @@ static int visit_all(struct kb_saving *saving, int64_t settle_by)
 
 int kb_saving_find_ends(struct kb_saving *saving)
 {
-	return visit_all(saving, 0) ?: visit_all(saving, kb_mono_ms() + COMMIT_WAIT_MS);
+	struct withheld withheld = { 0 };
+	char span[24];
+
+	if (visit_all(saving, 0, NULL) || visit_all(saving, kb_mono_ms() + COMMIT_WAIT_MS, &withheld))
+		return KB_REFUSED;
+	if (withheld.offsets)
+		kb_warn("open transactions keep %" PRId64
+			" offsets out of the backup; the oldest, in %s partition %" PRId32
+			", began %s ago", withheld.offsets, withheld.topic, withheld.partition,
+			kb_human_span(withheld.age_ms, span));
+	return KB_OK;
 }

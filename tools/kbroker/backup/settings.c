@@ -198,6 +198,7 @@ static json_t *from_attrs(const struct field *fields, struct nlattr *head, int l
 struct loading {
 	enum kb_setting_kind kind;
 	json_t *by_key;
+	json_t *unusable;
 };
 
 /* A dump begins again while a coordinator is loading, and its later answer counts. */
@@ -205,19 +206,27 @@ static void take_setting(const struct kb_nl_msg *msg, void *arg)
 {
 	const struct loading *loading = arg;
 	json_t *setting = from_attrs(kinds[loading->kind].fields, msg->head, msg->len);
-	char *key = kb_setting_key(loading->kind, setting);
+	bool is_offset = loading->kind == KB_SETTING_OFFSET || loading->kind == KB_SETTING_QUEUE;
+	const json_t *offset = json_object_get(setting, "offset");
+	char *key;
 
-	/* The kernel also lists the partitions in which a group has no offset yet. */
+	/* The kernel leaves out an empty name. */
+	if (is_offset && !json_object_get(setting, "group"))
+		json_object_set_new(setting, "group", json_string(""));
+	key = kb_setting_key(loading->kind, setting);
+	/* It also lists the partitions in which a group has no offset yet. */
 	if (kb_setting_valid(loading->kind, setting))
 		json_object_set(loading->by_key, key, setting);
+	else if (loading->unusable && (!is_offset || (offset && json_integer_value(offset) >= 0)))
+		json_object_set(loading->unusable, key, json_null());
 	json_decref(setting);
 	free(key);
 }
 
-json_t *kb_settings_load(struct kb_nl *nl, enum kb_setting_kind kind, bool secrets)
+json_t *kb_settings_load(struct kb_nl *nl, enum kb_setting_kind kind, bool secrets, json_t *unusable)
 {
 	struct nl_msg *msg = kb_request(nl, kinds[kind].get, NLM_F_DUMP);
-	struct loading loading = { kind, json_object() };
+	struct loading loading = { kind, json_object(), unusable };
 	int err;
 
 	if (kind == KB_SETTING_USER && secrets)

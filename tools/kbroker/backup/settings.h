@@ -30,10 +30,11 @@ const char *kb_setting_plural(enum kb_setting_kind kind);
 /**
  * kb_settings_load() - the broker's settings of a kind
  * @secrets: with the hashes of passwords
+ * @unusable: an object that gets the keys of those that a manifest cannot hold; or NULL
  *
  * Return: an object that has each under its kb_setting_key(), in the broker's order; or NULL (reported).
  */
-json_t *kb_settings_load(struct kb_nl *nl, enum kb_setting_kind kind, bool secrets);
+json_t *kb_settings_load(struct kb_nl *nl, enum kb_setting_kind kind, bool secrets, json_t *unusable);
 
 /** kb_setting_valid() - can it be given to the functions below? */
 bool kb_setting_valid(enum kb_setting_kind kind, const json_t *setting);

@@ -97,6 +97,19 @@ int kb_site_load(struct kb_nl *nl, struct kb_site *site)
 	return KB_OK;
 }
 
+char *kb_site_origin(void)
+{
+	struct kb_site site = { 0 };
+	struct kb_nl nl = { 0 };
+
+	if (kb_nl_connect(&nl))
+		return NULL;
+	kb_nl_call(&nl, kb_request(&nl, KBROKER_CMD_BROKER_GET, 0), take_broker, &(struct asking) { &site });
+	kb_nl_close(&nl);
+	free(site.dir);
+	return site.origin;
+}
+
 static void take_leader(const struct kb_nl_msg *msg, void *arg)
 {
 	int64_t *epoch = arg;

@@ -30,6 +30,8 @@ struct kb_site {
  */
 int kb_site_load(struct kb_nl *nl, struct kb_site *site);
 void kb_site_free(struct kb_site *site);
+/** kb_site_origin() - the origin of this machine's broker, to be freed; NULL if none runs. It reports nothing. */
+char *kb_site_origin(void);
 
 /**
  * kb_site_coordinators() - find out whether all groups have a coordinator

@@ -38,7 +38,7 @@ static size_t scheme_length(const char *location)
 	return strncmp(location + n, "://", 3) ? 0 : n;
 }
 
-int kb_store_open(const char *location, bool create, struct kb_store **store)
+int kb_store_open_plain(const char *location, bool create, struct kb_store **store)
 {
 	size_t scheme = scheme_length(location);
 
@@ -51,4 +51,12 @@ int kb_store_open(const char *location, bool create, struct kb_store **store)
 	/* The rest of a URL can have a password. */
 	return kb_usage("backups cannot be kept at %.*s://; name a directory, or s3://BUCKET/PREFIX", (int)scheme,
 			location);
+}
+
+int kb_store_open(const char *location, bool create, struct kb_store **store)
+{
+	const char *key_file = kb_opt_get("key-file");
+
+	return key_file ? kb_store_open_encrypted(location, create, key_file, store) :
+	       kb_store_open_plain(location, create, store);
 }

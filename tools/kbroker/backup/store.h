@@ -11,6 +11,7 @@
 #ifndef KBROKER_TOOL_STORE_H
 #define KBROKER_TOOL_STORE_H
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -28,6 +29,7 @@ typedef int (*kb_store_visit)(void *arg, const char *key, uint64_t size, int64_t
  * @list: visit all objects whose keys begin with @prefix, which is "" or ends with "/"
  * @remove: remove an object; 0 also if there is none
  * @close: free the store
+ * @blind: see kb_store_blind(); NULL unless the store encrypts
  */
 struct kb_store_ops {
 	int (*put)(struct kb_store *store, const char *key, const void *data, size_t len);
@@ -35,6 +37,7 @@ struct kb_store_ops {
 	int (*list)(struct kb_store *store, const char *prefix, kb_store_visit visit, void *arg);
 	int (*remove)(struct kb_store *store, const char *key);
 	void (*close)(struct kb_store *store);
+	void (*blind)(const struct kb_store *store, uint8_t *digest);
 };
 
 /**
@@ -42,24 +45,44 @@ struct kb_store_ops {
  * @ops: its functions
  * @location: for messages; has no credentials
  * @remote: others than this machine's root may be able to read it
+ * @versioned: a write has shown that it keeps old versions of objects, also of removed ones
  */
 struct kb_store {
 	const struct kb_store_ops *ops;
 	char *location;
 	bool remote;
+	atomic_bool versioned;
 };
+
+/* How an encrypted object begins */
+#define KB_ENCRYPTED_MAGIC	"kbcrypt1"
+
+static inline bool kb_store_encrypts(const struct kb_store *store)
+{
+	return store->ops->blind;
+}
+
+/** kb_store_blind() - turn an object's SHA-256 into the checksum in its name, which must not give its content away */
+static inline void kb_store_blind(const struct kb_store *store, uint8_t *digest)
+{
+	if (kb_store_encrypts(store))
+		store->ops->blind(store, digest);
+}
 
 /* Options of each command that opens a store */
 #define KB_OPTS_STORE \
+	{ "key-file", 0, "FILE", "file with the key that encrypts the backups" }, \
 	{ "s3-config", 0, "FILE", "file with the endpoint, the region and the credentials of S3" }
 
 /**
- * kb_store_open() - open the store at a directory's path, or at s3://BUCKET/PREFIX
+ * kb_store_open() - open the store at a directory's path, or at s3://BUCKET/PREFIX, with the key of --key-file
  * @create: make the directory if there is none
  *
  * Return: KB_OK, KB_USAGE or KB_REFUSED (reported).
  */
 int kb_store_open(const char *location, bool create, struct kb_store **store);
+int kb_store_open_encrypted(const char *location, bool create, const char *key_file, struct kb_store **store);
+int kb_store_open_plain(const char *location, bool create, struct kb_store **store);
 int kb_store_open_dir(const char *path, bool create, struct kb_store **store);
 int kb_store_open_s3(const char *url, struct kb_store **store);
 

@@ -309,7 +309,8 @@ int kb_store_open_dir(const char *path, bool create, struct kb_store **store)
 			       "cannot create %s: %s", path, strerror(-err));
 	fd = open(path, OPEN_DIR);
 	if (fd < 0)
-		return kb_fail(errno, errno == EACCES ? "backups are only for their owner; run it as root" : NULL,
+		return kb_fail(errno, errno == EACCES ? "backups are only for their owner; run it as root" :
+			       errno == ENOENT ? "check that its disk is mounted" : NULL,
 			       "cannot open the directory %s: %s", path, strerror(errno));
 	for (len = strlen(path); len > 1 && path[len - 1] == '/'; len--)
 		;

@@ -96,6 +96,10 @@ static int fail_refused(struct call *c, const struct kb_s3_error *e)
 
 	snprintf(said, sizeof(said), "HTTP %ld%s%s%s%s", r->status, e->code[0] ? " " : "", e->code,
 		 e->message[0] ? ": " : "", e->message);
+	if (r->status == 507 || (r->status <= 403 && strcasestr(said, "quota"))) {
+		c->attempts = 0;
+		return kb_store_fail(-EDQUOT, "bucket %s at %s is full (%s)", conf->bucket, conf->endpoint, said);
+	}
 	if ((r->status >= 500 && r->status != 501) || r->status == 408 || r->status == 429 ||
 	    CODE_IS(e, "RequestTimeout", "SlowDown", "OperationAborted", "IncompleteBody", "BadDigest",
 		    "XAmzContentSHA256Mismatch", "InternalError"))
@@ -121,10 +125,11 @@ static int fail_refused(struct call *c, const struct kb_s3_error *e)
 		return kb_store_fail(-EKEYEXPIRED, "the session_token in %s has expired or is wrong; get a new one",
 				     conf->origin);
 	if (CODE_IS(e, "AccessDenied"))
-		return kb_store_fail(-EACCES, "the key in %s lacks the permission s3:%s for bucket %s (%s)",
-				     conf->origin,
+		return kb_store_fail(-EACCES,
+				     "%s refuses the request (%s); check the key in %s, and its permission s3:%s for bucket %s",
+				     conf->endpoint, said, conf->origin,
 				     c->token ? "ListBucket" : c->request.method[0] == 'G' ? "GetObject" :
-				     c->request.method[0] == 'P' ? "PutObject" : "DeleteObject", conf->bucket, said);
+				     c->request.method[0] == 'P' ? "PutObject" : "DeleteObject", conf->bucket);
 	if (r->status / 100 == 3 || !e->code[0])
 		return kb_store_fail(-EPROTO,
 				     "%s does not serve bucket %s (%s); check endpoint_url, region and addressing_style",
@@ -144,6 +149,8 @@ static int check_response(struct call *c)
 		error.message[0] = '\0';
 	if (error.code[0] || (r->status != 200 && (r->status != 204 || c->request.method[0] == 'G')))
 		return fail_refused(c, &error);
+	if (r->versioned && c->request.method[0] == 'P')
+		c->s3->store.versioned = true;
 	why = c->token ? kb_s3_page_check(c->request.buf, r->len, c->token) : NULL;
 	if (!why)
 		return 0;

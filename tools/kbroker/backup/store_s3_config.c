@@ -31,17 +31,19 @@
 #define HINT_CREDENTIALS \
 	"put access_key_id and secret_access_key into a file, and name it with --s3-config; see 'man kbroker-backup'"
 
+#define NAMES_MAX		5
+
 /* The credentials come first. */
 enum setting { KEY_ID, SECRET, TOKEN, ENDPOINT, REGION, CA_BUNDLE, STYLE, ATTEMPTS, STALL, SERVICES, SETTINGS };
 
 static const struct {
-	const char *names[3];
+	const char *names[NAMES_MAX];
 	const char *variables[2];
 } settings[SETTINGS] = {
 	[KEY_ID] = { { "access_key_id", "access_key" }, { "AWS_ACCESS_KEY_ID" } },
 	[SECRET] = { { "secret_access_key", "secret_key" }, { "AWS_SECRET_ACCESS_KEY" } },
 	[TOKEN] = { { "session_token" }, { "AWS_SESSION_TOKEN" } },
-	[ENDPOINT] = { { "endpoint_url", "endpoint", "endpoint_url_s3" },
+	[ENDPOINT] = { { "endpoint_url", "endpoint", "endpoint_url_s3", "host_base", "url" },
 		       { "AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL" } },
 	[REGION] = { { "region", "default_region" }, { "AWS_REGION", "AWS_DEFAULT_REGION" } },
 	[CA_BUNDLE] = { { "ca_bundle" }, { "AWS_CA_BUNDLE" } },
@@ -69,7 +71,8 @@ struct values {
  * @found: the file has settings in that section
  * @first: the first section that has settings, or NULL
  * @several: another one has settings, too
- * @check: warn of names that look like mistakes
+ * @check: warn of names that are not known
+ * @empty_endpoint: number of a line that names an endpoint without a value, or 0
  */
 struct reading {
 	const char *path;
@@ -79,6 +82,7 @@ struct reading {
 	char *first;
 	bool several;
 	bool check;
+	unsigned int empty_endpoint;
 };
 
 static void forget(char *text)
@@ -148,7 +152,7 @@ static void read_environment(struct values *all)
 
 static void take_line(void *arg, const struct kb_ini_line *line)
 {
-	const char *known[3 * SETTINGS], *meant;
+	const char *known[NAMES_MAX * SETTINGS], *meant;
 	struct reading *r = arg;
 	size_t count = 0;
 	int i, j;
@@ -162,16 +166,24 @@ static void take_line(void *arg, const struct kb_ini_line *line)
 		r->found = true;
 	}
 	for (i = 0; i < SETTINGS; i++)
-		for (j = 0; j < 3 && settings[i].names[j]; j++) {
+		for (j = 0; j < NAMES_MAX && settings[i].names[j]; j++) {
 			if (!strcmp(line->name, settings[i].names[j])) {
-				set_value(r->values, i, line->value, r->path);
+				if (*line->value)
+					set_value(r->values, i, line->value, r->path);
+				else if (i == ENDPOINT)
+					r->empty_endpoint = line->number;
 				return;
 			}
 			known[count++] = settings[i].names[j];
 		}
-	meant = r->check ? kb_guess(line->name, known, count) : NULL;
+	/* These say nothing about the store: rclone's kind of remote, and what AWS's own command prints. */
+	if (!r->check || !*line->value || !strcmp(line->name, "type") || !strcmp(line->name, "output"))
+		return;
+	meant = kb_guess(line->name, known, count);
 	if (meant)
 		kb_warn("line %u of %s is ignored: its name resembles %s", line->number, r->path, meant);
+	else
+		kb_warn("line %u of %s is ignored: kbroker has no such setting", line->number, r->path);
 }
 
 static int parse(struct reading *r, const char *text, size_t len)
@@ -184,6 +196,9 @@ static int parse(struct reading *r, const char *text, size_t len)
 	why = kb_s3_ini_parse(copy, len, take_line, r, &line);
 	explicit_bzero(copy, len);
 	free(copy);
+	if (!why && r->check && r->empty_endpoint)
+		return kb_fail(EINVAL, "name the server, or remove the line to use Amazon's",
+			       "%s, line %u: the endpoint is empty", r->path, r->empty_endpoint);
 	return why ? kb_fail(EINVAL, NULL, "%s, line %u: %s", r->path, line, why) : KB_OK;
 }
 
@@ -296,7 +311,7 @@ static int read_sources(struct search *s, const char *file)
 	char *path = dir ? kb_asprintf("%s/" CREDENTIAL, dir) : NULL;
 	int ret = KB_OK;
 
-	s->profile = variable("AWS_PROFILE");
+	s->profile = variable("AWS_PROFILE") ?: variable("AWS_DEFAULT_PROFILE");
 	if (file)
 		ret = read_file(s, file, true);
 	if (ret == KB_OK && path && !access(path, F_OK))

@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-/* The characters of a key. Others need an encoding, which some versions of libcurl sign wrongly. */
+/* The characters of a key. They need no encoding. */
 #define KB_S3_KEY_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._/-"
 
 /**

@@ -12,6 +12,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "kbroker.h"
 #include "loader.h"
@@ -57,14 +58,12 @@ static const struct kb_library libcurl = {
 /**
  * struct kb_s3_http - the connections to a bucket
  * @conf: its settings
- * @signature: libcurl's parameters for SigV4
  * @lock: guards @idle and @idle_count
  * @idle: handles that no thread uses
  * @idle_count: how many
  */
 struct kb_s3_http {
 	const struct kb_s3_config *conf;
-	char *signature;
 	pthread_mutex_t lock;
 	void *idle[IDLE_MAX];
 	size_t idle_count;
@@ -98,7 +97,6 @@ int kb_s3_http_open(const struct kb_s3_config *conf, struct kb_s3_http **http)
 		return kb_fail(EIO, NULL, "cannot start libcurl: %s", curl.easy_strerror(code));
 	*http = kb_alloc(sizeof(**http));
 	(*http)->conf = conf;
-	(*http)->signature = kb_asprintf("aws:amz:%s:s3", conf->region);
 	pthread_mutex_init(&(*http)->lock, NULL);
 	return KB_OK;
 }
@@ -110,7 +108,6 @@ void kb_s3_http_close(struct kb_s3_http *http)
 	while (http->idle_count)
 		curl.easy_cleanup(http->idle[--http->idle_count]);
 	pthread_mutex_destroy(&http->lock);
-	free(http->signature);
 	free(http);
 }
 
@@ -236,8 +233,18 @@ static bool add_header(struct curl_slist **list, const char *name, const char *v
 static bool make_headers(const struct kb_s3_config *conf, const struct kb_s3_request *request,
 			 struct curl_slist **list)
 {
-	/* Old versions of libcurl leave this one out. */
-	if (!add_header(list, "x-amz-content-sha256", request->sha256))
+	char stamp[17], *host = kb_s3_host(conf), *authorization;
+	time_t now = time(NULL);
+	struct tm tm;
+	bool added;
+
+	strftime(stamp, sizeof(stamp), "%Y%m%dT%H%M%SZ", gmtime_r(&now, &tm));
+	authorization = kb_s3_authorization(conf, request, stamp);
+	added = add_header(list, "Host", host) && add_header(list, "Authorization", authorization) &&
+		add_header(list, "x-amz-date", stamp) && add_header(list, "x-amz-content-sha256", request->sha256);
+	free(authorization);
+	free(host);
+	if (!added)
 		return false;
 	if (conf->token && !add_header(list, "x-amz-security-token", conf->token))
 		return false;
@@ -258,9 +265,6 @@ static CURLcode set_options(const struct kb_s3_http *http, struct attempt *a)
 	SET(HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
 	SET(SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
 	SET(USERAGENT, "kbroker/" KB_VERSION);
-	SET(AWS_SIGV4, http->signature);
-	SET(USERNAME, conf->key_id);
-	SET(PASSWORD, conf->secret);
 	SET(NOSIGNAL, 1L);
 	/* An interruption does not wait for a name server. */
 	SET(QUICK_EXIT, 1L);
@@ -300,12 +304,14 @@ static const char *header(CURL *handle, const char *name)
 
 static void read_headers(CURL *handle, struct kb_s3_response *r)
 {
+	const char *version = header(handle, "x-amz-version-id");
 	const char *region = header(handle, "x-amz-bucket-region");
 	time_t date = curl.getdate(header(handle, "date"), NULL);
 	curl_off_t wait = 0;
 
 	curl.easy_getinfo(handle, CURLINFO_RESPONSE_CODE, &r->status);
 	curl.easy_getinfo(handle, CURLINFO_RETRY_AFTER, &wait);
+	r->versioned = *version && strcmp(version, "null");
 	r->retry_after_s = wait;
 	r->date = date > 0 ? date : 0;
 	if (strlen(region) < sizeof(r->region) && !region[strspn(region, KB_S3_KEY_CHARACTERS)])

@@ -14,7 +14,7 @@ struct kb_s3_http;
 /**
  * struct kb_s3_request - a request
  * @method: "GET", "PUT" or "DELETE"
- * @target: what follows the bucket's URL. A query must be encoded and sorted: libcurl 7.88 signs it as it is
+ * @target: what follows the bucket's URL. A query must be encoded and sorted, because it is signed as it is
  * @data: the body of a PUT
  * @len: its length
  * @buf: gets the body of a successful GET
@@ -52,6 +52,7 @@ enum kb_s3_outcome {
  * @error: the beginning of another response's body
  * @error_len: its length
  * @region: the bucket's region, if a header names it
+ * @versioned: the bucket keeps versions of the object
  * @date: the server's time in seconds, or 0
  * @retry_after_s: how long the server wants the client to wait, or 0
  * @cause: why there is no response
@@ -62,6 +63,7 @@ struct kb_s3_response {
 	char error[4096];
 	size_t error_len;
 	char region[64];
+	bool versioned;
 	int64_t date;
 	int64_t retry_after_s;
 	char cause[256];
@@ -75,5 +77,10 @@ void kb_s3_request_digest(struct kb_s3_request *request);
 /** kb_s3_http_send() - make one attempt */
 enum kb_s3_outcome kb_s3_http_send(struct kb_s3_http *http, const struct kb_s3_request *request,
 				   struct kb_s3_response *response);
+
+/* store_s3_sign.c: values of headers, to be freed */
+char *kb_s3_host(const struct kb_s3_config *conf);
+/** kb_s3_authorization() - sign @request; @time is the value of its header x-amz-date */
+char *kb_s3_authorization(const struct kb_s3_config *conf, const struct kb_s3_request *request, const char *time);
 
 #endif /* KBROKER_TOOL_STORE_S3_HTTP_H */

@@ -105,9 +105,8 @@ static const char *read_line(struct ini *ini, char *text)
 	ini->line.value = plain_value(sign + 1);
 	if (!ini->line.value)
 		return "a quote is not closed";
-	if (*ini->line.value) {
-		ini->line.name = name;
-	} else if (!ini->nested_from) {
+	ini->line.name = name;
+	if (!*ini->line.value && !ini->nested_from) {
 		ini->nested_from = indent + 1;
 		ini->foreign = strcmp(name, "s3");
 	}

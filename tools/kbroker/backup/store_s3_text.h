@@ -35,7 +35,7 @@ void kb_s3_error_parse(const char *xml, size_t len, struct kb_s3_error *error);
  * struct kb_ini_line - one setting of a file
  * @section: the section that it is in, without "profile "; "" before the first one
  * @name: in lower case, with "_" for "-" and ".", and without "aws_"
- * @value: without blanks, quotes and comments
+ * @value: without blanks, quotes and comments; it can be empty
  * @number: its line, from 1
  */
 struct kb_ini_line {

@@ -1,128 +1,207 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* "kbroker backup verify": reads each object once, however many backups have it. */
+/* "kbroker backup verify": reads each object once, however many backups have it, and marks those that are lost. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "backup/archive.h"
 #include "backup/commands.h"
 #include "backup/crew.h"
+#include "backup/damage.h"
+#include "backup/lock.h"
+#include "backup/tree.h"
 
-/* struct kb_stored.mark */
+/* struct kb_stored.mark. A list is WHOLE once all objects below it are. */
 enum { UNREAD, WHOLE, DAMAGED };
+
+/**
+ * struct object - an object, or a list that was opened
+ * @tree: its partition
+ * @run: its description
+ * @stored: it in the inventory, or NULL
+ * @opened: it is a list, and could be read
+ */
+struct object {
+	struct kb_tree tree;
+	struct kb_run run;
+	struct kb_stored *stored;
+	bool opened;
+};
 
 /**
  * struct verifying - state of the command
  * @archive: the store
- * @inventory: its objects
+ * @inventory: its objects; empty with --share
+ * @damaged: those that have a mark; the crew's mutex guards it
  * @jobs: --jobs
  * @quick: --quick
+ * @share: --share as a fraction, or 0
  * @crew: the threads
  * @manifest: the backup that is being checked
- * @topic: with @partition and @run: its next object
- * @partition: see @topic
- * @run: see @topic
- * @objects: its objects so far
+ * @position: bytes of its objects before the run that is looked at
+ * @from: the objects that begin at this position or later are checked
+ * @to: if they begin before this one
+ * @list: what is to be checked
+ * @count: how many
+ * @next: the first that no thread has taken
+ * @objects: the backup's objects in the share
  * @faults: those of them that are missing or damaged
  */
 struct verifying {
 	struct kb_archive archive;
 	struct kb_inventory inventory;
+	struct kb_keys damaged;
 	int jobs;
 	bool quick;
+	double share;
 	struct kb_crew crew;
 	struct kb_manifest manifest;
-	size_t topic;
-	int32_t partition;
-	size_t run;
+	uint64_t position;
+	uint64_t from;
+	uint64_t to;
+	struct object *list;
+	size_t count;
+	atomic_size_t next;
 	size_t objects;
 	atomic_size_t faults;
 };
 
-struct object {
-	const struct kb_saved_topic *saved;
-	int32_t partition;
-	const struct kb_run *run;
-	char key[KB_KEY_SIZE];
-	struct kb_stored *stored;
-};
-
-static bool next_object(struct verifying *v, struct object *object)
+static void add_object(struct verifying *v, const struct object *object)
 {
-	for (; v->topic < v->manifest.count; v->topic++, v->partition = 0) {
-		const struct kb_saved_topic *saved = &v->manifest.topics[v->topic];
+	if (v->count % 4096 == 0)
+		v->list = kb_realloc(v->list, (v->count + 4096) * sizeof(*v->list));
+	v->list[v->count++] = *object;
+	if (object->opened)
+		return;
+	v->objects += kb_run_objects(&object->run);
+	if (!object->stored || object->stored->mark == UNREAD)
+		v->crew.total += object->run.bytes;
+}
 
-		for (; v->partition < saved->topic.partitions; v->partition++, v->run = 0) {
-			if (v->run == saved->parts[v->partition].count)
-				continue;
-			*object = (struct object) { saved, v->partition, &saved->parts[v->partition].runs[v->run++] };
-			kb_run_key(saved, v->partition, object->run, object->key);
-			object->stored = kb_inventory_find(&v->inventory, object->key);
-			return true;
+/* Returns 0 or an error of the store. */
+static int collect(struct verifying *v, const struct kb_tree *tree, const struct kb_saved_partition *part)
+{
+	struct kb_saved_partition inner;
+	char key[KB_KEY_SIZE];
+	int err = 0;
+	size_t i;
+
+	for (i = 0; i < part->count && !err && v->position < v->to; i++) {
+		struct object object = { *tree, part->runs[i] };
+		uint64_t after = v->position + kb_run_size(&object.run);
+
+		object.stored = kb_inventory_find(&v->inventory,
+						  kb_run_key(tree->saved, tree->index, &object.run, key));
+		if (!object.run.level) {
+			if (v->position >= v->from)
+				add_object(v, &object);
+		} else if (object.stored && object.stored->mark == WHOLE) {
+			v->objects += object.run.objects;
+		} else if (after > v->from) {
+			err = kb_tree_read(tree, &object.run, &inner);
+			object.opened = !err;
+			add_object(v, &object);
+			err = kb_interrupted() ? -EINTR : !err ? collect(v, tree, &inner) :
+			      kb_run_is_lost(tree->store, err) ? 0 : err;
+			free(inner.runs);
 		}
+		v->position = after;
 	}
-	v->run = 0;
-	return false;
+	return err;
 }
 
 /* Returns 0, or an errno with kb_store_error(). */
-static int check(struct verifying *v, const struct object *object, struct kb_buffer *buffer)
+static int check(struct verifying *v, const struct object *object, const char *key, struct kb_buffer *buffer)
 {
 	struct kb_store *store = v->archive.store;
 	struct kb_stored *stored = object->stored;
 	int err;
 
-	if (stored && stored->mark == DAMAGED)
-		return kb_store_fail(-EBADMSG, "%s/%s is damaged", store->location, object->key);
-	if (stored && stored->bytes == object->run->bytes && (stored->mark == WHOLE || v->quick))
+	if (object->opened)
 		return 0;
-	err = kb_run_read(store, object->key, object->run, buffer);
-	v->crew.done += object->run->bytes;
-	v->crew.bytes += object->run->bytes;
+	if (stored && stored->mark == DAMAGED)
+		return kb_store_fail(-EBADMSG, "%s/%s is damaged", store->location, key);
+	if (!object->run.level && stored && stored->bytes == object->run.bytes && (stored->mark == WHOLE || v->quick))
+		return 0;
+	err = kb_run_read(store, key, &object->run, buffer);
+	v->crew.done += object->run.bytes;
+	v->crew.bytes += object->run.bytes;
 	if (stored && err != -ENOENT)
 		stored->mark = err ? DAMAGED : WHOLE;
 	return err;
+}
+
+/* A verify works without the right to write, so these failures do not count. */
+static void update_mark(struct verifying *v, const char *key, bool lost)
+{
+	bool marked;
+
+	pthread_mutex_lock(&v->crew.mutex);
+	marked = kb_keys_have(&v->damaged, key);
+	if (lost && !marked && v->damaged.count < KB_DAMAGE_MAX && !kb_damage_mark(v->archive.store, key))
+		kb_keys_add(&v->damaged, key);
+	pthread_mutex_unlock(&v->crew.mutex);
+	if (!lost && marked && !v->quick)
+		kb_damage_clear(v->archive.store, key);
 }
 
 static void work(void *arg)
 {
 	struct kb_buffer buffer = { 0 };
 	struct verifying *v = arg;
-	struct object object;
-	bool found;
+	char key[KB_KEY_SIZE];
+	size_t i;
 	int err;
 
-	while (kb_crew_goes_on(&v->crew)) {
-		pthread_mutex_lock(&v->crew.mutex);
-		found = next_object(v, &object);
-		v->objects += found;
-		pthread_mutex_unlock(&v->crew.mutex);
-		if (!found)
-			break;
-		err = check(v, &object, &buffer);
+	while (kb_crew_goes_on(&v->crew) && (i = v->next++) < v->count) {
+		const struct object *object = &v->list[i];
+		const struct kb_tree *tree = &object->tree;
+
+		err = check(v, object, kb_run_key(tree->saved, tree->index, &object->run, key), &buffer);
 		if (kb_run_is_lost(v->archive.store, err)) {
 			v->faults++;
 			kb_crew_say(&v->crew, kb_fail(err, NULL, "backup %s lacks offsets %" PRId64 " to %" PRId64
 						      " of %s partition %" PRId32 ": %s", v->manifest.id,
-						      object.run->first, object.run->end - 1, object.saved->topic.name,
-						      object.partition, kb_store_error()));
+						      object->run.first, object->run.end - 1, tree->saved->topic.name,
+						      tree->index, kb_store_error()));
 		} else if (err) {
 			kb_crew_stop(&v->crew, kb_archive_refuse(err));
+			break;
 		}
+		update_mark(v, key, err);
 	}
 	free(buffer.data);
 }
 
+/* The backup's number chooses the share. */
+static void choose_range(struct verifying *v)
+{
+	uint64_t shares = v->share ? (uint64_t)(1 / v->share + 0.5) : 1, turn = atoll(v->manifest.id) % shares;
+	int64_t records, bytes;
+
+	kb_manifest_sum(&v->manifest, &records, &bytes);
+	v->position = 0;
+	v->from = (bytes / shares + 1) * turn;
+	v->to = turn + 1 < shares ? v->from + bytes / shares + 1 : UINT64_MAX;
+}
+
 static int check_objects(struct verifying *v)
 {
-	struct object object;
+	struct kb_tree tree = { v->archive.store, v->manifest.topics };
+	int err = 0, ret;
+	size_t i;
 
 	v->crew = (struct kb_crew)KB_CREW_INIT;
-	for (v->topic = 0; next_object(v, &object);)
-		if (!object.stored || object.stored->mark == UNREAD)
-			v->crew.total += object.run->bytes;
-	v->topic = 0;
-	return kb_crew_run(&v->crew, v->jobs, "verify", work, v);
+	v->count = 0;
+	v->next = 0;
+	choose_range(v);
+	for (i = 0; i < v->manifest.count; i++, tree.saved++)
+		for (tree.index = 0; tree.index < tree.saved->topic.partitions && !err; tree.index++)
+			err = collect(v, &tree, &tree.saved->parts[tree.index]);
+	ret = err ? kb_archive_refuse(err) : kb_crew_run(&v->crew, v->jobs, "verify", work, v);
+	for (i = 0; i < v->count && !v->faults; i++)
+		if (v->list[i].opened && v->list[i].stored)
+			v->list[i].stored->mark = WHOLE;
+	return ret;
 }
 
 static void print_verdict(const struct verifying *v, const char *id, bool readable, struct kb_json *js)
@@ -131,6 +210,7 @@ static void print_verdict(const struct verifying *v, const char *id, bool readab
 		kb_json_object(js, NULL);
 		kb_json_string(js, "id", id);
 		kb_json_bool(js, "whole", readable && !v->faults);
+		kb_json_bool(js, "partial", kb_manifest_is_partial(&v->manifest));
 		kb_json_bool(js, "manifest_readable", readable);
 		kb_json_u64(js, "objects", v->objects);
 		kb_json_u64(js, "faulty_objects", v->faults);
@@ -140,7 +220,9 @@ static void print_verdict(const struct verifying *v, const char *id, bool readab
 	} else if (v->faults) {
 		printf("backup %s: missing or damaged objects: %zu of %zu\n", id, (size_t)v->faults, v->objects);
 	} else if (!kb.quiet) {
-		printf("backup %s: whole, %zu object%s\n", id, v->objects, v->objects == 1 ? "" : "s");
+		printf("backup %s: %s, %zu object%s\n", id, v->share ? "the share is whole" :
+		       kb_manifest_is_partial(&v->manifest) ? "partial but undamaged" : "whole", v->objects,
+		       v->objects == 1 ? "" : "s");
 	}
 }
 
@@ -170,29 +252,46 @@ static int check_backups(struct verifying *v, size_t first, size_t end)
 		kb_json_finish(&js);
 	}
 	if (ret == KB_OK && faulty)
-		return kb_fail(EBADMSG, "'kbroker backup --full' makes one that does not rely on them",
+		return kb_fail(EBADMSG, v->damaged.count && v->damaged.count < KB_DAMAGE_MAX ?
+			       "the next backup writes the records again, as far as the broker has them" :
+			       "'kbroker backup --full' makes one that does not rely on them",
 			       "backups that are not whole: %zu of %zu", faulty, end - first);
 	return ret;
+}
+
+static int verify(struct verifying *v)
+{
+	const char *id = kb_opt_get("backup");
+	size_t index = v->archive.count - 1;
+	int err;
+
+	if (!v->archive.count)
+		return kb_fail(ENOENT, NULL, "a prune has removed the last backup in %s", v->archive.store->location);
+	if (id && kb_archive_find(&v->archive, id, &index))
+		return KB_REFUSED;
+	err = kb_damage_load(v->archive.store, &v->damaged);
+	if (!err && !v->share)
+		err = kb_inventory_load(v->archive.store, &v->inventory);
+	return err ? kb_archive_refuse(err) : check_backups(v, id || v->share ? index : 0, index + 1);
 }
 
 /** kb_backup_verify() - "kbroker backup verify PLACE" */
 int kb_backup_verify(int argc, char **argv)
 {
 	struct verifying v = { .quick = kb_opt_has("quick") };
-	const char *id = kb_opt_get("backup");
-	size_t index = 0;
-	int ret, err;
+	struct kb_lock *lock = NULL;
+	int ret;
 
 	(void)argc;
-	ret = kb_crew_jobs(&v.jobs) ?: kb_archive_open(argv[0], false, &v.archive);
+	kb_signals_catch();
+	ret = kb_crew_jobs(&v.jobs) ?: kb_opt_percent("share", &v.share) ?:
+	      kb_archive_open(argv[0], KB_NEEDS_BACKUP, &v.archive);
 	if (ret != KB_OK)
 		return ret;
-	if (id)
-		ret = kb_archive_find(&v.archive, id, &index);
-	if (ret == KB_OK) {
-		err = kb_inventory_load(v.archive.store, &v.inventory);
-		ret = err ? kb_archive_refuse(err) : check_backups(&v, index, id ? index + 1 : v.archive.count);
-	}
+	ret = kb_lock_take(v.archive.store, KB_LOCK_READ, &lock) ?: kb_archive_refresh(&v.archive) ?: verify(&v);
+	kb_lock_release(lock);
+	kb_keys_free(&v.damaged);
+	free(v.list);
 	free(v.inventory.list);
 	kb_archive_close(&v.archive);
 	return ret;

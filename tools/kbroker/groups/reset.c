@@ -445,6 +445,8 @@ int kb_group_reset(int argc, char **argv)
 	int ret;
 
 	(void)argc;
+	if (!*r.group)
+		return kb_fail(EINVAL, NULL, "the group name must not be empty");
 	ret = read_options(&r);
 	if (ret == KB_OK && kb_nl_open(&nl)) {
 		ret = KB_REFUSED;

@@ -397,6 +397,26 @@ static void processes_json(struct kb_json *js, const struct kb_snap *now, const 
 	free(list);
 }
 
+static void backups_json(struct kb_json *js, const struct kb_snap *now)
+{
+	size_t i;
+
+	kb_json_array(js, "backups");
+	for (i = 0; i < now->backups.count; i++) {
+		const struct kb_fresh_place *place = &now->backups.list[i];
+
+		kb_json_object(js, NULL);
+		kb_json_name(js, "place", place->place);
+		if (place->good)
+			kb_json_s64(js, "age_ms", now->at_ms - place->since_ms);
+		else
+			kb_json_null(js, "age_ms");
+		kb_json_bool(js, "overdue", kb_fresh_is_overdue(place, now->at_ms));
+		kb_json_object_end(js);
+	}
+	kb_json_array_end(js);
+}
+
 /** kb_watch_json() - all of it, as one document */
 void kb_watch_json(struct kb_json *js, const struct kb_watch *watch, const struct kb_view *view)
 {
@@ -425,6 +445,7 @@ void kb_watch_json(struct kb_json *js, const struct kb_watch *watch, const struc
 	groups_json(js, now, view, false);
 	groups_json(js, now, view, true);
 	mirrors_json(js, now, view);
+	backups_json(js, now);
 	processes_json(js, now, view);
 	kb_json_object_end(js);
 }

@@ -481,6 +481,21 @@ static void check_processes(struct kb_watch *watch)
 	}
 }
 
+static void check_backups(struct kb_watch *watch)
+{
+	char span[24];
+	size_t i;
+
+	for (i = 0; i < watch->now.backups.count; i++) {
+		const struct kb_fresh_place *place = &watch->now.backups.list[i];
+
+		if (kb_fresh_is_overdue(place, watch->now.at_ms))
+			add(watch, KB_NOTICE_WARNING, kb_strdup("journalctl -e -u kbroker-backup"),
+			    "%s has got no whole backup for %s. If it is no longer in use, remove %s.", place->place,
+			    kb_human_span(watch->now.at_ms - place->since_ms, span), place->path);
+	}
+}
+
 /* ---- mirrors ---- */
 
 static void check_mirror_link(struct kb_watch *watch, const struct kb_mirror_status *mirror,
@@ -565,6 +580,7 @@ void kb_notices_find(struct kb_watch *watch, const struct kb_snap *before)
 	check_queues(watch);
 	check_transactions(watch);
 	check_processes(watch);
+	check_backups(watch);
 	for (i = 0; i < watch->now.mirrors.count; i++)
 		check_mirror(watch, &watch->now.mirrors.list[i]);
 }

@@ -501,6 +501,7 @@ static int take_all(struct kb_nl *nl, struct kb_snap *snap)
 	if (!err)
 		err = take_processes(nl, snap);
 	take_health(snap);
+	kb_freshness_read(snap->broker.name, &snap->backups);
 	kb_mirrors_read(snap->broker.name, &snap->mirrors);
 	kb_mirrors_add_missing(snap->broker.name, &snap->mirrors);
 	return err;
@@ -557,6 +558,7 @@ void kb_snap_free(struct kb_snap *snap)
 	free(snap->listeners);
 	free(snap->requests);
 	kb_health_free(&snap->health);
+	kb_freshness_free(&snap->backups);
 	kb_mirrors_free(&snap->mirrors);
 	kb_groups_free(&snap->groups);
 	free(snap->lags);

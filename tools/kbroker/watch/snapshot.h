@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "backup/freshness.h"
 #include "cluster/health.h"
 #include "groups/groups.h"
 #include "mirror/status.h"
@@ -306,6 +307,7 @@ struct kb_snap_cluster {
  * @processes_count: how many
  * @processes_hidden: this user may not see them
  * @mirrors: the mirrors of this machine, as they have published themselves
+ * @backups: the places that this machine backs up to regularly
  * @peers: brokers of the cluster, by id
  * @peers_count: how many
  * @asides: what replicas have set aside, oldest first
@@ -337,6 +339,7 @@ struct kb_snap {
 	size_t processes_count;
 	bool processes_hidden;
 	struct kb_mirrors mirrors;
+	struct kb_freshness backups;
 	struct kb_snap_peer *peers;
 	size_t peers_count;
 	struct kb_snap_aside *asides;

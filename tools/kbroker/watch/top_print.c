@@ -310,7 +310,7 @@ static void print_figures(const struct kb_watch *watch)
 	const struct kb_snap *now = &watch->now;
 	struct kb_moment last = kb_watch_last(watch);
 	const struct kb_snap_times *produce = &now->times[KB_PRODUCE], *fetch = &now->times[KB_FETCH];
-	char in[16], left[16], written[16], unsynced[16], text[4][16];
+	char in[16], left[16], written[16], unsynced[16], text[4][16], age[24];
 	size_t unknown = 0, i;
 
 	for (i = 0; i < now->groups.count; i++)
@@ -327,6 +327,13 @@ static void print_figures(const struct kb_watch *watch)
 			 now->disk.busy > 0 ? now->disk.busy * 100 : 0);
 	kb_field("syncs", "%.0f/s, %.1f ms each, %s unsynced", now->broker.sync_rate > 0 ? now->broker.sync_rate : 0,
 		 now->broker.sync_ms > 0 ? now->broker.sync_ms : 0, kb_human_bytes(now->broker.unsynced, unsynced));
+	for (i = 0; i < now->backups.count; i++) {
+		const struct kb_fresh_place *place = &now->backups.list[i];
+
+		kb_field("backup", "%s%s, to %s", place->good ? kb_human_span(now->at_ms - place->since_ms, age) :
+			 "none",
+			 place->good ? " old" : " yet", place->place);
+	}
 }
 
 /* returns the lines used */
@@ -352,7 +359,7 @@ void kb_top_print(const struct kb_watch *watch, enum kb_top_part part, size_t ro
 {
 	const struct kb_snap *now = &watch->now;
 	bool running = now->broker.name && now->broker.state == KBROKER_BROKER_STATE_RUNNING;
-	size_t used = running ? 5 : 1;
+	size_t used = running ? 5 + now->backups.count : 1;
 
 	print_head(now);
 	if (running)

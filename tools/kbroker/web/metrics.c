@@ -603,6 +603,30 @@ static void mirror_metrics(const struct metrics *m)
 	}
 }
 
+/* ---- backups ---- */
+
+static void backup_sample(const struct metrics *m, const char *name, const struct kb_fresh_place *place, double value)
+{
+	fprintf(m->out, "%s{place=\"", name);
+	label(m, place->place);
+	fprintf(m->out, "\"} %.17g\n", value);
+}
+
+static void backup_metrics(const struct metrics *m)
+{
+	const struct kb_fresh_place *list = m->now->backups.list;
+	size_t count = m->now->backups.count, i;
+
+	family(m, "kbroker_backup_age_seconds", "gauge", "Age of the last whole backup.");
+	for (i = 0; i < count; i++)
+		if (list[i].good)
+			backup_sample(m, "kbroker_backup_age_seconds", &list[i],
+				      (m->now->at_ms - list[i].since_ms) / 1000);
+	family(m, "kbroker_backup_overdue", "gauge", "1 if there has been no whole backup for too long.");
+	for (i = 0; i < count; i++)
+		backup_sample(m, "kbroker_backup_overdue", &list[i], kb_fresh_is_overdue(&list[i], m->now->at_ms));
+}
+
 void kb_web_metrics(FILE *out, const struct kb_watch *watch, bool open)
 {
 	struct metrics m = { .out = out, .open = open, .now = &watch->now, .speaks = speaks(&watch->now) };
@@ -622,6 +646,7 @@ void kb_web_metrics(FILE *out, const struct kb_watch *watch, bool open)
 		group_metrics(&m);
 		queue_metrics(&m);
 		mirror_metrics(&m);
+		backup_metrics(&m);
 	}
 	if (open)
 		fputs("# EOF\n", out);

@@ -141,6 +141,14 @@ groups:
         annotations:
           summary: "The oldest job of queue {{ $labels.group }} in topic {{ $labels.topic }} is {{ $value | humanizeDuration }} old"
           description: "Its workers have stopped, hang, or are too slow. See kbroker group describe."
+      - alert: KbrokerBackupOverdue
+        expr: kbroker_backup_overdue == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.place }} has got no whole backup from {{ $labels.instance }} for too long"
+          description: "journalctl -u kbroker-backup says why."
       - alert: KbrokerMirrorNotRunning
         expr: kbroker_mirror_running == 0
         for: 5m

@@ -427,7 +427,9 @@ function drawOverview(state, find) {
 function drawFrame(state) {
   const broker = state.broker;
   setText($("broker"), broker ? broker.name : "kbroker");
-  setText($("where"), broker && state.brokers.length ? `broker ${broker.id} on ${state.host}` : `on ${state.host}`);
+  const backup = state.backups[0];
+  setText($("where"), (broker && state.brokers.length ? `broker ${broker.id} on ${state.host}` : `on ${state.host}`) +
+    (!backup ? "" : backup.age_ms === null ? ", no backup yet" : `, backed up ${span(backup.age_ms)} ago`));
   setText($("about"), `kbroker ${state.version}${broker ? `, running for ${span(state.time_ms - broker.started_ms)}` : ""}`);
   const worst = state.attention.length ? `(${state.attention.length}) ` : "";
   const title = `${worst}${broker ? broker.name : "kbroker"} on ${state.host}`;

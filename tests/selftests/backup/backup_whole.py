@@ -1,0 +1,197 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+"""A backup or a restore ends with 0 only if all is there: times, access, transactions, repeated restores, several origins."""
+import os
+import shutil
+import time
+
+from backup_lib import PLACE, as_json, call, contents, edit_manifest, ends_with, fresh_broker, manifests, now_ms, state_of, write
+from device_lib import DEV, DIR, LINES, RECORD, equal, kbroker, open_, record, run, say, topic, txn_begin, wait_for
+from group_client import Groups
+from listener_client import listen
+
+AUTHORIZER = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+
+
+def values(name):
+    return [each[3] for each in contents(f"{DEV}/{name}/0")] if os.path.exists(f"{DEV}/{name}") else None
+
+
+def moment():
+    """A time that is later than all before it, and earlier than all after it"""
+    before = now_ms()
+    wait_for(lambda: now_ms() > before + 2)
+    return str(before + 1)
+
+
+def anew(*configs):
+    shutil.rmtree(PLACE, ignore_errors=True)
+    fresh_broker(*configs)
+
+
+def until():
+    for name in ("emptied", "deleted", "busy"):
+        write(topic(name), LINES, b"a\n", b"b\n")
+    write(topic("keys", 1, "cleanup.policy=compact"), RECORD, record(b"a", key=b"k"))
+    kbroker("backup", PLACE)
+    write(f"{DEV}/busy/0", LINES, b"c\n")
+    write(topic("young"), LINES, b"a\n")
+    then = moment()
+    ends_with("a time after the newest backup is named", 1, ("restore", PLACE, "busy", "--as", "x", "--until", then, "-n"),
+              "no backup has them")
+    write(f"{DEV}/busy/0", LINES, b"wrong\n")
+    write(topic("late"), LINES, b"a\n")
+    kbroker("partition", "delete-records", "emptied", "0", "--offset", "2")
+    kbroker("topic", "delete", "deleted", "--now")
+    kbroker("backup", PLACE, "--full")
+    ends_with("--until goes back to before a deletion of records", 0, ("restore", PLACE, "emptied", "--as", "old", "--until", then))
+    equal("which are all there", values("old"), [b"a", b"b"])
+    fresh_broker()
+    whole = ("restore", PLACE, "--until", then)
+    text = ends_with("a whole restore names the topic whose last records no backup has", 1, whole, "topic deleted may have got")
+    equal("and no other", text.count("lacks"), 1)
+    equal("each topic is as it was then", [values(name) for name in ("emptied", "deleted", "busy", "young", "late", "keys")],
+          [[b"a", b"b"], [b"a", b"b"], [b"a", b"b", b"c"], [b"a"], None, [b"a"]])
+    equal("and is counted so", {each["name"]: each["records"] for each in as_json(*whole, "--accept-partial")["topics"]}["busy"], 3)
+    kbroker("backup", "prune", PLACE, "--keep", "1")
+    ends_with("without an earlier backup, a topic that has lost all is named", 1,
+              ("restore", PLACE, "emptied", "--as", "x", "--until", then, "-n"), "they were deleted before")
+
+
+def access():
+    anew()
+    topic("closed")
+    kbroker("acl", "add", "alice", "read", "topic:closed")
+    kbroker("broker", "alter", "--config", AUTHORIZER, "--config", "super.users=User:admin", "--config", "auto.create.topics.enable=false",
+            "--config", "group.memory.max.bytes=20000000")
+    kbroker("backup", PLACE)
+    wanted = AUTHORIZER.partition("=")[2], "User:admin"
+    fresh_broker()
+    ends_with("a topic is not restored where ACLs are off", 1, ("restore", PLACE, "closed"), "no authorizer.class.name", "--without configs")
+    equal("and nothing has changed", (os.listdir(DEV), as_json("acl", "list")), ([], []))
+    topic("other")
+    ends_with("nor are ACLs switched on for other topics", 1, ("restore", PLACE), "no authorizer.class.name")
+    ends_with("the user can accept that", 0, ("restore", PLACE, "closed", "--without", "configs"), "more access")
+    fresh_broker()
+    ends_with("a whole restore sets the broker's configs, but not those of the machine", 0, ("restore", PLACE),
+              "auto.create.topics.enable=false", "keeps group.memory.max.bytes")
+    described = kbroker("broker", "describe")
+    say(all(value in described for value in wanted), "so ACLs are on", described)
+
+
+def transactions():
+    anew()
+    path = topic("t")
+    write(path, LINES, b"a\n")
+    kbroker("backup", PLACE)
+    for name, age, status, words in (("an open", 0, 0, "keep 3 offsets out"), ("a hanging", 3600_000, 1, "has been hanging for")):
+        fd = open_(path, os.O_WRONLY, RECORD)
+        txn = txn_begin(fd)
+        os.write(fd, record(b"open", timestamp=now_ms() - age))
+        write(path, LINES, b"b\nc\n")
+        ends_with(f"{name} transaction is named, with status {status}", status, ("backup", PLACE), words)
+        os.close(txn)
+        os.close(fd)
+        wait_for(lambda path=path, count=5 if age else 3: len(contents(path)) == count)
+    equal("the list has what was left out", as_json("backup", "list", PLACE, "--backup", "2")["topics"][0]["partitions"][0]["withheld"], 3)
+    ends_with("a restore names what its backup lacks", 1, ("restore", PLACE, "t", "--as", "x"), "has been hanging", "--accept-partial")
+    equal("a partial backup does not displace the last whole one",
+          [each.split("-")[0] for each in as_json("backup", "prune", PLACE, "--keep", "1")["kept"]], ["2", "3"])
+    kbroker("backup", PLACE)
+    equal("and goes after the next one", len(as_json("backup", "prune", PLACE, "--keep", "1")["kept"]), 1)
+
+
+def unreadable():
+    anew()
+    for name in ("bad", "good"):
+        write(topic(name), LINES, b"first\n")
+    kbroker("backup", PLACE)
+    for name in ("bad", "good"):
+        write(f"{DEV}/{name}/0", LINES, b"second\n", b"third\n")
+    kbroker("broker", "stop")
+    with open(f"{DIR}/bad-0/{0:020}.log", "r+b") as file:
+        file.seek(file.read().index(b"second"))
+        file.write(b"S")
+    kbroker("broker", "start", "--dir", DIR)
+    ends_with("a partition that cannot be read makes a partial backup", 1, ("backup", PLACE), "bad partition 0 from offset 1 on", "is partial")
+    fresh_broker()
+    ends_with("from which another topic is restored whole", 0, ("restore", PLACE, "good"))
+    ends_with("and that one as far as it goes", 0, ("restore", PLACE, "bad", "--accept-partial"), "lacks")
+    equal("with the records of the earlier backup", (values("bad"), len(values("good"))), ([b"first"], 3))
+
+
+def again():
+    anew("log.retention.check.interval.ms=100")
+    write(topic("t"), LINES, b"a\nb\n")
+    write(topic("old", 1, "retention.ms=-1"), RECORD, record(b"ancient", timestamp=1000))
+    kbroker("group", "reset-offsets", "g", "--topic", "t", "--to-offset", "1")
+    kbroker("acl", "add", "alice", "read", "topic:t")
+    listen()
+    client = Groups()
+    wait_for(lambda: not any(client.commit("", {"t": {0: 2}}).values()))
+    client.close()
+    kbroker("backup", PLACE)
+    fresh_broker("log.retention.check.interval.ms=100")
+    kbroker("restore", PLACE, "t", "--without", "offsets", "--without", "acls")
+    done = as_json("restore", PLACE, "t")
+    equal("a topic that is present gets the offsets and ACLs that it lacks",
+          (done["topics"][0]["state"], done["settings"]["offset"], done["settings"]["acl"]), ("present", 2, 1))
+    listen()
+    client = Groups()
+    equal("also those of the group without a name", client.committed("", {"t": [0]})[1]["t", 0][0], 2)
+    client.close()
+    ends_with("an option that would have no effect is refused", 1, ("restore", PLACE, "t", "--config", "retention.ms=-1"), "has no effect")
+    doomed = ("restore", PLACE, "old", "--config", "retention.ms=1h")
+    ends_with("so is a restore that retention would undo", 1, doomed, "retention would delete", "--let-expire")
+    equal("before it begins", values("old"), None)
+    call(*doomed, "--let-expire")
+    wait_for(lambda: values("old") == [])
+    ends_with("and its repetition does not claim the records", 1, doomed, "has deleted 1 of the backup's 1 offsets")
+
+
+def choices():
+    anew()
+    write(topic("a"), LINES, b"a\n")
+    topic("b")
+    wanted = state_of("a")
+    kbroker("backup", PLACE, "--exclude", "b")
+    kbroker("backup", PLACE, "--exclude", "*")
+    ends_with("an empty plan is an error", 1, ("restore", PLACE, "--backup", "2"), "no topic to restore")
+    for _ in range(2):
+        kbroker("backup", PLACE)
+    fresh_broker()
+    ends_with("an earlier backup of some topics is not in the way of a whole restore", 0, ("restore", PLACE))
+    equal("which has the records", state_of("a"), wanted)
+    kbroker("backup", PLACE)
+    kbroker("backup", PLACE)
+    origins = [each["origin"] for each in as_json("backup", "list", PLACE)]
+    ends_with("the list tells two brokers apart", 0, ("backup", "list", PLACE), origins[0], origins[-1])
+    ends_with("log dump does not choose between them", 1, ("log", "dump", PLACE), "several brokers")
+
+    def kept(*options):
+        return [int(each.split("-")[0]) for each in as_json("backup", "prune", PLACE, "--keep", "1", *options)["kept"]]
+
+    equal("a prune leaves the other broker's backups alone", kept(), [1, 2, 3, 4, 6])
+    equal("unless it is told, and then the odd ones go, too", kept(f"--origin={origins[0]}"), [4, 6])
+
+
+def periods():
+    anew()
+    for _ in range(7):
+        kbroker("backup", PLACE)
+    times = ("01-10 10:00", "01-31 23:00", "02-01 10:00", "02-02 09:00", "02-02 10:00", "02-02 10:30", "02-02 11:00")
+    for path, text in zip(manifests(), times):
+        started = int(time.mktime(time.strptime(f"2026-{text}", "%Y-%m-%d %H:%M")) - time.timezone) * 1000
+        edit_manifest(path, lambda lines, started=started: lines[0].update(started=started))
+    for options, wanted in (("--keep-hourly 2", [6, 7]), ("--keep-daily 3", [2, 3, 7]), ("--keep-monthly 12", [2, 7]),
+                            ("--keep-hourly 3 --keep-monthly 2", [2, 4, 6, 7])):
+        equal(f"prune {options}", [int(each.split("-")[0]) for each in as_json("backup", "prune", PLACE, "-n", *options.split())["kept"]], wanted)
+
+
+def main():
+    for part in (until, access, transactions, unreadable, again, choices, periods):
+        part()
+    shutil.rmtree(PLACE)
+
+
+run(main)

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* When each place that this machine backs up to regularly has got its last whole backup, for "kbroker top". */
+#ifndef KBROKER_TOOL_BACKUP_FRESHNESS_H
+#define KBROKER_TOOL_BACKUP_FRESHNESS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/**
+ * struct kb_fresh_place - a place
+ * @path: its file on this machine
+ * @place: its location
+ * @since_ms: when its last whole backup began; without one, the first attempt
+ * @limit_ms: --warn-after
+ * @good: it has got a whole backup
+ */
+struct kb_fresh_place {
+	char *path;
+	char *place;
+	int64_t since_ms;
+	int64_t limit_ms;
+	bool good;
+};
+
+struct kb_freshness {
+	struct kb_fresh_place *list;
+	size_t count;
+};
+
+static inline bool kb_fresh_is_overdue(const struct kb_fresh_place *place, int64_t now_ms)
+{
+	return now_ms - place->since_ms > place->limit_ms;
+}
+
+/** kb_freshness_note() - note an attempt, or a whole backup that began at @good_ms if that is not 0 */
+void kb_freshness_note(const char *place, int64_t limit_ms, int64_t good_ms);
+/** kb_freshness_read() - the places of a broker, the one with the oldest backup first */
+void kb_freshness_read(const char *broker, struct kb_freshness *all);
+void kb_freshness_free(struct kb_freshness *all);
+
+#endif /* KBROKER_TOOL_BACKUP_FRESHNESS_H */

@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* The choice of a backup; see history.h. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "backup/history.h"
+#include "kbroker.h"
+
+static void shrink(struct kb_manifest *manifest)
+{
+	size_t i;
+
+	for (i = 0; i < manifest->count; i++) {
+		kb_config_list_free(&manifest->topics[i].topic.configs);
+		free(manifest->topics[i].parts);
+		manifest->topics[i].parts = NULL;
+	}
+	for (i = 0; i < KB_SETTING_KINDS; i++)
+		json_array_clear(manifest->settings[i]);
+}
+
+int kb_history_load(const struct kb_archive *archive, struct kb_history *history)
+{
+	size_t i;
+	int err;
+
+	*history = (struct kb_history) { archive, kb_alloc(archive->count * sizeof(*history->list)) };
+	for (i = archive->count; i--;) {
+		err = kb_interrupted() ? -EINTR : kb_archive_read(archive, i, false, &history->list[i]);
+		if (!err)
+			shrink(&history->list[i]);
+		else if (err != -EPROTONOSUPPORT && !kb_run_is_lost(archive->store, err))
+			return kb_archive_refuse(err);
+	}
+	return KB_OK;
+}
+
+void kb_history_free(struct kb_history *history)
+{
+	size_t i;
+
+	for (i = 0; history->list && i < history->archive->count; i++)
+		kb_manifest_free(&history->list[i]);
+	free(history->list);
+}
+
+const char *kb_choice_unmatched(const struct kb_choice *choice, const struct kb_manifest *manifest)
+{
+	size_t p, t;
+
+	for (p = 0; p < choice->count; p++) {
+		for (t = 0; t < manifest->count; t++)
+			if (kb_name_matches(choice->patterns[p], manifest->topics[t].topic.name))
+				break;
+		if (t == manifest->count)
+			return choice->patterns[p];
+	}
+	return NULL;
+}
+
+static bool fits(const struct kb_manifest *manifest, const struct kb_choice *choice)
+{
+	return manifest->id[0] && !kb_choice_unmatched(choice, manifest);
+}
+
+bool kb_history_is_alternative(const struct kb_history *history, const struct kb_choice *choice, size_t index,
+			       size_t other)
+{
+	const struct kb_manifest *a = &history->list[index], *b = &history->list[other];
+
+	return a->id[0] && fits(b, choice) &&
+	       (choice->count ? !strcmp(a->origin, b->origin) : kb_manifests_alike(a, b));
+}
+
+int kb_history_choose(const struct kb_history *history, const struct kb_choice *choice, int64_t until, size_t *index)
+{
+	const struct kb_manifest *list = history->list, *newest;
+	const struct kb_archive *archive = history->archive;
+	size_t i;
+
+	for (i = archive->count; i && list[i - 1].id[0] && !fits(&list[i - 1], choice); i--)
+		;
+	if (!i)
+		return kb_fail(ENOENT, "'kbroker backup list --backup ID' shows the topics of a backup",
+			       choice->count == 1 ? "no backup has a topic that matches '%s'" :
+			       "no backup has '%s' and all the other topics", choice->patterns[0]);
+	*index = --i;
+	newest = &list[i];
+	while (newest->id[0] && i--) {
+		if (fits(&list[i], choice) && !kb_history_is_alternative(history, choice, newest - list, i) &&
+		    (*newest->selection || strcmp(newest->origin, list[i].origin)))
+			return kb_fail(EINVAL, "choose one with --backup; 'kbroker backup list' shows them",
+				       "%s has backups of several brokers or choices of topics, such as %s and %s",
+				       archive->store->location, newest->id, list[i].id);
+		if (list[*index].id[0] && list[*index].started >= until &&
+		    (!list[i].id[0] || kb_history_is_alternative(history, choice, newest - list, i)))
+			*index = i;
+	}
+	return KB_OK;
+}

@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* A prune. The functions return KB_OK, KB_USAGE or KB_REFUSED (reported). */
+#ifndef KBROKER_TOOL_BACKUP_PRUNING_H
+#define KBROKER_TOOL_BACKUP_PRUNING_H
+
+#include "backup/archive.h"
+
+/**
+ * struct kb_head - what a prune must know of a backup
+ * @origin: as in the manifest; NULL if the backup was named for removal
+ * @selection: likewise
+ * @started: likewise
+ * @partial: see kb_manifest_is_partial()
+ * @doomed: it is to be removed
+ */
+struct kb_head {
+	char *origin;
+	char *selection;
+	int64_t started;
+	bool partial;
+	bool doomed;
+};
+
+/**
+ * struct kb_prune_state - what one prune leaves for the next, so that it need not read the whole history
+ * @heads: one for each backup of the archive
+ * @swept: when objects were last removed, in ms since the epoch; 0 if that is not known
+ * @stored: bytes of the objects that stayed then
+ * @added: bytes that backups have written since
+ */
+struct kb_prune_state {
+	struct kb_head *heads;
+	int64_t swept;
+	int64_t stored;
+	int64_t added;
+};
+
+/* prune_state.c */
+/** kb_prune_state_load() - fill @state from the last prune's file and the newer manifests, except for doomed heads */
+int kb_prune_state_load(const struct kb_archive *archive, struct kb_prune_state *state);
+/** kb_prune_state_save() - 0 or an error of the store */
+int kb_prune_state_save(const struct kb_archive *archive, const struct kb_prune_state *state);
+/** kb_prune_refuse() - report that a manifest cannot be read */
+int kb_prune_refuse(int err);
+
+enum kb_period { KB_HOURLY, KB_DAILY, KB_MONTHLY, KB_PERIODS };
+
+/**
+ * struct kb_keep - which backups stay
+ * @last: --keep, or 0
+ * @span_ms: --keep-for, or 0
+ * @periods: --keep-hourly and the like, or 0
+ */
+struct kb_keep {
+	int64_t last;
+	int64_t span_ms;
+	int64_t periods[KB_PERIODS];
+};
+
+/* prune_keep.c */
+int kb_keep_read_options(struct kb_keep *keep);
+bool kb_keep_is_set(const struct kb_keep *keep);
+/** kb_keep_apply() - doom the backups of @origin, or of all if that is NULL, which no rule keeps at the time @now */
+void kb_keep_apply(const struct kb_keep *keep, const char *origin, int64_t now, struct kb_head *heads, size_t count);
+
+#endif /* KBROKER_TOOL_BACKUP_PRUNING_H */

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/*
+ * The runs of a partition as a tree. A list is an object that names KB_LIST_RUNS runs, which can be lists in turn.
+ * Backups share the lists, so a manifest has only a few runs of each partition, however long its history is.
+ */
+#ifndef KBROKER_TOOL_BACKUP_TREE_H
+#define KBROKER_TOOL_BACKUP_TREE_H
+
+#include "backup/archive.h"
+
+#define KB_LIST_RUNS	16
+
+/**
+ * struct kb_tree - a partition in a store
+ * @store: where its lists are
+ * @saved: its topic
+ * @index: its number
+ */
+struct kb_tree {
+	struct kb_store *store;
+	const struct kb_saved_topic *saved;
+	int32_t index;
+};
+
+/* These return 0 or a negative errno, and leave the cause in kb_store_error(). */
+
+/** kb_tree_read() - read the runs of a list; free @runs->runs, also after a failure */
+int kb_tree_read(const struct kb_tree *tree, const struct kb_run *list, struct kb_saved_partition *runs);
+/** kb_tree_fold() - write lists for the partition's older runs, and put them in their place */
+int kb_tree_fold(const struct kb_tree *tree, void *unused);
+/** kb_tree_unfold() - replace each list by its objects. A lost list stays, and kb_run_read() reports it. */
+int kb_tree_unfold(const struct kb_tree *tree, void *unused);
+/** kb_tree_expire() - drop the runs before the partition's start. A lost list stays, as above. */
+int kb_tree_expire(const struct kb_tree *tree, struct kb_saved_partition *part);
+
+/** kb_tree_mergeable() - how many of the last objects are small enough to be written again as one; can be 0 */
+size_t kb_tree_mergeable(const struct kb_saved_partition *part);
+
+/**
+ * kb_trees_visit() - call @visit for each partition of @count topics, in @jobs threads
+ *
+ * Return: KB_OK, or KB_REFUSED (reported) if a call has returned an error of the store.
+ */
+int kb_trees_visit(struct kb_store *store, const struct kb_saved_topic *topics, size_t count, int jobs,
+		   int (*visit)(const struct kb_tree *tree, void *arg), void *arg);
+/** kb_topic_unfold() - kb_tree_unfold() for each partition; KB_OK or KB_REFUSED (reported) */
+int kb_topic_unfold(struct kb_store *store, const struct kb_saved_topic *saved, int jobs);
+
+#endif /* KBROKER_TOOL_BACKUP_TREE_H */
