@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """An operator who knows only what the messages say, and the pages of the manual to which they point."""
+import os
 import re
 import shlex
 import time
@@ -26,7 +27,9 @@ class Operator:
     def join_again(self, machine):
         """The section "Replace a disk" in cluster.rst, after the directories were emptied"""
         door = self.story.controlled()
-        if door and door is not machine and "has moved here" in self.story.join(machine, door, "--id", machine.node_id).said:
+        if door and any(each is not machine and each.node_id == machine.node_id and each.pid() for each in self.world.nodes()):
+            self.story.join(machine, door)
+        elif door and door is not machine and "has moved here" in self.story.join(machine, door, "--id", machine.node_id).said:
             self.announce(machine)
             self.story.join(machine, door, "--id", machine.node_id)
 
@@ -62,6 +65,10 @@ class Operator:
             machine.kill_daemon()
             machine.wipe("daemon")
             self.join_again(machine)
+        elif "'mkdir -p" in done.said and self.world.nodes() == [machine]:
+            os.makedirs(machine.dir)
+        elif "without another node" in done.said and self.world.nodes() == [machine]:
+            machine.reset()
         elif done.status and not re.search("has not joined the cluster yet|runs, but cannot use its log", done.said):
             self.replace_disk(machine)
 

@@ -30,7 +30,8 @@ def command(story, rng, racks):
         f"topic {at} t{len(story.steps)} 2 {factor}", f"delete {at} {topic}", f"factor {at} {topic} {factor}",
         f"rebalance {node} {factor}", f"reassign {node} {topic}/0 {ids}", f"maintenance {at} {rng.choice(('on', 'off'))}",
         f"heal {node} 8s", f"replace {node} {rng.choice(brokers).node_id or 1}", f"handover {node}", f"elect {node}",
-        f"address {node}", f"rekey {node}", f"stop {node}", f"start {node}", f"rescue {node}"))
+        f"address {node}", f"rekey {node}", f"stop {node}", f"start {node}", f"rescue {node}", f"backup {at}", f"backup {at}",
+        *((f"prune {at}", f"retrieve {at} {topic}") * 2 if story.newest_backup() else ())))
 
 
 def accident(story, rng):
@@ -55,6 +56,8 @@ def draw(story, rng, count):
     for _ in range(rng.randint(1, 3)):
         yield joins(story, rng, racks) + modifiers(rng)
     yield f"rebalance 1 {min(3, sum(not each.is_witness for each in story.world.nodes())) or 1}"
+    if rng.random() < 0.3:
+        yield "backup 1"
     if rng.random() < 0.3:
         yield f"snapshot {rng.choice(story.world.nodes() or [story.world[1]]).id}"
     while len(story.steps) < count and story.world.nodes():

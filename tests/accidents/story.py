@@ -18,6 +18,7 @@ import threading
 import time
 
 from advice import Operator
+from backups import BackupSteps
 from load import Load
 from rules import Broken, check_records, check_status
 from world import Done
@@ -32,7 +33,7 @@ def tracer(modifier, *more):
     return "strace", "-qq", "-o", "/dev/null", *more, "-e", f"trace={call}", "-e", f"inject={call}:signal=KILL:when={count}"
 
 
-class Story:
+class Story(BackupSteps):
     def __init__(self, world):
         self.world, self.load = world, Load(world)
         self.steps, self.told = [], []
@@ -477,4 +478,5 @@ class Story:
         for machine in self.world.values():
             self.told += [f"daemon {machine.id}: {line[11:]}" for line in machine.daemon_log().splitlines()[-14:]]
             machine.reset()
+        self.forget_backups()
         self.step_clock(None, -self.skew)

@@ -162,7 +162,7 @@ static int find_listeners(struct kb_listeners *listeners)
 }
 
 #define DISK_HINT \
-	"mount the right disk; if it was lost, run 'kbroker cluster stop', remove %s, and add --id %s to the command that 'kbroker cluster token' prints on another node"
+	"mount the right disk; if it was lost, run 'kbroker cluster stop', remove %s, and add --id %s to the command that 'kbroker cluster token' prints on another node; without another node, begin again with 'kbroker cluster init', and restore a backup"
 
 /* Commands would act on one node and stop the broker of another. */
 static int check_node_id(const char *name, const char *daemon, const char *dir)
