@@ -22,6 +22,7 @@
 #	mirrormaker	run MirrorMaker 2
 #	apps		run programs beside Kafka, such as Kafka Connect
 #	s3		run a server of S3
+#	s3-servers	run two further ones
 #	web		click through the page of "kbroker web" in a browser
 #	containers	run Podman and Docker in a virtual machine
 #	disks		make the file systems and arrays of tests/powercut/disks
@@ -165,15 +166,20 @@ fetch_nats()
 # unless another rclone is installed, or micromamba is there to fetch conda-forge's.
 fetch_rclone()
 {
-	local dir=$KB_CACHE/rclone
+	[[ $(rclone serve s3 --help 2>/dev/null) = *--auth-key* ]] || fetch_conda rclone 'rclone>=1.73'
+}
 
-	[ ! -x "$dir/bin/rclone" ] || return 0
-	[[ $(rclone serve s3 --help 2>/dev/null) != *--auth-key* ]] && command -v micromamba >/dev/null || return 0
-	kb_say "setup: fetching rclone into the cache"
+# fetch_conda NAME PACKAGE...: packages of conda-forge, into that directory of the cache; nothing without micromamba
+fetch_conda()
+{
+	local dir=$KB_CACHE/$1
+
+	[ ! -d "$dir/bin" ] && command -v micromamba >/dev/null || return 0
+	kb_say "setup: fetching $1 into the cache"
 	rm -rf "$dir.new"
-	timeout 300 micromamba create -q -y -p "$dir.new" --override-channels -c conda-forge 'rclone>=1.73' \
+	timeout 300 micromamba create -q -y -p "$dir.new" --override-channels -c conda-forge "${@:2}" \
 		>>"$apt_log" 2>&1 </dev/null || {
-		kb_say "setup: micromamba can't fetch rclone: see $apt_log"
+		kb_say "setup: micromamba can't fetch $1: see $apt_log"
 		return 0
 	}
 	publish "$dir"
@@ -314,6 +320,7 @@ fetch()
 	litmus) fetch_herd ;;
 	nats) fetch_nats ;;
 	s3) fetch_rclone ;;
+	s3-servers) fetch_conda s3-servers minio-server seaweedfs libcurl=8.14 ;;
 	disks) fetch_mdadm ;;
 	containers) fetch_containers ;;
 	mirrormaker) fetch_jars "$KB_CACHE/mirrormaker" "$KB_TOP/tests/bench/seconds/pom.xml" ;;
