@@ -36,9 +36,11 @@ def until():
     kbroker("backup", PLACE)
     write(f"{DEV}/busy/0", LINES, b"c\n")
     write(topic("young"), LINES, b"a\n")
+    kbroker("acl", "add", "bob", "read", "topic:you*", "--deny")
+    write(f"{DEV}/keys/0", RECORD, record(b"b", key=b"l"))
     then = moment()
     ends_with("a time after the newest backup is named", 1, ("restore", PLACE, "busy", "--as", "x", "--until", then, "-n"),
-              "no backup has them")
+              "no backup continues")
     write(f"{DEV}/busy/0", LINES, b"wrong\n")
     write(topic("late"), LINES, b"a\n")
     kbroker("partition", "delete-records", "emptied", "0", "--offset", "2")
@@ -51,11 +53,34 @@ def until():
     text = ends_with("a whole restore names the topic whose last records no backup has", 1, whole, "topic deleted may have got")
     equal("and no other", text.count("lacks"), 1)
     equal("each topic is as it was then", [values(name) for name in ("emptied", "deleted", "busy", "young", "late", "keys")],
-          [[b"a", b"b"], [b"a", b"b"], [b"a", b"b", b"c"], [b"a"], None, [b"a"]])
+          [[b"a", b"b"], [b"a", b"b"], [b"a", b"b", b"c"], [b"a"], None, [b"a", b"b"]])
+    equal("and a new one has its ACL", [each["name"] for each in as_json("acl", "list")], ["young"])
     equal("and is counted so", {each["name"]: each["records"] for each in as_json(*whole, "--accept-partial")["topics"]}["busy"], 3)
     kbroker("backup", "prune", PLACE, "--keep", "1")
     ends_with("without an earlier backup, a topic that has lost all is named", 1,
               ("restore", PLACE, "emptied", "--as", "x", "--until", then, "-n"), "they were deleted before")
+
+
+def broken_histories():
+    anew()
+    write(topic("cut"), LINES, b"a\n")
+    kbroker("broker", "stop")
+    shutil.copytree(DIR, f"{PLACE}-copy")
+    kbroker("broker", "start", "--dir", DIR)
+    write(f"{DEV}/cut/0", LINES, b"lost\n")
+    kbroker("backup", PLACE)
+    kbroker("broker", "stop")
+    shutil.rmtree(DIR)
+    os.rename(f"{PLACE}-copy", DIR)
+    kbroker("broker", "start", "--dir", DIR)
+    write(f"{DEV}/cut/0", LINES, b"B\n", b"C\n")
+    write(topic("brief"), LINES, b"a\n")
+    then = moment()
+    kbroker("partition", "delete-records", "brief", "0", "--offset", "1")
+    kbroker("backup", PLACE)
+    ends_with("--until names a log that was replaced, and a new topic that has lost its records", 1,
+              ("restore", PLACE, "--prefix", "x.", "--until", then), "topic cut may have got", "first records of topic brief")
+    equal("and does not join two logs", values("x.cut"), [b"a", b"lost"])
 
 
 def access():
@@ -73,7 +98,8 @@ def access():
     ends_with("nor are ACLs switched on for other topics", 1, ("restore", PLACE), "no authorizer.class.name")
     ends_with("the user can accept that", 0, ("restore", PLACE, "closed", "--without", "configs"), "more access")
     fresh_broker()
-    ends_with("a whole restore sets the broker's configs, but not those of the machine", 0, ("restore", PLACE),
+    kbroker("restore", PLACE, "--without", "acls", "--without", "configs")
+    ends_with("a whole restore sets the broker's configs, also after an earlier one, but not those of the machine", 0, ("restore", PLACE),
               "auto.create.topics.enable=false", "keeps group.memory.max.bytes")
     described = kbroker("broker", "describe")
     say(all(value in described for value in wanted), "so ACLs are on", described)
@@ -84,15 +110,16 @@ def transactions():
     path = topic("t")
     write(path, LINES, b"a\n")
     kbroker("backup", PLACE)
-    for name, age, status, words in (("an open", 0, 0, "keep 3 offsets out"), ("a hanging", 3600_000, 1, "has been hanging for")):
-        fd = open_(path, os.O_WRONLY, RECORD)
-        txn = txn_begin(fd)
-        os.write(fd, record(b"open", timestamp=now_ms() - age))
-        write(path, LINES, b"b\nc\n")
-        ends_with(f"{name} transaction is named, with status {status}", status, ("backup", PLACE), words)
-        os.close(txn)
-        os.close(fd)
-        wait_for(lambda path=path, count=5 if age else 3: len(contents(path)) == count)
+    fd = open_(path, os.O_WRONLY, RECORD)
+    txn = txn_begin(fd)
+    os.write(fd, record(b"replayed", timestamp=now_ms() - 3600_000))
+    write(path, LINES, b"b\nc\n")
+    ends_with("an open transaction is named, and is no failure", 0, ("backup", PLACE), "keep 3 offsets out")
+    edit_manifest(manifests()[1], lambda lines: [line.update(withheld_since=now_ms() - 3600_000) for line in lines if "withheld" in line])
+    ends_with("one that an earlier backup has met an hour ago hangs", 1, ("backup", PLACE), "has been hanging for")
+    os.close(txn)
+    os.close(fd)
+    wait_for(lambda: len(contents(path)) == 3)
     equal("the list has what was left out", as_json("backup", "list", PLACE, "--backup", "2")["topics"][0]["partitions"][0]["withheld"], 3)
     ends_with("a restore names what its backup lacks", 1, ("restore", PLACE, "t", "--as", "x"), "has been hanging", "--accept-partial")
     equal("a partial backup does not displace the last whole one",
@@ -172,7 +199,14 @@ def choices():
         return [int(each.split("-")[0]) for each in as_json("backup", "prune", PLACE, "--keep", "1", *options)["kept"]]
 
     equal("a prune leaves the other broker's backups alone", kept(), [1, 2, 3, 4, 6])
-    equal("unless it is told, and then the odd ones go, too", kept(f"--origin={origins[0]}"), [4, 6])
+    equal("unless it is told; recent backups of some topics stay", kept(f"--origin={origins[0]}"), [1, 2, 4, 6])
+    shutil.rmtree(f"{PLACE}/state")
+    edit_manifest(manifests()[0], lambda lines: lines[0].update(started=now_ms() - 70 * 86400_000))
+    equal("an old one stays for its month", kept("--origin=all", "--keep-monthly=2"), [1, 2, 4, 6])
+    equal("but not for ever", kept("--origin=all"), [2, 4, 6])
+    kbroker("backup", PLACE, "--topic", "a")
+    kbroker("backup", "prune", PLACE, "--backup", "2", "--backup", "4")
+    ends_with("a pattern names what the newest backup was made without", 1, ("restore", PLACE, "*", "--prefix", "x."), "lacks topic b")
 
 
 def periods():
@@ -186,10 +220,14 @@ def periods():
     for options, wanted in (("--keep-hourly 2", [6, 7]), ("--keep-daily 3", [2, 3, 7]), ("--keep-monthly 12", [2, 7]),
                             ("--keep-hourly 3 --keep-monthly 2", [2, 4, 6, 7])):
         equal(f"prune {options}", [int(each.split("-")[0]) for each in as_json("backup", "prune", PLACE, "-n", *options.split())["kept"]], wanted)
+    for path in manifests()[2:]:
+        edit_manifest(path, lambda lines: lines[0].update(lacks="something"))
+    equal("partial backups fill the days that have no whole one",
+          [int(each.split("-")[0]) for each in as_json("backup", "prune", PLACE, "-n", "--keep-daily", "2")["kept"]], [1, 2, 3, 7])
 
 
 def main():
-    for part in (until, access, transactions, unreadable, again, choices, periods):
+    for part in (until, broken_histories, access, transactions, unreadable, again, choices, periods):
         part()
     shutil.rmtree(PLACE)
 

@@ -210,6 +210,7 @@ static size_t adopt(struct kb_saving *saving, struct kb_manifest *old)
 		found = previous->topic.name ? NULL : kb_manifest_find(old, topic->name);
 		if (found && !memcmp(found->topic.id, topic->id, sizeof(topic->id))) {
 			*previous = *found;
+			saving->topics[i].previous_ms = old->started;
 			*found = (struct kb_saved_topic) { .topic.name = kb_strdup(topic->name) };
 		}
 		left += !previous->topic.name;
@@ -233,12 +234,12 @@ static int64_t count_inherited(const struct kb_saving *saving)
 	return count;
 }
 
-/* A full backup reads one manifest too, since that shows whether the key is the place's. */
+/* A full backup needs it too, for the partitions that it cannot read, and to know that the key is the place's. */
 static int find_previous(struct kb_saving *saving)
 {
 	size_t i = saving->archive.count;
 	struct kb_manifest old;
-	bool full = kb_opt_has("full"), enough = false;
+	bool enough = false;
 	int err;
 
 	while (i-- && !enough) {
@@ -251,10 +252,10 @@ static int find_previous(struct kb_saving *saving)
 			return kb_archive_refuse(err);
 		if (saving->lacks_offsets && !strcmp(old.origin, saving->manifest.origin))
 			kb_saving_keep_offsets(saving, &old);
-		enough = full || !adopt(saving, &old) || kb_manifests_alike(&old, &saving->manifest);
+		enough = !adopt(saving, &old) || kb_manifests_alike(&old, &saving->manifest);
 		kb_manifest_free(&old);
 	}
-	saving->has_inventory = !full && count_inherited(saving) <= INVENTORY_MAX;
+	saving->has_inventory = !saving->full && count_inherited(saving) <= INVENTORY_MAX;
 	err = kb_damage_load(saving->archive.store, &saving->damaged);
 	if (!err && saving->has_inventory)
 		err = kb_inventory_load(saving->archive.store, &saving->inventory);
@@ -357,8 +358,8 @@ static int save(struct kb_nl *nl, struct kb_saving *saving, const struct kb_site
 	ret = kb_lock_take(saving->archive.store, KB_LOCK_BACKUP, &lock) ?: kb_archive_refresh(&saving->archive);
 	if (ret == KB_OK) {
 		describe_backup(saving, site);
-		ret = take_settings(nl, saving) ?: take_topics(nl, saving, choice) ?: kb_saving_find_ends(saving) ?:
-		      find_previous(saving) ?: kb_saving_copy(saving);
+		ret = take_settings(nl, saving) ?: take_topics(nl, saving, choice) ?: find_previous(saving) ?:
+		      kb_saving_find_ends(saving) ?: kb_saving_copy(saving);
 	}
 	for (i = 0; saving->topics && i < saving->manifest.count; i++) {
 		kb_saved_topic_free(&saving->topics[i].previous);
@@ -409,7 +410,7 @@ static int read_options(struct kb_choice *choice, int *jobs)
 /** kb_backup_make() - "kbroker backup PLACE" */
 int kb_backup_make(int argc, char **argv)
 {
-	struct kb_saving saving = { 0 };
+	struct kb_saving saving = { .full = kb_opt_has("full") };
 	struct kb_choice choice = { 0 };
 	struct kb_site site = { 0 };
 	struct kb_nl nl = { 0 };

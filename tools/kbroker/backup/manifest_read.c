@@ -145,7 +145,9 @@ static bool take_partition(struct parser *p, const json_t *line)
 	part = &p->topic->parts[p->parts++];
 	return number(line, "start", 0, INT64_MAX - 1, &part->start) &&
 	       number(line, "end", part->start, INT64_MAX - 1, &part->end) &&
-	       (!json_object_get(line, "withheld") || number(line, "withheld", 0, COUNT_MAX, &part->withheld)) &&
+	       (!json_object_get(line, "withheld") ||
+		(number(line, "withheld", 1, COUNT_MAX, &part->withheld) &&
+		 number(line, "withheld_since", 0, INT64_MAX, &part->withheld_since))) &&
 	       number(line, "last_batch", -1, part->end, &part->last_batch) &&
 	       digest(line, "last_header", part->last_header);
 }

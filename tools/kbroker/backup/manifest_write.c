@@ -64,7 +64,8 @@ static void print_partition(FILE *out, int32_t index, const struct kb_saved_part
 	fprintf(out, "{\"type\":\"partition\",\"partition\":%" PRId32 ",\"start\":%" PRId64 ",\"end\":%" PRId64,
 		index, part->start, part->end);
 	if (part->withheld)
-		fprintf(out, ",\"withheld\":%" PRId64, part->withheld);
+		fprintf(out, ",\"withheld\":%" PRId64 ",\"withheld_since\":%" PRId64, part->withheld,
+			part->withheld_since);
 	fprintf(out, ",\"last_batch\":%" PRId64 ",\"last_header\":\"%s\"}\n", part->last_batch,
 		kb_hex_print(part->last_header, KB_DIGEST_LEN, digest));
 	print_runs(out, part->runs, part->count);

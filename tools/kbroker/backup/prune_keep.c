@@ -7,6 +7,8 @@
 #include "kbroker.h"
 
 #define HOUR_MS	(3600 * 1000)
+/* Longer than the pause of a monthly backup */
+#define ENDED_MS	(35 * 24 * (int64_t)HOUR_MS)
 
 int kb_keep_read_options(struct kb_keep *keep)
 {
@@ -54,69 +56,69 @@ static bool is_young(const struct kb_keep *keep, int64_t now, const struct kb_he
 	return keep->span_ms && head->started >= now - keep->span_ms;
 }
 
-/* Partial backups count among themselves, and only until a whole one follows. @heads ends with the series' newest. */
-static void judge_series(const struct kb_keep *keep, int64_t now, struct kb_head *heads, size_t count)
+/**
+ * struct tally - the whole or the partial backups of a series so far, from the newest on
+ * @count: how many
+ * @periods: how many hours, days and months have one
+ * @last: the last of those
+ */
+struct tally {
+	int64_t count;
+	int64_t periods[KB_PERIODS];
+	int64_t last[KB_PERIODS];
+};
+
+static bool has_period(const struct tally *tally, const struct kb_head *head, enum kb_period period)
 {
-	int64_t whole = 0, partial = 0, seen[KB_PERIODS] = { 0 }, last[KB_PERIODS] = { 0 };
-	const struct kb_head *newest = &heads[count - 1];
+	return tally->periods[period] && tally->last[period] == period_of(head->started, period);
+}
+
+/* Partial backups have a tally of their own, so they displace no whole one. They stay where none has followed. */
+static bool count_in(const struct kb_keep *keep, const struct kb_head *head, struct tally *whole, struct tally *partial)
+{
+	struct tally *own = head->partial ? partial : whole;
+	bool stays = own->count++ < (keep->last ?: 1) && (own == whole || !whole->count);
 	int period;
+
+	for (period = 0; period < KB_PERIODS; period++) {
+		if (has_period(own, head, period) || has_period(whole, head, period))
+			continue;
+		stays |= own->periods[period] < keep->periods[period] && whole->periods[period] < keep->periods[period];
+		own->periods[period]++;
+		own->last[period] = period_of(head->started, period);
+	}
+	return stays;
+}
+
+/* Once a series of some topics has ended, the later backups of all topics count too, or it would stay for ever. */
+static void judge_series(const struct kb_keep *keep, int64_t now, const struct kb_head *newest, struct kb_head *heads,
+			 size_t count)
+{
+	bool ended = newest->started < now - ENDED_MS;
+	struct tally whole = { 0 }, partial = { 0 };
 
 	while (count--) {
 		struct kb_head *head = &heads[count];
-		bool stays = is_young(keep, now, head);
 
-		if (!in_series(head, newest->origin, newest->selection))
-			continue;
-		if (head->partial)
-			stays |= !whole && partial++ < (keep->last ?: 1);
-		else
-			stays |= whole++ < (keep->last ?: 1);
-		for (period = 0; period < KB_PERIODS && !head->partial; period++) {
-			if (seen[period] && last[period] == period_of(head->started, period))
-				continue;
-			last[period] = period_of(head->started, period);
-			stays |= seen[period]++ < keep->periods[period];
-		}
-		head->doomed = !stays;
+		if (in_series(head, newest->origin, newest->selection))
+			head->doomed = !count_in(keep, head, &whole, &partial) && !is_young(keep, now, head);
+		else if (ended && head > newest && !head->partial && in_series(head, newest->origin, ""))
+			count_in(keep, head, &whole, &partial);
 	}
-}
-
-/* A series of some topics has ended if its newest backup is older than each whole one of all topics that stays. */
-static bool has_ended(const struct kb_head *heads, size_t count, size_t index)
-{
-	bool followed = false;
-	size_t i;
-
-	for (i = 0; i < count; i++) {
-		bool of_all = in_series(&heads[i], heads[index].origin, "") && !heads[i].doomed && !heads[i].partial;
-
-		if (i < index ? of_all : i > index && in_series(&heads[i], heads[index].origin, heads[index].selection))
-			return false;
-		followed |= of_all;
-	}
-	return followed;
 }
 
 void kb_keep_apply(const struct kb_keep *keep, const char *origin, int64_t now, struct kb_head *heads, size_t count)
 {
 	size_t i, later;
-	int some;
 
-	/* The series of all topics come first, since the others depend on them. */
-	for (some = 0; some < 2; some++) {
-		for (i = 0; i < count; i++) {
-			const struct kb_head *head = &heads[i];
+	for (i = 0; i < count; i++) {
+		const struct kb_head *head = &heads[i];
 
-			if (!head->origin || !!*head->selection != some || (origin && strcmp(head->origin, origin)))
-				continue;
-			for (later = i + 1; later < count && !in_series(&heads[later], head->origin, head->selection);)
-				later++;
-			if (later < count)
-				continue;
-			judge_series(keep, now, heads, i + 1);
-			for (later = some && has_ended(heads, count, i) ? 0 : count; later <= i; later++)
-				if (in_series(&heads[later], head->origin, head->selection))
-					heads[later].doomed = !is_young(keep, now, &heads[later]);
-		}
+		if (!head->origin || (origin && strcmp(head->origin, origin)))
+			continue;
+		for (later = i + 1; later < count && !in_series(&heads[later], head->origin, head->selection);)
+			later++;
+		if (later == count)
+			judge_series(keep, now, head, heads, count);
 	}
 }

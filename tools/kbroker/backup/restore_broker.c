@@ -7,7 +7,6 @@
 #include "backup/restoring.h"
 #include "objects.h"
 
-#define AUTHORIZER	"authorizer.class.name"
 #define EVERYONE	"allow.everyone.if.no.acl.found"
 
 /* These depend on the machine, or on the number of brokers. */
@@ -34,16 +33,6 @@ static const char *value_of(const struct kb_config_list *configs, const char *na
 	return config ? config->value : "";
 }
 
-static bool has_work(const struct kb_restoring *r)
-{
-	size_t i;
-
-	for (i = 0; i < r->count; i++)
-		if (kb_target_unfinished(&r->targets[i]))
-			return true;
-	return !r->count;
-}
-
 /* The configs also govern the topics that are not restored. */
 static bool has_other_topics(const struct kb_restoring *r)
 {
@@ -68,7 +57,7 @@ static void choose_configs(struct kb_restoring *r)
 
 		/* An authorizer without ACLs would shut all clients out. */
 		if (!now || !strcmp(now->value, then->value) ||
-		    (!strcmp(then->name, AUTHORIZER) && kb_restore_leaves_out("acls")))
+		    (!strcmp(then->name, KB_AUTHORIZER) && kb_restore_leaves_out("acls")))
 			continue;
 		if (now->is_default && !shared && !is_local(then->name))
 			kb_config_list_put(&r->configs, then->name, then->value, false);
@@ -82,10 +71,10 @@ static const char *find_widening(const struct kb_restoring *r)
 {
 	const struct kb_config_list *then = &r->manifest.broker_configs, *now = &r->site.configs;
 
-	if (!*value_of(then, AUTHORIZER))
+	if (!*value_of(then, KB_AUTHORIZER))
 		return NULL;
-	if (!*value_of(now, AUTHORIZER) && !*value_of(&r->configs, AUTHORIZER))
-		return "ACLs protected the topics of the backup, but this broker has no " AUTHORIZER;
+	if (!*value_of(now, KB_AUTHORIZER) && !*value_of(&r->configs, KB_AUTHORIZER))
+		return "ACLs protected the topics of the backup, but this broker has no " KB_AUTHORIZER;
 	if (!strcmp(value_of(now, EVERYONE), "true") && strcmp(value_of(then, EVERYONE), "true"))
 		return "topics without ACLs were closed to clients, but this broker has " EVERYONE "=true";
 	return NULL;
@@ -96,8 +85,6 @@ int kb_restore_plan_broker(struct kb_restoring *r)
 	bool accepted = kb_restore_leaves_out("configs");
 	const char *widening;
 
-	if (!has_work(r))
-		return KB_OK;
 	if (r->whole && !accepted)
 		choose_configs(r);
 	widening = r->count && !kb_restore_leaves_out("acls") ? find_widening(r) : NULL;

@@ -119,6 +119,26 @@ static bool warn_of_namesake(const struct kb_restoring *r, const struct kb_manif
 	return false;
 }
 
+/* A pattern can match more in the last backup of all topics than in a later one of some. */
+static void name_left_out(struct kb_restoring *r, const struct kb_history *history, size_t index)
+{
+	const struct kb_manifest *chosen = &history->list[index], *all;
+	size_t i = index, t;
+
+	if (!chosen->id[0] || !*chosen->selection || !r->choice.count)
+		return;
+	while (i-- && !(kb_history_is_alternative(history, &r->choice, index, i) && !*history->list[i].selection))
+		;
+	all = i < index ? &history->list[i] : chosen;
+	for (t = 0; t < all->count; t++) {
+		const char *name = all->topics[t].topic.name;
+
+		if (kb_choice_has(&r->choice, name) && !kb_manifest_find(chosen, name))
+			kb_restore_lacks(r, "topic %s: backup %lld was made with %s, but backup %lld has it", name,
+					 atoll(chosen->id), chosen->selection, atoll(all->id));
+	}
+}
+
 static int find_backup(struct kb_restoring *r, struct kb_history *history, size_t *index)
 {
 	size_t i;
@@ -132,6 +152,7 @@ static int find_backup(struct kb_restoring *r, struct kb_history *history, size_
 			return KB_OK;
 	if (kb_history_choose(history, &r->choice, r->until, index))
 		return KB_REFUSED;
+	name_left_out(r, history, *index);
 	for (i = *index; i--;)
 		if (kb_history_is_alternative(history, &r->choice, *index, i) &&
 		    warn_of_namesake(r, &history->list[*index], &history->list[i]))

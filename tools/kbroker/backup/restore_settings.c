@@ -74,6 +74,15 @@ bool kb_acl_covers(const json_t *acl, const char *topic)
 	return !strcmp(name, "*") || !strcmp(name, topic);
 }
 
+json_t *kb_acl_for_topic(const json_t *acl, const char *topic)
+{
+	json_t *own = json_deep_copy(acl);
+
+	json_object_set_new(own, "pattern", json_integer(KBROKER_ACL_PATTERN_LITERAL));
+	json_object_set_new(own, "name", json_string(topic));
+	return own;
+}
+
 /*
  * Each ACL that covered a topic becomes one for its name alone, since a pattern would also change the
  * access to other topics. That is not needed where the broker has the pattern, and it still covers the topic.
@@ -88,18 +97,13 @@ static json_t *acls_of_targets(struct kb_restoring *r)
 		const struct kb_restore_target *target = &r->targets[t];
 
 		json_array_foreach(r->manifest.settings[KB_SETTING_ACL], i, acl) {
-			json_t *own;
 			char *key;
 
 			if (!kb_acl_covers(acl, target->saved->topic.name))
 				continue;
 			key = kb_setting_key(KB_SETTING_ACL, acl);
-			if (!json_object_get(present, key) || !kb_acl_covers(acl, target->name)) {
-				own = json_copy(acl);
-				json_object_set_new(own, "pattern", json_integer(KBROKER_ACL_PATTERN_LITERAL));
-				json_object_set_new(own, "name", json_string(target->name));
-				json_array_append_new(wanted, own);
-			}
+			if (!json_object_get(present, key) || !kb_acl_covers(acl, target->name))
+				json_array_append_new(wanted, kb_acl_for_topic(acl, target->name));
 			free(key);
 		}
 	}

@@ -9,7 +9,7 @@
 
 #include "backup/restoring.h"
 #include "backup/tree.h"
-#include "kbroker.h"
+#include "codec/batch.h"
 
 static bool begins_before(const struct kb_saved_partition *part, int64_t until)
 {
@@ -20,34 +20,85 @@ static bool begins_before(const struct kb_saved_partition *part, int64_t until)
 	return i < part->count && part->runs[i].oldest < until;
 }
 
-/* The first object that is appended can overlap the last ones of @part, as after a merge. */
-static void continue_partition(struct kb_saved_partition *part, const struct kb_saved_partition *next, bool compacted)
+/* Whether the log was cut and written again between the two backups, as far as the objects can be read */
+static bool was_replaced(const struct kb_tree *next, const struct kb_saved_partition *part)
+{
+	const struct kb_saved_partition *later = &next->saved->parts[next->index];
+	size_t i = kb_partition_find_run(later, part->last_batch), at;
+	struct kb_buffer buffer = { 0 };
+	uint8_t digest[KB_DIGEST_LEN] = { 0 };
+	const struct kb_run *run;
+	struct kbr_batch batch;
+	char key[KB_KEY_SIZE];
+	int err;
+
+	if (!part->count || part->last_batch < later->start)
+		return false;
+	if (i == later->count)
+		return true;
+	run = &later->runs[i];
+	if (!memcmp(run->digest, part->runs[part->count - 1].digest, sizeof(digest)))
+		return false;
+	err = kb_run_read(next->store, kb_run_key(next->saved, next->index, run, key), run, &buffer);
+	for (at = 0; !err && at < run->bytes; at += batch.size) {
+		kbr_batch_decode(&batch, buffer.data + at, run->bytes - at);
+		if (batch.base_offset == part->last_batch)
+			kb_digest(buffer.data + at, KBR_BATCH_HEADER_LEN, digest);
+	}
+	free(buffer.data);
+	return !err && memcmp(digest, part->last_header, sizeof(digest));
+}
+
+static bool ends_before(const struct kb_saved_partition *part, int64_t until)
 {
 	size_t i;
 
-	if (next->end < part->end || (compacted && next->end > part->end))
+	for (i = 0; i < part->count; i++)
+		if (part->runs[i].newest >= until)
+			return false;
+	return true;
+}
+
+/*
+ * The first object that is appended can overlap the last ones of @part, as after a merge. A compacted partition
+ * cannot be cut, but the next backup has its state if nothing was written or deleted after the time.
+ */
+static void continue_partition(struct kb_saved_partition *part, const struct kb_tree *tree, bool compacted,
+			       int64_t until)
+{
+	const struct kb_saved_partition *next = &tree->saved->parts[tree->index];
+	int64_t from = part->end;
+	size_t i;
+
+	if (compacted && next->end > part->end && next->start == part->start && ends_before(next, until)) {
+		part->count = 0;
+		from = part->start;
+	} else if (next->end < part->end || (compacted ? next->end > part->end : was_replaced(tree, part))) {
 		return;
+	}
 	if (next->start <= part->end)
 		part->covered = next->withheld ? next->end : INT64_MAX;
-	for (i = kb_partition_find_run(next, part->end); i < next->count; i++)
+	for (i = kb_partition_find_run(next, from); i < next->count; i++)
 		kb_partition_add_run(part, &next->runs[i]);
 	part->end = next->end;
 }
 
-static void continue_topic(struct kb_saved_topic *saved, const struct kb_saved_topic *next, int64_t until)
+static void continue_topic(const struct kb_restoring *r, struct kb_saved_topic *saved,
+			   const struct kb_saved_topic *next)
 {
 	bool compacted = kb_saved_topic_compacted(saved) || kb_saved_topic_compacted(next), grown = false;
 	int32_t p;
 
 	for (p = saved->topic.partitions; p < next->topic.partitions; p++)
-		grown |= begins_before(&next->parts[p], until);
+		grown |= begins_before(&next->parts[p], r->until);
 	if (grown) {
 		saved->parts = kb_realloc(saved->parts, next->topic.partitions * sizeof(*saved->parts));
 		while (saved->topic.partitions < next->topic.partitions)
 			saved->parts[saved->topic.partitions++] = (struct kb_saved_partition) { 0 };
 	}
 	for (p = 0; p < saved->topic.partitions && p < next->topic.partitions; p++) {
-		continue_partition(&saved->parts[p], &next->parts[p], compacted);
+		continue_partition(&saved->parts[p], &(struct kb_tree) { r->archive.store, next, p }, compacted,
+				   r->until);
 		if (next->lacks && saved->parts[p].covered > saved->parts[p].end)
 			saved->parts[p].covered = saved->parts[p].end;
 	}
@@ -56,24 +107,41 @@ static void continue_topic(struct kb_saved_topic *saved, const struct kb_saved_t
 	saved->lacks = NULL;
 }
 
-static bool names_topic(const json_t *setting, enum kb_setting_kind kind, const char *topic)
+static bool names_topic(const json_t *offset, const char *topic)
 {
-	const char *name = json_string_value(json_object_get(setting, kind == KB_SETTING_ACL ? "name" : "topic"));
-
-	return name && !strcmp(name, topic) && (kind != KB_SETTING_ACL || kb_acl_covers(setting, topic));
+	return !strcmp(json_string_value(json_object_get(offset, "topic")) ?: "", topic);
 }
 
-static void replace_settings(json_t *settings, const json_t *later, enum kb_setting_kind kind, const char *topic)
+static void replace_offsets(json_t *offsets, const json_t *later, const char *topic)
 {
-	json_t *setting;
+	json_t *offset;
 	size_t i;
 
-	for (i = json_array_size(settings); kind != KB_SETTING_ACL && i--;)
-		if (names_topic(json_array_get(settings, i), kind, topic))
-			json_array_remove(settings, i);
-	json_array_foreach(later, i, setting)
-		if (names_topic(setting, kind, topic))
-			json_array_append(settings, setting);
+	for (i = json_array_size(offsets); i--;)
+		if (names_topic(json_array_get(offsets, i), topic))
+			json_array_remove(offsets, i);
+	json_array_foreach(later, i, offset)
+		if (names_topic(offset, topic))
+			json_array_append(offsets, offset);
+}
+
+/* The topic is protected as in the next backup. A pattern that is new there would also change other topics. */
+static void add_protection(struct kb_manifest *manifest, const struct kb_manifest *next, const char *topic)
+{
+	const struct kb_config *authorizer = kb_config_list_find(&next->broker_configs, KB_AUTHORIZER);
+	json_t *acls = manifest->settings[KB_SETTING_ACL], *acl;
+	size_t i, known;
+
+	if (authorizer && *authorizer->value)
+		kb_config_list_put(&manifest->broker_configs, KB_AUTHORIZER, authorizer->value, false);
+	json_array_foreach(next->settings[KB_SETTING_ACL], i, acl) {
+		if (!kb_acl_covers(acl, topic))
+			continue;
+		for (known = 0; known < json_array_size(acls) && !json_equal(acl, json_array_get(acls, known));)
+			known++;
+		if (known == json_array_size(acls))
+			json_array_append_new(acls, kb_acl_for_topic(acl, topic));
+	}
 }
 
 static int compare_topics(const void *a, const void *b)
@@ -84,21 +152,27 @@ static int compare_topics(const void *a, const void *b)
 /* A topic that was created between the two backups counts if it has a record from before the time. */
 static void add_topic(struct kb_restoring *r, const struct kb_manifest *next, struct kb_saved_topic *later)
 {
-	static const enum kb_setting_kind kinds[] = { KB_SETTING_ACL, KB_SETTING_OFFSET, KB_SETTING_QUEUE };
 	struct kb_manifest *manifest = &r->manifest;
 	struct kb_saved_topic *saved = kb_manifest_find(manifest, later->topic.name);
-	bool existed = false;
+	bool existed = false, trimmed = false;
 	int32_t p;
-	size_t i;
+	int kind;
 
 	for (p = 0; p < later->topic.partitions; p++) {
-		existed |= begins_before(&later->parts[p], r->until);
-		later->parts[p].covered = INT64_MAX;
+		struct kb_saved_partition *part = &later->parts[p];
+
+		existed |= begins_before(part, r->until);
+		trimmed |= part->start > 0;
+		part->covered = part->withheld ? part->end : INT64_MAX;
 	}
+	if (trimmed)
+		kb_restore_lacks(r, "the first records of topic %s: they were deleted before any backup had them",
+				 later->topic.name);
 	if (!existed)
 		return;
-	for (i = 0; i < ARRAY_SIZE(kinds); i++)
-		replace_settings(manifest->settings[kinds[i]], next->settings[kinds[i]], kinds[i], later->topic.name);
+	add_protection(manifest, next, later->topic.name);
+	for (kind = KB_SETTING_OFFSET; kind <= KB_SETTING_QUEUE; kind++)
+		replace_offsets(manifest->settings[kind], next->settings[kind], later->topic.name);
 	if (saved) {
 		kb_warn("topic %s was deleted and created again; '--backup %lld' restores the earlier one",
 			saved->topic.name, atoll(manifest->id));
@@ -123,7 +197,7 @@ static int take_next(struct kb_restoring *r, size_t index)
 			continue;
 		ret = kb_topic_unfold(r->archive.store, later, r->jobs);
 		if (saved && !memcmp(saved->topic.id, later->topic.id, sizeof(saved->topic.id)))
-			continue_topic(saved, later, r->until);
+			continue_topic(r, saved, later);
 		else
 			add_topic(r, &next, later);
 	}
@@ -164,7 +238,7 @@ void kb_restore_check_cover(struct kb_restoring *r, const struct kb_restore_targ
 	if (late)
 		kb_restore_lacks(r, "the records that topic %s may have got between %s and the time of --until: %s",
 				 saved->topic.name, time, kb_saved_topic_compacted(saved) ?
-				 "it is compacted, so it is restored as that backup has it" : "no backup has them");
+				 "it is compacted, so it is restored as that backup has it" : "no backup continues that one");
 	else if (emptied && r->manifest.started >= r->until)
 		kb_restore_lacks(r, "the records that topic %s had at the time of --until: they were deleted before %s",
 				 saved->topic.name, time);

@@ -14,6 +14,8 @@
 #include "backup/site.h"
 #include "kbroker.h"
 
+#define KB_AUTHORIZER	"authorizer.class.name"
+
 enum kb_target_state {
 	KB_TARGET_NEW,
 	KB_TARGET_BEGUN,	/* an earlier run has created it */
@@ -145,6 +147,8 @@ int kb_restore_records(struct kb_restoring *r);
 
 /* restore_settings.c; without @change they only count, warn and refuse */
 bool kb_acl_covers(const json_t *acl, const char *topic);
+/** kb_acl_for_topic() - a copy of @acl for this name alone */
+json_t *kb_acl_for_topic(const json_t *acl, const char *topic);
 /** kb_restore_access() - ACLs, users, mappings and quotas */
 int kb_restore_access(struct kb_restoring *r, bool change);
 /** kb_restore_groups() - configs and offsets of groups, for the targets that are finished or about to be */

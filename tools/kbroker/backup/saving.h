@@ -12,11 +12,13 @@
 /**
  * struct kb_saving_topic - the work on a topic
  * @previous: the topic in the last backup that has it; without a name if there is none
+ * @previous_ms: when that backup began, or 0
  * @errors: for each partition, the negative errno with which it could not be read, or 0
  * @gone: its devices have disappeared
  */
 struct kb_saving_topic {
 	struct kb_saved_topic previous;
+	int64_t previous_ms;
 	atomic_int *errors;
 	atomic_bool gone;
 };
@@ -25,6 +27,7 @@ struct kb_saving_topic {
  * struct kb_saving - a backup that is being made
  * @archive: its destination
  * @inventory: the objects there, if @has_inventory
+ * @full: --full
  * @has_inventory: false with --full, and if the earlier backups have too many objects to list them each time
  * @damaged: the objects that a verify has marked
  * @manifest: the result
@@ -37,6 +40,7 @@ struct kb_saving_topic {
 struct kb_saving {
 	struct kb_archive archive;
 	struct kb_inventory inventory;
+	bool full;
 	bool has_inventory;
 	struct kb_keys damaged;
 	struct kb_manifest manifest;

@@ -333,7 +333,7 @@ static int continue_previous(struct copying *c, struct reader *r, struct kb_buff
 	struct kbroker_position at;
 	int same, err;
 
-	if (!old || !old->count || old->runs[old->count - 1].end <= r->part->start)
+	if (c->saving->full || !old || !old->count || old->runs[old->count - 1].end <= r->part->start)
 		return 0;
 	/* An increment would lack the tombstones that have expired since. */
 	if (compacted && old->end != r->part->end)

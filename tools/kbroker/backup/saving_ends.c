@@ -49,22 +49,35 @@ static int set_isolation(int fd, uint32_t isolation)
 	return ioctl(fd, KBROKER_IOC_SET_ISOLATION, &isolation) ? -errno : 0;
 }
 
-/* The age of the open transaction that begins at @offset, by the timestamp of its first batch; 0 if it is not known */
-static int64_t transaction_age(int fd, int64_t offset)
+static int64_t timestamp_at(int fd, int64_t offset)
 {
 	struct kb_buffer buffer = { 0 };
 	struct kbr_batch batch;
-	int64_t age = 0;
+	int64_t timestamp = -1;
 	ssize_t n;
 
 	if (set_isolation(fd, KBROKER_READ_UNCOMMITTED) || lseek(fd, offset, SEEK_SET) < 0)
-		return 0;
+		return -1;
 	n = kb_source_read(fd, &buffer, 0, KBR_BATCH_HEADER_LEN, offset + 1);
-	if (n > 0 && !kbr_batch_decode(&batch, buffer.data, n) && batch.max_timestamp >= 0 &&
-	    batch.max_timestamp < kb_now_ms())
-		age = kb_now_ms() - batch.max_timestamp;
+	if (n > 0 && !kbr_batch_decode(&batch, buffer.data, n))
+		timestamp = batch.max_timestamp;
 	free(buffer.data);
-	return age;
+	return timestamp;
+}
+
+/*
+ * Since when the transaction at @offset has been open. Producers choose their timestamps, so that of its first batch
+ * counts only if the previous backup, which has not met the transaction, does not contradict it.
+ */
+static int64_t open_since(const struct kb_saving_topic *work, int32_t p, int fd, int64_t offset)
+{
+	const struct kb_saved_partition *old = p < work->previous.topic.partitions ? &work->previous.parts[p] : NULL;
+	int64_t now = kb_now_ms(), since;
+
+	if (old && old->withheld && old->end == offset)
+		return old->withheld_since < now ? old->withheld_since : now;
+	since = timestamp_at(fd, offset);
+	return since > work->previous_ms && since < now ? since : now;
 }
 
 /* Returns 0, 1 if the high watermark has stayed behind, or a negative errno. */
@@ -86,10 +99,12 @@ static int await_commit(int fd, int64_t *end, int64_t deadline)
 	return err;
 }
 
-/* Producers choose their timestamps, so a transaction that seems to hang gets the time to end. Returns as above. */
-static int settle_end(const struct kb_saving *saving, int fd, struct kb_saved_partition *part, int64_t deadline,
-		      int64_t *age_ms)
+/* A transaction that seems to hang gets the time to end. Returns as above. */
+static int settle_end(const struct kb_saving *saving, int fd, const struct kb_saved_topic *saved, int32_t p,
+		      int64_t deadline, int64_t *age_ms)
 {
+	const struct kb_saving_topic *work = &saving->topics[saved - saving->manifest.topics];
+	struct kb_saved_partition *part = &saved->parts[p];
 	int64_t committed = part->end;
 	int behind = await_commit(fd, &committed, deadline), err = behind < 0 ? behind : 0;
 	struct kbroker_position at;
@@ -101,7 +116,8 @@ static int settle_end(const struct kb_saving *saving, int fd, struct kb_saved_pa
 		part->start = at.log_start;
 		part->end = at.high_watermark > at.log_start ? at.high_watermark : at.log_start;
 		part->withheld = committed > part->end ? committed - part->end : 0;
-		*age_ms = part->withheld ? transaction_age(fd, part->end) : 0;
+		part->withheld_since = part->withheld ? open_since(work, p, fd, part->end) : 0;
+		*age_ms = part->withheld ? kb_now_ms() - part->withheld_since : 0;
 	} while (*age_ms > saving->hanging_ms && kb_mono_ms() < deadline && !kb_poll(NULL, 0, 200));
 	return behind;
 }
@@ -111,7 +127,7 @@ static int settle(struct kb_saving *saving, int fd, struct kb_saved_topic *saved
 {
 	struct kb_saved_partition *part = &saved->parts[p];
 	int64_t age_ms = 0;
-	int ret = settle_end(saving, fd, part, deadline, &age_ms);
+	int ret = settle_end(saving, fd, saved, p, deadline, &age_ms);
 	char span[24];
 
 	if (ret < 0)
