@@ -238,7 +238,8 @@ void kb_restore_check_cover(struct kb_restoring *r, const struct kb_restore_targ
 	if (late)
 		kb_restore_lacks(r, "the records that topic %s may have got between %s and the time of --until: %s",
 				 saved->topic.name, time, kb_saved_topic_compacted(saved) ?
-				 "it is compacted, so it is restored as that backup has it" : "no backup continues that one");
+				 "it is compacted, so it is restored as that backup has it" :
+				 "no backup continues that one");
 	else if (emptied && r->manifest.started >= r->until)
 		kb_restore_lacks(r, "the records that topic %s had at the time of --until: they were deleted before %s",
 				 saved->topic.name, time);
