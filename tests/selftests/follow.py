@@ -45,10 +45,6 @@ def same(name, mirror, *topics):
     say(found[0] == found[1], name, f"{mirror.log()}{found[0]!r:.1500}\n{found[1]!r:.1500}")
 
 
-def config(topic, name):
-    return re.search(rf"\s{re.escape(name)}=(\S+)", here.run("topic", "describe", topic))[1]
-
-
 def fill():
     there.create("orders", 2, "flush.policy=async", "max.message.bytes=3000000")
     fd = open_(f"{there.dev}/orders/0", os.O_WRONLY, RECORD)
@@ -86,15 +82,24 @@ def settings():
         return here.attempt("mirror", "--from", SOURCE, "--name", "old", "--client-config", file.name, "--save")
     with open("/run/trust.jks", "wb") as store:
         store.write(b"\xfe\xed\xfe\xed\0\0\0\2")
+    with open("/run/trust.p12", "wb") as store:
+        store.write(b"\x30\x0c\x06\x0a\x2a\x86\x48\x86\xf7\x0d\x01\x0c\x01\x06")
     login = "security.protocol = SASL_PLAINTEXT\r\nsasl.mechanism = plain\r\nsasl.jaas.config = a.PlainLoginModule required "
     for text, status, words in (
             (login + "username='me' password = \"sesame ;\";\r\nsesame\r\ngroup.id=g", 0, "does not use line 4, group.id"),
             (login + 'username="me" password="sesame;', 1, ":3: a quote in sasl.jaas.config does not end"),
             ("sasl.jaas.config=b.IAMLoginModule required key=sesame;", 1, "only Java has"),
             ("ssl.truststore.location=/run/trust.jks", 1, "keytool -importkeystore -srckeystore /run/trust.jks"),
+            (login + 'username=me password="sesame" tokenauth="true";', 0, "does not use tokenauth of sasl.jaas.config"),
+            ("security.protocol=ssl\nssl.cipher.suites=TLS_AES_256_GCM_SHA384, TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384", 0,
+             "does not use TLS_AES_256_GCM_SHA384 of ssl.cipher.suites\n"),
+            ("ssl.truststore.location=/run/trust.p12", 1, "encrypted with RC2"),
             ("security.protocol=tls", 1, ':1: Invalid value "tls"')):
         found = check(text.encode("utf-16"))
         say(found[0] == status and words in found[1] and "sesame" not in found[1], f"client's settings: {words}", found[1])
+    status, text = check(b'sasl.jaas.config=a.OAuthBearerLoginModule required extension_logicalCluster="lkc-1" other="sesame";')
+    say("built without OIDC" in text if status else "does not use other of sasl.jaas.config\n" in text,
+        "client's settings: OAuth's extensions are translated, unless librdkafka lacks them", text)
     for server, words in ("me:sesame@host", "takes no user or password"), ("SSL://host:1", "as HOST:PORT"), ("host:99999", "is not HOST:PORT"):
         status, text = here.attempt("mirror", "--from", server)
         say(status == 2 and words in text and "sesame" not in text, f"--from: {words}", text)
@@ -103,7 +108,7 @@ def settings():
 def follows(mirror):
     same("records keep offsets, nulls, headers and times, and logs their starts and ends", mirror, "orders", "stamped", "late", "table")
     equal("the topic has the source's configs, also its broker's defaults",
-          [config("orders", name) for name in ("retention.ms", "max.message.bytes", "mirror.source")], ["-1", "3000000", "old"])
+          [here.config("orders", name) for name in ("retention.ms", "max.message.bytes", "mirror.source")], ["-1", "3000000", "old"])
     say(mirror.says("are not copied: flush.policy"), "a remark names those that are left out", mirror.log())
     say(here.attempt("produce", "orders", text="x\n")[0], "producers are refused")
     say(wait_for(lambda: "is no mirror" in mirror.stopped("taken")) and here.ranges("taken") == [(0, 0)],
@@ -113,14 +118,14 @@ def follows(mirror):
     say(status == 1 and "already running" in text, "a mirror runs once", text)
     say(wait_for(lambda: here.committed("readers") == 2), "the offsets of groups are copied")
 
-    there.run("topic", "alter", "orders", "--partitions", "3", "--config", "retention.bytes=1G")
+    there.run("topic", "alter", "orders", "--partitions", "3", "--config", "retention.ms=1000d")
     there.write("orders", ["new"], 2)
     there.create("fresh")
     there.write("fresh", range(3))
     there.run("partition", "delete-records", "late", "--offset", "90")
     there.commit("readers", "orders", 1)
     same("new partitions and topics follow, and so does the start of a log", mirror, "orders", "fresh", "late")
-    equal("and configs", config("orders", "retention.bytes"), str(1 << 30))
+    say(wait_for(lambda: here.config("orders", "retention.ms") == str(1000 * 86400000)), "and configs")
     say(wait_for(lambda: here.committed("readers") == 1), "and a group that is set back")
 
     there.create("marked")
@@ -176,12 +181,13 @@ def stops(mirror):
     equal("SIGTERM ends it", mirror.stop(), 0)
     there.run("topic", "delete", "--now", "shrunk")
     there.create("shrunk")
+    here.commit("moved", "purged", 10)
     there.write("purged", range(10))
     there.run("partition", "delete-records", "purged", "--offset", "15")
     transaction_gap()
     mirror.start()
     for topic, words in (("reborn", "differs at offset 9"), ("shrunk", "ends at offset 0, before"), ("gone", "does not have it"),
-                         ("purged", "removed offsets 10 to 14"), ("table", "would keep deleted keys")):
+                         ("purged", "10 to 14 before they were copied, and group moved"), ("table", "would keep deleted keys")):
         say(wait_for(lambda: words in mirror.stopped(topic)), f"a partition stops, and says why: {words}", mirror.log())
     status, text = here.attempt("mirror", "promote", "reborn")
     say(status == 1 and "differs" in text, "a promotion refuses such a topic", text)
@@ -223,24 +229,27 @@ def transaction_gap():
 def promotes(mirror):
     with subprocess.Popen(("kbroker", *here.options, "mirror", "promote", "purged"), stderr=subprocess.PIPE, text=True) as promotion, \
             subprocess.Popen(("sh", "-c", f"while echo more >{there.dev}/purged/0; do sleep 0.1; done")) as producer:
-        text = next((line for line in promotion.stderr if "producers still write" in line), "")
+        text = next((line for line in promotion.stderr if "producers still write to topic purged" in line), "")
         promotion.terminate()
         producer.terminate()
-    say(text and promotion.returncode == 1 and config("purged", "mirror.source") == "old", "a promotion waits for producers")
+    say(text and promotion.returncode == 1 and here.config("purged", "mirror.source") == "old", "a promotion waits for producers")
     there.write("fresh", ["last"])
     there.commit("ahead", "fresh", 6)
     equal("a promotion waits for the last record", here.attempt("mirror", "promote", "fresh"), (0, "promoted fresh\n"))
     equal("a group goes on with the next one", here.run("consume", "fresh", "--group", "ahead", "--count", "1"), "last\n")
     here.write("fresh", ["mine"])
     there.write("fresh", ["too late", "and more"])
-    say(mirror.says("topic fresh was promoted") and here.records("fresh")[-1]["payload"] == "mine" and not mirror.stopped("fresh"),
+    say(mirror.says("topic fresh was promoted") and here.records("fresh")[-1]["payload"] == "mine",
         "producers can write, and the mirror leaves the topic alone", mirror.log())
+    say(wait_for(lambda: "since got offsets 7 to 8" in mirror.stopped("fresh")), "it reports what the source still gets", mirror.log())
     mirror.stop()
     there.write("late", ["while it was stopped"])
     here.run("partition", "delete-records", "late", "--offset", "95")
     status, text = here.attempt("mirror", "promote", "la*")
-    say(not status and here.records("late") == there.records("late")[5:], "a promotion runs a mirror that is stopped", text)
-    say("late/0 begins at offset 95, but the source's at 90" in text, "and names the oldest records that are gone here", text)
+    say(here.records("late") == there.records("late")[5:], "a promotion runs a mirror that is stopped", text)
+    say(status == 1 and "late/0 begins at offset 95, but the source's at 90" in text, "it refuses a copy without the oldest records", text)
+    status, text = here.attempt("mirror", "promote", "la*", "--accept", "late")
+    say(not status and "promoted late" in text, "unless the user accepts that", text)
     there.write("stamped", ["missing"])
     status, text = here.attempt("mirror", "promote", "stamped", "--force")
     say(not status and "stamped/0 lacks the source's offsets 2505 to 2505" in text, "--force names what the source still has", text)

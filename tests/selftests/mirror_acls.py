@@ -47,14 +47,17 @@ def follows():
     mirror = Mirror(here, "old", "--from", TARGET, "orders", "--name", "old")
     processes.append(mirror.process)
     say(mirror.says("needs the ACL DescribeConfigs"), "following warns that the configs are refused", mirror.log())
-    allow("describe-configs", "topic:orders")
-    names(mirror, "then that the records are", "fetch", "uthoriz")
+    names(mirror, "and that the records are", "fetch", "uthoriz")
     allow("read", "topic:orders")
     allow("describe", "group:readers")
     say(wait_for(lambda: here.ranges("orders") == [(0, 5)] and here.committed("readers") == 3, 120),
         "with the rights of the page it copies the records and the group's offset", mirror.log())
-    say(wait_for(lambda: "retention.ms=123456789" in here.run("topic", "describe", "orders"), 120), "and the configs", mirror.log())
-    equal("and they are enough for a promotion", here.attempt("mirror", "promote", "--timeout", "2min", "--quiet"), (0, "promoted orders\n"))
+    wait_for(lambda: not mirror.stopped("orders"))
+    status, text = here.attempt("mirror", "promote", "--timeout", "2min")
+    say(status == 1 and "add the ACL DescribeConfigs" in text, "a promotion refuses a topic without its configs", text)
+    allow("describe-configs", "topic:orders")
+    say(wait_for(lambda: "retention.ms=123456789" in here.run("topic", "describe", "orders"), 120), "with that right it copies them", mirror.log())
+    equal("these rights are enough for a promotion", here.attempt("mirror", "promote", "--timeout", "2min", "--quiet"), (0, "promoted orders\n"))
 
 
 def main():

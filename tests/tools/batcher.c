@@ -105,6 +105,8 @@ static void run(void)
 	for (i = 0; i < RECORDS; i++) {
 		make_record(&recs[i], kb_batcher_end(batcher) + gap());
 		stamped[i] = seed % 3 && random() % 4;
+		require(kb_batcher_add(batcher, &(struct kbr_record) { .offset = recs[i].offset, .timestamp = -2 },
+				       stamped[i]) < 0);
 		require(!kb_batcher_add(batcher, &recs[i], stamped[i]));
 		require(kb_batcher_add(batcher, &recs[i], stamped[i]) < 0);
 		if (i + 1 == RECORDS || !(random() % 40)) {

@@ -4,6 +4,7 @@
  * Java's clients, which are translated. No message here shows a secret.
  */
 #include <ctype.h>
+#include <dlfcn.h>
 #include <errno.h>
 #include <fnmatch.h>
 #include <signal.h>
@@ -13,9 +14,16 @@
 
 #include "kbroker.h"
 #include "mirror.h"
+#include "text.h"
 
 /* Older versions repeat their nonce. */
 #define SCRAM_VERSION	0x02060100
+
+#define HINT_RC2	"the store is encrypted with RC2; convert it with 'openssl pkcs12 -legacy'"
+#define HINT_OIDC	"this librdkafka was built without OIDC; install one that has it, or use another login"
+
+/* The hint for a failure of rd_kafka_new(), which is the first to read the key store */
+static const char *store_hint;
 
 /**
  * struct settings - the user's file, while it is applied
@@ -63,13 +71,18 @@ static void ignore(struct settings *set, const struct kb_property *prop)
 	/* A line that is no setting may be the rest of a password. */
 	bool is_name = strchr(prop->name, '.') && prop->value[0] &&
 		       !prop->name[strspn(prop->name, "abcdefghijklmnopqrstuvwxyz0123456789._")];
-	char *before = set->ignored;
 
 	if (is_name || is_among(prop->name, overruled, ARRAY_SIZE(overruled)))
-		set->ignored = kb_asprintf("%s%s%s", before ?: "", before ? ", " : "", prop->name);
+		kb_text_add(&set->ignored, "%s", prop->name);
 	else
-		set->ignored = kb_asprintf("%s%sline %u", before ?: "", before ? ", " : "", prop->line);
-	free(before);
+		kb_text_add(&set->ignored, "line %u", prop->line);
+}
+
+static int refuse(const char *name, const char *why)
+{
+	bool lacks_oidc = !strncmp(name, "sasl.oauthbearer.", 17) && strstr(why, "not supported in this build");
+
+	return kb_fail(EINVAL, lacks_oidc ? HINT_OIDC : NULL, "%s", why);
 }
 
 static int put(struct settings *set, const char *name, const char *value)
@@ -78,7 +91,7 @@ static int put(struct settings *set, const char *name, const char *value)
 
 	if (rd_kafka_conf_set(set->conf, name, value, why, sizeof(why)) == RD_KAFKA_CONF_OK)
 		return KB_OK;
-	return kb_fail(EINVAL, NULL, "%s", why);
+	return refuse(name, why);
 }
 
 static const char *value_of(const struct settings *set, const char *name)
@@ -106,6 +119,15 @@ static char *jaas_word(char **at)
 	return word;
 }
 
+/* A word without "=" behind it may be the rest of a password. */
+static void ignore_option(struct settings *set, const char *entry, size_t at, const char *option)
+{
+	const char *behind = strstr(entry + at, option);
+
+	behind = behind ? behind + strlen(option) : "";
+	kb_text_add(&set->ignored, "%s of sasl.jaas.config", behind[strspn(behind, " \t")] == '=' ? option : "a word");
+}
+
 static int put_jaas(struct settings *set, const char *entry)
 {
 	static const struct {
@@ -123,6 +145,7 @@ static int put_jaas(struct settings *set, const char *entry)
 		{ "OAuthBearerLoginModule", "scope", "sasl.oauthbearer.scope" },
 	};
 	char *copy = kb_strdup(entry), *at = copy, *module = jaas_word(&at), *option, *value = "";
+	char *extensions = NULL, *before;
 	bool known = false;
 	int ret = KB_OK;
 	size_t i;
@@ -134,14 +157,53 @@ static int put_jaas(struct settings *set, const char *entry)
 			      "sasl.jaas.config names a login module that only Java has");
 	/* "required" */
 	option = jaas_word(&at);
-	while (!ret && option && value && (option = jaas_word(&at)) && *option) {
+	while (!ret && option && (option = jaas_word(&at)) && *option) {
 		value = jaas_word(&at);
-		for (i = 0; value && !ret && i < ARRAY_SIZE(options); i++)
+		if (!value)
+			break;
+		for (i = 0; i < ARRAY_SIZE(options); i++)
 			if (strstr(module, options[i].module) && !strcasecmp(option, options[i].option))
-				ret = put(set, options[i].name, value);
+				break;
+		if (i < ARRAY_SIZE(options)) {
+			ret = put(set, options[i].name, value);
+		} else if (strstr(module, "OAuthBearer") && !strncmp(option, "extension_", 10)) {
+			before = extensions;
+			extensions = kb_asprintf("%s%s%s=%s", before ?: "", before ? "," : "", option + 10, value);
+			free(before);
+		} else {
+			ignore_option(set, entry, option - copy, option);
+		}
 	}
+	if (!ret && extensions)
+		ret = put(set, "sasl.oauthbearer.extensions", extensions);
+	free(extensions);
 	if (!ret && (!option || !value))
 		ret = kb_fail(EINVAL, NULL, "a quote in sasl.jaas.config does not end");
+	free(copy);
+	return ret;
+}
+
+/* Java has the names of the standard, and OpenSSL its own. librdkafka cannot choose among the suites of TLS 1.3. */
+static int put_ciphers(struct settings *set, const char *list)
+{
+	const char *(*openssl_name)(const char *name) = dlsym(RTLD_DEFAULT, "OPENSSL_cipher_name");
+	char *copy = kb_strdup(list), *suites = NULL, *before, *word, *rest;
+	int ret;
+
+	for (word = strtok_r(copy, ",: \t", &rest); word; word = strtok_r(NULL, ",: \t", &rest)) {
+		bool is_java = !strncmp(word, "TLS_", 4) || !strncmp(word, "SSL_", 4);
+		const char *name = is_java && openssl_name ? openssl_name(word) : word;
+
+		if (is_java && (!strcmp(name, word) || !strcmp(name, "(NONE)"))) {
+			kb_text_add(&set->ignored, "%s of ssl.cipher.suites", word);
+			continue;
+		}
+		before = suites;
+		suites = kb_asprintf("%s%s%s", before ?: "", before ? ":" : "", name);
+		free(before);
+	}
+	ret = suites ? put(set, "ssl.cipher.suites", suites) : KB_OK;
+	free(suites);
 	free(copy);
 	return ret;
 }
@@ -173,6 +235,12 @@ static int put_pem(struct settings *set, const char *name, const char *text)
 	return ret;
 }
 
+/* The object identifier of pbeWithSHAAnd40BitRC2-CBC, with which Java 8 encrypts certificates */
+static bool has_rc2(const char *data, size_t size)
+{
+	return memmem(data, size, "\x2a\x86\x48\x86\xf7\x0d\x01\x0c\x01\x06", 10);
+}
+
 static int put_pkcs12_cas(struct settings *set, const char *path, const char *data, size_t size)
 {
 	char why[512];
@@ -182,8 +250,8 @@ static int put_pkcs12_cas(struct settings *set, const char *path, const char *da
 	kb_client_set(set->conf, "ssl.key.password", value_of(set, "ssl.truststore.password") ?: "");
 	if (rd_kafka_conf_set_ssl_cert(set->conf, RD_KAFKA_CERT_CA, RD_KAFKA_CERT_ENC_PKCS12, data, size, why,
 				       sizeof(why)))
-		ret = kb_fail(EINVAL, "check ssl.truststore.password", "cannot read the certificates of %s: %s", path,
-			      why);
+		ret = kb_fail(EINVAL, has_rc2(data, size) ? HINT_RC2 : "check ssl.truststore.password",
+			      "cannot read the certificates of %s: %s", path, why);
 	kb_client_set(set->conf, "ssl.key.password", value_of(set, "ssl.key.password"));
 	return ret;
 }
@@ -203,6 +271,8 @@ static int put_store(struct settings *set, const char *path, bool trust)
 		ret = kb_fail(EINVAL, hint, "%s is in the format JKS, which only Java reads", path);
 		free(hint);
 	} else if (!memmem(data, size, "-----BEGIN ", 11)) {
+		if (!trust && has_rc2(data, size))
+			store_hint = HINT_RC2;
 		ret = trust ? put_pkcs12_cas(set, path, data, size) : put(set, "ssl.keystore.location", path);
 	} else if (trust) {
 		ret = put(set, "ssl.ca.location", path);
@@ -230,6 +300,8 @@ static int apply(struct settings *set, const struct kb_property *prop)
 		return put_jaas(set, value);
 	if (!strcmp(name, "ssl.truststore.location") || !strcmp(name, "ssl.keystore.location"))
 		return put_store(set, value, name[4] == 't');
+	if (!strcmp(name, "ssl.cipher.suites"))
+		return put_ciphers(set, value);
 	if (!strcmp(name, "ssl.truststore.certificates"))
 		return put_pem(set, "ssl.ca.pem", value);
 	if (!strcmp(name, "ssl.keystore.certificate.chain"))
@@ -250,7 +322,7 @@ static int apply(struct settings *set, const struct kb_property *prop)
 	case RD_KAFKA_CONF_INVALID:
 		/* It also knows some of Java's names, only to refuse them. */
 		if (!strstr(why, "Java"))
-			return kb_fail(EINVAL, NULL, "%s", why);
+			return refuse(name, why);
 		break;
 	default:
 		break;
@@ -325,9 +397,19 @@ rd_kafka_t *kb_client_new(rd_kafka_type_t type, rd_kafka_conf_t *conf)
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 	if (!client) {
 		rd_kafka_conf_destroy(conf);
-		kb_fail(EINVAL, "check the file of --client-config", "cannot use the client's settings: %s", why);
+		kb_fail(EINVAL, store_hint && strstr(why, "PKCS") ? store_hint : "check the file of --client-config",
+			"cannot use the client's settings: %s", why);
 	}
 	return client;
+}
+
+void kb_client_cluster_id(rd_kafka_t *client, char id[KB_CLUSTER_ID_SIZE])
+{
+	char *found = rd_kafka_clusterid(client, 0);
+
+	snprintf(id, KB_CLUSTER_ID_SIZE, "%s", found ?: "");
+	kb_disarm(id);
+	rd_kafka_mem_free(client, found);
 }
 
 char *kb_client_explain(int err, const char *reason)

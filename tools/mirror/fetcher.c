@@ -8,10 +8,12 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
 #include "fetcher.h"
 #include "kbroker.h"
+#include "traffic.h"
 
 #define FETCH_BYTES	(1 << 20)
 #define FETCH_BYTES_MIN	(64 << 10)
@@ -38,6 +40,7 @@ enum { API_FETCH = 1, API_METADATA = 3, API_VERSIONS = 18 };
  * @waiting: bytes of the responses that no round has taken yet
  * @wire_bytes: of all responses
  * @rate: bytes a second, 0 for no limit
+ * @wire_rate: the same for all requests and responses
  * @credit: bytes that the rate allows now
  * @credit_ms: when that was computed
  * @take: the round's callback
@@ -57,6 +60,7 @@ struct kb_fetcher {
 	size_t waiting;
 	int64_t wire_bytes;
 	int64_t rate;
+	int64_t wire_rate;
 	double credit;
 	int64_t credit_ms;
 	void (*take)(void *arg, const rd_kafka_message_t *msg, unsigned int epoch);
@@ -104,12 +108,31 @@ static rd_kafka_resp_err_t on_response(rd_kafka_t *client, int fd, const char *b
 	return RD_KAFKA_RESP_ERR_NO_ERROR;
 }
 
+/* A fetch names every partition, also when none has records. The broker's thread reads its response after this. */
+static rd_kafka_resp_err_t on_request(rd_kafka_t *client, int fd, const char *broker, int32_t id, int16_t api,
+				      int16_t version, int32_t correlation, size_t size, void *arg)
+{
+	struct kb_fetcher *fetcher = arg;
+
+	(void)client;
+	(void)fd;
+	(void)broker;
+	(void)id;
+	(void)version;
+	(void)correlation;
+	(void)size;
+	if (api == API_FETCH && fetcher->wire_rate)
+		kb_traffic_pay(fetcher->wire_rate);
+	return RD_KAFKA_RESP_ERR_NO_ERROR;
+}
+
 static rd_kafka_resp_err_t on_new(rd_kafka_t *client, const rd_kafka_conf_t *conf, void *arg, char *why, size_t size)
 {
 	(void)conf;
 	(void)why;
 	(void)size;
-	return rd_kafka_interceptor_add_on_response_received(client, "kbroker", on_response, arg);
+	return rd_kafka_interceptor_add_on_request_sent(client, "kbroker", on_request, arg) ?:
+	       rd_kafka_interceptor_add_on_response_received(client, "kbroker", on_response, arg);
 }
 
 /* The client of source.c meets the same failures of connections, and reports them. */
@@ -126,7 +149,7 @@ struct kb_fetcher *kb_fetcher_new(const struct kb_mirror *mirror)
 	int64_t bytes = mirror->rate && mirror->rate < FETCH_BYTES ? mirror->rate : FETCH_BYTES;
 	char fetch_bytes[24], queue_kib[24];
 	const char *const defaults[] = {
-		"fetch.max.bytes", fetch_bytes, "queued.max.messages.kbytes", queue_kib, "fetch.wait.max.ms", "250",
+		"fetch.max.bytes", fetch_bytes, "queued.max.messages.kbytes", queue_kib, "fetch.wait.max.ms", "500",
 		"reconnect.backoff.max.ms", "3000", NULL
 	};
 	struct kb_fetcher *fetcher;
@@ -142,6 +165,7 @@ struct kb_fetcher *kb_fetcher_new(const struct kb_mirror *mirror)
 	pthread_mutex_init(&fetcher->lock, NULL);
 	pthread_cond_init(&fetcher->taken, NULL);
 	fetcher->rate = mirror->rate;
+	fetcher->wire_rate = kb_traffic_rate(mirror);
 	fetcher->credit_ms = kb_mono_ms();
 	kb_client_set(conf, "isolation.level", "read_committed");
 	kb_client_set(conf, "auto.offset.reset", "error");
@@ -153,6 +177,7 @@ struct kb_fetcher *kb_fetcher_new(const struct kb_mirror *mirror)
 	/* It limits requests alone, but librdkafka refuses a smaller fetch.max.bytes. */
 	kb_client_set(conf, "message.max.bytes", "65536");
 	rd_kafka_conf_set_error_cb(conf, drop_error);
+	kb_traffic_watch(conf, NULL);
 	rd_kafka_conf_interceptor_add_on_new(conf, "kbroker", on_new, fetcher);
 	fetcher->client = kb_client_new(RD_KAFKA_CONSUMER, conf);
 	if (!fetcher->client) {
@@ -222,14 +247,14 @@ static bool has_credit(struct kb_fetcher *fetcher)
 	return !fetcher->rate || fetcher->credit > fetcher->rate / 50;
 }
 
-void kb_fetcher_round(struct kb_fetcher *fetcher, int wait_ms,
+bool kb_fetcher_round(struct kb_fetcher *fetcher, int wait_ms,
 		      void (*take)(void *arg, const rd_kafka_message_t *msg, unsigned int epoch), void *arg)
 {
 	rd_kafka_poll(fetcher->client, 0);
 	notice_pause(fetcher);
 	if (!has_credit(fetcher)) {
 		kb_poll(NULL, 0, 20);
-		return;
+		return false;
 	}
 	fetcher->take = take;
 	fetcher->arg = arg;
@@ -237,6 +262,15 @@ void kb_fetcher_round(struct kb_fetcher *fetcher, int wait_ms,
 	rd_kafka_consume_callback_queue(fetcher->queue, wait_ms, take_message, fetcher);
 	if (fetcher->rate ? fetcher->credit > 0 : !fetcher->began)
 		let_responses_in(fetcher);
+	return true;
+}
+
+bool kb_fetcher_is_at(struct kb_fetcher *fetcher, const char *cluster_id)
+{
+	char id[KB_CLUSTER_ID_SIZE];
+
+	kb_client_cluster_id(fetcher->client, id);
+	return !strcmp(id, cluster_id);
 }
 
 int64_t kb_fetcher_position(struct kb_fetcher *fetcher, const char *topic, int32_t partition)

@@ -20,9 +20,14 @@ bool kb_fetcher_start(struct kb_fetcher *fetcher, rd_kafka_topic_t *topic, int32
  * The epoch changes when the source may have become another one: at a new connection, and when librdkafka has asked
  * for metadata, as it does after a fetch from a deleted topic or from a former leader. An answer that comes again
  * each second counts once. It also changes after the process has stood still.
+ *
+ * Return: false if the rate allows nothing yet.
  */
-void kb_fetcher_round(struct kb_fetcher *fetcher, int wait_ms,
+bool kb_fetcher_round(struct kb_fetcher *fetcher, int wait_ms,
 		      void (*take)(void *arg, const rd_kafka_message_t *msg, unsigned int epoch), void *arg);
+
+/** kb_fetcher_is_at() - was the client's last metadata from this cluster? */
+bool kb_fetcher_is_at(struct kb_fetcher *fetcher, const char *cluster_id);
 
 /** kb_fetcher_position() - the offset after the last record or marker that a round has passed; negative if unknown */
 int64_t kb_fetcher_position(struct kb_fetcher *fetcher, const char *topic, int32_t partition);

@@ -5,22 +5,30 @@
  */
 #include <errno.h>
 #include <malloc.h>
+#include <poll.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "follow.h"
 #include "kbroker.h"
 #include "local.h"
 #include "offsets.h"
+#include "traffic.h"
 
 #define TEND_MS		200
 /* The pause between surveys is four times what one took, within these limits. */
 #define SURVEY_MS_MIN	1000
 #define SURVEY_MS_MAX	10000
+/* Surveys aim at so many bytes a second, and with --rate take at most a quarter of it. */
+#define SURVEY_RATE	(16 << 10)
+/* The pause between questions for configs, for each topic and at most */
+#define CONFIGS_MS	300
+#define CONFIGS_MS_MAX	60000
 #define NOTES_MS	10000
 /* The offsets of groups are copied again so long after the local broker has refused some. */
 #define GROUPS_RETRY_MS	30000
@@ -32,12 +40,12 @@
  * @follow: topics and partitions
  * @source: the second thread's client
  * @survey: its newest result, until the main thread takes it
+ * @wants_configs: the next one is to have the configs
  * @publisher: for the status
  * @state: of the link
  * @error: why it is down, or NULL
  * @no_broker: the local broker does not run
  * @saved_ms: when the notes were saved
- * @saved_count: how many there were
  * @remarked: the remark about compression has been considered
  * @cached: the topic of the last message, within a round
  */
@@ -45,15 +53,23 @@ struct run {
 	struct kb_follow follow;
 	struct kb_source *source;
 	struct kb_source_survey *_Atomic survey;
+	atomic_bool wants_configs;
 	struct kb_mirror_publisher *publisher;
 	enum kb_mirror_state state;
 	char *error;
 	bool no_broker;
 	int64_t saved_ms;
-	size_t saved_count;
 	bool remarked;
 	struct kb_follow_topic *cached;
 };
+
+void kb_follow_note(struct kb_follow *follow, uint64_t key, int64_t value)
+{
+	if (kb_notes_get(&follow->notes, key) == value)
+		return;
+	kb_notes_put(&follow->notes, key, value);
+	follow->notes_due = true;
+}
 
 /* ---- the second thread ---- */
 
@@ -84,26 +100,51 @@ static int copy_groups(struct run *run, unsigned int *failed)
 	return ret;
 }
 
+/* @took_ms and @bytes: what the last survey and the groups took */
+static int64_t survey_pause(const struct kb_mirror *mirror, int64_t took_ms, int64_t bytes)
+{
+	/* A slow first answer includes the time to connect. */
+	int64_t pause_ms = MAX(took_ms < SURVEY_MS_MAX ? 4 * took_ms : 0, 1000 * bytes / SURVEY_RATE);
+
+	pause_ms = MIN(MAX(pause_ms, SURVEY_MS_MIN), SURVEY_MS_MAX);
+	return mirror->rate ? MAX(pause_ms, 4000 * bytes / kb_traffic_rate(mirror)) : pause_ms;
+}
+
+static int64_t configs_pause(const struct kb_mirror *mirror, const struct kb_source_survey *survey)
+{
+	int64_t pause_ms = MIN(CONFIGS_MS * (int64_t)survey->count, CONFIGS_MS_MAX);
+
+	return mirror->rate ? MAX(pause_ms, 8000 * survey->configs_bytes / kb_traffic_rate(mirror)) : pause_ms;
+}
+
 static void *keep_surveying(void *arg)
 {
-	int64_t groups_ms = 0, began, pause_ms;
+	int64_t groups_ms = 0, configs_ms = 0, began, bytes;
 	struct run *run = arg;
+	const struct kb_mirror *mirror = run->follow.mirror;
 	struct kb_source_survey *survey;
 	unsigned int failed = 0;
 	bool answered;
 
 	while (!kb_interrupted()) {
-		survey = kb_source_survey(run->source, true);
+		began = kb_mono_ms();
+		bytes = kb_source_bytes(run->source);
+		if (atomic_exchange(&run->wants_configs, false))
+			configs_ms = 0;
+		survey = kb_source_survey(run->source, began >= configs_ms);
+		if (survey->has_configs)
+			configs_ms = began + configs_pause(mirror, survey);
+		bytes += survey->configs_bytes;
 		answered = survey->answered && !survey->error;
-		began = survey->began_ms;
-		kb_source_survey_free(atomic_exchange(&run->survey, survey));
+		survey = atomic_exchange(&run->survey, survey);
+		/* The main thread has missed these. */
+		if (survey && survey->has_configs)
+			configs_ms = 0;
+		kb_source_survey_free(survey);
 		if (answered && began >= groups_ms && copy_groups(run, &failed))
 			groups_ms = kb_mono_ms() + GROUPS_RETRY_MS;
-		/* A slow first answer includes the time to connect. */
-		pause_ms = answered && kb_mono_ms() - began < SURVEY_MS_MAX ? 4 * (kb_mono_ms() - began) : 0;
-		usleep(1000 * (pause_ms < SURVEY_MS_MIN ? SURVEY_MS_MIN :
-			       pause_ms > SURVEY_MS_MAX ? SURVEY_MS_MAX :
-							  pause_ms));
+		bytes = kb_source_bytes(run->source) - bytes;
+		poll(NULL, 0, survey_pause(mirror, answered ? kb_mono_ms() - began : 0, bytes));
 	}
 	return NULL;
 }
@@ -131,12 +172,18 @@ static struct kb_mirror_part part_status(const struct kb_follow_part *part)
 		.position = part->position,
 		.end = part->source_end < 0 || part->source_end > part->position ? part->source_end : part->position,
 		.lag_ms = -1,
-		.lost = part->lost,
+		.lost = part->lost + part->gap,
+		.lost_ms = part->gap ? 0 : part->lost_ms,
 		.stopped = part->trouble.text,
 	};
 	/* What is not copied was written after either time. */
 	int64_t since = part->was_whole ? part->whole_wall_ms : part->timestamp, now = kb_now_ms();
 
+	if (!status.stopped && kb_mono_ms() - part->waiting_ms > KB_FOLLOW_PATIENCE_MS) {
+		status.waiting = part->state == KB_PART_CHECKING ? "the source's answer to its first fetch" :
+								   "the offsets of the source's leader";
+		status.end = -1;
+	}
 	if (status.position >= 0 && status.position == status.end)
 		status.lag_ms = 0;
 	else if (status.position >= 0 && since >= 0)
@@ -165,11 +212,12 @@ static size_t publish(struct run *run)
 	status.parts = kb_alloc(room * sizeof(*status.parts));
 	for (i = 0; i < follow->count; i++) {
 		const struct kb_follow_topic *topic = follow->topics[i];
+		bool waits = !topic->trouble.text && kb_mono_ms() - topic->waiting_ms > KB_FOLLOW_PATIENCE_MS;
 
-		if (!topic->count && topic->trouble.text)
+		if (!topic->count && (topic->trouble.text || !topic->promoted))
 			status.parts[status.parts_count++] = (struct kb_mirror_part) {
 				.topic = topic->name, .partition = -1, .position = -1, .end = -1, .lag_ms = -1,
-				.stopped = topic->trouble.text,
+				.stopped = topic->trouble.text, .waiting = waits ? "the source's configs" : NULL,
 			};
 		for (p = 0; p < topic->count; p++)
 			status.parts[status.parts_count++] = part_status(topic->parts[p]);
@@ -199,7 +247,7 @@ static void take_survey(struct run *run, const struct kb_source_survey *survey)
 	const struct kb_mirror *mirror = run->follow.mirror;
 	bool no_broker;
 
-	if (survey->error && !run->error)
+	if (survey->error && (!run->error || (survey->foreign && strcmp(run->error, survey->error))))
 		kb_warn("cannot reach the source, and trying again: %s", survey->error);
 	else if (!survey->error && run->error)
 		kb_remark("the source %s answers", mirror->servers);
@@ -212,11 +260,18 @@ static void take_survey(struct run *run, const struct kb_source_survey *survey)
 	if (no_broker && !run->no_broker)
 		kb_remark("waiting for the local broker");
 	run->no_broker = no_broker;
-	if (run->follow.notes.count != run->saved_count || kb_mono_ms() - run->saved_ms >= NOTES_MS) {
-		kb_notes_save(&run->follow.notes);
-		run->saved_ms = kb_mono_ms();
-		run->saved_count = run->follow.notes.count;
-	}
+	if (run->follow.wants_configs)
+		run->wants_configs = true;
+	run->follow.wants_configs = false;
+}
+
+static void save_notes(struct run *run)
+{
+	if (!run->follow.notes_due && kb_mono_ms() - run->saved_ms < NOTES_MS)
+		return;
+	kb_notes_save(&run->follow.notes);
+	run->follow.notes_due = false;
+	run->saved_ms = kb_mono_ms();
 }
 
 /* librdkafka does not say which codec a batch had, and not every consumer can read every codec. */
@@ -265,8 +320,9 @@ static void keep_copying(struct run *run)
 		kb_source_survey_free(survey);
 		for (i = 0; i < follow->count; i++)
 			for (p = 0; p < follow->topics[i]->count && !kb_interrupted(); p++)
-				kb_part_tend(follow, follow->topics[i]->parts[p]);
+				kb_part_tend(follow->topics[i]->parts[p]);
 		tended_ms = kb_mono_ms();
+		save_notes(run);
 		remark_compression(run);
 		if (kb_mirror_status_due(run->publisher))
 			publish(run);
@@ -320,11 +376,11 @@ int kb_follow_run(const struct kb_mirror *mirror)
 	mallopt(M_MMAP_THRESHOLD, 4 << 20);
 	mallopt(M_TOP_PAD, 1 << 20);
 	run.follow.mirror = mirror;
-	run.source = kb_source_new(mirror, true);
+	run.source = kb_source_new(mirror, KB_SOURCE_COMMITTED | KB_SOURCE_BINDS);
 	run.follow.fetcher = run.source ? kb_fetcher_new(mirror) : NULL;
 	if (!run.follow.fetcher || become_mirror(&run) || start_surveying(&run))
 		kb_client_exit(KB_REFUSED);
-	kb_notes_load(&run.follow.notes, mirror->name, "topics");
+	kb_notes_load(&run.follow.notes, mirror->name, KB_NOTES_TOPICS);
 	publish(&run);
 	keep_copying(&run);
 	finish(&run);

@@ -1,48 +1,14 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The configs of a mirror's topic. It gets those that decide which records it takes and keeps, with the values that
- * are in effect at the source, which may be defaults of its brokers. Those about disks and replicas stay local.
+ * The configs of a mirror's topic. It gets the values that are in effect at the source, which may be defaults of its
+ * brokers. A new value can remove records, so it waits until the source's topic is known to be the same one.
  */
 #include <stdlib.h>
 #include <string.h>
 
+#include "configs.h"
 #include "follow.h"
 #include "kbroker.h"
-
-/**
- * struct copied - a config that is copied
- * @name: its name
- * @older: its name in older versions of Kafka, or NULL
- * @vital: it decides when records are removed. The topic always sets it, and is not copied without it
- */
-static const struct copied {
-	const char *name;
-	const char *older;
-	bool vital;
-} copied[] = {
-	{ "cleanup.policy", NULL, true },
-	{ "retention.bytes", NULL, true },
-	{ "retention.ms", NULL, true },
-	{ "compression.type" },
-	{ "delete.retention.ms" },
-	{ "max.compaction.lag.ms" },
-	{ "max.message.bytes" },
-	{ "message.timestamp.after.max.ms", "message.timestamp.difference.max.ms" },
-	{ "message.timestamp.before.max.ms", "message.timestamp.difference.max.ms" },
-	{ "message.timestamp.type" },
-	{ "min.cleanable.dirty.ratio" },
-	{ "min.compaction.lag.ms" },
-	{ "segment.bytes" },
-	{ "segment.jitter.ms" },
-	{ "segment.ms" },
-};
-
-static const char *value_of(const struct kb_config_list *configs, const char *name, const char *otherwise)
-{
-	const struct kb_config *config = kb_config_list_find(configs, name);
-
-	return config && config->value ? config->value : otherwise;
-}
 
 static uint64_t hash_configs(uint64_t hash, const struct kb_config_list *configs)
 {
@@ -56,116 +22,83 @@ static uint64_t hash_configs(uint64_t hash, const struct kb_config_list *configs
 	return hash;
 }
 
-static bool is_copied(const char *name)
+static void remark_inexact(struct kb_follow_topic *topic, const char *left_out, const char *changed)
 {
-	size_t i;
+	uint64_t hash = kb_hash(KB_HASH_INIT, left_out, left_out ? strlen(left_out) : 0);
 
-	for (i = 0; i < ARRAY_SIZE(copied); i++)
-		if (!strcmp(copied[i].name, name) || (copied[i].older && !strcmp(copied[i].older, name)))
-			return true;
-	return false;
-}
-
-static void remark_left_out(struct kb_follow_topic *topic, const struct kb_config_list *configs)
-{
-	char *names = NULL, *before;
-	uint64_t hash;
-	size_t i;
-
-	for (i = 0; i < configs->count; i++) {
-		const char *name = configs->list[i].name;
-
-		if (configs->list[i].is_default || is_copied(name) || !strcmp(name, KB_CONFIG_MIRROR))
-			continue;
-		before = names;
-		names = kb_asprintf("%s%s%s", before ?: "", before ? ", " : "", name);
-		free(before);
-	}
-	hash = names ? kb_hash(KB_HASH_INIT, names, strlen(names)) : 0;
-	if (names && hash != topic->left_out)
+	hash = kb_hash(hash, changed, changed ? strlen(changed) : 0);
+	if (left_out && hash != topic->remarked)
 		kb_remark("topic %s: these configs are about the source's brokers, and are not copied: %s", topic->name,
-			  kb_disarm(names));
-	topic->left_out = hash;
-	free(names);
+			  left_out);
+	if (changed && hash != topic->remarked)
+		kb_remark("topic %s gets the nearest values that kbroker takes: %s", topic->name, changed);
+	topic->remarked = hash;
 }
 
-/* One config that the broker refuses must not keep the others out. Returns a vital one that it refuses, or NULL. */
-static const char *set_each(struct kb_nl *nl, const struct kb_topic *change)
+static void take_configs(struct kb_follow *follow, struct kb_follow_topic *topic, const struct kb_topic *local,
+			 const struct kb_config_list *configs)
 {
-	struct kb_topic one = *change;
-	size_t i;
+	uint64_t hash = hash_configs(KB_HASH_INIT, configs);
+	char *left_out, *changed;
 
-	for (i = 0; i < ARRAY_SIZE(copied); i++) {
-		one.configs = (struct kb_config_list){
-			(struct kb_config *)kb_config_list_find(&change->configs, copied[i].name), 1
-		};
-		if (one.configs.list && (change->configs.count == 1 || kb_topic_change(nl, &one)) && copied[i].vital)
-			return copied[i].name;
-	}
-	return NULL;
+	if (topic->wanted.count && hash == topic->source_hash)
+		return;
+	topic->source_hash = hash;
+	topic->changed_ms = kb_mono_ms();
+	kb_config_list_free(&topic->wanted);
+	kb_configs_wanted(configs, &topic->wanted, &changed);
+	left_out = kb_configs_left_out(configs);
+	remark_inexact(topic, left_out, changed);
+	free(left_out);
+	free(changed);
+	topic->has_configs = true;
+	topic->compacted = kb_configs_policy_has(configs, "compact");
+	topic->tombstone_ms = topic->compacted ? kb_configs_number(configs, "delete.retention.ms", -1) : -1;
+	topic->compacted |= kb_configs_policy_has(&local->configs, "compact");
+	topic->codec = kb_configs_codec(configs, follow->mirror->codec);
 }
 
-static bool set_configs(struct kb_nl *nl, struct kb_follow_topic *topic, struct kb_topic *local,
-			const struct kb_config_list *source)
+/* The source has never sent the topic's configs. */
+static void do_without(struct kb_follow *follow, struct kb_follow_topic *topic, const struct kb_source_topic *source)
 {
-	struct kb_topic change = KB_TOPIC_INIT(topic->name);
-	const char *refused = NULL;
-	bool good = true;
-	size_t i;
-
-	for (i = 0; i < ARRAY_SIZE(copied); i++) {
-		const struct kb_config *here = kb_config_list_find(&local->configs, copied[i].name);
-		const struct kb_config *there = kb_config_list_find(source, copied[i].name);
-
-		if (!there && copied[i].older)
-			there = kb_config_list_find(source, copied[i].older);
-		if (!here || !there)
-			continue;
-		if (strcmp(here->value ?: "", there->value) ||
-		    (here->is_default && (copied[i].vital || !there->is_default)))
-			kb_config_list_put(&change.configs, copied[i].name, there->value, false);
+	if (source->configs_refused) {
+		kb_warn("the source does not show the configs of topic %s, which needs the ACL DescribeConfigs; the local ones stay",
+			topic->name);
+		topic->has_configs = true;
+		topic->compacted = true;
+		topic->tombstone_ms = -1;
+		topic->codec = kb_configs_codec(&source->configs, follow->mirror->codec);
+	} else if (kb_mono_ms() - topic->waiting_ms > KB_FOLLOW_PATIENCE_MS) {
+		kb_trouble_set(&topic->trouble, topic->name, -1, "the source does not send its configs: %s",
+			       rd_kafka_err2str(source->configs_error));
 	}
-	if (change.configs.count) {
-		if (kb_topic_change(nl, &change))
-			refused = set_each(nl, &change);
-		good = !refused && !kb_topic_load_configs(nl, local);
-	}
-	if (refused)
-		kb_trouble_set(&topic->trouble, topic->name, -1,
-			       "the local broker refuses %s=%s; 'kbroker topic alter' shows why", refused,
-			       value_of(source, refused, ""));
-	kb_config_list_free(&change.configs);
-	return good;
 }
 
 bool kb_follow_configs(struct kb_follow *follow, struct kb_nl *nl, struct kb_follow_topic *topic,
 		       struct kb_topic *local, const struct kb_source_topic *source)
 {
-	const struct kb_config_list *configs = &source->configs;
-	uint64_t hash = hash_configs(KB_HASH_INIT, configs);
-	int codec;
+	const char *refused;
 
-	if (!configs->count) {
-		if (topic->configs_hash || !source->configs_refused)
-			return topic->configs_hash;
-		kb_warn("the source does not show the configs of topic %s, which needs the ACL DescribeConfigs; the local ones stay",
-			topic->name);
-		topic->configs_hash = hash;
-		topic->compacted = true;
-		topic->tombstone_ms = -1;
-		topic->codec = follow->mirror->codec < 0 ? KBROKER_CODEC_NONE : follow->mirror->codec;
+	if (source->configs.count)
+		take_configs(follow, topic, local, &source->configs);
+	else if (!topic->has_configs)
+		do_without(follow, topic, source);
+	/* These may be the configs of another topic. */
+	if (kb_follow_is_doubted(topic))
+		kb_config_list_free(&topic->wanted);
+	if (!topic->wanted.count || hash_configs(topic->source_hash, &local->configs) == topic->configs_hash ||
+	    !kb_follow_is_same(follow, topic, local, true))
+		return topic->has_configs;
+	/* A promotion without the source needs it. */
+	kb_follow_note(follow, kb_notes_key(local->id, -1, KB_CONFIG_SUSPENDED),
+		       kb_configs_number(&topic->wanted, KB_CONFIG_SUSPENDED, -1));
+	if (!kb_configs_apply(nl, local, &topic->wanted, &refused)) {
+		topic->configs_hash = hash_configs(topic->source_hash, &local->configs);
 		return true;
 	}
-	if (hash_configs(hash, &local->configs) == topic->configs_hash)
-		return true;
-	remark_left_out(topic, configs);
-	if (!set_configs(nl, topic, local, configs))
-		return false;
-	topic->configs_hash = hash_configs(hash, &local->configs);
-	topic->compacted = strstr(value_of(configs, "cleanup.policy", ""), "compact");
-	topic->tombstone_ms = topic->compacted ? strtoll(value_of(configs, "delete.retention.ms", "-1"), NULL, 10) : -1;
-	codec = follow->mirror->codec < 0 ? kbroker_codec_find(value_of(configs, "compression.type", "")) :
-					    follow->mirror->codec;
-	topic->codec = codec < 0 ? KBROKER_CODEC_NONE : codec;
-	return true;
+	if (refused)
+		kb_trouble_set(&topic->trouble, topic->name, -1,
+			       "the local broker refuses %s=%s; 'kbroker topic alter' shows why", refused,
+			       kb_configs_value(&topic->wanted, refused, ""));
+	return false;
 }

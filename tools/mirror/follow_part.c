@@ -1,19 +1,18 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * Copying one partition. The end of the local log is its only position: after any failure, and whenever the source
- * may have changed, it begins again there. It then fetches the last local record first, and compares it.
+ * may have changed, it begins again there, with the check of follow_check.c.
  */
 #include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 
-#include "codec/record.h"
 #include "follow.h"
 #include "kbroker.h"
+#include "text.h"
 #include "transfer/mirror_batch.h"
 
 #define BATCH_BYTES	(64 << 10)
@@ -22,12 +21,10 @@
 #define LOOK_MS		10000
 /* One that commits nothing for so long may have lost the writes. */
 #define COMMIT_MS	5000
-/* Failures that pass within this time, as in an election, are no trouble. */
-#define PATIENCE_MS	15000
+/* A start of the source that keeps moving is followed so often. */
+#define TRIM_MS		3000
 /* The times that are compared with delete.retention.ms are not more exact. */
 #define TOMBSTONE_MS_MIN 60000
-
-#define COPY_AGAIN	"; delete the local topic to copy it again, or promote it with --force"
 
 static void say(bool warning, const char *topic, int32_t partition, const char *text)
 {
@@ -46,10 +43,8 @@ void kb_trouble_set(struct kb_trouble *trouble, const char *topic, int32_t parti
 
 	free(trouble->text);
 	va_start(ap, fmt);
-	if (vasprintf(&trouble->text, fmt, ap) < 0)
-		abort();
+	trouble->text = kb_text_format(fmt, ap);
 	va_end(ap);
-	kb_disarm(trouble->text);
 	if (trouble->kind != fmt)
 		say(true, topic, partition, trouble->text);
 	trouble->kind = fmt;
@@ -63,19 +58,14 @@ void kb_trouble_clear(struct kb_trouble *trouble, const char *topic, int32_t par
 	*trouble = (struct kb_trouble) { 0 };
 }
 
-#define kb_part_trouble(of, ...) ({						\
-	struct kb_follow_part *__part = (of);					\
-	kb_trouble_set(&__part->trouble, __part->topic->name, __part->index, __VA_ARGS__); \
-})
-
-static uint64_t whole_key(const struct kb_follow_part *part)
+void kb_part_note(struct kb_follow_part *part, const char *word, int64_t value)
 {
-	return kb_notes_key(part->topic->id, part->index, "whole");
+	kb_follow_note(part->follow, kb_notes_key(part->topic->id, part->index, word), value);
 }
 
-static uint64_t first_copy_key(const struct kb_follow_part *part)
+int64_t kb_part_noted(const struct kb_follow_part *part, const char *word)
 {
-	return kb_notes_key(part->topic->id, part->index, "first");
+	return kb_notes_get(&part->follow->notes, kb_notes_key(part->topic->id, part->index, word));
 }
 
 struct kb_follow_part *kb_part_new(struct kb_follow *follow, struct kb_follow_topic *topic, int32_t index)
@@ -83,11 +73,18 @@ struct kb_follow_part *kb_part_new(struct kb_follow *follow, struct kb_follow_to
 	struct kb_follow_part *part = kb_alloc(sizeof(*part));
 
 	*part = (struct kb_follow_part) {
-		.topic = topic, .index = index, .sink.fd = -1, .source = { -1, -1 }, .source_end = -1, .survey_ms = -1,
-		.last = -1, .position = -1, .timestamp = -1, .goal = -1,
+		.follow = follow, .topic = topic, .index = index, .sink.fd = -1, .source = { -1, -1 }, .source_end = -1,
+		.survey_ms = -1, .last = -1, .refused = -1, .waiting_ms = kb_mono_ms(), .position = -1, .timestamp = -1,
+		.goal = -1,
 	};
-	part->first_copy = kb_notes_get(&follow->notes, first_copy_key(part)) > 0;
-	part->whole_wall_ms = kb_notes_get(&follow->notes, whole_key(part));
+	part->first_copy = kb_part_noted(part, "first") > 0;
+	part->doubted = kb_part_noted(part, KB_NOTE_DOUBTED) > 0;
+	part->kept = kb_part_noted(part, KB_NOTE_KEPT);
+	if (kb_part_noted(part, KB_NOTE_LOST) > 0) {
+		part->lost = kb_part_noted(part, KB_NOTE_LOST);
+		part->lost_ms = kb_part_noted(part, "lost-ms");
+	}
+	part->whole_wall_ms = kb_part_noted(part, "whole");
 	if (part->whole_wall_ms < 0)
 		part->whole_wall_ms = kb_now_ms();
 	return part;
@@ -98,6 +95,7 @@ static void stop_fetching(struct kb_follow_part *part)
 	if (part->fetching)
 		rd_kafka_consume_stop(part->topic->remote, part->index);
 	part->fetching = false;
+	kb_reader_close(&part->check.reader);
 }
 
 void kb_part_free(struct kb_follow_part *part)
@@ -108,8 +106,7 @@ void kb_part_free(struct kb_follow_part *part)
 	free(part);
 }
 
-/* Take nothing more, and begin again with the next survey. */
-static void halt(struct kb_follow_part *part)
+void kb_part_halt(struct kb_follow_part *part)
 {
 	if (part->state != KB_PART_DIVERGED)
 		part->state = KB_PART_IDLE;
@@ -122,10 +119,10 @@ void kb_part_close(struct kb_follow_part *part, bool sync)
 	    !kb_sink_sync(&part->sink))
 		part->position = part->sink.end;
 	kb_sink_close(&part->sink);
-	halt(part);
+	kb_part_halt(part);
 }
 
-static void fail_locally(struct kb_follow_part *part, int err)
+void kb_part_fail(struct kb_follow_part *part, int err)
 {
 	int64_t now = kb_mono_ms();
 	/* The next survey finds out whether the broker has stopped, or the topic was deleted or promoted. */
@@ -135,101 +132,9 @@ static void fail_locally(struct kb_follow_part *part, int err)
 	part->failing_ms = part->failing_ms ?: now;
 	if (err == -ENOTTY)
 		kb_part_trouble(part, "the loaded module has no mirrors; run 'kbroker upgrade'");
-	else if (!may_pass || now - part->failing_ms > PATIENCE_MS)
+	else if (!may_pass || now - part->failing_ms > KB_FOLLOW_PATIENCE_MS)
 		kb_part_trouble(part, "the local partition fails: %s%s%s", kb_errno_cause(err),
 				kb_errno_hint(err) ? "; " : "", kb_errno_hint(err) ?: "");
-}
-
-static void differs(struct kb_follow_part *part, int64_t offset)
-{
-	part->state = KB_PART_DIVERGED;
-	kb_part_trouble(part,
-			"the source's log differs at offset %" PRId64
-			": it was created again, or lost records" COPY_AGAIN,
-			offset);
-}
-
-static void is_shorter(struct kb_follow_part *part, int64_t end)
-{
-	halt(part);
-	part->doubted = true;
-	kb_part_trouble(part, "the source's log ends at offset %" PRId64 ", before the mirror's at %" PRId64
-			": it was created again, or lost records" COPY_AGAIN, end, part->sink.end);
-}
-
-/* ---- beginning ---- */
-
-/*
- * The source begins after the local end. True if the partition can go on. A first copy reads just what retention
- * removes next, so it is often overtaken.
- */
-static bool catch_up_with_start(struct kb_follow_part *part)
-{
-	int err;
-
-	if (part->last >= 0 && part->first_copy && !part->doubted) {
-		kb_remark("%s/%" PRId32 ": the source has removed old records; the copy now begins at %" PRId64,
-			  part->topic->name, part->index, part->source.start);
-	} else if (part->last >= 0) {
-		part->state = KB_PART_DIVERGED;
-		part->position = part->sink.end;
-		part->lost = part->source.start - part->sink.end;
-		kb_part_trouble(part,
-				"the source removed offsets %" PRId64 " to %" PRId64
-				" before they were copied" COPY_AGAIN,
-				part->sink.end, part->source.start - 1);
-		return false;
-	}
-	/* kb_part_survey() removes these offsets. */
-	err = kb_sink_skip(&part->sink, part->source.start) ?: kb_sink_sync(&part->sink);
-	if (err)
-		fail_locally(part, err);
-	return !err;
-}
-
-static int open_log(struct kb_follow *follow, struct kb_follow_part *part)
-{
-	struct kb_topic_dev dev = { part->topic->name, kb_asprintf("%s/%s", follow->root, part->topic->name) };
-	int err = part->sink.fd < 0 ? kb_sink_open(&part->sink, &dev, part->index) : kb_sink_resume(&part->sink);
-
-	kb_topic_dev_release(&dev);
-	return err ?: kb_record_find_last(follow, part);
-}
-
-/* @at_once: the partition was followed a moment ago, so the last survey may be behind the local log. */
-static void begin(struct kb_follow *follow, struct kb_follow_part *part, bool at_once)
-{
-	int err = open_log(follow, part);
-
-	follow->denied |= err == -EPERM;
-	if (err) {
-		fail_locally(part, err);
-		return;
-	}
-	if (!at_once && part->source.end < part->sink.end) {
-		is_shorter(part, part->source.end);
-		return;
-	}
-	if (part->source.start > part->sink.end && !catch_up_with_start(part))
-		return;
-	/* Without a record, no tombstone can be missed. */
-	if (part->last < 0) {
-		part->whole_wall_ms = kb_now_ms();
-		part->first_copy = true;
-	}
-	kb_notes_put(&follow->notes, first_copy_key(part), part->first_copy);
-	if (part->last < part->source.start)
-		part->last = -1;
-	if (part->doubted && part->last < 0 && part->source.start < part->sink.start) {
-		differs(part, part->source.start);
-		return;
-	}
-	part->fetching = kb_fetcher_start(follow->fetcher, part->topic->remote, part->index,
-					  part->last >= 0 ? part->last : part->sink.end);
-	if (part->fetching)
-		part->state = KB_PART_CHECKING;
-	else
-		halt(part);
 }
 
 /* ---- messages ---- */
@@ -248,8 +153,8 @@ static bool may_skip(struct kb_follow_part *part)
 	part->state = KB_PART_DIVERGED;
 	kb_part_trouble(part,
 			"the mirror was behind for %s, longer than delete.retention.ms, and would keep deleted keys"
-			COPY_AGAIN,
-			kb_human_span(behind_ms, span));
+			KB_COPY_AGAIN,
+			kb_human_span(behind_ms, span), part->topic->name);
 	return false;
 }
 
@@ -282,25 +187,7 @@ void kb_part_flush(struct kb_follow *follow)
 	follow->stored += len;
 	err = kb_sink_write(&part->sink, batches, len);
 	if (err)
-		fail_locally(part, err);
-}
-
-/* The first message. @rec is NULL at the end of the source. */
-static void check(struct kb_follow_part *part, const struct kbr_record *rec, unsigned int epoch)
-{
-	bool found = rec && rec->offset == part->last;
-
-	if (part->last >= 0 &&
-	    (found ? kb_record_hash(rec) != part->last_hash : part->doubted || !part->topic->compacted)) {
-		differs(part, part->last);
-		return;
-	}
-	part->state = KB_PART_FOLLOWING;
-	part->doubted = false;
-	part->epoch = epoch;
-	part->position = part->sink.end;
-	if (found)
-		part->timestamp = rec->timestamp;
+		kb_part_fail(part, err);
 }
 
 static void take_end(struct kb_follow *follow, struct kb_follow_part *part, int64_t end, unsigned int epoch)
@@ -309,15 +196,15 @@ static void take_end(struct kb_follow *follow, struct kb_follow_part *part, int6
 
 	kb_part_flush(follow);
 	if (part->state != KB_PART_IDLE && end < part->sink.end)
-		is_shorter(part, end);
+		kb_part_is_shorter(part, end);
 	if (part->state == KB_PART_CHECKING)
-		check(part, NULL, epoch);
+		kb_part_check(part, NULL, epoch);
 	if (part->state != KB_PART_FOLLOWING || (end > part->sink.end && !may_skip(part)))
 		return;
 	part->source_end = end;
 	err = kb_sink_skip(&part->sink, end);
 	if (err)
-		fail_locally(part, err);
+		kb_part_fail(part, err);
 }
 
 /* librdkafka goes on behind a damaged batch, which would leave a gap. */
@@ -326,7 +213,7 @@ static void take_error(struct kb_follow_part *part, const rd_kafka_message_t *ms
 	/* It takes a run of batches without records for one that is too large, and goes on correctly. */
 	if (msg->err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE)
 		return;
-	halt(part);
+	kb_part_halt(part);
 	/* The next survey explains these. */
 	if (msg->err != RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET && msg->err != RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART &&
 	    msg->err != RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION && msg->err != RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC)
@@ -345,6 +232,14 @@ static void begin_filling(struct kb_follow *follow, struct kb_follow_part *part)
 	kb_batcher_reset(*batcher, part->sink.end);
 }
 
+static void refuse(struct kb_follow_part *part, int64_t offset, const char *why)
+{
+	part->state = KB_PART_DIVERGED;
+	part->refused = offset;
+	kb_part_trouble(part, "kbroker cannot store the record at offset %" PRId64
+			": %s; the mirror goes on when the source has removed it", offset, why);
+}
+
 static void add(struct kb_follow *follow, struct kb_follow_part *part, const struct kbr_record *rec, bool append_time)
 {
 	int64_t end;
@@ -356,16 +251,14 @@ static void add(struct kb_follow *follow, struct kb_follow_part *part, const str
 	if (rec->offset < end) {
 		/* Behind its last record, the mirror can lack only what it has compacted. */
 		if (rec->offset != part->last && !part->topic->compacted)
-			differs(part, rec->offset);
+			kb_part_differs(part, rec->offset);
 		return;
 	}
 	if (rec->offset > end && !may_skip(part))
 		return;
 	err = kb_batcher_add(follow->batcher, rec, append_time);
 	if (err) {
-		part->state = KB_PART_DIVERGED;
-		kb_part_trouble(part, "kbroker cannot store the record at offset %" PRId64 ": %s", (int64_t)rec->offset,
-				strerror(-err));
+		refuse(part, rec->offset, err == -ETIME ? "its timestamp is before 1970" : strerror(-err));
 		return;
 	}
 	part->timestamp = rec->timestamp;
@@ -382,22 +275,19 @@ void kb_part_take(struct kb_follow *follow, struct kb_follow_part *part, const r
 	struct kbr_record rec;
 	bool append_time;
 
-	if (part->state == KB_PART_FOLLOWING && epoch != part->epoch) {
-		part->state = KB_PART_IDLE;
-		part->needs_ms = -1;
-	}
+	if (part->state == KB_PART_FOLLOWING && epoch != part->epoch)
+		kb_part_check_again(part);
 	if (part->state != KB_PART_FOLLOWING && part->state != KB_PART_CHECKING)
 		return;
 	if (msg->err == RD_KAFKA_RESP_ERR__PARTITION_EOF) {
 		take_end(follow, part, msg->offset, epoch);
 	} else if (msg->err) {
 		take_error(part, msg);
-	} else if (!kb_record_from(follow, msg, &rec, &append_time)) {
-		part->state = KB_PART_DIVERGED;
-		kb_part_trouble(part, "the source's record at offset %" PRId64 " has malformed headers", msg->offset);
+	} else if (!kb_record_from(&follow->headers, msg, &rec, &append_time)) {
+		refuse(part, msg->offset, "its headers are malformed");
 	} else {
 		if (part->state == KB_PART_CHECKING)
-			check(part, &rec, epoch);
+			kb_part_check(part, &rec, epoch);
 		if (part->state == KB_PART_FOLLOWING)
 			add(follow, part, &rec, append_time);
 	}
@@ -412,6 +302,7 @@ static void reach_goal(struct kb_follow_part *part)
 	part->whole_wall_ms = part->goal_wall_ms;
 	part->was_whole = true;
 	part->first_copy = false;
+	kb_part_note(part, "first", 0);
 	part->goal = -1;
 }
 
@@ -432,7 +323,7 @@ static void look_at_log(struct kb_follow_part *part)
 	if (!err && ioctl(part->sink.fd, KBROKER_IOC_GET_POSITION, &at))
 		err = -errno;
 	if (err || (overdue && at.high_watermark != part->sink.end)) {
-		fail_locally(part, err ?: -ERANGE);
+		kb_part_fail(part, err ?: -ERANGE);
 		return;
 	}
 	if (at.high_watermark > part->position ||
@@ -447,54 +338,66 @@ static void look_at_log(struct kb_follow_part *part)
 	reach_goal(part);
 }
 
-void kb_part_tend(struct kb_follow *follow, struct kb_follow_part *part)
+void kb_part_tend(struct kb_follow_part *part)
 {
 	struct pollfd device = { .fd = part->sink.fd };
 
 	/* An open device would keep the module from being replaced. */
 	if (device.fd >= 0 && poll(&device, 1, 0) > 0 && device.revents & POLLHUP)
-		fail_locally(part, -ENODEV);
-	if (part->state == KB_PART_FOLLOWING)
+		kb_part_fail(part, -ENODEV);
+	if (part->state == KB_PART_FOLLOWING) {
+		part->waiting_ms = kb_mono_ms();
 		look_at_log(part);
+	}
 	if (part->state == KB_PART_FOLLOWING || part->state == KB_PART_CHECKING)
 		return;
 	stop_fetching(part);
 	if (part->state == KB_PART_DIVERGED)
 		kb_part_close(part, true);
 	else if (part->source.end >= 0 && part->survey_ms >= part->needs_ms)
-		begin(follow, part, part->needs_ms < 0);
+		kb_part_begin(part, part->needs_ms < 0);
 }
 
+/* Remove what the source had removed before the last check, and check again when it has removed more. */
 static void follow_start(struct kb_nl *nl, struct kb_follow_part *part)
 {
-	int64_t start = part->source.start < part->position ? part->source.start : part->position;
+	int64_t start = part->check.start < part->position ? part->check.start : part->position;
 
 	/* Local retention may have been first. */
-	if (start > part->sink.start) {
+	if (part->source.start > part->sink.start) {
 		part->looked_ms = kb_mono_ms() - LOOK_MS;
 		look_at_log(part);
 	}
-	if (part->state == KB_PART_FOLLOWING && start > part->sink.start &&
+	if (part->state != KB_PART_FOLLOWING || part->source.start <= part->sink.start || kb_part_keeps_records(part))
+		return;
+	if (start > part->sink.start && (part->check.matched || !kb_follow_is_doubted(part->topic)) &&
 	    !kb_partition_trim(nl, part->topic->name, part->index, start))
 		part->sink.start = start;
+	/* Beyond the local end, the fetcher may hold the last records that there are. */
+	if (part->source.start > part->check.start && part->source.start <= part->sink.end &&
+	    kb_mono_ms() - part->check.began_ms >= TRIM_MS)
+		kb_part_check_again(part);
 }
 
 void kb_part_survey(struct kb_follow *follow, struct kb_nl *nl, struct kb_follow_part *part,
 		    const struct kb_source_survey *survey, const struct kb_range *range)
 {
 	if (!range) {
-		halt(part);
-		part->doubted = true;
+		kb_part_halt(part);
+		kb_part_doubt(part, true);
 		part->source = (struct kb_range) { -1, -1 };
 		if (part->state != KB_PART_DIVERGED)
-			kb_part_trouble(part,
-					"the source does not have it; delete the local topic, or promote it with --force");
+			kb_part_trouble(part, KB_NOT_AT_SOURCE, part->topic->name);
 		return;
 	}
 	part->source = *range;
 	part->survey_ms = survey->began_ms;
 	if (range->end < 0)
 		return;
+	if (part->refused >= 0 && range->start > part->refused) {
+		part->refused = -1;
+		part->state = KB_PART_IDLE;
+	}
 	if (part->state != KB_PART_FOLLOWING || range->end > part->source_end)
 		part->source_end = range->end;
 	if (part->state == KB_PART_FOLLOWING) {
@@ -505,7 +408,6 @@ void kb_part_survey(struct kb_follow *follow, struct kb_nl *nl, struct kb_follow
 		reach_goal(part);
 		follow_start(nl, part);
 	}
-	kb_notes_put(&follow->notes, first_copy_key(part), part->first_copy);
 	if (part->topic->tombstone_ms >= 0)
-		kb_notes_put(&follow->notes, whole_key(part), part->whole_wall_ms);
+		kb_notes_put(&follow->notes, kb_notes_key(part->topic->id, part->index, "whole"), part->whole_wall_ms);
 }

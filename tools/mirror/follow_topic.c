@@ -39,6 +39,7 @@ static void add_topic(struct kb_follow *follow, const char *name)
 	topic = kb_alloc(sizeof(*topic));
 	topic->name = kb_strdup(name);
 	topic->tombstone_ms = -1;
+	topic->waiting_ms = kb_mono_ms();
 	follow->topics = kb_realloc(follow->topics, (follow->count + 1) * sizeof(topic));
 	for (at = follow->count++; at && strcmp(follow->topics[at - 1]->name, name) > 0; at--)
 		follow->topics[at] = follow->topics[at - 1];
@@ -47,12 +48,16 @@ static void add_topic(struct kb_follow *follow, const char *name)
 
 static void drop_parts(struct kb_follow_topic *topic)
 {
+	if (topic->count)
+		topic->waiting_ms = kb_mono_ms();
 	while (topic->count)
 		kb_part_free(topic->parts[--topic->count]);
 	if (topic->remote)
 		rd_kafka_topic_destroy(topic->remote);
 	topic->remote = NULL;
 	topic->configs_hash = 0;
+	topic->has_configs = false;
+	kb_config_list_free(&topic->wanted);
 }
 
 static void free_topic(struct kb_follow_topic *topic)
@@ -64,19 +69,9 @@ static void free_topic(struct kb_follow_topic *topic)
 	free(topic);
 }
 
-static bool is_named(const struct kb_mirror *mirror, const char *name)
-{
-	size_t i;
-
-	for (i = 0; i < mirror->topics.count; i++)
-		if (!strcmp(mirror->topics.list[i], name))
-			return true;
-	return false;
-}
-
 static uint64_t owned_key(const struct kb_topic *local)
 {
-	return kb_notes_key(local->id, -1, "owned");
+	return kb_notes_key(local->id, -1, KB_NOTE_OWNED);
 }
 
 /* It keeps all records until it has the source's configs. */
@@ -115,6 +110,28 @@ static bool create_missing(struct kb_follow *follow, struct kb_nl *nl, const str
 	return created;
 }
 
+/* A producer that was forgotten at the source writes records that nobody reads. */
+static void watch_promoted(struct kb_follow_topic *topic, const struct kb_source_topic *source, struct kb_notes *ends)
+{
+	int32_t i;
+
+	if (kb_notes_get(ends, kb_notes_key(topic->id, 0, KB_NOTE_END)) < 0)
+		return;
+	for (i = 0; i < source->partitions; i++) {
+		int64_t then = kb_notes_get(ends, kb_notes_key(topic->id, i, KB_NOTE_END));
+		const struct kb_range *now = &source->ranges[i];
+
+		if (now->end <= 0 || now->end <= then)
+			continue;
+		kb_trouble_set(&topic->trouble, topic->name, -1,
+			       "it was promoted, but partition %" PRId32 " of the source has since got offsets %" PRId64
+			       " to %" PRId64
+			       "; stop the producers there, and copy these records with 'kbroker produce'",
+			       i, then > 0 ? then : 0, now->end - 1);
+		return;
+	}
+}
+
 /* A local topic that is not this mirror's. False if the mirror has nothing to do with it. */
 static bool leave_alone(struct kb_follow *follow, struct kb_follow_topic *topic, const struct kb_topic *local,
 			bool at_source)
@@ -124,9 +141,11 @@ static bool leave_alone(struct kb_follow *follow, struct kb_follow_topic *topic,
 	if (!owner && kb_notes_get(&follow->notes, owned_key(local)) > 0) {
 		if (topic->count)
 			kb_remark("topic %s was promoted", topic->name);
+		if (!topic->promoted) {
+			free(topic->trouble.text);
+			topic->trouble = (struct kb_trouble) { 0 };
+		}
 		topic->promoted = true;
-		free(topic->trouble.text);
-		topic->trouble = (struct kb_trouble) { 0 };
 	} else if (at_source && owner) {
 		kb_trouble_set(&topic->trouble, topic->name, -1,
 			       "the local topic is a mirror of %s; give that name with --name if it is the same source, or use --exclude",
@@ -139,11 +158,15 @@ static bool leave_alone(struct kb_follow *follow, struct kb_follow_topic *topic,
 	return topic->promoted || at_source;
 }
 
-static bool grow(struct kb_nl *nl, struct kb_follow_topic *topic, struct kb_topic *local, int32_t partitions)
+static bool grow(struct kb_follow *follow, struct kb_nl *nl, struct kb_follow_topic *topic, struct kb_topic *local,
+		 int32_t partitions)
 {
 	struct kb_topic change = KB_TOPIC_INIT(topic->name);
 
-	if (partitions <= local->partitions)
+	if (partitions > topic->partitions)
+		topic->changed_ms = kb_mono_ms();
+	topic->partitions = partitions;
+	if (partitions <= local->partitions || !kb_follow_is_same(follow, topic, local, false))
 		return true;
 	change.partitions = partitions;
 	if (kb_topic_change(nl, &change)) {
@@ -177,11 +200,17 @@ static void follow_topic(struct kb_follow *follow, struct kb_nl *nl, struct kb_f
 	int32_t i;
 
 	topic->promoted = false;
-	kb_notes_put(&follow->notes, owned_key(local), 1);
+	kb_follow_note(follow, owned_key(local), 1);
+	for (i = 0; survey->foreign && i < topic->count; i++)
+		kb_part_halt(topic->parts[i]);
 	if (!survey->answered || kb_mono_ms() < topic->retry_ms)
 		return;
 	if (source) {
-		if (!grow(nl, topic, local, source->partitions) ||
+		if (!topic->has_configs && !survey->has_configs) {
+			follow->wants_configs = true;
+			return;
+		}
+		if (!grow(follow, nl, topic, local, source->partitions) ||
 		    !kb_follow_configs(follow, nl, topic, local, source)) {
 			if (topic->trouble.text)
 				topic->retry_ms = kb_mono_ms() + RETRY_MS;
@@ -191,8 +220,9 @@ static void follow_topic(struct kb_follow *follow, struct kb_nl *nl, struct kb_f
 		kb_trouble_clear(&topic->trouble, topic->name, -1);
 		add_parts(follow, topic, local->partitions);
 	} else if (!topic->count) {
-		kb_trouble_set(&topic->trouble, topic->name, -1,
-			       "the source does not have it; delete the local topic, or promote it with --force");
+		kb_trouble_set(&topic->trouble, topic->name, -1, KB_NOT_AT_SOURCE, topic->name);
+		for (i = 0; i < local->partitions; i++)
+			kb_follow_note(follow, kb_notes_key(local->id, i, KB_NOTE_DOUBTED), 1);
 	}
 	for (i = 0; i < topic->count; i++)
 		kb_part_survey(follow, nl, topic->parts[i], survey,
@@ -212,7 +242,7 @@ static bool update(struct kb_follow *follow, struct kb_nl *nl, struct kb_follow_
 	if (!local) {
 		if (at_source || !survey->answered)
 			return true;
-		if (!is_named(follow->mirror, topic->name))
+		if (!kb_patterns_have(&follow->mirror->topics, topic->name))
 			return false;
 		kb_trouble_set(&topic->trouble, topic->name, -1,
 			       "the source has no such topic, or does not show it to this user; the mirror waits for it");
@@ -246,6 +276,7 @@ static void choose(struct kb_follow *follow, const struct kb_catalog *catalog, c
 bool kb_follow_topics(struct kb_follow *follow, const struct kb_source_survey *survey)
 {
 	struct kb_catalog catalog = { 0 };
+	struct kb_notes ends;
 	size_t i, kept = 0;
 	struct kb_nl nl;
 	int ret;
@@ -254,6 +285,8 @@ bool kb_follow_topics(struct kb_follow *follow, const struct kb_source_survey *s
 		return false;
 	free(follow->root);
 	follow->root = kb_device_root();
+	if (survey->answered)
+		strcpy(follow->cluster_id, survey->cluster_id);
 	ret = kb_catalog_load(&nl, &catalog);
 	if (!ret)
 		choose(follow, &catalog, survey);
@@ -270,6 +303,15 @@ bool kb_follow_topics(struct kb_follow *follow, const struct kb_source_survey *s
 			free_topic(topic);
 	}
 	follow->count = kept;
+	/* The promotion has written this file before it changed the topics. */
+	kb_notes_load(&ends, follow->mirror->name, KB_NOTES_PROMOTED);
+	for (i = 0; i < survey->count; i++) {
+		struct kb_follow_topic *topic = kb_follow_find(follow, survey->topics[i].name);
+
+		if (topic && topic->promoted)
+			watch_promoted(topic, &survey->topics[i], &ends);
+	}
+	kb_notes_free(&ends);
 	kb_catalog_free(&catalog);
 	kb_nl_close(&nl);
 	return !ret;

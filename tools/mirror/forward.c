@@ -108,7 +108,7 @@ static void watch(struct kb_forward *fwd, struct kb_mirror_publisher *publisher)
 {
 	int err, before = 0;
 
-	while (!fwd->ending && !kb_interrupted()) {
+	while (!fwd->ending && !fwd->denied && !kb_interrupted()) {
 		kb_forward_look(fwd);
 		err = publish(fwd, publisher);
 		if (err && err != before)
@@ -127,8 +127,8 @@ static void watch(struct kb_forward *fwd, struct kb_mirror_publisher *publisher)
 static int end_link(struct kb_forward *fwd, pthread_t thread, struct kb_mirror_publisher *publisher)
 {
 	struct timespec until;
+	int err, status = KB_OK;
 	void *ret;
-	int err;
 
 	fwd->ending = true;
 	pthread_mutex_unlock(&fwd->lock);
@@ -138,11 +138,14 @@ static int end_link(struct kb_forward *fwd, pthread_t thread, struct kb_mirror_p
 	pthread_mutex_lock(&fwd->lock);
 	kb_forward_save_hints(fwd);
 	publish(fwd, publisher);
+	/* systemd looks up the number of the devices when it starts a service, so a restart mends the rules of one. */
+	if (fwd->denied)
+		status = kb_fail(EPERM, "a mirror needs access to the devices", "cannot read the local topics");
 	if (err) {
 		fflush(NULL);
-		_exit(KB_OK);
+		_exit(status);
 	}
-	return (int)(intptr_t)ret;
+	return status ?: (int)(intptr_t)ret;
 }
 
 static int claim(const struct kb_mirror *mirror, struct kb_mirror_publisher **publisher)

@@ -31,6 +31,7 @@
  * @checksum: of its timestamp, key and value
  * @machine: hash of the identity of the machine that forwarded it
  * @target: the target's partition, which never changes, so that the order holds; -1 not chosen yet
+ * @target_end: that partition ends at this offset or later, unless it has lost records
  * @lost: offsets that were removed before they were forwarded
  * @lost_ms: when the last of them were found missing
  */
@@ -41,6 +42,7 @@ struct kb_forward_position {
 	uint32_t checksum;
 	uint32_t machine;
 	int32_t target;
+	int64_t target_end;
 	int64_t lost;
 	int64_t lost_ms;
 };
@@ -57,10 +59,11 @@ struct kb_forward_position {
  * @is_mirror: its records come from another broker, or a backup
  * @retention_ms: its retention.ms; -1 if retention removes nothing by time
  * @retention_bytes: likewise
- * @configs: the configs with which it is created at the target
+ * @configs: those that a mirror copies
+ * @target_retention_ms: the age at which the target removes records; -1 never, or unknown
  * @handle: librdkafka's topic in this session, or NULL
  * @stopped: why the target does not take it, or NULL
- * @retry_ms: when the target is asked again
+ * @retry_ms: when the target is asked about it again
  * @risk_ms: since when it has records at risk, 0 it has none
  * @warned_ms: when it was last reported as at risk, 0 never
  * @missing_ms: likewise for records that were removed while the link is down
@@ -77,6 +80,7 @@ struct kb_forward_topic {
 	int64_t retention_ms;
 	int64_t retention_bytes;
 	struct kb_config_list configs;
+	int64_t target_retention_ms;
 	rd_kafka_topic_t *handle;
 	char *stopped;
 	int64_t retry_ms;
@@ -106,6 +110,8 @@ struct kb_forward_topic {
  * @reported: losses below this offset have been reported
  * @records: its records in the open transaction
  * @first_ms: timestamp of the first of them
+ * @target_end: the end of its partition at the target is known to be at least this
+ * @shrunk: the target has stored one of its records below that
  * @suspect_end: the target has refused one of the records below this offset; see forward_send.c
  * @suspect_max: how many records a transaction has until then; 0 if none was refused
  * @stopped: why it is not forwarded, or NULL
@@ -132,6 +138,8 @@ struct kb_forward_part {
 	int64_t reported;
 	int64_t records;
 	int64_t first_ms;
+	int64_t target_end;
+	bool shrunk;
 	int64_t suspect_end;
 	int64_t suspect_max;
 	char *stopped;
@@ -144,6 +152,7 @@ struct kb_forward_part {
  * @mirror: its definition
  * @lock: guards everything here
  * @ending: the link's thread shall end, or has
+ * @denied: it may not open the devices, which ends it
  * @nl: connection to the local broker
  * @cluster_id: of the local broker; "" until it has run
  * @in_cluster: other machines may have forwarded its records
@@ -169,8 +178,9 @@ struct kb_forward {
 	const struct kb_mirror *mirror;
 	pthread_mutex_t lock;
 	bool ending;
+	bool denied;
 	struct kb_nl nl;
-	char cluster_id[64];
+	char cluster_id[KB_CLUSTER_ID_SIZE];
 	bool in_cluster;
 	bool running;
 	uint32_t machine;
@@ -200,7 +210,7 @@ struct kb_forward {
 /* Is the partition in the open transaction? */
 static inline bool kb_forward_has_moved(const struct kb_forward_part *part)
 {
-	return part->records || part->sent.offset != part->done.offset;
+	return part->records || part->sent.offset != part->done.offset || part->sent.last != part->done.last;
 }
 
 /* Offsets that the log has lost, and that the link has not skipped yet */
@@ -278,13 +288,19 @@ bool kb_session_ping(struct kb_session *session);
 bool kb_session_begin(struct kb_session *session);
 bool kb_session_commit(struct kb_session *session);
 bool kb_session_abort(struct kb_session *session);
-bool kb_session_is_compacted(struct kb_session *session, const char *topic);
+void kb_session_configs(struct kb_session *session, const char *topic, struct kb_config_list *configs);
+void kb_session_ends(struct kb_session *session, const char *topic, int32_t partitions, int64_t *ends);
 bool kb_session_find_topic(struct kb_session *session, rd_kafka_topic_t *topic, int32_t partitions,
 			   const struct kb_config_list *configs, int32_t *found, char **problem);
+
+/* forward_target.c: the topics at the target */
+bool kb_target_prepare(struct kb_session *session, struct kb_forward_topic *topic);
+bool kb_target_would_remove(struct kb_forward_part *part, const struct kbroker_message *record);
 
 /* forward_positions.c: the positions at the target */
 bool kb_positions_load(struct kb_session *session);
 bool kb_positions_write(struct kb_session *session, size_t *bytes);
+void kb_positions_committed(struct kb_session *session, struct kb_forward_part *part);
 void kb_positions_resume(struct kb_session *session, struct kb_forward_part *part);
 
 /* forward_send.c: the link's thread; returns enum kb_exit */

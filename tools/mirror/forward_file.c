@@ -33,16 +33,18 @@ void kb_forward_position_from_json(struct kb_forward_position *position, const j
 	position->checksum = (uint32_t)member(json, "checksum", 0, UINT32_MAX);
 	position->machine = (uint32_t)member(json, "machine", 0, UINT32_MAX);
 	position->target = (int32_t)member(json, "target", -1, INT32_MAX);
+	position->target_end = member(json, "target_end", 0, INT64_MAX);
 	position->lost = member(json, "lost", 0, INT64_MAX / 2);
 	position->lost_ms = member(json, "lost_ms", 0, INT64_MAX);
 }
 
 json_t *kb_forward_position_json(const struct kb_forward_part *part, const struct kb_forward_position *position)
 {
-	json_t *json = json_pack("{sssIsIsisIsIsi}", "topic", part->topic->name, "offset", (json_int_t)position->offset,
+	json_t *json = json_pack("{sssIsIsisIsIsisI}", "topic", part->topic->name,
+				 "offset", (json_int_t)position->offset,
 				 "last", (json_int_t)position->last, "epoch", position->epoch,
 				 "checksum", (json_int_t)position->checksum, "machine", (json_int_t)position->machine,
-				 "target", position->target);
+				 "target", position->target, "target_end", (json_int_t)position->target_end);
 
 	if (position->lost) {
 		json_object_set_new(json, "lost", json_integer(position->lost));

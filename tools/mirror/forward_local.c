@@ -7,7 +7,9 @@
 
 #include <kbroker/error.h>
 
+#include "configs.h"
 #include "forward.h"
+#include "local.h"
 #include "objects.h"
 
 #define CONFIGS_MS	5000
@@ -51,6 +53,7 @@ static void add_topic(struct kb_forward *fwd, const struct kb_topic *local)
 		.target = kb_asprintf("%s%s", fwd->mirror->prefix, local->name),
 		.retention_ms = -1,
 		.retention_bytes = -1,
+		.target_retention_ms = -1,
 	};
 	memcpy(topic->id, local->id, sizeof(topic->id));
 	fwd->topics = topic;
@@ -92,32 +95,22 @@ void kb_forward_drop_topics(struct kb_forward *fwd, bool all)
 	}
 }
 
-static int64_t config_number(const struct kb_topic *local, const char *name)
-{
-	const struct kb_config *config = kb_config_list_find(&local->configs, name);
-
-	return config ? strtoll(config->value, NULL, 10) : -1;
-}
-
-/* How long the target keeps records is its own matter; whether they fit and are compacted is not. */
 static void read_configs(struct kb_forward *fwd, struct kb_forward_topic *topic, struct kb_topic *local)
 {
-	const struct kb_config *policy, *size;
-	bool deletes;
+	const struct kb_config_list *configs = &local->configs;
+	size_t i;
 
 	if (kb_topic_load_configs(&fwd->nl, local))
 		return;
-	policy = kb_config_list_find(&local->configs, "cleanup.policy");
-	size = kb_config_list_find(&local->configs, "max.message.bytes");
 	topic->is_mirror = kb_topic_mirror_source(local);
-	deletes = !policy || strstr(policy->value, "delete");
-	topic->retention_ms = deletes ? config_number(local, "retention.ms") : -1;
-	topic->retention_bytes = deletes ? config_number(local, "retention.bytes") : -1;
+	topic->retention_ms = kb_configs_retention_ms(configs);
+	topic->retention_bytes =
+		kb_configs_policy_has(configs, "delete") ? kb_configs_number(configs, "retention.bytes", -1) : -1;
 	kb_config_list_free(&topic->configs);
-	if (policy && strstr(policy->value, "compact"))
-		kb_config_list_put(&topic->configs, policy->name, policy->value, false);
-	if (size && !size->is_default)
-		kb_config_list_put(&topic->configs, size->name, size->value, false);
+	for (i = 0; i < configs->count; i++)
+		if (kb_configs_is_copied(configs->list[i].name))
+			kb_config_list_put(&topic->configs, configs->list[i].name, configs->list[i].value,
+					   configs->list[i].is_default);
 }
 
 static void remark_unmatched(const struct kb_forward *fwd, const struct kb_catalog *catalog)
@@ -245,6 +238,7 @@ static void look_at_topic(struct kb_forward *fwd, struct kb_forward_topic *topic
 		struct kb_forward_part *part = topic->parts[i];
 
 		err = kb_forward_open(fwd, part);
+		fwd->denied |= err == -EPERM;
 		/* The devices come a moment after the broker has started, and go before the topic does. */
 		if (err && part->unopened)
 			kb_forward_stop(part, RETRY_MS, "cannot open its device: %s",
@@ -271,16 +265,12 @@ static void look_at_topic(struct kb_forward *fwd, struct kb_forward_topic *topic
 
 static void take_broker(const struct kb_nl_msg *msg, void *arg)
 {
-	const struct nlattr *cluster = msg->attrs[KBROKER_A_BROKER_CLUSTER_ID];
 	struct kb_forward *fwd = arg;
-	char id[24];
 
 	fwd->running = kb_attr_u8(msg->attrs[KBROKER_A_BROKER_STATE]) == KBROKER_BROKER_STATE_RUNNING;
-	if (!fwd->running)
-		return;
-	fwd->in_cluster = cluster;
-	snprintf(fwd->cluster_id, sizeof(fwd->cluster_id), "%s",
-		 cluster ? kb_attr_text(cluster) : kb_uuid_text(msg->attrs[KBROKER_A_BROKER_DIRECTORY_ID], id));
+	if (fwd->running)
+		fwd->in_cluster = msg->attrs[KBROKER_A_BROKER_CLUSTER_ID];
+	kb_local_take_cluster_id(msg, fwd->cluster_id);
 }
 
 static void ask_broker(struct kb_forward *fwd)

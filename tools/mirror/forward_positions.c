@@ -15,6 +15,7 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "configs.h"
 #include "forward.h"
 
 #define CHECKPOINT	"checkpoint"
@@ -241,6 +242,18 @@ static bool read_positions(struct kb_session *session)
 	return good;
 }
 
+/* False if the target says that retention removes the records of @topic */
+static bool is_compacted(struct kb_session *session, const char *topic)
+{
+	struct kb_config_list configs;
+	bool compacted;
+
+	kb_session_configs(session, topic, &configs);
+	compacted = !kb_configs_policy_has(&configs, "delete");
+	kb_config_list_free(&configs);
+	return compacted;
+}
+
 static bool prepare_topic(struct kb_session *session)
 {
 	struct kb_config list[] = { { "cleanup.policy", "compact" }, { "segment.bytes", "16777216" } };
@@ -253,7 +266,7 @@ static bool prepare_topic(struct kb_session *session)
 		return false;
 	if (problem)
 		kb_session_fail(session, "%s", problem);
-	else if (!session->fwd->sessions && !kb_session_is_compacted(session, name))
+	else if (!session->fwd->sessions && !is_compacted(session, name))
 		kb_session_fail(session,
 				"retention would remove the positions: set cleanup.policy=compact for topic %s there",
 				name);
@@ -273,6 +286,13 @@ bool kb_positions_load(struct kb_session *session)
 	if (session->position_offset < 0)
 		return kb_session_fail(session, "the target has not said where it stored a record");
 	return read_positions(session);
+}
+
+/** kb_positions_committed() - the target has committed the partition's new position */
+void kb_positions_committed(struct kb_session *session, struct kb_forward_part *part)
+{
+	part->done = part->sent;
+	json_object_set_new(session->positions, part->key, kb_forward_position_json(part, &part->done));
 }
 
 /** kb_positions_resume() - let a partition go on at the target's position */

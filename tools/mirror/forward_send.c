@@ -35,7 +35,6 @@
 
 #define IDLE_MS		250
 #define PING_MS		60000
-#define TOPIC_RETRY_MS	10000
 /* Pauses double from the first value to the second: between sessions, and before a refused record is sent again */
 #define SESSION_MIN_MS	250
 #define SESSION_MAX_MS	15000
@@ -101,90 +100,6 @@ static void wait_until(struct link *link, int64_t until_ms, bool for_records)
 		((struct kb_forward_part *)events[count].data.ptr)->ready = true;
 }
 
-/* ---- topics at the target ---- */
-
-static void stop_topic(struct kb_forward_topic *topic, char *problem)
-{
-	if (problem && (!topic->stopped || strcmp(problem, topic->stopped)))
-		kb_warn("topic %s is not forwarded: %s", topic->name, kb_disarm(problem));
-	else if (!problem && topic->stopped)
-		kb_remark("topic %s is forwarded again", topic->name);
-	free(topic->stopped);
-	topic->stopped = problem;
-	topic->retry_ms = problem ? kb_mono_ms() + TOPIC_RETRY_MS : 0;
-}
-
-static bool is_named(const struct kb_mirror *mirror, const char *topic)
-{
-	size_t i;
-
-	for (i = 0; i < mirror->topics.count; i++)
-		if (!strcmp(mirror->topics.list[i], topic))
-			return true;
-	return false;
-}
-
-static bool look_up(struct link *link, struct kb_forward_topic *topic, int32_t *found, char **problem)
-{
-	struct kb_session *session = &link->session;
-	struct kb_config_list configs = { 0 };
-	size_t i;
-	bool good;
-
-	if (strlen(topic->target) > KB_TOPIC_NAME_MAX) {
-		*problem = kb_asprintf("with the prefix, its name has more than %d characters", KB_TOPIC_NAME_MAX);
-		return true;
-	}
-	if (session->loops && kb_mirror_has_topic(link->fwd->mirror, topic->target)) {
-		*problem = kb_asprintf("the target is this broker, which would forward %s again; use --prefix",
-				       topic->target);
-		return true;
-	}
-	/* Its source may be the target, and its records would then go round for ever. */
-	if (topic->is_mirror && !is_named(link->fwd->mirror, topic->name)) {
-		*problem = kb_strdup("it is a mirror; --exclude it, or name it in full unless it follows the target");
-		return true;
-	}
-	if (!topic->handle)
-		topic->handle = rd_kafka_topic_new(session->producer, topic->target, NULL);
-	if (!topic->handle)
-		return kb_session_fail(session, "%s", rd_kafka_err2str(rd_kafka_last_error()));
-	/* The other thread renews the topic's own while this one waits. */
-	for (i = 0; i < topic->configs.count; i++)
-		kb_config_list_put(&configs, topic->configs.list[i].name, topic->configs.list[i].value, false);
-	good = kb_session_find_topic(session, topic->handle, topic->count, &configs, found, problem);
-	kb_config_list_free(&configs);
-	return good;
-}
-
-/* Gives the partitions that are new to the session their positions, and their partitions at the target. */
-static bool prepare_topic(struct link *link, struct kb_forward_topic *topic)
-{
-	bool due = topic->stopped && kb_mono_ms() >= topic->retry_ms;
-	char *problem = NULL;
-	int32_t found = 0, i;
-
-	for (i = 0; i < topic->count; i++) {
-		if (topic->parts[i]->resumed || topic->parts[i]->fd < 0)
-			continue;
-		kb_positions_resume(&link->session, topic->parts[i]);
-		due = true;
-	}
-	if (!due)
-		return true;
-	if (!look_up(link, topic, &found, &problem))
-		return false;
-	stop_topic(topic, problem);
-	for (i = 0; i < topic->count && found; i++) {
-		struct kb_forward_part *part = topic->parts[i];
-
-		if (part->done.target < 0 || part->done.target >= found)
-			part->done.target = i % found;
-		part->sent.target = part->done.target;
-	}
-	return true;
-}
-
 /* ---- filling a transaction ---- */
 
 static rd_kafka_headers_t *copy_headers(const struct kbroker_message *record)
@@ -241,6 +156,8 @@ static bool take(void *arg, struct kb_forward_part *part, const struct kbroker_m
 	rd_kafka_headers_t *headers;
 	rd_kafka_resp_err_t err;
 
+	if (kb_target_would_remove(part, record))
+		return false;
 	link->full = link->records >= (link->alone ? part->suspect_max : TXN_RECORDS_MAX) ||
 		     (link->records && link->cost + cost > link->txn_bytes) || !begin(link);
 	if (link->full)
@@ -267,6 +184,9 @@ static bool take(void *arg, struct kb_forward_part *part, const struct kbroker_m
 	}
 	if (!part->records++)
 		part->first_ms = record->timestamp;
+	/* The target tells the offsets only after the position has been sent. */
+	if (part->target_end + part->records > part->sent.target_end)
+		part->sent.target_end = part->target_end + part->records;
 	link->records++;
 	link->bytes += bytes;
 	link->cost += cost;
@@ -361,10 +281,11 @@ static bool committed(struct link *link)
 
 			if (!kb_forward_has_moved(part))
 				continue;
-			part->done = part->sent;
+			kb_positions_committed(&link->session, part);
 			part->records = 0;
-			json_object_set_new(link->session.positions, part->key,
-					    kb_forward_position_json(part, &part->done));
+			/* kb_target_prepare() stops its topic. */
+			if (part->shrunk)
+				topic->retry_ms = 0;
 			if (part->suspect_max)
 				go_on &= clear_suspicion(link, part);
 			/* One that has stopped within this transaction stays so. */
@@ -454,7 +375,7 @@ static bool prepare(struct link *link)
 {
 	kb_forward_drop_topics(link->fwd, false);
 	kb_forward_each_topic(topic, link->fwd)
-		if (!topic->gone && !prepare_topic(link, topic))
+		if (!topic->gone && !kb_target_prepare(&link->session, topic))
 			return false;
 	return is_current(link);
 }

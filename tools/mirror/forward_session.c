@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "forward.h"
+#include "text.h"
 
 /* The first wait for an answer, and the time between looks at a call that goes on */
 #define STEP_MS		1000
@@ -18,7 +19,7 @@
 #define SOCKET_MAX_MS	300000
 #define SILENT		"the target does not answer"
 
-/* Runs @call without the lock. librdkafka's callbacks run within it, so they change only the session. */
+/* Runs @call without the lock. librdkafka's callbacks run within it, so they change only the link's own state. */
 #define UNLOCKED(session, call) ({				\
 	pthread_mutex_t *lock_ = &(session)->fwd->lock;		\
 	typeof(call) result_;					\
@@ -106,11 +107,17 @@ static bool is_refusal(rd_kafka_resp_err_t err)
 
 static void on_delivery(rd_kafka_t *client, const rd_kafka_message_t *message, void *arg)
 {
+	struct kb_forward_part *part = message->_private;
 	struct kb_session *session = arg;
 
 	(void)client;
-	if (!message->err && !message->_private)
+	if (!message->err && !part)
 		session->position_offset = message->offset;
+	/* Only the link's thread uses these members. */
+	if (!message->err && part && message->offset >= 0) {
+		part->shrunk |= message->offset < part->target_end;
+		part->target_end = message->offset + 1;
+	}
 	if (is_refusal(message->err) && !session->refusal) {
 		session->refusal = message->err;
 		session->refused = message->_private;
@@ -170,6 +177,8 @@ int kb_session_open(struct kb_session *session, struct kb_forward *fwd, int batc
 	kb_client_set(conf, "queue.buffering.max.messages", "10000000");
 	kb_client_set(conf, "queue.buffering.max.kbytes", "1048576");
 	kb_client_set(conf, "delivery.report.only.error", "false");
+	/* The ends of the target's partitions must not depend on the transactions of other producers. */
+	kb_client_set(conf, "isolation.level", "read_uncommitted");
 	if (get_number(conf, "batch.size") > batch_bytes)
 		set_number(conf, "batch.size", batch_bytes);
 	rd_kafka_conf_set_opaque(conf, session);
@@ -245,40 +254,81 @@ bool kb_session_ping(struct kb_session *session)
 	return metadata;
 }
 
+/* Hosted Kafkas limit many configs. So each further try to create a topic has fewer of them. */
+enum config_need { NEED_OPTIONAL, NEED_RECORDS, NEED_POLICY };
+
+static enum config_need need_of(const char *config)
+{
+	if (!strcmp(config, "cleanup.policy"))
+		return NEED_POLICY;
+	return kb_name_matches("^(retention\\..*|max\\.message\\.bytes)$", config) ? NEED_RECORDS : NEED_OPTIONAL;
+}
+
+/* Returns the target's refusal, and sets @why to its text. */
+static rd_kafka_resp_err_t try_to_create(struct kb_session *session, rd_kafka_NewTopic_t *topic, const char *name,
+					 char **why)
+{
+	rd_kafka_queue_t *queue = rd_kafka_queue_new(session->producer);
+	const rd_kafka_topic_result_t **results = NULL;
+	rd_kafka_resp_err_t err;
+	rd_kafka_event_t *event;
+	size_t count = 0;
+
+	rd_kafka_CreateTopics(session->producer, &topic, 1, NULL, queue);
+	event = UNLOCKED(session, rd_kafka_queue_poll(queue, -1));
+	err = rd_kafka_event_error(event);
+	if (!err)
+		results = rd_kafka_CreateTopics_result_topics(rd_kafka_event_CreateTopics_result(event), &count);
+	if (count)
+		err = rd_kafka_topic_result_error(results[0]);
+	if (err == RD_KAFKA_RESP_ERR__UNSUPPORTED_FEATURE)
+		*why = kb_strdup("it is older than Kafka 2.4");
+	else if (!count)
+		kb_session_fail(session, "cannot create topic %s: %s", name, rd_kafka_event_error_string(event));
+	else if (!err)
+		kb_remark("created topic %s at the target", name);
+	else if (err != RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS)
+		*why = kb_strdup(rd_kafka_topic_result_error_string(results[0]) ?: rd_kafka_err2str(err));
+	rd_kafka_event_destroy(event);
+	rd_kafka_queue_destroy(queue);
+	return err;
+}
+
 /* Sets @problem if the target refuses. */
 static bool create_topic(struct kb_session *session, const char *name, int32_t partitions,
 			 const struct kb_config_list *configs, char **problem)
 {
-	rd_kafka_NewTopic_t *topic = rd_kafka_NewTopic_new(name, partitions, -1, NULL, 0);
-	rd_kafka_queue_t *queue = rd_kafka_queue_new(session->producer);
-	const rd_kafka_topic_result_t **results = NULL;
-	const char *why = NULL;
-	rd_kafka_event_t *event;
-	size_t count = 0, i;
+	const struct kb_config *policy = kb_config_list_find(configs, "cleanup.policy");
+	rd_kafka_resp_err_t err = RD_KAFKA_RESP_ERR_INVALID_CONFIG;
+	char *why = NULL, *without = NULL;
+	enum config_need need;
+	size_t i;
 
-	for (i = 0; i < configs->count; i++)
-		rd_kafka_NewTopic_set_config(topic, configs->list[i].name, configs->list[i].value);
-	rd_kafka_CreateTopics(session->producer, &topic, 1, NULL, queue);
-	event = UNLOCKED(session, rd_kafka_queue_poll(queue, -1));
-	if (!rd_kafka_event_error(event))
-		results = rd_kafka_CreateTopics_result_topics(rd_kafka_event_CreateTopics_result(event), &count);
-	if (rd_kafka_event_error(event) == RD_KAFKA_RESP_ERR__UNSUPPORTED_FEATURE)
-		why = "it is older than Kafka 2.4";
-	else if (!count)
-		kb_session_fail(session, "cannot create topic %s: %s", name, rd_kafka_event_error_string(event));
-	else if (!rd_kafka_topic_result_error(results[0]))
-		kb_remark("created topic %s at the target", name);
-	else if (rd_kafka_topic_result_error(results[0]) != RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS)
-		why = rd_kafka_topic_result_error_string(results[0]) ?:
-		      rd_kafka_err2str(rd_kafka_topic_result_error(results[0]));
+	for (need = NEED_OPTIONAL; need <= NEED_POLICY &&
+	     (err == RD_KAFKA_RESP_ERR_INVALID_CONFIG || err == RD_KAFKA_RESP_ERR_POLICY_VIOLATION); need++) {
+		rd_kafka_NewTopic_t *topic = rd_kafka_NewTopic_new(name, partitions, -1, NULL, 0);
+
+		for (i = 0; i < configs->count; i++) {
+			const struct kb_config *config = &configs->list[i];
+
+			if (need_of(config->name) >= need)
+				rd_kafka_NewTopic_set_config(topic, config->name, config->value);
+			else if (need_of(config->name) + 1 == need)
+				kb_text_add(&without, "%s=%s", config->name, config->value);
+		}
+		free(why);
+		why = NULL;
+		err = try_to_create(session, topic, name, &why);
+		rd_kafka_NewTopic_destroy(topic);
+	}
+	if (!err && without)
+		kb_remark("the target has refused one of these configs, so topic %s has none of them: %s", name,
+			  without);
 	if (why)
-		*problem = kb_asprintf("the target does not create topic %s (%s); create it there%s%s%s%s",
-				       name, why, configs->count ? " with " : "",
-				       configs->count ? configs->list->name : "", configs->count ? "=" : "",
-				       configs->count ? configs->list->value : "");
-	rd_kafka_event_destroy(event);
-	rd_kafka_queue_destroy(queue);
-	rd_kafka_NewTopic_destroy(topic);
+		*problem = kb_asprintf("the target does not create topic %s (%s); create it there%s%s", name, why,
+				       policy ? " with cleanup.policy=" : "", policy ? policy->value : "");
+	free(without);
+	free(why);
 	return !session->failure[0];
 }
 
@@ -287,8 +337,8 @@ static bool create_topic(struct kb_session *session, const char *name, int32_t p
  * @session: the session
  * @topic: the topic
  * @partitions: for a new one
- * @configs: likewise
- * @found: result: its partitions
+ * @configs: likewise; NULL if it must not be created
+ * @found: result: its partitions; 0 if it is missing
  * @problem: result: why it cannot be used, to be freed; or NULL
  */
 bool kb_session_find_topic(struct kb_session *session, rd_kafka_topic_t *topic, int32_t partitions,
@@ -305,7 +355,7 @@ bool kb_session_find_topic(struct kb_session *session, rd_kafka_topic_t *topic, 
 		err = metadata->topic_cnt ? metadata->topics->err : RD_KAFKA_RESP_ERR_UNKNOWN;
 		*found = err ? 0 : metadata->topics->partition_cnt;
 		rd_kafka_metadata_destroy(metadata);
-		if (*found)
+		if (*found || (!configs && err == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART))
 			return true;
 		if (err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED)
 			*problem = kb_asprintf("the target denies this user access to topic %s; add an ACL there",
@@ -361,11 +411,10 @@ static rd_kafka_error_t *finish(struct kb_session *session, rd_kafka_error_t *(*
 
 static bool is_local_broker(struct kb_session *session)
 {
-	char *id = rd_kafka_clusterid(session->producer, 0);
-	bool same = id && !strcmp(id, session->fwd->cluster_id);
+	char id[KB_CLUSTER_ID_SIZE];
 
-	rd_kafka_mem_free(session->producer, id);
-	return same;
+	kb_client_cluster_id(session->producer, id);
+	return !strcmp(id, session->fwd->cluster_id);
 }
 
 /** kb_session_connect() - reach the target, and end the transaction that an earlier session has left open */
@@ -416,8 +465,8 @@ bool kb_session_abort(struct kb_session *session)
 	return true;
 }
 
-/** kb_session_is_compacted() - false if the target says that retention removes the records of @topic */
-bool kb_session_is_compacted(struct kb_session *session, const char *topic)
+/** kb_session_configs() - the configs of a topic at the target; none if it does not show them */
+void kb_session_configs(struct kb_session *session, const char *topic, struct kb_config_list *configs)
 {
 	rd_kafka_ConfigResource_t *resource = rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_TOPIC, topic);
 	rd_kafka_queue_t *queue = rd_kafka_queue_new(session->producer);
@@ -425,8 +474,8 @@ bool kb_session_is_compacted(struct kb_session *session, const char *topic)
 	const rd_kafka_ConfigEntry_t **entries = NULL;
 	size_t resources = 0, count = 0;
 	rd_kafka_event_t *event;
-	bool compacted = true;
 
+	*configs = (struct kb_config_list) { 0 };
 	rd_kafka_DescribeConfigs(session->producer, &resource, 1, NULL, queue);
 	event = UNLOCKED(session, rd_kafka_queue_poll(queue, -1));
 	if (!rd_kafka_event_error(event))
@@ -435,10 +484,27 @@ bool kb_session_is_compacted(struct kb_session *session, const char *topic)
 	if (resources)
 		entries = rd_kafka_ConfigResource_configs(found[0], &count);
 	while (count--)
-		if (!strcmp(rd_kafka_ConfigEntry_name(entries[count]), "cleanup.policy"))
-			compacted = !strstr(rd_kafka_ConfigEntry_value(entries[count]) ?: "", "delete");
+		kb_config_list_put(configs, rd_kafka_ConfigEntry_name(entries[count]),
+				   rd_kafka_ConfigEntry_value(entries[count]), false);
 	rd_kafka_event_destroy(event);
 	rd_kafka_queue_destroy(queue);
 	rd_kafka_ConfigResource_destroy(resource);
-	return compacted;
+}
+
+/** kb_session_ends() - the ends of a topic's partitions at the target; -1 for those that it does not tell */
+void kb_session_ends(struct kb_session *session, const char *topic, int32_t partitions, int64_t *ends)
+{
+	rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(partitions);
+	rd_kafka_resp_err_t err;
+	int32_t i;
+
+	for (i = 0; i < partitions; i++)
+		rd_kafka_topic_partition_list_add(list, topic, i)->offset = RD_KAFKA_OFFSET_END;
+	err = UNLOCKED(session, rd_kafka_offsets_for_times(session->producer, list, session->timeout_ms / 4));
+	for (i = 0; i < partitions; i++) {
+		const rd_kafka_topic_partition_t *end = rd_kafka_topic_partition_list_find(list, topic, i);
+
+		ends[i] = err || end->err ? -1 : end->offset;
+	}
+	rd_kafka_topic_partition_list_destroy(list);
 }

@@ -25,6 +25,27 @@ int kb_local_connect(struct kb_nl *nl)
 	return err;
 }
 
+void kb_local_take_cluster_id(const struct kb_nl_msg *msg, void *id)
+{
+	const struct nlattr *cluster = msg->attrs[KBROKER_A_BROKER_CLUSTER_ID];
+	char text[24];
+
+	if (kb_attr_u8(msg->attrs[KBROKER_A_BROKER_STATE]) == KBROKER_BROKER_STATE_RUNNING)
+		snprintf(id, KB_CLUSTER_ID_SIZE, "%s", cluster ? kb_attr_text(cluster) :
+			 kb_uuid_text(msg->attrs[KBROKER_A_BROKER_DIRECTORY_ID], text));
+}
+
+int kb_local_cluster_id(struct kb_nl *nl, char id[KB_CLUSTER_ID_SIZE])
+{
+	struct nl_msg *msg = kb_request(nl, KBROKER_CMD_BROKER_GET, 0);
+	int err;
+
+	id[0] = '\0';
+	err = kb_nl_exchange(nl, msg, kb_local_take_cluster_id, id);
+	nlmsg_free(msg);
+	return err ?: id[0] ? 0 : -ENODEV;
+}
+
 int kb_local_range(const char *root, const char *topic, int32_t partition, struct kb_range *range)
 {
 	char *path = kb_asprintf("%s/%s/%" PRId32, root, topic, partition);

@@ -7,6 +7,9 @@
 
 #include "mirror/definition.h"
 
+/* Room for a cluster id; a longer one is cut */
+#define KB_CLUSTER_ID_SIZE	128
+
 /*
  * They run until kb_interrupted(), or until a failure that waiting cannot mend, and return enum kb_exit.
  * The caller has caught the signals, and ignores SIGPIPE.
@@ -28,6 +31,8 @@ rd_kafka_conf_t *kb_client_conf(const struct kb_mirror *mirror, const char *cons
 void kb_client_set(rd_kafka_conf_t *conf, const char *name, const char *value);
 /** kb_client_new() - rd_kafka_new() whose threads take no signals; it frees @conf. NULL (reported) if it fails */
 rd_kafka_t *kb_client_new(rd_kafka_type_t type, rd_kafka_conf_t *conf);
+/** kb_client_cluster_id() - the cluster id in the client's last metadata; empty if it has none */
+void kb_client_cluster_id(rd_kafka_t *client, char id[KB_CLUSTER_ID_SIZE]);
 /** kb_client_explain() - what the error callback has got, in words for the user; the caller frees them */
 char *kb_client_explain(int err, const char *reason);
 /** kb_client_exit() - end the process without waiting for its clients, whose requests may hang on a dead link */

@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "kbroker.h"
 #include "mirror/definition.h"
@@ -103,24 +104,40 @@ void kb_notes_prune(struct kb_notes *notes)
 	notes->count = kept;
 }
 
-void kb_notes_save(struct kb_notes *notes)
+FILE *kb_notes_begin_file(const char *path)
+{
+	char *temp = kb_asprintf("%s.new", path);
+	FILE *file = fopen(temp, "we");
+
+	free(temp);
+	return file;
+}
+
+bool kb_notes_end_file(FILE *file, const char *path)
 {
 	static atomic_flag warned = ATOMIC_FLAG_INIT;
+	char *temp = kb_asprintf("%s.new", path);
+	bool good = file && !fflush(file) && !ferror(file) && !fdatasync(fileno(file)) && !rename(temp, path);
+
+	if (!good && !atomic_flag_test_and_set(&warned))
+		kb_warn("cannot save the mirror's notes in %s: %s", path, strerror(errno));
+	if (file)
+		fclose(file);
+	free(temp);
+	return good;
+}
+
+void kb_notes_save(struct kb_notes *notes)
+{
 	FILE *file;
-	char *temp;
 	size_t i;
 
 	if (!notes->dirty)
 		return;
-	temp = kb_asprintf("%s.new", notes->path);
-	file = fopen(temp, "we");
+	file = kb_notes_begin_file(notes->path);
 	for (i = 0; file && i < notes->count; i++)
 		fprintf(file, "%016" PRIx64 " %" PRId64 "\n", notes->list[i].key, notes->list[i].value);
-	if (file && !fclose(file) && !rename(temp, notes->path))
-		notes->dirty = false;
-	else if (!atomic_flag_test_and_set(&warned))
-		kb_warn("cannot save the mirror's notes in %s: %s", notes->path, strerror(errno));
-	free(temp);
+	notes->dirty = !kb_notes_end_file(file, notes->path);
 }
 
 void kb_notes_free(struct kb_notes *notes)

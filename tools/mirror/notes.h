@@ -9,6 +9,22 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
+
+/* The file that the running mirror writes, and the words in it that other commands read */
+#define KB_NOTES_TOPICS		"topics"
+/* The topic was this mirror's. */
+#define KB_NOTE_OWNED		"owned"
+/* The source's partition may be another one. */
+#define KB_NOTE_DOUBTED		"doubted"
+/* The records before this offset could not be compared with the source's. */
+#define KB_NOTE_KEPT		"kept"
+/* The source removed so many offsets before they were copied. */
+#define KB_NOTE_LOST		"lost"
+
+/* The file that "promote" writes. Its only word has the end of the source's partition at the promotion. */
+#define KB_NOTES_PROMOTED	"promoted"
+#define KB_NOTE_END		"end"
 
 #define KB_HASH_INIT	UINT64_C(0xcbf29ce484222325)
 
@@ -38,8 +54,13 @@ int64_t kb_notes_get(struct kb_notes *notes, uint64_t key);
 void kb_notes_put(struct kb_notes *notes, uint64_t key, int64_t value);
 /** kb_notes_prune() - drop those that were neither read nor written since the load */
 void kb_notes_prune(struct kb_notes *notes);
-/** kb_notes_save() - replace the file if it differs; the first failure is a warning */
+/** kb_notes_save() - replace the file if it differs */
 void kb_notes_save(struct kb_notes *notes);
 void kb_notes_free(struct kb_notes *notes);
+
+/** kb_notes_begin_file() - open the file that is to replace @path, or return NULL */
+FILE *kb_notes_begin_file(const char *path);
+/** kb_notes_end_file() - close @file, which may be NULL, and let it replace @path; the first failure is a warning */
+bool kb_notes_end_file(FILE *file, const char *path);
 
 #endif /* KBROKER_MIRROR_NOTES_H */

@@ -67,12 +67,7 @@ int kb_offsets_lock(const char *mirror)
 
 static bool is_chosen(const struct copy *copy, const char *topic)
 {
-	size_t i;
-
-	for (i = 0; copy->promoted && i < copy->promoted->count; i++)
-		if (!strcmp(copy->promoted->list[i], topic))
-			return true;
-	return !copy->promoted;
+	return !copy->promoted || kb_patterns_have(copy->promoted, topic);
 }
 
 /* Do the source's offsets mean the same records in this partition? */
@@ -87,13 +82,19 @@ static bool is_followed(struct copy *copy, struct kb_topic *topic, int32_t parti
 	return !strcmp(kb_topic_mirror_source(topic) ?: "", copy->mirror);
 }
 
-static int64_t committed_here(const struct kb_group *group, const rd_kafka_topic_partition_t *from)
+static const struct kb_group_offset *find_offset(const struct kb_group *group, const char *topic, int32_t partition)
 {
-	const struct kb_group_offset key = { .topic = from->topic, .partition = from->partition }, *found;
+	const struct kb_group_offset key = { .topic = (char *)topic, .partition = partition };
 
 	if (!group || !group->count)
-		return -1;
-	found = bsearch(&key, group->offsets, group->count, sizeof(key), kb_group_compare_offsets);
+		return NULL;
+	return bsearch(&key, group->offsets, group->count, sizeof(key), kb_group_compare_offsets);
+}
+
+int64_t kb_offsets_committed(const struct kb_group *group, const rd_kafka_topic_partition_t *from)
+{
+	const struct kb_group_offset *found = find_offset(group, from->topic, from->partition);
+
 	return found ? found->committed : -1;
 }
 
@@ -125,7 +126,7 @@ static int consider(struct copy *copy, const char *group, const struct kb_group 
 		    const rd_kafka_topic_partition_t *from)
 {
 	struct kb_topic *topic = kb_catalog_find(&copy->catalog, from->topic);
-	int64_t local = committed_here(here, from), offset = from->offset, copied;
+	int64_t local = kb_offsets_committed(here, from), offset = from->offset, copied;
 	struct kb_range range;
 	uint64_t key;
 	int err;
@@ -214,4 +215,36 @@ int kb_offsets_copy(struct kb_nl *nl, const char *mirror, const struct kb_source
 	kb_groups_free(&copy.here);
 	kb_catalog_free(&copy.catalog);
 	return ret;
+}
+
+int kb_offsets_find_user(const char *mirror, const char *topic, const uint8_t topic_id[16], int32_t partition,
+			 char **group)
+{
+	struct kb_groups here = { 0 };
+	struct kb_notes notes;
+	struct kb_nl nl;
+	int lock, err = kb_local_connect(&nl);
+	size_t i;
+
+	*group = NULL;
+	if (err)
+		return err;
+	lock = kb_offsets_lock(mirror);
+	err = kb_groups_load(&nl, NULL, true, &here);
+	kb_notes_load(&notes, mirror, "groups");
+	for (i = 0; !err && !*group && i < here.count; i++) {
+		const struct kb_group *each = &here.list[i];
+		const struct kb_group_offset *offset = find_offset(each, topic, partition);
+		int64_t copied = kb_notes_get(&notes, kb_notes_key(topic_id, partition, each->name));
+
+		if (offset && (each->members_count || each->share ||
+			       (offset->committed >= 0 && offset->committed != copied)))
+			*group = kb_strdup(each->name);
+	}
+	kb_notes_free(&notes);
+	kb_groups_free(&here);
+	if (lock >= 0)
+		close(lock);
+	kb_nl_close(&nl);
+	return err;
 }

@@ -3,7 +3,7 @@
 #ifndef KBROKER_MIRROR_OFFSETS_H
 #define KBROKER_MIRROR_OFFSETS_H
 
-#include "nl.h"
+#include "groups/groups.h"
 #include "source.h"
 
 /**
@@ -21,5 +21,17 @@ int kb_offsets_lock(const char *mirror);
  */
 int kb_offsets_copy(struct kb_nl *nl, const char *mirror, const struct kb_source_groups *groups,
 		    const struct kb_patterns *promoted);
+
+/** kb_offsets_committed() - the offset of a local group, which may be NULL, in the partition of @from; or -1 */
+int64_t kb_offsets_committed(const struct kb_group *group, const rd_kafka_topic_partition_t *from);
+
+/**
+ * kb_offsets_find_user() - find a group that reads a partition here: one with members, or with an offset of its own
+ * @group: result: its name, to be freed; or NULL
+ *
+ * Return: 0 or -errno.
+ */
+int kb_offsets_find_user(const char *mirror, const char *topic, const uint8_t topic_id[16], int32_t partition,
+			 char **group);
 
 #endif /* KBROKER_MIRROR_OFFSETS_H */

@@ -3,9 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "identity.h"
 #include "kbroker.h"
 #include "records/device.h"
 #include "source.h"
+#include "traffic.h"
 
 #define ASK_MS		20000
 /* While no broker is connected, a failure to connect is looked for so often. */
@@ -18,12 +20,18 @@
  * @client: librdkafka's
  * @error: the last one that librdkafka has reported since the source answered, or NULL
  * @answers: the source answered the last time
+ * @binds: see KB_SOURCE_BINDS
+ * @cluster_id: that of the last survey
+ * @bytes: its traffic
  */
 struct kb_source {
 	const struct kb_mirror *mirror;
 	rd_kafka_t *client;
 	char *error;
 	bool answers;
+	bool binds;
+	char cluster_id[KB_CLUSTER_ID_SIZE];
+	atomic_int_least64_t bytes;
 };
 
 static void take_error(rd_kafka_t *client, int err, const char *reason, void *arg)
@@ -38,7 +46,7 @@ static void take_error(rd_kafka_t *client, int err, const char *reason, void *ar
 	source->error = kb_client_explain(err, reason);
 }
 
-struct kb_source *kb_source_new(const struct kb_mirror *mirror, bool committed)
+struct kb_source *kb_source_new(const struct kb_mirror *mirror, unsigned int flags)
 {
 	static const char *const defaults[] = { "reconnect.backoff.max.ms", "3000", NULL };
 	rd_kafka_conf_t *conf = kb_client_conf(mirror, defaults);
@@ -48,7 +56,9 @@ struct kb_source *kb_source_new(const struct kb_mirror *mirror, bool committed)
 		return NULL;
 	source = kb_alloc(sizeof(*source));
 	source->mirror = mirror;
-	kb_client_set(conf, "isolation.level", committed ? "read_committed" : "read_uncommitted");
+	source->binds = flags & KB_SOURCE_BINDS;
+	kb_client_set(conf, "isolation.level", flags & KB_SOURCE_COMMITTED ? "read_committed" : "read_uncommitted");
+	kb_traffic_watch(conf, &source->bytes);
 	rd_kafka_conf_set_opaque(conf, source);
 	rd_kafka_conf_set_error_cb(conf, take_error);
 	source->client = kb_client_new(RD_KAFKA_CONSUMER, conf);
@@ -56,6 +66,25 @@ struct kb_source *kb_source_new(const struct kb_mirror *mirror, bool committed)
 		return source;
 	free(source);
 	return NULL;
+}
+
+rd_kafka_t *kb_source_client(const struct kb_source *source)
+{
+	return source->client;
+}
+
+int64_t kb_source_bytes(struct kb_source *source)
+{
+	return source->bytes;
+}
+
+/* Has another cluster answered since the last survey began? */
+static bool has_moved(struct kb_source *source)
+{
+	char id[KB_CLUSTER_ID_SIZE];
+
+	kb_client_cluster_id(source->client, id);
+	return strcmp(id, source->cluster_id);
 }
 
 static void take_errors(struct kb_source *source)
@@ -108,9 +137,12 @@ static void take_topics(const struct kb_mirror *mirror, const struct rd_kafka_me
 		struct kb_source_topic *topic = &survey->topics[survey->count];
 
 		/* The name becomes part of a path. */
-		if (from->partition_cnt <= 0 || kb_topic_name_problem(from->topic) ||
-		    !kb_mirror_has_topic(mirror, from->topic))
+		if (from->partition_cnt <= 0 || kb_topic_name_problem(from->topic))
 			continue;
+		if (!kb_mirror_has_topic(mirror, from->topic)) {
+			kb_patterns_add(&survey->left_out, from->topic);
+			continue;
+		}
 		topic->name = kb_strdup(from->topic);
 		topic->partitions = from->partition_cnt;
 		topic->ranges = kb_alloc(topic->partitions * sizeof(*topic->ranges));
@@ -185,8 +217,8 @@ static void take_configs(struct kb_source_survey *survey, const rd_kafka_ConfigR
 
 	if (!topic)
 		return;
-	topic->configs_refused =
-		rd_kafka_ConfigResource_error(resource) ? is_refusal(rd_kafka_ConfigResource_error(resource)) : !count;
+	topic->configs_error = rd_kafka_ConfigResource_error(resource);
+	topic->configs_refused = topic->configs_error ? is_refusal(topic->configs_error) : !count;
 	for (i = 0; i < count; i++)
 		if (rd_kafka_ConfigEntry_value(entries[i]))
 			kb_config_list_put(&topic->configs, rd_kafka_ConfigEntry_name(entries[i]),
@@ -201,6 +233,8 @@ static void ask_configs(struct kb_source *source, struct kb_source_survey *surve
 	rd_kafka_ConfigResource_t **asked = kb_alloc(survey->count * sizeof(*asked));
 	rd_kafka_queue_t *queue = rd_kafka_queue_new(source->client);
 	const rd_kafka_ConfigResource_t **resources;
+	int64_t before = source->bytes;
+	rd_kafka_resp_err_t err;
 	rd_kafka_event_t *event;
 	size_t i, count = 0;
 
@@ -208,15 +242,19 @@ static void ask_configs(struct kb_source *source, struct kb_source_survey *surve
 		asked[i] = rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_TOPIC, survey->topics[i].name);
 	rd_kafka_DescribeConfigs(source->client, asked, survey->count, options, queue);
 	event = rd_kafka_queue_poll(queue, 2 * ASK_MS);
-	if (event && !rd_kafka_event_error(event)) {
+	err = event ? rd_kafka_event_error(event) : RD_KAFKA_RESP_ERR__TIMED_OUT;
+	for (i = 0; i < survey->count; i++) {
+		survey->topics[i].configs_error = err ?: RD_KAFKA_RESP_ERR__NOENT;
+		survey->topics[i].configs_refused = is_refusal(err);
+	}
+	if (!err) {
 		resources =
 			rd_kafka_DescribeConfigs_result_resources(rd_kafka_event_DescribeConfigs_result(event), &count);
 		for (i = 0; i < count; i++)
 			take_configs(survey, resources[i]);
-	} else if (event) {
-		for (i = 0; i < survey->count; i++)
-			survey->topics[i].configs_refused = is_refusal(rd_kafka_event_error(event));
 	}
+	survey->has_configs = true;
+	survey->configs_bytes = source->bytes - before;
 	rd_kafka_event_destroy(event);
 	rd_kafka_queue_destroy(queue);
 	rd_kafka_ConfigResource_destroy_array(asked, survey->count);
@@ -264,6 +302,15 @@ struct kb_source_survey *kb_source_survey(struct kb_source *source, bool with_co
 		survey->error = explain(source, err);
 		return survey;
 	}
+	kb_client_cluster_id(source->client, source->cluster_id);
+	if (source->cluster_id[0])
+		survey->error = kb_identity_check(source->mirror, source->cluster_id, source->binds);
+	if (survey->error) {
+		survey->foreign = true;
+		rd_kafka_metadata_destroy(meta);
+		return survey;
+	}
+	strcpy(survey->cluster_id, source->cluster_id);
 	survey->answered = true;
 	take_topics(source->mirror, meta, survey);
 	for (i = 0; i < meta->broker_cnt; i++)
@@ -271,7 +318,48 @@ struct kb_source_survey *kb_source_survey(struct kb_source *source, bool with_co
 	rd_kafka_metadata_destroy(meta);
 	if (with_configs && survey->count)
 		ask_configs(source, survey);
+	if (has_moved(source)) {
+		kb_source_survey_free(survey);
+		survey = kb_alloc(sizeof(*survey));
+		survey->error = kb_strdup("the address leads to more than one cluster");
+	}
 	return survey;
+}
+
+bool kb_source_broker(struct kb_source *source, char *host, size_t size, uint16_t *port)
+{
+	const struct rd_kafka_metadata *meta;
+	bool found;
+
+	if (rd_kafka_metadata(source->client, 0, NULL, &meta, ASK_MS))
+		return false;
+	found = meta->broker_cnt > 0;
+	if (found) {
+		snprintf(host, size, "%s", meta->brokers->host);
+		*port = meta->brokers->port;
+	}
+	rd_kafka_metadata_destroy(meta);
+	return found;
+}
+
+struct kb_range kb_source_range(struct kb_source *source, const char *topic, int32_t partition)
+{
+	struct kb_range range;
+
+	if (rd_kafka_query_watermark_offsets(source->client, topic, partition, &range.start, &range.end, ASK_MS))
+		return (struct kb_range) { -1, -1 };
+	return range;
+}
+
+bool kb_source_is_older(struct kb_source *source, const char *topic, int32_t partition, int64_t end, int64_t age_ms)
+{
+	rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(1);
+	const rd_kafka_topic_partition_t *young = rd_kafka_topic_partition_list_add(list, topic, partition);
+	bool older = age_ms < kb_now_ms() && !ask_offsets(source, list, kb_now_ms() - age_ms) && !young->err &&
+		     (young->offset < 0 || young->offset >= end);
+
+	rd_kafka_topic_partition_list_destroy(list);
+	return older;
 }
 
 void kb_source_survey_free(struct kb_source_survey *survey)
@@ -286,6 +374,7 @@ void kb_source_survey_free(struct kb_source_survey *survey)
 		kb_config_list_free(&survey->topics[i].configs);
 	}
 	free(survey->topics);
+	kb_patterns_free(&survey->left_out);
 	free(survey->error);
 	free(survey);
 }
@@ -332,6 +421,8 @@ static void list_groups(struct kb_source *source, struct kb_source_groups *group
 			add_group(groups, name, state == RD_KAFKA_CONSUMER_GROUP_STATE_STABLE ||
 				  state == RD_KAFKA_CONSUMER_GROUP_STATE_PREPARING_REBALANCE ||
 				  state == RD_KAFKA_CONSUMER_GROUP_STATE_COMPLETING_REBALANCE);
+		else
+			kb_patterns_add(&groups->left_out, name);
 	}
 	rd_kafka_event_destroy(event);
 	rd_kafka_queue_destroy(queue);
@@ -403,6 +494,10 @@ void kb_source_groups(struct kb_source *source, struct kb_source_groups *groups)
 		rd_kafka_event_destroy(event);
 	}
 	rd_kafka_queue_destroy(queue);
+	if (has_moved(source)) {
+		kb_source_groups_free(groups);
+		groups->error = kb_strdup("the address leads to more than one cluster");
+	}
 	for (asked = 0; asked < groups->count && !groups->error; asked++)
 		if (!groups->list[asked].offsets)
 			groups->error = kb_disarm(kb_asprintf("the source does not send the offsets of group %s: %s",
@@ -421,5 +516,6 @@ void kb_source_groups_free(struct kb_source_groups *groups)
 	}
 	free(groups->list);
 	free(groups->error);
+	kb_patterns_free(&groups->left_out);
 	*groups = (struct kb_source_groups) { 0 };
 }

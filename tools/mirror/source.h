@@ -19,6 +19,7 @@ struct kb_range {
  * @ranges: one for each
  * @configs: the effective ones; empty if they are unknown
  * @configs_refused: the source will not show them
+ * @configs_error: why they are unknown although they were asked for, or 0
  */
 struct kb_source_topic {
 	char *name;
@@ -26,6 +27,7 @@ struct kb_source_topic {
 	struct kb_range *ranges;
 	struct kb_config_list configs;
 	bool configs_refused;
+	rd_kafka_resp_err_t configs_error;
 };
 
 /**
@@ -34,16 +36,26 @@ struct kb_source_topic {
  * @began_wall_ms: the same by kb_now_ms()
  * @answered: the source has listed its topics
  * @error: why it has not, or why a leader has not answered; or NULL
+ * @foreign: the address leads to another cluster than the mirror's source, which is no answer
+ * @cluster_id: of the source; empty if it has none
  * @topics: sorted by name
  * @count: how many
+ * @left_out: the names of the source's other topics
+ * @has_configs: the configs were asked for
+ * @configs_bytes: the traffic that the configs took
  */
 struct kb_source_survey {
 	int64_t began_ms;
 	int64_t began_wall_ms;
 	bool answered;
 	char *error;
+	bool foreign;
+	char cluster_id[KB_CLUSTER_ID_SIZE];
 	struct kb_source_topic *topics;
 	size_t count;
+	struct kb_patterns left_out;
+	bool has_configs;
+	int64_t configs_bytes;
 };
 
 /**
@@ -65,21 +77,38 @@ struct kb_source_group {
  * @list: groups
  * @count: how many
  * @error: why groups or their offsets are missing, or NULL
+ * @left_out: the names of the source's other groups
  */
 struct kb_source_groups {
 	struct kb_source_group *list;
 	size_t count;
 	char *error;
+	struct kb_patterns left_out;
 };
 
 struct kb_source;
 
-/** kb_source_new() - a client, or NULL (reported); with @committed, partitions end before open transactions */
-struct kb_source *kb_source_new(const struct kb_mirror *mirror, bool committed);
+/* Partitions end before open transactions. */
+#define KB_SOURCE_COMMITTED	1
+/* The client notes the source's identity (identity.h). */
+#define KB_SOURCE_BINDS		2
+
+/** kb_source_new() - a client, or NULL (reported) */
+struct kb_source *kb_source_new(const struct kb_mirror *mirror, unsigned int flags);
+rd_kafka_t *kb_source_client(const struct kb_source *source);
+/** kb_source_bytes() - the traffic of the client so far */
+int64_t kb_source_bytes(struct kb_source *source);
 
 struct kb_source_survey *kb_source_survey(struct kb_source *source, bool with_configs);
 const struct kb_source_topic *kb_source_topic_find(const struct kb_source_survey *survey, const char *topic);
 void kb_source_survey_free(struct kb_source_survey *survey);
+
+/** kb_source_broker() - the address of one of the source's brokers; false if it does not answer */
+bool kb_source_broker(struct kb_source *source, char *host, size_t size, uint16_t *port);
+/** kb_source_range() - the offsets of one partition now */
+struct kb_range kb_source_range(struct kb_source *source, const char *topic, int32_t partition);
+/** kb_source_is_older() - true if the source says that all records below @end are older than @age_ms */
+bool kb_source_is_older(struct kb_source *source, const char *topic, int32_t partition, int64_t end, int64_t age_ms);
 
 void kb_source_groups(struct kb_source *source, struct kb_source_groups *groups);
 void kb_source_groups_free(struct kb_source_groups *groups);

@@ -61,6 +61,9 @@ class Side:
         except subprocess.CalledProcessError:
             return None
 
+    def config(self, topic, name):
+        return re.search(rf"^{re.escape(name)}\t(\S*)", self.run("topic", "describe", topic, "--configs"), re.M)[1]
+
     def commit(self, group, topic, offset):
         self.run("group", "reset-offsets", group, "--topic", f"{topic}:0", "--to-offset", str(offset))
 
@@ -96,6 +99,9 @@ class Mirror:
 
     def status(self):
         return next((each for each in self.side.json("mirror", "list") if each["mirror"] == self.name), {"partitions_list": []})
+
+    def part(self, topic):
+        return next((each for each in self.status()["partitions_list"] if each["topic"] == topic), {})
 
     def stopped(self, topic):
         return next((each["stopped"] for each in self.status()["partitions_list"] if each["topic"] == topic and each["stopped"]), "")

@@ -26,7 +26,12 @@ static const struct kb_opt mirror_opts[] = {
 	  "with --from: codec of the local batches (default: the topic's, or none)" },
 	{ "prefix", 0, "TEXT", "with --to: put this before the names of the target's topics" },
 	{ "id", 0, "ID", "with --to: name of this source at the target" },
+	{ "resend", 0, NULL, "with --to: send a partition again whose records the target has lost" },
 	{ "save", 0, NULL, "do not run the mirror, but save it for the service kbroker-mirror@NAME" },
+	{ "check", 0, NULL, "do not run the mirror, but compare this broker with the source" },
+	{ "samples", 0, "N", "with --check: compare so many samples of each partition (default: all records)" },
+	{ "acls", 0, NULL, "do not run the mirror, but copy the source's ACLs and quotas; with --check, compare them" },
+	{ "quotas", 0, "FILE", "with --acls: take the quotas from this output of kafka-configs.sh" },
 	{ 0 }
 };
 
@@ -36,6 +41,7 @@ static const struct kb_opt list_opts[] = {
 };
 
 static const struct kb_opt promote_opts[] = {
+	{ "accept", 0, "PATTERN", "promote although these topics differ from the source's; can be repeated" },
 	{ "force", 0, NULL, "promote what is here without waiting, as when the source is gone" },
 	{ "timeout", 0, "TIME", "give up waiting after this time" },
 	{ 0 }
@@ -56,13 +62,56 @@ static int save(const struct kb_mirror *mirror)
 	return ret;
 }
 
+/* --name alone stands for the saved definition, or else for the one with which the mirror last ran. */
+static int load_named(struct kb_mirror *mirror, const char *name, int argc)
+{
+	char *path = kb_mirror_conf_path(name);
+	int ret = kb_mirror_check_name(name);
+
+	if (!ret && (argc || kb_mirror_has_options()))
+		ret = kb_usage("without --from, --name takes the whole definition of that mirror");
+	if (!ret && access(path, F_OK)) {
+		free(path);
+		path = kb_mirror_state_path(name, "conf");
+	}
+	if (!ret && access(path, F_OK))
+		ret = kb_fail(ENOENT, HINT_LIST, "there is no mirror '%s'", name);
+	ret = ret ?: kb_mirror_load(mirror, name, path);
+	free(path);
+	return ret;
+}
+
+static int compare(struct kb_mirror *mirror, int argc, char **argv)
+{
+	struct kb_mirror_compare how = { kb_opt_has("check"), 0, kb_opt_has("acls"), kb_opt_get("quotas") };
+	const char *option = how.check ? "check" : "acls";
+	int ret = kb_opt_s64("samples", 1, 1000000, &how.samples);
+
+	if (!ret && kb_opt_has("save"))
+		ret = kb_usage("--save and --%s exclude each other", option);
+	if (!ret && kb_opt_has("name") && !kb_opt_has("from") && !kb_opt_has("to"))
+		ret = load_named(mirror, kb_opt_get("name"), argc);
+	else if (!ret)
+		ret = kb_mirror_from_options(mirror, argc, argv);
+	if (!ret && mirror->forwards)
+		ret = kb_usage("--%s needs a mirror with --from", option);
+	return ret ?: kb_mirror_compare(mirror, &how);
+}
+
 static int cmd_mirror(int argc, char **argv)
 {
-	struct kb_mirror mirror;
-	int ret = kb_mirror_from_options(&mirror, argc, argv);
+	struct kb_mirror mirror = { 0 };
+	int ret;
 
-	if (!ret)
-		ret = kb_opt_has("save") ? save(&mirror) : kb_mirror_run(&mirror);
+	if (kb_opt_has("samples") && !kb_opt_has("check"))
+		return kb_usage("--samples needs --check");
+	if (kb_opt_has("quotas") && !kb_opt_has("acls"))
+		return kb_usage("--quotas needs --acls");
+	if (kb_opt_has("check") || kb_opt_has("acls"))
+		ret = compare(&mirror, argc, argv);
+	else
+		ret = kb_mirror_from_options(&mirror, argc, argv) ?:
+		      kb_opt_has("save") ? save(&mirror) : kb_mirror_run(&mirror);
 	kb_mirror_free(&mirror);
 	return ret;
 }
@@ -152,6 +201,8 @@ static int cmd_promote(int argc, char **argv)
 
 	for (i = 0; !ret && i < argc; i++)
 		ret = kb_check_pattern(argv[i]);
+	for (i = 0; !ret && kb_opt_nth("accept", i); i++)
+		ret = kb_check_pattern(kb_opt_nth("accept", i));
 	return ret ?: kb_mirror_promote(argc, argv, timeout_ms);
 }
 
@@ -169,7 +220,7 @@ static int remove_file(char *path, bool *found)
 
 static int cmd_delete(int argc, char **argv)
 {
-	static const char *const suffixes[] = { "conf", "groups", "lock", "positions", "topics" };
+	static const char *const suffixes[] = { "conf", "groups", "lock", "positions", "promoted", "source", "topics" };
 	struct kb_mirror_publisher *publisher;
 	int ret = kb_mirror_check_name(argv[0]), err;
 	struct kb_mirrors mirrors;

@@ -127,10 +127,25 @@ static int set_servers(struct kb_mirror *mirror, const char *key, const char *va
 	return ret;
 }
 
-static int add_pattern(struct kb_patterns *patterns, const char *pattern)
+void kb_patterns_add(struct kb_patterns *patterns, const char *name)
 {
 	patterns->list = kb_realloc(patterns->list, (patterns->count + 1) * sizeof(*patterns->list));
-	patterns->list[patterns->count++] = kb_strdup(pattern);
+	patterns->list[patterns->count++] = kb_strdup(name);
+}
+
+bool kb_patterns_have(const struct kb_patterns *patterns, const char *name)
+{
+	size_t i;
+
+	for (i = 0; i < patterns->count; i++)
+		if (!strcmp(patterns->list[i], name))
+			return true;
+	return false;
+}
+
+static int add_pattern(struct kb_patterns *patterns, const char *pattern)
+{
+	kb_patterns_add(patterns, pattern);
 	return kb_check_pattern(pattern);
 }
 
@@ -193,6 +208,10 @@ static int set(struct kb_mirror *mirror, const char *key, const char *value)
 		if (!value[0] || !is_name(value, KB_MIRROR_NAME_MAX))
 			return kb_usage("--id: use 1 to %d letters, digits, '.', '_' and '-'", KB_MIRROR_NAME_MAX);
 		replace(&mirror->id, kb_strdup(value));
+	} else if (!strcasecmp(key, "resend")) {
+		mirror->resend = !strcasecmp(value, "true");
+		if (!mirror->resend && strcasecmp(value, "false"))
+			return kb_usage("resend: '%s' is not true or false", value);
 	} else if (!strcasecmp(key, "broker")) {
 		if (!kb.broker)
 			kb.broker = kb_strdup(value);
@@ -222,8 +241,8 @@ static int finish(struct kb_mirror *mirror, const char *name)
 {
 	if (!mirror->servers)
 		return kb_usage("missing --from HOST:PORT or --to HOST:PORT");
-	if (!mirror->forwards && (mirror->prefix || mirror->id))
-		return kb_usage("--%s needs --to", mirror->id ? "id" : "prefix");
+	if (!mirror->forwards && (mirror->prefix || mirror->id || mirror->resend))
+		return kb_usage("--%s needs --to", mirror->id ? "id" : mirror->prefix ? "prefix" : "resend");
 	if (mirror->forwards && mirror->codec >= 0)
 		return kb_usage("--compression needs --from; with --to, set compression.type with --client-config");
 	if (mirror->forwards && mirror->groups.count)
@@ -234,13 +253,23 @@ static int finish(struct kb_mirror *mirror, const char *name)
 	return kb_mirror_check_name(mirror->name);
 }
 
+bool kb_mirror_has_options(void)
+{
+	size_t i;
+
+	for (i = 0; i < ARRAY_SIZE(keys); i++)
+		if (kb_opt_has(keys[i]))
+			return true;
+	return kb_opt_has("resend");
+}
+
 int kb_mirror_from_options(struct kb_mirror *mirror, int argc, char **argv)
 {
 	const char *value;
 	int ret = KB_OK;
 	size_t i, n;
 
-	*mirror = (struct kb_mirror) { .codec = -1 };
+	*mirror = (struct kb_mirror) { .codec = -1, .resend = kb_opt_has("resend") };
 	for (i = 0; i < ARRAY_SIZE(keys); i++)
 		for (n = 0; !ret && (value = kb_opt_nth(keys[i], n)); n++)
 			ret = set(mirror, keys[i], value);
@@ -334,6 +363,7 @@ int kb_mirror_save(const struct kb_mirror *mirror, const char *path)
 	put(file, "compression", mirror->codec < 0 ? NULL : kbroker_codec_name(mirror->codec));
 	put(file, "prefix", mirror->prefix[0] ? mirror->prefix : NULL);
 	put(file, "id", mirror->id);
+	put(file, "resend", mirror->resend ? "true" : NULL);
 	put(file, "broker", kb.broker);
 	if (fflush(file) || fsync(fd) || rename(temp, path)) {
 		err = errno;
@@ -358,27 +388,28 @@ char *kb_mirror_state_path(const char *name, const char *suffix)
 	return kb_asprintf(KB_MIRROR_STATE_DIR "/%s/%s.%s", kb_broker_name(), name, suffix);
 }
 
-static void free_patterns(struct kb_patterns *patterns)
+void kb_patterns_free(struct kb_patterns *patterns)
 {
 	while (patterns->count)
 		free(patterns->list[--patterns->count]);
 	free(patterns->list);
+	patterns->list = NULL;
 }
 
 void kb_mirror_free(struct kb_mirror *mirror)
 {
 	free(mirror->name);
 	free(mirror->servers);
-	free_patterns(&mirror->topics);
-	free_patterns(&mirror->excluded);
-	free_patterns(&mirror->groups);
+	kb_patterns_free(&mirror->topics);
+	kb_patterns_free(&mirror->excluded);
+	kb_patterns_free(&mirror->groups);
 	free(mirror->client_config);
 	free(mirror->prefix);
 	free(mirror->id);
 	memset(mirror, 0, sizeof(*mirror));
 }
 
-static bool any_matches(const struct kb_patterns *patterns, const char *name)
+bool kb_patterns_match(const struct kb_patterns *patterns, const char *name)
 {
 	size_t i;
 
@@ -394,7 +425,7 @@ bool kb_mirror_has_topic(const struct kb_mirror *mirror, const char *topic)
 	bool internal = !strncmp(topic, "__", 2);
 	size_t i;
 
-	if (any_matches(&mirror->excluded, topic))
+	if (kb_patterns_match(&mirror->excluded, topic))
 		return false;
 	for (i = 0; i < mirror->topics.count; i++) {
 		const char *pattern = mirror->topics.list[i];
@@ -407,5 +438,5 @@ bool kb_mirror_has_topic(const struct kb_mirror *mirror, const char *topic)
 
 bool kb_mirror_has_group(const struct kb_mirror *mirror, const char *group)
 {
-	return !mirror->groups.count || any_matches(&mirror->groups, group);
+	return !mirror->groups.count || kb_patterns_match(&mirror->groups, group);
 }

@@ -18,6 +18,13 @@ struct kb_patterns {
 	size_t count;
 };
 
+/* These take the list as one of names. */
+void kb_patterns_add(struct kb_patterns *patterns, const char *name);
+bool kb_patterns_have(const struct kb_patterns *patterns, const char *name);
+void kb_patterns_free(struct kb_patterns *patterns);
+/** kb_patterns_match() - does one of the patterns choose this topic or group? */
+bool kb_patterns_match(const struct kb_patterns *patterns, const char *name);
+
 /**
  * struct kb_mirror - the definition of a mirror
  * @name: letters, digits, ".", "_" and "-"
@@ -31,6 +38,7 @@ struct kb_patterns {
  * @codec: enum kbroker_codec of the batches that it writes, -1 if none was chosen
  * @prefix: put before the names of the target's topics; never NULL
  * @id: name of this source at the target, or NULL
+ * @resend: it sends a partition again whose records the target has lost
  */
 struct kb_mirror {
 	char *name;
@@ -44,6 +52,7 @@ struct kb_mirror {
 	int codec;
 	char *prefix;
 	char *id;
+	bool resend;
 };
 
 /* These report what fails, and return enum kb_exit. The result needs kb_mirror_free() in any case. */
@@ -52,6 +61,8 @@ int kb_mirror_load(struct kb_mirror *mirror, const char *name, const char *path)
 int kb_mirror_save(const struct kb_mirror *mirror, const char *path);
 int kb_mirror_check_name(const char *name);
 bool kb_mirror_is_name(const char *name);
+/** kb_mirror_has_options() - does the command line have an option that belongs to a definition? */
+bool kb_mirror_has_options(void);
 void kb_mirror_free(struct kb_mirror *mirror);
 
 /** kb_mirror_conf_path() - the file that --save writes; free() it */

@@ -44,6 +44,13 @@ int kb_mirror_check(const struct kb_mirror *mirror)
 	return kb_mirror_program();
 }
 
+int kb_mirror_compare(const struct kb_mirror *mirror, const struct kb_mirror_compare *how)
+{
+	(void)mirror;
+	(void)how;
+	return kb_mirror_program();
+}
+
 int kb_mirror_promote(int argc, char **argv, int64_t timeout_ms)
 {
 	(void)argc;

@@ -55,9 +55,11 @@ static int64_t add(int64_t sum, int64_t more)
 struct kb_mirror_sum kb_mirror_sum(const struct kb_mirror_part *parts, size_t count)
 {
 	struct kb_mirror_sum sum = { .lag = -1, .lag_ms = -1 };
+	bool unknown = false;
 	size_t i;
 
 	for (i = 0; i < count; i++) {
+		unknown |= !parts[i].stopped && kb_mirror_part_lag(&parts[i]) < 0;
 		sum.partitions += parts[i].partition >= 0;
 		sum.stopped += !!parts[i].stopped;
 		sum.lag = add(sum.lag, kb_mirror_part_lag(&parts[i]));
@@ -65,6 +67,10 @@ struct kb_mirror_sum kb_mirror_sum(const struct kb_mirror_part *parts, size_t co
 		sum.lost = add(sum.lost, parts[i].lost);
 		if (parts[i].lag_ms > sum.lag_ms)
 			sum.lag_ms = parts[i].lag_ms;
+	}
+	if (unknown) {
+		sum.lag = -1;
+		sum.lag_ms = sum.lag_ms ?: -1;
 	}
 	return sum;
 }
@@ -101,6 +107,7 @@ static void free_part(struct kb_mirror_part *part)
 {
 	free((char *)part->topic);
 	free((char *)part->stopped);
+	free((char *)part->waiting);
 }
 
 static void take_parts(struct kb_mirror_status *mirror, const json_t *list)
@@ -124,6 +131,7 @@ static void take_parts(struct kb_mirror_status *mirror, const json_t *list)
 			.lost = number(entry, "lost_records", 0),
 			.lost_ms = number(entry, "lost_at_ms", 0),
 			.stopped = text(entry, "stopped"),
+			.waiting = text(entry, "waiting"),
 		};
 	}
 	qsort(mirror->parts, count, sizeof(*mirror->parts), compare_parts);

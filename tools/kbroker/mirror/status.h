@@ -41,7 +41,7 @@ enum kb_mirror_state {
 /**
  * struct kb_mirror_part - a partition that a mirror copies; offsets are the source's
  * @topic: name of the local topic
- * @partition: its number; -1 for a whole topic that cannot be copied
+ * @partition: its number; -1 for a whole topic that is not copied
  * @position: everything before this offset is copied and committed; -1 unknown
  * @end: the end of the source's committed records, as last seen; -1 unknown
  * @lag_ms: age of the oldest record that is not copied; -1 unknown
@@ -49,6 +49,7 @@ enum kb_mirror_state {
  * @lost: offsets that the source removed before they were copied
  * @lost_ms: when it last did so, since the epoch; 0 unknown
  * @stopped: why it is not copied, and what to do; NULL while it is
+ * @waiting: what it has been waiting for unusually long, or NULL
  */
 struct kb_mirror_part {
 	const char *topic;
@@ -60,6 +61,7 @@ struct kb_mirror_part {
 	int64_t lost;
 	int64_t lost_ms;
 	const char *stopped;
+	const char *waiting;
 };
 
 /**
@@ -133,7 +135,7 @@ void kb_mirrors_free(struct kb_mirrors *mirrors);
  * struct kb_mirror_sum - partitions of a mirror together
  * @partitions: how many, without the entries for whole topics
  * @stopped: entries that are stopped
- * @lag: offsets that are not copied; -1 if no partition's lag is known
+ * @lag: offsets that are not copied; -1 unless that is known of each partition that is not stopped
  * @lag_ms: the greatest; -1 unknown
  * @at_risk: the sum
  * @lost: the sum

@@ -36,6 +36,7 @@ void kb_mirror_part_json(struct kb_json *js, const struct kb_mirror_part *part)
 	kb_json_s64(js, "lost_records", part->lost);
 	kb_json_known(js, "lost_at_ms", part->lost_ms ?: -1);
 	kb_json_name(js, "stopped", part->stopped);
+	kb_json_name(js, "waiting", part->waiting);
 	kb_json_object_end(js);
 }
 
@@ -145,6 +146,24 @@ static void remark_stopped(const struct kb_mirror_status *mirror)
 		kb_remark("%s: %zu more partitions are stopped", mirror->name, stopped - NAMED_MAX);
 }
 
+static void remark_waiting(const struct kb_mirror_status *mirror)
+{
+	const struct kb_mirror_part *first = NULL;
+	size_t i, count = 0;
+	char *name;
+
+	for (i = 0; i < mirror->parts_count && mirror->state == KB_MIRROR_UP; i++)
+		if (mirror->parts[i].waiting && !count++)
+			first = &mirror->parts[i];
+	if (!first)
+		return;
+	name = kb_mirror_part_name(first);
+	kb_remark("%s: %s waits for %s", mirror->name, name, first->waiting);
+	if (count > 1)
+		kb_remark("%s: %zu more partitions wait", mirror->name, count - 1);
+	free(name);
+}
+
 int kb_mirrors_print(const struct kb_mirrors *mirrors, bool parts)
 {
 	struct kb_table *tab;
@@ -174,6 +193,7 @@ int kb_mirrors_print(const struct kb_mirrors *mirrors, bool parts)
 			kb_remark("%s: %s", mirrors->list[i].name, mirrors->list[i].error);
 		if (!parts)
 			remark_stopped(&mirrors->list[i]);
+		remark_waiting(&mirrors->list[i]);
 	}
 	return ret;
 }

@@ -221,6 +221,8 @@ int kb_batcher_add(struct kb_batcher *batcher, const struct kbr_record *rec, boo
 		return -EMSGSIZE;
 	if (rec->offset - batcher->end > KB_SINK_SKIP_MAX)
 		return -EOVERFLOW;
+	if (rec->timestamp < -1)
+		return -ETIME;
 	if (!fits(batcher, rec, size, append_time)) {
 		finish(batcher);
 		begin(batcher, rec, append_time);

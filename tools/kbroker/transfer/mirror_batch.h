@@ -45,7 +45,7 @@ void kb_batcher_reset(struct kb_batcher *batcher, int64_t base);
  * @append_time: its timestamp is a LogAppendTime
  *
  * Return: 0; -ERANGE its offset is below kb_batcher_end(); -EMSGSIZE no broker takes a record of this size;
- * -EOVERFLOW it leaves out more than KB_SINK_SKIP_MAX offsets.
+ * -EOVERFLOW it leaves out more than KB_SINK_SKIP_MAX offsets; -ETIME its timestamp is before 1970.
  */
 int kb_batcher_add(struct kb_batcher *batcher, const struct kbr_record *rec, bool append_time);
 /** kb_batcher_cover() - let the open batch, if there is one, cover the offsets up to @end, as far as a batch can */

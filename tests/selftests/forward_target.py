@@ -1,0 +1,85 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+# timeout: 900
+"""A forwarder and the topics of its target: their configs, their retention, and their loss."""
+import os
+import subprocess
+import time
+
+import follow_lib
+from device_lib import RECORD, equal, open_, record, say, wait_for
+from follow_lib import Side
+from forward_lib import TARGET, Forwarder, run_with_hub, values
+
+here, there = Side("kbroker"), Side("hub", "hub")
+DAY = 24 * 3600 * 1000
+
+
+def put(topic, *ages):
+    fd = open_(f"{here.dev}/{topic}/0", os.O_WRONLY, RECORD)
+    for days in ages:
+        os.write(fd, record(b"%d" % days, timestamp=int(time.time() * 1000) - days * DAY))
+    os.close(fd)
+
+
+def stops(mirror, name, topic, words):
+    mirror.soon(name, lambda: words in (mirror.part(topic).get("stopped") or ""))
+
+
+def configs():
+    here.create("t.archive", 1, "retention.ms=-1", "segment.ms=7200000", "delete.retention.ms=1000")
+    here.create("t.small", 1, "retention.ms=3600000", "retention.bytes=100000", "message.timestamp.type=LogAppendTime")
+    here.create("t.existing", 1, "retention.ms=-1")
+    there.create("t.existing")
+    put("t.archive", 40)
+    put("t.small", 0)
+    put("t.existing", 1, 40, 0)
+    mirror = Forwarder("edge", "t.*")
+    for topic in "t.archive", "t.small":
+        mirror.has_all(f"{topic} arrives with its timestamps", topic)
+    equal("a new topic gets the local configs", [there.config("t.archive", name) for name in ("retention.ms", "segment.ms")], ["-1", "7200000"])
+    say(there.config("t.small", "retention.bytes") == "-1" and "type=LogAppendTime, retention.bytes=100000, retention.ms=3600000" in mirror.log(),
+        "but none that would remove or restamp records, and these are named", mirror.log())
+    stops(mirror, "a partition stops before a record that the target's retention would remove", "t.existing", "offset 1 at once")
+    there.run("topic", "alter", "t.existing", "--config", "retention.ms=-1")
+    mirror.has_all("and goes on when the target keeps it", "t.existing")
+    return mirror
+
+
+def losses(mirror):
+    there.run("topic", "delete", "--now", "t.existing")
+    there.create("t.existing", 1, "retention.ms=-1")
+    put("t.existing", 0)
+    stops(mirror, "a topic that is created again under a running mirror stops", "t.existing", "shorter than it was")
+    mirror.stop()
+    there.run("topic", "delete", "--now", "t.archive", "t.existing")
+    there.create("t.existing", 1, "retention.ms=-1")
+    here.run("mirror", "delete", "edge")
+    mirror.start()
+    stops(mirror, "a new mirror stops a topic that was deleted, and names the remedy", "t.archive", "was deleted; start the mirror with --resend")
+    stops(mirror, "and one that is shorter", "t.existing", "shorter than it was")
+    mirror.stop()
+    mirror = Forwarder("edge", "t.*", "--resend")
+    for topic in "t.archive", "t.existing":
+        mirror.has_all(f"--resend sends {topic} again", topic)
+    equal("and no other topic", values("t.small"), [b"0"])
+    mirror.stop()
+
+
+def denied():
+    library = f"{os.environ['KBROKER_SELFTEST_BIN']}/forward_denied"
+    with subprocess.Popen(("kbroker", "mirror", "--to", TARGET, "t.*"), env=os.environ | {"LD_PRELOAD": library}, stderr=subprocess.PIPE,
+                          text=True) as process:
+        wait_for(lambda: process.poll() is not None)
+        process.kill()
+        text = process.stderr.read()
+    say(process.returncode == 1 and "access to the devices" in text, "a mirror that may not open the devices ends, for its service to restart", text)
+
+
+def main():
+    losses(configs())
+    denied()
+
+
+follow_lib.need_program()
+run_with_hub(main)
