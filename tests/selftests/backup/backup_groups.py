@@ -1,14 +1,15 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # long
-"""A backup of a cluster has each offset of each group once, or says that it has not, while coordinators are lost."""
+"""A backup of a cluster has each offset of each group once, or says that it has not, while coordinators and leaders are lost."""
 import json
+import os
 import shutil
 
 import cluster_nodes
-from backup_lib import PLACE, ends_with, manifests
+from backup_lib import PLACE, as_json, ends_with, manifests, now_ms, write
 from cluster_nodes import Node, whole
-from device_lib import equal, say, wait_for
+from device_lib import LINES, equal, say, wait_for
 
 GROUPS = [f"g{number}" for number in range(6)]
 Node.configs = ("offsets.topic.num.partitions=3",)
@@ -17,6 +18,28 @@ Node.configs = ("offsets.topic.num.partitions=3",)
 def saved_groups():
     with open(manifests()[-1], encoding="utf-8") as file:
         return sorted(line["group"] for line in map(json.loads, file) if line.get("type") == "offset")
+
+
+def offline(nodes):
+    first, _, third = nodes
+    command, place = ("--netns", first.net, "--broker", first.name), f"{PLACE}-offline"
+    backup = (*command, "backup", place, "--topic", "one")
+    first.run("topic", "create", "one", "--partitions", "6", "--replication-factor", "1")
+    wait_for(lambda: os.path.exists(f"/dev/{first.name}/one/5"))
+    ends_with("a topic without further replicas is backed up", 0, backup)
+    for number in range(6):
+        write(f"/dev/{first.name}/one/{number}", LINES, b"a\n")
+    then = now_ms() + 1
+    third.stop_broker("--now")
+    wait_for(lambda: third.id not in first.alive())
+    text = ends_with("without one of its leaders the backup is partial", 1, backup, "waiting for the leaders of 2 partitions", "4 records")
+    equal("and names their partitions", text.count("it has no leader"), 2)
+    third.start_broker()
+    say(all(whole(nodes, "__consumer_offsets", number) for number in range(3)), "the node is back")
+    ends_with("the next backup is whole", 0, backup, "6 records")
+    equal("and --until goes on to it", as_json(*command, "restore", place, "--as", "x", "--until", str(then), "-n")["topics"][0]["records"], 6)
+    first.run("topic", "delete", "one")
+    shutil.rmtree(place)
 
 
 def main(nodes):
@@ -33,11 +56,13 @@ def main(nodes):
     third.link("up")
     say(all(whole(nodes, "__consumer_offsets", number) for number in range(3)), "the node is back")
 
+    offline(nodes)
+
     for node in nodes:
         node.stop_broker()
         wait_for(lambda gone=node: gone.id not in second.alive())
     first.start_broker()
-    ends_with("a backup fails if groups have no coordinator", 1, backup, "no coordinator", "--exclude __consumer_offsets")
+    ends_with("a backup is partial if groups have no coordinator", 1, backup, "no coordinator", "--exclude __consumer_offsets")
     ends_with("unless they are left out", 0, (*backup, "--exclude", "__consumer_offsets"), "lacks the offsets")
     equal("which the broker does not list then", saved_groups(), [])
     shutil.rmtree(PLACE)

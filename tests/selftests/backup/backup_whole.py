@@ -83,6 +83,28 @@ def broken_histories():
     equal("and does not join two logs", values("x.cut"), [b"a", b"lost"])
 
 
+def stale():
+    anew()
+    write(topic("ahead"), RECORD, record(b"a"), record(b"b", timestamp=now_ms() + 3000_000), record(b"c"))
+    for name in ("gone", "kept"):
+        write(topic(name), LINES, b"a\n")
+    kbroker("backup", PLACE)
+    write(f"{DEV}/kept/0", LINES, b"b\n")
+    write(topic("young"), LINES, b"a\n", b"b\n")
+    then = moment()
+    kbroker("partition", "delete-records", "young", "0", "--offset", "1")
+    kbroker("topic", "delete", "gone", "--now")
+    ends_with("a topic that is gone does not keep the others from being saved", 1,
+              ("backup", PLACE, "-t", "gone", "-t", "ahead", "-t", "young"), "2 topics", "'gone', which matches no topic")
+    kbroker("backup", PLACE)
+    kbroker("restore", PLACE, "ahead", "--as", "x", "--until", then)
+    equal("a wrong timestamp does not cut what a backup had before the time", values("x"), [b"a", b"b", b"c"])
+    ends_with("a new topic that has lost records since is named", 1, ("restore", PLACE, "young", "--as", "y", "--until", then, "-n"),
+              "they were deleted before")
+    ends_with("so is one that a newer backup has more of", 1, ("restore", PLACE, "gone", "kept", "--prefix", "x.", "-n"),
+              "newest records of topic kept, which backup 3 has")
+
+
 def access():
     anew()
     topic("closed")
@@ -227,7 +249,7 @@ def periods():
 
 
 def main():
-    for part in (until, broken_histories, access, transactions, unreadable, again, choices, periods):
+    for part in (until, broken_histories, stale, access, transactions, unreadable, again, choices, periods):
         part()
     shutil.rmtree(PLACE)
 

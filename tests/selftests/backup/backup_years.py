@@ -155,6 +155,7 @@ def keys():
                     ("backup", "prune", PLACE, "--keep", "1"), ("restore", PLACE), ("log", "dump", PLACE)):
         ends_with(f"{' '.join(command)} names a missing key", 1, command, "the key is missing")
         ends_with("and a wrong one", 1, (*command, *other), "is wrong")
+    ends_with("also where no backup would stay", 1, ("backup", "prune", PLACE, "--backup", "1", "--backup", "2", *other), "is wrong")
     equal("none of which has changed anything", (len(manifests()), len(objects())), (2, 1))
     forged = shutil.copy(manifests(f"{PLACE}-plain")[0], f"{PLACE}/backups")
     ends_with("a manifest that is not encrypted is refused", 1, ("restore", PLACE, *key), "is not encrypted")

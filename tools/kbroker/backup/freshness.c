@@ -55,23 +55,29 @@ void kb_freshness_note(const char *place, int64_t limit_ms, int64_t good_ms)
 	char *dir = kb_asprintf(DIR "/%s", kb_broker_name()), *path, hex[KB_DIGEST_TEXT_SIZE];
 	uint8_t digest[KB_DIGEST_LEN];
 	struct kb_fresh_place old;
-	json_t *content;
+	size_t len;
 	bool known;
-	int err;
+	int err = 0;
 
 	/* A URL with credentials is refused later, and must not be shown. */
 	if (strstr(place, "://") && strpbrk(place, "@?"))
 		place = "a URL with credentials";
-	kb_digest(place, strlen(place), digest);
+	for (len = strlen(place); len > 1 && place[len - 1] == '/'; len--)
+		;
+	kb_digest(place, len, digest);
 	path = kb_asprintf("%s/%s.json", dir, kb_hex_print(digest, 8, hex));
 	known = read_place(path, &old);
-	content = json_pack("{s:o, s:I, s:I, s:b}", "place", kb_value_from_text(place),
-			    "since_ms", (json_int_t)(good_ms ?: known ? old.since_ms : kb_now_ms()),
-			    "limit_ms", (json_int_t)limit_ms, "good", good_ms || (known && old.good));
-	err = write_place(dir, path, content);
+	if (known || limit_ms) {
+		json_t *content = json_pack("{s:o, s:I, s:I, s:b}", "place", kb_value_from_text(place),
+					    "since_ms", (json_int_t)(good_ms ?: known ? old.since_ms : kb_now_ms()),
+					    "limit_ms", (json_int_t)(limit_ms ?: old.limit_ms),
+					    "good", good_ms || (known && old.good));
+
+		err = write_place(dir, path, content);
+		json_decref(content);
+	}
 	if (err)
 		kb_warn("cannot write %s: %s; the age of the backups is not watched", path, strerror(err));
-	json_decref(content);
 	free(old.place);
 	free(path);
 	free(dir);

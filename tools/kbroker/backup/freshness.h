@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 
 /**
  * struct kb_fresh_place - a place
@@ -28,12 +29,16 @@ struct kb_freshness {
 	size_t count;
 };
 
+/* A time in the future is from a wrong clock, and says nothing about the age. */
 static inline bool kb_fresh_is_overdue(const struct kb_fresh_place *place, int64_t now_ms)
 {
-	return now_ms - place->since_ms > place->limit_ms;
+	return llabs(now_ms - place->since_ms) > place->limit_ms;
 }
 
-/** kb_freshness_note() - note an attempt, or a whole backup that began at @good_ms if that is not 0 */
+/**
+ * kb_freshness_note() - note an attempt, or a whole backup that began at @good_ms if that is not 0
+ * @limit_ms: --warn-after; with 0, only a place that is watched already gets the note
+ */
 void kb_freshness_note(const char *place, int64_t limit_ms, int64_t good_ms);
 /** kb_freshness_read() - the places of a broker, the one with the oldest backup first */
 void kb_freshness_read(const char *broker, struct kb_freshness *all);

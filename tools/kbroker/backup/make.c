@@ -149,18 +149,25 @@ static void add_topic(struct kb_manifest *manifest, struct kb_topic *topic)
 	*topic = (struct kb_topic) { 0 };
 }
 
-static int check_patterns(const struct kb_choice *choice, const struct kb_catalog *catalog)
+static int check_patterns(const struct kb_choice *choice, const struct kb_catalog *catalog,
+			  struct kb_manifest *manifest)
 {
+	bool *matches = kb_alloc(choice->count), any = false;
 	size_t p, t;
 
 	for (p = 0; p < choice->count; p++) {
-		for (t = 0; t < catalog->count; t++)
-			if (!catalog->list[t].internal && kb_name_matches(choice->patterns[p], catalog->list[t].name))
-				break;
-		if (t == catalog->count)
-			return kb_fail(ENOENT, "'kbroker topic list' lists the topics", "no topic matches '%s'",
-				       choice->patterns[p]);
+		for (t = 0; t < catalog->count && !matches[p]; t++)
+			matches[p] = !catalog->list[t].internal &&
+				kb_name_matches(choice->patterns[p], catalog->list[t].name);
+		any |= matches[p];
 	}
+	for (p = 0; p < choice->count && any; p++)
+		if (!matches[p])
+			kb_saving_lacks(&manifest->lacks, "'%s', which matches no topic", choice->patterns[p]);
+	free(matches);
+	if (choice->count && !any)
+		return kb_fail(ENOENT, "'kbroker topic list' lists the topics", "no topic matches '%s'",
+			       choice->patterns[0]);
 	return KB_OK;
 }
 
@@ -171,7 +178,7 @@ static int take_topics(struct kb_nl *nl, struct kb_saving *saving, const struct 
 	size_t i;
 	int ret;
 
-	ret = kb_catalog_load(nl, &catalog) ?: check_patterns(choice, &catalog);
+	ret = kb_catalog_load(nl, &catalog) ?: check_patterns(choice, &catalog, &saving->manifest);
 	for (i = 0; i < catalog.count && ret == KB_OK; i++) {
 		struct kb_topic *topic = &catalog.list[i];
 		const char *source;
@@ -359,7 +366,7 @@ static int save(struct kb_nl *nl, struct kb_saving *saving, const struct kb_site
 	if (ret == KB_OK) {
 		describe_backup(saving, site);
 		ret = take_settings(nl, saving) ?: take_topics(nl, saving, choice) ?: find_previous(saving) ?:
-		      kb_saving_find_ends(saving) ?: kb_saving_copy(saving);
+		      kb_saving_find_ends(nl, saving) ?: kb_saving_copy(saving);
 	}
 	for (i = 0; saving->topics && i < saving->manifest.count; i++) {
 		kb_saved_topic_free(&saving->topics[i].previous);
@@ -430,7 +437,8 @@ int kb_backup_make(int argc, char **argv)
 		kb_manifest_init(&saving.manifest);
 		saving.root = kb_device_root();
 		ret = save(&nl, &saving, &site, &choice);
-		if (ret == KB_OK && warn_ms && !kb_manifest_is_partial(&saving.manifest))
+		if (ret == KB_OK && (warn_ms || !*saving.manifest.selection) &&
+		    !kb_manifest_is_partial(&saving.manifest))
 			kb_freshness_note(argv[0], warn_ms, saving.manifest.started);
 		kb_manifest_free(&saving.manifest);
 		kb_archive_close(&saving.archive);

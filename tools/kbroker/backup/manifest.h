@@ -61,7 +61,8 @@ static inline int64_t kb_run_size(const struct kb_run *run)
  * @end: the backup has all committed records from @start up to here
  * @withheld: committed offsets after @end, which an open transaction has kept out
  * @withheld_since: since when that transaction is known to be open, in ms since the epoch
- * @covered: for a restore with --until: the offset from which records before that time may be missing
+ * @settled: for a restore with --until: the records before this offset are older, whatever their timestamps
+ * @covered: likewise: the offset from which records before that time may be missing
  * @last_batch: base offset of the last batch of the last run, by which the next backup recognizes the log
  * @last_header: SHA-256 of that batch's header
  * @runs: with rising offsets
@@ -72,6 +73,7 @@ struct kb_saved_partition {
 	int64_t end;
 	int64_t withheld;
 	int64_t withheld_since;
+	int64_t settled;
 	int64_t covered;
 	int64_t last_batch;
 	uint8_t last_header[KB_DIGEST_LEN];

@@ -91,6 +91,23 @@ static int apply_rules(struct pruning *p)
 	return KB_OK;
 }
 
+/* Usually the backups that stay show whether the key is right. */
+static int check_key(const struct pruning *p)
+{
+	struct kb_manifest manifest;
+	size_t i;
+	int err;
+
+	for (i = 0; i < p->archive.count; i++)
+		if (!p->state.heads[i].doomed)
+			return KB_OK;
+	if (!i)
+		return KB_OK;
+	err = kb_archive_read(&p->archive, 0, false, &manifest);
+	kb_manifest_free(&manifest);
+	return err == -ENOKEY ? kb_archive_refuse(err) : KB_OK;
+}
+
 static int choose_backups(struct pruning *p)
 {
 	struct kb_prune_state *state = &p->state;
@@ -103,7 +120,7 @@ static int choose_backups(struct pruning *p)
 			return KB_REFUSED;
 		state->heads[index].doomed = true;
 	}
-	if (kb_prune_state_load(&p->archive, state))
+	if (check_key(p) || kb_prune_state_load(&p->archive, state))
 		return KB_REFUSED;
 	p->sweeps = i || state->added >= p->sweep_after * state->stored || llabs(kb_now_ms() - state->swept) > SWEEP_MS;
 	return kb_keep_is_set(&p->keep) ? apply_rules(p) : KB_OK;

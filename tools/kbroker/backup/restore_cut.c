@@ -45,11 +45,13 @@ static int walk_run(struct reading *in, const struct kb_run *run, int64_t from, 
 /**
  * struct cut - the search for the first record of a time or later
  * @until: the time
+ * @settled: see struct kb_saved_partition
  * @offset: result
  * @records: those before it
  */
 struct cut {
 	int64_t until;
+	int64_t settled;
 	int64_t offset;
 	int64_t records;
 };
@@ -59,7 +61,7 @@ static int stop_at_time(void *arg, const struct kbr_batch *batch, const struct k
 	struct cut *cut = arg;
 
 	(void)batch;
-	if (rec->timestamp >= cut->until) {
+	if (rec->timestamp >= cut->until && rec->offset >= cut->settled) {
 		cut->offset = rec->offset;
 		return 1;
 	}
@@ -74,12 +76,13 @@ static int cut_partition(struct reading *in, struct cut *cut)
 	size_t i;
 
 	cut->offset = part->end;
+	cut->settled = part->settled;
 	for (i = 0; i < part->count && !ret; i++) {
 		const struct kb_run *run = &part->runs[i];
 		/* A run can begin before the log's start, and one of the next backup before the end of this one. */
 		int64_t from = i ? part->runs[i - 1].end : part->start;
 
-		if (run->newest < cut->until) {
+		if (run->newest < cut->until || run->end <= cut->settled) {
 			cut->records += run->records < run->end - from ? run->records : run->end - from;
 			continue;
 		}

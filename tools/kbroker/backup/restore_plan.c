@@ -139,6 +139,29 @@ static void name_left_out(struct kb_restoring *r, const struct kb_history *histo
 	}
 }
 
+/* The newest backup that has all topics of the command line need not be the newest of each. */
+static void name_stale(struct kb_restoring *r, const struct kb_history *history, size_t index)
+{
+	const struct kb_manifest *chosen = &history->list[index];
+	size_t t, i;
+
+	for (t = 0; t < chosen->count && r->until == KB_UNTIL_NONE; t++) {
+		const struct kb_saved_topic *saved = &chosen->topics[t], *newer = NULL;
+
+		for (i = r->archive.count - 1; i > index; i--) {
+			newer = kb_manifest_find(&history->list[i], saved->topic.name);
+			if (newer)
+				break;
+		}
+		if (newer && kb_choice_has(&r->choice, saved->topic.name) &&
+		    !memcmp(newer->topic.id, saved->topic.id, sizeof(saved->topic.id)) &&
+		    (newer->records != saved->records || newer->bytes != saved->bytes))
+			kb_restore_lacks(r,
+					 "the newest records of topic %s, which backup %lld has; restore it by itself",
+					 saved->topic.name, atoll(history->list[i].id));
+	}
+}
+
 static int find_backup(struct kb_restoring *r, struct kb_history *history, size_t *index)
 {
 	size_t i;
@@ -153,6 +176,7 @@ static int find_backup(struct kb_restoring *r, struct kb_history *history, size_
 	if (kb_history_choose(history, &r->choice, r->until, index))
 		return KB_REFUSED;
 	name_left_out(r, history, *index);
+	name_stale(r, history, *index);
 	for (i = *index; i--;)
 		if (kb_history_is_alternative(history, &r->choice, *index, i) &&
 		    warn_of_namesake(r, &history->list[*index], &history->list[i]))

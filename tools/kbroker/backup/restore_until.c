@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * The state at the time of --until. The last backup before that time has the topics, their settings and their log
- * starts, which a later accident has not touched. The next backup adds the records that came in between.
+ * starts, which a later accident has not touched. The next backup adds the records that came in between, and
+ * so do further ones up to the first that is not partial.
  */
 #include <inttypes.h>
 #include <stdlib.h>
@@ -70,6 +71,8 @@ static void continue_partition(struct kb_saved_partition *part, const struct kb_
 	int64_t from = part->end;
 	size_t i;
 
+	if (part->covered != part->end)
+		return;
 	if (compacted && next->end > part->end && next->start == part->start && ends_before(next, until)) {
 		part->count = 0;
 		from = part->start;
@@ -174,8 +177,8 @@ static void add_topic(struct kb_restoring *r, const struct kb_manifest *next, st
 	for (kind = KB_SETTING_OFFSET; kind <= KB_SETTING_QUEUE; kind++)
 		replace_offsets(manifest->settings[kind], next->settings[kind], later->topic.name);
 	if (saved) {
-		kb_warn("topic %s was deleted and created again; '--backup %lld' restores the earlier one",
-			saved->topic.name, atoll(manifest->id));
+		kb_remark("topic %s was created again before that time, so it comes from backup %s", saved->topic.name,
+			  next->id);
 		kb_saved_topic_free(saved);
 	}
 	*(saved ?: kb_manifest_add_topic(manifest)) = *later;
@@ -209,16 +212,29 @@ int kb_restore_extend(struct kb_restoring *r, const struct kb_history *history, 
 {
 	struct kb_manifest *manifest = &r->manifest;
 	bool early = manifest->started < r->until;
-	size_t t, next;
-	int32_t p;
+	struct kb_saved_partition *part;
+	size_t t, i;
 
-	for (t = 0; t < manifest->count; t++)
-		for (p = 0; p < manifest->topics[t].topic.partitions; p++)
-			manifest->topics[t].parts[p].covered = early ? manifest->topics[t].parts[p].end : INT64_MAX;
-	for (next = index + 1; early && history->list && next < r->archive.count; next++)
-		if (kb_history_is_alternative(history, &r->choice, index, next) &&
-		    history->list[next].started >= r->until)
-			return take_next(r, next);
+	for (t = 0; t < manifest->count; t++) {
+		const struct kb_saved_topic *saved = &manifest->topics[t];
+
+		for (part = saved->parts; part < saved->parts + saved->topic.partitions; part++) {
+			part->settled = manifest->finished < r->until ? part->end : 0;
+			part->covered = early ? part->end : INT64_MAX;
+		}
+	}
+	for (i = 0; history->list && i < r->archive.count; i++) {
+		const struct kb_manifest *other = &history->list[i];
+
+		r->predated |= other->id[0] && other->started < r->until && !strcmp(other->origin, manifest->origin);
+		if (!early || i <= index || other->started < r->until ||
+		    !kb_history_is_alternative(history, &r->choice, index, i))
+			continue;
+		if (take_next(r, i))
+			return KB_REFUSED;
+		if (!kb_manifest_is_partial(other))
+			break;
+	}
 	return KB_OK;
 }
 
@@ -240,8 +256,8 @@ void kb_restore_check_cover(struct kb_restoring *r, const struct kb_restore_targ
 				 saved->topic.name, time, kb_saved_topic_compacted(saved) ?
 				 "it is compacted, so it is restored as that backup has it" :
 				 "no backup continues that one");
-	else if (emptied && r->manifest.started >= r->until)
-		kb_restore_lacks(r, "the records that topic %s had at the time of --until: they were deleted before %s",
+	else if ((emptied || (deleted && r->predated)) && r->manifest.started >= r->until)
+		kb_restore_lacks(r, "records that topic %s had at the time of --until: they were deleted before %s",
 				 saved->topic.name, time);
 	else if (deleted && r->manifest.started >= r->until)
 		kb_warn("no backup is from before the time of --until, so topic %s begins where it began at %s",

@@ -63,6 +63,7 @@ struct kb_restore_target {
  * @manifest: the backup
  * @choice: the topics of the command line
  * @until: --until, or KB_UNTIL_NONE
+ * @predated: the place has a backup from before that time
  * @replicas: --replication-factor, or 0
  * @jobs: --jobs
  * @whole: the command line neither names nor renames topics, so users and the like are restored, too
@@ -81,6 +82,7 @@ struct kb_restoring {
 	struct kb_manifest manifest;
 	struct kb_choice choice;
 	int64_t until;
+	bool predated;
 	int64_t replicas;
 	int jobs;
 	bool whole;

@@ -52,7 +52,7 @@ struct kb_saving {
 };
 
 /** kb_saving_find_ends() - set start and end of each partition, so that they hold all that is committed now */
-int kb_saving_find_ends(struct kb_saving *saving);
+int kb_saving_find_ends(struct kb_nl *nl, struct kb_saving *saving);
 /** kb_saving_copy() - write the objects that the store lacks, and give each partition its runs */
 int kb_saving_copy(struct kb_saving *saving);
 

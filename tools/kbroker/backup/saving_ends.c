@@ -18,6 +18,8 @@
 
 /* For the high watermarks of all partitions together */
 #define COMMIT_WAIT_MS	15000
+/* For all partitions that have no leader together, as during an election */
+#define LEADER_WAIT_MS	30000
 /* For the devices of a topic that is being created */
 #define DEVICE_WAIT_MS	2000
 
@@ -160,8 +162,61 @@ static int open_patiently(const char *root, const struct kb_topic *topic, int32_
 	return fd;
 }
 
+/**
+ * struct survey - a look at the partitions' leaders
+ * @saving: the backup
+ * @give_up: note an error for those that cannot be read
+ * @count: how many of them have no error yet
+ */
+struct survey {
+	struct kb_saving *saving;
+	bool give_up;
+	size_t count;
+};
+
+static void take_partition(const struct kb_nl_msg *msg, void *arg)
+{
+	struct survey *survey = arg;
+	struct kb_manifest *manifest = &survey->saving->manifest;
+	const struct kb_saved_topic *saved = kb_manifest_find(manifest,
+							      kb_attr_text(msg->attrs[KBROKER_A_PARTITION_TOPIC]));
+	uint32_t index = kb_attr_u32(msg->attrs[KBROKER_A_PARTITION_INDEX]);
+	atomic_int *error;
+
+	if (!saved || index >= (uint32_t)saved->topic.partitions ||
+	    kb_attr_u8(msg->attrs[KBROKER_A_PARTITION_STATE]) != KBROKER_PARTITION_STATE_REMOTE ||
+	    kb_attr_s32(msg->attrs[KBROKER_A_PARTITION_LEADER]) >= 0)
+		return;
+	error = &survey->saving->topics[saved - manifest->topics].errors[index];
+	survey->count += !*error;
+	if (survey->give_up)
+		*error = -EHOSTDOWN;
+}
+
+/* The device of a partition that has no replica here would wait for a leader, for minutes and one after the other. */
+static size_t find_leaderless(struct kb_nl *nl, struct kb_saving *saving, bool give_up)
+{
+	struct survey survey = { saving, give_up };
+
+	kb_nl_call(nl, kb_request(nl, KBROKER_CMD_PARTITION_GET, NLM_F_DUMP), take_partition, &survey);
+	return survey.count;
+}
+
+static void await_leaders(struct kb_nl *nl, struct kb_saving *saving)
+{
+	int64_t deadline = kb_mono_ms() + LEADER_WAIT_MS;
+	size_t count = saving->manifest.clustered ? find_leaderless(nl, saving, false) : 0;
+
+	if (count)
+		kb_remark("waiting for the leaders of %zu partition%s", count, count == 1 ? "" : "s");
+	while (count && kb_mono_ms() < deadline && !kb_poll(NULL, 0, 500))
+		count = find_leaderless(nl, saving, false);
+	if (count)
+		find_leaderless(nl, saving, true);
+}
+
 /* @settle_by: 0 in the first pass */
-static int visit_all(struct kb_saving *saving, int64_t settle_by, struct withheld *withheld)
+static int visit_all(struct kb_nl *nl, struct kb_saving *saving, int64_t settle_by, struct withheld *withheld)
 {
 	int64_t devices_by = 0;
 	int32_t p;
@@ -186,17 +241,20 @@ static int visit_all(struct kb_saving *saving, int64_t settle_by, struct withhel
 				saving->topics[t].gone = true;
 			else
 				saving->topics[t].errors[p] = err;
+			if (err && err != -ENODEV && saving->manifest.clustered)
+				find_leaderless(nl, saving, true);
 		}
 	}
 	return KB_OK;
 }
 
-int kb_saving_find_ends(struct kb_saving *saving)
+int kb_saving_find_ends(struct kb_nl *nl, struct kb_saving *saving)
 {
 	struct withheld withheld = { 0 };
 	char span[24];
 
-	if (visit_all(saving, 0, NULL) || visit_all(saving, kb_mono_ms() + COMMIT_WAIT_MS, &withheld))
+	await_leaders(nl, saving);
+	if (visit_all(nl, saving, 0, NULL) || visit_all(nl, saving, kb_mono_ms() + COMMIT_WAIT_MS, &withheld))
 		return KB_REFUSED;
 	if (withheld.offsets)
 		kb_warn("open transactions keep %" PRId64

@@ -489,7 +489,13 @@ static void check_backups(struct kb_watch *watch)
 	for (i = 0; i < watch->now.backups.count; i++) {
 		const struct kb_fresh_place *place = &watch->now.backups.list[i];
 
-		if (kb_fresh_is_overdue(place, watch->now.at_ms))
+		if (!kb_fresh_is_overdue(place, watch->now.at_ms))
+			continue;
+		if (place->since_ms > watch->now.at_ms)
+			add(watch, KB_NOTICE_WARNING, kb_strdup("timedatectl"),
+			    "The last backup to %s is dated in the future. Check the clock, and make another.",
+			    place->place);
+		else
 			add(watch, KB_NOTICE_WARNING, kb_strdup("journalctl -e -u kbroker-backup"),
 			    "%s has got no whole backup for %s. If it is no longer in use, remove %s.", place->place,
 			    kb_human_span(watch->now.at_ms - place->since_ms, span), place->path);
