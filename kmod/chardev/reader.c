@@ -495,6 +495,15 @@ void kbr_reader_took_remote(struct kbr_open *open, unsigned int index, struct kb
 	kbr_remote_ahead(kbr_reader_want(open, kbr_reader_partition(open, index)), end);
 }
 
+/* Whether the leader has refused to read at @offset. Only read() may take that answer, or it would never see it. */
+static bool kbr_reader_has_error(struct kbr_open *open, struct kbr_partition *part, s64 offset)
+{
+	const struct kbr_remote_want *want = xa_load(&open->reader.wants, part->index);
+
+	return want && READ_ONCE(want->step) == KBR_REMOTE_READY && READ_ONCE(want->err) == -EBADMSG &&
+	       READ_ONCE(want->offset) == offset;
+}
+
 /** kbr_reader_look() - for poll(): ask the leader for remote records, unless somebody reads */
 void kbr_reader_look(struct kbr_open *open)
 {
@@ -510,7 +519,8 @@ void kbr_reader_look(struct kbr_open *open)
 	kbr_reader_grow(open);
 	cursors = kbr_reader_cursors(open);
 	for (i = 0; cursors && i < cursors->count; i++) {
-		if (!kbr_reader_is_remote(kbr_reader_partition(open, i), cursors->pos[i].offset))
+		if (!kbr_reader_is_remote(kbr_reader_partition(open, i), cursors->pos[i].offset) ||
+		    kbr_reader_has_error(open, kbr_reader_partition(open, i), cursors->pos[i].offset))
 			continue;
 		ret = kbr_reader_look_remote(open, i, &chunk);
 		if (ret == 1)

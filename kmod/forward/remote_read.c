@@ -106,7 +106,7 @@ static void kbr_remote_ready_locked(struct kbr_remotes *rs, struct kbr_remote_wa
 	LIST_HEAD(dead);
 
 	kbr_remote_drop_locked(rs, want, &dead);
-	want->err = err;
+	WRITE_ONCE(want->err, err);
 	if (chunk) {
 		chunk->refs++;
 		want->chunk = chunk;

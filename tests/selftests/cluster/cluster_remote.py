@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
 # timeout: 600
+# allow: kbroker: kbc1: d-0: .*
 """Device reads at a broker that has no replica of the partition: all committed records come from
 the leader, once and in order, in every format, also if leaders and replicas change meanwhile.
 """
@@ -205,6 +206,22 @@ def overtaken(one, count):
     os.close(lines)
 
 
+def damaged(brokers):
+    """A reader that polls hears of damage in the leader's log, too."""
+    for broker in brokers:
+        broker.topic("d", UUID[::-1])
+        broker.replica("d", UUID[::-1], 1, 1, 0, (1,), (1,))
+    with open("/dev/kbc1/d/0", "wb", buffering=0) as device:
+        device.write(b"one\n")
+    with open(f"{brokers[0].dir}/d-0/{0:020}.log", "r+b") as file:
+        file.seek(16)
+        file.write(b"\x7f")
+    fd = os.open("/dev/kbc3/d/0", os.O_RDONLY | os.O_NONBLOCK)
+    say(select.select([fd], [], [], 100)[0], "poll() reports damage in the leader's log")
+    fails("and read() fails", errno.EBADMSG, os.read, fd, 100)
+    os.close(fd)
+
+
 def main(one, two, three):
     join((one, two, three), os.urandom(32))
     for broker in (one, two, three):
@@ -232,6 +249,7 @@ def main(one, two, three):
         broker.operation(answers, K["KBROKER_A_TOPIC_OP_ID"])
     say(wait_for(lambda: not any(follower.is_alive() for follower in followers + [member])) and
         not any(follower.error for follower in followers + [member]), "the topic is deleted: all get the end of the file")
+    damaged((one, two, three))
 
 
 run(main)
