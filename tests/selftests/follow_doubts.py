@@ -5,6 +5,7 @@
 cannot compare, it counts what it has missed, and a promotion refuses a copy that is not whole."""
 import os
 import shutil
+import signal
 import subprocess
 
 import follow_lib
@@ -42,7 +43,7 @@ def fill():
     for topic in TABLES:
         there.create(topic, 1, "cleanup.policy=compact")
         put(topic, range(20))
-    for topic in LOGS:
+    for topic in LOGS[1:]:
         there.create(topic, 1, "retention.ms=-1")
         there.write(topic, range(10))
     there.create("sized", 1, "retention.bytes=50000", "segment.bytes=16384")
@@ -63,9 +64,15 @@ def sees_configs(mirror, number):
 
 def accidents(mirror):
     purge("emptied", 10)
-    say(has_all(mirror, *TABLES, *LOGS, "sized") and wait_for(lambda: here.ranges("emptied") == [(10, 10)]), "all is copied", mirror.log())
+    say(has_all(mirror, *TABLES, *LOGS[1:], "sized") and wait_for(lambda: here.ranges("emptied") == [(10, 10)]), "all is copied", mirror.log())
     sees_configs(mirror, 1)
     mirror.stop()
+    # The mirror is killed as soon as it shows that it has this topic.
+    there.create("overgrown", 1, "retention.ms=-1")
+    there.write("overgrown", range(10))
+    mirror.start()
+    has_all(mirror, "overgrown")
+    mirror.stop(signal.SIGKILL)
     create_again("reborn", 2)
     put("reborn", range(30), b"second")
     # The last local offset becomes a marker, as if compaction had removed its record.

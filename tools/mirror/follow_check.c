@@ -124,7 +124,7 @@ static bool pass_gap(struct kb_follow_part *part)
 		part->lost += part->sink.end - first;
 		part->lost_ms = kb_now_ms();
 		kb_part_note(part, KB_NOTE_LOST, part->lost);
-		kb_part_note(part, "lost-ms", part->lost_ms);
+		kb_part_note(part, KB_NOTE_LOST_MS, part->lost_ms);
 		kb_warn("the source removed offsets %" PRId64 " to %" PRId64 " of %s/%" PRId32
 			" before they were copied", first, part->sink.end - 1, part->topic->name, part->index);
 	}
@@ -200,9 +200,9 @@ void kb_part_begin(struct kb_follow_part *part, bool at_once)
 		kb_part_is_shorter(part, part->source.end);
 		return;
 	}
-	if (kb_part_noted(part, "first") < 0) {
+	if (kb_part_noted(part, KB_NOTE_FIRST) < 0) {
 		part->first_copy = part->last < 0;
-		kb_part_note(part, "first", part->first_copy);
+		kb_part_note(part, KB_NOTE_FIRST, part->first_copy);
 	}
 	part->gap = 0;
 	if (part->source.start > part->sink.end && !pass_gap(part))

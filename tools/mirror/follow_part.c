@@ -77,12 +77,12 @@ struct kb_follow_part *kb_part_new(struct kb_follow *follow, struct kb_follow_to
 		.survey_ms = -1, .last = -1, .refused = -1, .waiting_ms = kb_mono_ms(), .position = -1, .timestamp = -1,
 		.goal = -1,
 	};
-	part->first_copy = kb_part_noted(part, "first") > 0;
+	part->first_copy = kb_part_noted(part, KB_NOTE_FIRST) > 0;
 	part->doubted = kb_part_noted(part, KB_NOTE_DOUBTED) > 0;
 	part->kept = kb_part_noted(part, KB_NOTE_KEPT);
 	if (kb_part_noted(part, KB_NOTE_LOST) > 0) {
 		part->lost = kb_part_noted(part, KB_NOTE_LOST);
-		part->lost_ms = kb_part_noted(part, "lost-ms");
+		part->lost_ms = kb_part_noted(part, KB_NOTE_LOST_MS);
 	}
 	part->whole_wall_ms = kb_part_noted(part, "whole");
 	if (part->whole_wall_ms < 0)
@@ -113,11 +113,25 @@ void kb_part_halt(struct kb_follow_part *part)
 	part->needs_ms = kb_mono_ms();
 }
 
+static void end_first_copy(struct kb_follow_part *part)
+{
+	part->first_copy = false;
+	kb_part_note(part, KB_NOTE_FIRST, 0);
+}
+
+/* A status that shows no lag promises that the records are kept, so the first copy cannot wait for a survey to end. */
+static void set_position(struct kb_follow_part *part, int64_t position)
+{
+	part->position = position;
+	if (part->first_copy && part->source_end >= 0 && position >= part->source_end)
+		end_first_copy(part);
+}
+
 void kb_part_close(struct kb_follow_part *part, bool sync)
 {
 	if (sync && part->sink.fd >= 0 && part->position >= 0 && part->position != part->sink.end &&
 	    !kb_sink_sync(&part->sink))
-		part->position = part->sink.end;
+		set_position(part, part->sink.end);
 	kb_sink_close(&part->sink);
 	kb_part_halt(part);
 }
@@ -301,8 +315,7 @@ static void reach_goal(struct kb_follow_part *part)
 		return;
 	part->whole_wall_ms = part->goal_wall_ms;
 	part->was_whole = true;
-	part->first_copy = false;
-	kb_part_note(part, "first", 0);
+	end_first_copy(part);
 	part->goal = -1;
 }
 
@@ -334,7 +347,7 @@ static void look_at_log(struct kb_follow_part *part)
 		part->failing_ms = now;
 	}
 	part->sink.start = at.log_start;
-	part->position = at.high_watermark;
+	set_position(part, at.high_watermark);
 	reach_goal(part);
 }
 

@@ -11,7 +11,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-/* The file that the running mirror writes, and the words in it that other commands read */
+/* The file that the running mirror writes, and the words in it */
 #define KB_NOTES_TOPICS		"topics"
 /* The topic was this mirror's. */
 #define KB_NOTE_OWNED		"owned"
@@ -21,6 +21,9 @@
 #define KB_NOTE_KEPT		"kept"
 /* The source removed so many offsets before they were copied. */
 #define KB_NOTE_LOST		"lost"
+#define KB_NOTE_LOST_MS		"lost-ms"
+/* The partition has never caught up. */
+#define KB_NOTE_FIRST		"first"
 
 /* The file that "promote" writes. Its only word has the end of the source's partition at the promotion. */
 #define KB_NOTES_PROMOTED	"promoted"
