@@ -212,15 +212,15 @@ def damaged(brokers):
         broker.topic("d", UUID[::-1])
         broker.replica("d", UUID[::-1], 1, 1, 0, (1,), (1,))
     with open("/dev/kbc1/d/0", "wb", buffering=0) as device:
-        for _ in range(3):
-            device.write(b"one\n")
+        device.write(b"one\n")
         os.fsync(device.fileno())
     with open(f"{brokers[0].dir}/d-0/{0:020}.log", "r+b") as file:
-        file.seek(12 + int.from_bytes(file.read(12)[8:], "big") + 16)
+        file.seek(66)
         file.write(b"\x7f")
+    with open("/dev/kbc1/d/0", "rb", buffering=0) as device:
+        fails("the leader finds a damaged batch", errno.EBADMSG, device.read, 100)
     fd = os.open("/dev/kbc3/d/0", os.O_RDONLY | os.O_NONBLOCK)
-    os.lseek(fd, 1, os.SEEK_SET)
-    say(select.select([fd], [], [], 100)[0], "poll() reports damage in the leader's log")
+    say(select.select([fd], [], [], 30)[0], "poll() at another broker reports it")
     fails("and read() fails", errno.EBADMSG, os.read, fd, 100)
     os.close(fd)
 
