@@ -46,9 +46,10 @@ def fill():
     for topic in LOGS[1:]:
         there.create(topic, 1, "retention.ms=-1")
         there.write(topic, range(10))
-    there.create("sized", 1, "retention.bytes=50000", "segment.bytes=16384")
-    equal("the source gets compressed records",
-          there.attempt("produce", "sized", "--compression", "zstd", text=f"{'x' * 1000}\n" * 300)[0], 0)
+    for topic in "sized", "swollen":
+        there.create(topic, 1, "retention.bytes=50000", "segment.bytes=16384")
+        equal("the source gets compressed records",
+              there.attempt("produce", topic, "--compression", "zstd", text=f"{'x' * 1000}\n" * 300)[0], 0)
     there.create("__connect_offsets")
 
 
@@ -64,7 +65,7 @@ def sees_configs(mirror, number):
 
 def accidents(mirror):
     purge("emptied", 10)
-    say(has_all(mirror, *TABLES, *LOGS[1:], "sized") and wait_for(lambda: here.ranges("emptied") == [(10, 10)]), "all is copied", mirror.log())
+    say(has_all(mirror, *TABLES, *LOGS[1:], "sized", "swollen") and wait_for(lambda: here.ranges("emptied") == [(10, 10)]), "all is copied", mirror.log())
     sees_configs(mirror, 1)
     mirror.stop()
     # The mirror is killed as soon as it shows that it has this topic.
@@ -101,6 +102,8 @@ def accidents(mirror):
     equal("a topic that is created again changes nothing here",
           (here.config("reborn", "cleanup.policy"), here.ranges("reborn"), "differs" in mirror.stopped("reborn")), ("compact", [(0, 20)], True))
     equal("nor does one that cannot be compared", (here.config("overgrown", "retention.ms"), here.ranges("overgrown")), ("-1", [(0, 20)]))
+    status, text = here.attempt("mirror", "promote", "overgrown", "--timeout", "1min")
+    say(status == 1 and "may be of an earlier topic" in text, "which a promotion names", text)
     here.run("partition", "delete-records", "overgrown", "--offset", "10")
     say(wait_for(lambda: (here.config("overgrown", "retention.ms"), here.ranges("overgrown")) == ("3600000", [(15, 20)])),
         "until the user gives up its old records", mirror.log())
@@ -110,6 +113,9 @@ def promotions(mirror):
     equal("retention.bytes is suspended", (here.config("sized", "retention.bytes"), here.ranges("sized")), ("-1", [(0, 300)]))
     status, text = here.attempt("mirror", "promote", "reborn", "--timeout", "1min")
     say(status == 1 and "--accept reborn" in text, "the hint of a promotion names the one topic", text)
+    status, text = here.attempt("mirror", "promote", "swollen", "--force")
+    equal("--force does not let retention cut the copy", (status, "keeps retention.bytes=-1" in text, here.config("swollen", "retention.bytes")),
+          (0, True, "-1"))
     here.create("taken")
     there.create("taken")
     there.write("taken", ["only there"])

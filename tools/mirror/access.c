@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Copying the source's ACLs, and naming the users that are missing; see access.h. Nothing is ever removed. */
+#include <arpa/inet.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -63,9 +64,15 @@ static const char *word(const char *const *words, size_t count, uint8_t index)
 /* No two ACLs have the same text. */
 static char *acl_text(const struct acl *acl)
 {
+	char host[INET6_ADDRSTRLEN];
+	struct in6_addr address;
+	/* Kafka writes all zeros of an IPv6 address. */
+	bool is_v6 = inet_pton(AF_INET6, acl->host, &address) == 1 && inet_ntop(AF_INET6, &address, host, sizeof(host));
+
 	return kb_asprintf("the ACL that %s %s at host %s to %s the %s %s'%s'",
 			   acl->permission == KBROKER_ACL_PERMISSION_DENY ? "forbids" : "allows", acl->principal,
-			   acl->host, word(kb_acl_operations, ARRAY_SIZE(kb_acl_operations), acl->operation),
+			   is_v6 ? host : acl->host,
+			   word(kb_acl_operations, ARRAY_SIZE(kb_acl_operations), acl->operation),
 			   word(kb_acl_resources, ARRAY_SIZE(kb_acl_resources), acl->resource),
 			   acl->pattern == KBROKER_ACL_PATTERN_PREFIXED ? "prefix " : "", acl->name);
 }
@@ -104,7 +111,7 @@ static bool is_here(const struct acl *acl, const struct kb_patterns *here)
 
 /*
  * Older versions of librdkafka give transactional ids, delegation tokens and users the same unknown type. Of these,
- * only a transactional id can be written to.
+ * only a transactional id can be written to. An ACL that allows more counts as one only if its principal may write.
  */
 static void find_resource(struct acl *acl, const rd_kafka_AclBinding_t **bindings, size_t count,
 			  const struct kb_patterns *here)
@@ -117,7 +124,9 @@ static void find_resource(struct acl *acl, const rd_kafka_AclBinding_t **binding
 		struct acl other = acl_of(bindings[count]);
 
 		found = !other.resource && other.operation == KBROKER_ACL_OPERATION_WRITE &&
-			other.pattern == acl->pattern && !strcmp(other.name, acl->name);
+			other.pattern == acl->pattern && !strcmp(other.name, acl->name) &&
+			(acl->permission == KBROKER_ACL_PERMISSION_DENY ||
+			 (other.permission == acl->permission && !strcmp(other.principal, acl->principal)));
 	}
 	if (found)
 		*acl = guess;

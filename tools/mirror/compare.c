@@ -12,9 +12,6 @@
 #include "records/device.h"
 #include "text.h"
 
-/* The default of transaction.max.timeout.ms: no broker lets a transaction stay open for longer. */
-#define HANGING_MS	(15 * 60 * 1000)
-
 static bool is_asked(const struct kb_comparison *c, const char *topic)
 {
 	return !c->asked.count || kb_patterns_match(&c->asked, topic);
@@ -43,17 +40,18 @@ static const char *group_behind(const struct kb_pair *pair, int32_t partition, i
 static void compare_starts(struct kb_pair *pair, int32_t n)
 {
 	int64_t here = pair->here[n].start, there = pair->source->ranges[n].start;
-	int64_t retention_ms = kb_configs_retention_ms(&pair->source->configs);
+	int64_t retention_ms = kb_configs_retention_ms(pair->promoted ? &pair->local->configs : &pair->source->configs);
 	const char *name = pair->source->name, *group;
 	bool expired;
 
-	if (here <= there || pair->promoted)
+	if (here <= there)
 		return;
 	/* The mirror may have followed a later start than the survey has. */
 	there = MAX(there, kb_source_range(pair->comparison->source, name, n).start);
 	if (here <= there)
 		return;
-	group = group_behind(pair, n, here);
+	/* After the promotion, the source's groups no longer move. */
+	group = pair->promoted ? NULL : group_behind(pair, n, here);
 	expired = !group && retention_ms >= 0 &&
 		  kb_source_is_older(pair->comparison->source, name, n, here, retention_ms);
 	kb_pair_finding(pair, expired ? KB_FINDING_NOTE : KB_FINDING_DIFFERS,
@@ -72,7 +70,7 @@ static bool is_held_back(struct kb_pair *pair, int32_t n)
 
 	if (end < 0 || end >= pair->source->ranges[n].end)
 		return false;
-	if (kb_source_is_older(c->source, name, n, end + 1, HANGING_MS))
+	if (kb_source_is_older(c->source, name, n, end + 1, KB_HANGING_MS))
 		kb_pair_finding(pair, KB_FINDING_DIFFERS, "%s/%" PRId32 " has a transaction at offset %" PRId64
 				" of the source that is older than 15 minutes; nothing behind it is copied until it is aborted",
 				name, n, end);
@@ -116,8 +114,12 @@ static void take_notes(struct kb_pair *pair, int32_t n, const struct kb_mirror_s
 	if (lost > 0)
 		kb_pair_finding(pair, KB_FINDING_NOTE, "%s/%" PRId32 " lacks %" PRId64
 				" offsets that the source removed before they were copied", name, n, lost);
-	pair->unverified |= kb_notes_get(&c->notes, kb_notes_key(pair->local->id, n, KB_NOTE_DOUBTED)) > 0 ||
-			    (kept >= 0 && kb_local_has_record(c->root, name, n, kept));
+	pair->unverified |= kb_notes_get(&c->notes, kb_notes_key(pair->local->id, n, KB_NOTE_DOUBTED)) > 0;
+	if (kept < 0 || !kb_local_has_record(c->root, name, n, kept))
+		return;
+	pair->unverified = true;
+	kb_pair_finding(pair, KB_FINDING_DIFFERS, "%s/%" PRId32 " has records before offset %" PRId64
+			" that could not be compared, and may be of an earlier topic", name, n, kept);
 }
 
 static void compare_partition(struct kb_pair *pair, int32_t n, const struct kb_mirror_status *status,

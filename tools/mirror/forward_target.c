@@ -149,7 +149,9 @@ static void ask_retention(struct kb_session *session, struct kb_forward_topic *t
 	struct kb_config_list configs;
 
 	kb_session_configs(session, topic->target, &configs);
-	topic->target_retention_ms = kb_configs_retention_ms(&configs);
+	/* If the target does not answer this time, its last answer holds. */
+	if (configs.count)
+		topic->target_retention_ms = kb_configs_retention_ms(&configs);
 	if (strcmp(kb_configs_value(&configs, "message.timestamp.type", "CreateTime"), "CreateTime"))
 		topic->target_retention_ms = -1;
 	kb_config_list_free(&configs);

@@ -196,8 +196,43 @@ static void note_ends(struct kb_promotion *p, const struct kb_catalog *catalog)
 	free(root);
 }
 
+/**
+ * struct sizing - a look at the partitions of a topic
+ * @most: the bytes that a partition can have without losing a segment at once
+ * @fits: each is on this node, and has no more
+ */
+struct sizing {
+	int64_t most;
+	bool fits;
+};
+
+static void take_size(const struct kb_nl_msg *msg, void *arg)
+{
+	struct sizing *sizing = arg;
+
+	if (kb_attr_u8(msg->attrs[KBROKER_A_PARTITION_STATE]) == KBROKER_PARTITION_STATE_REMOTE ||
+	    (int64_t)kb_attr_u64(msg->attrs[KBROKER_A_PARTITION_BYTES]) > sizing->most)
+		sizing->fits = false;
+}
+
+/* A copy can be larger than its source, and with --force or --accept it may be the only one. */
+static bool fits_into(struct kb_nl *nl, struct kb_topic *topic, int64_t bytes)
+{
+	struct sizing sizing = { .fits = true };
+	struct nl_msg *msg;
+
+	if (kb_topic_load_configs(nl, topic))
+		return false;
+	if (!kb_configs_policy_has(&topic->configs, "delete") ||
+	    __builtin_add_overflow(bytes, kb_configs_number(&topic->configs, "segment.bytes", 0), &sizing.most))
+		return true;
+	msg = kb_request(nl, KBROKER_CMD_PARTITION_GET, NLM_F_DUMP);
+	kb_put_text(msg, KBROKER_A_PARTITION_TOPIC, topic->name);
+	return !kb_nl_call(nl, msg, take_size, &sizing) && sizing.fits;
+}
+
 /* The suspended config gets the source's value, or else the last one that the mirror could trust. */
-static int promote_topic(struct kb_promotion *p, const struct kb_topic *topic, const struct kb_pair *verified,
+static int promote_topic(struct kb_promotion *p, struct kb_topic *topic, const struct kb_pair *verified,
 			 struct kb_notes *notes)
 {
 	int64_t bytes = verified ? kb_configs_number(&verified->source->configs, KB_CONFIG_SUSPENDED, -1) :
@@ -207,7 +242,11 @@ static int promote_topic(struct kb_promotion *p, const struct kb_topic *topic, c
 	int ret;
 
 	snprintf(value, sizeof(value), "%" PRId64, bytes);
-	if (bytes >= 0)
+	if (bytes >= 0 && !fits_into(p->nl, topic, bytes))
+		kb_warn("topic %s keeps retention.bytes=-1, because the source's %s could remove records here",
+			topic->name,
+			value);
+	else if (bytes >= 0)
 		kb_config_list_put(&change.configs, KB_CONFIG_SUSPENDED, value, false);
 	kb_config_list_put(&change.configs, KB_CONFIG_MIRROR, NULL, true);
 	ret = kb_topic_change(p->nl, &change);
@@ -233,7 +272,7 @@ static int make_ordinary(struct kb_promotion *p, const struct kb_comparison *c, 
 		note_ends(p, &catalog);
 	}
 	for (i = 0; !ret && i < p->topics.count; i++) {
-		const struct kb_topic *topic = kb_catalog_find(&catalog, p->topics.list[i]);
+		struct kb_topic *topic = kb_catalog_find(&catalog, p->topics.list[i]);
 
 		ret = topic ? promote_topic(p, topic, find_verified(c, topic->name), &notes) :
 			      kb_fail(ENOENT, NULL, "topic %s was deleted meanwhile", p->topics.list[i]);
@@ -363,11 +402,26 @@ static int promote(struct kb_promotion *p, struct kb_patterns *done)
 	return ret;
 }
 
+/* Version 0.3.0 left no other trace of a promotion. */
+static bool had_topics(const char *mirror, const struct kb_catalog *catalog)
+{
+	struct kb_notes notes;
+	bool had = false;
+	size_t i;
+
+	kb_notes_load(&notes, mirror, KB_NOTES_TOPICS);
+	for (i = 0; i < catalog->count && !had; i++)
+		had = kb_notes_get(&notes, kb_notes_key(catalog->list[i].id, -1, KB_NOTE_OWNED)) >= 0;
+	kb_notes_free(&notes);
+	return had;
+}
+
 /*
  * A mirror may have none of the topics that are asked for: it has just begun, or local topics have their names. One
  * that has ended may be a forgotten trial, so it counts only if there is no other.
  */
-static void find_empty_mirrors(const struct kb_patterns *asked, struct kb_patterns *names)
+static void find_empty_mirrors(const struct kb_patterns *asked, const struct kb_catalog *catalog,
+			       struct kb_patterns *names)
 {
 	bool has_other = names->count;
 	struct kb_mirrors mirrors;
@@ -377,7 +431,8 @@ static void find_empty_mirrors(const struct kb_patterns *asked, struct kb_patter
 	for (i = 0; i < mirrors.count; i++) {
 		const struct kb_mirror_status *status = &mirrors.list[i];
 		char *ends = kb_mirror_state_path(status->name, KB_NOTES_PROMOTED);
-		bool lacks = !asked->count && status->state != KB_MIRROR_ENDED && access(ends, F_OK);
+		bool lacks = !asked->count && status->state != KB_MIRROR_ENDED && access(ends, F_OK) &&
+			     !had_topics(status->name, catalog);
 
 		for (n = 0; n < status->parts_count && (status->state != KB_MIRROR_ENDED || !has_other); n++)
 			lacks |= status->parts[n].partition < 0 && status->parts[n].stopped &&
@@ -414,7 +469,7 @@ static int find_mirrors(struct kb_nl *nl, int argc, char **argv, struct kb_patte
 			ret = kb_fail(ENOENT, "'kbroker mirror list --partitions' lists the topics of mirrors",
 				      "no topic matches '%s'", argv[n]);
 	}
-	find_empty_mirrors(&asked, names);
+	find_empty_mirrors(&asked, &catalog, names);
 	if (!ret && !names->count)
 		kb_remark(argc ? "none of these topics is a mirror" : "no topic is a mirror");
 	kb_catalog_free(&catalog);

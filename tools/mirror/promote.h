@@ -31,6 +31,8 @@
  * @why: what it waits for, or NULL
  * @why_kind: the format of @why
  * @hash: of the source's ends and offsets
+ * @held: at the last look, a partition ended before an open transaction
+ * @held_ms: since when each look has found one
  * @grown: a topic whose ends are others than at the look before, or NULL
  */
 struct kb_promotion {
@@ -51,6 +53,8 @@ struct kb_promotion {
 	char *why;
 	const char *why_kind;
 	uint64_t hash;
+	bool held;
+	int64_t held_ms;
 	const char *grown;
 };
 

@@ -27,6 +27,9 @@
 #define SAY_AFTER_MS	2000
 #define SAY_AGAIN_MS	30000
 
+/* A transaction is known by its timestamps, which producers choose, so it must also have stayed for so long. */
+#define HELD_MS		20000
+
 /* The first reason counts. */
 static kb_printf(2, 3) void wait_for(struct kb_promotion *p, const char *fmt, ...)
 {
@@ -118,6 +121,14 @@ static int run_mirror(struct kb_promotion *p)
 	return kb_fail(errno, NULL, "cannot start the mirror: %s", strerror(errno));
 }
 
+static bool is_hanging(struct kb_promotion *p, const char *topic, int32_t partition, int64_t position)
+{
+	p->held = true;
+	p->held_ms = p->held_ms ?: kb_mono_ms();
+	return kb_mono_ms() - p->held_ms > HELD_MS &&
+	       kb_source_is_older(p->source, topic, partition, position + 1, KB_HANGING_MS);
+}
+
 static int look_at_topic(struct kb_promotion *p, const struct kb_mirror_status *status, const char *name,
 			 int32_t partitions)
 {
@@ -132,6 +143,7 @@ static int look_at_topic(struct kb_promotion *p, const struct kb_mirror_status *
 		const struct kb_mirror_part *part = kb_local_status(status, name, i);
 		const struct kb_range *range = &topic->ranges[i];
 		int64_t position = part ? part->position : -1;
+		bool held = position >= 0 && position < range->end && position == part->end;
 
 		if (part && part->stopped &&
 		    refuse(p, name, "%s/%" PRId32 " is not copied: %s", name, i, part->stopped))
@@ -139,12 +151,18 @@ static int look_at_topic(struct kb_promotion *p, const struct kb_mirror_status *
 		/* The mirror adds no partition while one is stopped. */
 		if ((part && part->stopped) || (i >= partitions && kb_patterns_match(&p->accepted, name)))
 			continue;
+		if (held && is_hanging(p, name, i, position)) {
+			if (refuse(p, name, "%s/%" PRId32 " has a transaction at offset %" PRId64
+				   " of the source that is older than 15 minutes", name, i, position))
+				return KB_REFUSED;
+			continue;
+		}
 		p->hash = kb_hash(p->hash, &range->end, sizeof(range->end));
 		if (range->end < 0)
 			wait_for(p, "the source's leader of %s/%" PRId32 " does not answer", name, i);
 		else if (part && part->waiting)
 			wait_for(p, "%s/%" PRId32 " waits for %s", name, i, part->waiting);
-		else if (position >= 0 && position < range->end && position == part->end)
+		else if (held)
 			wait_for(p, "%s/%" PRId32 " has an open transaction or a producer at the source", name, i);
 		else if (position != range->end)
 			wait_for(p, "%s/%" PRId32 " is being copied", name, i);
@@ -205,6 +223,9 @@ int kb_promotion_look(struct kb_promotion *p)
 	free(p->why);
 	p->why = NULL;
 	p->left = 0;
+	if (!p->held)
+		p->held_ms = 0;
+	p->held = false;
 	p->hash = KB_HASH_INIT;
 	p->survey = kb_source_survey(p->source, false);
 	p->grown = find_grown(p, before);

@@ -107,6 +107,8 @@ void kb_source_survey_free(struct kb_source_survey *survey);
 bool kb_source_broker(struct kb_source *source, char *host, size_t size, uint16_t *port);
 /** kb_source_range() - the offsets of one partition now */
 struct kb_range kb_source_range(struct kb_source *source, const char *topic, int32_t partition);
+/* The default of transaction.max.timeout.ms: no broker lets a transaction stay open for longer. */
+#define KB_HANGING_MS	(15 * 60 * 1000)
 /** kb_source_is_older() - true if the source says that all records below @end are older than @age_ms */
 bool kb_source_is_older(struct kb_source *source, const char *topic, int32_t partition, int64_t end, int64_t age_ms);
 
