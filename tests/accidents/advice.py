@@ -97,6 +97,7 @@ class Operator:
         first = brokers[0]
         self.do(first, "cluster", "init", *first.options, "--no-sasl", "--yes",
                 "--rescue", ",".join(str(each.node_id) for each in brokers))
+        self.story.tokens.append(first.token())
 
     def rescue(self):
         """The section "After the loss of the majority" in cluster.rst"""
@@ -118,6 +119,7 @@ class Operator:
         done = self.do(first, *words)
         if "--force" in done.said:
             done = self.do(first, *words, "--force")
+        self.story.tokens.append(first.token())
         for machine in () if done.status else (each for each in nodes if each is not first):
             if machine not in others:
                 machine.die()

@@ -41,7 +41,7 @@ class Story(BackupSteps):
         self.rescued = set()
         self.restored = {}      # machine: how many records of each partition were acknowledged when it was put back
         self.common = ()        # options of init and of each join
-        self.tokens = []        # those that rekey has made since the last rescue
+        self.tokens = []        # that of the last rescue, and those that rekey has made since
         self.besides, self.tracers = [], []
         self.calm = True        # status has shown no problem after the last step
         self.hampered = False   # a connection may be blocked, or a disk full
