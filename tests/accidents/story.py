@@ -168,7 +168,7 @@ class Story(BackupSteps):
         token = door.token()
         if not token:
             return Done(1, "")
-        machine.options[-1] = machine.address
+        machine.options[-1], machine.joined = machine.address, time.monotonic()
         done = self.command(machine, ["cluster", "join", door.address, *machine.options, *more, "--token", token],
                             self.is_member(machine), must=True)
         self.learn_id(machine)

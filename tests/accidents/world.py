@@ -37,6 +37,7 @@ class Machine(Node):
     def forget(self):
         self.options = None     # of its init or join, while the operator counts it as a node
         self.node_id = self.id
+        self.joined = 0         # when it last began to join
         self.paused = None
 
     @property
@@ -182,4 +183,5 @@ class World(dict):
         return [machine for machine in self.nodes() if machine.has_broker()]
 
     def by_id(self, node_id):
-        return next((machine for machine in self.nodes() if machine.node_id == node_id), None)
+        """A new node can get the id of one that was removed, and that the operator has yet to stop."""
+        return max((machine for machine in self.nodes() if machine.node_id == node_id), key=lambda each: each.joined, default=None)
