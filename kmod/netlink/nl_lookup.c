@@ -326,7 +326,8 @@ static int kbr_nl_check_group(struct genl_info *info, int type)
 	if (!err)
 		err = kbr_nl_check_text(name, info->extack);
 	/* A Kafka client can commit offsets without a group's name, and a restore brings them back. */
-	if (!err && !*(const char *)nla_data(name) && info->genlhdr->cmd != KBROKER_CMD_GROUP_OFFSET_SET) {
+	if (!err && !*(const char *)nla_data(name) &&
+	    (info->genlhdr->cmd != KBROKER_CMD_GROUP_OFFSET_SET || info->attrs[KBROKER_A_GROUP_OFFSET_SHARE])) {
 		NL_SET_ERR_MSG_ATTR(info->extack, name, "the group name must not be empty");
 		err = -EINVAL;
 	}

@@ -4358,7 +4358,8 @@ operations:
       name: group-offset-set
       doc: |
         Commit offsets for a consumer group without members. If the group does
-        not exist, it is created.
+        not exist, it is created. Its name can be empty, as in Kafka, unless it
+        is a share group.
       attribute-set: group-offset
       flags: [ admin-perm ]
       do:

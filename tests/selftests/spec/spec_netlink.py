@@ -287,8 +287,8 @@ def bad_values(client, name, op):
         elif what["type"] == "string":
             values += [("empty", b""), ("no NUL", b"abc"), ("NUL inside", b"a\0b\0"), ("two NUL", b"ab\0\0"),
                        ("too long", b"a" * (checks.get("max-len", 100) + 1) + b"\0")]
-            # in a quota it stands for all others
-            if a not in ("dir",) and name != "quota-set":
+            # In a quota it stands for all others, and Kafka has a consumer group without a name.
+            if a not in ("dir",) and name != "quota-set" and (name, a) != ("group-offset-set", "group"):
                 values.append(("empty text", b"\0"))
         elif what["type"] == "nest" and whole_set(what["nested-attributes"]) != "config":
             yield from bad_nests(client, name, base, kind, what)
