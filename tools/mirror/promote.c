@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -198,34 +199,38 @@ static void note_ends(struct kb_promotion *p, const struct kb_catalog *catalog)
 
 /**
  * struct sizing - a look at the partitions of a topic
- * @most: the bytes that a partition can have without losing a segment at once
- * @fits: each is on this node, and has no more
+ * @limit: retention.bytes
+ * @segment_bytes: segment.bytes
+ * @fits: each is on this node, and exceeds the limit by less than one of its segments
  */
 struct sizing {
-	int64_t most;
+	int64_t limit;
+	int64_t segment_bytes;
 	bool fits;
 };
 
 static void take_size(const struct kb_nl_msg *msg, void *arg)
 {
+	int64_t bytes = kb_attr_u64(msg->attrs[KBROKER_A_PARTITION_BYTES]);
+	int64_t closed = (int64_t)kb_attr_u32(msg->attrs[KBROKER_A_PARTITION_SEGMENTS]) - 1;
 	struct sizing *sizing = arg;
 
 	if (kb_attr_u8(msg->attrs[KBROKER_A_PARTITION_STATE]) == KBROKER_PARTITION_STATE_REMOTE ||
-	    (int64_t)kb_attr_u64(msg->attrs[KBROKER_A_PARTITION_BYTES]) > sizing->most)
+	    bytes - MIN(bytes / MAX(closed, 1), sizing->segment_bytes) > sizing->limit)
 		sizing->fits = false;
 }
 
 /* A copy can be larger than its source, and with --force or --accept it may be the only one. */
 static bool fits_into(struct kb_nl *nl, struct kb_topic *topic, int64_t bytes)
 {
-	struct sizing sizing = { .fits = true };
+	struct sizing sizing = { .limit = bytes, .fits = true };
 	struct nl_msg *msg;
 
 	if (kb_topic_load_configs(nl, topic))
 		return false;
-	if (!kb_configs_policy_has(&topic->configs, "delete") ||
-	    __builtin_add_overflow(bytes, kb_configs_number(&topic->configs, "segment.bytes", 0), &sizing.most))
+	if (!kb_configs_policy_has(&topic->configs, "delete"))
 		return true;
+	sizing.segment_bytes = kb_configs_number(&topic->configs, "segment.bytes", 0);
 	msg = kb_request(nl, KBROKER_CMD_PARTITION_GET, NLM_F_DUMP);
 	kb_put_text(msg, KBROKER_A_PARTITION_TOPIC, topic->name);
 	return !kb_nl_call(nl, msg, take_size, &sizing) && sizing.fits;

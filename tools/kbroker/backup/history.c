@@ -11,11 +11,8 @@ static void shrink(struct kb_manifest *manifest)
 {
 	size_t i;
 
-	for (i = 0; i < manifest->count; i++) {
+	for (i = 0; i < manifest->count; i++)
 		kb_config_list_free(&manifest->topics[i].topic.configs);
-		free(manifest->topics[i].parts);
-		manifest->topics[i].parts = NULL;
-	}
 	for (i = 0; i < KB_SETTING_KINDS; i++)
 		json_array_clear(manifest->settings[i]);
 }

@@ -139,6 +139,16 @@ static void name_left_out(struct kb_restoring *r, const struct kb_history *histo
 	}
 }
 
+static bool goes_further(const struct kb_saved_topic *newer, const struct kb_saved_topic *saved)
+{
+	int32_t p;
+
+	for (p = 0; p < newer->topic.partitions; p++)
+		if (newer->parts[p].end > (p < saved->topic.partitions ? saved->parts[p].end : 0))
+			return true;
+	return false;
+}
+
 /* The newest backup that has all topics of the command line need not be the newest of each. */
 static void name_stale(struct kb_restoring *r, const struct kb_history *history, size_t index)
 {
@@ -149,13 +159,16 @@ static void name_stale(struct kb_restoring *r, const struct kb_history *history,
 		const struct kb_saved_topic *saved = &chosen->topics[t], *newer = NULL;
 
 		for (i = r->archive.count - 1; i > index; i--) {
+			/* A backup that has all of them was made after an interrupted restore had begun. */
+			if (kb_history_is_alternative(history, &r->choice, index, i) || !r->choice.count)
+				continue;
 			newer = kb_manifest_find(&history->list[i], saved->topic.name);
 			if (newer)
 				break;
 		}
 		if (newer && kb_choice_has(&r->choice, saved->topic.name) &&
 		    !memcmp(newer->topic.id, saved->topic.id, sizeof(saved->topic.id)) &&
-		    (newer->records != saved->records || newer->bytes != saved->bytes))
+		    goes_further(newer, saved))
 			kb_restore_lacks(r,
 					 "the newest records of topic %s, which backup %lld has; restore it by itself",
 					 saved->topic.name, atoll(history->list[i].id));
@@ -170,10 +183,10 @@ static int find_backup(struct kb_restoring *r, struct kb_history *history, size_
 		return kb_fail(ENOENT, NULL, "a prune has removed the last backup in %s", r->archive.store->location);
 	if (kb_history_load(&r->archive, history))
 		return KB_REFUSED;
-	for (*index = r->archive.count; (*index)--;)
-		if (was_begun(r, &history->list[*index]))
-			return KB_OK;
-	if (kb_history_choose(history, &r->choice, r->until, index))
+	for (i = r->archive.count; i && !was_begun(r, &history->list[i - 1]); i--)
+		;
+	*index = i - 1;
+	if (!i && kb_history_choose(history, &r->choice, r->until, index))
 		return KB_REFUSED;
 	name_left_out(r, history, *index);
 	name_stale(r, history, *index);

@@ -71,8 +71,6 @@ static void continue_partition(struct kb_saved_partition *part, const struct kb_
 	int64_t from = part->end;
 	size_t i;
 
-	if (part->covered != part->end)
-		return;
 	if (compacted && next->end > part->end && next->start == part->start && ends_before(next, until)) {
 		part->count = 0;
 		from = part->start;
@@ -100,6 +98,8 @@ static void continue_topic(const struct kb_restoring *r, struct kb_saved_topic *
 			saved->parts[saved->topic.partitions++] = (struct kb_saved_partition) { 0 };
 	}
 	for (p = 0; p < saved->topic.partitions && p < next->topic.partitions; p++) {
+		if (saved->parts[p].covered != saved->parts[p].end)
+			continue;
 		continue_partition(&saved->parts[p], &(struct kb_tree) { r->archive.store, next, p }, compacted,
 				   r->until);
 		if (next->lacks && saved->parts[p].covered > saved->parts[p].end)
@@ -128,15 +128,24 @@ static void replace_offsets(json_t *offsets, const json_t *later, const char *to
 			json_array_append(offsets, offset);
 }
 
-/* The topic is protected as in the next backup. A pattern that is new there would also change other topics. */
-static void add_protection(struct kb_manifest *manifest, const struct kb_manifest *next, const char *topic)
+static bool has_authorizer(const struct kb_config_list *configs)
 {
-	const struct kb_config *authorizer = kb_config_list_find(&next->broker_configs, KB_AUTHORIZER);
-	json_t *acls = manifest->settings[KB_SETTING_ACL], *acl;
+	const struct kb_config *authorizer = kb_config_list_find(configs, KB_AUTHORIZER);
+
+	return authorizer && *authorizer->value;
+}
+
+/* The topic is protected as in the next backup. A pattern that is new there would also change other topics. */
+static void add_protection(struct kb_restoring *r, const struct kb_manifest *next, const char *topic)
+{
+	json_t *acls = r->manifest.settings[KB_SETTING_ACL], *acl;
 	size_t i, known;
 
-	if (authorizer && *authorizer->value)
-		kb_config_list_put(&manifest->broker_configs, KB_AUTHORIZER, authorizer->value, false);
+	if (has_authorizer(&next->broker_configs) && !has_authorizer(&r->manifest.broker_configs) &&
+	    !has_authorizer(&r->site.configs))
+		kb_restore_lacks(r,
+				 "the protection of topic %s: ACLs were switched on after backup %lld, and are off here",
+				 topic, atoll(r->manifest.id));
 	json_array_foreach(next->settings[KB_SETTING_ACL], i, acl) {
 		if (!kb_acl_covers(acl, topic))
 			continue;
@@ -166,14 +175,14 @@ static void add_topic(struct kb_restoring *r, const struct kb_manifest *next, st
 
 		existed |= begins_before(part, r->until);
 		trimmed |= part->start > 0;
-		part->covered = part->withheld ? part->end : INT64_MAX;
+		part->covered = part->withheld || later->lacks ? part->end : INT64_MAX;
 	}
 	if (trimmed)
 		kb_restore_lacks(r, "the first records of topic %s: they were deleted before any backup had them",
 				 later->topic.name);
 	if (!existed)
 		return;
-	add_protection(manifest, next, later->topic.name);
+	add_protection(r, next, later->topic.name);
 	for (kind = KB_SETTING_OFFSET; kind <= KB_SETTING_QUEUE; kind++)
 		replace_offsets(manifest->settings[kind], next->settings[kind], later->topic.name);
 	if (saved) {
@@ -186,7 +195,8 @@ static void add_topic(struct kb_restoring *r, const struct kb_manifest *next, st
 	qsort(manifest->topics, manifest->count, sizeof(*manifest->topics), compare_topics);
 }
 
-static int take_next(struct kb_restoring *r, size_t index)
+/* Only the @first backup after the time shows which topics there were. */
+static int take_next(struct kb_restoring *r, size_t index, bool first)
 {
 	struct kb_manifest next;
 	int ret = kb_archive_load(&r->archive, index, true, &next);
@@ -201,7 +211,7 @@ static int take_next(struct kb_restoring *r, size_t index)
 		ret = kb_topic_unfold(r->archive.store, later, r->jobs);
 		if (saved && !memcmp(saved->topic.id, later->topic.id, sizeof(saved->topic.id)))
 			continue_topic(r, saved, later);
-		else
+		else if (first)
 			add_topic(r, &next, later);
 	}
 	kb_manifest_free(&next);
@@ -211,7 +221,7 @@ static int take_next(struct kb_restoring *r, size_t index)
 int kb_restore_extend(struct kb_restoring *r, const struct kb_history *history, size_t index)
 {
 	struct kb_manifest *manifest = &r->manifest;
-	bool early = manifest->started < r->until;
+	bool early = manifest->started < r->until, first = true;
 	struct kb_saved_partition *part;
 	size_t t, i;
 
@@ -230,8 +240,9 @@ int kb_restore_extend(struct kb_restoring *r, const struct kb_history *history, 
 		if (!early || i <= index || other->started < r->until ||
 		    !kb_history_is_alternative(history, &r->choice, index, i))
 			continue;
-		if (take_next(r, i))
+		if (take_next(r, i, first))
 			return KB_REFUSED;
+		first = false;
 		if (!kb_manifest_is_partial(other))
 			break;
 	}
