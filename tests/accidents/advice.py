@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """An operator who knows only what the messages say, and the pages of the manual to which they point."""
+import glob
 import os
 import re
 import shlex
@@ -94,6 +95,10 @@ class Operator:
         for machine in self.world.nodes():
             machine.kill_daemon()
             machine.wipe("daemon")
+        # Nothing is left of a topic whose partitions were all on lost brokers.
+        for topic in list(self.story.load.topics):
+            if not any(glob.glob(f"{each.dir}/{topic}-*") for each in brokers):
+                self.story.load.topics.pop(topic)
         first = brokers[0]
         self.do(first, "cluster", "init", *first.options, "--no-sasl", "--yes",
                 "--rescue", ",".join(str(each.node_id) for each in brokers))

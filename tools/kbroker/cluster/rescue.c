@@ -94,8 +94,9 @@ static int check_survey(const struct kb_survey *survey)
 	for (i = 0; i < survey->nodes; i++)
 		if (survey->node[i].survives && survey->node[i].broker)
 			return KB_OK;
-	return kb_fail(ENODATA, "run this on a node with a broker, or name one with --survivors",
-		       "cannot rescue the cluster: a witness has no records");
+	return kb_fail(ENODATA,
+		       "run this on a node with a broker, or name one with --survivors; if none has its daemon's log, see --rescue of 'kbroker cluster init'",
+		       "cannot rescue the cluster: this node has no records; it is a witness, or its join has not finished");
 }
 
 static void print_plan(const struct rescue *rescue, const struct kb_survey *survey)
