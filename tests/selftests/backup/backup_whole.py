@@ -221,7 +221,8 @@ def choices():
         return [int(each.split("-")[0]) for each in as_json("backup", "prune", PLACE, "--keep", "1", *options)["kept"]]
 
     equal("a prune leaves the other broker's backups alone", kept(), [1, 2, 3, 4, 6])
-    equal("unless it is told; recent backups of some topics stay", kept(f"--origin={origins[0]}"), [1, 2, 4, 6])
+    equal("--origin prunes another broker, and keeps its recent backups of some topics",
+          kept(f"--origin={origins[0]}"), [1, 2, 4, 6])
     shutil.rmtree(f"{PLACE}/state")
     edit_manifest(manifests()[0], lambda lines: lines[0].update(started=now_ms() - 70 * 86400_000))
     equal("an old one stays for its month", kept("--origin=all", "--keep-monthly=2"), [1, 2, 4, 6])

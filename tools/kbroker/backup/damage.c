@@ -7,7 +7,7 @@
 #include "kbroker.h"
 
 #define PREFIX		"damaged/"
-/* Of an offset in a key */
+/* A key has offsets with this many digits. */
 #define DIGITS		20
 
 void kb_keys_add(struct kb_keys *keys, const char *key)

@@ -89,7 +89,7 @@ struct kb_saved_partition {
  * @parts: one for each partition
  * @records: how many it has
  * @bytes: size of its objects
- * @lacks: what the backup could not save of it, or NULL
+ * @lacks: describes the parts of the topic that the backup could not save, or is NULL
  */
 struct kb_saved_topic {
 	struct kb_topic topic;
@@ -109,7 +109,7 @@ struct kb_saved_topic {
  * @origin: id of the cluster, or of the directory of a standalone broker
  * @host: name of the machine that made it
  * @selection: the options that chose its topics; "" for all
- * @lacks: what it could not save apart from its topics, or NULL
+ * @lacks: describes the data outside of topics that the backup could not save, or is NULL
  * @clustered: it is of a cluster
  * @secrets: the users have the hashes of their passwords
  * @added: bytes of the objects that it has written

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Restoring the broker's own configs, and making sure that clients get no more access than they had. */
+/* This file restores the broker's configs, and refuses a restore that would give clients more access. */
 #include <errno.h>
 #include <fnmatch.h>
 #include <string.h>

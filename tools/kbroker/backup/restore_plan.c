@@ -338,7 +338,7 @@ static void name_what_lacks(struct kb_restoring *r)
 		if (target->state == KB_TARGET_NEW && !r->replicas && target->replicas &&
 		    target->replicas < target->saved->topic.replication_factor)
 			kb_warn("topic %s had %" PRId32 " replicas, and gets %" PRId32
-				", since no more brokers are running",
+				", because too few brokers are running",
 				target->name, target->saved->topic.replication_factor, target->replicas);
 	}
 }

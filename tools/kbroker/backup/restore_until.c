@@ -105,7 +105,7 @@ static void continue_topic(const struct kb_restoring *r, struct kb_saved_topic *
 		if (next->lacks && saved->parts[p].covered > saved->parts[p].end)
 			saved->parts[p].covered = saved->parts[p].end;
 	}
-	/* What is still missing shows in @covered. */
+	/* The field @covered of each partition now shows whether records are missing. */
 	free(saved->lacks);
 	saved->lacks = NULL;
 }

@@ -69,7 +69,7 @@ struct kb_restore_target {
  * @whole: the command line neither names nor renames topics, so users and the like are restored, too
  * @targets: in the order of the manifest
  * @count: how many
- * @configs: those that the broker gets
+ * @configs: the broker's configs that the restore sets
  * @partial: the result lacks something, which was named
  * @stored: settings of each kind that were restored
  */

@@ -19,7 +19,7 @@
 #define FILE_BYTES_MAX	1024
 #define HINT_KEY	"'head -c 32 /dev/urandom | base64' prints a new key"
 
-/* What precedes the encrypted bytes */
+/* Each encrypted object begins with this header. */
 struct header {
 	char magic[sizeof(KB_ENCRYPTED_MAGIC) - 1];
 	uint8_t key_id[8];
