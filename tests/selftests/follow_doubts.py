@@ -134,8 +134,21 @@ def promotions(mirror):
           (0, "1000000", "7200000", "compact"))
 
 
-def other_clusters(mirror):
+def without_notes(mirror):
+    """A mirror that cannot note its source would later take any cluster for it."""
+    folder = "/var/lib/kbroker-mirror/kbroker"
     mirror.stop()
+    there.create("unnoted")
+    os.makedirs(f"{folder}/full.source.new")
+    mirror = Mirror(here, "full", "--from", TARGET, "--name", "full", "unnoted")
+    processes.append(mirror.process)
+    say(mirror.says("until it can note") and here.ranges("unnoted") is None, "a mirror copies nothing before it has noted its source", mirror.log())
+    os.rmdir(f"{folder}/full.source.new")
+    say(wait_for(lambda: here.ranges("unnoted")), "and begins when it can", mirror.log())
+    mirror.stop()
+
+
+def other_clusters(mirror):
     there.run("broker", "stop")
     shutil.rmtree(HUB_DIR)
     os.makedirs(HUB_DIR)
@@ -162,7 +175,7 @@ def main():
     fill()
     mirror = Mirror(here, "old", "--from", TARGET, "--name", "old")
     try:
-        for part in accidents, promotions, other_clusters:
+        for part in accidents, promotions, without_notes, other_clusters:
             part(mirror)
     finally:
         processes.append(mirror.process)

@@ -5,7 +5,8 @@
  * record at one offset.
  *
  * Nothing that a survey reports removes local records before a check has passed that began after that survey. Records
- * that no check can reach, because the source has none of their offsets, are kept: its topic may be a new one.
+ * that no check can reach, because the source has none of their offsets, are kept: its topic may be a new one. They go
+ * only if the mirror has watched the source remove them.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -56,14 +57,23 @@ void kb_part_check_again(struct kb_follow_part *part)
 
 /* ---- records that cannot be compared ---- */
 
-static void keep(struct kb_follow_part *part)
+/* False if the partition has to stop, because a restart would forget that. */
+static bool keep(struct kb_follow_part *part)
 {
+	if (part->kept > part->last)
+		return true;
+	kb_part_note(part, KB_NOTE_KEPT, part->sink.end);
+	if (!kb_notes_save(&part->follow->notes)) {
+		kb_part_halt(part);
+		kb_part_trouble(part, "the mirror cannot save its notes in %s", part->follow->notes.path);
+		return false;
+	}
 	part->kept = part->sink.end;
-	kb_part_note(part, KB_NOTE_KEPT, part->kept);
-	kb_notes_save(&part->follow->notes);
 	kb_warn("%s/%" PRId32 " keeps its records before offset %" PRId64
-		" and its configs, because the source has none of these records to compare",
-		part->topic->name, part->index, part->kept);
+		" and its configs, because the source has none of these records to compare; 'kbroker partition delete-records %s %"
+		PRId32 " --offset %" PRId64 "' gives them up",
+		part->topic->name, part->index, part->kept, part->topic->name, part->index, part->kept);
+	return true;
 }
 
 bool kb_part_keeps_records(struct kb_follow_part *part)
@@ -81,6 +91,17 @@ bool kb_part_keeps_records(struct kb_follow_part *part)
 static bool is_transient(const char *topic)
 {
 	return kb_name_matches("*-repartition", topic);
+}
+
+/*
+ * The source begins behind the last local record. It has either removed what was copied, or overtaken the copy. The
+ * second is usual only for a first copy, which reads just what retention removes next.
+ */
+static bool must_keep(const struct kb_follow_part *part)
+{
+	if (part->last < 0 || is_transient(part->topic->name))
+		return false;
+	return !part->watched || (part->source.start > part->sink.end && !part->first_copy);
 }
 
 static bool is_gap_needed(struct kb_follow_part *part)
@@ -116,9 +137,8 @@ static bool pass_gap(struct kb_follow_part *part)
 	}
 	if (is_loss && is_gap_needed(part))
 		return false;
-	/* A first copy reads just what retention removes next, so it is often overtaken. */
-	if (part->last >= 0 && !part->first_copy && !is_transient(part->topic->name))
-		keep(part);
+	if (must_keep(part) && !keep(part))
+		return false;
 	err = kb_sink_skip(&part->sink, part->source.start) ?: kb_sink_sync(&part->sink);
 	if (is_loss && part->sink.end > first) {
 		part->lost += part->sink.end - first;
@@ -215,8 +235,11 @@ void kb_part_begin(struct kb_follow_part *part, bool at_once)
 	/* Without a record, no tombstone can be missed. */
 	if (part->last < 0)
 		part->whole_wall_ms = kb_now_ms();
-	if (part->last < part->source.start)
+	if (part->last < part->source.start) {
+		if (must_keep(part) && !keep(part))
+			return;
 		part->last = -1;
+	}
 	err = prepare_check(part);
 	if (err) {
 		kb_part_fail(part, err);
@@ -242,6 +265,7 @@ static void pass(struct kb_follow_part *part, unsigned int epoch)
 	}
 	part->state = KB_PART_FOLLOWING;
 	kb_part_doubt(part, false);
+	part->watched = true;
 	part->epoch = epoch;
 	part->position = part->sink.end;
 }
@@ -283,9 +307,7 @@ void kb_part_check(struct kb_follow_part *part, const struct kbr_record *rec, un
 	} else if (check->from > common_start(part)) {
 		check->back = check->back < part->last / BACK_STEP ? BACK_STEP * MAX(check->back, 1) : part->last;
 		kb_part_check_again(part);
-	} else {
-		if (part->kept <= part->last)
-			keep(part);
+	} else if (keep(part)) {
 		pass(part, epoch);
 	}
 }

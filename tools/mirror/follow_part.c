@@ -392,9 +392,22 @@ static void follow_start(struct kb_nl *nl, struct kb_follow_part *part)
 		kb_part_check_again(part);
 }
 
+/* A topic may have been created again while nobody looked, so only another check makes the partition watched again. */
+static void watch(struct kb_follow_part *part, const struct kb_source_survey *survey, const struct kb_range *range)
+{
+	bool goes_on = survey->stretch == part->stretch && range && range->end >= part->source.end &&
+		       range->start >= part->source.start;
+
+	part->stretch = survey->stretch;
+	part->watched &= goes_on;
+	if (!goes_on && part->state == KB_PART_FOLLOWING)
+		kb_part_check_again(part);
+}
+
 void kb_part_survey(struct kb_follow *follow, struct kb_nl *nl, struct kb_follow_part *part,
 		    const struct kb_source_survey *survey, const struct kb_range *range)
 {
+	watch(part, survey, range);
 	if (!range) {
 		kb_part_halt(part);
 		kb_part_doubt(part, true);

@@ -10,25 +10,25 @@
 #include "local.h"
 #include "notes.h"
 
-/* The result is empty if no id is noted. */
-static void load(const char *path, char id[KB_CLUSTER_ID_SIZE])
+/* The result is empty if no id is noted. False if the file cannot be read. */
+static bool load(const char *path, char id[KB_CLUSTER_ID_SIZE])
 {
 	FILE *file = fopen(path, "re");
+	bool good = file ? fgets(id, KB_CLUSTER_ID_SIZE, file) || !ferror(file) : errno == ENOENT;
 
-	if (!file || !fgets(id, KB_CLUSTER_ID_SIZE, file))
-		id[0] = '\0';
 	id[strcspn(id, "\n")] = '\0';
 	if (file)
 		fclose(file);
+	return good;
 }
 
-static void save(const char *path, const char *id)
+static bool save(const char *path, const char *id)
 {
 	FILE *file = kb_notes_begin_file(path);
 
 	if (file)
 		fprintf(file, "%s\n", id);
-	kb_notes_end_file(file, path);
+	return kb_notes_end_file(file, path);
 }
 
 /* A broker that does not answer may have some. */
@@ -48,11 +48,15 @@ static bool has_topics(struct kb_nl *nl, const char *mirror)
 char *kb_identity_check(const struct kb_mirror *mirror, const char *id, bool bind)
 {
 	char *path = kb_mirror_state_path(mirror->name, "source"), *why = NULL, *ends;
-	char noted[KB_CLUSTER_ID_SIZE], own[KB_CLUSTER_ID_SIZE] = "";
+	char noted[KB_CLUSTER_ID_SIZE] = "", own[KB_CLUSTER_ID_SIZE] = "";
 	struct kb_nl nl;
 	bool connected;
 
-	load(path, noted);
+	if (!load(path, noted)) {
+		why = kb_asprintf("the mirror cannot read the source's cluster id in %s: %s", path, strerror(errno));
+		free(path);
+		return kb_disarm(why);
+	}
 	connected = !kb_local_connect(&nl);
 	if (connected && !kb_local_cluster_id(&nl, own) && !strcmp(own, id)) {
 		why = kb_asprintf("%s leads to this broker itself; give the mirror an address of the source",
@@ -67,7 +71,9 @@ char *kb_identity_check(const struct kb_mirror *mirror, const char *id, bool bin
 		if (noted[0])
 			unlink(ends);
 		free(ends);
-		save(path, id);
+		if (!save(path, id))
+			why = kb_asprintf("the mirror copies nothing until it can note the source's cluster id in %s",
+					  path);
 	}
 	if (connected)
 		kb_nl_close(&nl);

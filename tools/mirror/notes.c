@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Numbers that outlast a mirror's process; see notes.h. Each line of a file has a key in hexadecimal and its number. */
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
+#include <libgen.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -113,11 +115,22 @@ FILE *kb_notes_begin_file(const char *path)
 	return file;
 }
 
+static bool sync_parent(char *path)
+{
+	int dir = open(dirname(path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	bool good = dir >= 0 && !fsync(dir);
+
+	if (dir >= 0)
+		close(dir);
+	return good;
+}
+
 bool kb_notes_end_file(FILE *file, const char *path)
 {
 	static atomic_flag warned = ATOMIC_FLAG_INIT;
 	char *temp = kb_asprintf("%s.new", path);
-	bool good = file && !fflush(file) && !ferror(file) && !fdatasync(fileno(file)) && !rename(temp, path);
+	bool good = file && !fflush(file) && !ferror(file) && !fdatasync(fileno(file)) && !rename(temp, path) &&
+		    sync_parent(temp);
 
 	if (!good && !atomic_flag_test_and_set(&warned))
 		kb_warn("cannot save the mirror's notes in %s: %s", path, strerror(errno));
@@ -127,17 +140,18 @@ bool kb_notes_end_file(FILE *file, const char *path)
 	return good;
 }
 
-void kb_notes_save(struct kb_notes *notes)
+bool kb_notes_save(struct kb_notes *notes)
 {
 	FILE *file;
 	size_t i;
 
 	if (!notes->dirty)
-		return;
+		return true;
 	file = kb_notes_begin_file(notes->path);
 	for (i = 0; file && i < notes->count; i++)
 		fprintf(file, "%016" PRIx64 " %" PRId64 "\n", notes->list[i].key, notes->list[i].value);
 	notes->dirty = !kb_notes_end_file(file, notes->path);
+	return !notes->dirty;
 }
 
 void kb_notes_free(struct kb_notes *notes)

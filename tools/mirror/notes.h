@@ -57,8 +57,8 @@ int64_t kb_notes_get(struct kb_notes *notes, uint64_t key);
 void kb_notes_put(struct kb_notes *notes, uint64_t key, int64_t value);
 /** kb_notes_prune() - drop those that were neither read nor written since the load */
 void kb_notes_prune(struct kb_notes *notes);
-/** kb_notes_save() - replace the file if it differs */
-void kb_notes_save(struct kb_notes *notes);
+/** kb_notes_save() - replace the file if it differs; false if that has failed */
+bool kb_notes_save(struct kb_notes *notes);
 void kb_notes_free(struct kb_notes *notes);
 
 /** kb_notes_begin_file() - open the file that is to replace @path, or return NULL */

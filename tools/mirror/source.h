@@ -37,6 +37,7 @@ struct kb_source_topic {
  * @answered: the source has listed its topics
  * @error: why it has not, or why a leader has not answered; or NULL
  * @foreign: the address leads to another cluster than the mirror's source, which is no answer
+ * @stretch: a following mirror gives surveys the same number while none of them fails or is late
  * @cluster_id: of the source; empty if it has none
  * @topics: sorted by name
  * @count: how many
@@ -50,6 +51,7 @@ struct kb_source_survey {
 	bool answered;
 	char *error;
 	bool foreign;
+	unsigned int stretch;
 	char cluster_id[KB_CLUSTER_ID_SIZE];
 	struct kb_source_topic *topics;
 	size_t count;
