@@ -12,6 +12,7 @@ from cluster_nodes import run
 from device_lib import say
 from drawing import draw
 from rules import Broken
+from source import own_hosts
 from story import Story
 from world import World
 
@@ -65,7 +66,7 @@ def judge(world, name, steps):
 
 
 def main(_):
-    with World() as world:
+    with World() as world, own_hosts():
         for path in map(pathlib.Path, os.environ.get("KBROKER_ACCIDENTS_LISTS", "").splitlines()):
             lines = [line.strip() for line in path.read_text(encoding="utf-8").splitlines()]
             judge(world, path.stem, [line for line in lines if line and not line.startswith("#")])

@@ -89,6 +89,7 @@ class Operator:
         elif problem["kind"] == "lost_log":
             topic = re.search(r"Partition (\S+)/", problem["text"])[1]
             self.story.load.topics.pop(topic, None)
+            self.story.excused |= {place for place in self.story.mirror_places() if place[0] == topic}
             self.do(self.world.brokers()[0], "topic", "delete", topic)
 
     def rescue_from_logs(self, brokers):
@@ -99,6 +100,8 @@ class Operator:
         for topic in list(self.story.load.topics):
             if not any(glob.glob(f"{each.dir}/{topic}-*") for each in brokers):
                 self.story.load.topics.pop(topic)
+        # The topics' configs are lost, and with them the mirror's claim.
+        self.story.excused |= set(self.story.mirror_places())
         first = brokers[0]
         self.do(first, "cluster", "init", *first.options, "--no-sasl", "--yes",
                 "--rescue", ",".join(str(each.node_id) for each in brokers))

@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """The steps of a story that back up, prune and restore. Status 0 must mean that all is there."""
+import contextlib
 import glob
+import os
 import re
 import shutil
 import time
 
 from cluster_nodes import ROOT
+from device_lib import RECORD, open_, record, txn_begin
 from rules import Broken
 
 PLACE = f"{ROOT}/backups"
@@ -21,6 +24,8 @@ def records_in(done):
 class BackupSteps:
     """A part of Story"""
 
+    whole = 0   # the number of the last backup that has ended with 0
+
     @staticmethod
     def newest_backup():
         return max((int(path.rpartition("/")[2].split("-")[0]) for path in glob.glob(f"{PLACE}/backups/*.jsonl")), default=0)
@@ -33,18 +38,41 @@ class BackupSteps:
     def saved(machine, number, topic):
         return records_in(machine.do("log", "dump", PLACE, "--backup", number, "--topic", topic, *FORMAT))
 
+    def step_hold(self, machine, topic):
+        """A backup meets a transaction that looks an hour old, with acknowledged records behind it."""
+        if not self.calm or self.besides or not machine.has_broker() or topic not in self.load.topics:
+            return
+        fd = open_(f"/dev/{machine.name}/{topic}/0", os.O_WRONLY, RECORD)
+        held = [fd]
+        try:
+            held.append(txn_begin(fd, 900_000))
+            os.write(fd, record(b"held", timestamp=int(time.time() - 3600) * 1000))
+            os.fsync(fd)
+            self.load.write_all()
+            self.step_backup(machine)
+        except OSError as error:
+            self.note(f"no transaction: {error}")
+        finally:
+            for each in reversed(held):
+                with contextlib.suppress(OSError):
+                    os.close(each)
+
     def step_backup(self, machine):
         with self.load.lock:
             before = {place: list(self.load.acked[place]) for place in self.load.partitions()}
         done = self.command(machine, ["backup", PLACE])
-        # What a node acknowledges after it was put back may be given up later.
-        if done.status or self.restored:
+        if done.status:
             return
         number = re.search(r"^backup (\d+)-", done.said, re.M)[1]
+        self.whole = max(self.whole, int(number))
+        # What a node acknowledges after it was put back may be given up later. An open transaction is no failure, if it is named.
+        if self.restored or re.search(r"keeps? \d+ offsets? out", done.said):
+            return
         for topic in {place[0] for place in before} & set(self.load.topics):
             there = self.saved(machine, number, topic)
             lost = [(place, offset) for place in set(before) - self.excused if place[0] == topic
-                    for offset, value, _ in before[place] if there.get((place[1], offset)) != value]
+                    for offset, value, leader in before[place]
+                    if there.get((place[1], offset)) != value and (offset, value, leader) in self.load.acked[place]]
             if lost and topic in self.load.topics and glob.glob(f"{PLACE}/backups/{number}-*"):
                 raise Broken(2, f"backup {number} lacks {lost[:5]}")
 
@@ -55,6 +83,23 @@ class BackupSteps:
         done = machine.do("backup", "verify", PLACE)
         if done.status:
             raise Broken(3, f"after a prune: {done.said}")
+        if self.whole and not self.besides and not self.has_whole_backup(machine):
+            raise Broken(6, f"a prune has removed backup {self.whole}, the last whole one")
+
+    def has_whole_backup(self, machine):
+        """A backup that was killed after its last step is whole, too."""
+        return any(not each.get("partial") for each in machine.ask("backup", "list", PLACE) or ())
+
+    def step_overlay(self, machine, topic):
+        """Restore a topic that is still here, although it may have lost its start or be another one."""
+        number = self.newest_backup()
+        wanted, calm = self.saved(machine, number, topic), self.calm and not self.besides
+        if not wanted or topic not in self.load.topics or not calm or "beside" in self.local.how:
+            return
+        done = self.command(machine, ["restore", PLACE, topic, "--backup", number])
+        read = machine.do("consume", topic, "--from-beginning", "--exit", *FORMAT)
+        if not done.status and not read.status and not wanted.items() <= records_in(read).items():
+            raise Broken(2, f"{topic} lacks records of the backup")
 
     def step_retrieve(self, machine, topic):
         """Restore a topic beside the present one."""

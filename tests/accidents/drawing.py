@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """Draws the steps of a story, each when the one before has been taken."""
+from source import SOURCE, TOPICS
+
 MACHINES = 6
 # Calls at which a command is killed, with the highest number of the call
 CALLS = {"fsync": 4, "sendmsg": 12, "sendto": 12, "wait4": 4, "clock_nanosleep": 4, "unlink": 2, "poll": 4, "recvfrom": 10, "mount": 1}
@@ -34,6 +36,22 @@ def command(story, rng, racks):
         *((f"prune {at}", f"retrieve {at} {topic}") * 2 if story.newest_backup() else ())))
 
 
+def copying(story, rng):
+    """A step of a story that is about backups and mirrors"""
+    at = rng.choice([each for each in story.world.nodes() if not each.is_witness] or story.world.nodes()).id
+    own, topic = rng.choice(sorted(story.load.topics) or ["none"]), rng.choice(sorted(TOPICS))
+    growth, less = rng.choice(("shorter", "equal", "longer")), rng.choice((0, 0, 3, 9))
+    if not story.migration:
+        return rng.choice((f"renew {at} {own}", f"trim {at} {own}", *(step + modifiers(rng) for step in (
+            f"backup {at}", f"hold {at} {own}", f"prune {at}", f"retrieve {at} {own}", f"overlay {at} {own}"))))
+    return rng.choice((
+        f"mirror {at}", f"mirror {at}", f"forward {at}", f"check {at}", f"promote {at}{modifiers(rng)}",
+        *(f"{verb} {SOURCE} {words}".strip() for verb, words in (
+            ("halt", ""), ("halt", ""), ("unplug", ""), ("plug", ""), ("feed", topic), ("feed", topic), ("hang", topic), ("drop", topic),
+            ("purge", f"{topic} {less}"), ("recreate", f"{topic} {growth}"), ("recreate", f"{topic} {growth} {less}"), ("rewind", growth),
+            ("repoint", rng.choice(("stranger", "here", "source")))))))
+
+
 def accident(story, rng):
     nodes = story.world.nodes()
     machine = rng.choice(nodes)
@@ -56,10 +74,12 @@ def draw(story, rng, count):
     for _ in range(rng.randint(1, 3)):
         yield joins(story, rng, racks) + modifiers(rng)
     yield f"rebalance 1 {min(3, sum(not each.is_witness for each in story.world.nodes())) or 1}"
-    if rng.random() < 0.3:
-        yield "backup 1"
+    theme = rng.choices(("", "backup 1", "mirror 1", "mirror 1 slow"), (8, 5, 5, 2))[0]
+    if theme:
+        yield theme
     if rng.random() < 0.3:
         yield f"snapshot {rng.choice(story.world.nodes() or [story.world[1]]).id}"
     while len(story.steps) < count and story.world.nodes():
-        kind = rng.choices(("command", "accident", "mend"), (5, 4, 0 if story.calm else 3))[0]
-        yield "mend 1" if kind == "mend" else accident(story, rng) if kind == "accident" else command(story, rng, racks) + modifiers(rng)
+        kind = rng.choices(("command", "accident", "mend", "copying"), (5, 4, 0 if story.calm else 3, 11 if theme else 0))[0]
+        yield "mend 1" if kind == "mend" else accident(story, rng) if kind == "accident" else \
+            copying(story, rng) if kind == "copying" else command(story, rng, racks) + modifiers(rng)

@@ -11,6 +11,8 @@ RULES = {
     3: "a command that was killed can be run again",
     4: "status reports no problem only if there is none",
     5: "the messages' advice leads to a healthy cluster",
+    6: "what cannot be undone is refused before anything has changed",
+    7: "nothing that happens at a mirror's source removes other records here",
 }
 changes = itertools.count(10 ** 9)
 

@@ -20,7 +20,9 @@ import time
 from advice import Operator
 from backups import BackupSteps
 from load import Load
+from mirrors import MirrorSteps
 from rules import Broken, check_records, check_status
+from source import SOURCE
 from world import Done
 
 BOTH = ("broker", "daemon")
@@ -33,12 +35,13 @@ def tracer(modifier, *more):
     return "strace", "-qq", "-o", "/dev/null", *more, "-e", f"trace={call}", "-e", f"inject={call}:signal=KILL:when={count}"
 
 
-class Story(BackupSteps):
+class Story(BackupSteps, MirrorSteps):
     def __init__(self, world):
         self.world, self.load = world, Load(world)
         self.steps, self.told = [], []
         self.excused = set()    # partitions whose records an accident or the operator has given up
         self.rescued = set()
+        self.cut = set()        # topics whose records the operator has deleted
         self.restored = {}      # machine: how many records of each partition were acknowledged when it was put back
         self.common = ()        # options of init and of each join
         self.tokens = []        # that of the last rescue, and those that rekey has made since
@@ -72,15 +75,18 @@ class Story(BackupSteps):
             return b"cluster.id" in pathlib.Path(machine.dir, "meta.properties").read_bytes()
         return False
 
+    def places(self):
+        return {*self.load.partitions(), *self.mirror_places()}
+
     def endanger(self, machine):
         """An accident is about to destroy this broker's logs. A partition survives it if another replica is in sync."""
         with self.load.lock:
-            safe = set(self.load.partitions())
+            safe = self.places()
             views = [each.ask("replica", "list") for each in self.world.brokers() if each is not machine]
             for each in (each for view in views for each in view or ()):
                 if machine.node_id in each.get("replicas", ()) and not set(each["isr"]) - {machine.node_id}:
                     safe.discard((each["topic"], each["partition"]))
-            self.excused |= set(self.load.partitions()) - (safe if any(views) else set())
+            self.excused |= self.places() - (safe if any(views) else set())
             machine.die()
 
     def agree(self, *place):
@@ -96,7 +102,7 @@ class Story(BackupSteps):
     def rescuing(self):
         """A rescue with the logs of all brokers loses nothing."""
         if self.restored or not all(each.is_witness or self.has_logs(each) for each in self.world.nodes()):
-            self.excused |= set(self.load.partitions())
+            self.excused |= self.places()
             self.rescued |= set(self.load.partitions())
 
     # --- commands ----------------------------------------------------------------
@@ -217,6 +223,32 @@ class Story(BackupSteps):
         with self.load.lock:
             self.load.topics.pop(name, None)
         self.command(machine, ["topic", "delete", name], lambda _: (name, 0) not in self.layout())
+
+    def forget_records(self, name, ends=None):
+        """The caller holds the load's lock."""
+        self.cut.add(name)
+        for number in range(self.load.topics.get(name, 0)):
+            acked = self.load.acked[name, number]
+            acked[:] = [each for each in acked if ends and each[0] >= ends[number]]
+
+    def step_renew(self, machine, name):
+        """A topic is deleted, and another one gets its name."""
+        if not self.calm or self.besides or name not in self.load.topics:
+            return
+        with self.load.lock:
+            self.forget_records(name)
+            self.step_delete(machine, name)
+        if not self.comes_true(lambda _: (name, 0) not in self.layout()):
+            return
+        self.step_topic(machine, name, "2", "1")
+
+    def step_trim(self, machine, name):
+        """The logs of a topic lose their start."""
+        with self.load.lock:
+            ends = [max((each[0] for each in self.load.acked[name, number]), default=0) for number in range(self.load.topics.get(name, 0))]
+            self.forget_records(name, ends)
+        for number, end in enumerate(ends):
+            self.command(machine, ["partition", "delete-records", name, number, "--offset", end])
 
     def step_factor(self, machine, name, factor):
         self.command(machine, ["topic", "alter", name, "--replication-factor", factor],
@@ -418,6 +450,7 @@ class Story(BackupSteps):
         if not Operator(self).restore_health():
             self.note("nothing is left of the cluster")
             self.load.topics.clear()
+            self.end_migration()
             for machine in self.world.values():
                 machine.reset()
 
@@ -433,7 +466,7 @@ class Story(BackupSteps):
         verb, number, *words = line.split()
         how = dict(word.partition("=")[::2] for word in words if word.partition("=")[0] in ("kill", "crash", "twice", "beside"))
         step = verb, self.world[int(number)], [word for word in words if word.partition("=")[0] not in how], how
-        if step[1].options is None and verb not in ("init", "join", "mend", "wait", "clock"):
+        if not self.migration if int(number) == SOURCE else step[1].options is None and verb not in ("init", "join", "mend", "wait", "clock"):
             return
         if "beside" in how:
             self.besides.append(threading.Thread(target=self.run_step, args=step, daemon=True))
@@ -444,6 +477,7 @@ class Story(BackupSteps):
         self.end_tracers()
         nodes = [each for each in self.world.nodes() if each.pid()]
         self.calm = bool(nodes) and check_status(self, nodes[len(self.steps) % len(nodes)]) and len(nodes) == len(self.world.nodes())
+        self.check_copies()
 
     def end_tracers(self):
         """A daemon is still busy with a command for a moment after that has ended."""
@@ -466,15 +500,17 @@ class Story(BackupSteps):
             time.sleep(SCRUB_SECONDS)
             self.step_mend(None)
         if self.world.brokers():
-            check_status(self, self.world.brokers()[0])
+            self.calm = check_status(self, self.world.brokers()[0])
             self.load.stop()
             time.sleep(1)
             check_records(self)
+            self.conclude_migration()
 
     def end(self):
         self.await_besides()
         self.load.stop()
         self.end_tracers()
+        self.end_migration()
         for machine in self.world.values():
             self.told += [f"daemon {machine.id}: {line[11:]}" for line in machine.daemon_log().splitlines()[-14:]]
             machine.reset()

@@ -47,8 +47,8 @@ class Machine(Node):
     def begin(self, words, tracer=(), **how):
         own = ("--daemon-dir", self.daemon_dir) if words[0] == "cluster" or "--replication-factor" in words and words[1] == "alter" else ()
         argv = (*tracer, "kbroker", "--netns", self.net, "--broker", self.name, *words[:2], *own, *words[2:])
-        return subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, errors="replace",
-                                start_new_session=True, **{"stderr": subprocess.STDOUT, **how})
+        return subprocess.Popen(argv, stdin=subprocess.DEVNULL, text=True, errors="replace", start_new_session=True,
+                                **{"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, **how})
 
     @staticmethod
     def finish(process, patience=PATIENCE):
