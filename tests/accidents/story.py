@@ -21,7 +21,7 @@ from advice import Operator
 from backups import BackupSteps
 from load import Load
 from mirrors import MirrorSteps
-from rules import Broken, check_records, check_status
+from rules import Broken, check_records, check_status, problems
 from source import SOURCE
 from world import Done
 
@@ -261,7 +261,12 @@ class Story(BackupSteps, MirrorSteps):
     def step_reassign(self, machine, place, replicas):
         name, number = place.split("/")
         ids = [int(each) for each in replicas.split(",")]
-        self.command(machine, ["cluster", "reassign", place, "--replicas", replicas], lambda _: self.layout().get((name, int(number))) == ids)
+
+        def has_done(status):
+            """The command only begins the move. One that does not end soon has to show in the status, with a problem."""
+            moving = any((each["topic"], each["partition"], each["to"]) == (name, int(number), ids) for each in status["reassigned"])
+            return self.layout().get((name, int(number))) == ids or moving and problems(status)
+        self.command(machine, ["cluster", "reassign", place, "--replicas", replicas], has_done)
 
     def step_maintenance(self, machine, word):
         self.command(machine, ["cluster", "maintenance", word], lambda status: any(

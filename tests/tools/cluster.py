@@ -256,7 +256,7 @@ def garbage():
 # --- topics --------------------------------------------------------------------
 
 def partitions():
-    exchange("reassign one partition", [DONE], ["cluster", "reassign", "orders/4", "--replicas", "3,1"],
+    exchange("reassign one partition", [DONE], ["cluster", "reassign", "orders/4", "--replicas", "3,1"], says="the move has begun",
              asked=[message(REASSIGN, replica("orders", 4, 3, 1))])
     exchange("and two", [DONE, DONE], ["cluster", "reassign", "orders/4", "more/0", "-r", "1"],
              asked=[message(REASSIGN, replica("orders", 4, 1)), message(REASSIGN, replica("more", 0, 1))])

@@ -135,7 +135,10 @@ int kb_cluster_reassign(int argc, char **argv)
 
 	if (ret != KB_OK)
 		return ret;
-	return kb_each_arg(argc, argv, kb_opt_has("all-partitions") ? reassign_topic : reassign, &replicas);
+	ret = kb_each_arg(argc, argv, kb_opt_has("all-partitions") ? reassign_topic : reassign, &replicas);
+	if (ret == KB_OK)
+		kb_remark("the move has begun; 'kbroker cluster status' lists the partitions until they have arrived");
+	return ret;
 }
 
 /* @arg: TOPIC/PARTITION, NULL for all partitions */
