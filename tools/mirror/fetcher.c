@@ -5,10 +5,12 @@
  * librdkafka 2.0 stops fetching for a whole second when its queue is full. So that limit is only the last resort here:
  * before it, a broker's thread waits with its response until the round before has been taken.
  */
+#include <poll.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <time.h>
 
 #include "fetcher.h"
@@ -32,6 +34,7 @@ enum { API_FETCH = 1, API_METADATA = 3, API_VERSIONS = 18 };
  * struct kb_fetcher - a client
  * @client: librdkafka's
  * @queue: the messages of all partitions
+ * @bell: an eventfd that is signalled when @queue gets its first message
  * @epoch: see kb_fetcher_round()
  * @metadata_ms: when the last metadata came, by kb_mono_ms()
  * @metadata_size: its bytes
@@ -52,6 +55,7 @@ enum { API_FETCH = 1, API_METADATA = 3, API_VERSIONS = 18 };
 struct kb_fetcher {
 	rd_kafka_t *client;
 	rd_kafka_queue_t *queue;
+	int bell;
 	atomic_uint epoch;
 	atomic_int_least64_t metadata_ms;
 	atomic_size_t metadata_size;
@@ -185,6 +189,9 @@ struct kb_fetcher *kb_fetcher_new(const struct kb_mirror *mirror)
 		return NULL;
 	}
 	fetcher->queue = rd_kafka_queue_new(fetcher->client);
+	/* Without it, each round waits to its end. */
+	fetcher->bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	rd_kafka_queue_io_event_enable(fetcher->queue, fetcher->bell, &(eventfd_t) { 1 }, sizeof(eventfd_t));
 	return fetcher;
 }
 
@@ -247,6 +254,17 @@ static bool has_credit(struct kb_fetcher *fetcher)
 	return !fetcher->rate || fetcher->credit > fetcher->rate / 50;
 }
 
+/* librdkafka's own wait is by the wall clock, and lasts so much longer when that is set back. */
+static void await_messages(struct kb_fetcher *fetcher, int wait_ms)
+{
+	struct pollfd bell = { .fd = fetcher->bell, .events = POLLIN };
+	eventfd_t rings;
+
+	if (!rd_kafka_queue_length(fetcher->queue))
+		poll(&bell, 1, wait_ms);
+	eventfd_read(fetcher->bell, &rings);
+}
+
 bool kb_fetcher_round(struct kb_fetcher *fetcher, int wait_ms,
 		      void (*take)(void *arg, const rd_kafka_message_t *msg, unsigned int epoch), void *arg)
 {
@@ -259,7 +277,8 @@ bool kb_fetcher_round(struct kb_fetcher *fetcher, int wait_ms,
 	fetcher->take = take;
 	fetcher->arg = arg;
 	fetcher->began = false;
-	rd_kafka_consume_callback_queue(fetcher->queue, wait_ms, take_message, fetcher);
+	await_messages(fetcher, wait_ms);
+	rd_kafka_consume_callback_queue(fetcher->queue, 0, take_message, fetcher);
 	if (fetcher->rate ? fetcher->credit > 0 : !fetcher->began)
 		let_responses_in(fetcher);
 	return true;
