@@ -11,6 +11,7 @@
 #include "access.h"
 #include "bench/kafka_client.h"
 #include "text.h"
+#include "tlsd/text.h"
 
 #define HINT_FILE	"give --quotas the output of 'kafka-configs.sh --describe', or /dev/null"
 #define LINE_QUOTAS	"Quota configs for "
@@ -147,7 +148,7 @@ static void copy_limit(struct quotas *quotas, const struct entity *entity, const
 		kb_finding_add(access->findings, KB_FINDING_DIFFERS, NULL, "kbroker does not have %s", text);
 	else if (here && strtoull(here->value, NULL, 10) != value)
 		kb_finding_add(access->findings, KB_FINDING_DIFFERS, NULL,
-			       "%s has another value here than %g, and keeps it", text, number);
+			       "%s has another value here than %.15g, and keeps it", text, number);
 	else
 		copied = here || send_limit(access, entity, limit->attr, value, text);
 	quotas->count++;
@@ -298,10 +299,14 @@ static bool parse_line(struct quotas *quotas, char *line)
 static int read_file(struct quotas *quotas, const char *path)
 {
 	size_t size, number = 0;
-	char *text = kb_read_small_file(path, &size), *rest = text, *line;
+	char *text = kb_read_small_file(path, &size), *rest, *line;
 
 	if (!text)
 		return KB_REFUSED;
+	/* UTF-8 takes at most half as many bytes more than UTF-16. */
+	text = kb_realloc(text, 2 * size + 1);
+	kt_text_decode(text, size, 2 * size + 1);
+	rest = text;
 	while ((line = strsep(&rest, "\n"))) {
 		number++;
 		line[strcspn(line, "\r")] = '\0';
