@@ -9,87 +9,10 @@
 #include "access.h"
 #include "compare.h"
 #include "mirror/program.h"
-#include "offsets.h"
 #include "text.h"
 
 /* --compression is advised if it saves this part of the room. */
 #define WORTH_PACKING	0.25
-
-/* ---- groups ---- */
-
-static const struct kb_pair *find_pair(const struct kb_comparison *c, const char *topic)
-{
-	const struct kb_source_topic *source = kb_source_topic_find(c->survey, topic);
-
-	/* A check has a pair for each topic of the survey. */
-	return source ? &c->pairs[source - c->survey->topics] : NULL;
-}
-
-/* Returns whether the group has offsets in the mirror's topics. */
-static bool compare_group(struct kb_comparison *c, const struct kb_source_group *group, const struct kb_group *here)
-{
-	bool relevant = false;
-	int i;
-
-	for (i = 0; group->offsets && i < group->offsets->cnt; i++) {
-		const rd_kafka_topic_partition_t *from = &group->offsets->elems[i];
-		const struct kb_pair *pair = find_pair(c, from->topic);
-		int64_t local = kb_offsets_committed(here, from);
-
-		if (!pair || from->offset < 0 || from->partition < 0 || from->partition >= pair->source->partitions)
-			continue;
-		relevant = true;
-		if (!pair->local || local >= MIN(from->offset, pair->here[from->partition].end))
-			continue;
-		kb_pair_finding(pair, pair->followed ? KB_FINDING_BEHIND : KB_FINDING_DIFFERS,
-				"group %s has %s offset in %s/%" PRId32 " here, and %" PRId64 " at the source",
-				group->name, local < 0 ? "no" : "an earlier", from->topic, from->partition,
-				from->offset);
-		break;
-	}
-	return relevant;
-}
-
-static void note_names(struct kb_comparison *c, const char *what, const struct kb_patterns *names)
-{
-	char *list = NULL;
-	size_t i;
-
-	for (i = 0; i < names->count; i++)
-		kb_text_add(&list, "%s", names->list[i]);
-	if (list)
-		kb_finding_add(&c->findings, KB_FINDING_NOTE, NULL, "%s: %s", what, list);
-	free(list);
-}
-
-static int compare_groups(struct kb_comparison *c)
-{
-	const struct kb_source_groups *groups = c->groups;
-	struct kb_patterns copied = { 0 }, others = { 0 };
-	struct kb_groups here = { 0 };
-	int err = kb_groups_load(c->nl, NULL, true, &here);
-	size_t i;
-
-	if (err)
-		return kb_nl_refused(c->nl, err, NULL, "cannot list the groups");
-	for (i = 0; i < groups->count; i++)
-		kb_patterns_add(compare_group(c, &groups->list[i], kb_group_find(&here, groups->list[i].name)) ?
-				&copied : &others, groups->list[i].name);
-	note_names(c, "the mirror copies the offsets of these groups", &copied);
-	note_names(c, "these groups are left out, because they have no offsets in the mirror's topics", &others);
-	note_names(c, "these groups are left out by --groups", &groups->left_out);
-	if (groups->error)
-		kb_finding_add(&c->findings, KB_FINDING_DIFFERS, NULL, "%s", groups->error);
-	else if (!groups->count && !groups->left_out.count)
-		kb_finding_add(&c->findings, KB_FINDING_NOTE, NULL,
-			       "the source shows no group; it hides those that this user may not describe");
-	kb_patterns_free(&copied);
-	kb_patterns_free(&others);
-	kb_groups_free(&here);
-	return KB_OK;
-}
-
-/* ---- topics ---- */
 
 static void note_left_out(struct kb_comparison *c)
 {
@@ -104,7 +27,7 @@ static void note_left_out(struct kb_comparison *c)
 		    (c->mirror->topics.count || kb_patterns_match(&c->mirror->excluded, name)))
 			kb_patterns_add(&names, name);
 	}
-	note_names(c, "these topics are left out by the mirror's patterns", &names);
+	kb_compare_note_names(c, "these topics are left out by the mirror's patterns", &names);
 	kb_patterns_free(&names);
 	if (!c->survey->count)
 		kb_finding_add(&c->findings, KB_FINDING_DIFFERS, NULL,
@@ -148,7 +71,7 @@ static int compare(struct kb_comparison *c, int64_t samples)
 	c->stable = kb_source_survey(committed, false);
 	kb_source_groups(c->source, &groups);
 	c->groups = &groups;
-	ret = kb_compare_topics(c) ?: compare_groups(c) ?: kb_compare_records(c, fetcher, samples) ?:
+	ret = kb_compare_topics(c) ?: kb_compare_groups(c, true) ?: kb_compare_records(c, fetcher, samples) ?:
 	      kb_estimate(c, fetcher);
 	if (ret)
 		return ret;

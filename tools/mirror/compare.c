@@ -17,6 +17,18 @@ static bool is_asked(const struct kb_comparison *c, const char *topic)
 	return !c->asked.count || kb_patterns_match(&c->asked, topic);
 }
 
+void kb_compare_note_names(struct kb_comparison *c, const char *what, const struct kb_patterns *names)
+{
+	char *list = NULL;
+	size_t i;
+
+	for (i = 0; i < names->count; i++)
+		kb_text_add(&list, "%s", names->list[i]);
+	if (list)
+		kb_finding_add(&c->findings, KB_FINDING_NOTE, NULL, "%s: %s", what, list);
+	free(list);
+}
+
 /* ---- the ends of the logs ---- */
 
 /* A group of the source that has not read the records below @end, or NULL */

@@ -85,6 +85,10 @@ int kb_compare_topics(struct kb_comparison *c);
 int kb_compare_records(struct kb_comparison *c, struct kb_fetcher *fetcher, int64_t samples);
 /** kb_compare_configs() - compare the configs, and see whether the source's would remove records here */
 void kb_compare_configs(struct kb_comparison *c);
+/** kb_compare_groups() - compare the groups' offsets; without @all, name only those that the mirror leaves behind */
+int kb_compare_groups(struct kb_comparison *c, bool all);
+/** kb_compare_note_names() - add the note "@what: @names", unless there are none */
+void kb_compare_note_names(struct kb_comparison *c, const char *what, const struct kb_patterns *names);
 /** kb_estimate() - set @bytes and @packed of the pairs */
 int kb_estimate(struct kb_comparison *c, struct kb_fetcher *fetcher);
 /** kb_pair_codec() - the enum kbroker_codec with which the mirror stores the topic */

@@ -30,6 +30,7 @@
  * @here: local groups
  * @status: the mirror's, or NULL
  * @notes: the offsets that were copied last
+ * @saves: they have been saved once
  * @changes: offsets to be committed for one group
  * @count: how many
  */
@@ -42,6 +43,7 @@ struct copy {
 	struct kb_groups here;
 	const struct kb_mirror_status *status;
 	struct kb_notes notes;
+	bool saves;
 	struct {
 		const struct kb_topic *topic;
 		int32_t partition;
@@ -98,6 +100,21 @@ int64_t kb_offsets_committed(const struct kb_group *group, const rd_kafka_topic_
 	return found ? found->committed : -1;
 }
 
+bool kb_offsets_is_own(int64_t local, int64_t copied, int64_t offset)
+{
+	return local >= 0 && local != copied && (offset < local || offset == copied);
+}
+
+/* An offset without its note would count as the group's own. A promotion needs no notes afterwards. */
+static bool can_note(struct copy *copy)
+{
+	if (!copy->promoted && !copy->saves) {
+		copy->notes.dirty = true;
+		copy->saves = kb_notes_save(&copy->notes);
+	}
+	return copy->promoted || copy->saves;
+}
+
 static int commit(struct copy *copy, const char *group)
 {
 	struct nl_msg *msg;
@@ -107,6 +124,10 @@ static int commit(struct copy *copy, const char *group)
 
 	if (!copy->count)
 		return KB_OK;
+	if (!can_note(copy)) {
+		copy->count = 0;
+		return KB_REFUSED;
+	}
 	msg = kb_group_change_request(copy->nl, KBROKER_CMD_GROUP_OFFSET_SET, group, false);
 	for (i = 0; i < copy->count; i++)
 		kb_group_put_offset(msg, copy->changes[i].topic->name, copy->changes[i].partition,
@@ -149,7 +170,7 @@ static int consider(struct copy *copy, const char *group, const struct kb_group 
 	}
 	if (here && (here->members_count || here->share))
 		return 1;
-	if (local >= 0 && local != copied && (offset < local || offset == copied))
+	if (kb_offsets_is_own(local, copied, offset))
 		return 1;
 	copy->changes[copy->count].topic = topic;
 	copy->changes[copy->count].partition = from->partition;
@@ -177,8 +198,8 @@ static int copy_group(struct copy *copy, const struct kb_source_group *group)
 	ret = commit(copy, group->name) ?: ret;
 	if (stay && copy->promoted) {
 		name = kb_disarm(kb_strdup(group->name));
-		kb_remark("group %s is in use here, and keeps its own offsets for %d partition%s", name, stay,
-			  stay == 1 ? "" : "s");
+		kb_remark("group %s has members or offsets of its own here, so %d offset%s of the source %s not copied",
+			  name, stay, stay == 1 ? "" : "s", stay == 1 ? "is" : "are");
 		free(name);
 	}
 	return ret;
@@ -203,7 +224,7 @@ int kb_offsets_copy(struct kb_nl *nl, const char *mirror, const struct kb_source
 	copy.root = kb_device_root();
 	kb_mirrors_read(kb_broker_name(), &mirrors);
 	copy.status = kb_mirrors_find(&mirrors, mirror);
-	kb_notes_load(&copy.notes, mirror, "groups");
+	kb_notes_load(&copy.notes, mirror, KB_NOTES_GROUPS);
 	for (i = 0; !err && i < groups->count; i++)
 		ret = copy_group(&copy, &groups->list[i]) ?: ret;
 	if (!ret && !promoted && !groups->error)
@@ -231,7 +252,7 @@ int kb_offsets_find_user(const char *mirror, const char *topic, const uint8_t to
 		return err;
 	lock = kb_offsets_lock(mirror);
 	err = kb_groups_load(&nl, NULL, true, &here);
-	kb_notes_load(&notes, mirror, "groups");
+	kb_notes_load(&notes, mirror, KB_NOTES_GROUPS);
 	for (i = 0; !err && !*group && i < here.count; i++) {
 		const struct kb_group *each = &here.list[i];
 		const struct kb_group_offset *offset = find_offset(each, topic, partition);

@@ -25,6 +25,9 @@ int kb_offsets_copy(struct kb_nl *nl, const char *mirror, const struct kb_source
 /** kb_offsets_committed() - the offset of a local group, which may be NULL, in the partition of @from; or -1 */
 int64_t kb_offsets_committed(const struct kb_group *group, const rd_kafka_topic_partition_t *from);
 
+/** kb_offsets_is_own() - has a group committed @local here, so that the source's @offset does not replace it? */
+bool kb_offsets_is_own(int64_t local, int64_t copied, int64_t offset);
+
 /**
  * kb_offsets_find_user() - find a group that reads a partition here: one with members, or with an offset of its own
  * @group: result: its name, to be freed; or NULL

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Comparing both sides, and promoting; see promote.h. */
 #include <errno.h>
+#include <glob.h>
 #include <inttypes.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -57,7 +58,8 @@ static int compare(struct kb_promotion *p, struct kb_comparison *c, struct kb_fe
 		copy_configs(c);
 	if (!ret)
 		kb_compare_configs(c);
-	return ret;
+	/* Later than the configs, which a group does not put in doubt. */
+	return ret ?: kb_compare_groups(c, false);
 }
 
 static int judge(const struct kb_promotion *p, const struct kb_findings *findings)
@@ -449,6 +451,33 @@ static void find_empty_mirrors(const struct kb_patterns *asked, const struct kb_
 	kb_mirrors_free(&mirrors);
 }
 
+/* Such a mirror has no topics yet, which must not look like a promotion that is complete. */
+static int refuse_unstarted(const struct kb_patterns *asked)
+{
+	struct kb_mirror mirror;
+	glob_t files = { 0 };
+	int ret = KB_OK;
+	char *state;
+	bool counts;
+	size_t i, n;
+
+	glob(KB_MIRROR_CONF_DIR "/*.conf", 0, NULL, &files);
+	for (i = 0; !ret && i < files.gl_pathc; i++) {
+		if (kb_mirror_load_saved(&mirror, files.gl_pathv[i]) && !mirror.forwards) {
+			state = kb_mirror_state_path(mirror.name, "conf");
+			for (n = 0, counts = !asked->count; n < asked->count; n++)
+				counts |= kb_mirror_has_topic(&mirror, asked->list[n]);
+			if (counts && access(state, F_OK))
+				ret = kb_fail(ENOENT, "start it with systemctl, or remove it with 'kbroker mirror delete'",
+					      "the mirror %s is saved, but has never run", mirror.name);
+			free(state);
+		}
+		kb_mirror_free(&mirror);
+	}
+	globfree(&files);
+	return ret;
+}
+
 /* The mirrors of the topics that are asked for. Topics of a restore must be named. */
 static int find_mirrors(struct kb_nl *nl, int argc, char **argv, struct kb_patterns *names)
 {
@@ -475,6 +504,8 @@ static int find_mirrors(struct kb_nl *nl, int argc, char **argv, struct kb_patte
 				      "no topic matches '%s'", argv[n]);
 	}
 	find_empty_mirrors(&asked, &catalog, names);
+	if (!ret && !names->count)
+		ret = refuse_unstarted(&asked);
 	if (!ret && !names->count)
 		kb_remark(argc ? "none of these topics is a mirror" : "no topic is a mirror");
 	kb_catalog_free(&catalog);

@@ -143,22 +143,6 @@ static int compare_names(const void *a, const void *b)
 	return strcmp(((const struct kb_mirror_status *)a)->name, ((const struct kb_mirror_status *)b)->name);
 }
 
-/* Read a saved mirror if it is one of this broker, and has no status. */
-static bool load_idle(struct kb_mirror *mirror, const struct kb_mirrors *running, const char *path)
-{
-	const char *base = strrchr(path, '/') + 1, *asked = kb_broker_name(), *given = kb.broker;
-	char *name = kb_asprintf("%.*s", (int)(strlen(base) - strlen(".conf")), base);
-	bool good;
-
-	*mirror = (struct kb_mirror) { 0 };
-	kb.broker = NULL;
-	good = kb_mirror_is_name(name) && !kb_mirrors_find(running, name) && !access(path, R_OK) &&
-	       !kb_mirror_load(mirror, name, path) && !strcmp(kb_broker_name(), asked);
-	kb.broker = given;
-	free(name);
-	return good;
-}
-
 static int cmd_list(int argc, char **argv)
 {
 	struct kb_mirrors running, all;
@@ -176,7 +160,7 @@ static int cmd_list(int argc, char **argv)
 	for (all.count = 0; all.count < running.count; all.count++)
 		all.list[all.count] = running.list[all.count];
 	for (i = 0; i < files.gl_pathc; i++)
-		if (load_idle(&saved[i], &running, files.gl_pathv[i]))
+		if (kb_mirror_load_saved(&saved[i], files.gl_pathv[i]) && !kb_mirrors_find(&running, saved[i].name))
 			all.list[all.count++] = (struct kb_mirror_status) {
 				.name = saved[i].name,
 				.direction = saved[i].forwards ? KB_MIRROR_TO : KB_MIRROR_FROM,

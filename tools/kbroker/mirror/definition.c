@@ -378,6 +378,21 @@ out:
 	return KB_OK;
 }
 
+bool kb_mirror_load_saved(struct kb_mirror *mirror, const char *path)
+{
+	const char *base = strrchr(path, '/') + 1, *asked = kb_broker_name(), *given = kb.broker;
+	char *name = kb_asprintf("%.*s", (int)(strlen(base) - strlen(".conf")), base);
+	bool good;
+
+	*mirror = (struct kb_mirror) { 0 };
+	kb.broker = NULL;
+	good = kb_mirror_is_name(name) && !access(path, R_OK) && !kb_mirror_load(mirror, name, path) &&
+	       !strcmp(kb_broker_name(), asked);
+	kb.broker = given;
+	free(name);
+	return good;
+}
+
 char *kb_mirror_conf_path(const char *name)
 {
 	return kb_asprintf(KB_MIRROR_CONF_DIR "/%s.conf", name);

@@ -65,6 +65,8 @@ bool kb_mirror_is_name(const char *name);
 bool kb_mirror_has_options(void);
 void kb_mirror_free(struct kb_mirror *mirror);
 
+/** kb_mirror_load_saved() - read a file of KB_MIRROR_CONF_DIR; false unless it has a mirror of this broker */
+bool kb_mirror_load_saved(struct kb_mirror *mirror, const char *path);
 /** kb_mirror_conf_path() - the file that --save writes; free() it */
 char *kb_mirror_conf_path(const char *name);
 /** kb_mirror_state_path() - a following mirror's own file KB_MIRROR_STATE_DIR/BROKER/@name.@suffix; free() it */

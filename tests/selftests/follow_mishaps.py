@@ -1,0 +1,75 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+# long
+# clock: simulated
+# timeout: 900
+"""A following mirror after mishaps on its own machine: it was never started, a group's offset has gone back, its
+notes cannot be saved, and the clock is set back."""
+import os
+import time
+
+import follow_lib
+from device_lib import equal, say, wait_for
+from follow_lib import Mirror, Side
+from forward_lib import TARGET, processes, run_with_hub
+
+here, there = Side("kbroker"), Side("hub", "hub")
+
+
+def never_started():
+    here.run("mirror", "--from", TARGET, "--name", "old", "--save")
+    status, text = here.attempt("mirror", "promote")
+    say(status == 1 and "has never run" in text, "a promotion names a mirror that was never started", text)
+
+
+def offsets(mirror):
+    wait_for(lambda: here.committed("back") == 50 and here.committed("ahead") == 50)
+    # That is what a snapshot of the broker's directory brings back.
+    here.commit("back", "t", 10)
+    status, text = here.attempt("mirror", "--name", "old", "--check")
+    say(status == 1 and "group delete back" in text, "a check names an offset that the mirror will not copy", text)
+    status, text = here.attempt("mirror", "promote", "--timeout", "1min")
+    say(status == 1 and "group delete back" in text, "and a promotion refuses it", text)
+    here.attempt("group", "delete", "back")
+    say(wait_for(lambda: here.committed("back") == 50), "the advice works", mirror.log())
+
+    blocker = "/var/lib/kbroker-mirror/kbroker/old.groups.new"
+    os.makedirs(blocker)
+    there.commit("ahead", "t", 80)
+    mirror.says("cannot save")
+    there.commit("ahead", "t", 20)
+    os.rmdir(blocker)
+    say(wait_for(lambda: here.committed("ahead") == 20), "a group follows the source's after the notes could not be saved", mirror.log())
+
+
+def clock(mirror):
+    time.clock_settime(time.CLOCK_REALTIME, time.time() - 3600)
+    try:
+        there.create("later")
+        say(wait_for(lambda: here.ranges("later")), "an idle mirror goes on when the clock is set back", mirror.log())
+        mirror.process.terminate()
+        say(wait_for(lambda: mirror.process.poll() == 0), "and can be stopped")
+    finally:
+        time.clock_settime(time.CLOCK_REALTIME, time.time() + 3600)
+
+
+def main():
+    there.create("t")
+    there.write("t", range(100))
+    for group in "back", "ahead":
+        there.commit(group, "t", 50)
+    never_started()
+    mirror = Mirror(here, "old", "run", "old")
+    processes.append(mirror.process)
+    try:
+        offsets(mirror)
+        clock(mirror)
+        here.commit("ahead", "t", 90)
+        status, text = here.attempt("mirror", "promote", "--timeout", "1min")
+        equal("a group that has read further here is no obstacle", (status and text, here.committed("ahead")), (0, 90))
+    finally:
+        follow_lib.remove_files()
+
+
+follow_lib.need_program()
+run_with_hub(main)
