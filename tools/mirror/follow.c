@@ -24,8 +24,9 @@
 /* The pause between surveys is four times what one took, within these limits. */
 #define SURVEY_MS_MIN	1000
 #define SURVEY_MS_MAX	10000
-/* A survey is late if it takes so much longer than the pause before it. */
-#define LATE_MS		2000
+/* A survey is late after twice the usual time since the one before, within these limits. */
+#define LATE_MS_MIN	4000
+#define LATE_MS_MAX	60000
 /* Surveys aim at so many bytes a second, and with --rate take at most a quarter of it. */
 #define SURVEY_RATE	(16 << 10)
 /* The pause between questions for configs, for each topic and at most */
@@ -121,14 +122,15 @@ static int64_t configs_pause(const struct kb_mirror *mirror, const struct kb_sou
 
 static void *keep_surveying(void *arg)
 {
-	int64_t groups_ms = 0, configs_ms = 0, due_ms = 0, began, bytes, pause_ms;
+	int64_t groups_ms = 0, configs_ms = 0, began = kb_mono_ms(), before, bytes;
 	struct run *run = arg;
 	const struct kb_mirror *mirror = run->follow.mirror;
 	struct kb_source_survey *survey;
-	unsigned int failed = 0, stretch = 0;
+	unsigned int failed = 0;
 	bool answered;
 
 	while (!kb_interrupted()) {
+		before = began;
 		began = kb_mono_ms();
 		bytes = kb_source_bytes(run->source);
 		if (atomic_exchange(&run->wants_configs, false))
@@ -138,8 +140,8 @@ static void *keep_surveying(void *arg)
 			configs_ms = began + configs_pause(mirror, survey);
 		bytes += survey->configs_bytes;
 		answered = survey->answered && !survey->error;
-		stretch += !survey->answered || kb_mono_ms() > due_ms;
-		survey->stretch = stretch;
+		survey->ended_ms = kb_mono_ms();
+		survey->due_ms = survey->ended_ms + MIN(MAX(2 * (survey->ended_ms - before), LATE_MS_MIN), LATE_MS_MAX);
 		survey = atomic_exchange(&run->survey, survey);
 		/* The main thread has missed these. */
 		if (survey && survey->has_configs)
@@ -148,9 +150,7 @@ static void *keep_surveying(void *arg)
 		if (answered && began >= groups_ms && copy_groups(run, &failed))
 			groups_ms = kb_mono_ms() + GROUPS_RETRY_MS;
 		bytes = kb_source_bytes(run->source) - bytes;
-		pause_ms = survey_pause(mirror, answered ? kb_mono_ms() - began : 0, bytes);
-		due_ms = kb_mono_ms() + 2 * pause_ms + LATE_MS;
-		poll(NULL, 0, pause_ms);
+		poll(NULL, 0, survey_pause(mirror, answered ? kb_mono_ms() - began : 0, bytes));
 	}
 	return NULL;
 }

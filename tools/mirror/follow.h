@@ -77,8 +77,8 @@ struct kb_check {
  * @source: the source's offsets in the last survey
  * @source_end: the greatest end of the source that was seen since it began
  * @survey_ms: when that survey began
- * @stretch: of that survey
- * @watched: since the last check has passed, all surveys were of one stretch, and showed no offset that went back
+ * @due_ms: the next survey is late after this; 0 if the source has failed to show the partition since
+ * @watched: since the last check has passed, no survey was late, or showed an offset that went back
  * @needs_ms: it begins only with a survey from this time or later
  * @doubted: the source was shorter, differed or lacked the topic, and no record has been found equal since
  * @last: offset of the local record to compare, -1 none
@@ -112,7 +112,7 @@ struct kb_follow_part {
 	struct kb_range source;
 	int64_t source_end;
 	int64_t survey_ms;
-	unsigned int stretch;
+	int64_t due_ms;
 	bool watched;
 	int64_t needs_ms;
 	bool doubted;

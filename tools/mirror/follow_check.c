@@ -57,23 +57,26 @@ void kb_part_check_again(struct kb_follow_part *part)
 
 /* ---- records that cannot be compared ---- */
 
-/* False if the partition has to stop, because a restart would forget that. */
+/* The partition may go on only when the note is on disk. That takes a round, so that one save serves all partitions. */
 static bool keep(struct kb_follow_part *part)
 {
-	if (part->kept > part->last)
-		return true;
-	kb_part_note(part, KB_NOTE_KEPT, part->sink.end);
-	if (!kb_notes_save(&part->follow->notes)) {
-		kb_part_halt(part);
-		kb_part_trouble(part, "the mirror cannot save its notes in %s", part->follow->notes.path);
+	const char *name = part->topic->name;
+
+	if (part->kept <= part->last) {
+		part->kept = part->sink.end;
+		kb_part_note(part, KB_NOTE_KEPT, part->kept);
+		kb_warn("%s/%" PRId32 " keeps its records before offset %" PRId64
+			" and its configs, because the source has none of these records to compare; "
+			"'kbroker partition delete-records %s %" PRId32 " --offset %" PRId64 "' gives them up",
+			name, part->index, part->kept, name, part->index, part->kept);
+		kb_part_check_again(part);
 		return false;
 	}
-	part->kept = part->sink.end;
-	kb_warn("%s/%" PRId32 " keeps its records before offset %" PRId64
-		" and its configs, because the source has none of these records to compare; 'kbroker partition delete-records %s %"
-		PRId32 " --offset %" PRId64 "' gives them up",
-		part->topic->name, part->index, part->kept, part->topic->name, part->index, part->kept);
-	return true;
+	if (kb_notes_save(&part->follow->notes))
+		return true;
+	kb_part_halt(part);
+	kb_part_trouble(part, "the mirror cannot save its notes in %s", part->follow->notes.path);
+	return false;
 }
 
 bool kb_part_keeps_records(struct kb_follow_part *part)

@@ -228,6 +228,8 @@ static void take_error(struct kb_follow_part *part, const rd_kafka_message_t *ms
 	if (msg->err == RD_KAFKA_RESP_ERR_MSG_SIZE_TOO_LARGE)
 		return;
 	kb_part_halt(part);
+	if (msg->err != RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET)
+		part->due_ms = 0;
 	/* The next survey explains these. */
 	if (msg->err != RD_KAFKA_RESP_ERR__AUTO_OFFSET_RESET && msg->err != RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART &&
 	    msg->err != RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION && msg->err != RD_KAFKA_RESP_ERR__UNKNOWN_TOPIC)
@@ -395,13 +397,18 @@ static void follow_start(struct kb_nl *nl, struct kb_follow_part *part)
 /* A topic may have been created again while nobody looked, so only another check makes the partition watched again. */
 static void watch(struct kb_follow_part *part, const struct kb_source_survey *survey, const struct kb_range *range)
 {
-	bool goes_on = survey->stretch == part->stretch && range && range->end >= part->source.end &&
-		       range->start >= part->source.start;
+	bool known = range && range->end >= 0;
 
-	part->stretch = survey->stretch;
-	part->watched &= goes_on;
-	if (!goes_on && part->state == KB_PART_FOLLOWING)
+	if (!known || survey->ended_ms > part->due_ms || range->end < part->source.end ||
+	    range->start < part->source.start)
+		part->watched = false;
+	part->due_ms = known ? survey->due_ms : 0;
+	if (part->watched || !known || part->state != KB_PART_FOLLOWING)
+		return;
+	if (part->sink.end > part->sink.start)
 		kb_part_check_again(part);
+	else
+		part->watched = true;
 }
 
 void kb_part_survey(struct kb_follow *follow, struct kb_nl *nl, struct kb_follow_part *part,

@@ -201,8 +201,11 @@ static void follow_topic(struct kb_follow *follow, struct kb_nl *nl, struct kb_f
 
 	topic->promoted = false;
 	kb_follow_note(follow, owned_key(local), 1);
-	for (i = 0; survey->foreign && i < topic->count; i++)
-		kb_part_halt(topic->parts[i]);
+	for (i = 0; !survey->answered && i < topic->count; i++) {
+		topic->parts[i]->due_ms = 0;
+		if (survey->foreign)
+			kb_part_halt(topic->parts[i]);
+	}
 	if (!survey->answered || kb_mono_ms() < topic->retry_ms)
 		return;
 	if (source) {

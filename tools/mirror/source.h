@@ -34,10 +34,11 @@ struct kb_source_topic {
  * struct kb_source_survey - the topics that a mirror has chosen
  * @began_ms: nothing in it is older than this, by kb_mono_ms()
  * @began_wall_ms: the same by kb_now_ms()
+ * @ended_ms: when it ended; only a following mirror sets this
+ * @due_ms: the next survey is late if it ends after this; likewise
  * @answered: the source has listed its topics
  * @error: why it has not, or why a leader has not answered; or NULL
  * @foreign: the address leads to another cluster than the mirror's source, which is no answer
- * @stretch: a following mirror gives surveys the same number while none of them fails or is late
  * @cluster_id: of the source; empty if it has none
  * @topics: sorted by name
  * @count: how many
@@ -48,10 +49,11 @@ struct kb_source_topic {
 struct kb_source_survey {
 	int64_t began_ms;
 	int64_t began_wall_ms;
+	int64_t ended_ms;
+	int64_t due_ms;
 	bool answered;
 	char *error;
 	bool foreign;
-	unsigned int stretch;
 	char cluster_id[KB_CLUSTER_ID_SIZE];
 	struct kb_source_topic *topics;
 	size_t count;
