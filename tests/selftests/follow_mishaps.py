@@ -14,6 +14,7 @@ from follow_lib import Mirror, Side
 from forward_lib import TARGET, processes, run_with_hub
 
 here, there = Side("kbroker"), Side("hub", "hub")
+ADVICE = "group reset-offsets back --topic t:0 --to-offset 50"
 
 
 def never_started():
@@ -27,11 +28,11 @@ def offsets(mirror):
     # That is what a snapshot of the broker's directory brings back.
     here.commit("back", "t", 10)
     status, text = here.attempt("mirror", "--name", "old", "--check")
-    say(status == 1 and "group delete back" in text, "a check names an offset that the mirror will not copy", text)
+    say(status == 1 and ADVICE in text, "a check names an offset that the mirror will not copy", text)
     status, text = here.attempt("mirror", "promote", "--timeout", "1min")
-    say(status == 1 and "group delete back" in text, "and a promotion refuses it", text)
-    here.attempt("group", "delete", "back")
-    say(wait_for(lambda: here.committed("back") == 50), "the advice works", mirror.log())
+    say(status == 1 and ADVICE in text, "and a promotion refuses it", text)
+    here.run(*ADVICE.split())
+    equal("the advice works", here.attempt("mirror", "--name", "old", "--check")[0], 0)
 
     blocker = "/var/lib/kbroker-mirror/kbroker/old.groups.new"
     os.makedirs(blocker)

@@ -28,26 +28,36 @@ static int compare_names(const void *name, const void *pair)
 	return strcmp(name, ((const struct kb_pair *)pair)->source->name);
 }
 
-/* A group gets one finding of each kind at most. @found has a bit for each kind that it has. */
-static void compare_offset(struct walk *walk, const struct kb_pair *pair, const char *group,
-			   const rd_kafka_topic_partition_t *from, unsigned int *found)
+/* Returns the kind of the offset's finding, or -1 if it needs none. */
+static int judge(struct walk *walk, const struct kb_pair *pair, const char *group,
+		 const rd_kafka_topic_partition_t *from)
 {
 	const struct kb_group *here = kb_group_find(&walk->here, group);
 	int64_t local = kb_offsets_committed(here, from);
 	int64_t offset = MIN(from->offset, pair->here[from->partition].end);
 	int64_t copied = kb_notes_get(&walk->copied, kb_notes_key(pair->local->id, from->partition, group));
-	bool stays = pair->followed && kb_offsets_is_own(local, copied, offset) && !here->members_count;
-	enum kb_finding_kind kind = local >= offset ? KB_FINDING_NOTE :
-				    stays || !pair->followed ? KB_FINDING_DIFFERS : KB_FINDING_BEHIND;
 
-	if (*found & (1U << kind) || (local >= offset && (!stays || local <= from->offset)) ||
-	    (!walk->all && (!stays || kind == KB_FINDING_NOTE)))
-		return;
-	*found |= 1U << kind;
-	if (stays)
-		kb_pair_finding(pair, kind, "group %s keeps its own offset %" PRId64 " in %s/%" PRId32 ", and has %"
-				PRId64 " at the source; after 'kbroker group delete %s' the mirror copies that",
-				group, local, from->topic, from->partition, from->offset, group);
+	if (pair->followed && kb_offsets_is_own(local, copied, offset) && !here->members_count)
+		return local < offset ? KB_FINDING_DIFFERS : local > from->offset && walk->all ? KB_FINDING_NOTE : -1;
+	if (local >= offset || !walk->all)
+		return -1;
+	return pair->followed ? KB_FINDING_BEHIND : KB_FINDING_DIFFERS;
+}
+
+static void report(struct walk *walk, const struct kb_pair *pair, const char *group,
+		   const rd_kafka_topic_partition_t *from, enum kb_finding_kind kind)
+{
+	int64_t local = kb_offsets_committed(kb_group_find(&walk->here, group), from);
+
+	if (kind == KB_FINDING_NOTE)
+		kb_pair_finding(pair, kind, "group %s keeps its own offset %" PRId64 " in %s/%" PRId32
+				", which is ahead of the source's %" PRId64,
+				group, local, from->topic, from->partition, from->offset);
+	else if (kind == KB_FINDING_DIFFERS && pair->followed)
+		kb_pair_finding(pair, kind, "group %s keeps its own offset %" PRId64 " in %s/%" PRId32
+				", which is behind the source's; 'kbroker group reset-offsets %s --topic %s:%" PRId32
+				" --to-offset %" PRId64 "' mends that", group, local, from->topic, from->partition,
+				group, from->topic, from->partition, from->offset);
 	else
 		kb_pair_finding(pair, kind, "group %s has %s offset in %s/%" PRId32 " here, and %" PRId64
 				" at the source", group, local < 0 ? "no" : "an earlier", from->topic, from->partition,
@@ -58,9 +68,9 @@ static void compare_offset(struct walk *walk, const struct kb_pair *pair, const 
 static bool compare_group(struct walk *walk, const struct kb_source_group *group)
 {
 	const struct kb_comparison *c = walk->comparison;
-	unsigned int found = 0;
+	const struct kb_pair *named[KB_FINDING_DIFFERS + 1] = { 0 };
 	bool relevant = false;
-	int i;
+	int i, kind;
 
 	for (i = 0; group->offsets && i < group->offsets->cnt; i++) {
 		const rd_kafka_topic_partition_t *from = &group->offsets->elems[i];
@@ -69,8 +79,12 @@ static bool compare_group(struct walk *walk, const struct kb_source_group *group
 		if (!pair || from->offset < 0 || from->partition < 0 || from->partition >= pair->source->partitions)
 			continue;
 		relevant = true;
-		if (pair->local)
-			compare_offset(walk, pair, group->name, from, &found);
+		kind = pair->local ? judge(walk, pair, group->name, from) : -1;
+		/* One finding of a kind is enough for a topic, unless the user has to mend each partition. */
+		if (kind < 0 || (named[kind] == pair && (kind != KB_FINDING_DIFFERS || !pair->followed)))
+			continue;
+		named[kind] = pair;
+		report(walk, pair, group->name, from, kind);
 	}
 	return relevant;
 }

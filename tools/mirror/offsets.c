@@ -30,7 +30,8 @@
  * @here: local groups
  * @status: the mirror's, or NULL
  * @notes: the offsets that were copied last
- * @saves: they have been saved once
+ * @tried: can_note() has tried to save them
+ * @saves: that has worked
  * @changes: offsets to be committed for one group
  * @count: how many
  */
@@ -43,6 +44,7 @@ struct copy {
 	struct kb_groups here;
 	const struct kb_mirror_status *status;
 	struct kb_notes notes;
+	bool tried;
 	bool saves;
 	struct {
 		const struct kb_topic *topic;
@@ -108,7 +110,8 @@ bool kb_offsets_is_own(int64_t local, int64_t copied, int64_t offset)
 /* An offset without its note would count as the group's own. A promotion needs no notes afterwards. */
 static bool can_note(struct copy *copy)
 {
-	if (!copy->promoted && !copy->saves) {
+	if (!copy->promoted && !copy->tried) {
+		copy->tried = true;
 		copy->notes.dirty = true;
 		copy->saves = kb_notes_save(&copy->notes);
 	}

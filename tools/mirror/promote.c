@@ -41,7 +41,7 @@ static void copy_configs(struct kb_comparison *c)
 	}
 }
 
-/* Without @fetcher, no records are compared and no configs are copied. */
+/* Without @fetcher, no records or groups are compared, and no configs are copied. */
 static int compare(struct kb_promotion *p, struct kb_comparison *c, struct kb_fetcher *fetcher)
 {
 	int ret;
@@ -58,8 +58,8 @@ static int compare(struct kb_promotion *p, struct kb_comparison *c, struct kb_fe
 		copy_configs(c);
 	if (!ret)
 		kb_compare_configs(c);
-	/* Later than the configs, which a group does not put in doubt. */
-	return ret ?: kb_compare_groups(c, false);
+	/* A group that differs must not keep the configs from being copied, so it comes last. */
+	return ret || !fetcher || !p->groups.count ? ret : kb_compare_groups(c, false);
 }
 
 static int judge(const struct kb_promotion *p, const struct kb_findings *findings)
@@ -504,7 +504,7 @@ static int find_mirrors(struct kb_nl *nl, int argc, char **argv, struct kb_patte
 				      "no topic matches '%s'", argv[n]);
 	}
 	find_empty_mirrors(&asked, &catalog, names);
-	if (!ret && !names->count)
+	if (!ret && !names->count && !kb_opt_has("force"))
 		ret = refuse_unstarted(&asked);
 	if (!ret && !names->count)
 		kb_remark(argc ? "none of these topics is a mirror" : "no topic is a mirror");
