@@ -32,16 +32,18 @@ class BackupSteps:
 
     @staticmethod
     def forget_backups():
-        shutil.rmtree(PLACE, ignore_errors=True)
+        for folder in PLACE, PLACE + ".held":
+            shutil.rmtree(folder, ignore_errors=True)
 
     @staticmethod
     def saved(machine, number, topic):
         return records_in(machine.do("log", "dump", PLACE, "--backup", number, "--topic", topic, *FORMAT))
 
     def step_hold(self, machine, topic):
-        """A backup meets a transaction that looks an hour old, with acknowledged records behind it."""
+        """The first backup at its place meets a transaction that is an hour old, with acknowledged records behind it."""
         if not self.calm or self.besides or not machine.has_broker() or topic not in self.load.topics:
             return
+        os.makedirs(PLACE + ".held", exist_ok=True)
         fd = open_(f"/dev/{machine.name}/{topic}/0", os.O_WRONLY, RECORD)
         held = [fd]
         try:
@@ -49,7 +51,8 @@ class BackupSteps:
             os.write(fd, record(b"held", timestamp=int(time.time() - 3600) * 1000))
             os.fsync(fd)
             self.load.write_all()
-            self.step_backup(machine)
+            if not self.command(machine, ["backup", f"{PLACE}.held/{len(self.steps)}"]).status:
+                raise Broken(2, "the backup takes a hanging transaction for an open one")
         except OSError as error:
             self.note(f"no transaction: {error}")
         finally:
@@ -65,7 +68,7 @@ class BackupSteps:
             return
         number = re.search(r"^backup (\d+)-", done.said, re.M)[1]
         self.whole = max(self.whole, int(number))
-        # What a node acknowledges after it was put back may be given up later. An open transaction is no failure, if it is named.
+        # What a node acknowledges after it was put back may be given up later. The transaction of "hold" may be still open.
         if self.restored or re.search(r"keeps? \d+ offsets? out", done.said):
             return
         for topic in {place[0] for place in before} & set(self.load.topics):

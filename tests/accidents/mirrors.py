@@ -18,7 +18,7 @@ GROWTH = {"shorter": -3, "equal": 0, "longer": 7}
 FOLLOW = "mirror", "--from", ADDRESS, "--name", "old", "--exclude", "sent.*"
 FORWARD = "mirror", "--to", ADDRESS, "--name", "back", "first", "--prefix", "sent."
 PROMOTE = "mirror", "promote", "--timeout", "40s"
-PLACES = [(topic, number) for topic, (partitions, _) in TOPICS.items() for number in range(partitions)]
+PLACES = [(topic, number) for topic, (partitions, *_) in TOPICS.items() for number in range(partitions)]
 
 
 def comes_true(condition, seconds):
@@ -59,14 +59,24 @@ class Migration:
                 self.processes.pop(name).wait()
 
     def mirrored(self):
-        """The topics that refuse producers"""
-        return {topic for topic in TOPICS
-                if re.search(r"^mirror\.source\told", self.home.do("topic", "describe", topic, "--configs").said, re.M)}
+        """The topics that refuse producers, or None if the broker does not say"""
+        listed = self.home.ask("topic", "list")
+        described = {topic: self.home.do("topic", "describe", topic, "--configs") for topic in TOPICS
+                     if any(each["topic"] == topic for each in listed or ())}
+        if listed is None or any(done.status for done in described.values()):
+            return None
+        return {topic for topic, done in described.items() if re.search(r"^mirror\.source\told", done.said, re.M)}
+
+    def is_copying(self, topic):
+        return any(each["state"] == "up" and part["topic"] == topic and not part["stopped"]
+                   for each in self.home.ask("mirror", "list") or () for part in each["partitions_list"])
 
     def lacks(self, wanted):
         """Of {topic: records}"""
-        here = {topic: read(self.home, topic) or {} for topic in wanted}
-        return [(topic, *place) for topic in wanted for place, value in wanted[topic].items() if here[topic].get(place) != value]
+        here = {topic: read(self.home, topic) for topic in wanted}
+        if None in here.values() and self.mirrored() is None:
+            return []
+        return [(topic, *place) for topic in wanted for place, value in wanted[topic].items() if (here[topic] or {}).get(place) != value]
 
     def end(self):
         """Return the last lines of the mirrors' logs."""
@@ -122,14 +132,10 @@ class MirrorSteps:
         return migration and migration.follows and migration.has_home() and not migration.promoted
 
     def check_whole(self, words, before):
-        """The source may change beside a command, so either of its states will do."""
         migration = self.migration
-        if self.has_lost(PLACES) or not self.calm:
+        if self.has_lost(PLACES) or not self.calm or self.besides or self.tracers:
             return
-        for wanted in before, migration.source.records():
-            if comes_true(lambda wanted=wanted: not migration.lacks(wanted), 2):
-                return
-        if self.calm:
+        if not comes_true(lambda: not migration.lacks(before), 2):
             raise Broken(2, f"after 'kbroker {' '.join(words)}' the copy lacks {migration.lacks(before)[:5]}")
 
     def step_check(self, _):
@@ -140,26 +146,30 @@ class MirrorSteps:
         if done.status:
             return
         self.check_whole(words, before)
-        if self.migration.source.held and "transaction" not in done.said:
+        if self.migration.source.hangs() and "transaction" not in done.said:
             raise Broken(2, "the check is silent about a transaction that keeps records back")
 
     def step_promote(self, _):
         if not self.may_compare():
             return None
         migration, alone = self.migration, self.calm and not self.local.how and not self.besides
-        before, mirrored, held = migration.source.records(), migration.mirrored(), bool(migration.source.held)
+        before, mirrored, held = migration.source.records(), migration.mirrored(), migration.source.hangs()
         done = self.command(migration.home, PROMOTE)
         left = migration.mirrored()
+        if mirrored is None or left is None:
+            # What it has done is unknown, unless there was no broker.
+            migration.promoted = mirrored is not None or not done.status
+            return done
         # One that was interrupted may have promoted some topics, which no longer follow the source.
         migration.promoted = bool(mirrored - left)
         if done.status and alone and migration.promoted:
             raise Broken(6, f"the promotion has failed, but {mirrored - left} were promoted")
-        if done.status or not mirrored or self.has_lost(PLACES):
+        if done.status or self.has_lost(PLACES):
             return done
         if alone and not comes_true(lambda: not migration.mirrored(), 4):
             raise Broken(2, f"{left} were not promoted")
         migration.promoted = True
-        if held and migration.source.held:
+        if held and migration.source.hangs():
             raise Broken(2, "the promotion has left records behind a hanging transaction")
         self.check_whole(PROMOTE, before)
         if alone and not migration.disturbed:
@@ -211,7 +221,9 @@ class MirrorSteps:
         self.migration.disturbed = True
         source.drop(topic)
         # A mirror cannot tell this from a purge if all of it happens between two surveys; see limits.rst.
-        time.sleep(0 if less is None else 2)
+        if less is not None:
+            time.sleep(2)
+            comes_true(lambda: not self.migration.is_copying(topic), 12)
         source.create_with_defaults(topic)
         source.fill_to(topic, ends)
         if less is None:
@@ -295,7 +307,7 @@ class MirrorSteps:
     def conclude_forwarding(self):
         """The target gets each acknowledged record, and once unless it has lost some."""
         migration = self.migration
-        if "first" not in self.load.topics or "first" in self.cut or self.has_lost([("first", 0), ("first", 1)]):
+        if "first" not in self.load.topics or ("first", 0) in self.starts or self.has_lost([("first", 0), ("first", 1)]):
             return
         migration.start(FORWARD + (("--resend",) if migration.rewound else ()))
         wanted = {value for number in range(2) for _, value, _ in self.load.acked["first", number]}

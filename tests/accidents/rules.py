@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """What the accident suite checks, apart from the results of single commands."""
+import glob
 import itertools
 import time
 
-from device_lib import parse_batches
+from device_lib import batches_in
 
 RULES = {
     1: "acknowledged records are there, and the same on all replicas",
@@ -64,10 +65,13 @@ def check_status(story, machine):
     raise Broken(4, fault)
 
 
-def log_of(machine, place):
-    """The batches of a replica, or None"""
-    log = machine.log(*place)
-    return log if isinstance(log, bytes) else None
+def log_of(machine, place, start):
+    """The batches of a replica from an offset on, or None"""
+    paths = sorted(glob.glob(f"{machine.dir}/{place[0]}-{place[1]}/*.log"))
+    log = b"".join(map(batches_in, paths))
+    while log and int.from_bytes(log[:8], "big") < start:
+        log = log[12 + int.from_bytes(log[8:12], "big"):]
+    return log if paths else None
 
 
 def check_records(story):
@@ -87,6 +91,7 @@ def check_records(story):
             raise Broken(1, f"{place} has lost {lost[:5]}")
     for each in reader.ask("replica", "list") or ():
         place = each["topic"], each["partition"]
-        logs = {log_of(story.world.by_id(node), place) for node in each["isr"]} if place[0] in story.load.topics else ()
+        start = story.starts.get(place, 0)
+        logs = {log_of(story.world.by_id(node), place, start) for node in each["isr"]} if place[0] in story.load.topics else ()
         if len(logs) > 1 and place not in story.rescued:
-            raise Broken(1, f"the replicas of {place} differ: {[len(parse_batches(log or b'')) for log in logs]} batches")
+            raise Broken(1, f"the replicas of {place} differ: {[log and len(log) for log in logs]} bytes")

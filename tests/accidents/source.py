@@ -16,7 +16,7 @@ ADDRESS = f"{NAME}:{PORT}"
 HOSTS = pathlib.Path(ROOT, "hosts")
 # The numbers of their machines
 SOURCE, STRANGER = 7, 8
-TOPICS = {"log": (2, "retention.ms=-1"), "table": (1, "cleanup.policy=compact")}
+TOPICS = {"log": (2, "retention.ms=-1"), "table": (1, "cleanup.policy=compact", "delete.retention.ms=2592000000")}
 GROUP, GROUP_OFFSET = "readers", 5
 OLD_MS = 40 * 86400_000
 numbers = itertools.count()
@@ -48,10 +48,11 @@ class Source:
     def __init__(self, machine):
         self.machine = machine
         self.held = []      # the descriptors of hanging transactions
+        self.held_since = 0
         os.makedirs(machine.dir)
         self.start()
-        for topic, (partitions, config) in TOPICS.items():
-            machine.run("topic", "create", topic, "--partitions", str(partitions), "--config", config)
+        for topic, (partitions, *configs) in TOPICS.items():
+            machine.run("topic", "create", topic, "--partitions", str(partitions), *(f"--config={each}" for each in configs))
             self.feed(topic, 10, OLD_MS)
         machine.run("group", "reset-offsets", GROUP, "--topic", "log:0", "--to-offset", str(GROUP_OFFSET))
         self.stop()
@@ -105,9 +106,14 @@ class Source:
     def hang(self, topic):
         """Begin a transaction that looks an hour old, and commit records behind it."""
         fd = self.open(topic, 0)
+        self.held_since = self.held_since if self.held else time.monotonic()
         self.held += fd, txn_begin(fd, 900_000)
         self.write(fd, 1, 3600_000)
         self.feed(topic, 2)
+
+    def hangs(self):
+        """A transaction ends by itself after 900 seconds."""
+        return bool(self.held) and time.monotonic() - self.held_since < 890
 
     def purge(self, topic, ends):
         for partition, end in enumerate(ends):

@@ -8,6 +8,7 @@ The modifiers of an operator's step:
 	beside		the next step begins before this one has ended
 """
 import contextlib
+import itertools
 import os
 import pathlib
 import re
@@ -41,11 +42,12 @@ class Story(BackupSteps, MirrorSteps):
         self.steps, self.told = [], []
         self.excused = set()    # partitions whose records an accident or the operator has given up
         self.rescued = set()
-        self.cut = set()        # topics whose records the operator has deleted
+        self.starts = {}        # partition: the offset before which the operator has deleted its records
         self.restored = {}      # machine: how many records of each partition were acknowledged when it was put back
         self.common = ()        # options of init and of each join
         self.tokens = []        # that of the last rescue, and those that rekey has made since
         self.besides, self.tracers = [], []
+        self.broken = None      # by a step that has run beside another one
         self.calm = True        # status has shown no problem after the last step
         self.hampered = False   # a connection may be blocked, or a disk full
         self.rotten = False     # a broker may have damage that only its scrub finds
@@ -226,10 +228,13 @@ class Story(BackupSteps, MirrorSteps):
 
     def forget_records(self, name, ends=None):
         """The caller holds the load's lock."""
-        self.cut.add(name)
         for number in range(self.load.topics.get(name, 0)):
             acked = self.load.acked[name, number]
-            acked[:] = [each for each in acked if ends and each[0] >= ends[number]]
+            self.starts[name, number] = ends[number] if ends else 0
+            stays = [bool(ends) and each[0] >= ends[number] for each in acked]
+            for counts in self.restored.values():
+                counts[name, number] = sum(stays[:counts.get((name, number), 0)])
+            acked[:] = itertools.compress(acked, stays)
 
     def step_renew(self, machine, name):
         """A topic is deleted, and another one gets its name."""
@@ -465,6 +470,12 @@ class Story(BackupSteps, MirrorSteps):
         self.local.how = how
         getattr(self, f"step_{verb}")(machine, *arguments)
 
+    def run_beside(self, *step):
+        try:
+            self.run_step(*step)
+        except Broken as broken:
+            self.broken = broken
+
     def take(self, line):
         self.steps.append(line)
         self.note(line)
@@ -474,12 +485,14 @@ class Story(BackupSteps, MirrorSteps):
         if not self.migration if int(number) == SOURCE else step[1].options is None and verb not in ("init", "join", "mend", "wait", "clock"):
             return
         if "beside" in how:
-            self.besides.append(threading.Thread(target=self.run_step, args=step, daemon=True))
+            self.besides.append(threading.Thread(target=self.run_beside, args=step, daemon=True))
             self.besides[-1].start()
             return
         self.run_step(*step)
         self.await_besides()
         self.end_tracers()
+        if self.broken:
+            raise self.broken
         nodes = [each for each in self.world.nodes() if each.pid()]
         self.calm = bool(nodes) and check_status(self, nodes[len(self.steps) % len(nodes)]) and len(nodes) == len(self.world.nodes())
         self.check_copies()

@@ -22,7 +22,7 @@ class Done:
 
     def json(self):
         try:
-            return json.JSONDecoder().raw_decode(self.said[self.said.index("{" if "{" in self.said[:2] else "["):])[0]
+            return json.JSONDecoder().raw_decode(self.said[self.said.index("{" if "{" in self.said[:2].split("[")[0] else "["):])[0]
         except ValueError:
             return None
 
