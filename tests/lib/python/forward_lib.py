@@ -5,11 +5,15 @@ import json
 import os
 import shutil
 import signal
+import socket
+import struct
 import subprocess
+import threading
 
 from device_lib import kbroker, records_of, run, say, wait_for
 
-TARGET = "10.77.0.2:9092"
+TARGET, PROXY = "10.77.0.2:9092", "127.0.0.1:9100"
+FETCH, DESCRIBE_CONFIGS = 1, 32
 HUB_DIR, STATE, WORK = "/var/lib/kbroker/hub", "/var/lib/kbroker-mirror", "/run/forward"
 processes = []
 
@@ -49,10 +53,44 @@ def listed(name):
     return next((each for each in json.loads(kbroker("top", "--json", "-i", "100"))["mirrors"] if each["mirror"] == name), None)
 
 
+class Proxy:
+    """The hub at the address PROXY. It passes one request of a connection at a time. "failing" names a topic whose configs it
+    answers with an error, and change() edits each response."""
+
+    def __init__(self):
+        self.failing, self.fetches, self.sizes = None, threading.Event(), []
+        self.change = lambda api, response: response
+        self.fetches.set()
+        hub("listener", "add", "10.77.0.2:9100", "--advertised-listener", PROXY)
+        threading.Thread(target=self.accept, args=(socket.create_server(("127.0.0.1", 9100)),), daemon=True).start()
+
+    def accept(self, server):
+        while True:
+            threading.Thread(target=self.serve, args=(server.accept()[0],), daemon=True).start()
+
+    def serve(self, near):
+        def frame(sock):
+            head = sock.recv(4, socket.MSG_WAITALL)
+            return head + sock.recv(struct.unpack(">i", head)[0], socket.MSG_WAITALL)
+        with near, socket.create_connection(("10.77.0.2", 9100)) as far, contextlib.suppress(OSError, struct.error):
+            while True:
+                request = frame(near)
+                api = struct.unpack(">h", request[4:6])[0]
+                if api == FETCH:
+                    self.fetches.wait()
+                far.sendall(request)
+                response, failing = self.change(api, frame(far)), self.failing
+                if api == DESCRIBE_CONFIGS and failing and failing in request:
+                    body = request[8:12] + struct.pack(">iihhbh", 0, 1, -1, -1, 2, len(failing)) + failing + bytes(4)
+                    response = struct.pack(">i", len(body)) + body
+                self.sizes.append(len(request) + len(response))
+                near.sendall(response)
+
+
 class Forwarder:
-    def __init__(self, name, *argv, broker=None):
+    def __init__(self, name, *argv, broker=None, target=TARGET):
         self.name, self.broker, self.process = name, broker, None
-        self.argv = ["kbroker", *(("--broker", broker) if broker else ()), "mirror", "--to", TARGET, "--name", name, *argv]
+        self.argv = ["kbroker", *(("--broker", broker) if broker else ()), "mirror", "--to", target, "--name", name, *argv]
         self.start()
 
     def start(self):
