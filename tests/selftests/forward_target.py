@@ -9,7 +9,7 @@ import time
 import follow_lib
 from device_lib import RECORD, equal, open_, record, say, wait_for
 from follow_lib import Side
-from forward_lib import TARGET, Forwarder, run_with_hub, values
+from forward_lib import PROXY, TARGET, Forwarder, Proxy, run_with_hub, values
 
 here, there = Side("kbroker"), Side("hub", "hub")
 DAY = 24 * 3600 * 1000
@@ -66,6 +66,26 @@ def losses(mirror):
     mirror.stop()
 
 
+def unknown_retention():
+    for topic in "u.failing", "u.hidden":
+        here.create(topic, 1, "retention.ms=-1")
+        there.create(topic)
+    put("u.failing", 40)
+    put("u.hidden", 0)
+    there.run("broker", "alter", "--config", "authorizer.class.name=StandardAuthorizer", "--config", "allow.everyone.if.no.acl.found=true")
+    there.run("acl", "add", "ANONYMOUS", "write", "topic:u.hidden")
+    proxy = Proxy()
+    proxy.failing = b"u.failing"
+    mirror = Forwarder("blind", "u.*", "--id", "blind", target=PROXY)
+    mirror.has_all("a user that may not describe configs can forward", "u.hidden")
+    equal("and gets one warning", mirror.log().count("does not show the configs of topic u.hidden"), 1)
+    stops(mirror, "a topic waits while the first request for its configs fails", "u.failing", "does not send the configs")
+    proxy.failing = None
+    stops(mirror, "and is then guarded against the target's retention", "u.failing", "offset 0 at once")
+    equal("so the target has not got the old record", there.ranges("u.failing"), [(0, 0)])
+    mirror.stop()
+
+
 def denied():
     library = f"{os.environ['KBROKER_SELFTEST_BIN']}/forward_denied"
     with subprocess.Popen(("kbroker", "mirror", "--to", TARGET, "t.*"), env=os.environ | {"LD_PRELOAD": library}, stderr=subprocess.PIPE,
@@ -78,6 +98,7 @@ def denied():
 
 def main():
     losses(configs())
+    unknown_retention()
     denied()
 
 

@@ -61,6 +61,7 @@ struct kb_forward_position {
  * @retention_bytes: likewise
  * @configs: those that a mirror copies
  * @target_retention_ms: the age at which the target removes records; -1 never, or unknown
+ * @has_answer: the target has shown its configs, or has refused to
  * @handle: librdkafka's topic in this session, or NULL
  * @stopped: why the target does not take it, or NULL
  * @retry_ms: when the target is asked about it again
@@ -81,6 +82,7 @@ struct kb_forward_topic {
 	int64_t retention_bytes;
 	struct kb_config_list configs;
 	int64_t target_retention_ms;
+	bool has_answer;
 	rd_kafka_topic_t *handle;
 	char *stopped;
 	int64_t retry_ms;
@@ -288,7 +290,7 @@ bool kb_session_ping(struct kb_session *session);
 bool kb_session_begin(struct kb_session *session);
 bool kb_session_commit(struct kb_session *session);
 bool kb_session_abort(struct kb_session *session);
-void kb_session_configs(struct kb_session *session, const char *topic, struct kb_config_list *configs);
+rd_kafka_resp_err_t kb_session_configs(struct kb_session *session, const char *topic, struct kb_config_list *configs);
 void kb_session_ends(struct kb_session *session, const char *topic, int32_t partitions, int64_t *ends);
 bool kb_session_find_topic(struct kb_session *session, rd_kafka_topic_t *topic, int32_t partitions,
 			   const struct kb_config_list *configs, int32_t *found, char **problem);

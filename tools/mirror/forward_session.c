@@ -465,30 +465,48 @@ bool kb_session_abort(struct kb_session *session)
 	return true;
 }
 
-/** kb_session_configs() - the configs of a topic at the target; none if it does not show them */
-void kb_session_configs(struct kb_session *session, const char *topic, struct kb_config_list *configs)
+static rd_kafka_resp_err_t describe(struct kb_session *session, const char *topic, struct kb_config_list *configs)
 {
 	rd_kafka_ConfigResource_t *resource = rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_TOPIC, topic);
 	rd_kafka_queue_t *queue = rd_kafka_queue_new(session->producer);
 	const rd_kafka_ConfigResource_t **found = NULL;
 	const rd_kafka_ConfigEntry_t **entries = NULL;
 	size_t resources = 0, count = 0;
+	rd_kafka_resp_err_t err;
 	rd_kafka_event_t *event;
 
 	*configs = (struct kb_config_list) { 0 };
 	rd_kafka_DescribeConfigs(session->producer, &resource, 1, NULL, queue);
 	event = UNLOCKED(session, rd_kafka_queue_poll(queue, -1));
-	if (!rd_kafka_event_error(event))
+	err = rd_kafka_event_error(event);
+	if (!err)
 		found = rd_kafka_DescribeConfigs_result_resources(rd_kafka_event_DescribeConfigs_result(event),
 								  &resources);
-	if (resources)
+	if (resources) {
+		err = rd_kafka_ConfigResource_error(found[0]);
 		entries = rd_kafka_ConfigResource_configs(found[0], &count);
+	}
 	while (count--)
 		kb_config_list_put(configs, rd_kafka_ConfigEntry_name(entries[count]),
 				   rd_kafka_ConfigEntry_value(entries[count]), false);
 	rd_kafka_event_destroy(event);
 	rd_kafka_queue_destroy(queue);
 	rd_kafka_ConfigResource_destroy(resource);
+	return err;
+}
+
+/** kb_session_configs() - the configs of a topic at the target; none, and the cause, if it does not show them */
+rd_kafka_resp_err_t kb_session_configs(struct kb_session *session, const char *topic, struct kb_config_list *configs)
+{
+	rd_kafka_resp_err_t err = describe(session, topic, configs);
+	int tries = 8;
+
+	/* The brokers of a cluster learn of a new topic one after the other. */
+	while (err == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART && tries-- && !UNLOCKED(session, kb_poll(NULL, 0, 250))) {
+		kb_config_list_free(configs);
+		err = describe(session, topic, configs);
+	}
+	return err;
 }
 
 /** kb_session_ends() - the ends of a topic's partitions at the target; -1 for those that it does not tell */

@@ -143,18 +143,34 @@ static bool check_losses(struct kb_session *session, struct kb_forward_topic *to
 	return !any || begin_again(session, topic);
 }
 
-/* With LogAppendTime, retention counts from the arrival. */
-static void ask_retention(struct kb_session *session, struct kb_forward_topic *topic)
+/* Waiting does not help against these errors. */
+static bool is_refusal(rd_kafka_resp_err_t err)
+{
+	return err == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED ||
+	       err == RD_KAFKA_RESP_ERR_CLUSTER_AUTHORIZATION_FAILED ||
+	       err == RD_KAFKA_RESP_ERR_UNSUPPORTED_VERSION || err == RD_KAFKA_RESP_ERR__UNSUPPORTED_FEATURE;
+}
+
+/* Returns why the topic must wait, to be freed; or NULL. With LogAppendTime, retention counts from the arrival. */
+static char *ask_retention(struct kb_session *session, struct kb_forward_topic *topic)
 {
 	struct kb_config_list configs;
+	rd_kafka_resp_err_t err = kb_session_configs(session, topic->target, &configs);
 
-	kb_session_configs(session, topic->target, &configs);
+	if (!topic->has_answer && is_refusal(err))
+		kb_warn("the target does not show the configs of topic %s, so its retention may remove old records unnoticed: %s",
+			topic->target, rd_kafka_err2str(err));
+	topic->has_answer |= !err || is_refusal(err);
 	/* If the target does not answer this time, its last answer holds. */
 	if (configs.count)
 		topic->target_retention_ms = kb_configs_retention_ms(&configs);
 	if (strcmp(kb_configs_value(&configs, "message.timestamp.type", "CreateTime"), "CreateTime"))
 		topic->target_retention_ms = -1;
 	kb_config_list_free(&configs);
+	if (topic->has_answer)
+		return NULL;
+	return kb_asprintf("the target does not send the configs of its topic %s, so its retention is unknown: %s",
+			   topic->target, rd_kafka_err2str(err));
 }
 
 static void assign_partitions(struct kb_forward_topic *topic, int32_t found, const int64_t *ends)
@@ -191,10 +207,10 @@ static bool look_up(struct kb_session *session, struct kb_forward_topic *topic, 
 		good = check_losses(session, topic, found, ends, problem);
 	if (good && !*problem && !found)
 		good = create(session, topic, &found, problem);
-	if (good && !*problem) {
-		ask_retention(session, topic);
+	if (good && !*problem)
+		*problem = ask_retention(session, topic);
+	if (good && !*problem)
 		assign_partitions(topic, found, ends);
-	}
 	free(ends);
 	return good;
 }
