@@ -160,6 +160,18 @@ static int check_deleted(const struct kb_restore_target *target)
 	return KB_OK;
 }
 
+/* A mirror's topic has no retention.bytes until its promotion, which a restore as an ordinary topic skips. */
+static void warn_of_size(const struct kb_restore_target *target)
+{
+	const struct kb_config *limit = kb_config_list_find(&target->configs, "retention.bytes");
+	const struct kb_config *source = kb_config_list_find(&target->configs, KB_CONFIG_MIRROR);
+
+	if (kb_topic_mirror_source(&target->saved->topic) && !(source && source->value && *source->value) &&
+	    limit && limit->value && !strcmp(limit->value, "-1"))
+		kb_warn("topic %s has no size limit: it was a mirror, so the backup lacks its source's retention.bytes",
+			target->name);
+}
+
 int kb_restore_check_retention(const struct kb_restore_target *target)
 {
 	const struct kb_config *policy = kb_config_list_find(&target->configs, "cleanup.policy");
@@ -170,7 +182,10 @@ int kb_restore_check_retention(const struct kb_restore_target *target)
 
 	if (!kb_target_unfinished(target))
 		return check_deleted(target);
-	if (!target->records || (policy && policy->value && !strstr(policy->value, "delete")))
+	if (policy && policy->value && !strstr(policy->value, "delete"))
+		return KB_OK;
+	warn_of_size(target);
+	if (!target->records)
 		return KB_OK;
 	for (p = 0; p < target->saved->topic.partitions; p++) {
 		most += count_expired(&target->saved->parts[p], target->ends[p], ms, bytes, false);
