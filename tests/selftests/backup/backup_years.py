@@ -39,12 +39,53 @@ def merges():
     restores("and restored", "slow")
     lazy = ("backup", "prune", PLACE, "--sweep-after", "50%", "--keep")
     equal("a first prune sweeps", as_json(*lazy, "3")["swept"], True)
+    kbroker("backup", PLACE)
     done = as_json(*lazy, "1")
     equal("with little that is new, the next one removes only manifests", (done["swept"], len(manifests()), len(objects())), (False, 1, 10))
     write(path, LINES, b"x" * 2000 + b"\n")
     kbroker("backup", PLACE)
     equal("and a later one the objects", (as_json(*lazy, "1")["removed_objects"], len(objects())), (8, 3))
     kbroker("topic", "delete", "slow", "--now")
+    shutil.rmtree(PLACE)
+
+
+def failing():
+    """The timer also prunes after a backup or a verify that has failed."""
+    timed = ("backup", "prune", PLACE, "--sweep-after", "100%", "--keep", "1")
+    path = topic("t")
+    bulk(path, 2)
+    kbroker("backup", PLACE)
+    os.unlink(manifests()[0])
+    equal("a timed prune leaves the objects of an unfinished first backup to the next one", (as_json(*timed)["swept"], len(objects())), (False, 1))
+    kbroker("backup", PLACE)
+    kbroker(*timed)
+    kbroker("partition", "delete-records", "t", "0", "--offset", "4")
+    write(path, LINES, b"a\n")
+    kbroker("backup", PLACE)
+    equal("a prune that finds no new backup frees what earlier ones have put off, once",
+          ([as_json(*timed)["swept"] for _ in range(3)], len(objects())), ([False, True, False], 1))
+
+    def kept():
+        return [int(each.split("-")[0]) for each in as_json(*timed)["kept"]]
+
+    for line in b"b\n", b"c\n":
+        write(path, LINES, line)
+        kbroker("backup", PLACE)
+    flip(objects()[-1])
+    call("backup", "verify", PLACE)
+    equal("a damaged backup does not displace the last undamaged one", kept(), [3, 4])
+    kbroker("backup", PLACE)
+    equal("which goes after the repair", kept(), [5])
+    kbroker("backup", PLACE)
+    kbroker("backup", "prune", PLACE)
+    flip(manifests()[-1])
+    equal("nor does one whose manifest was damaged after a prune had read it", (call(*timed).returncode, len(manifests())), (1, 2))
+    kbroker("backup", "prune", PLACE, "--backup", "6")
+    kbroker("backup", PLACE)
+    flip(objects()[0])
+    call("backup", "verify", PLACE)
+    equal("damage that all backups share keeps none of them", kept(), [6])
+    kbroker("topic", "delete", "t", "--now")
     shutil.rmtree(PLACE)
 
 
@@ -172,7 +213,7 @@ def keys():
 
 
 def main():
-    for part in (merges, lists, age, keys):
+    for part in (merges, failing, lists, age, keys):
         part()
 
 

@@ -108,6 +108,23 @@ static int check_key(const struct pruning *p)
 	return err == -ENOKEY ? kb_archive_refuse(err) : KB_OK;
 }
 
+/* After a backup that has failed, the place may be full. The objects of a first one are left to the next. */
+static bool is_sweep_due(struct pruning *p)
+{
+	struct kb_prune_state *state = &p->state;
+	bool any_new = false;
+	size_t i;
+
+	if (!p->archive.count)
+		return !p->sweep_after;
+	for (i = 0; i < p->archive.count; i++) {
+		any_new |= state->heads[i].is_new;
+		state->put_off |= state->heads[i].doomed;
+	}
+	return (state->put_off && !any_new) || state->added >= p->sweep_after * state->stored ||
+	       llabs(kb_now_ms() - state->swept) > SWEEP_MS;
+}
+
 static int choose_backups(struct pruning *p)
 {
 	struct kb_prune_state *state = &p->state;
@@ -122,8 +139,10 @@ static int choose_backups(struct pruning *p)
 	}
 	if (check_key(p) || kb_prune_state_load(&p->archive, state))
 		return KB_REFUSED;
-	p->sweeps = i || state->added >= p->sweep_after * state->stored || llabs(kb_now_ms() - state->swept) > SWEEP_MS;
-	return kb_keep_is_set(&p->keep) ? apply_rules(p) : KB_OK;
+	if (kb_keep_is_set(&p->keep) && (apply_rules(p) || kb_keep_undamaged(&p->archive, state->heads)))
+		return KB_REFUSED;
+	p->sweeps = i || is_sweep_due(p);
+	return KB_OK;
 }
 
 /* ---- the objects ---- */
@@ -250,7 +269,6 @@ static int remove_all(struct pruning *p)
 	err = err ?: p->sweeps ? clear_marks(p) : 0;
 	if (err)
 		return kb_archive_refuse(err);
-	/* Without the file the next prune has more work. */
 	err = kb_prune_state_save(&p->archive, &p->state);
 	if (err && err != -ENOSPC && err != -EDQUOT)
 		return kb_archive_refuse(err);

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Which backups a prune keeps. A series is the backups of one broker or cluster with the same choice of topics. */
+#include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
+#include "backup/damage.h"
 #include "backup/pruning.h"
+#include "backup/tree.h"
 #include "kbroker.h"
 
 #define HOUR_MS	(3600 * 1000)
@@ -121,4 +125,92 @@ void kb_keep_apply(const struct kb_keep *keep, const char *origin, int64_t now, 
 		if (later == count)
 			judge_series(keep, now, head, heads, count);
 	}
+}
+
+/* ---- damaged backups ---- */
+
+/* Returns 1 if a verify has marked one of these runs or an object below them, 0 if not, or an error of the store. */
+static int has_mark(const struct kb_tree *tree, const struct kb_saved_partition *part, const struct kb_keys *damaged)
+{
+	struct kb_saved_partition inner;
+	char key[KB_KEY_SIZE];
+	int ret = 0;
+	size_t i;
+
+	for (i = 0; i < part->count && !ret; i++) {
+		if (kb_keys_have(damaged, kb_run_key(tree->saved, tree->index, &part->runs[i], key)))
+			return 1;
+		if (!part->runs[i].level || !kb_keys_overlap(damaged, key))
+			continue;
+		ret = kb_tree_read(tree, &part->runs[i], &inner);
+		ret = kb_run_is_lost(tree->store, ret) ? 1 : ret ?: has_mark(tree, &inner, damaged);
+		free(inner.runs);
+	}
+	return ret;
+}
+
+/* Returns as has_mark() does. An old manifest is read even without marks, since it may have become unreadable. */
+static int is_damaged(const struct kb_archive *archive, const struct kb_head *heads, size_t index,
+		      const struct kb_keys *damaged)
+{
+	struct kb_tree tree = { archive->store };
+	struct kb_manifest manifest;
+	size_t t;
+	int ret;
+
+	if (heads[index].is_new && !damaged->count)
+		return 0;
+	ret = kb_archive_read(archive, index, true, &manifest);
+	if (ret)
+		return heads[index].doomed && kb_run_is_lost(archive->store, ret) ? 1 : ret;
+	for (t = 0; t < manifest.count && !ret; t++) {
+		tree.saved = &manifest.topics[t];
+		for (tree.index = 0; tree.index < tree.saved->topic.partitions && !ret; tree.index++)
+			ret = has_mark(&tree, &tree.saved->parts[tree.index], damaged);
+	}
+	kb_manifest_free(&manifest);
+	return ret;
+}
+
+static bool is_whole_like(const struct kb_head *head, const struct kb_head *other)
+{
+	return !head->partial && in_series(head, other->origin, other->selection);
+}
+
+/* The series is that of @heads[@newest], its newest whole backup. Returns 0 or an error of the store. */
+static int spare_one(const struct kb_archive *archive, struct kb_head *heads, size_t newest,
+		     const struct kb_keys *damaged)
+{
+	size_t oldest, i;
+	int ret = 1;
+
+	for (oldest = 0; oldest < newest && !(heads[oldest].doomed && is_whole_like(&heads[oldest], &heads[newest]));)
+		oldest++;
+	if (oldest == newest)
+		return 0;
+	for (i = newest + 1; ret > 0 && i-- > oldest;) {
+		if (is_whole_like(&heads[i], &heads[newest]))
+			ret = kb_interrupted() ? -EINTR : is_damaged(archive, heads, i, damaged);
+		if (!ret)
+			heads[i].doomed = false;
+	}
+	return ret < 0 ? ret : 0;
+}
+
+int kb_keep_undamaged(const struct kb_archive *archive, struct kb_head *heads)
+{
+	struct kb_keys damaged = { 0 };
+	int err = kb_damage_load(archive->store, &damaged);
+	size_t i, later;
+
+	for (i = 0; i < archive->count && !err; i++) {
+		if (heads[i].doomed || heads[i].partial)
+			continue;
+		for (later = i + 1; later < archive->count && !is_whole_like(&heads[later], &heads[i]);)
+			later++;
+		if (later == archive->count)
+			err = spare_one(archive, heads, i, &damaged);
+	}
+	kb_keys_free(&damaged);
+	return err ? kb_prune_refuse(err) : KB_OK;
 }

@@ -68,6 +68,7 @@ int kb_prune_state_load(const struct kb_archive *archive, struct kb_prune_state 
 	    !kb_value_number(json_object_get(file, "stored"), 0, INT64_MAX, &state->stored) ||
 	    !kb_value_number(json_object_get(file, "added"), 0, INT64_MAX, &state->added))
 		*state = (struct kb_prune_state) { .heads = state->heads };
+	state->put_off = json_is_true(json_object_get(file, "put_off"));
 	for (i = archive->count; i-- && !err;) {
 		struct kb_head *head = &state->heads[i];
 
@@ -78,7 +79,7 @@ int kb_prune_state_load(const struct kb_archive *archive, struct kb_prune_state 
 			break;
 		*head = (struct kb_head) {
 			kb_strdup(manifest.origin), kb_strdup(manifest.selection), manifest.started,
-			kb_manifest_is_partial(&manifest),
+			kb_manifest_is_partial(&manifest), .is_new = true,
 		};
 		if (__builtin_add_overflow(state->added, manifest.added, &state->added))
 			state->added = INT64_MAX;
@@ -106,14 +107,18 @@ int kb_prune_state_save(const struct kb_archive *archive, const struct kb_prune_
 						      "selection", kb_value_from_text(head->selection),
 						      "started", (json_int_t)head->started, "partial", head->partial));
 	}
-	file = json_pack("{s:I, s:I, s:I, s:o}", "swept", (json_int_t)state->swept, "stored", (json_int_t)state->stored,
-			 "added", (json_int_t)state->added, "heads", heads);
+	file = json_pack("{s:I, s:I, s:I, s:b, s:o}", "swept", (json_int_t)state->swept,
+			 "stored", (json_int_t)state->stored, "added", (json_int_t)state->added,
+			 "put_off", state->put_off, "heads", heads);
 	json = json_dumps(file, JSON_COMPACT);
 	if (!json)
 		abort();
 	kb_digest(json, strlen(json), digest);
 	text = kb_asprintf("%s\n%s", kb_hex_print(digest, sizeof(digest), hex), json);
 	err = archive->store->ops->put(archive->store, KEY, text, strlen(text));
+	/* Without the file the next prune sweeps, which a full place needs. */
+	if (err == -ENOSPC || err == -EDQUOT)
+		err = archive->store->ops->remove(archive->store, KEY);
 	json_decref(file);
 	free(json);
 	free(text);

@@ -12,6 +12,7 @@
  * @started: likewise
  * @partial: see kb_manifest_is_partial()
  * @doomed: it is to be removed
+ * @is_new: no earlier prune has read its manifest
  */
 struct kb_head {
 	char *origin;
@@ -19,6 +20,7 @@ struct kb_head {
 	int64_t started;
 	bool partial;
 	bool doomed;
+	bool is_new;
 };
 
 /**
@@ -27,12 +29,14 @@ struct kb_head {
  * @swept: when objects were last removed, in ms since the epoch; 0 if that is not known
  * @stored: bytes of the objects that stayed then
  * @added: bytes that backups have written since
+ * @put_off: backups were removed since, but not their objects
  */
 struct kb_prune_state {
 	struct kb_head *heads;
 	int64_t swept;
 	int64_t stored;
 	int64_t added;
+	bool put_off;
 };
 
 /* prune_state.c */
@@ -62,5 +66,7 @@ int kb_keep_read_options(struct kb_keep *keep);
 bool kb_keep_is_set(const struct kb_keep *keep);
 /** kb_keep_apply() - doom the backups of @origin, or of all if that is NULL, which no rule keeps at the time @now */
 void kb_keep_apply(const struct kb_keep *keep, const char *origin, int64_t now, struct kb_head *heads, size_t count);
+/** kb_keep_undamaged() - take back the doom of a whole backup if those that stay of its series are damaged */
+int kb_keep_undamaged(const struct kb_archive *archive, struct kb_head *heads);
 
 #endif /* KBROKER_TOOL_BACKUP_PRUNING_H */
