@@ -138,6 +138,15 @@ def backup():
          f"echo 'PRUNE=--keep 1' >>{HOME}/backup.conf && systemctl start kbroker-backup && "
          f"systemctl start kbroker-backup && kbroker log dump {HOME}/place --topic jobs --format %s | grep -x one && "
          f"[ $(ls {HOME}/place/backups | wc -l) = 1 ] && systemctl stop kbroker-backup.timer")
+    start, kept = "systemctl reset-failed kbroker-backup; systemctl start kbroker-backup", f"$(ls {HOME}/place/backups | cut -d - -f 1 | xargs)"
+    step("a partial backup fails the service, which still prunes, and keeps the last whole one",
+         f"kbroker topic create half --config mirror.source=restore:1 && ! ({start}) && ! ({start}) && echo {kept} | grep -x '2 4'")
+    step("so does a verify that fails", f"kbroker topic delete half --now && echo VERIFY=--backup 99 >>{HOME}/backup.conf && "
+         f"! ({start}) && echo {kept} | grep -x 5")
+    step("the next good run succeeds", f"echo VERIFY= >>{HOME}/backup.conf && ({start}) && echo {kept} | grep -x 6")
+    step("a prune that fails fails the service", f"echo PRUNE=--backup 99 >>{HOME}/backup.conf && ! ({start}) && echo {kept} | grep -x '6 7'")
+    equal("the log names each step that has failed", re.findall(r"^the (\w+) has failed", read(f"{HOME}/log"), re.M),
+          ["backup", "verify", "prune", "backup", "backup", "verify", "prune"])
 
 
 def hardened():
