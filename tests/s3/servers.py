@@ -8,9 +8,10 @@ import pathlib
 import subprocess
 import sys
 import tempfile
+import types
 
 from device_lib import equal, results, say, wait_for
-from s3_lib import KEY_ID, SECRET, environment, write_config
+from s3_lib import KEY_ID, SECRET, Proxy, environment, is_signed, write_config
 
 DRIVER, PREFIX = sys.argv[1:]
 ENDPOINT = "http://127.0.0.1:9000"
@@ -64,6 +65,20 @@ def operations(name, variables):
     say(b"secret_access_key" in run(variables, "list", "", config="wrong").stderr, f"{name}: a wrong secret is named")
 
 
+def tokens(variables):
+    """libcurl 8.14 would sign the + in a page token as a blank. The proxy gives all answers itself."""
+    page = "<ListBucketResult><IsTruncated>{}</IsTruncated><NextContinuationToken>1/a+b/c==</NextContinuationToken></ListBucketResult>"
+
+    def answer(_, path):
+        return 200, page.format("false" if "token=" in path or "max-keys=1&" in path else "true").encode(), {}
+
+    with Proxy(types.SimpleNamespace(port=None), answer) as proxy:
+        write_config(top / "tokens", proxy.endpoint)
+        done = run(variables, "list", "records/", config="tokens")
+        equal("libcurl 8.14: a page token with +, / and = is encoded and signed",
+              (done.returncode, "token=1%2Fa%2Bb%2Fc%3D%3D&" in proxy.requests[-1].path, all(map(is_signed, proxy.requests))), (0, True, True))
+
+
 with tempfile.TemporaryDirectory() as temporary:
     top = pathlib.Path(temporary)
     subprocess.run(("ip", "link", "set", "lo", "up"), check=True)
@@ -71,6 +86,7 @@ with tempfile.TemporaryDirectory() as temporary:
     write_config(top / "wrong", ENDPOINT, secret_access_key="wrongwrongwrong")
     (top / "libcurl-gnutls.so.4").symlink_to(f"{PREFIX}/lib/libcurl.so.4")
     newer = {"LD_LIBRARY_PATH": f"{top}:{PREFIX}/lib"}
+    tokens(newer)
     for start in (minio, seaweed):
         with start(), concurrent.futures.ThreadPoolExecutor(2) as pool:
             equal(f"{start.__name__} takes the objects", {done.stderr for done in pool.map(lambda key: run({}, "put", key), KEYS)}, {b""})
