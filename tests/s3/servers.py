@@ -5,15 +5,19 @@ import contextlib
 import json
 import os
 import pathlib
+import re
+import socket
 import subprocess
 import sys
 import tempfile
+import threading
 import types
 
 from device_lib import equal, results, say, wait_for
 from s3_lib import KEY_ID, SECRET, Proxy, environment, is_signed, write_config
 
 DRIVER, PREFIX = sys.argv[1:]
+HERE = pathlib.Path(__file__).resolve().parent
 ENDPOINT = "http://127.0.0.1:9000"
 # More than a page of a listing
 KEYS = [f"records/t/0/{number:04}" for number in range(1010)]
@@ -79,6 +83,29 @@ def tokens(variables):
               (done.returncode, "token=1%2Fa%2Bb%2Fc%3D%3D&" in proxy.requests[-1].path, all(map(is_signed, proxy.requests))), (0, True, True))
 
 
+def copy(source, target):
+    with contextlib.suppress(OSError):
+        while data := source.recv(1 << 16):
+            target.sendall(data)
+        target.shutdown(socket.SHUT_WR)
+
+
+def relay(listener):
+    """The user-mode kernel reaches the server through a Unix socket."""
+    while True:
+        pair = listener.accept()[0], socket.create_connection(("127.0.0.1", 9000))
+        for ends in pair, pair[::-1]:
+            threading.Thread(target=copy, args=ends, daemon=True).start()
+
+
+def commands(name):
+    done = subprocess.run((HERE.parent / "uml/run", "--disk", "256", "--forward", f"9000:{top}/relay", "--", HERE / "commands.py"),
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
+    for failed, step, more in re.findall(r"^(not )?ok \d+ - (.*)\n((?:#.*\n)*)", done.stdout, re.M):
+        say(not failed, f"{name}: {step}", more)
+    say(not done.returncode, f"{name}: the machine ends quietly", done.stdout)
+
+
 with tempfile.TemporaryDirectory() as temporary:
     top = pathlib.Path(temporary)
     subprocess.run(("ip", "link", "set", "lo", "up"), check=True)
@@ -87,10 +114,13 @@ with tempfile.TemporaryDirectory() as temporary:
     (top / "libcurl-gnutls.so.4").symlink_to(f"{PREFIX}/lib/libcurl.so.4")
     newer = {"LD_LIBRARY_PATH": f"{top}:{PREFIX}/lib"}
     tokens(newer)
+    unix = socket.create_server(str(top / "relay"), family=socket.AF_UNIX)
+    threading.Thread(target=relay, args=(unix,), daemon=True).start()
     for start in (minio, seaweed):
         with start(), concurrent.futures.ThreadPoolExecutor(2) as pool:
             equal(f"{start.__name__} takes the objects", {done.stderr for done in pool.map(lambda key: run({}, "put", key), KEYS)}, {b""})
             operations(start.__name__, {})
             operations(f"{start.__name__}, libcurl 8.14", newer)
+            commands(start.__name__)
 print(f"1..{len(results)}")
 sys.exit(not all(results))
