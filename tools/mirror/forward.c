@@ -195,5 +195,6 @@ int kb_forward_run(const struct kb_mirror *mirror)
 	close(fwd.epoll);
 	free(fwd.buf);
 	free(fwd.error);
+	free(fwd.losses);
 	return ret;
 }

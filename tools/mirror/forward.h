@@ -164,6 +164,7 @@ struct kb_forward_part {
  * @configs_ms: when their configs were read
  * @hints: positions by key in the local file
  * @saved_ms: when that was written
+ * @losses: the lines that the file of losses has not taken yet, or NULL
  * @epoll: wakes the link when a device has records
  * @reader: reads @buf
  * @buf: batches of one read
@@ -190,6 +191,7 @@ struct kb_forward {
 	int64_t configs_ms;
 	json_t *hints;
 	int64_t saved_ms;
+	char *losses;
 	int epoll;
 	struct kbroker_reader *reader;
 	void *buf;

@@ -15,6 +15,7 @@
 #include "records/device.h"
 
 #define HINTS_MAX	(64 << 20)
+#define LOSSES_MAX	(1 << 20)
 
 static int64_t member(const json_t *json, const char *key, int64_t min, int64_t max)
 {
@@ -99,6 +100,29 @@ static int replace_file(const char *path, const json_t *json)
 	return err;
 }
 
+/* The file takes all waiting lines or none, so that a later try leaves no half line. */
+static void save_losses(struct kb_forward *fwd)
+{
+	static int failed;
+	char *path = state_path(fwd, "lost");
+	int fd = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
+	off_t size = fd < 0 ? -1 : lseek(fd, 0, SEEK_END);
+	int err = size < 0 || dprintf(fd, "%s", fwd->losses) < 0 || fsync(fd) ? errno : 0;
+
+	if (err && size >= 0 && ftruncate(fd, size))
+		err = errno;
+	if (err && err != failed)
+		warn_file(path, err);
+	failed = err;
+	if (!err) {
+		free(fwd->losses);
+		fwd->losses = NULL;
+	}
+	if (fd >= 0)
+		close(fd);
+	free(path);
+}
+
 void kb_forward_save_hints(struct kb_forward *fwd)
 {
 	static int failed;
@@ -107,6 +131,8 @@ void kb_forward_save_hints(struct kb_forward *fwd)
 	int32_t i;
 	int err;
 
+	if (fwd->losses)
+		save_losses(fwd);
 	if (!fwd->topics)
 		return;
 	fwd->saved_ms = kb_mono_ms();
@@ -141,8 +167,7 @@ void kb_forward_save_hints(struct kb_forward *fwd)
 void kb_forward_report_loss(struct kb_forward *fwd, struct kb_forward_part *part, int64_t first, int64_t end,
 			    const char *cause)
 {
-	char time[40], *path;
-	int fd;
+	char time[40], *before = fwd->losses;
 
 	if (first < part->reported)
 		first = part->reported;
@@ -151,13 +176,11 @@ void kb_forward_report_loss(struct kb_forward *fwd, struct kb_forward_part *part
 	part->reported = end;
 	kb_warn("offsets %" PRId64 " to %" PRId64 " of %s/%" PRId32 " were never forwarded: %s", first, end - 1,
 		part->topic->name, part->index, cause);
-	path = state_path(fwd, "lost");
-	fd = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0644);
-	if (fd < 0 ||
-	    dprintf(fd, "%s\t%s\t%" PRId32 "\t%" PRId64 "\t%" PRId64 "\t%s\n", kb_human_time(kb_now_ms(), time),
-		    part->topic->name, part->index, first, end - 1, cause) < 0 || fsync(fd))
-		warn_file(path, errno);
-	if (fd >= 0)
-		close(fd);
-	free(path);
+	if (before && strlen(before) > LOSSES_MAX)
+		return;
+	fwd->losses = kb_asprintf("%s%s\t%s\t%" PRId32 "\t%" PRId64 "\t%" PRId64 "\t%s\n", before ?: "",
+				  kb_human_time(kb_now_ms(), time), part->topic->name, part->index, first, end - 1,
+				  cause);
+	free(before);
+	save_losses(fwd);
 }

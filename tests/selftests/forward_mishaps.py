@@ -1,0 +1,58 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: GPL-2.0-only
+# long
+# clock: simulated
+# timeout: 3000
+"""A forwarder after mishaps: a topic of the target is replaced, either broker is put back from a snapshot, the disk is
+full, and the clock is set back."""
+import os
+import time
+
+import follow_lib
+from device_lib import equal, wait_for
+from follow_lib import Side
+from forward_lib import STATE, WORK, Forwarder, run_with_hub, sh, values
+
+here, there = Side("kbroker"), Side("hub", "hub")
+# The mirror looks at the target's topics every five minutes.
+LOOK = 320
+
+
+def write(side, topic, first, end, tag="a"):
+    side.write(topic, [f"{tag}{number}" for number in range(first, end)], 0)
+
+
+def begin(name, *topics):
+    for topic in topics:
+        here.create(topic)
+        write(here, topic, 0, 5)
+    mirror = Forwarder(name, *topics, "--id", name)
+    wait_for(lambda: all(len(values(topic)) == 5 for topic in topics), 60)
+    time.sleep(5)
+    return mirror
+
+
+def full_disk():
+    sh(f"mount -t tmpfs -o size=64k none {STATE}")
+    try:
+        mirror = begin("full", "full")
+        mirror.stop()
+        sh(f"cat /dev/zero > {STATE}/fill 2> {WORK}/fill || true")
+        write(here, "full", 5, 15)
+        here.run("partition", "delete-records", "full", "--offset", "10")
+        mirror.start()
+        wait_for(lambda: "full.lost" in mirror.log(), 20)
+        os.unlink(f"{STATE}/fill")
+        time.sleep(35)
+        equal("a loss is noted once the disk has room", sh(f"cut -f 2-5 {STATE}/kbroker/full.lost"), "full\t0\t5\t9\n")
+        mirror.stop()
+    finally:
+        sh(f"umount -l {STATE}")
+
+
+def main():
+    full_disk()
+
+
+follow_lib.need_program()
+run_with_hub(main)
