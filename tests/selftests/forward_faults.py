@@ -97,7 +97,7 @@ def a_copy_of_the_machine():
         lines("/dev/twin/t.local/0", 200, 10)
         twin = Forwarder("twin", "t.local", "--netns", "twin", broker="twin")
         twin.soon("a copy of the machine with the same id stops, and says why",
-                  lambda: "its own --id" in (twin.part("t.local").get("stopped") or ""))
+                  lambda: "a new --id" in (twin.part("t.local").get("stopped") or ""))
         twin.stop()
         twin = Forwarder("twin", "t.local", "--netns", "twin", "--id", "twin", broker="twin")
         twin.soon("with an id of its own it forwards into the same topic",

@@ -9,7 +9,7 @@ import os
 import time
 
 import follow_lib
-from device_lib import equal, wait_for
+from device_lib import DIR, equal, kbroker, say, wait_for
 from follow_lib import Side
 from forward_lib import STATE, WORK, Forwarder, run_with_hub, sh, values
 
@@ -32,6 +32,39 @@ def begin(name, *topics):
     return mirror
 
 
+def stopped(mirror, topic):
+    return mirror.part(topic).get("stopped") or ""
+
+
+def snapshot(path):
+    sh(f"cp -a --sparse=always {path} {path}.snapshot")
+
+
+def put_back(path):
+    sh(f"find {path} -mindepth 1 -delete; cp -a {path}.snapshot/. {path}; rm -r {path}.snapshot")
+
+
+def source_put_back():
+    begin("source", "source").stop()
+    kbroker("broker", "stop")
+    snapshot(DIR)
+    kbroker("broker", "start", "--dir", DIR)
+    write(here, "source", 5, 10)
+    mirror = Forwarder("source", "source", "--id", "source")
+    wait_for(lambda: len(values("source")) == 10, 60)
+    mirror.stop()
+    kbroker("broker", "stop")
+    put_back(DIR)
+    kbroker("broker", "start", "--dir", DIR)
+    mirror.start()
+    say(wait_for(lambda: "snapshot" in stopped(mirror, "source"), 20), "a local snapshot is named as a cause", mirror.log())
+    mirror.stop()
+    write(here, "source", 5, 7, "b")
+    mirror = Forwarder("source", "source", "--id", "new")
+    say(wait_for(lambda: b"b6" in values("source"), 20), "and the advice works", mirror.log())
+    mirror.stop()
+
+
 def full_disk():
     sh(f"mount -t tmpfs -o size=64k none {STATE}")
     try:
@@ -51,6 +84,7 @@ def full_disk():
 
 
 def main():
+    source_put_back()
     full_disk()
 
 

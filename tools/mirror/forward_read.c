@@ -23,7 +23,8 @@
 #define RETRY_MS	1000
 /* How long a batch may take to come from the leader, if this broker has no replica */
 #define PROBE_MS	2000
-#define CLONE_HINT	"if this machine is a copy of another one, give each its own --id"
+#define CLONE_HINT	"if this broker was put back from a snapshot or is a copy of another one, " \
+			"give the mirror a new --id, which sends all records again"
 
 /** kb_forward_stop() - stop forwarding a partition, say why, and try again after @pause_ms */
 void kb_forward_stop(struct kb_forward_part *part, int64_t pause_ms, const char *fmt, ...)
