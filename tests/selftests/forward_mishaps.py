@@ -11,7 +11,7 @@ import time
 import follow_lib
 from device_lib import DIR, equal, kbroker, say, wait_for
 from follow_lib import Side
-from forward_lib import STATE, WORK, Forwarder, run_with_hub, sh, values
+from forward_lib import HUB_DIR, STATE, WORK, Forwarder, hub, run_with_hub, sh, start_hub, values
 
 here, there = Side("kbroker"), Side("hub", "hub")
 # The mirror looks at the target's topics every five minutes.
@@ -42,6 +42,23 @@ def snapshot(path):
 
 def put_back(path):
     sh(f"find {path} -mindepth 1 -delete; cp -a {path}.snapshot/. {path}; rm -r {path}.snapshot")
+
+
+def target_put_back():
+    mirror = begin("back", "back")
+    hub("broker", "stop")
+    snapshot(HUB_DIR)
+    start_hub()
+    write(here, "back", 5, 10)
+    wait_for(lambda: len(values("back")) == 10, 120)
+    time.sleep(20)
+    hub("broker", "stop")
+    put_back(HUB_DIR)
+    start_hub()
+    wait_for(lambda: len(values("back")) == 10, 20)
+    say(values("back") == [b"a%d" % number for number in range(10)] and "--resend" not in mirror.log(),
+        "a target that was put back soon gets just the missing records", mirror.log())
+    mirror.stop()
 
 
 def source_put_back():
@@ -84,6 +101,7 @@ def full_disk():
 
 
 def main():
+    target_put_back()
     source_put_back()
     full_disk()
 

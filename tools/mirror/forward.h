@@ -14,6 +14,7 @@
 #define KBROKER_MIRROR_FORWARD_H
 
 #include <pthread.h>
+#include <stdatomic.h>
 
 #include <jansson.h>
 #include <kbroker/batch.h>
@@ -62,6 +63,7 @@ struct kb_forward_position {
  * @configs: those that a mirror copies
  * @target_retention_ms: the age at which the target removes records; -1 never, or unknown
  * @has_answer: the target has shown its configs, or has refused to
+ * @trusted: the target had its records at the last look of this session
  * @handle: librdkafka's topic in this session, or NULL
  * @stopped: why the target does not take it, or NULL
  * @retry_ms: when the target is asked about it again
@@ -83,6 +85,7 @@ struct kb_forward_topic {
 	struct kb_config_list configs;
 	int64_t target_retention_ms;
 	bool has_answer;
+	bool trusted;
 	rd_kafka_topic_t *handle;
 	char *stopped;
 	int64_t retry_ms;
@@ -259,6 +262,7 @@ void kb_forward_drop_topics(struct kb_forward *fwd, bool all);
  * @positions: by key: what the target has committed there
  * @since_checkpoint: its records since the last one that all positions follow
  * @loops: the target is the local broker, or its cluster
+ * @reconnected: the client has made a connection since the topics were last looked at
  * @failure: why the session has ended, or ""
  * @trouble: the client's last complaint since the target has last answered, or ""
  * @refusal: the first error of the target about a record of the open transaction
@@ -274,6 +278,7 @@ struct kb_session {
 	json_t *positions;
 	size_t since_checkpoint;
 	bool loops;
+	atomic_bool reconnected;
 	char failure[768];
 	char trouble[512];
 	rd_kafka_resp_err_t refusal;

@@ -373,10 +373,16 @@ static bool is_current(const struct link *link)
 
 static bool prepare(struct link *link)
 {
+	bool reconnected = atomic_exchange(&link->session.reconnected, false);
+
 	kb_forward_drop_topics(link->fwd, false);
-	kb_forward_each_topic(topic, link->fwd)
+	kb_forward_each_topic(topic, link->fwd) {
+		/* The target may have been put back from a snapshot meanwhile. */
+		if (reconnected)
+			topic->retry_ms = 0;
 		if (!topic->gone && !kb_target_prepare(&link->session, topic))
 			return false;
+	}
 	return is_current(link);
 }
 

@@ -17,6 +17,8 @@
 #define TOPIC_MS	200
 /* librdkafka's limit for socket.timeout.ms */
 #define SOCKET_MAX_MS	300000
+/* The key of ApiVersions, the first request of each connection */
+#define API_VERSIONS	18
 #define SILENT		"the target does not answer"
 
 /* Runs @call without the lock. librdkafka's callbacks run within it, so they change only the link's own state. */
@@ -124,6 +126,32 @@ static void on_delivery(rd_kafka_t *client, const rd_kafka_message_t *message, v
 	}
 }
 
+/* It runs in a thread of librdkafka, which replaces a broken connection without a word. */
+static rd_kafka_resp_err_t on_request(rd_kafka_t *client, int fd, const char *broker, int32_t id, int16_t api,
+				      int16_t version, int32_t correlation, size_t size, void *arg)
+{
+	struct kb_session *session = arg;
+
+	(void)client;
+	(void)fd;
+	(void)broker;
+	(void)id;
+	(void)version;
+	(void)correlation;
+	(void)size;
+	if (api == API_VERSIONS)
+		session->reconnected = true;
+	return RD_KAFKA_RESP_ERR_NO_ERROR;
+}
+
+static rd_kafka_resp_err_t on_new(rd_kafka_t *client, const rd_kafka_conf_t *conf, void *arg, char *why, size_t size)
+{
+	(void)conf;
+	(void)why;
+	(void)size;
+	return rd_kafka_interceptor_add_on_request_sent(client, "session", on_request, arg);
+}
+
 static void set_number(rd_kafka_conf_t *conf, const char *name, int value)
 {
 	char text[16];
@@ -182,6 +210,7 @@ int kb_session_open(struct kb_session *session, struct kb_forward *fwd, int batc
 	if (get_number(conf, "batch.size") > batch_bytes)
 		set_number(conf, "batch.size", batch_bytes);
 	rd_kafka_conf_set_opaque(conf, session);
+	rd_kafka_conf_interceptor_add_on_new(conf, "session", on_new, session);
 	rd_kafka_conf_set_error_cb(conf, on_error);
 	rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
 	session->producer = kb_client_new(RD_KAFKA_PRODUCER, conf);
@@ -205,6 +234,7 @@ void kb_session_close(struct kb_session *session)
 			rd_kafka_topic_destroy(topic->handle);
 		topic->handle = NULL;
 		topic->retry_ms = 0;
+		topic->trusted = false;
 		for (i = 0; i < topic->count; i++) {
 			kb_forward_rewind(topic->parts[i]);
 			topic->parts[i]->resumed = false;

@@ -129,6 +129,9 @@ static bool check_losses(struct kb_session *session, struct kb_forward_topic *to
 
 		if (!is_lost(part, found, ends))
 			continue;
+		/* A snapshot takes the positions back, too. The next session reads them, and sends what is missing. */
+		if (topic->trusted)
+			return false;
 		if (!session->fwd->mirror->resend) {
 			*problem = kb_asprintf("the target has lost records that it got: its topic %s %s" HINT_RESEND,
 					       topic->target, found ? "is shorter than it was" : "was deleted");
@@ -140,6 +143,7 @@ static bool check_losses(struct kb_session *session, struct kb_forward_topic *to
 		};
 		any = true;
 	}
+	topic->trusted = true;
 	return !any || begin_again(session, topic);
 }
 
