@@ -36,6 +36,32 @@ def stopped(mirror, topic):
     return mirror.part(topic).get("stopped") or ""
 
 
+def replace(topic):
+    there.run("topic", "delete", "--now", topic)
+    there.create(topic)
+    write(there, topic, 0, 20, "other")
+    write(here, topic, 5, 7)
+
+
+def replaced():
+    mirror = begin("replaced", "running", "resting", "trimmed")
+    write(there, "trimmed", 0, 20, "other")
+    there.run("partition", "delete-records", "trimmed", "--offset", "10")
+    replace("running")
+    say(wait_for(lambda: "created again" in stopped(mirror, "running"), LOOK), "a topic that was replaced by a longer one stops", mirror.log())
+    mirror.stop()
+    replace("resting")
+    mirror.start()
+    say(wait_for(lambda: "--resend" in stopped(mirror, "resting"), 20) and len(values("resting")) == 20,
+        "a mirror that starts adds nothing to such a topic", mirror.log())
+    say("topic trimmed is not" not in mirror.log(), "records that the target has removed are no loss", mirror.log())
+    mirror.stop()
+    mirror = Forwarder("replaced", "running", "resting", "trimmed", "--id", "replaced", "--resend")
+    say(wait_for(lambda: all(b"a0" in values(topic) for topic in ("running", "resting")), 20), "--resend sends both again", mirror.log())
+    equal("and no other topic", b"a0" in values("trimmed"), False)
+    mirror.stop()
+
+
 def snapshot(path):
     sh(f"cp -a --sparse=always {path} {path}.snapshot")
 
@@ -101,6 +127,7 @@ def full_disk():
 
 
 def main():
+    replaced()
     target_put_back()
     source_put_back()
     full_disk()

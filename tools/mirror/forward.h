@@ -33,6 +33,8 @@
  * @machine: hash of the identity of the machine that forwarded it
  * @target: the target's partition, which never changes, so that the order holds; -1 not chosen yet
  * @target_end: that partition ends at this offset or later, unless it has lost records
+ * @mark_end: no record below this offset of that partition has a timestamp from @mark_ms on; 0 unknown
+ * @mark_ms: see @mark_end
  * @lost: offsets that were removed before they were forwarded
  * @lost_ms: when the last of them were found missing
  */
@@ -44,6 +46,8 @@ struct kb_forward_position {
 	uint32_t machine;
 	int32_t target;
 	int64_t target_end;
+	int64_t mark_end;
+	int64_t mark_ms;
 	int64_t lost;
 	int64_t lost_ms;
 };
@@ -217,7 +221,8 @@ struct kb_forward {
 /* Is the partition in the open transaction? */
 static inline bool kb_forward_has_moved(const struct kb_forward_part *part)
 {
-	return part->records || part->sent.offset != part->done.offset || part->sent.last != part->done.last;
+	return part->records || part->sent.offset != part->done.offset || part->sent.last != part->done.last ||
+	       part->sent.mark_end != part->done.mark_end;
 }
 
 /* Offsets that the log has lost, and that the link has not skipped yet */
@@ -298,7 +303,7 @@ bool kb_session_begin(struct kb_session *session);
 bool kb_session_commit(struct kb_session *session);
 bool kb_session_abort(struct kb_session *session);
 rd_kafka_resp_err_t kb_session_configs(struct kb_session *session, const char *topic, struct kb_config_list *configs);
-void kb_session_ends(struct kb_session *session, const char *topic, int32_t partitions, int64_t *ends);
+int64_t *kb_session_offsets(struct kb_session *session, const char *topic, int32_t partitions, int64_t time_ms);
 bool kb_session_find_topic(struct kb_session *session, rd_kafka_topic_t *topic, int32_t partitions,
 			   const struct kb_config_list *configs, int32_t *found, char **problem);
 

@@ -35,6 +35,8 @@ void kb_forward_position_from_json(struct kb_forward_position *position, const j
 	position->machine = (uint32_t)member(json, "machine", 0, UINT32_MAX);
 	position->target = (int32_t)member(json, "target", -1, INT32_MAX);
 	position->target_end = member(json, "target_end", 0, INT64_MAX);
+	position->mark_end = member(json, "mark_end", 0, INT64_MAX);
+	position->mark_ms = member(json, "mark_ms", 0, INT64_MAX);
 	position->lost = member(json, "lost", 0, INT64_MAX / 2);
 	position->lost_ms = member(json, "lost_ms", 0, INT64_MAX);
 }
@@ -47,6 +49,10 @@ json_t *kb_forward_position_json(const struct kb_forward_part *part, const struc
 				 "checksum", (json_int_t)position->checksum, "machine", (json_int_t)position->machine,
 				 "target", position->target, "target_end", (json_int_t)position->target_end);
 
+	if (position->mark_end) {
+		json_object_set_new(json, "mark_end", json_integer(position->mark_end));
+		json_object_set_new(json, "mark_ms", json_integer(position->mark_ms));
+	}
 	if (position->lost) {
 		json_object_set_new(json, "lost", json_integer(position->lost));
 		json_object_set_new(json, "lost_ms", json_integer(position->lost_ms));

@@ -35,6 +35,8 @@
 
 #define IDLE_MS		250
 #define PING_MS		60000
+/* A partition gets its first mark so long after its first records; see forward_target.c. */
+#define MARK_MS		2000
 /* Pauses double from the first value to the second: between sessions, and before a refused record is sent again */
 #define SESSION_MIN_MS	250
 #define SESSION_MAX_MS	15000
@@ -281,6 +283,8 @@ static bool committed(struct link *link)
 
 			if (!kb_forward_has_moved(part))
 				continue;
+			if (!part->done.target_end)
+				topic->retry_ms = clamp(topic->retry_ms, 0, kb_mono_ms() + MARK_MS);
 			kb_positions_committed(&link->session, part);
 			part->records = 0;
 			/* kb_target_prepare() stops its topic. */

@@ -539,20 +539,30 @@ rd_kafka_resp_err_t kb_session_configs(struct kb_session *session, const char *t
 	return err;
 }
 
-/** kb_session_ends() - the ends of a topic's partitions at the target; -1 for those that it does not tell */
-void kb_session_ends(struct kb_session *session, const char *topic, int32_t partitions, int64_t *ends)
+/**
+ * kb_session_offsets() - the first offset with a timestamp from @time_ms on, in each partition of a target's topic
+ * @session: the session
+ * @topic: the topic
+ * @partitions: how many it has
+ * @time_ms: the time, or RD_KAFKA_OFFSET_END for the ends of the partitions
+ *
+ * Return: the offsets, to be freed; INT64_MAX if there is no such record, and -1 if the target does not tell.
+ */
+int64_t *kb_session_offsets(struct kb_session *session, const char *topic, int32_t partitions, int64_t time_ms)
 {
 	rd_kafka_topic_partition_list_t *list = rd_kafka_topic_partition_list_new(partitions);
+	int64_t *offsets = kb_alloc(partitions * sizeof(*offsets));
 	rd_kafka_resp_err_t err;
 	int32_t i;
 
 	for (i = 0; i < partitions; i++)
-		rd_kafka_topic_partition_list_add(list, topic, i)->offset = RD_KAFKA_OFFSET_END;
+		rd_kafka_topic_partition_list_add(list, topic, i)->offset = time_ms;
 	err = UNLOCKED(session, rd_kafka_offsets_for_times(session->producer, list, session->timeout_ms / 4));
 	for (i = 0; i < partitions; i++) {
-		const rd_kafka_topic_partition_t *end = rd_kafka_topic_partition_list_find(list, topic, i);
+		const rd_kafka_topic_partition_t *at = rd_kafka_topic_partition_list_find(list, topic, i);
 
-		ends[i] = err || end->err ? -1 : end->offset;
+		offsets[i] = err || at->err || at->offset == time_ms ? -1 : at->offset < 0 ? INT64_MAX : at->offset;
 	}
 	rd_kafka_topic_partition_list_destroy(list);
+	return offsets;
 }

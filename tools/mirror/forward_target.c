@@ -1,8 +1,15 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* The topics of a forwarder at its target: creating them, and seeing that they keep what they get. */
+/*
+ * The topics of a forwarder at its target: creating them, and seeing that they keep what they get.
+ *
+ * A position has a mark: an offset of the target, and a time that no record below that offset has reached. Appends,
+ * retention and compaction keep that true, so a younger record there proves that the log is another one. The
+ * question for it moves no records over the link, and needs no right to read them.
+ */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "configs.h"
 #include "forward.h"
@@ -97,8 +104,28 @@ static bool is_lost(const struct kb_forward_part *part, int32_t found, const int
 	       (ends[done->target] >= 0 && ends[done->target] < (done->target_end ?: 1));
 }
 
-/* The new positions are committed alone: the first records would make the target's logs look long enough. */
-static bool begin_again(struct kb_session *session, struct kb_forward_topic *topic)
+static bool is_replaced(const struct kb_forward_part *part, int32_t found, const int64_t *young)
+{
+	const struct kb_forward_position *done = &part->done;
+
+	return young && part->resumed && done->target >= 0 && done->target < found && young[done->target] >= 0 &&
+	       young[done->target] < done->mark_end;
+}
+
+/* Returns the first offsets that are younger than all marks, to be freed; or NULL without a mark. */
+static int64_t *ask_young(struct kb_session *session, const struct kb_forward_topic *topic, int32_t found)
+{
+	int64_t time_ms = 0;
+	int32_t i;
+
+	for (i = 0; i < topic->count; i++)
+		if (topic->parts[i]->resumed)
+			time_ms = MAX(time_ms, topic->parts[i]->done.mark_ms);
+	return time_ms ? kb_session_offsets(session, topic->target, found, time_ms) : NULL;
+}
+
+/* Commits the positions that have moved, without records. */
+static bool commit_positions(struct kb_session *session, struct kb_forward_topic *topic)
 {
 	size_t bytes = 0;
 	int32_t i;
@@ -111,6 +138,8 @@ static bool begin_again(struct kb_session *session, struct kb_forward_topic *top
 		if (!kb_forward_has_moved(part))
 			continue;
 		kb_positions_committed(session, part);
+		if (part->done.target >= 0)
+			continue;
 		kb_forward_rewind(part);
 		part->shrunk = false;
 		kb_warn("the target has lost records of %s/%" PRId32 ", and gets all of them again", topic->name, i);
@@ -118,8 +147,38 @@ static bool begin_again(struct kb_session *session, struct kb_forward_topic *top
 	return true;
 }
 
+/* A mark only moves after it has been checked. The first one is committed at once, later ones with the next records. */
+static bool move_marks(struct kb_session *session, struct kb_forward_topic *topic, int32_t found, const int64_t *ends,
+		       const int64_t *young)
+{
+	int64_t now = kb_now_ms(), *first = NULL, end;
+	bool any = false;
+	int32_t i;
+
+	for (i = 0; i < topic->count; i++) {
+		struct kb_forward_part *part = topic->parts[i];
+		struct kb_forward_position *done = &part->done;
+
+		if (!part->resumed || done->target < 0 || done->target >= found || done->mark_end >= done->target_end ||
+		    (done->mark_end && (!young || young[done->target] < 0)))
+			continue;
+		first = first ?: kb_session_offsets(session, topic->target, found, now);
+		end = MIN(first[done->target], MIN(ends[done->target], done->target_end));
+		if (end <= done->mark_end)
+			continue;
+		part->sent.mark_end = end;
+		part->sent.mark_ms = now;
+		if (done->mark_end)
+			*done = part->sent;
+		else
+			any = true;
+	}
+	free(first);
+	return !any || commit_positions(session, topic);
+}
+
 static bool check_losses(struct kb_session *session, struct kb_forward_topic *topic, int32_t found,
-			 const int64_t *ends, char **problem)
+			 const int64_t *ends, const int64_t *young, char **problem)
 {
 	bool any = false;
 	int32_t i;
@@ -127,14 +186,16 @@ static bool check_losses(struct kb_session *session, struct kb_forward_topic *to
 	for (i = 0; i < topic->count; i++) {
 		struct kb_forward_part *part = topic->parts[i];
 
-		if (!is_lost(part, found, ends))
+		if (!is_lost(part, found, ends) && !is_replaced(part, found, young))
 			continue;
 		/* A snapshot takes the positions back, too. The next session reads them, and sends what is missing. */
 		if (topic->trusted)
 			return false;
 		if (!session->fwd->mirror->resend) {
 			*problem = kb_asprintf("the target has lost records that it got: its topic %s %s" HINT_RESEND,
-					       topic->target, found ? "is shorter than it was" : "was deleted");
+					       topic->target, !found ? "was deleted" :
+					       is_lost(part, found, ends) ? "is shorter than it was" :
+					       "was created again, or cut");
 			return true;
 		}
 		part->sent = (struct kb_forward_position) {
@@ -144,7 +205,8 @@ static bool check_losses(struct kb_session *session, struct kb_forward_topic *to
 		any = true;
 	}
 	topic->trusted = true;
-	return !any || begin_again(session, topic);
+	/* The first records would make the target's logs look long enough, so the new positions go alone. */
+	return any ? commit_positions(session, topic) : move_marks(session, topic, found, ends, young);
 }
 
 /* Waiting does not help against these errors. */
@@ -194,7 +256,7 @@ static void assign_partitions(struct kb_forward_topic *topic, int32_t found, con
 
 static bool look_up(struct kb_session *session, struct kb_forward_topic *topic, char **problem)
 {
-	int64_t *ends = NULL;
+	int64_t *ends = NULL, *young = NULL;
 	int32_t found = 0;
 	bool good;
 
@@ -204,17 +266,18 @@ static bool look_up(struct kb_session *session, struct kb_forward_topic *topic, 
 		return kb_session_fail(session, "%s", rd_kafka_err2str(rd_kafka_last_error()));
 	good = kb_session_find_topic(session, topic->handle, 0, NULL, &found, problem);
 	if (good && found) {
-		ends = kb_alloc(found * sizeof(*ends));
-		kb_session_ends(session, topic->target, found, ends);
+		ends = kb_session_offsets(session, topic->target, found, RD_KAFKA_OFFSET_END);
+		young = ask_young(session, topic, found);
 	}
 	if (good && !*problem)
-		good = check_losses(session, topic, found, ends, problem);
+		good = check_losses(session, topic, found, ends, young, problem);
 	if (good && !*problem && !found)
 		good = create(session, topic, &found, problem);
 	if (good && !*problem)
 		*problem = ask_retention(session, topic);
 	if (good && !*problem)
 		assign_partitions(topic, found, ends);
+	free(young);
 	free(ends);
 	return good;
 }
