@@ -126,11 +126,28 @@ def full_disk():
         sh(f"umount -l {STATE}")
 
 
+def clock_set_back():
+    mirror = begin("clock", "clock")
+    sh("date -s '-1 hour'")
+    try:
+        time.sleep(70)
+        write(here, "clock", 5, 8)
+        say(wait_for(lambda: len(values("clock")) == 8, 20), "an idle mirror goes on after the clock was set back", mirror.log())
+        time.sleep(LOOK)
+        write(here, "clock", 8, 9)
+        say(wait_for(lambda: len(values("clock")) == 9, 20) and "not forwarded" not in mirror.log(), "and finds no loss", mirror.log())
+        mirror.process.terminate()
+        say(wait_for(lambda: mirror.process.poll() == 0, 10), "and ends at a signal", mirror.log())
+    finally:
+        sh("date -s '+1 hour'")
+
+
 def main():
     replaced()
     target_put_back()
     source_put_back()
     full_disk()
+    clock_set_back()
 
 
 follow_lib.need_program()
