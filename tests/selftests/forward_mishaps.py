@@ -9,7 +9,7 @@ import os
 import time
 
 import follow_lib
-from device_lib import DIR, equal, kbroker, say, wait_for
+from device_lib import DIR, RECORD, equal, kbroker, open_, record, say, wait_for
 from follow_lib import Side
 from forward_lib import HUB_DIR, STATE, WORK, Forwarder, hub, run_with_hub, sh, start_hub, values
 
@@ -59,6 +59,34 @@ def replaced():
     mirror = Forwarder("replaced", "running", "resting", "trimmed", "--id", "replaced", "--resend")
     say(wait_for(lambda: all(b"a0" in values(topic) for topic in ("running", "resting")), 20), "--resend sends both again", mirror.log())
     equal("and no other topic", b"a0" in values("trimmed"), False)
+    mirror.stop()
+
+
+def no_false_stop():
+    def put(side, topic, *hours):
+        fd = open_(f"{side.dev}/{topic}/0", os.O_WRONLY, RECORD)
+        for hour in hours:
+            os.write(fd, record(b"v", key=b"k", timestamp=int(time.time() + 3600 * hour) * 1000))
+        os.close(fd)
+
+    topics = "compacted", "skewed"
+    there.create("compacted", 1, "cleanup.policy=compact", "segment.ms=1000", "min.cleanable.dirty.ratio=0.01")
+    there.create("skewed")
+    for topic in topics:
+        here.create(topic)
+        put(here, topic, -1, 0)
+    mirror = Forwarder("calm", *topics, "--id", "calm")
+    for _ in range(3):
+        time.sleep(LOOK)
+        put(there, "compacted", 0)
+        put(there, "skewed", 0.5, -2)
+        for topic in topics:
+            put(here, topic, 0)
+    mirror.stop()
+    mirror.start()
+    time.sleep(20)
+    say(len(values("compacted")) < 8 and len(values("skewed")) == 11 and "not forwarded" not in mirror.log(),
+        "compaction and the clocks of other producers stop nothing", f"{mirror.log()}{[values(topic) for topic in topics]}")
     mirror.stop()
 
 
@@ -144,6 +172,7 @@ def clock_set_back():
 
 def main():
     replaced()
+    no_false_stop()
     target_put_back()
     source_put_back()
     full_disk()
