@@ -4,11 +4,13 @@
  * only this node's files and listeners, so it needs no majority. The daemons then find each other (kbrokerd/finder.h).
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "broker/config_file.h"
 #include "clients/tls.h"
@@ -229,8 +231,27 @@ static int check_host(struct kb_setup *node, const struct given *own, const char
 		       "node %s cannot listen on %s: %s", own->key, own->text, strerror(err));
 }
 
+/* The listeners end with the machine, so the mark need not be on disk. */
+static int set_mark(const char *path)
+{
+	int fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+
+	if (fd < 0)
+		return kb_fail_errno(errno, "cannot create %s", path);
+	close(fd);
+	return KB_OK;
+}
+
+/* An interrupted command has left the listeners in an unknown state. The broker's next start makes them anew. */
+static int stop_half_moved(const char *broker, struct kb_running *running)
+{
+	kb_remark("an earlier change of the address was interrupted, so the broker is restarted");
+	running->found = false;
+	return kb_run_self((const char *const[]){ "kbroker", "--broker", broker, "broker", "stop", "--now", NULL });
+}
+
 /* Change the files, and let a daemon and a broker that run follow. */
-static int move_node(struct kb_setup *node, const struct given *own)
+static int move_node(struct kb_setup *node, const struct given *own, const char *mark)
 {
 	char old[KB_HOST_PORT_SIZE], old_host[KB_HOST_PORT_SIZE], broker[KBROKER_BROKER_NAME_MAX + 1];
 	struct kb_running running = { 0 };
@@ -253,19 +274,20 @@ static int move_node(struct kb_setup *node, const struct given *own)
 	ret = check_host(node, own, old);
 	if (ret == KB_OK && !node->witness && strcmp(old_host, own->host))
 		ret = check_file(node, broker, old_host);
+	if (ret == KB_OK && running.found)
+		ret = access(mark, F_OK) ? set_mark(mark) : stop_half_moved(broker, &running);
 	if (ret != KB_OK)
 		return ret;
 	after = before;
 	change_lines(node, old_host, &after);
-	if (write_lines(node->dir, &after))
-		return KB_REFUSED;
-	ret = check_certificate(node);
+	ret = write_lines(node->dir, &after) ?: check_certificate(node);
 	if (ret == KB_OK && running.found)
 		ret = kb_listeners_follow(node, before.value[BROKER_ADDRESS], old_host);
-	if (ret != KB_OK) {
+	if (ret != KB_OK)
 		write_lines(node->dir, &before);
+	unlink(mark);
+	if (ret != KB_OK)
 		return ret;
-	}
 	if (!node->witness && strcmp(old_host, own->host))
 		warn_of_file(broker, old_host);
 	return kb_daemon_pid(node->dir) ? kb_daemon_restart(node->dir) : KB_OK;
@@ -314,6 +336,7 @@ static int wait_for_cluster(const struct kb_setup *node)
 
 static int change(struct kb_setup *node, const struct given *list, int count)
 {
+	char *mark = kb_asprintf("%s/" KB_MOVING_FILE, node->dir);
 	const struct given *own = list;
 	sigset_t signals, before;
 	int ret;
@@ -328,7 +351,9 @@ static int change(struct kb_setup *node, const struct given *list, int count)
 	sigaddset(&signals, SIGHUP);
 	sigaddset(&signals, SIGPIPE);
 	sigprocmask(SIG_BLOCK, &signals, &before);
-	ret = (own ? move_node(node, own) : KB_OK) ?: write_given(node->dir, list, count) ?: kb_node_start(node->dir);
+	ret = own ? move_node(node, own, mark) : KB_OK;
+	ret = ret ?: write_given(node->dir, list, count) ?: kb_node_start(node->dir);
+	free(mark);
 	kb_tls_renew();
 	sigprocmask(SIG_SETMASK, &before, NULL);
 	if (ret == KB_OK && own && count == 1 && !kb_opt_has("no-wait"))

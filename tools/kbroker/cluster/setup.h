@@ -21,6 +21,8 @@
 /* "HOST:PORT" and the NUL */
 #define KB_HOST_PORT_SIZE	(KBD_DAEMON_ADDRESS_MAX + 1)
 #define KB_USER_SIZE		64
+/* This file is in the daemon's directory while "cluster address" moves the broker's listeners. */
+#define KB_MOVING_FILE		"moving"
 /* Time between two checks while waiting */
 #define KB_STEP_NS		100000000L
 
