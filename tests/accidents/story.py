@@ -29,6 +29,8 @@ from world import Done
 BOTH = ("broker", "daemon")
 # The scrub runs every five seconds.
 SCRUB_SECONDS = 12
+# A change of address that was killed between a listener's deletion and its replacement gives this advice.
+STOP_FIRST = "run 'kbroker broker stop', and repeat the command, with"
 
 
 def tracer(modifier, *more):
@@ -128,7 +130,7 @@ class Story(BackupSteps, MirrorSteps):
             return first if not first.status else done
         if (not first.status or not done.status) and not self.comes_true(has_done):
             raise Broken(2, f"kbroker {' '.join(words)}")
-        if killed and done.status and must and not self.comes_true(has_done):
+        if killed and done.status and must and STOP_FIRST not in done.said and not self.comes_true(has_done):
             raise Broken(3, f"kbroker {' '.join(words)}: {done.said}")
         return first if not first.status else done
 
@@ -293,7 +295,10 @@ class Story(BackupSteps, MirrorSteps):
     def step_address(self, machine):
         last = int(machine.address.rpartition(".")[2])
         machine.move_to(f"10.99.0.{last + 10 if last < 80 else machine.id}")
-        if self.command(machine, ["cluster", "address", machine.address], self.is_member(machine), must=True).status:
+        done = self.command(machine, ["cluster", "address", machine.address], self.is_member(machine), must=True)
+        if STOP_FIRST in done.said:
+            machine.stop_broker("--now")
+        if done.status:
             self.tell(machine, ("cluster", "address"), machine.do("cluster", "address", machine.address))
 
     def step_rekey(self, machine):

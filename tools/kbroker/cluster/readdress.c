@@ -4,7 +4,6 @@
  * only this node's files and listeners, so it needs no majority. The daemons then find each other (kbrokerd/finder.h).
  */
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -231,23 +230,20 @@ static int check_host(struct kb_setup *node, const struct given *own, const char
 		       "node %s cannot listen on %s: %s", own->key, own->text, strerror(err));
 }
 
-/* The listeners end with the machine, so the mark need not be on disk. */
-static int set_mark(const char *path)
+/*
+ * Once daemon.conf has the new address, only the mark knows where the listeners were. A command that finds one moves
+ * those that its predecessor has left, and then marks the address that daemon.conf has now.
+ */
+static int mark_move(const struct kb_setup *node, const char *old_ip, const char *old_host)
 {
-	int fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	char ip[KB_HOST_PORT_SIZE], host[KB_HOST_PORT_SIZE];
 
-	if (fd < 0)
-		return kb_fail_errno(errno, "cannot create %s", path);
-	close(fd);
-	return KB_OK;
-}
-
-/* An interrupted command has left the listeners in an unknown state. The broker's next start makes them anew. */
-static int stop_half_moved(const char *broker, struct kb_running *running)
-{
-	kb_remark("an earlier change of the address was interrupted, so the broker is restarted");
-	running->found = false;
-	return kb_run_self((const char *const[]){ "kbroker", "--broker", broker, "broker", "stop", "--now", NULL });
+	kb_read_key(node->dir, KB_MOVING_FILE, "address", ip, sizeof(ip));
+	kb_read_key(node->dir, KB_MOVING_FILE, "host", host, sizeof(host));
+	if (ip[0] && (kb_listeners_follow(node, ip, host) || kb_listeners_have_port(node)))
+		return KB_REFUSED;
+	return kb_daemon_conf_set(node->dir, KB_MOVING_FILE,
+				  (const char *const[]){ "address", old_ip, "host", old_host, NULL });
 }
 
 /* Change the files, and let a daemon and a broker that run follow. */
@@ -275,7 +271,7 @@ static int move_node(struct kb_setup *node, const struct given *own, const char 
 	if (ret == KB_OK && !node->witness && strcmp(old_host, own->host))
 		ret = check_file(node, broker, old_host);
 	if (ret == KB_OK && running.found)
-		ret = access(mark, F_OK) ? set_mark(mark) : stop_half_moved(broker, &running);
+		ret = mark_move(node, before.value[BROKER_ADDRESS], old_host);
 	if (ret != KB_OK)
 		return ret;
 	after = before;

@@ -127,3 +127,20 @@ int kb_listeners_follow(const struct kb_setup *node, const char *old_ip, const c
 	kb_nl_close(&nl);
 	return ret;
 }
+
+/** kb_listeners_have_port() - does the running broker listen on the node's port? KB_OK or KB_REFUSED (reported) */
+int kb_listeners_have_port(const struct kb_setup *node)
+{
+	struct kb_restart broker;
+	int ret = kb_restart_prepare(&broker);
+	size_t n = 0;
+
+	while (ret == KB_OK && n < broker.listener_count && where_is(&broker, n).port != node->port)
+		n++;
+	if (ret == KB_OK && n == broker.listener_count)
+		ret = kb_fail(ENOENT, "run 'kbroker broker stop', and repeat the command, with --config if it has a file",
+			      "an interrupted command has left the broker without its listener on port %d",
+			      (int)node->port);
+	kb_restart_free(&broker);
+	return ret;
+}

@@ -154,6 +154,7 @@ int kb_setup_stop_broker(void);
 
 /* relisten.c */
 int kb_listeners_follow(const struct kb_setup *node, const char *old_ip, const char *old_host);
+int kb_listeners_have_port(const struct kb_setup *node);
 
 /* listener.c */
 int kb_try_listen(const char *ip, int64_t port);
