@@ -18,8 +18,9 @@
 #include "backup/tree.h"
 #include "kbroker.h"
 
+#define DAY_MS		(24 * 3600 * INT64_C(1000))
 /* Deleted records do not stay for longer, however little is new. */
-#define SWEEP_MS	(30 * 24 * 3600 * INT64_C(1000))
+#define SWEEP_MS	(30 * DAY_MS)
 /* Lists are small, so their number counts and not their memory. */
 #define JOBS		16
 
@@ -108,10 +109,14 @@ static int check_key(const struct pruning *p)
 	return err == -ENOKEY ? kb_archive_refuse(err) : KB_OK;
 }
 
-/* After a backup that has failed, the place may be full. The objects of a first one are left to the next. */
+/*
+ * After a backup that has failed, the place may be full. While they keep failing, one sweep a day is enough. The
+ * objects of a place's first backup are left to the next one.
+ */
 static bool is_sweep_due(struct pruning *p)
 {
 	struct kb_prune_state *state = &p->state;
+	int64_t since_ms = llabs(kb_now_ms() - state->swept);
 	bool any_new = false;
 	size_t i;
 
@@ -121,8 +126,9 @@ static bool is_sweep_due(struct pruning *p)
 		any_new |= state->heads[i].is_new;
 		state->put_off |= state->heads[i].doomed;
 	}
-	return (state->put_off && !any_new) || state->added >= p->sweep_after * state->stored ||
-	       llabs(kb_now_ms() - state->swept) > SWEEP_MS;
+	if (state->put_off && !any_new && (state->added || since_ms > DAY_MS))
+		return true;
+	return state->added >= p->sweep_after * state->stored || since_ms > SWEEP_MS;
 }
 
 static int choose_backups(struct pruning *p)
