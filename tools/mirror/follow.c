@@ -24,7 +24,7 @@
 /* The pause between surveys is four times what one took, within these limits. */
 #define SURVEY_MS_MIN	1000
 #define SURVEY_MS_MAX	10000
-/* A survey is late after twice the usual time since the one before, within these limits. */
+/* A survey is late after twice the usual time since the one before, within these limits and its pause. */
 #define LATE_MS_MIN	4000
 #define LATE_MS_MAX	60000
 /* Surveys aim at so many bytes a second, and with --rate take at most a quarter of it. */
@@ -113,6 +113,12 @@ static int64_t survey_pause(const struct kb_mirror *mirror, int64_t took_ms, int
 	return mirror->rate ? MAX(pause_ms, 4000 * bytes / kb_traffic_rate(mirror)) : pause_ms;
 }
 
+/* @round_ms: from the start of one survey to the end of the next; @pause_ms: the part that was planned as a pause */
+static int64_t late_after(int64_t round_ms, int64_t pause_ms)
+{
+	return MIN(MAX(2 * round_ms, LATE_MS_MIN), LATE_MS_MAX + 2 * pause_ms);
+}
+
 static int64_t configs_pause(const struct kb_mirror *mirror, const struct kb_source_survey *survey)
 {
 	int64_t pause_ms = MIN(CONFIGS_MS * (int64_t)survey->count, CONFIGS_MS_MAX);
@@ -122,7 +128,7 @@ static int64_t configs_pause(const struct kb_mirror *mirror, const struct kb_sou
 
 static void *keep_surveying(void *arg)
 {
-	int64_t groups_ms = 0, configs_ms = 0, began = kb_mono_ms(), before, bytes;
+	int64_t groups_ms = 0, configs_ms = 0, pause_ms = 0, began = kb_mono_ms(), before, bytes;
 	struct run *run = arg;
 	const struct kb_mirror *mirror = run->follow.mirror;
 	struct kb_source_survey *survey;
@@ -141,7 +147,7 @@ static void *keep_surveying(void *arg)
 		bytes += survey->configs_bytes;
 		answered = survey->answered && !survey->error;
 		survey->ended_ms = kb_mono_ms();
-		survey->due_ms = survey->ended_ms + MIN(MAX(2 * (survey->ended_ms - before), LATE_MS_MIN), LATE_MS_MAX);
+		survey->due_ms = survey->ended_ms + late_after(survey->ended_ms - before, pause_ms);
 		survey = atomic_exchange(&run->survey, survey);
 		/* The main thread has missed these. */
 		if (survey && survey->has_configs)
@@ -150,7 +156,8 @@ static void *keep_surveying(void *arg)
 		if (answered && began >= groups_ms && copy_groups(run, &failed))
 			groups_ms = kb_mono_ms() + GROUPS_RETRY_MS;
 		bytes = kb_source_bytes(run->source) - bytes;
-		poll(NULL, 0, survey_pause(mirror, answered ? kb_mono_ms() - began : 0, bytes));
+		pause_ms = survey_pause(mirror, answered ? kb_mono_ms() - began : 0, bytes);
+		poll(NULL, 0, pause_ms);
 	}
 	return NULL;
 }

@@ -51,6 +51,7 @@
  * @too_large: the last refusal was for the size
  * @failures: sessions in a row that have ended before they worked
  * @allowed_ms: when the next transaction may begin
+ * @look_ms: when a new connection may next cause a look at all topics
  * @txn_bytes: size of a full transaction
  * @turn: number of the partition that the next transaction begins with, among all
  * @alone: the only partition of the transaction, or NULL
@@ -67,6 +68,7 @@ struct link {
 	bool too_large;
 	unsigned int failures;
 	int64_t allowed_ms;
+	int64_t look_ms;
 	size_t txn_bytes;
 	size_t turn;
 	struct kb_forward_part *alone;
@@ -377,7 +379,9 @@ static bool is_current(const struct link *link)
 
 static bool prepare(struct link *link)
 {
-	bool reconnected = atomic_exchange(&link->session.reconnected, false);
+	int64_t began_ms = kb_mono_ms();
+	/* A broker that keeps dropping its connections must leave most of the time to the records. */
+	bool reconnected = began_ms >= link->look_ms && atomic_exchange(&link->session.reconnected, false);
 
 	kb_forward_drop_topics(link->fwd, false);
 	kb_forward_each_topic(topic, link->fwd) {
@@ -387,6 +391,8 @@ static bool prepare(struct link *link)
 		if (!topic->gone && !kb_target_prepare(&link->session, topic))
 			return false;
 	}
+	if (reconnected)
+		link->look_ms = kb_mono_ms() + 9 * (kb_mono_ms() - began_ms);
 	return is_current(link);
 }
 
