@@ -138,7 +138,7 @@ int kb_listeners_have_port(const struct kb_setup *node)
 	while (ret == KB_OK && n < broker.listener_count && where_is(&broker, n).port != node->port)
 		n++;
 	if (ret == KB_OK && n == broker.listener_count)
-		ret = kb_fail(ENOENT, "run 'kbroker broker stop', and repeat the command, with --config if it has a file",
+		ret = kb_fail(ENOENT, "run 'kbroker broker stop', and repeat the command, with its --config if any",
 			      "an interrupted command has left the broker without its listener on port %d",
 			      (int)node->port);
 	kb_restart_free(&broker);
