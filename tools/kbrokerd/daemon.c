@@ -688,6 +688,13 @@ static void join_linked(void *arg, uv_tcp_t *tcp, const struct kbd_proved *peer,
 	size_t nest;
 
 	daemon->joining = false;
+	/* An old copy of the directory can have the token from before a rekey or a rescue. */
+	if ((status == -EACCES || status == -EKEYREJECTED) && daemon->trouble && !daemon->diverged) {
+		snprintf(daemon->refusal, sizeof(daemon->refusal),
+			 "this daemon cannot join again through %.60s: %.110s; see OTHER TOKENS in kbroker-cluster(8)",
+			 last_door(daemon), peer->why);
+		daemon->trouble = daemon->refusal;
+	}
 	if (status) {
 		kbd_log("cannot join the cluster through %s: %s", last_door(daemon), peer->why);
 		return;
