@@ -2,19 +2,24 @@
 """An operator who knows only what the messages say, and the pages of the manual to which they point."""
 import glob
 import os
+import pathlib
 import re
 import shlex
+import shutil
 import time
 
 from rules import Broken, problems
 
 ROUNDS = 14
+# The status shows a lost log for so long after its broker's last report.
+LOSS_SECONDS = 32
 
 
 class Operator:
     def __init__(self, story):
         self.story, self.world = story, story.world
         self.headless = 0   # rounds in which no node has found a controller
+        self.given_up = {}  # partition: when the operator has given up its log
 
     def do(self, machine, *words):
         done = machine.do(*words)
@@ -87,10 +92,30 @@ class Operator:
             self.story.agree(topic, int(number))
             self.do(machine, *shlex.split(problem["command"])[1:])
         elif problem["kind"] == "lost_log":
-            topic = re.search(r"Partition (\S+)/", problem["text"])[1]
+            self.give_up_log(machine, *re.search(r"Partition (\S+)/(\d+)", problem["text"]).groups())
+
+    def give_up_log(self, machine, topic, number):
+        """LOST LOGS in kbroker-cluster(8)"""
+        if not topic.startswith("__"):
             self.story.load.topics.pop(topic, None)
             self.story.excused |= {place for place in self.story.mirror_places() if place[0] == topic}
             self.do(self.world.brokers()[0], "topic", "delete", topic)
+            return
+        for loss in (machine.ask("cluster", "status") or {}).get("lost", ()):
+            node = self.world.by_id(loss["broker"])
+            # The broker asks again every ten seconds, and then copies a replica that is in sync.
+            if not node or (loss["topic"], loss["partition"]) != (topic, int(number)) or {*loss["isr"], *loss["eligible"]} != {node.node_id} or \
+                    time.monotonic() - self.given_up.get((topic, number), -LOSS_SECONDS) < LOSS_SECONDS:
+                continue
+            self.given_up[topic, number] = time.monotonic()
+            self.do(node, "broker", "stop")
+            if len(loss["replicas"]) > 1:
+                self.do(machine, "cluster", "elect", f"{topic}/{number}", "--unclean")
+            else:
+                shutil.rmtree(f"{node.dir}/{topic}-{number}", ignore_errors=True)
+                os.mkdir(f"{node.dir}/{topic}-{number}")
+                pathlib.Path(node.dir, "recovery-point-offset-checkpoint").unlink(missing_ok=True)
+            self.start(node)
 
     def rescue_from_logs(self, brokers):
         for machine in self.world.nodes():

@@ -150,9 +150,10 @@ class Story(BackupSteps, MirrorSteps):
             time.sleep(1)
         return False
 
-    def layout(self):
-        """{(topic, partition): replicas}"""
-        rows = next((each.ask("replica", "list") for each in self.world.brokers()), None)
+    def layout(self, broker=None):
+        """{(topic, partition): replicas}. A broker whose disk is full may not have carried out the last change."""
+        broker = broker or min(self.world.brokers(), key=lambda each: each.is_full(), default=None)
+        rows = broker and broker.ask("replica", "list")
         return {(row["topic"], row["partition"]): row["replicas"] for row in rows or () if "replicas" in row}
 
     @staticmethod
@@ -218,7 +219,7 @@ class Story(BackupSteps, MirrorSteps):
 
     def step_topic(self, machine, name, partitions, factor):
         done = self.command(machine, ["topic", "create", name, "--partitions", partitions, "--replication-factor", factor],
-                            lambda _: (name, 0) in self.layout())
+                            lambda _: any((name, 0) in self.layout(each) for each in self.world.brokers()))
         if not done.status:
             self.load.topics[name] = int(partitions)
             self.load.write_all()
@@ -350,14 +351,14 @@ class Story(BackupSteps, MirrorSteps):
         self.hampered = True
         machine.fill_disk()
 
-    def step_flip(self, machine, which, seed):
+    def step_flip(self, machine, which, seed, pattern="*"):
         """Change a byte of a file that the product has written for itself."""
         if which == "broker":
             self.endanger(machine)
             self.rotten = True
         machine.die()
         top = pathlib.Path(machine.path(which), "raft" if which == "daemon" else "")
-        files = sorted(path for path in top.rglob("*") if path.is_file() and path.stat().st_size and path.name != "meta.properties")
+        files = sorted(path for path in top.rglob(pattern) if path.is_file() and path.stat().st_size and path.name != "meta.properties")
         if not files:
             return
         path = files[int(seed) % len(files)]

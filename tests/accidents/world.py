@@ -130,6 +130,9 @@ class Machine(Node):
         with contextlib.suppress(OSError):
             fill(f"{self.disk}/filler")
 
+    def is_full(self):
+        return os.path.exists(f"{self.disk}/filler")
+
     def free_disk(self):
         pathlib.Path(self.disk, "filler").unlink(missing_ok=True)
 
