@@ -205,7 +205,10 @@ def overtaken():
         slow.stop()
         there.run("partition", "delete-records", "private.big", "--offset", "199")
         slow.start()
-        same("a first copy goes on when the source's retention overtakes it", slow, "private.big")
+        say(wait_for(lambda: here.ranges("private.big") == [(0, 200)]) and "keeps its records" in slow.log(),
+            "a first copy that the source has overtaken unseen goes on, and keeps its records", slow.log())
+        here.run("partition", "delete-records", "private.big", "--offset", "198")
+        same("it follows the source's start once they are given up", slow, "private.big")
     finally:
         slow.stop()
     here.run("topic", "delete", "--now", "private.big")

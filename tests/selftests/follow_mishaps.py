@@ -4,7 +4,7 @@
 # clock: simulated
 # timeout: 900
 """A following mirror after mishaps on its own machine: it was never started, a group's offset has gone back, its
-notes cannot be saved, and the clock is set back."""
+notes cannot be saved, the clock is set back, and it is too slow."""
 import os
 import time
 
@@ -54,6 +54,20 @@ def clock(mirror):
         time.clock_settime(time.CLOCK_REALTIME, time.time() + 3600)
 
 
+def overtaken():
+    """The fetcher holds some records, so the mirror meets the new start only a minute later."""
+    there.create("big")
+    for _ in range(16):
+        there.write("big", ["x" * 1000] * 50)
+    mirror = Mirror(here, "slow", "--from", TARGET, "--name", "slow", "big", "--rate", "2000")
+    processes.append(mirror.process)
+    wait_for(lambda: here.ranges("big") not in (None, [(0, 0)]))
+    there.run("partition", "delete-records", "big", "--offset", "799")
+    say(wait_for(lambda: here.ranges("big") == [(799, 800)], 300) and "removed offsets" in mirror.log() and "keeps" not in mirror.log(),
+        "a first copy follows a start that has overtaken it while the mirror watched", mirror.log())
+    mirror.stop()
+
+
 def main():
     there.create("t")
     there.write("t", range(100))
@@ -68,6 +82,7 @@ def main():
         here.commit("ahead", "t", 90)
         status, text = here.attempt("mirror", "promote", "--timeout", "1min")
         equal("a group that has read further here is no obstacle", (status and text, here.committed("ahead")), (0, 90))
+        overtaken()
     finally:
         follow_lib.remove_files()
 
