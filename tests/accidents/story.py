@@ -151,8 +151,11 @@ class Story(BackupSteps, MirrorSteps):
         return False
 
     def layout(self, broker=None):
-        """{(topic, partition): replicas}. A broker whose disk is full may not have carried out the last change."""
-        broker = broker or min(self.world.brokers(), key=lambda each: each.is_full(), default=None)
+        """{(topic, partition): replicas}. A broker that has left the cluster, or whose disk is full, may not know the last change."""
+        if not broker:
+            machine = self.controlled()
+            members = {each["id"] for each in (machine and machine.ask("cluster", "status") or {}).get("brokers", ())}
+            broker = min(self.world.brokers(), key=lambda each: (each.node_id not in members, each.is_full()), default=None)
         rows = broker and broker.ask("replica", "list")
         return {(row["topic"], row["partition"]): row["replicas"] for row in rows or () if "replicas" in row}
 
