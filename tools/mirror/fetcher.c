@@ -189,7 +189,7 @@ struct kb_fetcher *kb_fetcher_new(const struct kb_mirror *mirror)
 		return NULL;
 	}
 	fetcher->queue = rd_kafka_queue_new(fetcher->client);
-	/* Without it, each round waits to its end. */
+	/* If the eventfd cannot be created, each round waits for its whole timeout. */
 	fetcher->bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
 	rd_kafka_queue_io_event_enable(fetcher->queue, fetcher->bell, &(eventfd_t) { 1 }, sizeof(eventfd_t));
 	return fetcher;

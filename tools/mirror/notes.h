@@ -27,9 +27,10 @@
 
 /* The file that "promote" writes. Its only word has the end of the source's partition at the promotion. */
 #define KB_NOTES_PROMOTED	"promoted"
-/* The offsets of groups that were copied last; the word of a key is the group's name. */
-#define KB_NOTES_GROUPS		"groups"
 #define KB_NOTE_END		"end"
+
+/* This file has the offsets of groups that were copied last. The word of a key is the group's name. */
+#define KB_NOTES_GROUPS		"groups"
 
 #define KB_HASH_INIT	UINT64_C(0xcbf29ce484222325)
 
