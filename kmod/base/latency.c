@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* Histograms of how long something took; see latency.h. */
+#include <linux/jiffies.h>
 #include <linux/kernel.h>
 #include <linux/math64.h>
 #include <linux/slab.h>
@@ -7,6 +8,12 @@
 
 #include "base/kunit.h"
 #include "base/latency.h"
+#include "base/limits.h"
+
+#define KBR_LATENCY_BYTES	((KBR_LATENCY_SUM + 1) * sizeof(u64))
+
+/* Histograms that have entries for each processor */
+static atomic_t kbr_latency_locals;
 
 /* in us */
 static const u32 kbr_latency_limits[] = {
@@ -42,34 +49,76 @@ static unsigned int kbr_latency_index(u64 ns)
 	return low;
 }
 
-/* If several callers create it at once, the first histogram is kept. */
-static struct kbr_latency *kbr_latency_create(struct kbr_latency **at)
+/* If several callers create the entries at once, the first ones are kept. */
+static noinline atomic64_t *kbr_latency_create(struct kbr_latency *latency)
 {
-	struct kbr_latency *latency = kzalloc(sizeof(*latency), GFP_NOWAIT | __GFP_NOWARN), *other;
+	atomic64_t *shared = kzalloc(KBR_LATENCY_BYTES, GFP_NOWAIT | __GFP_NOWARN);
 
-	if (!latency)
-		return NULL;
-	other = cmpxchg(at, NULL, latency);
-	if (!other)
-		return latency;
-	kfree(latency);
-	return other;
+	if (shared && cmpxchg(&latency->shared, NULL, shared))
+		kfree(shared);
+	return READ_ONCE(latency->shared);
 }
 
-void kbr_latency_add(struct kbr_latency **at, s64 ns)
+/* Give each processor its own entries, if the last call was less than a second ago. */
+static noinline void kbr_latency_mark(struct kbr_latency *latency)
 {
-	struct kbr_latency *latency = READ_ONCE(*at);
+	unsigned long now = jiffies;
+	u64 __percpu *local = NULL;
 
-	if (unlikely(!latency)) {
-		latency = kbr_latency_create(at);
-		if (!latency)
-			return;
-	}
+	if (now - xchg(&latency->marked, now) >= HZ)
+		return;
+	if (atomic_inc_return(&kbr_latency_locals) <= KBR_LATENCY_LOCALS_MAX)
+		local = __alloc_percpu_gfp(KBR_LATENCY_BYTES, sizeof(u64), GFP_NOWAIT | __GFP_NOWARN);
+	if (local && !cmpxchg(&latency->local, NULL, local))
+		return;
+	free_percpu(local);
+	atomic_dec(&kbr_latency_locals);
+}
+
+void kbr_latency_add(struct kbr_latency *latency, s64 ns)
+{
+	u64 __percpu *local = READ_ONCE(latency->local);
+	atomic64_t *shared;
+	unsigned int index;
+
 	ns = max(ns, 0LL);
-	atomic64_add(ns, &latency->ns);
-	atomic64_inc(&latency->counts[kbr_latency_index(ns)]);
+	index = kbr_latency_index(ns);
+	if (local) {
+		this_cpu_add(local[KBR_LATENCY_SUM], ns);
+		this_cpu_inc(local[index]);
+		return;
+	}
+	shared = READ_ONCE(latency->shared) ?: kbr_latency_create(latency);
+	if (!shared)
+		return;
+	atomic64_add(ns, &shared[KBR_LATENCY_SUM]);
+	if (unlikely(!(atomic64_inc_return_relaxed(&shared[index]) % KBR_LATENCY_BUSY)))
+		kbr_latency_mark(latency);
 }
 KBR_EXPORT_IF_KUNIT(kbr_latency_add);
+
+u64 kbr_latency_read(const struct kbr_latency *latency, unsigned int index)
+{
+	const atomic64_t *shared = READ_ONCE(latency->shared);
+	u64 __percpu *local = READ_ONCE(latency->local);
+	u64 sum = shared ? atomic64_read(&shared[index]) : 0;
+	int cpu;
+
+	if (local)
+		for_each_possible_cpu(cpu)
+			sum += data_race(per_cpu_ptr(local, cpu)[index]);
+	return sum;
+}
+KBR_EXPORT_IF_KUNIT(kbr_latency_read);
+
+void kbr_latency_free(struct kbr_latency *latency)
+{
+	if (latency->local)
+		atomic_dec(&kbr_latency_locals);
+	free_percpu(latency->local);
+	kfree(latency->shared);
+}
+KBR_EXPORT_IF_KUNIT(kbr_latency_free);
 
 u32 kbr_latency_limit_us(unsigned int index)
 {

@@ -85,6 +85,8 @@
 #define KBR_SHARE_STATE_BYTES_MAX	(256u << 10)
 /* Partitions in one share session */
 #define KBR_SHARE_SESSION_PARTITIONS_MAX	50000
+/* Histograms in this kernel that take 512 bytes for each processor; further busy ones stay shared */
+#define KBR_LATENCY_LOCALS_MAX	1024
 /* Ended operations remembered by one broker, for "op get" */
 #define KBR_OPS_MAX		256
 

@@ -62,7 +62,7 @@ static void kbr_broker_release_work(struct work_struct *work)
 	kbr_cluster_free(broker);
 	kbr_listener_params_free(broker->listeners, broker->listeners_count);
 	for (i = 0; i < ARRAY_SIZE(broker->latency); i++)
-		kfree(broker->latency[i]);
+		kbr_latency_free(&broker->latency[i]);
 	kbr_buffer_cache_drain(&broker->buffer_cache);
 	kfree(broker->dir_path);
 	kfree(broker);

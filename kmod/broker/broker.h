@@ -300,7 +300,7 @@ struct kbr_broker {
 	unsigned int listeners_count;
 	struct kbr_server *server;
 	struct kbr_buffer_cache buffer_cache;
-	struct kbr_latency *latency[KBR_API_KEYS];
+	struct kbr_latency latency[KBR_API_KEYS];
 	struct kbr_fetcher __rcu *fetcher;
 	struct kbr_groups *groups;
 	struct kbr_txns *txns;

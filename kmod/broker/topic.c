@@ -70,7 +70,7 @@ static void kbr_topic_release(struct kref *ref)
 		kbr_partition_free(array->part[i]);
 	kvfree(array);
 	for (i = 0; i < ARRAY_SIZE(topic->latency); i++)
-		kfree(topic->latency[i]);
+		kbr_latency_free(&topic->latency[i]);
 	kbr_config_set_free(&topic->config_set);
 	kbr_broker_put(topic->broker);
 	kfree(topic->name);

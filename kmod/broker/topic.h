@@ -92,7 +92,7 @@ struct kbr_topic {
 	bool condemned;
 	enum kbr_topic_state state;
 	u16 replication_factor;
-	struct kbr_latency *latency[KBR_TOPIC_LATENCIES];
+	struct kbr_latency latency[KBR_TOPIC_LATENCIES];
 	struct kbr_topic_config config;
 	struct kbr_config_set config_set;
 	struct kbr_partition_array __rcu *partitions;

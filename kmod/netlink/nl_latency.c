@@ -33,7 +33,7 @@ static int kbr_nl_latency_put_bucket(struct sk_buff *skb, unsigned int index, u6
 static int kbr_nl_latency_fill(struct sk_buff *skb, void *obj)
 {
 	const struct kbr_nl_latency *item = obj;
-	u64 sum_us = div_u64(atomic64_read(&item->latency->ns), NSEC_PER_USEC), count;
+	u64 sum_us = div_u64(kbr_latency_read(item->latency, KBR_LATENCY_SUM), NSEC_PER_USEC), count;
 	unsigned int i;
 
 	if (nla_put_string(skb, KBROKER_A_LATENCY_BROKER, item->broker->name) ||
@@ -42,7 +42,7 @@ static int kbr_nl_latency_fill(struct sk_buff *skb, void *obj)
 	    kbr_nl_put_u64(skb, KBROKER_A_LATENCY_SUM_US, sum_us))
 		return -EMSGSIZE;
 	for (i = 0; i < KBR_LATENCY_COUNTS; i++) {
-		count = atomic64_read(&item->latency->counts[i]);
+		count = kbr_latency_read(item->latency, i);
 		if (count && kbr_nl_latency_put_bucket(skb, i, count))
 			return -EMSGSIZE;
 	}
@@ -51,15 +51,15 @@ static int kbr_nl_latency_fill(struct sk_buff *skb, void *obj)
 
 /* The histograms that exist of @list, from @next on, which moves along. */
 static int kbr_nl_latency_dump(struct sk_buff *skb, struct netlink_callback *cb,
-			       struct kbr_nl_latency *item, struct kbr_latency **list,
+			       struct kbr_nl_latency *item, const struct kbr_latency *list,
 			       unsigned int count, u32 *next)
 {
 	int err;
 
 	for (; *next < count; ++*next) {
 		item->api = *next;
-		item->latency = READ_ONCE(list[*next]);
-		err = item->latency ? kbr_nl_dump_put(skb, cb, kbr_nl_latency_fill, item) : 0;
+		item->latency = &list[*next];
+		err = READ_ONCE(item->latency->shared) ? kbr_nl_dump_put(skb, cb, kbr_nl_latency_fill, item) : 0;
 		if (err)
 			return err;
 	}

@@ -545,12 +545,12 @@ static void kbr_chardev_test_restart(struct kunit *test)
 
 static u64 kbr_chardev_test_latency(const struct kbr_chardev_test *ct, unsigned int api)
 {
-	const struct kbr_latency *latency = ct->topic->latency[api];
+	const struct kbr_latency *latency = &ct->topic->latency[api];
 	u64 sum = 0;
 	unsigned int i;
 
-	for (i = 0; latency && i < KBR_LATENCY_COUNTS; i++)
-		sum += atomic64_read(&latency->counts[i]);
+	for (i = 0; i < KBR_LATENCY_COUNTS; i++)
+		sum += kbr_latency_read(latency, i);
 	return sum;
 }
 

@@ -14,8 +14,8 @@ static u64 kbr_latency_test_count(const struct kbr_latency *latency)
 	u64 sum = 0;
 	unsigned int i;
 
-	for (i = 0; latency && i < KBR_LATENCY_COUNTS; i++)
-		sum += atomic64_read(&latency->counts[i]);
+	for (i = 0; i < KBR_LATENCY_COUNTS; i++)
+		sum += kbr_latency_read(latency, i);
 	return sum;
 }
 
@@ -41,27 +41,55 @@ static void kbr_latency_test_limits(struct kunit *test)
 /* A time is counted by the first entry whose limit is not below it. */
 static void kbr_latency_test_entries(struct kunit *test)
 {
-	struct kbr_latency *latency = NULL;
+	struct kbr_latency latency = { };
 	u64 sum = 0, limit, total = 0;
 	unsigned int i;
 
 	for (i = 0; i < KBR_LATENCY_COUNTS - 1; i++) {
 		limit = (u64)kbr_latency_limit_us(i) * NSEC_PER_USEC;
 		kbr_latency_add(&latency, limit);
-		KUNIT_ASSERT_NOT_NULL(test, latency);
-		KUNIT_EXPECT_EQ(test, atomic64_read(&latency->counts[i]), i ? 2 : 1);
+		KUNIT_ASSERT_NOT_NULL(test, latency.shared);
+		KUNIT_EXPECT_EQ(test, kbr_latency_read(&latency, i), i ? 2 : 1);
 		kbr_latency_add(&latency, limit + 1);
-		KUNIT_EXPECT_EQ(test, atomic64_read(&latency->counts[i + 1]), 1);
+		KUNIT_EXPECT_EQ(test, kbr_latency_read(&latency, i + 1), 1);
 		sum += 2 * limit + 1;
 		total += 2;
 	}
 	kbr_latency_add(&latency, 3600 * NSEC_PER_SEC);
 	kbr_latency_add(&latency, -5);
-	KUNIT_EXPECT_EQ(test, atomic64_read(&latency->counts[i]), 2);
-	KUNIT_EXPECT_EQ(test, atomic64_read(&latency->counts[0]), 2);
-	KUNIT_EXPECT_EQ(test, atomic64_read(&latency->ns), sum + 3600 * NSEC_PER_SEC);
-	KUNIT_EXPECT_EQ(test, kbr_latency_test_count(latency), total + 2);
-	kfree(latency);
+	KUNIT_EXPECT_EQ(test, kbr_latency_read(&latency, i), 2);
+	KUNIT_EXPECT_EQ(test, kbr_latency_read(&latency, 0), 2);
+	KUNIT_EXPECT_EQ(test, kbr_latency_read(&latency, KBR_LATENCY_SUM), sum + 3600 * NSEC_PER_SEC);
+	KUNIT_EXPECT_EQ(test, kbr_latency_test_count(&latency), total + 2);
+	kbr_latency_free(&latency);
+}
+
+/* Count KBR_LATENCY_BUSY times of 1 ns, as if the last ones had been counted @ago jiffies earlier. */
+static void kbr_latency_test_burst(struct kbr_latency *latency, unsigned long ago)
+{
+	unsigned int i;
+
+	for (i = 0; i < KBR_LATENCY_BUSY; i++) {
+		latency->marked = jiffies - ago;
+		kbr_latency_add(latency, 1);
+	}
+}
+
+/* Only a busy histogram gets entries for each processor. It then leaves the shared ones alone, and loses no count. */
+static void kbr_latency_test_busy(struct kunit *test)
+{
+	struct kbr_latency latency = { };
+
+	kbr_latency_test_burst(&latency, 2 * HZ);
+	KUNIT_EXPECT_TRUE(test, !latency.local);
+	kbr_latency_test_burst(&latency, 0);
+	KUNIT_EXPECT_FALSE(test, !latency.local);
+	kbr_latency_test_burst(&latency, 0);
+	KUNIT_ASSERT_NOT_NULL(test, latency.shared);
+	KUNIT_EXPECT_EQ(test, atomic64_read(&latency.shared[0]), 2 * KBR_LATENCY_BUSY);
+	KUNIT_EXPECT_EQ(test, kbr_latency_test_count(&latency), 3 * KBR_LATENCY_BUSY);
+	KUNIT_EXPECT_EQ(test, kbr_latency_read(&latency, KBR_LATENCY_SUM), 3 * KBR_LATENCY_BUSY);
+	kbr_latency_free(&latency);
 }
 
 /* Each batch that is acknowledged counts once, whatever acks it wants; others do not. */
@@ -74,18 +102,18 @@ static void kbr_latency_test_produce(struct kunit *test)
 
 	KUNIT_ASSERT_EQ(test, kbr_test_create(ts->tb, "t", 1, NULL, NULL), 0);
 	topic = kbr_test_topic(ts->tb, "t");
-	KUNIT_EXPECT_NULL(test, topic->latency[KBR_API_PRODUCE]);
+	KUNIT_EXPECT_NULL(test, topic->latency[KBR_API_PRODUCE].shared);
 	kbr_test_batch(&batch, "v", 3);
 	kbr_test_produce_one(ts, 9, KBR_ACKS_ALL, &batch, &got);
 	KUNIT_EXPECT_EQ(test, got.error, 0);
-	KUNIT_EXPECT_EQ(test, kbr_latency_test_count(topic->latency[KBR_API_PRODUCE]), 1);
+	KUNIT_EXPECT_EQ(test, kbr_latency_test_count(&topic->latency[KBR_API_PRODUCE]), 1);
 	kbr_test_produce_one(ts, 9, KBR_ACKS_LEADER, &batch, &got);
-	KUNIT_EXPECT_EQ(test, kbr_latency_test_count(topic->latency[KBR_API_PRODUCE]), 2);
+	KUNIT_EXPECT_EQ(test, kbr_latency_test_count(&topic->latency[KBR_API_PRODUCE]), 2);
 	batch.buf[batch.len - 2] ^= 1;
 	kbr_test_produce_one(ts, 9, KBR_ACKS_LEADER, &batch, &got);
 	KUNIT_EXPECT_NE(test, got.error, 0);
-	KUNIT_EXPECT_EQ(test, kbr_latency_test_count(topic->latency[KBR_API_PRODUCE]), 2);
-	KUNIT_EXPECT_NULL(test, topic->latency[KBR_API_FETCH]);
+	KUNIT_EXPECT_EQ(test, kbr_latency_test_count(&topic->latency[KBR_API_PRODUCE]), 2);
+	KUNIT_EXPECT_NULL(test, topic->latency[KBR_API_FETCH].shared);
 	kbr_topic_put(topic);
 	kbr_test_server_end(ts);
 }
@@ -93,6 +121,7 @@ static void kbr_latency_test_produce(struct kunit *test)
 static struct kunit_case kbr_latency_test_cases[] = {
 	KUNIT_CASE(kbr_latency_test_limits),
 	KUNIT_CASE(kbr_latency_test_entries),
+	KUNIT_CASE(kbr_latency_test_busy),
 	KUNIT_CASE(kbr_latency_test_produce),
 	{}
 };
