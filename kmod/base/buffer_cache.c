@@ -8,15 +8,15 @@
 #include "base/buffer_cache.h"
 #include "base/kunit.h"
 
-/* The slots for buffers of @size bytes; NULL: these are not kept. */
-static void **kbr_buffer_cache_slots(struct kbr_buffer_cache *cache, size_t size)
+/* This processor's slots for buffers of @size bytes; NULL: these are not kept. The caller may move on to another. */
+static void **kbr_buffer_cache_slots(struct kbr_buffer_cache __percpu *cache, size_t size)
 {
 	if (size <= BIT(KBR_BUFFER_CACHE_SHIFT_MIN - 1) || size > BIT(KBR_BUFFER_CACHE_SHIFT_MAX))
 		return NULL;
-	return cache->buf[order_base_2(size) - KBR_BUFFER_CACHE_SHIFT_MIN];
+	return raw_cpu_ptr(cache)->buf[order_base_2(size) - KBR_BUFFER_CACHE_SHIFT_MIN];
 }
 
-void *kbr_buffer_cache_alloc(struct kbr_buffer_cache *cache, size_t size)
+void *kbr_buffer_cache_alloc(struct kbr_buffer_cache __percpu *cache, size_t size)
 {
 	void **slots = kbr_buffer_cache_slots(cache, size), *buf;
 	unsigned int i;
@@ -33,24 +33,29 @@ void *kbr_buffer_cache_alloc(struct kbr_buffer_cache *cache, size_t size)
 }
 KBR_EXPORT_IF_KUNIT(kbr_buffer_cache_alloc);
 
-void kbr_buffer_cache_free(struct kbr_buffer_cache *cache, void *buf, size_t size)
+void kbr_buffer_cache_free(struct kbr_buffer_cache __percpu *cache, void *buf, size_t size)
 {
 	void **slots = kbr_buffer_cache_slots(cache, size);
 	unsigned int i;
 
-	for (i = 0; slots && i < KBR_BUFFER_CACHE_SLOTS; i++)
+	for (i = 0; slots && buf && i < KBR_BUFFER_CACHE_SLOTS; i++)
 		if (!cmpxchg(&slots[i], NULL, buf))
 			return;
 	kvfree(buf);
 }
 KBR_EXPORT_IF_KUNIT(kbr_buffer_cache_free);
 
-void kbr_buffer_cache_drain(struct kbr_buffer_cache *cache)
+void kbr_buffer_cache_drain(struct kbr_buffer_cache __percpu *cache)
 {
+	struct kbr_buffer_cache *local;
 	unsigned int size, i;
+	int cpu;
 
-	for (size = 0; size < ARRAY_SIZE(cache->buf); size++)
-		for (i = 0; i < KBR_BUFFER_CACHE_SLOTS; i++)
-			kvfree(xchg(&cache->buf[size][i], NULL));
+	for_each_possible_cpu(cpu) {
+		local = per_cpu_ptr(cache, cpu);
+		for (size = 0; size < ARRAY_SIZE(local->buf); size++)
+			for (i = 0; i < KBR_BUFFER_CACHE_SLOTS; i++)
+				kvfree(xchg(&local->buf[size][i], NULL));
+	}
 }
 KBR_EXPORT_IF_KUNIT(kbr_buffer_cache_drain);

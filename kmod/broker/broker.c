@@ -63,7 +63,8 @@ static void kbr_broker_release_work(struct work_struct *work)
 	kbr_listener_params_free(broker->listeners, broker->listeners_count);
 	for (i = 0; i < ARRAY_SIZE(broker->latency); i++)
 		kbr_latency_free(&broker->latency[i]);
-	kbr_buffer_cache_drain(&broker->buffer_cache);
+	kbr_buffer_cache_drain(broker->buffer_cache);
+	free_percpu(broker->buffer_cache);
 	kfree(broker->dir_path);
 	kfree(broker);
 	atomic_dec(&kbr_brokers_count);
@@ -100,8 +101,11 @@ static int kbr_broker_alloc_queues(struct kbr_broker *broker, const struct kbr_b
 	 */
 	broker->ops_wq = alloc_ordered_workqueue("kbr-ops/%s", 0, params->name);
 	broker->work_wq = alloc_workqueue("kbr-work/%s", WQ_UNBOUND, 0, params->name);
-	if (broker->dir_path && broker->ops_wq && broker->work_wq && !init_srcu_struct(&broker->io))
+	broker->buffer_cache = alloc_percpu(struct kbr_buffer_cache);
+	if (broker->dir_path && broker->ops_wq && broker->work_wq && broker->buffer_cache &&
+	    !init_srcu_struct(&broker->io))
 		return 0;
+	free_percpu(broker->buffer_cache);
 	if (broker->ops_wq)
 		destroy_workqueue(broker->ops_wq);
 	if (broker->work_wq)

@@ -299,7 +299,7 @@ struct kbr_broker {
 	struct kbr_listener_params *listeners;
 	unsigned int listeners_count;
 	struct kbr_server *server;
-	struct kbr_buffer_cache buffer_cache;
+	struct kbr_buffer_cache __percpu *buffer_cache;
 	struct kbr_latency latency[KBR_API_KEYS];
 	struct kbr_fetcher __rcu *fetcher;
 	struct kbr_groups *groups;

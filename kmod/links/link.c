@@ -144,7 +144,7 @@ void kbr_link_abort(struct kbr_link *link)
 
 static void kbr_link_drop_frame(struct kbr_link *link)
 {
-	kbr_buffer_cache_free(&link->fetcher->broker->buffer_cache, link->frame, link->frame_room);
+	kbr_buffer_cache_free(link->fetcher->broker->buffer_cache, link->frame, link->frame_room);
 	link->frame = NULL;
 	link->frame_room = 0;
 	link->frame_got = 0;
@@ -373,7 +373,7 @@ static int kbr_link_grow_frame(struct kbr_link *link)
 {
 	size_t room = link->frame_room ? link->frame_room * KBR_LINK_FRAME_GROWTH :
 					 KBR_LINK_FRAME_FIRST;
-	struct kbr_buffer_cache *buffer_cache = &link->fetcher->broker->buffer_cache;
+	struct kbr_buffer_cache __percpu *buffer_cache = link->fetcher->broker->buffer_cache;
 	u8 *frame;
 
 	if (room >= link->frame_len / 2)

@@ -187,7 +187,7 @@ void kbr_upkeep_work(struct work_struct *work)
 	kbr_broker_room_made(broker);
 	kbr_upkeep_checkpoints(broker, now_ms);
 	kbr_log_env_trim(&broker->env, KBR_UPKEEP_FILE_IDLE_MS);
-	kbr_buffer_cache_drain(&broker->buffer_cache);
+	kbr_buffer_cache_drain(broker->buffer_cache);
 	kbr_groups_upkeep(broker, expiry_ms);
 	kbr_txns_upkeep(broker, expiry_ms);
 	kbr_scrub_run(broker, now_ms);

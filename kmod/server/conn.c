@@ -259,7 +259,7 @@ static void kbr_conn_free_frame(struct kbr_conn *conn)
 	if (conn->frame && kbr_conn_frame_is_secret(conn))
 		kvfree_sensitive(conn->frame, conn->frame_got);
 	else
-		kbr_buffer_cache_free(&conn->server->broker->buffer_cache, conn->frame, conn->frame_room);
+		kbr_buffer_cache_free(conn->server->broker->buffer_cache, conn->frame, conn->frame_room);
 }
 
 static void kbr_conn_drop_frame(struct kbr_conn *conn)
@@ -619,7 +619,7 @@ static int kbr_conn_grow_frame(struct kbr_conn *conn)
 	    !kbr_conn_is_modest(conn, -(s64)conn->frame_room))
 		err = -ENOBUFS;
 	else
-		frame = kbr_buffer_cache_alloc(&conn->server->broker->buffer_cache, room);
+		frame = kbr_buffer_cache_alloc(conn->server->broker->buffer_cache, room);
 	if (!frame) {
 		kbr_conn_charge(conn, -(s64)room);
 		return err;

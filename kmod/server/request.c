@@ -286,7 +286,7 @@ void kbr_request_drop_frame(struct kbr_request *req)
 	if (req->secret)
 		kvfree_sensitive(req->frame, req->frame_len);
 	else
-		kbr_buffer_cache_free(&req->conn->server->broker->buffer_cache, req->frame, req->frame_room);
+		kbr_buffer_cache_free(req->conn->server->broker->buffer_cache, req->frame, req->frame_room);
 	req->frame = NULL;
 }
 
