@@ -48,7 +48,6 @@ struct kbr_handle_counts {
 
 /**
  * struct kbr_topic - one topic
- * @ref: kref; the table, each partition's user and each open device hold one
  * @node: in kbr_broker.topics
  * @by_id: in kbr_broker.topics_by_id
  * @broker: holds a reference
@@ -76,10 +75,11 @@ struct kbr_handle_counts {
  * @opens: how many of them each user has
  * @all: how many of them read and write all partitions (@handles_lock)
  * @next_partition: round-robin counter for writers of "all"
+ * @ref: kref; the table, each partition's user and each open device hold one. Requests change it,
+ *	so it lies far from the fields that each append reads
  * @has_all_minor: @all_minor was allocated
  */
 struct kbr_topic {
-	struct kref ref;
 	struct rb_node node;
 	struct rb_node by_id;
 	struct kbr_broker *broker;
@@ -105,6 +105,7 @@ struct kbr_topic {
 	struct kbr_user_limit opens;
 	struct kbr_handle_counts all;
 	atomic_t next_partition;
+	struct kref ref;
 	bool has_all_minor;
 };
 

@@ -57,7 +57,7 @@
 
 /**
  * struct kbr_produce_pending - one batch that was appended and is not committed yet
- * @topic: a reference
+ * @topic: a reference, unless the entry before has the same topic
  * @part: its partition
  * @last_offset: as kbr_produce has it
  * @failures: likewise
@@ -590,7 +590,8 @@ static int kbr_produce_partition(struct kbr_request *req, bool expired)
 		state->failed = true;
 		kbr_refused_add(&req->conn->refused, &state->key, state->index);
 	} else if (state->acks == KBR_ACKS_ALL) {
-		kbr_topic_get(state->topic);
+		if (!state->pending_count || state->pending[state->pending_count - 1].topic != state->topic)
+			kbr_topic_get(state->topic);
 		state->pending[state->pending_count++] = (struct kbr_produce_pending) {
 			.topic = state->topic,
 			.part = part,
@@ -781,7 +782,6 @@ static bool kbr_produce_settle(struct kbr_request *req)
 			kbr_produce_correct(req, pending->part, pending->at + state->moved, fate ?: -ETIMEDOUT);
 		else
 			kbr_produce_count(req, pending->topic, now);
-		kbr_topic_put(pending->topic);
 	}
 	return true;
 }
@@ -849,12 +849,14 @@ static enum kbr_request_state kbr_produce_resume(struct kbr_request *req, bool e
 static void kbr_produce_drop(struct kbr_request *req)
 {
 	struct kbr_produce_state *state = req->priv;
+	unsigned int i;
 
 	if (!state)
 		return;
 	kbr_waiter_drop(&req->waiter);
-	for (; state->pending_done < state->pending_count; state->pending_done++)
-		kbr_topic_put(state->pending[state->pending_done].topic);
+	for (i = 0; i < state->pending_count; i++)
+		if (!i || state->pending[i].topic != state->pending[i - 1].topic)
+			kbr_topic_put(state->pending[i].topic);
 	kvfree(state->pending);
 	kbr_produce_end_asking(state);
 	kbr_txn_set_put(state->added.set);

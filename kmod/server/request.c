@@ -108,7 +108,8 @@ int kbr_request_add_slice(struct kbr_request *req, struct kbr_topic *topic,
 		req->slices = more;
 		req->slices_room = room;
 	}
-	kbr_topic_get(topic);
+	if (!req->slices_count || req->slices[req->slices_count - 1].topic != topic)
+		kbr_topic_get(topic);
 	req->slices[req->slices_count++] = (struct kbr_reply_slice) {
 		.at = req->reply.len,
 		.topic = topic,
@@ -125,7 +126,8 @@ void kbr_request_drop_slices(struct kbr_request *req)
 
 	for (i = 0; i < req->slices_count; i++) {
 		kbr_log_unmap(&req->slices[i].slice);
-		kbr_topic_put(req->slices[i].topic);
+		if (i + 1 == req->slices_count || req->slices[i + 1].topic != req->slices[i].topic)
+			kbr_topic_put(req->slices[i].topic);
 	}
 	kvfree(req->slices);
 	req->slices = NULL;

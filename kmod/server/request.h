@@ -27,7 +27,7 @@ struct kbr_request;
 /**
  * struct kbr_reply_slice - batches that are sent from the page cache
  * @at: they go before this byte of the reply's buffer
- * @topic: a reference, so that the log stays
+ * @topic: its log stays, because adjacent slices of one topic hold one reference together
  * @slice: mapped until they are sent
  */
 struct kbr_reply_slice {
@@ -266,7 +266,7 @@ struct kbr_topic *kbr_request_topic_by_key(struct kbr_request *req,
 int kbr_request_check_identity(struct kbr_request *req, const struct kbr_topic *topic);
 /**
  * kbr_request_add_slice() - batches that go where @req->reply ends now
- * @topic: theirs; a reference is taken
+ * @topic: theirs; the request keeps it
  * @slice: taken over, also on error
  *
  * Return: 0 or -ENOMEM.

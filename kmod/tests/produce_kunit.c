@@ -516,6 +516,35 @@ static void kbr_prod_test_drop(struct kunit *test)
 	kbr_test_server_end(ts);
 }
 
+/* A request that waits for its acks holds a topic twice, however many of its partitions it has. */
+static void kbr_prod_test_references(struct kunit *test)
+{
+	struct kbr_test_server *ts = kbr_test_server_begin(test);
+	struct kbr_test_request *tr;
+	struct kbr_test_batch batch;
+	struct kbr_topic *topic;
+	unsigned int i, before;
+
+	KUNIT_ASSERT_EQ(test, kbr_test_create(ts->tb, "t", 100, NULL, NULL), 0);
+	topic = kbr_test_topic(ts->tb, "t");
+	kbr_test_batch(&batch, "v", 1);
+	tr = kbr_test_produce_begin(ts, 9, KBR_ACKS_ALL, KBR_TEST_LONG_MS, 1);
+	kbr_test_produce_topic(tr, "t", 100);
+	for (i = 0; i < 100; i++)
+		kbr_test_produce_partition(tr, i, &batch);
+	kbr_ram_hold_syncs(ts->tb->dir, true);
+	before = kref_read(&topic->ref);
+	KUNIT_EXPECT_EQ(test, kbr_test_send(tr), KBR_REQUEST_PARKED);
+	/* Upkeep and the checkpoints may hold it, too. */
+	KUNIT_EXPECT_LE(test, kref_read(&topic->ref), before + 4);
+	kbr_ram_hold_syncs(ts->tb->dir, false);
+	KUNIT_EXPECT_EQ(test, kbr_test_finish(tr), KBR_REQUEST_DONE);
+	kbr_test_release(tr);
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(kref_read(&topic->ref) <= before));
+	kbr_topic_put(topic);
+	kbr_test_server_end(ts);
+}
+
 /* Too much waits for the disk: the request waits with it, not appended, and is taken then. */
 static void kbr_prod_test_room(struct kunit *test)
 {
@@ -627,6 +656,7 @@ static struct kunit_case kbr_prod_test_cases[] = {
 	KUNIT_CASE(kbr_prod_test_late_errors),
 	KUNIT_CASE(kbr_prod_test_late_many),
 	KUNIT_CASE(kbr_prod_test_drop),
+	KUNIT_CASE(kbr_prod_test_references),
 	KUNIT_CASE(kbr_prod_test_room),
 	KUNIT_CASE(kbr_prod_test_turn),
 	KUNIT_CASE(kbr_prod_test_many),
