@@ -18,7 +18,9 @@
  * field alone allocates nothing. The memory of frames and responses is counted
  * for the connection and for the broker. Over either limit no large frame
  * begins; small ones have room of their own, so that large ones that arrive
- * slowly do not hold them up. So have clients that hold little.
+ * slowly do not hold them up. So have clients that hold little. All processors
+ * share the broker's count, so a connection reports small changes only at the end
+ * of a run.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
@@ -51,6 +53,8 @@
 #define KBR_FRAME_MIN		8
 /* While memory is short, a connection moves at least this part of what it holds in KBR_STALL_MS */
 #define KBR_STALL_PART		16
+/* A running connection reports a change of its memory at once if it is above this part of the broker's limit */
+#define KBR_CONN_REPORT_PART	4096
 /* How long a client may take to get the last of what was sent, ms */
 #define KBR_CONN_LINGER_MS	3000
 /* Pause between two tries to end an encrypted connection whose socket is full, ms */
@@ -166,25 +170,41 @@ static void kbr_conn_give_callbacks(struct kbr_conn *conn)
 
 /* ---- memory ---- */
 
-static bool kbr_conn_is_short(const struct kbr_conn *conn)
+/* The memory that all connections hold, as far as @conn knows */
+static s64 kbr_conn_server_bytes(const struct kbr_conn *conn)
 {
-	return atomic64_read(&conn->server->bytes) >= kbr_server_bytes_max(conn->server);
+	return atomic64_read(&conn->server->bytes) + conn->unreported;
 }
 
-void kbr_conn_charge(struct kbr_conn *conn, s64 bytes)
+static bool kbr_conn_is_short(const struct kbr_conn *conn)
+{
+	return kbr_conn_server_bytes(conn) >= kbr_server_bytes_max(conn->server);
+}
+
+/* Bring the server's accounts up to date. */
+static void kbr_conn_report(struct kbr_conn *conn)
 {
 	struct kbr_server *server = conn->server;
-	s64 sum;
+	s64 sum, bytes = conn->unreported;
 
 	if (!bytes)
 		return;
-	WRITE_ONCE(conn->bytes, conn->bytes + bytes);
+	conn->unreported = 0;
 	kbr_client_memory_add(&server->holdings, conn->holder, bytes);
 	/* A full barrier, which pairs with that in kbr_conn_starves(). */
 	sum = atomic64_add_return(bytes, &server->bytes);
 	if (bytes < 0 && atomic_read(&server->starved) && sum < kbr_server_bytes_max(server))
 		kbr_server_feed(server);
 }
+
+void kbr_conn_charge(struct kbr_conn *conn, s64 bytes)
+{
+	WRITE_ONCE(conn->bytes, conn->bytes + bytes);
+	conn->unreported += bytes;
+	if (abs(conn->unreported) > kbr_server_bytes_max(conn->server) / KBR_CONN_REPORT_PART)
+		kbr_conn_report(conn);
+}
+KBR_EXPORT_IF_KUNIT(kbr_conn_charge);
 
 static void kbr_conn_charge_request(struct kbr_conn *conn, struct kbr_request *req)
 {
@@ -201,8 +221,8 @@ static bool kbr_conn_is_modest(const struct kbr_conn *conn, s64 more)
 	const struct kbr_server *server = conn->server;
 	u64 max = kbr_server_bytes_max(server);
 
-	return kbr_client_memory_of(&server->holdings, conn->holder) + more < max / KBR_MODEST_PART &&
-	       atomic64_read(&server->bytes) < KBR_MODEST_SHARE * max;
+	return kbr_client_memory_of(&server->holdings, conn->holder) + conn->unreported + more < max / KBR_MODEST_PART &&
+	       kbr_conn_server_bytes(conn) < KBR_MODEST_SHARE * max;
 }
 
 /* A large reply is counted before it is there, and has to give way as a large frame has. */
@@ -217,7 +237,7 @@ static bool kbr_conn_reply_may_grow(struct kbr_wire_writer *reply, size_t size)
 	kbr_conn_charge(conn, size - reply->size);
 	req->charged += size - reply->size;
 	if (conn->peer_id >= 0 ||
-	    atomic64_read(&conn->server->bytes) - conn->bytes < 2 * kbr_server_bytes_max(conn->server) ||
+	    kbr_conn_server_bytes(conn) - conn->bytes < 2 * kbr_server_bytes_max(conn->server) ||
 	    kbr_conn_is_modest(conn, 0))
 		return true;
 	kbr_server_sweep_soon(conn->server);
@@ -234,7 +254,7 @@ static bool kbr_conn_lacks_room(const struct kbr_conn *conn)
 		return false;
 	if (conn->frame_len <= KBR_FRAME_SMALL)
 		max *= KBR_FRAME_SMALL_SHARE;
-	return atomic64_read(&conn->server->bytes) >= max && !kbr_conn_is_modest(conn, conn->frame_len);
+	return kbr_conn_server_bytes(conn) >= max && !kbr_conn_is_modest(conn, conn->frame_len);
 }
 
 /* Does its next frame have to wait for memory? Then it is woken when there is some. */
@@ -244,7 +264,7 @@ static bool kbr_conn_starves(struct kbr_conn *conn)
 
 	if (is_short && !test_and_set_bit(KBR_CONN_STARVED, &conn->flags)) {
 		kbr_server_starve(conn->server);
-		smp_mb__after_atomic();	/* pairs with that in kbr_conn_charge() */
+		smp_mb__after_atomic();	/* pairs with that in kbr_conn_report() */
 		is_short = kbr_conn_lacks_room(conn);
 	}
 	if (!is_short && test_and_clear_bit(KBR_CONN_STARVED, &conn->flags))
@@ -615,7 +635,7 @@ static int kbr_conn_grow_frame(struct kbr_conn *conn)
 	kbr_conn_charge(conn, room);
 	/* What has begun may go on, up to as much again; then a large one has to give way. */
 	if (conn->frame_room && conn->frame_len > KBR_FRAME_SMALL && conn->peer_id < 0 &&
-	    atomic64_read(&conn->server->bytes) - room >= 2 * kbr_server_bytes_max(conn->server) &&
+	    kbr_conn_server_bytes(conn) - room >= 2 * kbr_server_bytes_max(conn->server) &&
 	    !kbr_conn_is_modest(conn, -(s64)conn->frame_room))
 		err = -ENOBUFS;
 	else
@@ -943,6 +963,7 @@ static void kbr_conn_tear_down(struct kbr_conn *conn, bool reset)
 	xa_erase(&server->conns, conn->id);
 	kbr_conn_stop_receiving(conn);
 	kbr_conn_drop_requests(conn);
+	kbr_conn_report(conn);
 	timer_shutdown_sync(&conn->timer);
 	cancel_work(&conn->work);
 	put_cred(conn->cred);
@@ -1033,6 +1054,7 @@ static void kbr_conn_work(struct work_struct *work)
 		kbr_conn_tear_down(conn, false);
 		return;
 	}
+	kbr_conn_report(conn);
 	kbr_conn_set_timer(conn);
 }
 

@@ -77,7 +77,7 @@ struct kbr_strangers {
  * @gone: told when @conns_count reaches 0
  * @sweep: closes what is idle
  * @sweep_at: jiffies of its next run (READ_ONCE)
- * @bytes: what frames and replies hold
+ * @bytes: what frames and replies hold, as far as the connections have reported it
  * @holdings: the same, by the address of the client
  * @starved: connections that @bytes keeps from receiving
  * @tls_at: jiffies when its TLS daemon was last there (@sweep)
@@ -249,6 +249,7 @@ struct kbr_permits {
  * @frame_room: bytes allocated
  * @frame_got: bytes that came
  * @bytes: what frames and replies hold (READ_ONCE elsewhere)
+ * @unreported: the change of @bytes that the server's accounts lack; 0 between two runs of @work
  * @holder: for whom these count: its address
  * @sent: bytes of the oldest request's reply buffer that were sent
  * @slice: its slice that comes next
@@ -320,6 +321,7 @@ struct kbr_conn {
 	size_t frame_room;
 	size_t frame_got;
 	size_t bytes;
+	s64 unreported;
 	u16 holder;
 	size_t sent;
 	unsigned int slice;

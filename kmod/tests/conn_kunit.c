@@ -376,6 +376,27 @@ static void kbr_conn_test_send_large(struct kbr_conn_test *ct, unsigned int n, s
 	kbr_conn_test_send(ct, n, &w);
 }
 
+/* The broker's account is not touched for small changes within a run, and is exact after it. */
+static void kbr_conn_test_reports(struct kunit *test)
+{
+	struct kbr_conn_test *ct = kbr_conn_test_begin(test, NULL, NULL);
+	struct kbr_conn *conn = kunit_kzalloc(test, sizeof(*conn), GFP_KERNEL);
+	struct kbr_server *server = ct->broker->server;
+
+	KUNIT_ASSERT_NOT_NULL(test, conn);
+	conn->server = server;
+	kbr_conn_charge(conn, 60000);
+	KUNIT_EXPECT_EQ(test, atomic64_read(&server->bytes), 0);
+	kbr_conn_charge(conn, 60000);
+	KUNIT_EXPECT_EQ(test, atomic64_read(&server->bytes), 120000);
+	kbr_conn_charge(conn, -120000);
+	KUNIT_EXPECT_EQ(test, atomic64_read(&server->bytes), 0);
+	kbr_conn_test_announce(ct, 0, 1000, 10);
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(atomic64_read(&server->bytes) == 1000));
+	kbr_conn_test_close(ct, 0, true);
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(!atomic64_read(&server->bytes)));
+}
+
 /* One client holds three times the limit. Another at its address waits; one elsewhere is served. */
 static void kbr_conn_test_modest(struct kunit *test)
 {
@@ -617,6 +638,7 @@ static struct kunit_case kbr_conn_test_cases[] = {
 	KUNIT_CASE(kbr_conn_test_order),
 	KUNIT_CASE(kbr_conn_test_parked),
 	KUNIT_CASE(kbr_conn_test_starved),
+	KUNIT_CASE(kbr_conn_test_reports),
 	KUNIT_CASE(kbr_conn_test_modest),
 	KUNIT_CASE(kbr_conn_test_trickle),
 	KUNIT_CASE(kbr_conn_test_half_closed),
