@@ -61,7 +61,7 @@
  * for a leader, and beyond log.unsynced.bytes.max while they wait for the disk
  */
 #define KBR_CLOSED_BYTES_MAX	(16u << 20)
-/* Backing files held open by one broker beside those with unsynced bytes */
+/* Segments that one broker holds open beside those with unsynced bytes, by default on a small machine */
 #define KBR_BROKER_FILES_MAX	1024
 /* Idempotent producers remembered by one partition */
 #define KBR_PRODUCERS_MAX	100000

@@ -17,6 +17,8 @@
 #define KBR_HOUR_MS	(60LL * 60 * 1000)
 /* A Kafka client can raise each limit of memory to this part of the machine's */
 #define KBR_CONFIG_RAM_PART	16
+/* By default one segment stays open for so many bytes of the machine's memory */
+#define KBR_CONFIG_RAM_FOR_FILES	(512 << 10)
 /* The level of a cluster from which cleanup.policy can be empty */
 #define KBR_NO_POLICY_LEVEL	5
 #define TOPIC(field)	offsetof(struct kbr_topic_config, field)
@@ -502,6 +504,7 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	/*
 	 * How many segments the broker keeps open, each with up to three files.
 	 * Unit: segments
+	 * Default: one for each 512 KiB of the machine's memory, from 1024 to 200000
 	 * Kafka: keeps the files of all segments open.
 	 */
 	{ "log.segment.files.max", NULL, KBR_CONFIG_U32, BROKER(files_max),
@@ -732,6 +735,11 @@ static const struct kbr_config_def *kbr_broker_config_find(const char *name, boo
 	return NULL;
 }
 
+static u64 kbr_config_ram(void)
+{
+	return (u64)totalram_pages() << PAGE_SHIFT;
+}
+
 void kbr_broker_config_default(struct kbr_broker_config *config)
 {
 	struct kbr_config_value value = { };
@@ -746,6 +754,8 @@ void kbr_broker_config_default(struct kbr_broker_config *config)
 		value.number = kbr_broker_configs[i].initial;
 		kbr_config_store(&kbr_broker_configs[i], config, &value);
 	}
+	config->files_max = clamp_t(u64, kbr_config_ram() / KBR_CONFIG_RAM_FOR_FILES, KBR_BROKER_FILES_MAX,
+				    KBR_BROKER_PARTITIONS_MAX);
 }
 KBR_EXPORT_IF_KUNIT(kbr_broker_config_default);
 
@@ -913,7 +923,7 @@ bool kbr_broker_config_is_local(const char *name)
 
 int kbr_broker_config_check_memory(const char *name, const char *text, struct kbr_refusal *why)
 {
-	s64 value, most = ((u64)totalram_pages() << PAGE_SHIFT) / KBR_CONFIG_RAM_PART;
+	s64 value, most = kbr_config_ram() / KBR_CONFIG_RAM_PART;
 	bool of_topics;
 	const struct kbr_config_def *def = kbr_broker_config_find(name, &of_topics);
 

@@ -4,6 +4,7 @@
  * their reasons.
  */
 #include <kunit/test.h>
+#include <linux/mm.h>
 
 #include "control/config.h"
 #include "control/config_set.h"
@@ -33,6 +34,18 @@ static void kbr_config_test_set(struct kunit *test)
 	kbr_config_set_free(&set);
 	kbr_config_set_free(&copy);
 	KUNIT_EXPECT_EQ(test, set.count, 0);
+}
+
+/* The default of log.segment.files.max follows the machine's memory. */
+static void kbr_config_test_files(struct kunit *test)
+{
+	struct kbr_broker_config *config = kunit_kzalloc(test, sizeof(*config), GFP_KERNEL);
+	unsigned long mib = totalram_pages() >> (20 - PAGE_SHIFT);
+
+	KUNIT_ASSERT_NOT_NULL(test, config);
+	kbr_broker_config_default(config);
+	KUNIT_EXPECT_GE(test, config->files_max, clamp(2 * mib, 1024UL, 200000UL));
+	KUNIT_EXPECT_LE(test, config->files_max, clamp(2 * mib + 1, 1024UL, 200000UL));
 }
 
 static void kbr_config_test_set_bounded(struct kunit *test)
@@ -339,6 +352,7 @@ static void kbr_config_test_describe(struct kunit *test)
 
 static struct kunit_case kbr_config_test_cases[] = {
 	KUNIT_CASE(kbr_config_test_set),
+	KUNIT_CASE(kbr_config_test_files),
 	KUNIT_CASE(kbr_config_test_set_bounded),
 	KUNIT_CASE_PARAM(kbr_config_test_topic, kbr_config_gen_params),
 	KUNIT_CASE(kbr_config_test_shown),
