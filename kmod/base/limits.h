@@ -103,6 +103,8 @@
 #define KBR_QUOTA_IDLE_MAX	10000
 /* ACLs of a broker or a cluster */
 #define KBR_ACLS_MAX		10000
+/* Links over which a follower fetches from one leader, each with a fetch session there */
+#define KBR_FETCH_LINKS_MAX	8
 /* Listeners of one broker */
 #define KBR_LISTENERS_MAX	64
 /* A request of a client that has still to authenticate, bytes, and how long it may take, ms */

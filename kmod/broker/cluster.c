@@ -23,7 +23,7 @@
 /* A peer as it is kept */
 struct kbr_peer_entry {
 	struct kbr_peer peer;
-	struct kbr_peer_stats stats;
+	struct kbr_peer_stats stats[KBR_FETCH_LINKS_MAX];
 	struct kbr_route *routes;
 };
 
@@ -500,7 +500,7 @@ int kbr_cluster_peer_del(struct kbr_broker *broker, s32 id, struct kbr_refusal *
 }
 KBR_EXPORT_IF_KUNIT(kbr_cluster_peer_del);
 
-void kbr_cluster_peer_report(struct kbr_broker *broker, s32 id, const struct kbr_peer_stats *stats)
+void kbr_cluster_peer_report(struct kbr_broker *broker, s32 id, unsigned int link, const struct kbr_peer_stats *stats)
 {
 	struct kbr_cluster *cluster = kbr_cluster_of(broker);
 	struct kbr_peer_entry *entry;
@@ -510,8 +510,24 @@ void kbr_cluster_peer_report(struct kbr_broker *broker, s32 id, const struct kbr
 	spin_lock(&cluster->lock);
 	entry = xa_load(&cluster->peers, id);
 	if (entry)
-		entry->stats = *stats;
+		entry->stats[link] = *stats;
 	spin_unlock(&cluster->lock);
+}
+
+/* A peer is connected if all links that have partitions are. */
+static void kbr_peer_stats_sum(struct kbr_peer_stats *sum, const struct kbr_peer_stats *link)
+{
+	unsigned int i;
+
+	for (i = 0; i < KBR_FETCH_LINKS_MAX; i++, link++) {
+		sum->fetches += link->fetches;
+		sum->bytes += link->bytes;
+		if (!link->followed)
+			continue;
+		sum->connected = link->connected && (sum->connected || !sum->followed);
+		sum->error = sum->error ?: link->error;
+		sum->followed += link->followed;
+	}
 }
 
 void kbr_cluster_peer_stats(struct kbr_broker *broker, s32 id, struct kbr_peer_stats *stats)
@@ -525,7 +541,7 @@ void kbr_cluster_peer_stats(struct kbr_broker *broker, s32 id, struct kbr_peer_s
 	spin_lock(&cluster->lock);
 	entry = xa_load(&cluster->peers, id);
 	if (entry)
-		*stats = entry->stats;
+		kbr_peer_stats_sum(stats, entry->stats);
 	spin_unlock(&cluster->lock);
 }
 

@@ -27,8 +27,8 @@
 #include "broker/broker.h"
 #include "broker/server_ops.h"
 
-/* Highest level of a cluster (tools/kbrokerd/state.h) whose netlink attributes this module knows */
-#define KBR_CLUSTER_LEVEL	6
+/* Highest level of a cluster (tools/kbrokerd/state.h) whose netlink attributes and configs this module knows */
+#define KBR_CLUSTER_LEVEL	7
 /* From this level on all brokers of a cluster compact their replicas */
 #define KBR_CLUSTER_COMPACTS	2
 /* From this level on all of them support transactions */
@@ -252,9 +252,9 @@ int kbr_cluster_peer_set(struct kbr_broker *broker, const struct kbr_peer *peer,
 			 struct kbr_refusal *why);
 /** kbr_cluster_peer_del() - forget one; -ENOENT; may sleep */
 int kbr_cluster_peer_del(struct kbr_broker *broker, s32 id, struct kbr_refusal *why);
-/** kbr_cluster_peer_report() - the fetcher tells how its connection to @id does */
-void kbr_cluster_peer_report(struct kbr_broker *broker, s32 id, const struct kbr_peer_stats *stats);
-/** kbr_cluster_peer_stats() - what was last reported; zeroes if nothing was */
+/** kbr_cluster_peer_report() - the fetcher tells how its link number @link to @id does */
+void kbr_cluster_peer_report(struct kbr_broker *broker, s32 id, unsigned int link, const struct kbr_peer_stats *stats);
+/** kbr_cluster_peer_stats() - what was last reported, of all links together; zeroes if nothing was */
 void kbr_cluster_peer_stats(struct kbr_broker *broker, s32 id, struct kbr_peer_stats *stats);
 
 /**

@@ -547,6 +547,15 @@ static const struct kbr_config_def kbr_broker_configs[] = {
 	 */
 	{ "num.recovery.threads.per.data.dir", NULL, KBR_CONFIG_U32, BROKER(recovery_threads),
 	  1, 64, 2 },
+	/*
+	 * Over how many connections a follower spreads the partitions of one leader. Each can use a
+	 * processor. 0: the number of processors divided by that of the other brokers, from 1 to 4.
+	 * A leader that is older than version 0.4.0 gets one connection.
+	 * Unit: connections
+	 * Kafka: 1.
+	 */
+	{ "num.replica.fetchers", NULL, KBR_CONFIG_U32, BROKER(replica_fetchers),
+	  0, KBR_FETCH_LINKS_MAX, 0, .level = 7 },
 	/* The longest text that a consumer can store with a committed offset. */
 	{ "offset.metadata.max.bytes", NULL, KBR_CONFIG_U32, BROKER(offset_metadata_max),
 	  0, S16_MAX, 4096 },

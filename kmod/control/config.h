@@ -136,6 +136,7 @@ struct kbr_group_default {
  * @request_bytes_queued_max: queued.max.request.bytes: memory of all frames and replies
  * @fetch_bytes_max: fetch.max.bytes: of one answer to a Fetch
  * @fetch_sessions_max: max.incremental.fetch.session.cache.slots
+ * @replica_fetchers: num.replica.fetchers: links to each leader; 0: the fetcher chooses
  * @replica_fetch_wait_ms: replica.fetch.wait.max.ms: how long a leader may wait for records
  * @replica_fetch_bytes_min: replica.fetch.min.bytes
  * @replica_fetch_bytes_max: replica.fetch.max.bytes: of one partition in one answer
@@ -203,6 +204,7 @@ struct kbr_broker_config {
 	u64 request_bytes_queued_max;
 	u32 fetch_bytes_max;
 	u32 fetch_sessions_max;
+	u32 replica_fetchers;
 	u32 replica_fetch_wait_ms;
 	u32 replica_fetch_bytes_min;
 	u32 replica_fetch_bytes_max;

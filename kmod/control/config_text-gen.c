@@ -247,6 +247,8 @@ const struct kbr_config_text kbr_config_texts[] = {
 	  "Partitions of a new topic if its creator gives no number." },
 	{ "num.recovery.threads.per.data.dir", KBR_CONFIG_TYPE_INT,
 	  "How many partitions are opened at the same time when the broker starts, which is when this takes effect." },
+	{ "num.replica.fetchers", KBR_CONFIG_TYPE_INT,
+	  "Over how many connections a follower spreads the partitions of one leader. Each can use a processor. 0: the number of processors divided by that of the other brokers, from 1 to 4. A leader that is older than version 0.4.0 gets one connection." },
 	{ "offset.metadata.max.bytes", KBR_CONFIG_TYPE_INT,
 	  "The longest text that a consumer can store with a committed offset." },
 	{ "offsets.retention.check.interval.ms", KBR_CONFIG_TYPE_LONG,

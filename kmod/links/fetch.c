@@ -224,7 +224,12 @@ bool kbr_link_put_fetch(struct kbr_link *link, bool always)
 	kbr_link_put_forgotten(link);
 	mutex_unlock(&link->lock);
 	kbr_put_string(w, "");	/* rack */
-	kbr_put_tags(w);
+	kbr_put_uvarint(w, link->allowed > 1);
+	if (link->allowed > 1) {
+		kbr_put_tag(w, KBR_TAG_FETCH_LINK, 2);
+		kbr_put_s8(w, link->number);
+		kbr_put_s8(w, READ_ONCE(link->first->spread.count));
+	}
 	kbr_link_end_request(link, at);
 	link->opening = !link->session_epoch;
 	if (link->session_epoch)
@@ -531,6 +536,7 @@ static long kbr_link_fetch_retry(struct kbr_link *link)
 /* A Fetch, if one is due. */
 static bool kbr_link_fetch(struct kbr_link *link)
 {
+	kbr_fetcher_spread(link);
 	if (!link->in_flight) {
 		clear_bit(KBR_LINK_NEWS, &link->flags);
 		/*
@@ -566,7 +572,7 @@ static void kbr_link_fetch_report(struct kbr_link *link)
 {
 	link->stats.connected = link->state == KBR_LINK_READY;
 	link->stats.followed = READ_ONCE(link->count);
-	kbr_cluster_peer_report(link->fetcher->broker, link->peer, &link->stats);
+	kbr_cluster_peer_report(link->fetcher->broker, link->peer, link->number, &link->stats);
 }
 
 const struct kbr_link_ops kbr_fetch_ops = {

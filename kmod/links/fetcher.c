@@ -13,6 +13,9 @@
 #include "links/fetcher.h"
 #include "links/init.h"
 
+/* Without num.replica.fetchers, a leader gets at most so many links */
+#define KBR_FETCH_LINKS_CHOSEN	4U
+
 /* Over making a fetcher and taking it from its broker; outer to kbr_fetcher.lock */
 static DEFINE_MUTEX(kbr_fetchers_lock);
 
@@ -25,10 +28,114 @@ static struct kbr_link *kbr_fetcher_find_link(struct kbr_fetcher *fetcher,
 
 	lockdep_assert_held(&fetcher->lock);
 	list_for_each_entry(link, &fetcher->links, node)
-		if (link->peer == peer && link->ops == ops)
+		if (link->peer == peer && link->ops == ops && !link->number)
 			return link;
 	return NULL;
 }
+
+/* ---- several links to a leader ---- */
+
+static void kbr_link_follow(struct kbr_link *link, struct kbr_partition *part)
+{
+	kbr_link_add(link, part);
+	set_bit(KBR_LINK_NEWS, &link->flags);
+	kbr_link_kick(link);
+}
+
+/*
+ * The link for @part. The partitions of a topic, which are often busy together, take the links in
+ * turn. The first of them takes the one that has the fewest, so a lone partition keeps its connection.
+ */
+static struct kbr_link *kbr_spread_pick(struct kbr_spread *spread, const struct kbr_partition *part)
+{
+	unsigned int i;
+
+	if (part->topic == spread->topic && part->index > spread->index) {
+		spread->turn = (spread->turn + 1) % spread->count;
+	} else {
+		for (spread->turn = 0, i = 1; i < spread->count; i++)
+			if (spread->link[i]->count < spread->link[spread->turn]->count)
+				spread->turn = i;
+	}
+	spread->topic = part->topic;
+	spread->index = part->index;
+	return spread->link[spread->turn];
+}
+
+/* Make the links that @first lacks of @count. */
+static bool kbr_spread_grow(struct kbr_link *first, unsigned int count)
+{
+	struct kbr_fetcher *fetcher = first->fetcher;
+	struct kbr_link *link;
+	unsigned int i;
+
+	mutex_lock(&fetcher->lock);
+	for (i = 0; i < count && !fetcher->dead; i++) {
+		if (first->spread.link[i])
+			continue;
+		link = kbr_link_create(fetcher, first->ops, first->peer);
+		if (!link)
+			break;
+		link->first = first;
+		link->number = i;
+		first->spread.link[i] = link;
+		list_add_tail_rcu(&link->node, &fetcher->links);
+	}
+	mutex_unlock(&fetcher->lock);
+	return i == count;
+}
+
+/* Deal all partitions out to @count links, in turn. */
+static void kbr_spread_deal(struct kbr_spread *spread, unsigned int count)
+{
+	unsigned int had[KBR_FETCH_LINKS_MAX] = {}, links = spread->count, turn = 0, i;
+	struct kbr_partition *part;
+	struct kbr_link *link;
+
+	for (i = 0; i < links; i++)
+		had[i] = spread->link[i]->count;
+	WRITE_ONCE(spread->count, count);
+	for (i = 0; i < links; i++) {
+		link = spread->link[i];
+		/* Those that it was given meanwhile are at the end of its list. */
+		while (had[i]--) {
+			mutex_lock(&link->lock);
+			part = list_first_entry(&link->parts, struct kbr_link_part, node)->part;
+			mutex_unlock(&link->lock);
+			kbr_link_remove(link, part);
+			kbr_link_follow(spread->link[turn++ % count], part);
+			cond_resched();
+		}
+		/* A new session makes the leader drop those of the links that are no longer used. */
+		set_bit(KBR_LINK_RESET, &link->flags);
+		kbr_link_kick(link);
+	}
+}
+
+/* By default all leaders together get a link for each processor. */
+static unsigned int kbr_spread_wanted(const struct kbr_link *link)
+{
+	struct kbr_broker *broker = link->fetcher->broker;
+	unsigned int count = READ_ONCE(broker->config.replica_fetchers);
+
+	if (!count)
+		count = min(num_online_cpus() / (max(kbr_cluster_peers(broker), 2U) - 1), KBR_FETCH_LINKS_CHOSEN);
+	return max(min_t(unsigned int, count, link->allowed), 1U);
+}
+
+void kbr_fetcher_spread(struct kbr_link *link)
+{
+	struct kbr_spread *spread = &link->first->spread;
+	unsigned int count = kbr_spread_wanted(link);
+
+	if (likely(count == READ_ONCE(spread->count)))
+		return;
+	mutex_lock(&link->fetcher->spread_lock);
+	if (count != spread->count && kbr_spread_grow(link->first, count))
+		kbr_spread_deal(spread, count);
+	mutex_unlock(&link->fetcher->spread_lock);
+}
+KBR_EXPORT_IF_KUNIT(kbr_fetcher_spread);
 
 /* ---- fetchers ---- */
 
@@ -37,6 +144,7 @@ static void kbr_fetcher_release(struct kref *ref)
 	struct kbr_fetcher *fetcher = container_of(ref, struct kbr_fetcher, ref);
 
 	mutex_destroy(&fetcher->lock);
+	mutex_destroy(&fetcher->spread_lock);
 	kfree_rcu(fetcher, rcu);
 }
 
@@ -58,6 +166,7 @@ static struct kbr_fetcher *kbr_fetcher_create(struct kbr_broker *broker)
 	}
 	kref_init(&fetcher->ref);
 	fetcher->broker = broker;
+	mutex_init(&fetcher->spread_lock);
 	mutex_init(&fetcher->lock);
 	INIT_LIST_HEAD(&fetcher->links);
 	return fetcher;
@@ -93,16 +202,17 @@ static void kbr_fetcher_unfollow(struct kbr_partition *part)
 	if (!fetcher)
 		return;
 	/*
-	 * Links stay until the stop, which is an operation, too, as is whatever changes
-	 * the pointer. Their locks are held over a disk, and the end of a namespace waits
-	 * for the fetcher's.
+	 * Links stay until the stop, which is an operation, too. Their locks are held over a
+	 * disk, and the end of a namespace waits for the fetcher's.
 	 */
-	lp = rcu_dereference_protected(part->replicas->fetched, true);
+	mutex_lock(&fetcher->spread_lock);
+	lp = rcu_dereference_protected(part->replicas->fetched, lockdep_is_held(&fetcher->spread_lock));
 	if (lp) {
 		link = lp->link;
 		kbr_link_remove(link, part);
 		kbr_link_kick(link);
 	}
+	mutex_unlock(&fetcher->spread_lock);
 	kbr_fetcher_put(fetcher);
 }
 
@@ -137,9 +247,9 @@ static void kbr_fetcher_follow(struct kbr_partition *part, s32 leader)
 	link = kbr_fetcher_need_link(fetcher, &kbr_fetch_ops, leader);
 	mutex_unlock(&fetcher->lock);
 	if (link) {
-		kbr_link_add(link, part);
-		set_bit(KBR_LINK_NEWS, &link->flags);
-		kbr_link_kick(link);
+		mutex_lock(&fetcher->spread_lock);
+		kbr_link_follow(kbr_spread_pick(&link->spread, part), part);
+		mutex_unlock(&fetcher->spread_lock);
 	}
 	kbr_fetcher_put(fetcher);
 }
@@ -281,8 +391,9 @@ static void kbr_fetcher_abort(struct kbr_broker *broker)
 /*
  * Kill: no link is added or connects -> unpublish, not sooner, since the
  * namespace may end meanwhile and waits for the sockets -> wait for who kicks
- * without a lock -> free the links, which waits for their works. What may still
- * run afterwards: a hook with a reference, which finds no link.
+ * without a lock, and for a link that spreads partitions -> free the links, which
+ * waits for their works, the first link of a leader last. What may still run afterwards:
+ * a hook with a reference, which finds no link.
  */
 static void kbr_fetcher_stop(struct kbr_broker *broker)
 {
@@ -296,10 +407,12 @@ static void kbr_fetcher_stop(struct kbr_broker *broker)
 	rcu_assign_pointer(broker->fetcher, ERR_PTR(-ESHUTDOWN));
 	mutex_unlock(&kbr_fetchers_lock);
 	synchronize_rcu();
+	mutex_lock(&fetcher->spread_lock);
 	mutex_lock(&fetcher->lock);
 	list_splice_init(&fetcher->links, &links);
 	mutex_unlock(&fetcher->lock);
-	list_for_each_entry_safe(link, next, &links, node)
+	mutex_unlock(&fetcher->spread_lock);
+	list_for_each_entry_safe_reverse(link, next, &links, node)
 		kbr_link_free(link);
 	destroy_workqueue(fetcher->wq);
 	/* Ours, and the broker's. */

@@ -3,8 +3,8 @@
  * The fetcher of a broker: its connections, called links, to the other brokers
  * of the cluster.
  *
- * One link to a broker fetches all partitions that this broker follows there,
- * in one fetch session. Device writes, device reads, messages about device
+ * The partitions that this broker follows at another one are spread over a few links,
+ * each with its own fetch session. Device writes, device reads, messages about device
  * groups, quick and slow calls, transaction markers and questions about transactions each have a
  * link of their own, since responses come in order and the response to a Fetch may
  * take long.
@@ -12,7 +12,7 @@
  * Lifetime: the fetcher is created when its broker first follows a partition
  * or has something to send, a link when there is something for its peer; all
  * end with kbr_fetcher_stop(). A partition belongs to at most one link, from
- * follow() to unfollow(). Code that appends fetched records holds the link's
+ * follow() to unfollow(), or until the number of links changes. Code that appends fetched records holds the link's
  * lock while it uses the partition.
  *
  * M1 and M5 are assumptions of tests/model/replication.pml.
@@ -53,8 +53,9 @@
  * @rcu: it is freed by
  * @broker: no reference: kbr_fetcher_stop() comes before it ends
  * @wq: works of the links
+ * @spread_lock: which link has which partition, and kbr_link.spread; outer to @lock and the links' locks
  * @lock: @links while one is added, @dead; outer to the links' locks
- * @links: one of each kind a leader; they stay until the stop (RCU)
+ * @links: one of each kind a peer, and further ones that fetch; they stay until the stop (RCU)
  * @dead: nothing is followed any more (READ_ONCE; written under @lock)
  */
 struct kbr_fetcher {
@@ -62,6 +63,7 @@ struct kbr_fetcher {
 	struct rcu_head rcu;
 	struct kbr_broker *broker;
 	struct workqueue_struct *wq;
+	struct mutex spread_lock;
 	struct mutex lock;
 	struct list_head links;
 	bool dead;
@@ -152,6 +154,22 @@ enum kbr_link_state {
 	KBR_LINK_READY,
 };
 
+/**
+ * struct kbr_spread - the links that fetch from one leader (kbr_fetcher.spread_lock)
+ * @count: those of @link that get partitions (READ_ONCE elsewhere)
+ * @link: by their numbers; NULL: it was never needed
+ * @topic: of the partition that was followed last; only compared
+ * @index: of that partition
+ * @turn: number of the link that got it
+ */
+struct kbr_spread {
+	u8 count;
+	struct kbr_link *link[KBR_FETCH_LINKS_MAX];
+	const struct kbr_topic *topic;
+	u32 index;
+	u8 turn;
+};
+
 /* kbr_link.flags */
 #define KBR_LINK_NEWS	0	/* something may be worth telling the leader */
 #define KBR_LINK_RESET	1	/* the leader's session knows many partitions that are followed no more */
@@ -166,6 +184,10 @@ enum kbr_link_state {
  * @fetcher: its fetcher
  * @ops: what it is for
  * @peer: node.id of the leader
+ * @first: link number 0 of those that fetch from @peer; itself for all other kinds; never changes
+ * @spread: in @first: all of them
+ * @number: its place among them; never changes
+ * @allowed: how many of them the peer takes, as it said when this one connected
  * @work: does everything
  * @flags: KBR_LINK_* bits
  * @lock: @parts, @waiting and @gone, and held while a partition of them is touched
@@ -220,6 +242,10 @@ struct kbr_link {
 	struct kbr_fetcher *fetcher;
 	const struct kbr_link_ops *ops;
 	s32 peer;
+	struct kbr_link *first;
+	struct kbr_spread spread;
+	u8 number;
+	u8 allowed;
 	struct delayed_work work;
 	unsigned long flags;
 	struct mutex lock;
@@ -267,6 +293,10 @@ struct kbr_link {
 	struct kbr_call *call;
 	struct list_head msgs;
 };
+
+/* fetcher.c */
+/** kbr_fetcher_spread() - give the leader of @link as many links as it should have now; from the link's work */
+void kbr_fetcher_spread(struct kbr_link *link);
 
 /* link.c */
 /** kbr_link_create() - a link to @peer without a connection; NULL on -ENOMEM */

@@ -166,6 +166,8 @@ int kbr_link_take_greeting(struct kbr_link *link, const void *buf, size_t len)
 		return kbr_link_prove(link, &bytes);
 	if (bytes.len >= (int)sizeof(__be64))
 		kbr_expiry_hear(link->fetcher->broker, get_unaligned_be64(bytes.at));
+	/* An older leader has one fetch session for each follower, which two links would take from each other. */
+	link->allowed = bytes.len > (int)sizeof(__be64) ? bytes.at[sizeof(__be64)] : 1;
 	link->state = link->ops->versions ? KBR_LINK_ASKING : KBR_LINK_READY;
 	return 0;
 }

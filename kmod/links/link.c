@@ -535,6 +535,7 @@ static void kbr_link_work(struct work_struct *work)
 	if (READ_ONCE(link->fetcher->dead) || !kbr_link_is_wanted(link)) {
 		if (link->state != KBR_LINK_IDLE)
 			kbr_link_close(link, 0);
+		kbr_link_report(link);
 		return;
 	}
 	if (test_and_clear_bit(KBR_LINK_ANEW, &link->flags)) {
@@ -579,6 +580,9 @@ struct kbr_link *kbr_link_create(struct kbr_fetcher *fetcher, const struct kbr_l
 	link->fetcher = fetcher;
 	link->ops = ops;
 	link->peer = peer;
+	link->first = link;
+	link->spread.count = 1;
+	link->spread.link[0] = link;
 	kbr_forward_route_init(&link->route, peer);
 	INIT_DELAYED_WORK(&link->work, kbr_link_work);
 	mutex_init(&link->lock);

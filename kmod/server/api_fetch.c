@@ -961,6 +961,21 @@ static int kbr_fetch_parse_rack(struct kbr_request *req)
 	return state->rack ? 0 : -ENOMEM;
 }
 
+/* Which of a follower's links asks for a session? */
+static void kbr_fetch_parse_link(struct kbr_wire_reader *r, struct kbr_fetch_parts *parts)
+{
+	struct kbr_wire_reader field;
+	u32 count;
+
+	kbr_get_string(r);	/* rack */
+	for (count = kbr_get_tag_count(r); count; count--) {
+		if (kbr_get_tag(r, &field) != KBR_TAG_FETCH_LINK)
+			continue;
+		parts->link = (u8)kbr_get_s8(&field) % KBR_FETCH_LINKS_MAX;
+		parts->links = kbr_get_s8(&field);
+	}
+}
+
 /* Which session is it, or will there be one? */
 static void kbr_fetch_join(struct kbr_request *req, s32 id, s32 epoch)
 {
@@ -1076,6 +1091,8 @@ static int kbr_fetch_parse(struct kbr_request *req)
 		err = kbr_fetch_parse_forgotten(req);
 	if (!err)
 		err = kbr_fetch_parse_rack(req);
+	if (!err && state->want_session && kbr_fetch_is_replica(req) && r->flexible)
+		kbr_fetch_parse_link(r, &state->own);
 	if (err == -EBADF) {
 		/* More than a session may grow to: the client asks for all again. */
 		state->err = err;

@@ -173,7 +173,8 @@ static enum kbr_request_state kbr_sasl_authenticate_broker(struct kbr_request *r
 	} else if (conn->proof_state == KBR_CONN_SAID_HELLO) {
 		code = kbr_sasl_prove(req, bytes);
 		put_unaligned_be64(kbr_clock_now_ms(), answer);
-		len = code ? 0 : sizeof(__be64);
+		answer[sizeof(__be64)] = KBR_FETCH_LINKS_MAX;
+		len = code ? 0 : sizeof(__be64) + 1;
 	} else {
 		code = KBR_KAFKA_ILLEGAL_SASL_STATE;
 	}

@@ -11,7 +11,7 @@
  * sessions save more. If neither exists, the consumer gets no session and
  * sends full requests.
  *
- * Each follower has a session outside these limits. Without one, every Fetch
+ * Each link of a follower has a session outside these limits. Without one, every Fetch
  * of a follower would be answered at once, and the leader would learn of a
  * follower's sync one request later.
  */
@@ -30,7 +30,7 @@
  * @node: in the list of caches
  * @broker: whose; no reference: kbr_fetch_sessions_forget() comes before it ends
  * @sessions: consumers', least recently used first
- * @followers: sessions of followers, one each
+ * @followers: sessions of followers, one for each link
  * @ids: both by id
  * @count: of @sessions
  * @parts: partitions in all of @sessions
@@ -132,6 +132,7 @@ static void kbr_fetch_parts_move(struct kbr_fetch_parts *to, struct kbr_fetch_pa
 	INIT_LIST_HEAD(&to->behind);
 	list_splice(&from->behind, &to->behind);
 	to->turn_ms = from->turn_ms;
+	to->link = from->link;
 	to->tree = from->tree;
 	to->count = from->count;
 	kbr_fetch_parts_init(from);
@@ -300,19 +301,17 @@ static bool kbr_fetch_cache_room_locked(struct kbr_fetch_cache *cache, unsigned 
 	return true;
 }
 
-/* A follower begins anew: nobody asks for the session that it had. */
+/* A link of a follower begins anew: nobody asks for the session that it had, nor for those of links that are gone. */
 static void kbr_fetch_cache_drop_follower_locked(struct kbr_fetch_cache *cache, s32 replica,
-						 struct list_head *gone)
+						 const struct kbr_fetch_parts *parts, struct list_head *gone)
 {
-	struct kbr_fetch_session *session;
+	struct kbr_fetch_session *session, *next;
 
 	lockdep_assert_held(&kbr_fetch_lock);
-	list_for_each_entry(session, &cache->followers, node) {
-		if (session->replica == replica) {
+	list_for_each_entry_safe(session, next, &cache->followers, node)
+		if (session->replica == replica &&
+		    (session->parts.link == parts->link || session->parts.link >= parts->links))
 			kbr_fetch_session_unhash_locked(session, gone);
-			break;
-		}
-	}
 }
 
 static s32 kbr_fetch_session_new_id_locked(struct kbr_broker *broker)
@@ -348,7 +347,7 @@ struct kbr_fetch_session *kbr_fetch_session_create(struct kbr_broker *broker,
 		return NULL;
 	}
 	if (replica >= 0)
-		kbr_fetch_cache_drop_follower_locked(cache, replica, &gone);
+		kbr_fetch_cache_drop_follower_locked(cache, replica, parts, &gone);
 	kbr_fetch_parts_move(&session->parts, parts);
 	session->id = kbr_fetch_session_new_id_locked(broker);
 	session->replica = replica;

@@ -117,6 +117,8 @@ struct kbr_fetch_part {
  * @behind: a follower's: those that wait for a turn, in this order (fetch_turns.c)
  * @turn_ms: when the last turn began (kbr_clock_mono_ms())
  * @paused: a partition has left during its turn, and none was added since
+ * @link: a follower's: number of its link that fetches them
+ * @links: a follower's: how many links it has; 0: it does not say
  */
 struct kbr_fetch_parts {
 	struct list_head list;
@@ -126,6 +128,8 @@ struct kbr_fetch_parts {
 	struct list_head behind;
 	s64 turn_ms;
 	bool paused;
+	u8 link;
+	u8 links;
 };
 
 void kbr_fetch_parts_init(struct kbr_fetch_parts *parts);
@@ -201,7 +205,7 @@ struct kbr_fetch_session *kbr_fetch_session_begin(struct kbr_broker *broker, s32
  * @replica: node.id of the follower that fetches, -1 a consumer
  *
  * Takes the partitions over. For a follower there is always room: its session takes
- * the place of the one that it had.
+ * the place of the one that its link had.
  *
  * Return: the session; NULL: there is no room and nothing that may be evicted,
  * or no memory (@parts stay the caller's).

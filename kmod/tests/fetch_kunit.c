@@ -865,11 +865,11 @@ static void kbr_fetch_test_cache(struct kunit *test)
 	kbr_fetch_test_end(&ft);
 }
 
-static s32 kbr_fetch_test_follower(struct kbr_fetch_test *ft, s32 replica)
+static s32 kbr_fetch_test_follower(struct kbr_fetch_test *ft, s32 replica, u8 link, u8 links)
 {
 	struct kbr_fetch_parts none = {
 		.list = LIST_HEAD_INIT(none.list), .due = LIST_HEAD_INIT(none.due), .tree = RB_ROOT,
-		.behind = LIST_HEAD_INIT(none.behind),
+		.behind = LIST_HEAD_INIT(none.behind), .link = link, .links = links,
 	};
 	struct kbr_fetch_session *session;
 	s32 id;
@@ -891,7 +891,7 @@ static void kbr_fetch_test_lives(struct kbr_fetch_test *ft, s32 id)
 	kbr_fetch_session_end(session);
 }
 
-/* A follower has a session however many others there are: one. */
+/* A follower has a session however many others there are: one for each of its links. */
 static void kbr_fetch_test_followers(struct kunit *test)
 {
 	struct kbr_broker *broker;
@@ -903,12 +903,21 @@ static void kbr_fetch_test_followers(struct kunit *test)
 	WRITE_ONCE(broker->config.fetch_sessions_max, 1);
 	consumer = kbr_fetch_test_new_session(&ft, 1);
 	KUNIT_EXPECT_GT(test, consumer, 0);
-	first = kbr_fetch_test_follower(&ft, 2);
-	other = kbr_fetch_test_follower(&ft, 3);
-	second = kbr_fetch_test_follower(&ft, 2);
+	first = kbr_fetch_test_follower(&ft, 2, 0, 0);
+	other = kbr_fetch_test_follower(&ft, 3, 0, 0);
+	second = kbr_fetch_test_follower(&ft, 2, 0, 0);
 	KUNIT_EXPECT_EQ(test, PTR_ERR(kbr_fetch_session_begin(broker, first, 1)), -EBADF);
 	kbr_fetch_test_lives(&ft, second);
 	kbr_fetch_test_lives(&ft, other);
+	first = kbr_fetch_test_follower(&ft, 2, 0, 3);
+	second = kbr_fetch_test_follower(&ft, 2, 1, 3);
+	other = kbr_fetch_test_follower(&ft, 2, 2, 3);
+	kbr_fetch_test_lives(&ft, other);
+	/* It has one link less, and its first one begins anew. */
+	kbr_fetch_test_follower(&ft, 2, 0, 2);
+	KUNIT_EXPECT_EQ(test, PTR_ERR(kbr_fetch_session_begin(broker, first, 1)), -EBADF);
+	KUNIT_EXPECT_EQ(test, PTR_ERR(kbr_fetch_session_begin(broker, other, 2)), -EBADF);
+	kbr_fetch_test_lives(&ft, second);
 	/* nor do they take the place of others */
 	kbr_fetch_test_lives(&ft, consumer);
 	kbr_fetch_test_end(&ft);

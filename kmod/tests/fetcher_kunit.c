@@ -20,6 +20,7 @@
 #include "control/fetcher_ops.h"
 #include "forward/call.h"
 #include "forward/remote_read.h"
+#include "kbr_unaligned.h"
 #include "links/fetcher.h"
 #include "txn/txn.h"
 #include "txn/txn_outbox.h"
@@ -1412,6 +1413,64 @@ static struct kbr_fetcher *kbr_lnk_own_fetcher(struct kbr_lnk_test *lt)
 	return fetcher;
 }
 
+/* The leader ends a greeting with @len bytes: its clock, and how many links it takes. */
+static u8 kbr_lnk_allowed(struct kbr_lnk_test *lt, size_t len)
+{
+	u8 bytes[sizeof(__be64) + 1] = { [sizeof(__be64)] = 3 };
+	struct kbr_wire_writer w;
+
+	put_unaligned_be64(kbr_clock_now_ms(), bytes);
+	kbr_wire_writer_init(&w, KBR_LNK_BUF, false);
+	kbr_put_s32(&w, lt->link->correlation);
+	kbr_put_s16(&w, 0);
+	kbr_put_string(&w, NULL);
+	kbr_put_bytes(&w, bytes, len);
+	lt->link->state = KBR_LINK_PROVING;
+	KUNIT_EXPECT_EQ(lt->test, kbr_link_take_greeting(lt->link, w.buf, w.len), 0);
+	kbr_wire_writer_free(&w);
+	return lt->link->allowed;
+}
+
+static struct kbr_link *kbr_lnk_link_of(struct kbr_partition *part)
+{
+	return rcu_dereference_protected(part->replicas->fetched, true)->link;
+}
+
+/* Partitions are spread over as many links as the leader takes. One of 0.3.0 or before takes one. */
+static void kbr_lnk_test_spread(struct kunit *test)
+{
+	struct kbr_lnk_test *lt = kbr_lnk_begin(test);
+	struct kbr_link *first, *second;
+
+	kbr_lnk_own_fetcher(lt);
+	kbr_fetcher()->follow(lt->other, 2);
+	WRITE_ONCE(lt->topic->broker->config.replica_fetchers, KBR_FETCH_LINKS_MAX);
+	first = kbr_lnk_link_of(lt->part);
+	first->allowed = kbr_lnk_allowed(lt, 0);
+	kbr_fetcher_spread(first);
+	KUNIT_EXPECT_PTR_EQ(test, kbr_lnk_link_of(lt->other), first);
+
+	first->allowed = kbr_lnk_allowed(lt, sizeof(__be64) + 1);
+	kbr_fetcher_spread(first);
+	KUNIT_EXPECT_EQ(test, first->spread.count, 3);
+	KUNIT_EXPECT_PTR_EQ(test, kbr_lnk_link_of(lt->part), first);
+	second = kbr_lnk_link_of(lt->other);
+	KUNIT_EXPECT_EQ(test, second->number, 1);
+	/* In a new leader epoch each one returns to its link. */
+	kbr_fetcher()->follow(lt->other, 2);
+	kbr_fetcher()->follow(lt->part, 2);
+	KUNIT_EXPECT_PTR_EQ(test, kbr_lnk_link_of(lt->part), first);
+	KUNIT_EXPECT_PTR_EQ(test, kbr_lnk_link_of(lt->other), second);
+
+	/* The leader comes back with an older version, and any link may be the first to learn that. */
+	second->allowed = kbr_lnk_allowed(lt, sizeof(__be64));
+	kbr_fetcher_spread(second);
+	KUNIT_EXPECT_PTR_EQ(test, kbr_lnk_link_of(lt->other), first);
+	KUNIT_EXPECT_EQ(test, first->count, 2);
+	KUNIT_EXPECT_EQ(test, second->count, 0);
+	kbr_lnk_end(lt);
+}
+
 /* Until somebody waits for @lock, which is held */
 static bool kbr_lnk_is_awaited(struct mutex *lock)
 {
@@ -1511,6 +1570,7 @@ static struct kunit_case kbr_lnk_cases[] = {
 	KUNIT_CASE(kbr_lnk_test_markers),
 	KUNIT_CASE(kbr_lnk_test_read_committed),
 	KUNIT_CASE(kbr_lnk_test_find_time),
+	KUNIT_CASE(kbr_lnk_test_spread),
 	KUNIT_CASE(kbr_lnk_test_abort),
 	KUNIT_CASE(kbr_lnk_test_abort_disk),
 	KUNIT_CASE(kbr_lnk_test_abort_stop),

@@ -133,7 +133,8 @@ static void kbr_sasl_test_good(struct kunit *test)
 		kbr_sasl_test_mac(ts, &proof, false, mac);
 		KUNIT_EXPECT_EQ(test, kbr_sasl_test_say(ts, version, mac, sizeof(mac), answer,
 							&len), 0);
-		KUNIT_ASSERT_EQ(test, len, sizeof(__be64));
+		KUNIT_ASSERT_EQ(test, len, sizeof(__be64) + 1);
+		KUNIT_EXPECT_EQ(test, answer[sizeof(__be64)], KBR_FETCH_LINKS_MAX);
 		KUNIT_EXPECT_LT(test, abs(kbr_clock_now_ms() - (s64)get_unaligned_be64(answer)), 60000);
 		KUNIT_EXPECT_EQ(test, ts->conn.peer_id, 7);
 		KUNIT_EXPECT_EQ(test, ts->conn.peer_epoch, 3);

@@ -69,6 +69,7 @@ static struct daemon {
 	s32 partition_epoch;
 	unsigned int told;
 	unsigned int defaults;
+	unsigned int default_configs;
 	unsigned int topics;
 	unsigned int answers;
 	unsigned int looks;
@@ -245,6 +246,8 @@ static int kernel_tell(void *arg, enum kbd_tell what, const struct kbd_buf *buf)
 			node.undeleted = kbd_u32(&attr);
 		if (what == KBD_TELL_PURGE && attr.type == KBROKER_A_DELETED_ID)
 			expect(node.kept && !memcmp(attr.data, node.kept_id, KBD_UUID_SIZE));
+		if (what == KBD_TELL_BROKER && attr.type == KBROKER_A_BROKER_DEFAULT)
+			node.default_configs++;
 		if (what == KBD_TELL_PEER && attr.type == KBROKER_A_PEER_ID)
 			node.peer = true;
 		if (what == KBD_TELL_CLUSTER && attr.type == KBROKER_A_CLUSTER_BROKER_EPOCH) {
@@ -889,6 +892,27 @@ static void test_defaults(void)
 	end();
 }
 
+/* A module of level 6 is not sent a default of level 7, for which it would refuse the others, too. */
+static void test_newer_default(void)
+{
+	begin();
+	node.kernel.level = 6;
+	node.kernel.incarnation[0]++;
+	pass(5000);
+	upgrade_to(7);
+	request(KBROKER_REQUEST_KIND_BROKER_SET, 0);
+	put_config(&node.request, "log.retention.ms", "1000");
+	put_config(&node.request, "num.replica.fetchers", "2");
+	pass(500);
+	expect_eq(node.answer, 0);
+	expect_eq(node.default_configs, 1);
+	node.kernel.level = 7;
+	node.kernel.incarnation[0]++;
+	pass(5000);
+	expect_eq(node.default_configs, 3);
+	end();
+}
+
 /*
  * A config that the kernel does not know, for example of a newer version, keeps neither the
  * topic away nor the configs that elections count on, nor answers for ever.
@@ -1403,6 +1427,7 @@ const struct tap_case session_cases[] = {
 	{ "session: what was refused is told anew", test_refused },
 	{ "session: what the kernel refuses to lead gets another leader", test_unled },
 	{ "session: configs of all brokers", test_defaults },
+	{ "session: a config of all brokers that is newer than the module", test_newer_default },
 	{ "session: new configs wait for the level of the cluster", test_new_config },
 	{ "session: compaction waits for all kernels", test_agreed_level },
 	{ "session: entries reach the kernel, once", test_entries },

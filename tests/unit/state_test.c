@@ -1470,6 +1470,7 @@ static void test_offsets(void)
 	expect_eq(kbd_config_level("log.cleanup.policy", ""), 5);
 	expect_eq(kbd_config_level("group.consumer.max.size", "5"), 5);
 	expect_eq(kbd_config_level("group.share.max.size", "5"), 6);
+	expect_eq(kbd_config_level("num.replica.fetchers", "2"), 7);
 }
 
 static void set_default(struct world *world, const char *name, const char *value)

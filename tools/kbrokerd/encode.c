@@ -560,6 +560,8 @@ u8 kbd_config_level(const char *name, const char *value)
 	const char *only;
 	unsigned int i;
 
+	if (!strcmp(name, "num.replica.fetchers"))
+		return 7;
 	if (!strncmp(name, "group.share.", 12) || !strcmp(name, "mirror.source"))
 		return 6;
 	if (!strncmp(name, "group.consumer.", 15) || (value && !*value && strstr(name, "cleanup.policy")))

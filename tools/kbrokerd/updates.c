@@ -182,6 +182,15 @@ static void copy_configs(struct kbd_topic *to, const struct kbd_topic *from)
 		kbd_topic_set_config(to, from->config[i].name, from->config[i].value);
 }
 
+/* A module of KBD_MODULE_LEVEL takes part at later levels, too, but would refuse their configs. */
+static void put_default(const struct kbd_session *session, struct kbd_buf *buf, const char *name, const char *value)
+{
+	u32 level = kbd_config_level(name, value);
+
+	if (level <= KBD_MODULE_LEVEL || level <= session->kernel.level)
+		put_config(buf, KBROKER_A_BROKER_DEFAULT, name, value);
+}
+
 /* The configs that all brokers have by default; a module of the first release knows none. */
 int kbd_tell_defaults(struct kbd_session *session, const struct kbd_state *state)
 {
@@ -196,10 +205,10 @@ int kbd_tell_defaults(struct kbd_session *session, const struct kbd_state *state
 	kbd_begin(&buf, KBD_ANSWER);
 	kbd_put(&buf, KBROKER_A_BROKER_DECIDED, "", 0);
 	for (i = 0; i < now->configs; i++)
-		put_config(&buf, KBROKER_A_BROKER_DEFAULT, now->config[i].name, now->config[i].value);
+		put_default(session, &buf, now->config[i].name, now->config[i].value);
 	for (i = 0; i < told->configs; i++)
 		if (!kbd_topic_config(now, told->config[i].name))
-			put_config(&buf, KBROKER_A_BROKER_DEFAULT, told->config[i].name, NULL);
+			put_default(session, &buf, told->config[i].name, NULL);
 	err = kbd_tell(session, KBD_TELL_BROKER, &buf);
 	if (!err)
 		copy_configs(told, now);

@@ -104,6 +104,8 @@ enum kbr_api_key {
  * up to where all replicas are
  */
 #define KBR_TAG_FETCH_CLEANED		10002
+/* Likewise, at the end of a Fetch: the number of the follower's link, and how many it has; a byte each */
+#define KBR_TAG_FETCH_LINK		10003
 
 enum kbr_field_type {
 	KBR_FIELD_END,		/* last entry of a struct */

@@ -13,7 +13,7 @@
 static const char *const local_configs[] = {
 	"*.memory.max.bytes", "*.throttled.rate", "*.replication.factor", "min.insync.replicas", "*.log.num.partitions",
 	"offsets.topic.num.partitions", "num.recovery.threads.per.data.dir", "log.cleaner.dedupe.buffer.size",
-	"log.segment.files.max", "log.unsynced.bytes.max", "queued.max.request.bytes",
+	"log.segment.files.max", "log.unsynced.bytes.max", "num.replica.fetchers", "queued.max.request.bytes",
 };
 
 static bool is_local(const char *name)

@@ -39,7 +39,7 @@ static bool is_own(const char *name)
 	static const char *const patterns[] = {
 		"*.memory.max.bytes", "*.per.second", "default.replication.factor", "group.share.max.share.sessions",
 		"log.cleaner.dedupe.*", "log.segment.files.max", "log.unsynced.*", "max.connections",
-		"max.incremental.*", "min.insync.replicas", "num.recovery.*", "queued.*",
+		"max.incremental.*", "min.insync.replicas", "num.recovery.*", "num.replica.*", "queued.*",
 	};
 	size_t i;
 
