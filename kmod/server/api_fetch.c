@@ -40,6 +40,9 @@
 /* How often records are mapped if the list of aborted transactions does not fit them */
 #define KBR_FETCH_TRIES		20
 
+/* A client's next records are read ahead if they take at most this fraction of the machine's memory */
+#define KBR_FETCH_AHEAD_SHARE	16
+
 /* Epochs of a session that are none */
 #define KBR_SESSION_EPOCH_NEW	0
 #define KBR_SESSION_EPOCH_NONE	(-1)
@@ -601,6 +604,33 @@ static void kbr_fetch_charge(const struct kbr_request *req)
 						  req->slices[slice++].slice.len);
 }
 
+/*
+ * The answer is going to be sent: start the reads of all its records. A partition with a backlog also gets its
+ * next records read while the others are sent, up to the header at which the next request ends its search.
+ */
+static void kbr_fetch_read_ahead(struct kbr_request *req)
+{
+	u64 room = ((u64)totalram_pages() << PAGE_SHIFT) / KBR_FETCH_AHEAD_SHARE;
+	const struct kbr_fetch_state *state = req->priv;
+	struct kbr_reply_slice *reply = req->slices;
+	const struct kbr_fetch_part *fp;
+	unsigned int behind = 0;
+	size_t ahead;
+
+	list_for_each_entry(fp, &state->parts->due, due)
+		behind += fp->offset < fp->now.hw;
+	list_for_each_entry(fp, &state->parts->due, due) {
+		if (!fp->served)
+			continue;
+		kbr_file_read_ahead(reply->slice.file, reply->slice.pos, reply->slice.len);
+		ahead = clamp_t(s64, fp->max_bytes, reply->slice.len, 2 * reply->slice.len) + KBR_BATCH_HEADER_LEN;
+		if (reply->slice.next < fp->now.hw && (u64)ahead * behind <= room)
+			reply->ahead = ahead;
+		reply++;
+		cond_resched();
+	}
+}
+
 /* The answer is going to be sent: keep what the next one needs to know. */
 static void kbr_fetch_told(struct kbr_request *req, const struct kbr_fetch_answer *answer)
 {
@@ -744,6 +774,7 @@ static enum kbr_request_state kbr_fetch_run(struct kbr_request *req)
 	}
 	kbr_waiter_drop(&req->waiter);
 	kbr_fetch_charge(req);
+	kbr_fetch_read_ahead(req);
 	kbr_fetch_told(req, &answer);
 	return KBR_REQUEST_DONE;
 }

@@ -29,11 +29,13 @@ struct kbr_request;
  * @at: they go before this byte of the reply's buffer
  * @topic: its log stays, because adjacent slices of one topic hold one reference together
  * @slice: mapped until they are sent
+ * @ahead: bytes behind them that are read from the disk then, for the next request
  */
 struct kbr_reply_slice {
 	size_t at;
 	struct kbr_topic *topic;
 	struct kbr_log_slice slice;
+	size_t ahead;
 };
 
 enum kbr_request_state {

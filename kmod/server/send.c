@@ -119,6 +119,7 @@ static int kbr_conn_send_some(struct kbr_conn *conn, struct kbr_request *req, bo
 		return ret;
 	conn->slice_sent += ret;
 	if (conn->slice_sent == slice->slice.len) {
+		kbr_file_read_ahead(slice->slice.file, slice->slice.pos + slice->slice.len, slice->ahead);
 		conn->slice++;
 		conn->slice_sent = 0;
 	}

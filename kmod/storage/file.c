@@ -69,6 +69,13 @@ ssize_t kbr_file_fill_cache(struct kbr_file *file, loff_t pos, size_t len)
 }
 KBR_EXPORT_IF_KUNIT(kbr_file_fill_cache);
 
+void kbr_file_read_ahead(struct kbr_file *file, loff_t pos, size_t len)
+{
+	if (len && file->ops->read_ahead)
+		file->ops->read_ahead(file, pos, len);
+}
+KBR_EXPORT_IF_KUNIT(kbr_file_read_ahead);
+
 int kbr_file_write(struct kbr_file *file, const void *buf, size_t len, loff_t pos)
 {
 	return file->ops->write(file, buf, len, pos);

@@ -46,7 +46,7 @@ typedef int (*kbr_dir_actor)(void *arg, const struct kbr_dirent *ent);
 /**
  * struct kbr_file_ops - an implementation of the seam
  *
- * @get_pages and @write_cached may be missing: there is no page cache.
+ * @get_pages, @read_ahead and @write_cached may be missing: there is no page cache.
  * All others may sleep. They return 0 or a byte count, or a negative errno; a short
  * write is retried inside and never returned: a write is whole or an error,
  * after which the bytes from @pos on are undefined.
@@ -59,6 +59,7 @@ struct kbr_file_ops {
 	ssize_t (*read_iter)(struct kbr_file *file, struct iov_iter *to, loff_t pos);
 	unsigned int (*get_pages)(struct kbr_file *file, loff_t pos, size_t len,
 				  struct bio_vec *vecs, unsigned int max);
+	void (*read_ahead)(struct kbr_file *file, loff_t pos, size_t len);
 	int (*write)(struct kbr_file *file, const void *buf, size_t len, loff_t pos);
 	bool (*write_cached)(struct kbr_file *file, const void *buf, size_t len, loff_t pos);
 	loff_t (*size)(struct kbr_file *file);
@@ -135,14 +136,16 @@ ssize_t kbr_file_read_iter(struct kbr_file *file, struct iov_iter *to, loff_t po
  * @vecs: out: parts of pages, each with a reference for kbr_file_put_pages()
  * @max: entries of @vecs
  *
- * Reads nothing. Return: entries, for the range's first bytes; 0: those are not
- * in the cache, see kbr_file_fill_cache().
+ * It waits for no read, and does not count as a use of the pages.
+ * Return: entries, for the range's first bytes; 0: those are not in the cache, see kbr_file_fill_cache().
  */
 unsigned int kbr_file_get_pages(struct kbr_file *file, loff_t pos, size_t len,
 				struct bio_vec *vecs, unsigned int max);
 void kbr_file_put_pages(struct bio_vec *vecs, unsigned int count);
 /** kbr_file_fill_cache() - read a range into the page cache; bytes read, or -errno */
 ssize_t kbr_file_fill_cache(struct kbr_file *file, loff_t pos, size_t len);
+/** kbr_file_read_ahead() - start reading a range into the page cache, unless it seems to be there */
+void kbr_file_read_ahead(struct kbr_file *file, loff_t pos, size_t len);
 int kbr_file_write(struct kbr_file *file, const void *buf, size_t len, loff_t pos);
 /**
  * kbr_file_write_cached() - write without sleeping, if a copy into the page cache is all that it takes

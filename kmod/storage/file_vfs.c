@@ -23,9 +23,11 @@
  * after an error), the result is a storage error, since -EROFS has another
  * meaning in the layers above. An exceeded quota is -ENOSPC.
  */
+#include <linux/blkdev.h>
 #include <linux/bvec.h>
 #include <linux/buffer_head.h>
 #include <linux/cred.h>
+#include <linux/fadvise.h>
 #include <linux/file.h>
 #include <linux/fs.h>
 #include <linux/fs_struct.h>
@@ -386,11 +388,15 @@ static ssize_t kbr_vfs_read_iter(struct kbr_file *f, struct iov_iter *to, loff_t
 	return file->filp->f_op->read_iter(&kiocb, to);
 }
 
-/* What is in the page cache; one entry for each folio, which may be of many pages. */
+/*
+ * What is in the page cache; one entry for each folio, which may be of many pages. The read that brought a page
+ * has marked it as used. A second mark would make a backlog active, and push the ends of the logs out of memory.
+ */
 static unsigned int kbr_vfs_get_pages(struct kbr_file *f, loff_t pos, size_t len,
 				      struct bio_vec *vecs, unsigned int max)
 {
-	struct address_space *mapping = kbr_vfs_file(f)->filp->f_mapping;
+	struct file *filp = kbr_vfs_file(f)->filp;
+	struct address_space *mapping = filp->f_mapping;
 	struct folio *folio;
 	size_t offset, part;
 	unsigned int n;
@@ -403,7 +409,11 @@ static unsigned int kbr_vfs_get_pages(struct kbr_file *f, loff_t pos, size_t len
 			folio_put(folio);
 			break;
 		}
-		folio_mark_accessed(folio);
+		if (unlikely(folio_test_readahead(folio))) {
+			DEFINE_READAHEAD(ahead, filp, &filp->f_ra, mapping, folio->index);
+
+			page_cache_async_ra(&ahead, folio, DIV_ROUND_UP(len, PAGE_SIZE));
+		}
 		offset = offset_in_folio(folio, pos);
 		part = min(len, folio_size(folio) - offset);
 		vecs[n].bv_page = folio_page(folio, offset >> PAGE_SHIFT);
@@ -413,6 +423,26 @@ static unsigned int kbr_vfs_get_pages(struct kbr_file *f, loff_t pos, size_t len
 		len -= part;
 	}
 	return n;
+}
+
+static void kbr_vfs_read_ahead(struct kbr_file *f, loff_t pos, size_t len)
+{
+	struct file *filp = kbr_vfs_file(f)->filp;
+	/* One piece of advice may read no more than the file's window. */
+	size_t done, step = (size_t)filp->f_ra.ra_pages << PAGE_SHIFT;
+	/* The page in the middle stands for all, since both ends were read in search of batches. */
+	struct folio *folio = kbr_filemap_get_folio(filp->f_mapping, (pos + len / 2) >> PAGE_SHIFT);
+	struct blk_plug plug;
+
+	if (folio) {
+		folio_put(folio);
+		return;
+	}
+	len += offset_in_page(pos);
+	blk_start_plug(&plug);
+	for (done = 0; step && done < len; done += step)
+		vfs_fadvise(filp, round_down(pos, PAGE_SIZE) + done, min(step, len - done), POSIX_FADV_WILLNEED);
+	blk_finish_plug(&plug);
 }
 
 /* Read until nothing is left, the file ends, or it fails. */
@@ -631,6 +661,7 @@ static const struct kbr_file_ops kbr_vfs_ops = {
 	.read = kbr_vfs_read,
 	.read_iter = kbr_vfs_read_iter,
 	.get_pages = kbr_vfs_get_pages,
+	.read_ahead = kbr_vfs_read_ahead,
 	.write = kbr_vfs_write,
 	.write_cached = kbr_vfs_write_cached,
 	.size = kbr_vfs_size,

@@ -526,6 +526,25 @@ static void kbr_fetch_test_limits(struct kunit *test)
 	kbr_fetch_test_end(&ft);
 }
 
+/* Only a partition with a backlog has its next records read, and the header behind them. */
+static void kbr_fetch_test_ahead(struct kunit *test)
+{
+	struct kbr_test_request *tr;
+	struct kbr_fetch_test ft;
+	size_t one;
+
+	kbr_fetch_test_begin(test, &ft);
+	kbr_fetch_test_fill(&ft, 1, 2);
+	kbr_fetch_test_fill(&ft, 2, 5);
+	one = kbr_log_size(&ft.part[1]->log) / 2;
+	tr = kbr_fetch_test_ask(&ft, &kbr_fetch_plain, 3, 0, 2 * one);
+	KUNIT_ASSERT_EQ(test, tr->req.slices_count, 2U);
+	KUNIT_EXPECT_EQ(test, tr->req.slices[0].ahead, 0UL);
+	KUNIT_EXPECT_EQ(test, tr->req.slices[1].ahead, 2 * one + KBR_BATCH_HEADER_LEN);
+	kbr_test_release(tr);
+	kbr_fetch_test_end(&ft);
+}
+
 struct kbr_fetch_error_case {
 	const char *topic;
 	s32 index;
@@ -1171,6 +1190,7 @@ static struct kunit_case kbr_fetch_test_cases[] = {
 	KUNIT_CASE(kbr_fetch_test_waits),
 	KUNIT_CASE(kbr_fetch_test_min_bytes),
 	KUNIT_CASE(kbr_fetch_test_limits),
+	KUNIT_CASE(kbr_fetch_test_ahead),
 	KUNIT_CASE(kbr_fetch_test_errors),
 	KUNIT_CASE(kbr_fetch_test_session),
 	KUNIT_CASE(kbr_fetch_test_fair),

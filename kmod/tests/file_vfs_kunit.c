@@ -7,11 +7,13 @@
  */
 #include <kunit/test.h>
 #include <linux/buffer_head.h>
+#include <linux/bvec.h>
 #include <linux/cred.h>
 #include <linux/fs.h>
 #include <linux/fs_struct.h>
 #include <linux/jbd2.h>
 #include <linux/namei.h>
+#include <linux/pagemap.h>
 #include <linux/prandom.h>
 #include <linux/sched/signal.h>
 #include <linux/sched/task.h>
@@ -415,6 +417,60 @@ static void vfs_remembered_page(struct kunit *test)
 	kbr_dir_put(dir);
 }
 
+/* Take the pages of @len bytes at @pos as a connection does. Return: how many of them are active. */
+static unsigned int vfs_send(struct kunit *test, struct kbr_file *file, loff_t pos, size_t len)
+{
+	unsigned int active = 0;
+	struct bio_vec vec;
+
+	while (len) {
+		KUNIT_ASSERT_EQ(test, kbr_file_get_pages(file, pos, len, &vec, 1), 1);
+		active += folio_test_active(page_folio(vec.bv_page));
+		pos += vec.bv_len;
+		len -= vec.bv_len;
+		kbr_file_put_pages(&vec, 1);
+	}
+	return active;
+}
+
+/* A cold range is read as a whole in advance; sending it makes no page active, and keeps the read-ahead going. */
+static void vfs_backlog(struct kunit *test)
+{
+	const size_t len = VFS_BYTES - 3 * PAGE_SIZE;
+	struct vfs_env *env = test->priv;
+	struct kbr_dir *dir = vfs_open_ext4();
+	struct address_space *mapping;
+	struct kbr_file *file;
+	unsigned long pages;
+
+	if (!dir)
+		kunit_skip(test, VFS_DISK " is not on ext4");
+	KUNIT_ASSERT_EQ(test, kbr_file_open(dir, "c", KBR_FILE_CREATE, &file), 0);
+	mapping = kbr_vfs_file(file)->filp->f_mapping;
+	KUNIT_EXPECT_EQ(test, kbr_file_write(file, env->buf, VFS_BYTES, 0), 0);
+	KUNIT_EXPECT_EQ(test, kbr_file_sync(file), 0);
+	KUNIT_EXPECT_EQ(test, kbr_file_invalidate(file, 0), 0);
+	KUNIT_EXPECT_EQ(test, mapping->nrpages, 0UL);
+	kbr_file_read_ahead(file, PAGE_SIZE - 1, len);
+	KUNIT_EXPECT_EQ(test, mapping->nrpages, DIV_ROUND_UP(PAGE_SIZE - 1 + len, PAGE_SIZE));
+	KUNIT_EXPECT_EQ(test, kbr_file_fill_cache(file, 0, len), len);
+	KUNIT_EXPECT_EQ(test, vfs_send(test, file, 0, len), 0);
+	KUNIT_EXPECT_EQ(test, vfs_send(test, file, 0, len), 0);
+	vfs_expect_content(test, file, VFS_BYTES);
+
+	/* A read of the first page brings a few more, of which the second has the mark. */
+	KUNIT_EXPECT_EQ(test, kbr_file_invalidate(file, 0), 0);
+	KUNIT_EXPECT_EQ(test, kbr_file_fill_cache(file, 0, 1), 1);
+	pages = mapping->nrpages;
+	KUNIT_ASSERT_GT(test, pages, 1UL);
+	folio_put(read_mapping_folio(mapping, 1, NULL));
+	vfs_send(test, file, PAGE_SIZE, PAGE_SIZE);
+	KUNIT_EXPECT_GT(test, mapping->nrpages, pages);
+	kbr_file_close(file);
+	KUNIT_EXPECT_EQ(test, kbr_dir_unlink(dir, "c"), 0);
+	kbr_dir_put(dir);
+}
+
 /* Errnos with another meaning above are not let through. */
 static void vfs_errnos(struct kunit *test)
 {
@@ -434,6 +490,7 @@ static struct kunit_case vfs_tests[] = {
 	KUNIT_CASE(vfs_aborted),
 	KUNIT_CASE(vfs_overwrites),
 	KUNIT_CASE(vfs_remembered_page),
+	KUNIT_CASE(vfs_backlog),
 	KUNIT_CASE(vfs_errnos),
 	{}
 };
