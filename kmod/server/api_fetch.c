@@ -29,6 +29,7 @@
 #include "broker/replica_throttle.h"
 #include "server/admin.h"
 #include "server/fetch_session.h"
+#include "server/server.h"
 
 /* First version that names topics by their ids; brokers of ours fetch with an older one */
 #define KBR_FETCH_BY_ID		13
@@ -660,7 +661,7 @@ static void kbr_fetch_told(struct kbr_request *req, const struct kbr_fetch_answe
 	list_splice_tail(&served, &state->parts->list);
 	list_splice_tail(&due, &state->parts->due);
 	if (state->want_session) {
-		state->session = kbr_fetch_session_create(kbr_request_broker(req), &state->own,
+		state->session = kbr_fetch_session_create(req->conn->server, &state->own,
 							  state->refused ? -1 : state->replica);
 		if (!state->session)
 			return;
@@ -1010,17 +1011,17 @@ static void kbr_fetch_parse_link(struct kbr_wire_reader *r, struct kbr_fetch_par
 /* Which session is it, or will there be one? */
 static void kbr_fetch_join(struct kbr_request *req, s32 id, s32 epoch)
 {
-	struct kbr_broker *broker = kbr_request_broker(req);
+	struct kbr_server *server = req->conn->server;
 	struct kbr_fetch_state *state = req->priv;
 	struct kbr_fetch_session *session;
 
 	if (epoch == KBR_SESSION_EPOCH_NEW || epoch == KBR_SESSION_EPOCH_NONE) {
 		if (id)
-			kbr_fetch_session_close(broker, id);
+			kbr_fetch_session_close(server, id);
 		state->want_session = epoch == KBR_SESSION_EPOCH_NEW;
 		return;
 	}
-	session = kbr_fetch_session_begin(broker, id, epoch);
+	session = kbr_fetch_session_begin(server, id, epoch);
 	if (IS_ERR(session)) {
 		state->err = PTR_ERR(session);
 		return;
@@ -1042,7 +1043,7 @@ static void kbr_fetch_leave(struct kbr_request *req)
 	s32 id = state->session->id;
 
 	kbr_fetch_session_end(state->session);
-	kbr_fetch_session_close(kbr_request_broker(req), id);
+	kbr_fetch_session_close(req->conn->server, id);
 	state->session = NULL;
 	state->parts = &state->own;
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The cache of fetch sessions; see fetch_session.h. One mutex protects the
- * caches of all brokers. It is held for a hash table lookup only; sessions are
- * freed without it.
+ * The cache of fetch sessions; see fetch_session.h. A request finds its session
+ * under RCU, and owns it by taking its epoch away. The cache's mutex is needed
+ * only to create or close a session, and to change its share of the partitions.
  *
  * If a consumer wants a session and no slot is free, the least recently used
  * session is evicted, provided that it has been idle for KBR_SESSION_IDLE_MS.
@@ -24,29 +24,25 @@
 #include "base/clock.h"
 #include "base/kunit.h"
 #include "server/fetch_session.h"
+#include "server/server.h"
 
 /**
- * struct kbr_fetch_cache - the sessions of one broker (the mutex guards all of it)
- * @node: in the list of caches
- * @broker: whose; no reference: kbr_fetch_sessions_forget() comes before it ends
- * @sessions: consumers', least recently used first
+ * struct kbr_fetch_cache - the sessions of one server
+ * @lock: guards all of it
+ * @sessions: consumers'
  * @followers: sessions of followers, one for each link
- * @ids: both by id
+ * @ids: both by id (RCU)
  * @count: of @sessions
- * @parts: partitions in all of @sessions
+ * @parts: sum of kbr_fetch_session.charged
  */
 struct kbr_fetch_cache {
-	struct list_head node;
-	struct kbr_broker *broker;
+	struct mutex lock;
 	struct list_head sessions;
 	struct list_head followers;
 	DECLARE_HASHTABLE(ids, 8);
 	unsigned int count;
 	unsigned int parts;
 };
-
-static DEFINE_MUTEX(kbr_fetch_lock);
-static LIST_HEAD(kbr_fetch_caches);
 
 static void kbr_fetch_part_free(struct kbr_fetch_part *fp)
 {
@@ -140,42 +136,31 @@ static void kbr_fetch_parts_move(struct kbr_fetch_parts *to, struct kbr_fetch_pa
 
 /* ---- sessions ---- */
 
-static struct kbr_fetch_cache *kbr_fetch_cache_find_locked(struct kbr_broker *broker)
+static struct kbr_fetch_cache *kbr_fetch_cache_make(struct kbr_server *server)
 {
-	struct kbr_fetch_cache *cache;
-
-	lockdep_assert_held(&kbr_fetch_lock);
-	list_for_each_entry(cache, &kbr_fetch_caches, node)
-		if (cache->broker == broker)
-			return cache;
-	return NULL;
-}
-
-static struct kbr_fetch_cache *kbr_fetch_cache_make_locked(struct kbr_broker *broker)
-{
-	struct kbr_fetch_cache *cache = kbr_fetch_cache_find_locked(broker);
+	struct kbr_fetch_cache *cache = READ_ONCE(server->fetch_cache), *other;
 
 	if (cache)
 		return cache;
 	cache = kzalloc(sizeof(*cache), GFP_KERNEL);
 	if (!cache)
 		return NULL;
-	cache->broker = broker;
+	mutex_init(&cache->lock);
 	INIT_LIST_HEAD(&cache->sessions);
 	INIT_LIST_HEAD(&cache->followers);
 	hash_init(cache->ids);
-	list_add(&cache->node, &kbr_fetch_caches);
-	return cache;
+	other = cmpxchg(&server->fetch_cache, NULL, cache);
+	if (other)
+		kfree(cache);
+	return other ?: cache;
 }
 
-static struct kbr_fetch_session *kbr_fetch_session_lookup_locked(struct kbr_broker *broker, s32 id)
+/* Under RCU, or with the cache's lock. */
+static struct kbr_fetch_session *kbr_fetch_session_find(struct kbr_fetch_cache *cache, s32 id)
 {
-	struct kbr_fetch_cache *cache = kbr_fetch_cache_find_locked(broker);
 	struct kbr_fetch_session *session;
 
-	if (!cache)
-		return NULL;
-	hash_for_each_possible(cache->ids, session, by_id, id)
+	hash_for_each_possible_rcu(cache->ids, session, by_id, id, lockdep_is_held(&cache->lock))
 		if (session->id == id)
 			return session;
 	return NULL;
@@ -186,7 +171,7 @@ static void kbr_fetch_session_free(struct kref *ref)
 	struct kbr_fetch_session *session = container_of(ref, struct kbr_fetch_session, ref);
 
 	kbr_fetch_parts_free(&session->parts);
-	kfree(session);
+	kfree_rcu(session, rcu);
 }
 
 static void kbr_fetch_session_put(struct kbr_fetch_session *session)
@@ -194,23 +179,42 @@ static void kbr_fetch_session_put(struct kbr_fetch_session *session)
 	kref_put(&session->ref, kbr_fetch_session_free);
 }
 
+/* Let @count partitions count for a consumer's session. False: the cache has no room, or has dropped it. */
+static bool kbr_fetch_session_charge_locked(struct kbr_fetch_session *session, unsigned int count)
+{
+	struct kbr_fetch_cache *cache = session->cache;
+	unsigned int parts = cache->parts - session->charged + count;
+
+	lockdep_assert_held(&cache->lock);
+	if (!hash_hashed(&session->by_id) || parts > KBR_SESSION_PARTITIONS_MAX)
+		return false;
+	cache->parts = parts;
+	WRITE_ONCE(session->charged, count);
+	return true;
+}
+
+static bool kbr_fetch_session_charge(struct kbr_fetch_session *session, unsigned int count)
+{
+	bool done;
+
+	mutex_lock(&session->cache->lock);
+	done = kbr_fetch_session_charge_locked(session, count);
+	mutex_unlock(&session->cache->lock);
+	session->charged_at = jiffies;
+	return done;
+}
+
 /* Nobody finds it any more; a request that uses it goes on. It goes to @gone. */
 static void kbr_fetch_session_unhash_locked(struct kbr_fetch_session *session,
 					    struct list_head *gone)
 {
-	struct kbr_fetch_cache *cache = session->cache;
-
-	lockdep_assert_held(&kbr_fetch_lock);
+	kbr_fetch_session_charge_locked(session, 0);
 	list_move_tail(&session->node, gone);
-	hash_del(&session->by_id);
-	if (session->replica < 0) {
-		cache->count--;
-		cache->parts -= session->parts.count;
-	}
-	session->cache = NULL;
+	hash_del_rcu(&session->by_id);
+	session->cache->count -= session->replica < 0;
 }
 
-/* The cache's references. Without the lock: a large session takes long to free, and all brokers share it. */
+/* The cache's references. Without the lock: a large session takes long to free. */
 static void kbr_fetch_sessions_put(struct list_head *gone)
 {
 	struct kbr_fetch_session *session, *next;
@@ -219,48 +223,52 @@ static void kbr_fetch_sessions_put(struct list_head *gone)
 		kbr_fetch_session_put(session);
 }
 
-struct kbr_fetch_session *kbr_fetch_session_begin(struct kbr_broker *broker, s32 id, s32 epoch)
+struct kbr_fetch_session *kbr_fetch_session_begin(struct kbr_server *server, s32 id, s32 epoch)
 {
+	struct kbr_fetch_cache *cache = READ_ONCE(server->fetch_cache);
 	struct kbr_fetch_session *session;
 
-	mutex_lock(&kbr_fetch_lock);
-	session = kbr_fetch_session_lookup_locked(broker, id);
-	if (!session) {
-		session = ERR_PTR(-EBADF);
-	} else if (session->epoch != epoch || session->busy) {
-		session = ERR_PTR(-EBADFD);
-	} else {
-		session->epoch = epoch == S32_MAX ? 1 : epoch + 1;
-		session->busy = true;
-		session->used = jiffies;
-		if (session->replica < 0)
-			list_move_tail(&session->node, &session->cache->sessions);
-		kref_get(&session->ref);
+	rcu_read_lock();
+	session = cache ? kbr_fetch_session_find(cache, id) : NULL;
+	if (session && !kref_get_unless_zero(&session->ref))
+		session = NULL;
+	rcu_read_unlock();
+	if (!session)
+		return ERR_PTR(-EBADF);
+	if (!epoch || cmpxchg_acquire(&session->epoch, epoch, 0) != epoch) {
+		kbr_fetch_session_put(session);
+		return ERR_PTR(-EBADFD);
 	}
-	mutex_unlock(&kbr_fetch_lock);
+	session->next_epoch = epoch == S32_MAX ? 1 : epoch + 1;
+	WRITE_ONCE(session->used, jiffies);
 	return session;
 }
 KBR_EXPORT_IF_KUNIT(kbr_fetch_session_begin);
 
 void kbr_fetch_session_end(struct kbr_fetch_session *session)
 {
-	mutex_lock(&kbr_fetch_lock);
-	session->busy = false;
-	mutex_unlock(&kbr_fetch_lock);
+	/* Java's consumer drops a partition while it has records of it, and soon adds it again. */
+	if (session->parts.count < READ_ONCE(session->charged) && time_after(jiffies, session->charged_at + HZ))
+		kbr_fetch_session_charge(session, session->parts.count);
+	/* Pairs with the acquire in kbr_fetch_session_begin(): the next request sees the contents. */
+	smp_store_release(&session->epoch, session->next_epoch);
 	kbr_fetch_session_put(session);
 }
 KBR_EXPORT_IF_KUNIT(kbr_fetch_session_end);
 
-void kbr_fetch_session_close(struct kbr_broker *broker, s32 id)
+void kbr_fetch_session_close(struct kbr_server *server, s32 id)
 {
+	struct kbr_fetch_cache *cache = READ_ONCE(server->fetch_cache);
 	struct kbr_fetch_session *session;
 	LIST_HEAD(gone);
 
-	mutex_lock(&kbr_fetch_lock);
-	session = kbr_fetch_session_lookup_locked(broker, id);
+	if (!cache)
+		return;
+	mutex_lock(&cache->lock);
+	session = kbr_fetch_session_find(cache, id);
 	if (session)
 		kbr_fetch_session_unhash_locked(session, &gone);
-	mutex_unlock(&kbr_fetch_lock);
+	mutex_unlock(&cache->lock);
 	kbr_fetch_sessions_put(&gone);
 }
 KBR_EXPORT_IF_KUNIT(kbr_fetch_session_close);
@@ -269,30 +277,29 @@ KBR_EXPORT_IF_KUNIT(kbr_fetch_session_close);
 static bool kbr_fetch_cache_evict_locked(struct kbr_fetch_cache *cache, unsigned int count,
 					 struct list_head *gone)
 {
-	unsigned long idle = msecs_to_jiffies(KBR_SESSION_IDLE_MS);
-	struct kbr_fetch_session *session, *victim;
+	unsigned long old = jiffies - msecs_to_jiffies(KBR_SESSION_IDLE_MS), oldest = old;
+	struct kbr_fetch_session *session, *victim = NULL, *smallest = NULL;
 
-	lockdep_assert_held(&kbr_fetch_lock);
-	victim = list_first_entry_or_null(&cache->sessions, struct kbr_fetch_session, node);
-	if (!victim)
-		return false;
-	if (!time_after(jiffies, victim->used + idle)) {
-		victim = NULL;
-		list_for_each_entry(session, &cache->sessions, node)
-			if (time_after(jiffies, session->created + idle) &&
-			    session->parts.count < (victim ? victim->parts.count : count))
-				victim = session;
+	lockdep_assert_held(&cache->lock);
+	list_for_each_entry(session, &cache->sessions, node) {
+		unsigned long used = READ_ONCE(session->used);
+
+		if (time_before(used, oldest)) {
+			oldest = used;
+			victim = session;
+		}
+		if (time_before(session->created, old) && session->charged < (smallest ? smallest->charged : count))
+			smallest = session;
 	}
+	victim = victim ?: smallest;
 	if (victim)
 		kbr_fetch_session_unhash_locked(victim, gone);
 	return victim;
 }
 
-static bool kbr_fetch_cache_room_locked(struct kbr_fetch_cache *cache, unsigned int count,
-					struct list_head *gone)
+static bool kbr_fetch_cache_room_locked(struct kbr_fetch_cache *cache, unsigned int slots,
+					unsigned int count, struct list_head *gone)
 {
-	unsigned int slots = READ_ONCE(cache->broker->config.fetch_sessions_max);
-
 	if (!slots || count > KBR_SESSION_PARTITIONS_MAX)
 		return false;
 	while (cache->count >= slots || cache->parts > KBR_SESSION_PARTITIONS_MAX - count)
@@ -307,28 +314,19 @@ static void kbr_fetch_cache_drop_follower_locked(struct kbr_fetch_cache *cache, 
 {
 	struct kbr_fetch_session *session, *next;
 
-	lockdep_assert_held(&kbr_fetch_lock);
+	lockdep_assert_held(&cache->lock);
 	list_for_each_entry_safe(session, next, &cache->followers, node)
 		if (session->replica == replica &&
 		    (session->parts.link == parts->link || session->parts.link >= parts->links))
 			kbr_fetch_session_unhash_locked(session, gone);
 }
 
-static s32 kbr_fetch_session_new_id_locked(struct kbr_broker *broker)
-{
-	s32 id;
-
-	do {
-		id = get_random_u32() & S32_MAX;
-	} while (!id || kbr_fetch_session_lookup_locked(broker, id));
-	return id;
-}
-
-struct kbr_fetch_session *kbr_fetch_session_create(struct kbr_broker *broker,
+struct kbr_fetch_session *kbr_fetch_session_create(struct kbr_server *server,
 						   struct kbr_fetch_parts *parts, s32 replica)
 {
-	struct kbr_fetch_session *session = kzalloc(sizeof(*session), GFP_KERNEL);
-	struct kbr_fetch_cache *cache;
+	unsigned int slots = READ_ONCE(server->broker->config.fetch_sessions_max);
+	struct kbr_fetch_cache *cache = kbr_fetch_cache_make(server);
+	struct kbr_fetch_session *session = cache ? kzalloc(sizeof(*session), GFP_KERNEL) : NULL;
 	LIST_HEAD(gone);
 
 	if (!session)
@@ -337,33 +335,33 @@ struct kbr_fetch_session *kbr_fetch_session_create(struct kbr_broker *broker,
 	kbr_watch_init(&session->watch);
 	/* None is watched yet: the next request looks at all. */
 	session->looked = kbr_clock_mono_ms() - KBR_SESSION_LOOK_MS;
-	mutex_lock(&kbr_fetch_lock);
-	cache = kbr_fetch_cache_make_locked(broker);
-	if (!cache ||
-	    (replica < 0 && !kbr_fetch_cache_room_locked(cache, parts->count, &gone))) {
-		mutex_unlock(&kbr_fetch_lock);
-		kbr_fetch_sessions_put(&gone);
-		kfree(session);
-		return NULL;
-	}
-	if (replica >= 0)
-		kbr_fetch_cache_drop_follower_locked(cache, replica, parts, &gone);
-	kbr_fetch_parts_move(&session->parts, parts);
-	session->id = kbr_fetch_session_new_id_locked(broker);
 	session->replica = replica;
-	session->epoch = 1;
-	session->busy = true;
+	session->next_epoch = 1;
 	session->used = jiffies;
 	session->created = jiffies;
+	session->charged_at = jiffies;
 	session->cache = cache;
-	list_add_tail(&session->node, replica < 0 ? &cache->sessions : &cache->followers);
-	hash_add(cache->ids, &session->by_id, session->id);
-	if (replica < 0) {
+	mutex_lock(&cache->lock);
+	if (replica >= 0) {
+		kbr_fetch_cache_drop_follower_locked(cache, replica, parts, &gone);
+	} else if (kbr_fetch_cache_room_locked(cache, slots, parts->count, &gone)) {
+		session->charged = parts->count;
+		cache->parts += parts->count;
 		cache->count++;
-		cache->parts += session->parts.count;
+	} else {
+		kfree(session);
+		session = NULL;
+		goto unlock;
 	}
+	kbr_fetch_parts_move(&session->parts, parts);
+	do {
+		session->id = get_random_u32() & S32_MAX;
+	} while (!session->id || kbr_fetch_session_find(cache, session->id));
 	kref_get(&session->ref);
-	mutex_unlock(&kbr_fetch_lock);
+	list_add_tail(&session->node, replica < 0 ? &cache->sessions : &cache->followers);
+	hash_add_rcu(cache->ids, &session->by_id, session->id);
+unlock:
+	mutex_unlock(&cache->lock);
 	kbr_fetch_sessions_put(&gone);
 	return session;
 }
@@ -371,51 +369,33 @@ KBR_EXPORT_IF_KUNIT(kbr_fetch_session_create);
 
 int kbr_fetch_session_add(struct kbr_fetch_session *session, struct kbr_fetch_part *fp)
 {
-	int err = -ENOSPC;
+	unsigned int count = session->parts.count + 1;
 
-	mutex_lock(&kbr_fetch_lock);
-	if (session->cache && (session->replica >= 0 ||
-			       session->cache->parts < KBR_SESSION_PARTITIONS_MAX)) {
-		kbr_fetch_parts_add(&session->parts, fp);
-		session->cache->parts += session->replica < 0;
-		err = 0;
-	}
-	mutex_unlock(&kbr_fetch_lock);
-	return err;
+	if (session->replica < 0 && count > READ_ONCE(session->charged) && !kbr_fetch_session_charge(session, count))
+		return -ENOSPC;
+	kbr_fetch_parts_add(&session->parts, fp);
+	return 0;
 }
 
 void kbr_fetch_session_del(struct kbr_fetch_session *session, struct kbr_fetch_part *fp)
 {
-	mutex_lock(&kbr_fetch_lock);
 	rb_erase(&fp->by_name, &session->parts.tree);
 	list_del(&fp->node);
 	list_del(&fp->due);
 	list_del(&fp->behind);
 	session->parts.paused |= fp->turn_end > 0;
 	session->parts.count--;
-	if (session->cache)
-		session->cache->parts -= session->replica < 0;
-	mutex_unlock(&kbr_fetch_lock);
 	kbr_fetch_part_free(fp);
 }
 
-void kbr_fetch_sessions_forget(struct kbr_broker *broker)
+void kbr_fetch_sessions_forget(struct kbr_server *server)
 {
-	struct kbr_fetch_session *session, *next;
-	struct kbr_fetch_cache *cache;
-	LIST_HEAD(gone);
+	struct kbr_fetch_cache *cache = xchg(&server->fetch_cache, NULL);
 
-	mutex_lock(&kbr_fetch_lock);
-	cache = kbr_fetch_cache_find_locked(broker);
-	if (cache) {
-		list_for_each_entry_safe(session, next, &cache->sessions, node)
-			kbr_fetch_session_unhash_locked(session, &gone);
-		list_for_each_entry_safe(session, next, &cache->followers, node)
-			kbr_fetch_session_unhash_locked(session, &gone);
-		list_del(&cache->node);
-		kfree(cache);
-	}
-	mutex_unlock(&kbr_fetch_lock);
-	kbr_fetch_sessions_put(&gone);
+	if (!cache)
+		return;
+	kbr_fetch_sessions_put(&cache->sessions);
+	kbr_fetch_sessions_put(&cache->followers);
+	kfree(cache);
 }
 KBR_EXPORT_IF_KUNIT(kbr_fetch_sessions_forget);

@@ -18,6 +18,8 @@
 #include "broker/waiter.h"
 #include "broker/watch.h"
 
+struct kbr_server;
+
 /* A follower's request looks at all partitions at least this often, else at changed ones only, ms */
 #define KBR_SESSION_LOOK_MS	5000
 /* A session that was not used for so long may be taken for a new one */
@@ -160,16 +162,18 @@ void kbr_fetch_turn_taken(struct kbr_fetch_parts *parts, struct kbr_fetch_part *
 /**
  * struct kbr_fetch_session - one session
  * @ref: the cache's, and the request's that uses it
- * @node: in its cache: among the consumers', least recently used first, or the followers'
- *	(its lock)
- * @by_id: in its cache's table (its lock)
- * @cache: its broker's; NULL once it is not in it any more (its lock)
+ * @rcu: frees it
+ * @node: in its cache: among the consumers' or the followers' (its lock)
+ * @by_id: in its cache's table, until it is closed or evicted (its lock, RCU)
+ * @cache: its server's
  * @id: positive
  * @replica: node.id of the follower whose it is, -1 a consumer's
  * @topic_ids: its requests name topics by their ids
- * @epoch: that the next request must have (cache's lock)
- * @busy: a request uses it (cache's lock)
- * @used: jiffies of the last request (cache's lock)
+ * @epoch: that the next request must have; 0 while a request uses it (acquire/release)
+ * @next_epoch: @epoch after that request
+ * @charged: a consumer's: partitions that count for it, at least those it has (cache's lock, READ_ONCE)
+ * @charged_at: jiffies when that changed
+ * @used: jiffies of the last request (READ_ONCE)
  * @created: jiffies
  * @parts: what is fetched
  * @watch: a follower's: which of @parts have news
@@ -177,6 +181,7 @@ void kbr_fetch_turn_taken(struct kbr_fetch_parts *parts, struct kbr_fetch_part *
  */
 struct kbr_fetch_session {
 	struct kref ref;
+	struct rcu_head rcu;
 	struct list_head node;
 	struct hlist_node by_id;
 	struct kbr_fetch_cache *cache;
@@ -184,7 +189,9 @@ struct kbr_fetch_session {
 	s32 replica;
 	bool topic_ids;
 	s32 epoch;
-	bool busy;
+	s32 next_epoch;
+	unsigned int charged;
+	unsigned long charged_at;
 	unsigned long used;
 	unsigned long created;
 	struct kbr_fetch_parts parts;
@@ -198,7 +205,7 @@ struct kbr_fetch_session {
  * Return: the session, in use; ERR_PTR: -EBADF there is none of that id;
  * -EBADFD that is not its epoch, or another request uses it.
  */
-struct kbr_fetch_session *kbr_fetch_session_begin(struct kbr_broker *broker, s32 id, s32 epoch);
+struct kbr_fetch_session *kbr_fetch_session_begin(struct kbr_server *server, s32 id, s32 epoch);
 /**
  * kbr_fetch_session_create() - a session of @parts, in use
  *
@@ -210,12 +217,12 @@ struct kbr_fetch_session *kbr_fetch_session_begin(struct kbr_broker *broker, s32
  * Return: the session; NULL: there is no room and nothing that may be evicted,
  * or no memory (@parts stay the caller's).
  */
-struct kbr_fetch_session *kbr_fetch_session_create(struct kbr_broker *broker,
+struct kbr_fetch_session *kbr_fetch_session_create(struct kbr_server *server,
 						   struct kbr_fetch_parts *parts, s32 replica);
 /** kbr_fetch_session_end() - the request is through with it */
 void kbr_fetch_session_end(struct kbr_fetch_session *session);
 /** kbr_fetch_session_close() - forget session @id, if there is one */
-void kbr_fetch_session_close(struct kbr_broker *broker, s32 id);
+void kbr_fetch_session_close(struct kbr_server *server, s32 id);
 
 /** kbr_fetch_session_add() - @fp, which is not in it, is taken over; -ENOSPC: too many of all sessions */
 int kbr_fetch_session_add(struct kbr_fetch_session *session, struct kbr_fetch_part *fp);
@@ -223,6 +230,6 @@ int kbr_fetch_session_add(struct kbr_fetch_session *session, struct kbr_fetch_pa
 void kbr_fetch_session_del(struct kbr_fetch_session *session, struct kbr_fetch_part *fp);
 
 /** kbr_fetch_sessions_forget() - the broker stops: no request of it runs or will run */
-void kbr_fetch_sessions_forget(struct kbr_broker *broker);
+void kbr_fetch_sessions_forget(struct kbr_server *server);
 
 #endif /* _KBR_SERVER_FETCH_SESSION_H */

@@ -802,7 +802,7 @@ static void kbr_server_stop(struct kbr_broker *broker, bool answer)
 	/* Waits for works that have just torn their connection down. */
 	destroy_workqueue(server->wq);
 	kbr_hasher_stop(server->hasher);
-	kbr_fetch_sessions_forget(broker);
+	kbr_fetch_sessions_forget(server);
 	mutex_lock(&server->lock);
 	list_for_each_entry_safe(listener, next, &server->listeners, node) {
 		list_del(&listener->node);

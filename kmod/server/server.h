@@ -85,6 +85,7 @@ struct kbr_strangers {
  * @sasl: likewise, one whose clients must authenticate
  * @hasher: passwords that wait for the TLS daemon; a reference
  * @share_sessions: of share consumers
+ * @fetch_cache: its fetch sessions; NULL before the first (READ_ONCE)
  */
 struct kbr_server {
 	struct kref ref;
@@ -111,6 +112,7 @@ struct kbr_server {
 	struct kbr_client_memory holdings;
 	struct kbr_strangers strangers;
 	struct kbr_share_sessions share_sessions;
+	struct kbr_fetch_cache *fetch_cache;
 };
 
 /**

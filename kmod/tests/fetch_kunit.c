@@ -75,7 +75,7 @@ static void kbr_fetch_test_begin(struct kunit *test, struct kbr_fetch_test *ft)
 
 static void kbr_fetch_test_end(struct kbr_fetch_test *ft)
 {
-	kbr_fetch_sessions_forget(ft->ts->server.broker);
+	kbr_fetch_sessions_forget(&ft->ts->server);
 	kbr_topic_put(ft->topic);
 	kbr_test_server_end(ft->ts);
 }
@@ -860,27 +860,58 @@ static void kbr_fetch_test_cache(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_fetch_test_new_session(&ft, 3), 0);
 
 	/* the second is old and small, though in use: a larger one takes its place */
-	session = kbr_fetch_session_begin(broker, first, 1);
+	session = kbr_fetch_session_begin(&ft.ts->server, first, 1);
 	KUNIT_ASSERT_FALSE(test, IS_ERR(session));
 	kbr_fetch_session_end(session);
-	session = kbr_fetch_session_begin(broker, second, 1);
+	session = kbr_fetch_session_begin(&ft.ts->server, second, 1);
 	KUNIT_ASSERT_FALSE(test, IS_ERR(session));
 	session->created -= msecs_to_jiffies(2 * KBR_SESSION_IDLE_MS);
 	kbr_fetch_session_end(session);
 	KUNIT_EXPECT_EQ(test, kbr_fetch_test_new_session(&ft, 1), 0);
 	KUNIT_EXPECT_GT(test, kbr_fetch_test_new_session(&ft, 2), 0);
-	KUNIT_EXPECT_EQ(test, PTR_ERR(kbr_fetch_session_begin(broker, second, 2)), -EBADF);
+	KUNIT_EXPECT_EQ(test, PTR_ERR(kbr_fetch_session_begin(&ft.ts->server, second, 2)), -EBADF);
 
 	/* the first was not used for long: any takes its place */
-	session = kbr_fetch_session_begin(broker, first, 2);
+	session = kbr_fetch_session_begin(&ft.ts->server, first, 2);
 	KUNIT_ASSERT_FALSE(test, IS_ERR(session));
 	session->used -= msecs_to_jiffies(2 * KBR_SESSION_IDLE_MS);
-	list_move(&session->node, session->node.next);
 	kbr_fetch_session_end(session);
 	KUNIT_EXPECT_GT(test, kbr_fetch_test_new_session(&ft, 1), 0);
-	KUNIT_EXPECT_EQ(test, PTR_ERR(kbr_fetch_session_begin(broker, first, 3)), -EBADF);
+	KUNIT_EXPECT_EQ(test, PTR_ERR(kbr_fetch_session_begin(&ft.ts->server, first, 3)), -EBADF);
 	WRITE_ONCE(broker->config.fetch_sessions_max, 0);
 	KUNIT_EXPECT_EQ(test, kbr_fetch_test_new_session(&ft, 3), 0);
+	kbr_fetch_test_end(&ft);
+}
+
+/* Partitions count for a session as soon as it adds them, and until a while after it has dropped them. */
+static void kbr_fetch_test_charged(struct kunit *test)
+{
+	struct kbr_fetch_want want = kbr_fetch_plain;
+	struct kbr_fetch_session *session;
+	struct kbr_test_request *tr;
+	struct kbr_fetch_test ft;
+
+	kbr_fetch_test_begin(test, &ft);
+	want.wait_ms = 0;
+	want.session = kbr_fetch_test_new_session(&ft, 1);
+	want.epoch = 1;
+	kbr_test_release(kbr_fetch_test_ask(&ft, &want, 3, 0, 1 << 20));
+	session = kbr_fetch_session_begin(&ft.ts->server, want.session, 2);
+	KUNIT_ASSERT_FALSE(test, IS_ERR(session));
+	KUNIT_EXPECT_EQ(test, session->charged, 3U);
+	KUNIT_EXPECT_EQ(test, PTR_ERR(kbr_fetch_session_begin(&ft.ts->server, want.session, 0)), -EBADFD);
+	session->charged_at = jiffies + msecs_to_jiffies(KBR_TEST_LONG_MS);
+	kbr_fetch_session_end(session);
+	want.epoch = 3;
+	tr = kbr_fetch_test_head(&ft, &want, 0);
+	kbr_fetch_test_tail(tr, 1);
+	KUNIT_EXPECT_EQ(test, kbr_test_send(tr), KBR_REQUEST_DONE);
+	kbr_test_release(tr);
+	KUNIT_ASSERT_PTR_EQ(test, kbr_fetch_session_begin(&ft.ts->server, want.session, 4), session);
+	KUNIT_EXPECT_EQ(test, session->charged, 3U);
+	session->charged_at = jiffies - 2 * HZ;
+	kbr_fetch_session_end(session);
+	KUNIT_EXPECT_EQ(test, session->charged, 2U);
 	kbr_fetch_test_end(&ft);
 }
 
@@ -893,7 +924,7 @@ static s32 kbr_fetch_test_follower(struct kbr_fetch_test *ft, s32 replica, u8 li
 	struct kbr_fetch_session *session;
 	s32 id;
 
-	session = kbr_fetch_session_create(ft->ts->server.broker, &none, replica);
+	session = kbr_fetch_session_create(&ft->ts->server, &none, replica);
 	KUNIT_ASSERT_NOT_NULL(ft->ts->test, session);
 	id = session->id;
 	kbr_fetch_session_end(session);
@@ -905,7 +936,7 @@ static void kbr_fetch_test_lives(struct kbr_fetch_test *ft, s32 id)
 {
 	struct kbr_fetch_session *session;
 
-	session = kbr_fetch_session_begin(ft->ts->server.broker, id, 1);
+	session = kbr_fetch_session_begin(&ft->ts->server, id, 1);
 	KUNIT_ASSERT_FALSE(ft->ts->test, IS_ERR(session));
 	kbr_fetch_session_end(session);
 }
@@ -925,7 +956,7 @@ static void kbr_fetch_test_followers(struct kunit *test)
 	first = kbr_fetch_test_follower(&ft, 2, 0, 0);
 	other = kbr_fetch_test_follower(&ft, 3, 0, 0);
 	second = kbr_fetch_test_follower(&ft, 2, 0, 0);
-	KUNIT_EXPECT_EQ(test, PTR_ERR(kbr_fetch_session_begin(broker, first, 1)), -EBADF);
+	KUNIT_EXPECT_EQ(test, PTR_ERR(kbr_fetch_session_begin(&ft.ts->server, first, 1)), -EBADF);
 	kbr_fetch_test_lives(&ft, second);
 	kbr_fetch_test_lives(&ft, other);
 	first = kbr_fetch_test_follower(&ft, 2, 0, 3);
@@ -934,8 +965,8 @@ static void kbr_fetch_test_followers(struct kunit *test)
 	kbr_fetch_test_lives(&ft, other);
 	/* It has one link less, and its first one begins anew. */
 	kbr_fetch_test_follower(&ft, 2, 0, 2);
-	KUNIT_EXPECT_EQ(test, PTR_ERR(kbr_fetch_session_begin(broker, first, 1)), -EBADF);
-	KUNIT_EXPECT_EQ(test, PTR_ERR(kbr_fetch_session_begin(broker, other, 2)), -EBADF);
+	KUNIT_EXPECT_EQ(test, PTR_ERR(kbr_fetch_session_begin(&ft.ts->server, first, 1)), -EBADF);
+	KUNIT_EXPECT_EQ(test, PTR_ERR(kbr_fetch_session_begin(&ft.ts->server, other, 2)), -EBADF);
 	kbr_fetch_test_lives(&ft, second);
 	/* nor do they take the place of others */
 	kbr_fetch_test_lives(&ft, consumer);
@@ -1196,6 +1227,7 @@ static struct kunit_case kbr_fetch_test_cases[] = {
 	KUNIT_CASE(kbr_fetch_test_fair),
 	KUNIT_CASE(kbr_fetch_test_twice),
 	KUNIT_CASE(kbr_fetch_test_cache),
+	KUNIT_CASE(kbr_fetch_test_charged),
 	KUNIT_CASE(kbr_fetch_test_followers),
 	KUNIT_CASE(kbr_fetch_test_list_offsets),
 	KUNIT_CASE(kbr_fetch_test_list_again),

@@ -128,7 +128,7 @@ static void kbr_watch_begin(struct kunit *test, struct kbr_watch_test *wt)
 
 static void kbr_watch_end(struct kbr_watch_test *wt)
 {
-	kbr_fetch_sessions_forget(wt->ts->server.broker);
+	kbr_fetch_sessions_forget(&wt->ts->server);
 	kbr_topic_put(wt->topic);
 	kbr_test_server_end(wt->ts);
 }
@@ -142,7 +142,7 @@ static void kbr_watch_next(struct kbr_watch_test *wt, s64 ago_ms)
 	struct kbr_fetch_session *session;
 	unsigned int i;
 
-	session = kbr_fetch_session_begin(wt->ts->server.broker, wt->session, wt->epoch++);
+	session = kbr_fetch_session_begin(&wt->ts->server, wt->session, wt->epoch++);
 	KUNIT_ASSERT_FALSE(wt->ts->test, IS_ERR(session));
 	session->looked = kbr_clock_mono_ms() - ago_ms;
 	kbr_fetch_session_end(session);

@@ -77,7 +77,7 @@ static void kbr_request_test_futile(struct kunit *test)
 			kbr_test_release(tr);
 		}
 	}
-	kbr_fetch_sessions_forget(ts->server.broker);
+	kbr_fetch_sessions_forget(&ts->server);
 	kbr_test_server_end(ts);
 }
 

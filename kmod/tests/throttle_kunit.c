@@ -100,7 +100,7 @@ static void kbr_thr_begin(struct kunit *test, struct kbr_thr_test *tt)
 static void kbr_thr_end(struct kbr_thr_test *tt)
 {
 	kbr_clock_set_fake(NULL);
-	kbr_fetch_sessions_forget(tt->ts->server.broker);
+	kbr_fetch_sessions_forget(&tt->ts->server);
 	kbr_topic_put(tt->topic);
 	kbr_test_server_end(tt->ts);
 }
