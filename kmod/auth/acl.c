@@ -57,6 +57,7 @@ void kbr_acls_ask_again(struct kbr_broker *broker)
 	kbr_acls_outdate(broker->acls);
 	up_write(&broker->acls->lock);
 }
+KBR_EXPORT_IF_KUNIT(kbr_acls_ask_again);
 
 static const char *kbr_acls_config(struct kbr_broker *broker, const char *name)
 {

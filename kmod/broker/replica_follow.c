@@ -318,6 +318,7 @@ int kbr_replica_append(struct kbr_partition *part, void *buf, size_t len, s32 le
 		start = min(max(start, deleted), kbr_partition_hw(part));
 		if (start > kbr_log_start(&part->log)) {
 			err = kbr_log_set_start(&part->log, start) ?: err;
+			kbr_partition_wake(part);
 			atomic_set(&broker->checkpoints_due, 1);
 		}
 	}

@@ -44,11 +44,15 @@ int kbr_upkeep_retain(struct kbr_partition *part, s64 now_ms, bool at_once)
 	 * end there, before records that were synced since.
 	 */
 	s64 hw = min(kbr_partition_hw(part), kbr_log_synced(&part->log));
+	s64 start = kbr_log_start(&part->log);
 	int removed;
 
 	removed = retain(&part->log, hw, now_ms);
 	if (removed == -ENOSPC && kbr_reserve_spend(broker))
 		removed = retain(&part->log, hw, now_ms);
+	/* Fetch sessions report the new start. */
+	if (kbr_log_start(&part->log) != start)
+		kbr_partition_wake(part);
 	if (removed > 0)
 		atomic_set(&broker->checkpoints_due, 1);
 	else if (removed < 0)

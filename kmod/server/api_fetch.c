@@ -5,7 +5,8 @@
  *
  * The response is built partition by partition. If it then has fewer bytes
  * than the client asked for, it is discarded, and the request waits until more
- * records have arrived or its deadline has passed.
+ * records have arrived or its deadline has passed. A request of a session looks
+ * only at the partitions that are due (kbr_fetch_choose()).
  *
  * Readers of committed records get those below the last stable offset, and a list of the
  * aborted transactions among them, which they leave out themselves.
@@ -15,6 +16,7 @@
 #include <linux/slab.h>
 #include <linux/string.h>
 
+#include "auth/acl.h"
 #include "base/base64.h"
 #include "base/clock.h"
 #include "base/error.h"
@@ -133,8 +135,7 @@ static bool kbr_fetch_is_replica(const struct kbr_request *req)
 /* Does its session watch the partitions, so that a request only looks at some? */
 static bool kbr_fetch_watches(const struct kbr_fetch_state *state)
 {
-	return state->session && state->session->replica >= 0 &&
-	       state->session->replica == state->replica && !state->refused;
+	return state->session && state->session->replica == state->replica && !state->refused;
 }
 
 /* Is it a broker of the cluster that asks, for itself or for its readers? */
@@ -328,13 +329,15 @@ static int kbr_fetch_map(struct kbr_request *req, struct kbr_fetch_answer *answe
 	if (state->refused)
 		return -EPERM;
 	ret = kbr_fetch_find(req, fp);
+	if (!ret && kbr_fetch_watches(state))
+		kbr_watch_look(&state->session->watch, &fp->watched, fp->part);
 	if (!ret && !kbr_fetch_is_replica(req))
 		ret = kbr_fetch_check(req, fp);
 	if (ret)
 		return ret;
+	kbr_waiter_mark(&fp->mark, fp->part);
 	if (answer->left <= 0 && (req->slices_bytes || state->owes))
 		return kbr_partition_get_bounds(fp->part, &fp->now);
-	kbr_waiter_mark(&fp->mark, fp->part);
 	fp->pos.offset = fp->offset;
 	if (kbr_fetch_is_replica(req))
 		ret = kbr_fetch_map_replica(req, fp, max, slice);
@@ -465,11 +468,14 @@ static int kbr_fetch_answer_partition(struct kbr_request *req, struct kbr_fetch_
  * Does the next request have to look at it, though nothing may have changed by then? What was
  * sent may not arrive, and the follower's progress is noted with what it was told.
  */
-static bool kbr_fetch_again(const struct kbr_fetch_part *fp, int ret)
+static bool kbr_fetch_again(const struct kbr_fetch_state *state, const struct kbr_fetch_part *fp, int ret)
 {
-	return ret || fp->diverges || fp->throttled || fp->now.hw != fp->told.hw ||
-	       fp->now.start != fp->told.start || fp->cleaned_now != fp->cleaned_told ||
-	       kbr_log_end(&fp->part->log) > fp->offset;
+	if (ret || fp->diverges || fp->now.hw != fp->told.hw || fp->now.start != fp->told.start)
+		return true;
+	if (state->replica >= 0)
+		return fp->throttled || fp->cleaned_now != fp->cleaned_told || kbr_log_end(&fp->part->log) > fp->offset;
+	return fp->offset != (state->committed ? fp->now.stable : fp->now.hw) || fp->now.stable != fp->told.stable ||
+	       fp->nearest >= 0 || READ_ONCE(fp->topic->condemned);
 }
 
 /* Read and write one partition. */
@@ -490,16 +496,16 @@ static int kbr_fetch_partition(struct kbr_request *req, struct kbr_fetch_answer 
 	fp->now = KBR_PARTITION_NO_BOUNDS;
 	fp->cleaned_now = -1;
 	answer->aborted.count = 0;
-	if (watches && fp->part)
-		kbr_watch_look(&state->session->watch, &fp->watched, fp->part);
 	ret = kbr_fetch_map(req, answer, fp, &slice);
 	if (ret >= 0 && !fp->diverges && fp->cleaned >= 0 && kbr_fetch_is_replica(req))
 		fp->cleaned_now = kbr_replica_tombstones_below(fp->part);
 	/* A follower has records above the watermark, and wants to know of this alone, too. */
 	fp->watch = kbr_fetch_is_replica(req) ? fp->now.hw : max(fp->now.hw, fp->offset);
 	if (watches) {
-		fp->again = fp->turn_end || (!fp->waits && kbr_fetch_again(fp, ret));
-		if (fp->throttled)
+		fp->again = fp->turn_end || (!fp->waits && kbr_fetch_again(state, fp, ret));
+		if (!kbr_fetch_is_replica(req))
+			kbr_watch_expect_bytes(&fp->watched, fp->watch, &fp->mark);
+		else if (fp->throttled)
 			kbr_watch_expect(&fp->watched, S64_MAX, fp->waits ? fp->offset + fp->slack : S64_MAX, S64_MAX);
 		else
 			kbr_watch_expect(&fp->watched, fp->offset, fp->watch, fp->now.start);
@@ -729,8 +735,8 @@ static void kbr_fetch_take_news(struct kbr_fetch_state *state)
 		kbr_fetch_parts_due(state->parts, container_of(entry, struct kbr_fetch_part, watched));
 }
 
-/* Wait for news of what is watched: those that have come meanwhile wake it at once. */
-static void kbr_fetch_watch(struct kbr_request *req)
+/* Wait for news of what is watched that are worth @bytes; those that have come meanwhile count. */
+static void kbr_fetch_watch(struct kbr_request *req, s32 bytes)
 {
 	struct kbr_fetch_state *state = req->priv;
 	struct kbr_fetch_part *fp, *next;
@@ -740,7 +746,7 @@ static void kbr_fetch_watch(struct kbr_request *req)
 		if (!fp->again)
 			list_del_init(&fp->due);
 	kbr_request_park(req, NULL, max_t(s64, min(ms, state->throttled_ms), 0) + 1);
-	kbr_watch_wake(&state->session->watch, &req->waiter);
+	kbr_watch_wake(&state->session->watch, &req->waiter, bytes);
 }
 
 /*
@@ -761,7 +767,7 @@ static enum kbr_request_state kbr_fetch_run(struct kbr_request *req)
 			break;
 		if (kbr_fetch_watches(state)) {
 			kbr_fetch_discard(req);
-			kbr_fetch_watch(req);
+			kbr_fetch_watch(req, state->min_bytes - answer.have);
 			return KBR_REQUEST_PARKED;
 		}
 		if (!waits && !kbr_fetch_wait(req, state->min_bytes - answer.have))
@@ -1048,9 +1054,28 @@ static void kbr_fetch_leave(struct kbr_request *req)
 	state->parts = &state->own;
 }
 
+/* Does a consumer ask as it did, and with the same rights? Then its idle partitions have the same answers. */
+static bool kbr_fetch_keeps_view(const struct kbr_request *req)
+{
+	const struct kbr_fetch_state *state = req->priv;
+	const struct kbr_fetch_view view = {
+		.conn = req->conn->id,
+		.cred = req->conn->cred,
+		/* Pairs with the release in kbr_acls_outdate(): the decisions that follow are not older. */
+		.rights = smp_load_acquire(&kbr_request_broker(req)->acls->generation),
+		.version = req->header.version,
+		.committed = state->committed,
+	};
+	bool same = !memcmp(&state->session->view, &view, sizeof(view));
+
+	state->session->view = view;
+	return same;
+}
+
 /*
- * Which partitions the request looks at: all; a follower's only those that it names, that have
- * news, or that were not done with, and all now and then, since its progress is judged by time.
+ * Which partitions the request looks at: those that it names, that have news, or that were not done with.
+ * Now and then it looks at all, since a follower's progress is judged by time, and since no partition is
+ * woken when a consumer's nearest replica changes.
  */
 static void kbr_fetch_choose(struct kbr_request *req)
 {
@@ -1058,18 +1083,29 @@ static void kbr_fetch_choose(struct kbr_request *req)
 	struct kbr_fetch_state *state = req->priv;
 	struct kbr_fetch_session *session = state->session;
 	s64 now_ms = kbr_clock_mono_ms(), pause_ms;
-	struct kbr_fetch_part *fp;
+	struct kbr_fetch_part *fp, *next;
+	bool some = kbr_fetch_watches(state);
+	LIST_HEAD(served);
 
+	if (!session)
+		return;
 	kbr_fetch_take_news(state);
+	if (some && !kbr_fetch_is_replica(req)) {
+		some = kbr_fetch_keeps_view(req);
+		/* Partitions with news come before those that have just had their share. */
+		list_for_each_entry_safe(fp, next, &state->parts->due, due)
+			if (fp->served)
+				list_move_tail(&fp->due, &served);
+		list_splice_tail(&served, &state->parts->due);
+	}
 	/* A follower that fetches must never seem to lag. */
 	pause_ms = min_t(s64, KBR_SESSION_LOOK_MS,
 			 READ_ONCE(broker->config.replica_lag_time_max_ms) / 4);
-	if (kbr_fetch_watches(state) && now_ms - session->looked < pause_ms)
+	if (some && now_ms - session->looked < pause_ms)
 		return;
 	list_for_each_entry(fp, &state->parts->list, node)
 		list_move_tail(&fp->due, &state->parts->due);
-	if (session)
-		session->looked = now_ms;
+	session->looked = now_ms;
 }
 
 static void kbr_fetch_note_all(struct kbr_request *req)
@@ -1164,7 +1200,11 @@ static enum kbr_request_state kbr_fetch_resume(struct kbr_request *req, bool exp
 	struct kbr_fetch_state *state = req->priv;
 
 	kbr_waiter_drop(&req->waiter);
-	kbr_fetch_take_news(state);
+	/* A follower's progress is noted once a request, and only for the partitions that are due then. */
+	if (kbr_fetch_is_replica(req))
+		kbr_fetch_take_news(state);
+	else
+		kbr_fetch_choose(req);
 	/* The wait for records is not our time. */
 	if (req->began)
 		req->began = ktime_get();

@@ -332,7 +332,7 @@ struct kbr_fetch_session *kbr_fetch_session_create(struct kbr_server *server,
 	if (!session)
 		return NULL;
 	kref_init(&session->ref);
-	kbr_watch_init(&session->watch);
+	kbr_watch_init(&session->watch, replica < 0);
 	/* None is watched yet: the next request looks at all. */
 	session->looked = kbr_clock_mono_ms() - KBR_SESSION_LOOK_MS;
 	session->replica = replica;

@@ -20,7 +20,7 @@
 
 struct kbr_server;
 
-/* A follower's request looks at all partitions at least this often, else at changed ones only, ms */
+/* A session's request looks at all partitions at least this often, else at changed ones only, ms */
 #define KBR_SESSION_LOOK_MS	5000
 /* A session that was not used for so long may be taken for a new one */
 #define KBR_SESSION_IDLE_MS	120000
@@ -53,7 +53,7 @@ struct kbr_server;
  * @diverging_end: @diverges: where that ends
  * @pos: where that was found
  * @mark: taken before it was looked at
- * @watched: in a follower's session
+ * @watched: in a session
  * @watch: news are the high watermark above this offset
  * @now: what is told in the present answer; -1 at an error
  * @told: what the client was told in the last
@@ -65,7 +65,7 @@ struct kbr_server;
  * @turn: a follower's: the present answer is its turn
  * @waits: a follower's: it is @throttled because it waits for a turn
  * @served: records of it are in the present answer
- * @again: a follower's: the next request has to look at it, too
+ * @again: the next request has to look at it, too
  * @name: the topic's name, or what stands for it
  */
 struct kbr_fetch_part {
@@ -160,6 +160,22 @@ s64 kbr_fetch_turn_plan(struct kbr_fetch_parts *parts, s32 replica);
 void kbr_fetch_turn_taken(struct kbr_fetch_parts *parts, struct kbr_fetch_part *fp, s64 end);
 
 /**
+ * struct kbr_fetch_view - what the answer to a consumer depends on, besides the partitions; it has no padding
+ * @conn: id of its connection
+ * @cred: its credentials, only to be compared
+ * @rights: kbr_acls.generation
+ * @version: of the request
+ * @committed: it reads committed records
+ */
+struct kbr_fetch_view {
+	unsigned long conn;
+	const struct cred *cred;
+	u32 rights;
+	s16 version;
+	u16 committed;
+};
+
+/**
  * struct kbr_fetch_session - one session
  * @ref: the cache's, and the request's that uses it
  * @rcu: frees it
@@ -176,8 +192,9 @@ void kbr_fetch_turn_taken(struct kbr_fetch_parts *parts, struct kbr_fetch_part *
  * @used: jiffies of the last request (READ_ONCE)
  * @created: jiffies
  * @parts: what is fetched
- * @watch: a follower's: which of @parts have news
- * @looked: a follower's: when all of @parts were looked at, ms (kbr_clock_mono_ms())
+ * @watch: which of @parts have news
+ * @looked: when all of @parts were looked at, ms (kbr_clock_mono_ms())
+ * @view: a consumer's: who asked then, and how
  */
 struct kbr_fetch_session {
 	struct kref ref;
@@ -197,6 +214,7 @@ struct kbr_fetch_session {
 	struct kbr_fetch_parts parts;
 	struct kbr_watch watch;
 	s64 looked;
+	struct kbr_fetch_view view;
 };
 
 /**

@@ -7,8 +7,11 @@
 #include <linux/delay.h>
 #include <linux/slab.h>
 
+#include "auth/acl.h"
+#include "base/clock.h"
 #include "broker/partition_life.h"
 #include "codec/kafka_error.h"
+#include "ops/upkeep.h"
 #include "server/fetch_session.h"
 #include "tests/lib/server_test.h"
 
@@ -746,6 +749,213 @@ static void kbr_fetch_test_fair(struct kunit *test)
 	kbr_fetch_test_end(&ft);
 }
 
+/* The next request of a session, which names partition @index at @offset, or nothing (-1) */
+static struct kbr_test_request *kbr_fetch_test_next(struct kbr_fetch_test *ft, struct kbr_fetch_want *want,
+						    s32 index, s64 offset)
+{
+	struct kbr_test_request *tr = kbr_fetch_test_head(ft, want, index >= 0);
+
+	want->epoch++;
+	if (index >= 0) {
+		kbr_test_put_topic(tr, "t");
+		kbr_put_count(&tr->body, 1);
+		kbr_fetch_test_part(tr, index, offset, 1 << 20, 0);
+	}
+	kbr_fetch_test_tail(tr, -1);
+	kbr_test_send(tr);
+	return tr;
+}
+
+/* The answer has @count partitions; @got is the first. */
+static void kbr_fetch_test_first(struct kbr_test_request *tr, s32 count, struct kbr_fetch_got *got)
+{
+	s32 session;
+	s16 error;
+
+	KUNIT_ASSERT_EQ(tr->ts->test, kbr_fetch_test_topics(tr, &error, &session), 1);
+	KUNIT_EXPECT_EQ(tr->ts->test, kbr_test_read_topic(tr, "t"), count);
+	kbr_fetch_test_read(tr, got);
+	kbr_test_release(tr);
+}
+
+/* A session at @offset of all partitions that has been told everything, and is not due for a look at all */
+static struct kbr_fetch_session *kbr_fetch_test_idle(struct kbr_fetch_test *ft, struct kbr_fetch_want *want, s64 offset)
+{
+	struct kbr_fetch_session *session;
+	struct kbr_test_request *tr;
+	s16 error;
+
+	*want = kbr_fetch_plain;
+	want->wait_ms = 0;
+	want->epoch = 0;
+	tr = kbr_fetch_test_ask(ft, want, 3, offset, 1 << 20);
+	kbr_fetch_test_topics(tr, &error, &want->session);
+	kbr_test_release(tr);
+	want->epoch = 1;
+	kbr_test_release(kbr_fetch_test_next(ft, want, -1, 0));
+	session = kbr_fetch_session_begin(&ft->ts->server, want->session, want->epoch++);
+	KUNIT_ASSERT_FALSE(ft->ts->test, IS_ERR(session));
+	session->looked = kbr_clock_mono_ms() + 10 * KBR_TEST_LONG_MS;
+	kbr_fetch_session_end(session);
+	want->wait_ms = KBR_TEST_LONG_MS;
+	return session;
+}
+
+/* A bit for each partition that was looked at since the last call; a look resets kbr_fetch_part.nearest. */
+static unsigned int kbr_fetch_test_visited(struct kbr_fetch_session *session)
+{
+	struct kbr_fetch_part *fp;
+	unsigned int bits = 0;
+
+	list_for_each_entry(fp, &session->parts.list, node) {
+		bits |= (fp->nearest == -1) << fp->index;
+		fp->nearest = -2;
+	}
+	return bits;
+}
+
+/* A consumer's request looks only at the partitions that have changed, and a session that is left costs nothing. */
+static void kbr_fetch_test_visits(struct kunit *test)
+{
+	struct kbr_fetch_session *session;
+	struct kbr_test_request *tr;
+	struct kbr_fetch_want want;
+	struct kbr_fetch_test ft;
+	struct kbr_fetch_got got;
+
+	kbr_fetch_test_begin(test, &ft);
+	session = kbr_fetch_test_idle(&ft, &want, 0);
+	KUNIT_EXPECT_EQ(test, kbr_fetch_test_visited(session), 7U);
+	tr = kbr_fetch_test_next(&ft, &want, -1, 0);
+	KUNIT_EXPECT_EQ(test, tr->req.state, KBR_REQUEST_PARKED);
+	KUNIT_EXPECT_EQ(test, kbr_fetch_test_visited(session), 0U);
+	kbr_fetch_test_fill(&ft, 1, 1);
+	kbr_fetch_test_first(tr, 1, &got);
+	KUNIT_EXPECT_EQ(test, got.index, 1);
+	KUNIT_EXPECT_EQ(test, kbr_fetch_test_visited(session), BIT(1));
+
+	/* Between two requests, the second record takes the partition's entry out of its queue. */
+	kbr_fetch_test_fill(&ft, 2, 2);
+	KUNIT_EXPECT_FALSE(test, wq_has_sleeper(&ft.part[2]->wait));
+	/* With room for one batch, it comes before the partition that was served, though that still has one. */
+	want.max = 1;
+	kbr_fetch_test_first(kbr_fetch_test_next(&ft, &want, -1, 0), 1, &got);
+	KUNIT_EXPECT_EQ(test, got.index, 2);
+	KUNIT_EXPECT_EQ(test, kbr_fetch_test_visited(session), BIT(1) | BIT(2));
+	/* The partition that found no room is not forgotten. */
+	kbr_fetch_test_first(kbr_fetch_test_next(&ft, &want, 2, 2), 1, &got);
+	KUNIT_EXPECT_EQ(test, got.index, 1);
+	KUNIT_EXPECT_GT(test, got.len, 0);
+	tr = kbr_fetch_test_next(&ft, &want, 1, 1);
+	KUNIT_EXPECT_EQ(test, tr->req.state, KBR_REQUEST_PARKED);
+	kbr_fetch_test_fill(&ft, 2, 1);
+	kbr_fetch_test_first(tr, 1, &got);
+	KUNIT_EXPECT_EQ(test, got.hw, 3);
+	KUNIT_EXPECT_EQ(test, kbr_fetch_test_visited(session), BIT(1) | BIT(2));
+	kbr_fetch_test_end(&ft);
+}
+
+/* min_bytes in a session: the records of all partitions add up, and too few wake nobody. */
+static void kbr_fetch_test_session_bytes(struct kunit *test)
+{
+	struct kbr_test_request *tr;
+	struct kbr_fetch_want want;
+	struct kbr_fetch_test ft;
+	unsigned int i;
+
+	kbr_fetch_test_begin(test, &ft);
+	for (i = 0; i < 3; i++)
+		kbr_fetch_test_fill(&ft, i, 1);
+	kbr_fetch_test_idle(&ft, &want, 1);
+	want.min = 8 * kbr_log_size(&ft.part[0]->log);
+	kbr_fetch_test_fill(&ft, 2, 1);
+	tr = kbr_fetch_test_next(&ft, &want, -1, 0);
+	for (i = 0; i < 7; i++) {
+		KUNIT_EXPECT_FALSE(test, kbr_waiter_take_news(&tr->req.waiter));
+		kbr_fetch_test_fill(&ft, i % 3, 1);
+	}
+	KUNIT_EXPECT_TRUE(test, READ_ONCE(tr->req.waiter.news));
+	KUNIT_EXPECT_EQ(test, kbr_test_finish(tr), KBR_REQUEST_DONE);
+	KUNIT_EXPECT_EQ(test, tr->req.slices_bytes, (size_t)want.min);
+	kbr_test_release(tr);
+	kbr_fetch_test_end(&ft);
+}
+
+/* Changes other than records reach a session, too, though it names no partition. */
+static void kbr_fetch_test_session_news(struct kunit *test)
+{
+	struct kbr_fetch_session *session;
+	struct kbr_test_request *tr;
+	struct kbr_fetch_want want;
+	struct kbr_broker *broker;
+	struct kbr_fetch_test ft;
+	struct kbr_fetch_got got;
+	unsigned int i;
+
+	kbr_fetch_test_begin(test, &ft);
+	broker = ft.ts->server.broker;
+	for (i = 0; i < 3; i++)
+		kbr_fetch_test_fill(&ft, i, 1);
+	kbr_fetch_test_idle(&ft, &want, 1);
+	want.wait_ms = 0;
+	KUNIT_ASSERT_EQ(test, kbr_partition_delete_records(ft.part[1], 1), 0);
+	kbr_fetch_test_first(kbr_fetch_test_next(&ft, &want, -1, 0), 1, &got);
+	KUNIT_EXPECT_EQ(test, got.start, 1);
+
+	/* retention */
+	KUNIT_ASSERT_EQ(test, kbr_partition_sync(ft.part[2], 1, 0), 0);
+	kbr_fetch_test_idle(&ft, &want, 1);
+	want.wait_ms = 0;
+	KUNIT_ASSERT_EQ(test, kbr_upkeep_retain(ft.part[2], kbr_clock_now_ms() + 365LL * 86400 * 1000, true), 0);
+	kbr_fetch_test_first(kbr_fetch_test_next(&ft, &want, -1, 0), 1, &got);
+	KUNIT_EXPECT_EQ(test, got.index, 2);
+	KUNIT_EXPECT_EQ(test, got.start, 1);
+
+	/* another isolation level, and another connection */
+	session = kbr_fetch_test_idle(&ft, &want, 1);
+	want.wait_ms = 0;
+	for (i = 0; i < 2; i++) {
+		kbr_fetch_test_visited(session);
+		want.committed = true;
+		ft.ts->conn.id += i;
+		kbr_test_release(kbr_fetch_test_next(&ft, &want, -1, 0));
+		KUNIT_EXPECT_EQ(test, kbr_fetch_test_visited(session), 7U);
+		session->looked += 10 * KBR_TEST_LONG_MS;
+	}
+
+	/* rights that are revoked while the request waits */
+	kbr_fetch_test_idle(&ft, &want, 1);
+	tr = kbr_fetch_test_next(&ft, &want, -1, 0);
+	WRITE_ONCE(broker->config.acl_enabled, true);
+	kbr_acls_ask_again(broker);
+	kbr_fetch_test_fill(&ft, 0, 1);
+	kbr_fetch_test_first(tr, 3, &got);
+	KUNIT_EXPECT_EQ(test, got.error, KBR_KAFKA_TOPIC_AUTHORIZATION);
+	WRITE_ONCE(broker->config.acl_enabled, false);
+	kbr_acls_ask_again(broker);
+
+	/* a log that fails */
+	kbr_fetch_test_fill(&ft, 1, 1);
+	kbr_fetch_test_fill(&ft, 2, 1);
+	kbr_fetch_test_idle(&ft, &want, 2);
+	tr = kbr_fetch_test_next(&ft, &want, 1, 2);
+	KUNIT_EXPECT_EQ(test, tr->req.state, KBR_REQUEST_PARKED);
+	kbr_partition_fail(ft.part[1], -EBADMSG, 1);
+	KUNIT_EXPECT_TRUE(test, READ_ONCE(tr->req.waiter.news));
+	kbr_fetch_test_first(tr, 1, &got);
+	KUNIT_EXPECT_NE(test, got.error, 0);
+
+	/* the end of the topic */
+	WRITE_ONCE(ft.part[1]->damaged, -1);
+	kbr_fetch_test_idle(&ft, &want, 2);
+	tr = kbr_fetch_test_next(&ft, &want, -1, 0);
+	KUNIT_EXPECT_EQ(test, kbr_test_delete(ft.ts->tb, "t"), 0);
+	KUNIT_EXPECT_TRUE(test, READ_ONCE(tr->req.waiter.news));
+	kbr_fetch_test_first(tr, 3, &got);
+	KUNIT_EXPECT_EQ(test, got.error, 3);
+	kbr_fetch_test_end(&ft);
+}
+
 /* A partition that is named twice is fetched once, from where it was named last. */
 static void kbr_fetch_test_twice(struct kunit *test)
 {
@@ -1225,6 +1435,9 @@ static struct kunit_case kbr_fetch_test_cases[] = {
 	KUNIT_CASE(kbr_fetch_test_errors),
 	KUNIT_CASE(kbr_fetch_test_session),
 	KUNIT_CASE(kbr_fetch_test_fair),
+	KUNIT_CASE(kbr_fetch_test_visits),
+	KUNIT_CASE(kbr_fetch_test_session_bytes),
+	KUNIT_CASE(kbr_fetch_test_session_news),
 	KUNIT_CASE(kbr_fetch_test_twice),
 	KUNIT_CASE(kbr_fetch_test_cache),
 	KUNIT_CASE(kbr_fetch_test_charged),
