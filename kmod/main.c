@@ -11,6 +11,7 @@
 
 #include "base/client_memory.h"
 #include "base/offload.h"
+#include "base/spare.h"
 #include "base/version.h"
 #include "broker/broker.h"
 #include "chardev/chardev.h"
@@ -81,6 +82,7 @@ static void __exit kbr_exit(void)
 	kbr_broker_ops_exit();
 	kbr_broker_exit();
 	kbr_offload_exit();
+	kbr_spares_drain();
 }
 
 module_init(kbr_init);

@@ -14,6 +14,7 @@
 
 #include "base/clock.h"
 #include "base/kunit.h"
+#include "base/spare.h"
 #include "broker/broker.h"
 #include "broker/cluster.h"
 #include "broker/partition_life.h"
@@ -65,6 +66,7 @@ static void kbr_broker_release_work(struct work_struct *work)
 		kbr_latency_free(&broker->latency[i]);
 	kbr_buffer_cache_drain(broker->buffer_cache);
 	free_percpu(broker->buffer_cache);
+	kbr_spares_drain();
 	kfree(broker->dir_path);
 	kfree(broker);
 	atomic_dec(&kbr_brokers_count);

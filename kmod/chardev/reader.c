@@ -782,9 +782,10 @@ static int kbr_reader_open_batch(struct kbr_reader *reader)
 		batch.records_count = 0;
 	} else {
 		err = kbr_unpack(&batch, start, KBR_UNPACKED_BYTES_MAX, &reader->unpacked);
+		if (!err && reader->unpacked.owned)
+			err = kbr_unpacked_keep(&reader->unpacked);
 		if (err)
 			return err;
-		kbr_unpacked_keep(&reader->unpacked);
 	}
 	kbr_record_iter_init(&reader->it, &batch, reader->unpacked.data, reader->unpacked.len);
 	reader->pos += batch.size;

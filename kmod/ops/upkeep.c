@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/kunit.h"
+#include "base/spare.h"
 #include "broker/broker.h"
 #include "broker/broker_checkpoint.h"
 #include "broker/cluster.h"
@@ -192,6 +193,7 @@ void kbr_upkeep_work(struct work_struct *work)
 	kbr_upkeep_checkpoints(broker, now_ms);
 	kbr_log_env_trim(&broker->env, KBR_UPKEEP_FILE_IDLE_MS);
 	kbr_buffer_cache_drain(broker->buffer_cache);
+	kbr_spares_drain();
 	kbr_groups_upkeep(broker, expiry_ms);
 	kbr_txns_upkeep(broker, expiry_ms);
 	kbr_scrub_run(broker, now_ms);

@@ -298,7 +298,7 @@ static int kbr_share_batch_unpack(struct kbr_share_batch *batch, size_t len, con
 		return 0;
 	err = kbr_unpack(&batch->header, batch->data, KBR_UNPACKED_BYTES_MAX, &batch->records);
 	if (!err && batch->records.owned) {
-		kbr_unpacked_keep(&batch->records);
+		err = kbr_unpacked_keep(&batch->records);
 		batch->bytes += batch->records.len;
 	}
 	batch->from = min(batch->from, batch->header.base_offset);

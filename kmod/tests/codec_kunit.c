@@ -7,6 +7,7 @@
 #include <kunit/test.h>
 #include <linux/completion.h>
 #include <linux/limits.h>
+#include <linux/jhash.h>
 #include <linux/prandom.h>
 #include <linux/sizes.h>
 #include <linux/slab.h>
@@ -14,6 +15,7 @@
 #include <linux/workqueue.h>
 
 #include "base/limits.h"
+#include "base/spare.h"
 #include "codec/batch.h"
 #include "codec/compress/pack.h"
 #include "codec/compress/unpack.h"
@@ -354,12 +356,66 @@ static void codec_test_turns(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_unpack(&small_b, small_buf, small_packed->plain_len, &small), 0);
 	kbr_unpacked_release(&small);
 
-	kbr_unpacked_keep(&large[0]);
+	KUNIT_EXPECT_EQ(test, kbr_unpacked_keep(&large[0]), 0);
 	wait_for_completion(&turn->done);
 	KUNIT_EXPECT_EQ(test, turn->err, 0);
 	kbr_unpacked_release(&turn->unpacked);
 	for (i = 0; i < ARRAY_SIZE(large); i++)
 		kbr_unpacked_release(&large[i]);
+}
+
+/* Expand a batch into a spare buffer that is full of @fill. Return: a checksum of the result. */
+static u32 codec_over_old_bytes(struct kbr_spare *spare, u8 fill, const struct kbr_batch *b, const u8 *buf)
+{
+	struct kbr_unpacked u;
+	u32 sum;
+
+	memset(spare->data, fill, spare->size);
+	if (kbr_unpack(b, buf, spare->size, &u))
+		return 0;
+	sum = jhash(u.data, u.len, 0);
+	kbr_unpacked_release(&u);
+	return sum;
+}
+
+/* One batch after the other gets the same memory, and none of the bytes that it had. */
+static void codec_test_spare(struct kunit *test)
+{
+	struct kbr_unpacked first, second;
+	struct kbr_spare *spare = NULL;
+	struct kbr_batch b;
+	unsigned int i, at;
+	u8 *buf;
+
+	migrate_disable();
+	for (i = 0; i < ARRAY_SIZE(kbr_packed); i++) {
+		const struct kbr_packed *packed = &kbr_packed[i];
+
+		buf = codec_batch(test, packed->codec, packed->bytes, packed->len, &b);
+		KUNIT_ASSERT_EQ(test, kbr_unpack(&b, buf, KBR_UNPACKED_SMALL, &first), 0);
+		spare = first.spare;
+		KUNIT_ASSERT_NOT_NULL(test, spare);
+		/* It is not lent twice, and a reader that keeps its records gives it back. */
+		KUNIT_ASSERT_EQ(test, kbr_unpack(&b, buf, KBR_UNPACKED_SMALL, &second), 0);
+		KUNIT_EXPECT_NULL(test, second.spare);
+		kbr_unpacked_release(&second);
+		KUNIT_EXPECT_EQ(test, kbr_unpacked_keep(&first), 0);
+		KUNIT_ASSERT_EQ(test, kbr_unpack(&b, buf, KBR_UNPACKED_SMALL, &second), 0);
+		KUNIT_EXPECT_PTR_EQ(test, second.owned, spare->data);
+		KUNIT_EXPECT_PTR_NE(test, first.data, second.data);
+		KUNIT_EXPECT_TRUE(test, first.len == second.len && !memcmp(first.data, second.data, first.len));
+		kbr_unpacked_release(&first);
+		kbr_unpacked_release(&second);
+		for (at = KBR_BATCH_HEADER_LEN; at < b.size; at += packed->len / 20 + 1) {
+			buf[at] ^= 1 << at % 8;
+			KUNIT_EXPECT_EQ_MSG(test, codec_over_old_bytes(spare, 0x55, &b, buf),
+					    codec_over_old_bytes(spare, 0xaa, &b, buf), "%s, byte %u", packed->name, at);
+			buf[at] ^= 1 << at % 8;
+		}
+	}
+	migrate_enable();
+	kbr_spares_drain();
+	KUNIT_EXPECT_NULL(test, spare->data);
 }
 
 /* Zstandard: run-length blocks of 128 KiB, in sum more than is ever allowed */
@@ -489,6 +545,7 @@ static struct kunit_case codec_cases[] = {
 	KUNIT_CASE_PARAM(codec_test_packed, packed_gen_params),
 	KUNIT_CASE_PARAM(codec_test_packed_damaged, packed_gen_params),
 	KUNIT_CASE(codec_test_turns),
+	KUNIT_CASE(codec_test_spare),
 	KUNIT_CASE(codec_test_bomb),
 	KUNIT_CASE(codec_test_builder),
 	KUNIT_CASE(codec_test_pack),

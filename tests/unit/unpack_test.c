@@ -4,6 +4,7 @@
  * too large.
  */
 #include <errno.h>
+#include <lz4.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -263,6 +264,12 @@ static const struct bad_form bad_forms[] = {
 	  "04224d18 60 40 82 08000000 10 61 0900 30 616263 00000000", -EBADMSG },
 	{ "lz4: match at offset 0", KBR_CODEC_LZ4,
 	  "04224d18 60 40 82 0d000000 10 61 0000 80 6162636465666768 00000000", -EBADMSG },
+	{ "lz4: four literals at the end", KBR_CODEC_LZ4,
+	  "04224d18 60 40 82 09000000 1a 61 0100 40 61626364 00000000", -EBADMSG },
+	{ "lz4: match too near the end", KBR_CODEC_LZ4,
+	  "04224d18 60 40 82 0a000000 12 61 0100 50 6162636465 00000000", -EBADMSG },
+	{ "lz4: match in the block before", KBR_CODEC_LZ4,
+	  "04224d18 60 40 82 01000080 61 09000000 03 0100 50 6162636465 00000000", -EBADMSG },
 	{ "lz4: length without end", KBR_CODEC_LZ4,
 	  "04224d18 60 40 82 05000000 f0 ffffffff 00000000", -EBADMSG },
 	{ "lz4: literals beyond the block", KBR_CODEC_LZ4,
@@ -369,6 +376,44 @@ static void test_snappy(void)
 	expect_eq(kbr_snappy_decode(bytes, len, out, 0), 0);
 }
 
+/* Whatever block the decoder accepts, liblz4 reads alike into a buffer of that size; and it accepts all of liblz4's. */
+static void test_lz4_blocks(void)
+{
+	u8 frame[4096] = { 0x04, 0x22, 0x4d, 0x18, 0x60, 0x40, 0x82 }, *block = frame + 11;
+	static char theirs[65536];
+	int round, len, packed, at, accepted = 0;
+	struct kbr_unpacked u;
+	char plain[2000];
+
+	for (round = 0; round < 20000; round++) {
+		/* matches of all short lengths and offsets, and some long ones */
+		len = tap_random_below(round % 4 ? 100 : sizeof(plain));
+		for (at = 0; at < len;) {
+			int offset = 1 + tap_random_below(24), run = tap_random_below(round % 8 ? 24 : 300);
+
+			for (; run-- && at < len; at++)
+				plain[at] = offset > at || offset > 20 ? (char)tap_random() : plain[at - offset];
+		}
+		packed = LZ4_compress_default(plain, (char *)block, len, sizeof(frame) - 15);
+		frame[7] = packed;
+		frame[8] = packed >> 8;
+		memset(block + packed, 0, 4);
+		tap_context("round %d", round);
+		if (expect_eq(unpack(KBR_CODEC_LZ4, frame, packed + 15, round % 2 ? len : 65536, &u), 0)) {
+			expect_bytes(u.data, u.len, plain, len);
+			kbr_unpacked_release(&u);
+		}
+		block[tap_random_below(packed)] = tap_random();
+		if (unpack(KBR_CODEC_LZ4, frame, packed + 15, 65536, &u))
+			continue;
+		accepted++;
+		if (expect_eq(LZ4_decompress_safe((char *)block, theirs, packed, u.len), u.len))
+			expect_bytes(u.data, u.len, theirs, u.len);
+		kbr_unpacked_release(&u);
+	}
+	expect(accepted > 1000 && accepted < 19000);
+}
+
 static void test_xxh32(void)
 {
 	/* from xxHash's own description: no bytes, then one bit each of the tail's ways */
@@ -410,6 +455,7 @@ const struct tap_case unpack_cases[] = {
 	{ "unpack: bombs", test_bombs },
 	{ "unpack: the kernel's test data", test_packed },
 	{ "snappy: all elements", test_snappy },
+	{ "lz4: random and damaged blocks, against liblz4", test_lz4_blocks },
 	{ "xxh32: known values", test_xxh32 },
 	{ NULL, NULL }
 };

@@ -1,20 +1,24 @@
 // SPDX-License-Identifier: GPL-2.0-only OR LGPL-2.1-or-later
 /*
- * LZ4 frames: the framing around blocks that the LZ4 library decompresses.
+ * LZ4 frames and their blocks.
  *
- * Source: "LZ4 Frame Format Description" 1.6. A batch has one frame; skippable
- * frames, the legacy frame and dictionaries are refused.
+ * Sources: "LZ4 Frame Format Description" 1.6, and the block format. A batch has one
+ * frame; skippable frames, the legacy frame and dictionaries are refused.
  *
- * A frame may omit its decompressed size, and a block may have up to 4 MiB. So
- * a first pass adds up the sizes that the sequences of each block produce, and
- * the allocation is exact.
+ * A frame may omit its decompressed size. A small one gets as much room as its
+ * blocks can fill. For a large one, a first pass adds up the sizes that the
+ * sequences produce, and the allocation is exact.
+ *
+ * The LZ4 library accepts a match at offset 0, at which some consumers fail. The
+ * decoder here refuses it without a pass of its own.
  */
+#include <linux/compiler.h>
 #include <linux/errno.h>
 #include <linux/minmax.h>
-#include <linux/sizes.h>
 #include <linux/string.h>
 #include <linux/types.h>
 
+#include "base/limits.h"
 #include "codec/compress/unpack_internal.h"
 
 #define KBR_LZ4_MAGIC		0x184d2204
@@ -27,8 +31,14 @@
 #define KBR_LZ4_FLG_FORBIDDEN	0x03	/* reserved, dictionary */
 #define KBR_LZ4_BD_RESERVED	0x8f
 #define KBR_LZ4_UNCOMPRESSED	0x80000000u
-#define KBR_LZ4_HISTORY		SZ_64K
 #define KBR_LZ4_MATCH_MIN	4
+/* A block ends with so many literals, and its last match starts so many bytes before its end, at least */
+#define KBR_LZ4_LAST_LITERALS	5
+#define KBR_LZ4_LAST_MATCH	12
+/* One byte of a block gives at most so many */
+#define KBR_LZ4_RATIO_MAX	255
+/* With so much left to read and to write, short literals and matches are copied in pieces of a fixed size */
+#define KBR_LZ4_SLACK		32
 
 /**
  * struct kbr_lz4_frame - a walk over the blocks of one frame
@@ -142,8 +152,7 @@ static ssize_t kbr_lz4_block_size(const u8 *p, size_t src_len, size_t block_max)
 		if (p == end)
 			return total <= block_max ? (ssize_t)total : -EBADMSG;
 
-		/* the library takes offset 0, which means nothing */
-		if (end - p < 2 || !(p[0] | p[1]))
+		if (end - p < 2)
 			return -EBADMSG;
 		p += 2;
 		len = token & 15;
@@ -158,7 +167,71 @@ static ssize_t kbr_lz4_block_size(const u8 *p, size_t src_len, size_t block_max)
 	return -EBADMSG;
 }
 
-static ssize_t kbr_lz4_size(const u8 *src, size_t len, size_t max)
+/* A match that overlaps its own bytes repeats them, so each copy can be twice as long as the last. */
+static void kbr_lz4_match(u8 *out, const u8 *from, size_t len)
+{
+	while (len) {
+		size_t piece = min_t(size_t, len, out - from);
+
+		memcpy(out, from, piece);
+		out += piece;
+		len -= piece;
+	}
+}
+
+/* Expand one block to @dst; its matches may begin at @first. Return: bytes, or -EBADMSG. */
+static ssize_t kbr_lz4_block(const u8 *p, size_t src_len, u8 *dst, size_t room, const u8 *first)
+{
+	const u8 *end = p + src_len, *quick = end - min_t(size_t, src_len, KBR_LZ4_SLACK), *from, *match = NULL;
+	u8 *out = dst, *out_end = dst + room, *out_quick = out_end - min_t(size_t, room, KBR_LZ4_SLACK);
+	size_t len, offset, token;
+
+	for (;;) {
+		if (unlikely(p == end))
+			return -EBADMSG;
+		token = *p++;
+		len = token >> 4;
+		if (likely(len < 15 && p < quick && out < out_quick)) {
+			__builtin_memcpy(out, p, 16);
+		} else {
+			if (len == 15)
+				p = kbr_lz4_extend(p, end, &len);
+			if (!p || len > end - p || len > out_end - out)
+				return -EBADMSG;
+			memcpy(out, p, len);
+			if (end - p - len < 2)
+				break;
+		}
+		out += len;
+		p += len;
+		offset = p[0] | p[1] << 8;
+		p += 2;
+		if (unlikely(offset - 1 >= out - first))
+			return -EBADMSG;
+		match = out;
+		from = out - offset;
+		len = (token & 15) + KBR_LZ4_MATCH_MIN;
+		if (likely(len < 15 + KBR_LZ4_MATCH_MIN && offset >= 8 && out < out_quick)) {
+			__builtin_memcpy(out, from, 8);
+			__builtin_memcpy(out + 8, from + 8, 8);
+			__builtin_memcpy(out + 16, from + 16, 2);
+		} else {
+			if (len == 15 + KBR_LZ4_MATCH_MIN)
+				p = kbr_lz4_extend(p, end, &len);
+			if (!p || len > out_end - out)
+				return -EBADMSG;
+			kbr_lz4_match(out, from, len);
+		}
+		out += len;
+	}
+	out += len;
+	if (p + len != end || (match && (len < KBR_LZ4_LAST_LITERALS || out - match < KBR_LZ4_LAST_MATCH)))
+		return -EBADMSG;
+	return out - dst;
+}
+
+/* What the blocks give if @exact, and otherwise the most that blocks of their lengths can give */
+static ssize_t kbr_lz4_sum(const u8 *src, size_t len, size_t max, bool exact)
 {
 	struct kbr_lz4_frame f;
 	size_t total = 0;
@@ -171,18 +244,22 @@ static ssize_t kbr_lz4_size(const u8 *src, size_t len, size_t max)
 		ssize_t size = f.block_len;
 
 		if (f.compressed)
-			size = kbr_lz4_block_size(f.block, f.block_len, f.block_max);
+			size = exact ? kbr_lz4_block_size(f.block, f.block_len, f.block_max) :
+				       min_t(ssize_t, size * KBR_LZ4_RATIO_MAX, f.block_max);
 		if (size < 0)
 			return size;
 		if (size > max - total)
 			return -EFBIG;
 		total += size;
 	}
-	if (ret < 0)
-		return ret;
-	if (f.content_size >= 0 && f.content_size != total)
-		return -EBADMSG;
-	return total;
+	return ret < 0 ? ret : (ssize_t)total;
+}
+
+static ssize_t kbr_lz4_size(const u8 *src, size_t len, size_t max)
+{
+	ssize_t size = kbr_lz4_sum(src, len, min_t(size_t, max, KBR_UNPACKED_SMALL), false);
+
+	return size == -EFBIG ? kbr_lz4_sum(src, len, max, true) : size;
 }
 
 static ssize_t kbr_lz4_expand(const u8 *src, size_t len, u8 *dst, size_t dst_size)
@@ -195,7 +272,6 @@ static ssize_t kbr_lz4_expand(const u8 *src, size_t len, u8 *dst, size_t dst_siz
 	if (ret)
 		return ret;
 	while ((ret = kbr_lz4_frame_next(&f)) > 0) {
-		size_t history = 0;
 		ssize_t size;
 
 		if (f.flags & KBR_LZ4_BLOCK_CHECKSUM &&
@@ -208,9 +284,8 @@ static ssize_t kbr_lz4_expand(const u8 *src, size_t len, u8 *dst, size_t dst_siz
 			total += f.block_len;
 			continue;
 		}
-		if (!(f.flags & KBR_LZ4_INDEPENDENT))
-			history = min_t(size_t, total, KBR_LZ4_HISTORY);
-		size = kbr_lib_lz4(f.block, f.block_len, dst + total, dst_size - total, history);
+		size = kbr_lz4_block(f.block, f.block_len, dst + total, min_t(size_t, dst_size - total, f.block_max),
+				     f.flags & KBR_LZ4_INDEPENDENT ? dst + total : dst);
 		if (size < 0)
 			return size;
 		total += size;
@@ -222,7 +297,7 @@ static ssize_t kbr_lz4_expand(const u8 *src, size_t len, u8 *dst, size_t dst_siz
 			return -EBADMSG;
 		f.pos += 4;
 	}
-	return f.pos == f.end && total == dst_size ? (ssize_t)total : -EBADMSG;
+	return f.pos == f.end && (f.content_size < 0 || f.content_size == total) ? (ssize_t)total : -EBADMSG;
 }
 
 const struct kbr_unpacker kbr_lz4_unpacker = {

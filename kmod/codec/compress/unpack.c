@@ -6,6 +6,7 @@
 #include <linux/errno.h>
 #include <linux/minmax.h>
 #include <linux/slab.h>
+#include <linux/string.h>
 #include <linux/types.h>
 
 #include "base/kunit.h"
@@ -39,10 +40,7 @@ int kbr_unpack(const struct kbr_batch *batch, const void *buf, size_t max, struc
 	u8 *dst;
 
 	if (codec == KBR_CODEC_NONE) {
-		out->data = src;
-		out->len = len;
-		out->owned = NULL;
-		out->large = false;
+		*out = (struct kbr_unpacked) { .data = src, .len = len };
 		return 0;
 	}
 	unpacker = kbr_unpacker_find(codec);
@@ -56,16 +54,15 @@ int kbr_unpack(const struct kbr_batch *batch, const void *buf, size_t max, struc
 	/* Only the processor works: more at a time would not be faster, but take all memory. */
 	out->large = size > KBR_UNPACKED_SMALL && kbr_lib_begin_large();
 	/* never nothing: zero bytes have no address that a library would take */
-	dst = kvmalloc(max_t(size_t, size, 1), GFP_KERNEL_ACCOUNT);
+	dst = kbr_lib_alloc(max_t(size_t, size, 1), &out->spare);
+	out->owned = dst;
 	written = dst ? unpacker->expand(src, len, dst, size) : -ENOMEM;
 	if (written < 0) {
-		kvfree(dst);
-		kbr_unpacked_keep(out);
+		kbr_unpacked_release(out);
 		return written;
 	}
 	out->data = dst;
 	out->len = written;
-	out->owned = dst;
 	return 0;
 }
 KBR_EXPORT_IF_KUNIT(kbr_unpack);
@@ -81,21 +78,35 @@ size_t kbr_unpacked_size(const struct kbr_batch *batch, const void *buf)
 	return size < 0 ? 0 : size;
 }
 
-void kbr_unpacked_keep(struct kbr_unpacked *out)
+int kbr_unpacked_keep(struct kbr_unpacked *out)
 {
+	size_t len = out->len;
+	u8 *copy;
+
 	if (out->large)
 		kbr_lib_end_large();
 	out->large = false;
+	if (!out->owned || len > KBR_UNPACKED_SMALL)
+		return 0;
+	/* The buffer may be borrowed, or much larger than the records. */
+	copy = kvmalloc(max_t(size_t, len, 1), GFP_KERNEL_ACCOUNT);
+	if (copy)
+		memcpy(copy, out->data, len);
+	kbr_unpacked_release(out);
+	if (!copy)
+		return -ENOMEM;
+	*out = (struct kbr_unpacked) { .data = copy, .len = len, .owned = copy };
+	return 0;
 }
 KBR_EXPORT_IF_KUNIT(kbr_unpacked_keep);
 
 /** kbr_unpacked_release() - free what kbr_unpack() allocated; @out is then empty */
 void kbr_unpacked_release(struct kbr_unpacked *out)
 {
-	kvfree(out->owned);
-	kbr_unpacked_keep(out);
-	out->data = NULL;
-	out->len = 0;
-	out->owned = NULL;
+	if (out->owned)
+		kbr_lib_free(out->owned, out->spare);
+	if (out->large)
+		kbr_lib_end_large();
+	*out = (struct kbr_unpacked) { };
 }
 KBR_EXPORT_IF_KUNIT(kbr_unpacked_release);

@@ -14,12 +14,14 @@
  * @data: the bytes; into the batch itself if it was not compressed
  * @len: bytes
  * @owned: the buffer to free, or NULL
+ * @spare: where that is borrowed, or NULL
  * @large: one of the KBR_UNPACKED_LARGE_MAX
  */
 struct kbr_unpacked {
 	const u8 *data;
 	size_t len;
 	void *owned;
+	struct kbr_spare *spare;
 	bool large;
 };
 
@@ -31,7 +33,7 @@ struct kbr_unpacked {
  * @out: result; release with kbr_unpacked_release()
  *
  * Context: may sleep, also until another large batch was released: the caller
- * has none. Memory is charged to the caller (GFP_KERNEL_ACCOUNT).
+ * has none. Memory is borrowed (base/spare.h), or charged to the caller.
  * Return: 0; -EBADMSG damaged; -EFBIG beyond @max; -EOPNOTSUPP unknown codec;
  * -ENOMEM.
  */
@@ -39,8 +41,12 @@ int kbr_unpack(const struct kbr_batch *batch, const void *buf, size_t max, struc
 /** kbr_unpacked_size() - how large that buffer would be; 0 if the batch is not compressed, or is refused */
 size_t kbr_unpacked_size(const struct kbr_batch *batch, const void *buf);
 void kbr_unpacked_release(struct kbr_unpacked *out);
-/** kbr_unpacked_keep() - @out stays, as memory of its process: let the next large batch begin */
-void kbr_unpacked_keep(struct kbr_unpacked *out);
+/**
+ * kbr_unpacked_keep() - @out stays, as memory of its process: let the next batch begin
+ *
+ * The records may move. Return: 0; -ENOMEM, and @out is released.
+ */
+int kbr_unpacked_keep(struct kbr_unpacked *out);
 
 /**
  * kbr_snappy_decode() - one bare snappy block

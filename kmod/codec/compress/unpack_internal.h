@@ -4,10 +4,11 @@
  * interface to the decompressors that they use.
  *
  * Each format has two functions. _size() reads only the framing and returns
- * the size of the decompressed records, so one allocation is enough and a
+ * the room that the decompressed records need, so one allocation is enough and a
  * decompression bomb is refused before anything is allocated for it. _expand()
  * then decompresses into that buffer. It does not rely on _size(): it never
- * writes beyond the buffer.
+ * writes beyond the buffer. The buffer may hold another client's records, so
+ * _expand() writes each byte that it returns, and copies only from those.
  *
  * The kbr_lib_*() functions call the decompressors: unpack_lib.c those of the
  * kernel, tools/lib/kernel-compat/unpack_user.c the libraries of user space.
@@ -16,6 +17,8 @@
 #define _KBR_CODEC_COMPRESS_UNPACK_INTERNAL_H
 
 #include <linux/types.h>
+
+struct kbr_spare;
 
 /**
  * struct kbr_unpacker - one compression format
@@ -59,13 +62,9 @@ int kbr_lib_inflate(const u8 *src, size_t src_len, u8 *dst, size_t dst_len);
  */
 ssize_t kbr_lib_zstd(const u8 *src, size_t src_len, u8 *dst, size_t dst_size);
 
-/**
- * kbr_lib_lz4() - one LZ4 block
- * @history: bytes just before @dst to which the block may refer back
- *
- * Return: bytes written; -EBADMSG.
- */
-ssize_t kbr_lib_lz4(const u8 *src, size_t src_len, u8 *dst, size_t dst_size, size_t history);
+/** kbr_lib_alloc() - a buffer for records, or NULL; kbr_lib_free() needs @spare */
+void *kbr_lib_alloc(size_t size, struct kbr_spare **spare);
+void kbr_lib_free(void *data, struct kbr_spare *spare);
 
 /** kbr_lib_begin_large() - wait for the turn to expand a large batch; false: the caller needs none */
 bool kbr_lib_begin_large(void);

@@ -3,18 +3,16 @@
  * The kbr_lib_*() functions of unpack_internal.h for the kernel, with its own
  * decompressors and checksums. User space uses another file instead.
  *
- * Work memory is allocated for each call and charged to the caller, so that
- * partitions without compressed batches cost none.
+ * Work memory belongs to the processors (base/spare.h), so partitions cost none.
  */
 #include <linux/crc32.h>
 #include <linux/errno.h>
-#include <linux/lz4.h>
-#include <linux/slab.h>
 #include <linux/types.h>
 #include <linux/xxhash.h>
 #include <linux/zlib.h>
 #include <linux/zstd.h>
 
+#include "base/spare.h"
 #include "base/unpack_turn.h"
 #include "codec/compress/unpack_internal.h"
 
@@ -28,6 +26,16 @@ void kbr_lib_end_large(void)
 	kbr_unpack_turn_end();
 }
 
+void *kbr_lib_alloc(size_t size, struct kbr_spare **spare)
+{
+	return kbr_spare_alloc(KBR_SPARE_RECORDS, size, spare);
+}
+
+void kbr_lib_free(void *data, struct kbr_spare *spare)
+{
+	kbr_spare_free(data, spare);
+}
+
 int kbr_lib_inflate(const u8 *src, size_t src_len, u8 *dst, size_t dst_len)
 {
 	struct z_stream_s stream = {
@@ -36,46 +44,40 @@ int kbr_lib_inflate(const u8 *src, size_t src_len, u8 *dst, size_t dst_len)
 		.next_out = dst,
 		.avail_out = dst_len,
 	};
+	struct kbr_spare *spare;
 	int ret;
 
-	stream.workspace = kvmalloc(zlib_inflate_workspacesize(), GFP_KERNEL_ACCOUNT);
+	stream.workspace = kbr_spare_alloc(KBR_SPARE_GZIP, zlib_inflate_workspacesize(), &spare);
 	if (!stream.workspace)
 		return -ENOMEM;
 	/* a negative window size means raw deflate */
 	ret = zlib_inflateInit2(&stream, -MAX_WBITS);
 	if (ret == Z_OK)
 		ret = zlib_inflate(&stream, Z_FINISH);
-	kvfree(stream.workspace);
+	kbr_spare_free(stream.workspace, spare);
 	return ret == Z_STREAM_END && !stream.avail_in && !stream.avail_out ? 0 : -EBADMSG;
 }
 
 ssize_t kbr_lib_zstd(const u8 *src, size_t src_len, u8 *dst, size_t dst_size)
 {
-	size_t size = zstd_dctx_workspace_bound();
-	void *workspace = kvmalloc(size, GFP_KERNEL_ACCOUNT);
+	size_t size = zstd_dctx_workspace_bound(), ret;
+	struct kbr_spare *spare;
+	void *workspace = kbr_spare_alloc(KBR_SPARE_ZSTD, size, &spare);
 	zstd_dctx *dctx;
-	size_t ret;
 
 	if (!workspace)
 		return -ENOMEM;
-	dctx = zstd_init_dctx(workspace, size);
-	if (!dctx) {
-		kvfree(workspace);
+	/* Each frame resets the context. A new one asks the processor for its features, which a hypervisor traps. */
+	dctx = spare && spare->state ? spare->state : zstd_init_dctx(workspace, size);
+	if (spare)
+		spare->state = dctx;
+	ret = dctx ? zstd_decompress_dctx(dctx, dst, dst_size, src, src_len) : 0;
+	kbr_spare_free(workspace, spare);
+	if (!dctx)
 		return -ENOMEM;
-	}
-	ret = zstd_decompress_dctx(dctx, dst, dst_size, src, src_len);
-	kvfree(workspace);
 	if (!zstd_is_error(ret))
 		return ret;
 	return zstd_get_error_code(ret) == ZSTD_error_dstSize_tooSmall ? -EFBIG : -EBADMSG;
-}
-
-ssize_t kbr_lib_lz4(const u8 *src, size_t src_len, u8 *dst, size_t dst_size, size_t history)
-{
-	int ret;
-
-	ret = LZ4_decompress_safe_usingDict(src, dst, src_len, dst_size, dst - history, history);
-	return ret < 0 ? -EBADMSG : ret;
 }
 
 u32 kbr_lib_crc32(const u8 *data, size_t len)

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: LGPL-2.1-or-later
 /*
- * The user-space implementation of kmod/codec/compress/unpack_internal.h, with zlib, liblz4 and libzstd. It
+ * The user-space implementation of kmod/codec/compress/unpack_internal.h, with zlib and libzstd. It
  * has its own xxHash32, because liblz4 does not export its function.
  */
 #include <errno.h>
 #include <limits.h>
 #include <linux/types.h>
-#include <lz4.h>
+#include <stdlib.h>
 #include <zlib.h>
 #include <zstd.h>
 #include <zstd_errors.h>
@@ -21,6 +21,18 @@ bool kbr_lib_begin_large(void)
 
 void kbr_lib_end_large(void)
 {
+}
+
+void *kbr_lib_alloc(size_t size, struct kbr_spare **spare)
+{
+	*spare = NULL;
+	return malloc(size);
+}
+
+void kbr_lib_free(void *data, struct kbr_spare *spare)
+{
+	(void)spare;
+	free(data);
 }
 
 int kbr_lib_inflate(const u8 *src, size_t src_len, u8 *dst, size_t dst_len)
@@ -57,15 +69,6 @@ ssize_t kbr_lib_zstd(const u8 *src, size_t src_len, u8 *dst, size_t dst_size)
 	default:
 		return -EBADMSG;
 	}
-}
-
-ssize_t kbr_lib_lz4(const u8 *src, size_t src_len, u8 *dst, size_t dst_size, size_t history)
-{
-	int ret;
-
-	ret = LZ4_decompress_safe_usingDict((const char *)src, (char *)dst, src_len, dst_size,
-					    (const char *)dst - history, history);
-	return ret < 0 ? -EBADMSG : ret;
 }
 
 u32 kbr_lib_crc32(const u8 *data, size_t len)
