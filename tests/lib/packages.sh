@@ -39,7 +39,7 @@ packages_for()
 		    kb_has_apt || echo mdadm ;;
 	docs)       echo python3-sphinx man-db ;;	# with docutils
 	nats)       echo debian-archive-keyring util-linux ;;
-	bench-counts) echo redis-server redis-tools nats-server gcc libc6-dev python3 python3-confluent-kafka ;;
+	bench-counts) echo redis-server redis-tools nats-server gcc libc6-dev python3 python3-confluent-kafka python3-lz4 python3-zstandard ;;
 	containers) echo busybox-static ;;
 	coverage)   echo lcov ;;
 	model)      echo spin gcc libc6-dev ;;
