@@ -24,17 +24,16 @@ def draw(title: str, note: str, groups: dict[str, dict[str, float]], columns: in
     """
     parts = [text(16, 28, title, 'font-size="17" font-weight="bold"'), text(16, 48, note, 'fill="#555"')]
     names = 24 + LETTER * max(len(broker) for figures in groups.values() for broker in figures)
-    height = LINE * max(map(len, groups.values())) + LINE + 8
     bottoms = [58] * columns
     for index, (name, figures) in enumerate(groups.items()):
         column = min(index // max(len(groups) // columns, 1), columns - 1)
         x, y = column * WIDTH // columns, bottoms[column] + LINE + 8
-        bottoms[column] += height
+        bottoms[column] += LINE * len(figures) + LINE + 8
         parts.append(text(x + 16, y, name, 'font-weight="bold"'))
         for at, (broker, figure) in enumerate(figures.items()):
             y += LINE
-            colour = THEIRS if at and broker != "kbroker" else OURS
-            length = max(1.0, (WIDTH // columns - names - FIGURE) * figure / max(figures.values()))
+            colour = THEIRS if at and not broker.startswith("kbroker") else OURS
+            length = max(1.0, (WIDTH // columns - names - FIGURE) * figure / (max(figures.values()) or 1))
             parts += [text(x + names - 8, y, broker, 'text-anchor="end"'),
                       f'<rect x="{x + names}" y="{y - 12}" width="{length:.1f}" height="15" fill="{colour}"/>',
                       text(x + names + length + 6, y, number(figure))]

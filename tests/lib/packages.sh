@@ -38,7 +38,8 @@ packages_for()
 		    # With apt, mdadm is unpacked into the cache.
 		    kb_has_apt || echo mdadm ;;
 	docs)       echo python3-sphinx man-db ;;	# with docutils
-	nats)       echo debian-archive-keyring util-linux ;;
+	nats)       echo util-linux
+		    command -v go >/dev/null || echo golang-go ;;
 	bench-counts) echo redis-server redis-tools nats-server gcc libc6-dev python3 python3-confluent-kafka python3-lz4 python3-zstandard ;;
 	containers) echo busybox-static ;;
 	coverage)   echo lcov ;;
@@ -59,6 +60,7 @@ packages_for()
 		    command -v javac >/dev/null || echo default-jdk-headless
 		    command -v mvn >/dev/null || echo maven ;;
 	mirrormaker) packages_for kafka ;;
+	kafka-peer) echo openssl "$(packages_for kafka)" ;;
 	apps)       packages_for kafka
 		    [ -n "$(ls /usr/lib/postgresql/*/bin/initdb 2>/dev/null)" ] || echo postgresql
 		    echo python3-confluent-kafka python3-pip ;;

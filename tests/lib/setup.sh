@@ -20,6 +20,7 @@
 #	checks		static checks
 #	kafka		run classes of Apache Kafka
 #	mirrormaker	run MirrorMaker 2
+#	kafka-peer, nats	run the peers of "make bench"
 #	apps		run programs beside Kafka, such as Kafka Connect
 #	s3		run a server of S3
 #	s3-servers	run two further ones
@@ -48,7 +49,7 @@ expand()
 	deb)   echo tools daemon deb ;;
 	demo)  echo "build-$kernel tools daemon vm-$kernel" ;;
 	selftest) echo "build-$kernel tools vm-$kernel selftests" ;;
-	bench) echo "build-$kernel tools daemon vm-$kernel source-7.3 kafka mirrormaker kcat nats" ;;
+	bench) echo "build-$kernel tools daemon vm-$kernel source-7.3 kafka-peer mirrormaker kcat nats" ;;
 	bench-counts) echo "build-$kernel tools vm-$kernel uml bench-counts" ;;
 	races) echo source-7.3 tools daemon vm-6.12 selftests interop ;;
 	fuzz-kernel) echo source-7.3 tools fuzz conversations ;;
@@ -59,7 +60,7 @@ expand()
 		echo tools uml unit instructions daemon checks litmus selftests docs interop s3
 		;;
 	release) echo "$(expand check) build-7.3 vm-7.3 source-7.3 debootstrap fuzz kafkajs kafka model disks" ;;
-	all)   echo "$(expand release) apps foreign librdkafka bench-counts mirrormaker nats web containers" ;;
+	all)   echo "$(expand release) apps foreign librdkafka bench-counts kafka-peer mirrormaker nats web containers" ;;
 	*)     echo "$1" ;;
 	esac
 }
@@ -145,20 +146,19 @@ fetch_herd()
 	publish "$dir"
 }
 
-# The NATS of Debian 12 cannot sync before it acknowledges; that of Debian 13 can.
+# No release of Debian has a NATS with batches, so Go builds one. The benchmark goes on without it.
 fetch_nats()
 {
-	local dir=$KB_CACHE/nats
+	local dir=$KB_CACHE/nats-server package=github.com/nats-io/nats-server/v2@v2.15.3
 
-	[ ! -x "$dir/usr/sbin/nats-server" ] || return 0
-	kb_say "setup: unpacking nats-server into the cache"
-	(
-		archive "$(kb_host_arch)" trixie
-		unpack "$dir" nats-server
-	) || {
-		kb_say "setup: nats-server can't be fetched: see $apt_log"
+	[ "$(cat "$dir/version" 2>/dev/null)" != $package ] || return 0
+	kb_say "setup: building $package into the cache"
+	rm -rf "$dir.new"
+	GOBIN=$dir.new timeout 900 go install $package >>"$apt_log" 2>&1 </dev/null || {
+		kb_say "setup: going on without NATS, which needs Go 1.26, or a Go from 1.21 on that may fetch it: see $apt_log"
 		return 0
 	}
+	echo $package >"$dir.new/version"
 	publish "$dir"
 }
 
@@ -324,6 +324,7 @@ fetch()
 	disks) fetch_mdadm ;;
 	containers) fetch_containers ;;
 	mirrormaker) fetch_jars "$KB_CACHE/mirrormaker" "$KB_TOP/tests/bench/seconds/pom.xml" ;;
+	kafka-peer) fetch_jars "$KB_CACHE/kafka-peer" "$KB_TOP/tests/bench/seconds/client/pom.xml" ;;
 	librdkafka) build_librdkafka ;;
 	esac
 }

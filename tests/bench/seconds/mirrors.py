@@ -6,6 +6,7 @@ import subprocess
 import time
 
 from bench_lib import call
+from loads import busy_seconds
 from servers import CACHE, DATA, GUEST, HOST, JAVA, LOGS, PATIENCE, Kafka, Machine, Processes
 
 MIRROR_JARS = f"{CACHE}/mirrormaker"
@@ -35,12 +36,6 @@ class Source(Kafka):
         os.unlink(file.name)
         os.sync()
         return count // 1000 * 1000 * PARTITIONS
-
-
-def busy_seconds() -> float:
-    with open("/proc/stat", encoding="ascii") as stat:
-        user, nice, system, _, _, irq, softirq = map(int, stat.readline().split()[1:8])
-    return (user + nice + system + irq + softirq) / os.sysconf("SC_CLK_TCK")
 
 
 class Mirror(Processes):

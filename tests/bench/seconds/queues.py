@@ -1,16 +1,11 @@
 # SPDX-License-Identifier: GPL-2.0-only
-"""Queues: the ways to take jobs, one run of each, and where kbroker's machine spends its time in a run."""
-import bisect
-import collections
+"""Queues: the ways to take jobs, and one run of each."""
 import dataclasses
 import json
-import signal
-import subprocess
-import time
 
 from bench_lib import BUILD, call
 from loads import Figures
-from servers import DATA, Kafka, Kbroker, Machine, Server
+from servers import Kafka, Kbroker, Machine, Server
 
 JOBS_CLIENT = f"{BUILD}/tools/tests/kbroker-jobs"
 # Workers, and the jobs that each takes at a time. Together they stay below the limit of 2,000 unfinished jobs.
@@ -60,23 +55,3 @@ def ways_of(server: Server) -> list[Way]:
 
 def takeover(machine: Machine, seconds: float) -> Figures:
     return dict(json.loads(machine.run(f"{JOBS_CLIENT} takeover devices 1 1 {int(seconds * KILLS_A_SECOND) + 1} 1")))
-
-
-def profile(machine: Machine, way: Way, workers: int, take: int, seconds: float) -> None:
-    """A user-mode kernel is a program of the host, so the host's perf sees the addresses of its functions."""
-    symbols = sorted((int(line.split()[0], 16), line.split()[2]) for line in machine.run("cat /proc/kallsyms").splitlines())
-    with subprocess.Popen(["perf", "record", "-qaBN", "-e", "cpu-clock", "-k", "realtime", "-o", f"{DATA}/perf"]) as perf:
-        try:
-            time.sleep(1)
-            run = way.run(workers, take, seconds)
-        finally:
-            perf.send_signal(signal.SIGINT)
-    spent: collections.Counter[str] = collections.Counter()
-    for line in call(["perf", "script", "-i", f"{DATA}/perf", "-F", "comm,time,period,ip"]).splitlines():
-        *program, when, ns, address = line.split()
-        if 0 <= run["ended"] - float(when.rstrip(":")) <= run["seconds"]:
-            at = bisect.bisect(symbols, (int(address, 16) + 1, ""))
-            spent[symbols[at - 1][1] if 0 < at < len(symbols) else f"(host: {' '.join(program)})"] += int(ns)
-    print(f"\n{way.name}, {shape_name(workers, take)}: ns a job")
-    for name, total in spent.most_common(30):
-        print(f"{total / run['jobs']:12.1f} {name}")

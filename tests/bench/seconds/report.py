@@ -7,15 +7,18 @@ from typing import Any
 
 import bars
 from bench_lib import print_table
+from field_report import Field
 
-TITLES = {"broker": "One broker", "cluster": "Three replicas", "processors": "One broker in a machine with one processor"}
+TITLES = {"broker": "Small requests, one broker", "cluster": "Small requests, three replicas",
+          "processors": "Small requests, one processor"}
 MACHINES = {"uml": "a user-mode Linux", "kvm": "a virtual machine", "tcg": "an emulated machine, whose times mean nothing"}
 UNFAIR = (
     "Unfair to kbroker: it runs in {machine}, and the peers run on the host. Its requests pass two TCP stacks and its "
-    "writes two file systems, and its processor time includes both. The floor shows what that costs.",
+    "writes two file systems, and its processor time includes both. The floor shows what that costs. A user-mode kernel "
+    "encrypts without the processor's instructions for AES.",
     "Unfair to Kafka: its many threads share the processors with the client, and in a cluster with two more JVMs. The flushes of "
     "a single partition cannot overlap, and few run it with flush.messages=1.",
-    "Unfair to NATS: its protocol has no batches, so it acknowledges each record of one.",
+    "NATS has no partitions: it keeps all subjects in one stream. Its client is the benchmark's own, and lighter than Kafka's.",
     "Unfair to both: the machine's memory has huge pages, and its disk is a file that the host has allocated already. The memory "
     "of a peer is that of its process, with Kafka's heap of 1 GiB; kbroker's leaves out the kernel that it runs in.",
 )
@@ -79,7 +82,7 @@ def show_mirrors(mirrors: dict[str, dict[str, float]]) -> None:
           f"MirrorMaker 2, with {ours['mib'] / theirs['mib']:.3f} times its memory.")
 
 
-def show_backups(small: dict[str, int], *rounds: dict[str, int]) -> None:
+def show_backups(small: dict[str, int], rounds: list[dict[str, int]]) -> None:
     def rate(what: str) -> float:
         return statistics.median(each["bytes"] / each[what] for each in rounds)
 
@@ -93,11 +96,37 @@ def show_backups(small: dict[str, int], *rounds: dict[str, int]) -> None:
                  for what in ("backup", "restore")])
 
 
+def show_field(field: Field, results: dict[str, Any], folder: str, where: str) -> None:
+    """The plot is that of the README, so it ends with the small durable requests."""
+    print("\nKeyed records of 1 KiB\n")
+    field.print_all()
+    if not results["peers"]:
+        return
+    field.print_figures()
+    field.print_ratios()
+    groups = field.groups()
+    for row in results["loads"].values():
+        if row["durable"] and row["connections"] == 16:
+            groups[f"records of 100 bytes, 16 connections{', three replicas' * (row['replicas'] > 1)}"] = {
+                name + ", synced" * (name in results["peers"]): rate for name, rate in medians(row, "records_per_second").items()}
+    draw(f"{folder}/speed.svg", "Records of 1 KiB a second (more is better), and ms to their acknowledgement", where, groups)
+
+
+def combine(old: Any, new: Any) -> Any:
+    """The results of two runs as those of one, with the rounds of both"""
+    if isinstance(new, dict):
+        return old | {key: combine(old[key], value) if key in old else value for key, value in new.items()}
+    return old + new if isinstance(new, list) else new
+
+
 def show(results: dict[str, Any], folder: str) -> None:
     machine = MACHINES[results["machine"]]
-    where = f"One partition. kbroker runs in {machine}, the peers on its host with {results['host']}."
+    where = f"kbroker runs in {machine}, the peers on its host with {results['host']}."
+    if (field := Field(results["field"])).loads:
+        show_field(field, results, folder, where)
+    where = f"One partition. {where}"
     for part, title in TITLES.items():
-        rows = [row for row in results["loads"] if row["part"] == part]
+        rows = [row for row in results["loads"].values() if row["part"] == part]
         if not rows:
             continue
         print(f"\n{title}\n")
@@ -110,8 +139,8 @@ def show(results: dict[str, Any], folder: str) -> None:
         show_queues(results, folder, where)
     if len(results["mirrors"]) > 1:
         show_mirrors(results["mirrors"])
-    if len(results["backups"]) > 1:
-        show_backups(*results["backups"])
+    if results["backups"].get("whole"):
+        show_backups(results["backups"]["tenth"][0], results["backups"]["whole"])
     if results["facts"]:
         names = ["kbroker", *results["peers"], "floor"]
         print()
@@ -124,5 +153,5 @@ def show(results: dict[str, Any], folder: str) -> None:
     versions = "".join(f" {name} is {version}." for name, version in results["peers"].items())
     for words in (f"The host has {results['host']}.{versions} Each figure is the median of its rounds. CPU is the host's processor "
                   "time for a record, without that of the client.", *(each.format(machine=machine) for each in UNFAIR if versions),
-                  *results["warnings"], f"{os.path.relpath(folder)} has the plots, and all rounds in seconds.json."):
+                  *results["warnings"], f"{os.path.relpath(folder)} has the plots."):
         print("\n" + textwrap.fill(words, 110))

@@ -3,6 +3,7 @@
 
 All of it needs a network namespace and a mount namespace of its own.
 """
+import glob
 import os
 import shutil
 import socket
@@ -10,21 +11,65 @@ import subprocess
 import time
 import urllib.request
 from collections.abc import Callable, Sequence
+from typing import NamedTuple
 
-from bench_lib import BUILD, OUT, TOP, call
+from bench_lib import OUT, TOP, call
 
 CACHE = os.environ.get("KBROKER_CACHE") or os.path.join(
     os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "kbroker")
-JARS, NATS = f"{CACHE}/kafka", f"{CACHE}/nats/usr/sbin/nats-server"
+JARS, NATS = f"{CACHE}/kafka-peer", f"{CACHE}/nats-server/nats-server"
 JAVA = os.path.join(os.environ["JAVA_HOME"], "bin/java") if os.environ.get("JAVA_HOME") else "java"
 # The servers' data, and what they print
 DATA, LOGS = f"{OUT}/seconds-data", f"{OUT}/seconds-logs"
 # The two ends of the machine's network card
 HOST, GUEST = "10.0.2.2", "10.0.2.15"
 PATIENCE = 300
+# The machine's disk and memory
+DISK, DISK_BYTES, MEMORY_MIB = f"{DATA}/disk", 16 << 30, 4096
+CERTIFICATE, KEY = f"{DATA}/certificate.pem", f"{DATA}/key.pem"
 
 
-def prepare() -> None:
+class DiskCounters(NamedTuple):
+    bytes: int
+    writes: int
+    flushes: int
+
+
+def host_disk_counters() -> DiskCounters:
+    """What the host's disks have completed. A disk without a write cache gets no flushes, so its writes count as such."""
+    size = writes = flushes = 0
+    for disk in (path.removesuffix("/device") for path in glob.glob("/sys/block/*/device")):
+        with open(f"{disk}/stat", encoding="ascii") as stat, open(f"{disk}/queue/write_cache", encoding="ascii") as cache:
+            found = parse_disk_counters(stat.read())
+            size, writes = size + found.bytes, writes + found.writes
+            flushes += found.flushes if "back" in cache.read() else found.writes
+    return DiskCounters(size, writes, flushes)
+
+
+def parse_disk_counters(stat: str) -> DiskCounters:
+    fields = list(map(int, stat.split()))
+    return DiskCounters(fields[6] * 512, fields[4], fields[15])
+
+
+def forget(*paths: str) -> None:
+    """Take these files out of the host's page cache."""
+    os.sync()
+    for path in paths:
+        with open(path, "rb") as file:
+            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
+def make_disk(kept: str | None) -> None:
+    """It is written once, so that the host has nothing to allocate when the machine syncs."""
+    if kept:
+        os.symlink(kept, DISK)
+    if not os.path.exists(DISK):
+        call(["dd", "if=/dev/zero", f"of={DISK}", "bs=4M", f"count={DISK_BYTES >> 22}", "oflag=direct", "conv=fsync", "status=none"])
+    elif os.path.getsize(DISK) != DISK_BYTES:
+        raise SystemExit(f"{kept} is not the disk of an earlier run: remove it, or name another file")
+
+
+def prepare(kept_disk: str | None) -> None:
     for folder in DATA, LOGS:
         shutil.rmtree(folder, ignore_errors=True)
         os.makedirs(folder)
@@ -33,9 +78,11 @@ def prepare() -> None:
         call(["ip", *words.split()])
     # A user-mode kernel's memory is a file here. A real kernel maps its memory with huge pages, too.
     huge = ",huge=always" if os.path.exists("/sys/kernel/mm/transparent_hugepage") else ""
-    call(["mount", "-t", "tmpfs", "-o", f"size=4G{huge}", "memory", "/dev/shm"])
-    # The disk is written once, so that the host has nothing to allocate when the machine syncs.
-    call(["dd", "if=/dev/zero", f"of={DATA}/disk", "bs=4M", "count=768", "oflag=direct", "conv=fsync", "status=none"])
+    call(["mount", "-t", "tmpfs", "-o", f"size={MEMORY_MIB + 1024}M{huge}", "memory", "/dev/shm"])
+    make_disk(kept_disk)
+    call(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-subj", "/CN=bench",
+          "-addext", f"subjectAltName=IP:{GUEST},IP:127.0.0.1", "-keyout", KEY, "-out", CERTIFICATE], stderr=subprocess.STDOUT)
+    call(["sh", "-c", 'cat "$0" "$1" >"$0.both"', KEY, CERTIFICATE])
 
 
 class Processes:
@@ -69,21 +116,20 @@ class Processes:
 
 
 class Machine(Processes):
-    """A user-mode kernel ("uml-speed"), or QEMU with one of Debian's kernels"""
+    """A user-mode kernel ("uml-speed"), or QEMU with one of Debian's kernels. The module and the tools come from the folder build."""
 
-    def __init__(self, kernel: str, processors: int) -> None:
+    def __init__(self, kernel: str, processors: int, build: str) -> None:
         super().__init__()
-        call(["mkfs.ext4", "-q", "-F", "-E", "nodiscard,lazy_itable_init=0,lazy_journal_init=0", f"{DATA}/disk"])
+        call(["mkfs.ext4", "-q", "-F", "-E", "nodiscard,lazy_itable_init=0,lazy_journal_init=0", DISK])
         call(["ip", "neighbour", "flush", "dev", "card"])
         if kernel == "uml-speed":
-            runner = [f"{TOP}/tests/uml/run", "--variant", "speed", "--parameters", f"ncpus={processors} ubd0={DATA}/disk"]
+            runner = [f"{TOP}/tests/uml/run", "--variant", "speed", "--parameters", f"ncpus={processors} ubd0={DISK}"]
         else:
-            runner = [f"{TOP}/tests/vm/run", "--kernel", kernel, "--no-module", "--smp", str(processors), "--disk", f"{DATA}/disk",
-                      "--flush"]
+            runner = [f"{TOP}/tests/vm/run", "--kernel", kernel, "--no-module", "--smp", str(processors), "--disk", DISK, "--flush"]
         with socket.create_server((HOST, 7000)) as listener:
             listener.setblocking(False)
-            self.spawn("machine", [*runner, "--tap", "card", "--memory", "2048", "--timeout", "86400", "--",
-                                   f"{TOP}/tests/bench/seconds/guest", f"{BUILD}/{kernel}"], TMPDIR="/dev/shm")
+            self.spawn("machine", [*runner, "--tap", "card", "--memory", str(MEMORY_MIB), "--timeout", "86400", "--",
+                                   f"{TOP}/tests/bench/seconds/guest", f"{build}/{kernel}"], TMPDIR="/dev/shm", KBROKER_BUILD=build)
             self.wait_until(lambda: self.accept(listener))
         self.run("touch_memory")
 
@@ -117,8 +163,23 @@ class Server(Processes):
         raise NotImplementedError
 
     def target(self, durable: bool) -> str:
-        """What "kbroker bench compare" calls it"""
+        """What the clients call it"""
         raise NotImplementedError
+
+    def tls_target(self) -> str:
+        raise NotImplementedError
+
+    def forget_files(self) -> None:
+        """Its next reads come from the disk."""
+        raise NotImplementedError
+
+    def wait_until_deleted(self, topic: str) -> None:
+        """For a server that removes the files of a topic in the background"""
+
+    def disk_counters(self) -> DiskCounters:
+        """After all that it has written has reached the disk"""
+        os.sync()
+        return host_disk_counters()
 
     def memory_kib(self) -> int:
         with open(f"/proc/{self.processes[0].pid}/status", encoding="ascii") as status:
@@ -130,7 +191,7 @@ class Kbroker(Server):
 
     def __init__(self, machine: Machine, nodes: int) -> None:
         super().__init__()
-        self.machine, self.nodes = machine, nodes
+        self.machine, self.nodes, self.has_tls = machine, nodes, False
         self.kib_before = int(machine.run("kernel_kib"))
 
     def start(self) -> None:
@@ -138,6 +199,22 @@ class Kbroker(Server):
 
     def target(self, durable: bool) -> str:
         return f"{GUEST}:9092" if self.nodes == 1 else "10.0.0.1:9092"
+
+    def tls_target(self) -> str:
+        if not self.has_tls:
+            self.machine.run(f"kbroker listener add --tls {GUEST}:9093 --certificate {CERTIFICATE} --key {KEY}")
+            self.has_tls = True
+        return f"{GUEST}:9093"
+
+    def forget_files(self) -> None:
+        self.machine.run("forget_files")
+        forget(DISK)
+
+    def wait_until_deleted(self, topic: str) -> None:
+        self.machine.run(f"wait_until_deleted {topic}")
+
+    def disk_counters(self) -> DiskCounters:
+        return parse_disk_counters(self.machine.run("disk_counters"))
 
     def memory_kib(self) -> int:
         return int(self.machine.run("kernel_kib")) - self.kib_before
@@ -170,7 +247,10 @@ class Kafka(Server):
         for node, (port, path) in enumerate(self.configs.items()):
             settings = {
                 "node.id": node, "process.roles": "broker" if node else "broker,controller", "log.dirs": f"{path}.logs",
-                "listeners": f"PLAINTEXT://{self.address}:{port}" + ("" if node else ",CONTROLLER://127.0.0.1:19091"),
+                "listeners": f"PLAINTEXT://{self.address}:{port}" + ",CONTROLLER://127.0.0.1:19091" * (not node) +
+                             ",SSL://127.0.0.1:19090" * (nodes == 1),
+                "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL",
+                "ssl.keystore.type": "PEM", "ssl.keystore.location": f"{KEY}.both",
                 "controller.listener.names": "CONTROLLER", "controller.quorum.voters": "0@127.0.0.1:19091",
                 # The kernel sizes the buffers, as it does for kbroker.
                 "socket.send.buffer.bytes": -1, "socket.receive.buffer.bytes": -1, "replica.socket.receive.buffer.bytes": -1,
@@ -197,6 +277,22 @@ class Kafka(Server):
 
     def target(self, durable: bool) -> str:
         return f"{self.address}:19092"
+
+    def tls_target(self) -> str:
+        return "127.0.0.1:19090"
+
+    def files(self, pattern: str) -> list[str]:
+        return [found for path in self.configs.values() for found in glob.glob(f"{glob.escape(path)}.logs/{pattern}")]
+
+    def forget_files(self) -> None:
+        forget(*self.files("field*/*.log"))
+
+    def wait_until_deleted(self, topic: str) -> None:
+        end = time.monotonic() + PATIENCE
+        while self.files(f"{topic}-*"):
+            if time.monotonic() > end:
+                raise SystemExit(f"Kafka does not delete the topic {topic}: see {LOGS}")
+            time.sleep(0.1)
 
 
 class Nats(Server):

@@ -139,7 +139,7 @@ static int nats_remove(struct kb_target *target, const struct kb_load *load)
 	return nats_ask(target, "STREAM.DELETE", load->topic, "", reply);
 }
 
-/* The protocol has no batches: a request is as many messages as the batch has records. */
+/* A request is as many single messages as the batch has records. */
 static int nats_open(struct kb_target *target, struct kb_client *client)
 {
 	int size = (int)client->load->value_bytes;
