@@ -8,6 +8,7 @@
 #include <linux/rculist.h>
 #include <linux/slab.h>
 
+#include "base/kunit.h"
 #include "codec/proto/proto.h"
 #include "control/fetcher_ops.h"
 #include "links/fetcher.h"
