@@ -225,7 +225,8 @@ static ssize_t kbr_lz4_block(const u8 *p, size_t src_len, u8 *dst, size_t room, 
 		out += len;
 	}
 	out += len;
-	if (p + len != end || (match && (len < KBR_LZ4_LAST_LITERALS || out - match < KBR_LZ4_LAST_MATCH)))
+	if (p + len != end || (out == dst && token) ||
+	    (match && (len < KBR_LZ4_LAST_LITERALS || out - match < KBR_LZ4_LAST_MATCH)))
 		return -EBADMSG;
 	return out - dst;
 }
