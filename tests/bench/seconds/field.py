@@ -8,12 +8,14 @@ import json
 import os
 import select
 import subprocess
+import time
 from collections.abc import Iterator
 
 from bench_lib import OUT, TOP, call
 from loads import CLIENT, Figures, settle, touch_free_memory
 from servers import CERTIFICATE, JARS, JAVA, LOGS, PATIENCE, Kafka, Kbroker, Nats, Server
 
+SOURCES = f"{TOP}/tests/bench/seconds/client"
 VALUE_BYTES, KEY_BYTES = 1024, 16
 RATE = 10_000
 # The default length of a run. A shorter one has a smaller backlog, too.
@@ -76,9 +78,19 @@ FIELD_LOADS = (
 )
 
 
+def compiler_seconds(server: Server) -> float:
+    """The processor time of its JVMs' compilers, which shows how far from warm they are"""
+    ticks = 0
+    for path in (path for process in server.processes for path in glob.glob(f"/proc/{process.pid}/task/*/stat")):
+        with contextlib.suppress(OSError), open(path, encoding="utf-8") as stat:
+            name, _, rest = stat.read().rpartition(")")
+            ticks += sum(map(int, rest.split()[11:13])) * (" CompilerThre" in name)
+    return ticks / os.sysconf("SC_CLK_TCK")
+
+
 def compile_client() -> str:
     """Returns its class path."""
-    classes, sources = f"{OUT}/seconds-classes", glob.glob(f"{TOP}/tests/bench/seconds/client/*.java")
+    classes, sources = f"{OUT}/seconds-classes", glob.glob(f"{SOURCES}/*.java")
     main = f"{classes}/Client.class"
     if not os.path.exists(main) or os.path.getmtime(main) < max(map(os.path.getmtime, [*sources, JARS])):
         call([f"{JAVA}c", "--release", "17", "-proc:none", "-d", classes, "-cp", f"{JARS}/*", *sources])
@@ -89,7 +101,8 @@ class Client:
     """One JVM for all runs of a part. A context manager."""
     # With so much room for new objects, a run at a fixed rate has few pauses.
     OPTIONS = ("-XX:+UseSerialGC", "-Xms1280M", "-Xmx2G", "-Xmn768M", "-XX:+AlwaysPreTouch", "-XX:+UseTransparentHugePages",
-               "-Xlog:disable", "-Xlog:all=warning:stderr")
+               "-Xlog:disable", "-Xlog:all=warning:stderr", "-XX:+DisplayVMOutputToStderr", "-XX:+UnlockDiagnosticVMOptions",
+               f"-XX:CompilerDirectivesFile={SOURCES}/compilers")
 
     def __init__(self, tail: bool) -> None:
         self.tail = tail
@@ -165,7 +178,10 @@ class Client:
                 touch_free_memory(int(BACKLOG_BYTES * min(seconds / SECONDS, 1)))
             before = server.disk_counters()
             settle(seconds)
+            compiling, began = compiler_seconds(server), time.monotonic()
             found = self.ask("run", topic | options, PATIENCE + longest)
+            if isinstance(server, Kafka):
+                found["compiling"] = (compiler_seconds(server) - compiling) / (time.monotonic() - began)
             written, writes, flushes = (new - old for new, old in zip(server.disk_counters(), before))
         return found | {"bytes_per_byte": written / found["stored"] / (KEY_BYTES + VALUE_BYTES),
                         "writes_per_record": writes / found["stored"], "flushes_per_record": flushes / found["stored"]}

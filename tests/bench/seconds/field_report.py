@@ -11,7 +11,7 @@ from loads import Figures
 NAMES = ("kbroker", "kbroker, async", "Kafka", "Kafka, synced", "NATS", "NATS, synced")
 # The heading of a figure, and its unit
 COLUMNS = {"p50_us": ("median ms", 1000), "p99_us": ("99 % ms", 1000), "delivery_p99_us": ("99 % read", 1000), "cpu_us": ("CPU µs", 1),
-           "client_us": ("client µs", 1), "bytes_per_byte": ("bytes/byte", 1), "writes_per_record": ("writes/rec", 1),
+           "client_us": ("client µs", 1), "compiling": ("JIT %", 0.01), "bytes_per_byte": ("bytes/byte", 1), "writes_per_record": ("writes/rec", 1),
            "flushes_per_record": ("flushes/rec", 1), "sent_mib": ("MiB", 1), "seconds": ("s", 1)}
 
 

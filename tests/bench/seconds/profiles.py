@@ -28,14 +28,14 @@ def profile(machine: Machine, title: str, unit: str, measure: Callable[[], Figur
             perf.send_signal(signal.SIGINT)
     inside: collections.Counter[str] = collections.Counter()
     outside: collections.Counter[str] = collections.Counter()
-    for line in call(["perf", "script", "-i", f"{DATA}/perf", "-F", "comm,time,period,ip"]).splitlines():
-        *program, when, ns, address = line.split()
+    for line in call(["perf", "script", "-i", f"{DATA}/perf", "-F", "comm,pid,time,period,ip"]).splitlines():
+        *program, pid, when, ns, address = line.split()
         if 0 <= run["ended"] - float(when.rstrip(":")) <= run["seconds"]:
             at = bisect.bisect(symbols, (int(address, 16) + 1, ""))
             if 0 < at < len(symbols):
                 inside[symbols[at - 1][1]] += int(ns)
             else:
-                outside[" ".join(program).rstrip("-0123456789")] += int(ns)
+                outside[" ".join(program).rstrip("-0123456789") if int(pid) > 0 else "(idle, or no part of the benchmark)"] += int(ns)
     units = run[f"{unit}s_per_second"] * run["seconds"]
     for where, spent, lines in ("the machine's kernel", inside, LINES), ("the host's threads, without that kernel", outside, LINES // 5):
         print(f"\n{title}: {spent.total() / units:,.0f} ns a {unit} in {where}")
