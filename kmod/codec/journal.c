@@ -38,12 +38,12 @@ struct kbr_journal_disk_entry {
  * struct kbr_journal_extent - how far a lap goes
  * @end: position behind its last valid round
  * @previous: position at which its rounds say that the lap before ended; 0: it has no round
- * @holes: an invalid round lies before @end
+ * @hole: position of the first invalid round before @end, or 0
  */
 struct kbr_journal_extent {
 	u32 end;
 	u32 previous;
-	bool holes;
+	u32 hole;
 };
 
 u64 kbr_journal_marker_parse(const char *name)
@@ -103,9 +103,9 @@ void kbr_journal_round_seal(void *buf, u32 len, u64 salt, u32 previous)
 	disk->crc = kbr_journal_crc(disk, len);
 }
 
-static int kbr_journal_read_header(struct kbr_journal_reader *reader, unsigned int file,
-				   struct kbr_journal_header *header)
+static int kbr_journal_read_header(struct kbr_journal_reader *reader, unsigned int file)
 {
+	struct kbr_journal_header *header = &reader->header[file];
 	struct kbr_journal_disk_header disk;
 	ssize_t got = reader->read(reader, file, &disk, sizeof(disk), 0);
 
@@ -120,6 +120,11 @@ static int kbr_journal_read_header(struct kbr_journal_reader *reader, unsigned i
 	    !(header->block & (header->block - 1)) && header->lap % 2 == file)
 		header->id = be32_to_cpu(disk.id);
 	return 0;
+}
+
+int kbr_journal_read_headers(struct kbr_journal_reader *reader)
+{
+	return kbr_journal_read_header(reader, 0) ?: kbr_journal_read_header(reader, 1);
 }
 
 /* Read the round at @pos. Return: its length; 0 no valid round begins there; -ENODATA the file ends; an error. */
@@ -163,7 +168,8 @@ static int kbr_journal_read_entries(struct kbr_journal_reader *reader, u32 len, 
 			return err;
 		at += sizeof(*disk) + entry.len;
 	}
-	extent->holes |= at != len;
+	if (at != len && !extent->hole)
+		extent->hole = reader->pos;
 	return 0;
 }
 
@@ -184,7 +190,10 @@ static int kbr_journal_walk(struct kbr_journal_reader *reader, const struct kbr_
 			pos += header->block;
 			continue;
 		}
-		extent->holes |= pos != extent->end;
+		if (pos != extent->end && !extent->hole)
+			extent->hole = extent->end;
+		reader->file = header->lap % 2;
+		reader->pos = pos;
 		extent->previous = be32_to_cpu(round->previous);
 		err = kbr_journal_read_entries(reader, (u32)len, extent);
 		if (err)
@@ -202,18 +211,16 @@ int kbr_journal_read_lap(struct kbr_journal_reader *reader, const struct kbr_jou
 
 	if (err)
 		return err;
-	return extent.holes || extent.end < end ? -EBADMSG : 0;
+	return extent.hole || extent.end < end ? -EBADMSG : 0;
 }
 
 int kbr_journal_read(struct kbr_journal_reader *reader)
 {
-	struct kbr_journal_header header[2], *older, *newer;
+	struct kbr_journal_header *header = reader->header, *older, *newer;
 	struct kbr_journal_extent first, second;
 	int err;
 
-	err = kbr_journal_read_header(reader, 0, &header[0]);
-	if (!err)
-		err = kbr_journal_read_header(reader, 1, &header[1]);
+	err = kbr_journal_read_headers(reader);
 	if (err)
 		return err;
 	older = &header[header[1].lap < header[0].lap];
@@ -224,8 +231,10 @@ int kbr_journal_read(struct kbr_journal_reader *reader)
 		err = kbr_journal_walk(reader, newer, KBR_JOURNAL_FILE_MAX, &second);
 	if (err)
 		return err;
+	reader->hole[older - header] = first.hole ?: second.previous > first.end ? first.end : 0;
+	reader->hole[newer - header] = second.hole;
 	reader->damaged = !older->id || older->id != newer->id || older->lap + 1 != newer->lap ||
-			  first.holes || second.holes || second.previous > first.end;
+			  reader->hole[0] || reader->hole[1];
 	return 0;
 }
 KBR_EXPORT_IF_KUNIT(kbr_journal_read);

@@ -55,6 +55,10 @@ struct kbr_journal_entry {
  * @read: reads from file 0 or 1. Returns bytes, which are fewer only at its end, 0 for a missing file, or -errno
  * @entry: takes an entry, whose bytes are valid during the call. Returns 0, or -errno to end the reading
  * @buf: KBR_JOURNAL_ROUND_MAX bytes
+ * @file: out: the file of the round in @buf
+ * @pos: out: its position
+ * @header: out: those of the files
+ * @hole: out: for each file, the first position that lacks a valid round and must have one; or 0
  * @id: out: the id of the journal; 0: no header is valid
  * @damaged: out: rounds may be missing that had been synced
  */
@@ -62,6 +66,10 @@ struct kbr_journal_reader {
 	ssize_t (*read)(struct kbr_journal_reader *reader, unsigned int file, void *buf, size_t len, u32 pos);
 	int (*entry)(struct kbr_journal_reader *reader, const struct kbr_journal_entry *entry);
 	void *buf;
+	unsigned int file;
+	u32 pos;
+	struct kbr_journal_header header[2];
+	u32 hole[2];
 	u32 id;
 	bool damaged;
 };
@@ -78,6 +86,8 @@ void kbr_journal_entry_encode(const struct kbr_journal_entry *entry, void *buf);
  */
 void kbr_journal_round_seal(void *buf, u32 len, u64 salt, u32 previous);
 
+/** kbr_journal_read_headers() - fill @reader->header. Return: 0, or an error of the callback. */
+int kbr_journal_read_headers(struct kbr_journal_reader *reader);
 /**
  * kbr_journal_read_lap() - pass the entries of a lap that is known to end at @end to @reader->entry
  *

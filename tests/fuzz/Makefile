@@ -14,7 +14,7 @@ CCACHE	?= $(shell command -v ccache)
 PKG_CONFIG ?= pkg-config
 # tests/unit runs these over their corpora, too
 PLAIN	:= header records validate unpack clean reader proto group fetched devgroup groupview txn scram principal quota \
-	acl regex share
+	acl regex share journal
 # The parsers of these are in sources of the module beyond the codec
 MODULE	:= users entries mapping
 # The parsers of these are in the command, and their first inputs in corpus/
@@ -90,6 +90,7 @@ $(BUILD)/corpus: $(BUILD)/gen-corpus $(wildcard $(TOP)/tests/fuzz/corpus/*/*)
 	@touch $@
 
 $(BUILD)/gen-corpus: $(BUILD)/tests/fuzz/gen/corpus.o $(addprefix $(BUILD)/,tests/unit/message.o \
+		kmod/codec/journal.o kmod/codec/crc32c.o tools/lib/kernel-compat/crc32c_user.o \
 		kmod/codec/wire.o kmod/codec/varint.o kmod/codec/share_state.o kmod/codec/proto/group_record.o kmod/codec/proto/txn_record.o kmod/codec/proto/devgroup_wire.o kmod/codec/proto/group_wire.o kmod/codec/proto/proto.o kmod/codec/proto/proto_schema.o)
 	@$(CLANG) -fsanitize=address,undefined -o $@ $^
 

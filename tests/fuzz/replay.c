@@ -16,7 +16,7 @@
 
 #define TARGETS(X) \
 	X(header) X(records) X(validate) X(unpack) X(clean) X(reader) X(proto) X(group) X(fetched) \
-	X(devgroup) X(groupview) X(txn) X(scram) X(principal) X(quota) X(acl) X(regex) X(share)
+	X(devgroup) X(groupview) X(txn) X(scram) X(principal) X(quota) X(acl) X(regex) X(share) X(journal)
 /* Damaged copies of each input */
 #define COPIES	300
 #define INPUT_MAX	(1 << 20)

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 
 #include "codec/batch.h"
+#include "codec/journal.h"
 #include "codec/proto/devgroup_wire.h"
 #include "codec/proto/group_record.h"
 #include "codec/proto/group_wire.h"
@@ -403,6 +404,29 @@ static void save_share(const char *top)
 	}
 }
 
+/* Journals with ever more rounds, which have ever more entries; see ../journal.c */
+static void save_journal(const char *top)
+{
+	struct kbr_journal_header header = { .id = 7, .block = KBR_JOURNAL_BLOCK_MIN };
+	const struct kbr_journal_entry entry = { 7ull << 32 | 1, 100, 200, 8, NULL };
+	u8 input[1024] = { 0 }, *block = input, *at;
+	unsigned int n, i;
+
+	for (n = 0; n < 8; n++, block = at) {
+		header.lap = n % 2;
+		header.salt = 1000 + header.lap;
+		at = block + 1 + (n < 2 ? KBR_JOURNAL_HEADER_LEN : KBR_JOURNAL_ROUND_LEN);
+		for (i = 0; i < n / 2; i++, at += KBR_JOURNAL_ENTRY_LEN + entry.len)
+			kbr_journal_entry_encode(&entry, at);
+		*block = at - block - 1;
+		if (n < 2)
+			kbr_journal_header_encode(&header, block + 1);
+		else
+			kbr_journal_round_seal(block + 1, *block, header.salt, n % 2 * 2 * header.block);
+		save(top, "journal", n, n % 2, input, at - input);
+	}
+}
+
 int main(int argc, char **argv)
 {
 	static u8 buf[1 << 16];
@@ -449,6 +473,7 @@ int main(int argc, char **argv)
 	save_principal(argv[1]);
 	save_quota(argv[1]);
 	save_share(argv[1]);
+	save_journal(argv[1]);
 	save_rights(argv[1]);
 	return status;
 }
