@@ -1,13 +1,16 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-2.0-only
-"""mklog.py DIR: write a broker directory with one partition, DIR/vectors-0,
+"""mklog.py DIR [--crashed]: write a broker directory with one partition, DIR/vectors-0,
 from batches that real clients sent (kafkajs, librdkafka, the Java client).
+
+With --crashed the segments lack bytes that only the journal has, and their number is printed.
 
 It shares no code with kbroker: its checksums and indexes are made here.
 """
 import os
 import struct
 import sys
+from pathlib import Path
 
 # What came over the wire: base offset 0, leader epoch as the client set it
 WIRE = {
@@ -56,8 +59,12 @@ PACKED = {
     "zstd": (4, "28b52ffd0058c500009068000000015c726570656174207a73746400010044962f"),
 }
 
+BLOCK = 4096
+JOURNAL_ID = 0x0A0B0C0D
+TOKEN = JOURNAL_ID << 32 | 2
 
-def crc32c(data):
+
+def crc32c(data: bytes) -> int:
     crc = 0xFFFFFFFF
     for byte in data:
         crc ^= byte
@@ -76,6 +83,55 @@ def batches():
         yield name, bytearray.fromhex("".join(text.split()))
     for name, (codec, text) in PACKED.items():
         yield name, bytearray(pack(codec, bytes.fromhex("".join(text.split()))))
+
+
+def with_crc(rest: bytes) -> bytes:
+    return struct.pack(">I", crc32c(rest)) + rest
+
+
+def entry(base: int, position: int, data: bytes, token: int = TOKEN) -> bytes:
+    return struct.pack(">QqII", token, base, position, len(data)) + data
+
+
+def lap(number: int, previous: int, rounds: list[bytes]) -> bytes:
+    """A file of the journal, up to the end of its lap"""
+    salt = 0x0123456789ABCDEF * number
+    parts = [b"KBJ1" + struct.pack(">IIQQ", JOURNAL_ID, BLOCK, number, salt)]
+    parts += [struct.pack(">IQI", 20 + len(entries), salt, previous) + entries for entries in rounds]
+    return b"".join(with_crc(part) + bytes(-(4 + len(part)) % BLOCK) for part in parts)
+
+
+def split(data: bytes) -> list[tuple[int, bytes]]:
+    """The batches of a segment, with their positions"""
+    found, at = [], 0
+    while at < len(data):
+        size = 12 + struct.unpack_from(">i", data, at + 8)[0]
+        found.append((at, data[at:at + size]))
+        at += size
+    return found
+
+
+def crash(top: Path, base: int) -> int:
+    """Leave zeros and half a batch in the first segment, and lose the second one, whose first offset is given."""
+    files = [top / "vectors-0" / f"{offset:020d}.log" for offset in (0, base)]
+    one, two = (file.read_bytes() for file in files)
+    first, second = ([entry(offset, *batch) for batch in split(data)] for offset, data in ((0, one), (base, two)))
+    (zeros, _), (torn, _) = split(one)[3:]
+    # Void are the entries of an earlier token, and the rounds of an earlier lap.
+    void = entry(0, 0, b"?" * BLOCK, TOKEN - 1) + entry(100, 0, b"?" * 70, TOKEN + 1)
+    old = lap(4, 0, [entry(0, 0, b"?" * 70)] * 5)
+    # The second entry of the last round repeats bytes, as after a round that has failed.
+    older = lap(5, len(old), [first[2], void + first[3], first[4] + second[0]])
+    newer = lap(6, len(older), [second[1] + second[2], second[3] + entry(base, split(two)[3][0], two[split(two)[3][0]:])])
+    (top / "journal.1").write_bytes(older.ljust(8 * BLOCK, b"\0"))
+    (top / "journal.0").write_bytes((newer + old[len(newer):]).ljust(8 * BLOCK, b"\0"))
+    (top / "vectors-0" / f"journal.{TOKEN:016x}").touch()
+    (top / "meta.properties").write_text("version=2\nnode.id=1\n")
+    (top / "recovery-point-offset-checkpoint").write_text("0\n1\nvectors 0 0\n")
+    (top / ".kafka_cleanshutdown").unlink()
+    files[0].write_bytes(one[:zeros] + bytes(torn - zeros) + one[torn:torn + 30])
+    files[1].unlink()
+    return len(one) - zeros + len(two)
 
 
 def main():
@@ -105,9 +161,9 @@ def main():
         with open(stem + ".log", "wb") as out:
             out.write(data)
         with open(stem + ".index", "wb") as out:
-            out.write(b"".join(struct.pack(">ii", *entry) for entry in index))
+            out.write(b"".join(struct.pack(">ii", *item) for item in index))
         with open(stem + ".timeindex", "wb") as out:
-            out.write(b"".join(struct.pack(">qi", *entry) for entry in times))
+            out.write(b"".join(struct.pack(">qi", *item) for item in times))
     entries = struct.pack(">i", 1) + struct.pack(">qhiqiqiq", 1001, 0, 1, 10, 0, 1700000000000, -1, -1)
     with open(os.path.join(part, f"{offset:020d}.snapshot"), "wb") as out:
         out.write(struct.pack(">hI", 1, crc32c(entries)) + entries)
@@ -121,6 +177,8 @@ def main():
         out.write(f"0\n1\nvectors 0 {segments[-1][0]}\n")
     with open(os.path.join(top, ".kafka_cleanshutdown"), "w", encoding="ascii") as out:
         out.write('{"version":0,"brokerEpoch":0}')
+    if sys.argv[2:] == ["--crashed"]:
+        print(crash(Path(top), segments[-1][0]))
 
 
 if __name__ == "__main__":

@@ -80,6 +80,12 @@ def main(nodes):
     say(whole(nodes, "old") and records(one, "old", 0) == wanted, "the new topic has the same records")
     say("0600" in one.run("topic", "describe", "old"), "which only its owner can read")
 
+    marker = f"{kept(three)[0]}/journal.{1 << 32 | 1:016x}"
+    os.mknod(marker)
+    say(fails(undelete(three, "--partition", "1", "--as", "found"), 1, "may lack acknowledged records") and
+        records(three, "found", 0) == wanted, "a replica whose journal is lost is copied, with an error")
+    os.unlink(marker)
+
     with open(f"{kept(three)[0]}/{0:020}.log", "r+b") as log:
         log.seek(-3, os.SEEK_END)
         log.write(b"?")

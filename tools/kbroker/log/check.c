@@ -73,6 +73,7 @@ struct gap {
  * @batches: batches seen
  * @records: records seen
  * @bytes: bytes of batches seen
+ * @journal_bytes: bytes that the journal has and the segments lack
  * @start: first offset, -1 if the log is empty
  * @next: next offset expected, -1 at the beginning
  * @epoch: leader epoch of the last batch
@@ -98,6 +99,7 @@ struct check {
 	uint64_t batches;
 	uint64_t records;
 	uint64_t bytes;
+	uint64_t journal_bytes;
 	int64_t start;
 	int64_t next;
 	int32_t epoch;
@@ -118,6 +120,11 @@ struct check {
 	"stop the broker and remove this file and the segment's .index, so that the next start rebuilds them"
 #define TXN_INDEX_REBUILT "; the next start rebuilds it"
 #define TRUNCATED "; the next start ends the log here, and sets aside the whole batches that follow"
+#define JOURNAL_UNREAD "A start that cannot read it leaves the log offline"
+#define JOURNAL_REPAIR \
+	"A start leaves the log offline, and a cluster copies it from another replica. On a standalone broker, " \
+	"restore a backup; or, to do without these records, stop the broker after that start, remove this file " \
+	"and start again"
 
 static kb_printf(5, 6) void problem(struct check *c, bool error, const char *file, int64_t pos,
 				    const char *fmt, ...)
@@ -527,11 +534,12 @@ static int check_segment(struct check *c, size_t i)
 	struct kb_seg seg;
 	int ret;
 
-	ret = kb_seg_open(path, &seg);
+	ret = kb_seg_open(&c->dir, path, &seg);
 	free(path);
 	if (ret != KB_OK)
 		return ret;
 	c->places_count = 0;
+	c->journal_bytes += seg.overlay.bytes;
 	if (c->next >= 0 && base < c->next)
 		problem(c, true, seg.path, -1, "the base offset %" PRId64 " is below %" PRId64
 			", the end of the previous segment", base, c->next);
@@ -695,6 +703,15 @@ static void check_strays(struct check *c)
 			c->dir.leftovers);
 }
 
+static void check_journal(struct check *c)
+{
+	const struct kb_markers *markers = &c->dir.markers;
+
+	if (markers->problem)
+		problem(c, true, markers->unrestored, -1, "the log may lack acknowledged records: %s. %s",
+			markers->problem, markers->journal->error ? JOURNAL_UNREAD : JOURNAL_REPAIR);
+}
+
 static void print_summary(const struct check *c)
 {
 	char size[16];
@@ -704,6 +721,7 @@ static void print_summary(const struct check *c)
 		kb_json_u64(c->js, "batches", c->batches);
 		kb_json_u64(c->js, "records", c->records);
 		kb_json_u64(c->js, "bytes", c->bytes);
+		kb_json_u64(c->js, "journal_bytes", c->journal_bytes);
 		kb_json_s64(c->js, "start_offset", c->start);
 		kb_json_s64(c->js, "end_offset", c->next);
 		kb_json_s64(c->js, "recovery_point", c->recovery_point);
@@ -718,6 +736,8 @@ static void print_summary(const struct check *c)
 	       kb_color(c->errors ? KB_RED : KB_GREEN), c->errors ? "BAD" : "good",
 	       kb_color(KB_RESET), c->dir.path, c->dir.segments_count, c->batches, c->records,
 	       kb_human_bytes(c->bytes, size));
+	if (c->journal_bytes)
+		printf(" (%s only in the journal)", kb_human_bytes(c->journal_bytes, size));
 	if (c->start >= 0)
 		printf(", offsets %" PRId64 " to %" PRId64, c->start, c->next - 1);
 	if (c->errors || c->warnings)
@@ -750,6 +770,7 @@ static int check_partition(const char *path, struct kb_json *js)
 	c.recovery_point = checkpoint_offset(&c.dir, "recovery-point-offset-checkpoint");
 	c.log_start = checkpoint_offset(&c.dir, "log-start-offset-checkpoint");
 	c.compacted = checkpoint_offset(&c.dir, "cleaner-offset-checkpoint");
+	check_journal(&c);
 	read_epochs(&c);
 	kb_txns_init(&c.txns);
 	for (i = 0; i < c.dir.segments_count && ret == KB_OK && !c.stopped; i++)

@@ -9,11 +9,11 @@
 /* Digits in the name of a segment */
 #define NAME_DIGITS 20
 
-static void scan_file(struct kb_committed *known, const char *path)
+static void scan_file(struct kb_committed *known, const struct kb_logdir *dir, const char *path)
 {
 	struct kb_seg seg;
 
-	if (kb_seg_open(path, &seg) != KB_OK)
+	if (kb_seg_open(dir, path, &seg) != KB_OK)
 		return;
 	while (kb_seg_next(&seg) > 0) {
 		kb_txns_note(&known->txns, &seg.batch, seg.data);
@@ -32,7 +32,7 @@ static void scan_dir(struct kb_committed *known, const char *path)
 		return;
 	for (i = 0; i < dir.segments_count; i++) {
 		file = kb_logdir_file(&dir, dir.segments[i], ".log");
-		scan_file(known, file);
+		scan_file(known, &dir, file);
 		free(file);
 	}
 	kb_logdir_release(&dir);
@@ -56,7 +56,7 @@ static void learn(struct kb_committed *known, const char *path)
 	if (segment)
 		scan_dir(known, source);
 	else
-		scan_file(known, source);
+		scan_file(known, &(struct kb_logdir){ 0 }, source);
 }
 
 bool kb_committed_has(struct kb_committed *known, const struct kb_seg *seg)

@@ -50,7 +50,7 @@ static int next_batch(struct stream *st)
 			if (st->segment == st->dir.segments_count)
 				return 0;
 			path = kb_logdir_file(&st->dir, st->dir.segments[st->segment], ".log");
-			ret = kb_seg_open(path, &st->seg);
+			ret = kb_seg_open(&st->dir, path, &st->seg);
 			free(path);
 			if (ret != KB_OK)
 				return -1;
@@ -197,6 +197,8 @@ int kb_log_compare(int argc, char **argv)
 		ret = kb_logdir_open(argv[1], &b.dir);
 	if (ret != KB_OK)
 		goto out;
+	kb_logdir_warn(&a.dir);
+	kb_logdir_warn(&b.dir);
 	do {
 		more_a = next_record(&a);
 		more_b = more_a < 0 ? 0 : next_record(&b);

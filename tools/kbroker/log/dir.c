@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <libgen.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -75,6 +76,7 @@ static void take_name(struct kb_logdir *dir, const char *name)
 	if (has_suffix(name, ".deleted") || has_suffix(name, ".cleaned") ||
 	    has_suffix(name, ".swap") || has_suffix(name, ".tmp"))
 		dir->leftovers++;
+	kb_markers_note(&dir->markers, name);
 }
 
 /* topic and partition from "<topic>-<n>" */
@@ -107,6 +109,51 @@ static void take_path(struct kb_logdir *dir, const char *path)
 	}
 }
 
+static bool has_segment(const struct kb_logdir *dir, size_t sorted, int64_t base)
+{
+	return sorted && bsearch(&base, dir->segments, sorted, sizeof(base), by_offset);
+}
+
+/* A start creates the segments that have entries in the journal and no file. */
+static void add_journalled(struct kb_logdir *dir)
+{
+	size_t files = dir->segments_count;
+	int64_t base = -1;
+
+	kb_markers_resolve(&dir->markers, dir->path);
+	while ((base = kb_markers_next_segment(&dir->markers, base)) >= 0)
+		if (!has_segment(dir, files, base))
+			add_offset(&dir->segments, &dir->segments_count, base);
+	sort(dir->segments, dir->segments_count);
+}
+
+/* Return: 0, or an errno with @dir empty. */
+static int list_dir(const char *path, struct kb_logdir *dir)
+{
+	DIR *d = opendir(path);
+	struct dirent *ent;
+	int err;
+
+	memset(dir, 0, sizeof(*dir));
+	if (!d)
+		return errno;
+	take_path(dir, path);
+	errno = 0;
+	while ((ent = readdir(d)))
+		take_name(dir, ent->d_name);
+	err = errno;
+	closedir(d);
+	if (err) {
+		kb_logdir_release(dir);
+		return err;
+	}
+	sort(dir->segments, dir->segments_count);
+	sort(dir->snapshots, dir->snapshots_count);
+	sort(dir->indexes, dir->indexes_count);
+	add_journalled(dir);
+	return 0;
+}
+
 /**
  * kb_logdir_open() - list a partition directory
  * @path: directory
@@ -116,34 +163,46 @@ static void take_path(struct kb_logdir *dir, const char *path)
  */
 int kb_logdir_open(const char *path, struct kb_logdir *dir)
 {
-	struct dirent *ent;
-	int err;
-	DIR *d;
+	int err = list_dir(path, dir);
+
+	return err ? kb_fail(err, NULL, "cannot read directory %s: %s", path, strerror(err)) : KB_OK;
+}
+
+/* The first offset of the segment whose file is @path; -1 if that has another name */
+static int64_t base_of(const char *path)
+{
+	const char *slash = strrchr(path, '/');
+
+	return offset_of(slash ? slash + 1 : path, ".log");
+}
+
+/** kb_logdir_open_around() - list the directory of the segment @path. @dir is empty if there is none to be read. */
+void kb_logdir_open_around(const char *path, struct kb_logdir *dir)
+{
+	char *copy = kb_strdup(path);
 
 	memset(dir, 0, sizeof(*dir));
-	d = opendir(path);
-	if (!d) {
-		err = errno;
-		return kb_fail(err, NULL, "cannot read directory %s: %s", path, strerror(err));
-	}
-	take_path(dir, path);
-	errno = 0;
-	while ((ent = readdir(d)))
-		take_name(dir, ent->d_name);
-	err = errno;
-	closedir(d);
-	if (err) {
-		kb_logdir_release(dir);
-		return kb_fail(err, NULL, "cannot read directory %s: %s", path, strerror(err));
-	}
-	sort(dir->segments, dir->segments_count);
-	sort(dir->snapshots, dir->snapshots_count);
-	sort(dir->indexes, dir->indexes_count);
-	return KB_OK;
+	if (base_of(path) >= 0)
+		list_dir(dirname(copy), dir);
+	free(copy);
+}
+
+/** kb_logdir_has_segment() - is @path the name of one of its segments, with or without a file? */
+bool kb_logdir_has_segment(const struct kb_logdir *dir, const char *path)
+{
+	return has_segment(dir, dir->segments_count, base_of(path));
+}
+
+/** kb_logdir_warn() - warn if the journal cannot restore the log */
+void kb_logdir_warn(const struct kb_logdir *dir)
+{
+	if (dir->markers.problem)
+		kb_warn("%s may lack acknowledged records: %s", dir->path, dir->markers.problem);
 }
 
 void kb_logdir_release(struct kb_logdir *dir)
 {
+	kb_markers_release(&dir->markers);
 	free(dir->path);
 	free(dir->topic);
 	free(dir->segments);
@@ -167,27 +226,29 @@ char *kb_logdir_file(const struct kb_logdir *dir, int64_t base, const char *suff
 
 /**
  * kb_seg_open() - start reading the batches of a .log file
+ * @dir: its directory, which must stay open until the walk ends; it may be empty
  * @path: file
  * @seg: walk; end it with kb_seg_close()
  *
  * Return: KB_OK or KB_REFUSED (reported).
  */
-int kb_seg_open(const char *path, struct kb_seg *seg)
+int kb_seg_open(const struct kb_logdir *dir, const char *path, struct kb_seg *seg)
 {
-	struct stat st;
+	struct stat st = { 0 };
 	int err;
 
-	memset(seg, 0, sizeof(*seg));
+	*seg = (struct kb_seg){ .path = kb_strdup(path) };
 	seg->fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (seg->fd < 0 || fstat(seg->fd, &st)) {
+	err = seg->fd < 0 ? errno : 0;
+	kb_overlay_init(&seg->overlay, &dir->markers, base_of(path), seg->fd);
+	if (!err && fstat(seg->fd, &st))
 		err = errno;
-		if (seg->fd >= 0)
-			close(seg->fd);
+	if (err && (err != ENOENT || !seg->overlay.count)) {
+		kb_seg_close(seg);
 		return kb_fail(err, NULL, "cannot read %s: %s", path, strerror(err));
 	}
 	posix_fadvise(seg->fd, 0, 0, POSIX_FADV_SEQUENTIAL);
-	seg->path = kb_strdup(path);
-	seg->size = st.st_size;
+	seg->size = st.st_size > seg->overlay.end ? st.st_size : seg->overlay.end;
 	return KB_OK;
 }
 
@@ -201,34 +262,44 @@ void kb_seg_close(struct kb_seg *seg)
 {
 	if (seg->fd >= 0)
 		close(seg->fd);
+	kb_overlay_release(&seg->overlay);
 	free(seg->path);
 	free(seg->data);
 }
 
-/* reads up to @len bytes at @pos; returns how many are there, -1 with seg->error */
-static ssize_t read_at(struct kb_seg *seg, void *buf, size_t len, off_t pos)
+/** kb_read_at() - read up to @len bytes at @pos. @fd -1 is an empty file. Return: how many are there; -1 with errno. */
+ssize_t kb_read_at(int fd, void *buf, size_t len, off_t pos)
 {
 	size_t done = 0;
 
-	if (seg->memory) {
-		done = (size_t)(seg->size - pos) < len ? (size_t)(seg->size - pos) : len;
-		memcpy(buf, seg->memory + pos, done);
-		return (ssize_t)done;
-	}
-	while (done < len) {
-		ssize_t n = pread(seg->fd, (char *)buf + done, len - done, pos + (off_t)done);
+	while (fd >= 0 && done < len) {
+		ssize_t n = pread(fd, (char *)buf + done, len - done, pos + (off_t)done);
 
 		if (n < 0 && errno == EINTR)
 			continue;
-		if (n < 0) {
-			seg->error = errno;
+		if (n < 0)
 			return -1;
-		}
 		if (!n)
 			break;
 		done += (size_t)n;
 	}
 	return (ssize_t)done;
+}
+
+/* reads up to @len bytes at @pos; returns how many are there, -1 with seg->error */
+static ssize_t read_at(struct kb_seg *seg, void *buf, size_t len, off_t pos)
+{
+	ssize_t n;
+
+	if (seg->memory) {
+		len = (size_t)(seg->size - pos) < len ? (size_t)(seg->size - pos) : len;
+		memcpy(buf, seg->memory + pos, len);
+		return (ssize_t)len;
+	}
+	n = kb_overlay_read(&seg->overlay, seg->fd, buf, len, pos);
+	if (n < 0)
+		seg->error = errno;
+	return n;
 }
 
 static bool only_zeros(struct kb_seg *seg, off_t pos)

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
  * Reading the files of a partition directory without the broker: segments, batches,
- * indexes and small files. It uses the module's codec and never writes.
+ * indexes and small files. It uses the module's codec and never writes. Segments
+ * include the records that only the broker's journal has.
  */
 #ifndef KBROKER_TOOL_LOG_DIR_H
 #define KBROKER_TOOL_LOG_DIR_H
@@ -13,6 +14,7 @@
 #include "codec/batch.h"
 #include "codec/compress/unpack.h"
 #include "codec/record.h"
+#include "log/overlay.h"
 #include "records/record.h"
 
 /**
@@ -20,13 +22,14 @@
  * @path: the directory
  * @topic: name of the topic, from the directory's name
  * @partition: its number; -1 if the directory's name has none
- * @segments: base offsets of the .log files, rising
+ * @segments: base offsets of the .log files and of the log's entries in the journal, rising
  * @segments_count: how many
  * @snapshots: offsets of the .snapshot files, rising
  * @snapshots_count: how many
  * @indexes: base offsets of the .index, .timeindex and .txnindex files (all kinds)
  * @indexes_count: how many
  * @leftovers: .deleted, .cleaned, .swap and .tmp files
+ * @markers: its part of the journal
  * @clean: the broker directory above has the mark of a clean stop
  */
 struct kb_logdir {
@@ -40,10 +43,14 @@ struct kb_logdir {
 	int64_t *indexes;
 	size_t indexes_count;
 	size_t leftovers;
+	struct kb_markers markers;
 	bool clean;
 };
 
 int kb_logdir_open(const char *path, struct kb_logdir *dir);
+void kb_logdir_open_around(const char *path, struct kb_logdir *dir);
+bool kb_logdir_has_segment(const struct kb_logdir *dir, const char *path);
+void kb_logdir_warn(const struct kb_logdir *dir);
 void kb_logdir_release(struct kb_logdir *dir);
 char *kb_logdir_file(const struct kb_logdir *dir, int64_t base, const char *suffix);
 
@@ -60,9 +67,10 @@ enum kb_seg_end {
 /**
  * struct kb_seg - walks the batches of one .log file
  * @path: file
- * @fd: open file; -1 if it is in memory
- * @memory: its bytes then
- * @size: its size at the time of opening
+ * @fd: open file; -1 if it is in memory, or only in the journal
+ * @memory: its bytes if it is in memory
+ * @overlay: the bytes that only the journal has
+ * @size: its size at the time of opening, with these bytes
  * @pos: position of the current batch
  * @next: position of the batch after it
  * @batch: header of the current batch
@@ -75,6 +83,7 @@ struct kb_seg {
 	char *path;
 	int fd;
 	const char *memory;
+	struct kb_overlay overlay;
 	off_t size;
 	off_t pos;
 	off_t next;
@@ -85,7 +94,7 @@ struct kb_seg {
 	int error;
 };
 
-int kb_seg_open(const char *path, struct kb_seg *seg);
+int kb_seg_open(const struct kb_logdir *dir, const char *path, struct kb_seg *seg);
 void kb_seg_open_memory(const char *path, const void *data, size_t len, struct kb_seg *seg);
 int kb_seg_next(struct kb_seg *seg);
 void kb_seg_close(struct kb_seg *seg);
@@ -110,6 +119,7 @@ int kb_walk_start(struct kb_batch_walk *walk, const struct kbr_batch *batch, con
 int kb_walk_next(struct kb_batch_walk *walk, struct kb_rec *rec);
 void kb_walk_end(struct kb_batch_walk *walk);
 
+ssize_t kb_read_at(int fd, void *buf, size_t len, off_t pos);
 /* all of a small file, NUL-terminated; NULL with errno set */
 char *kb_file_read(const char *path, size_t max, size_t *len);
 

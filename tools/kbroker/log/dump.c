@@ -214,15 +214,19 @@ static void dump_records(struct dump *d, const struct kb_seg *seg, const char *t
 static int dump_batches(struct dump *d, struct kb_seg *seg, const char *topic, int32_t partition)
 {
 	const char *path = seg->path;
-	char size[16];
+	char size[16], more[48] = "";
 	int ret;
 
 	if (kb.json) {
 		kb_json_string(&d->js, "file", path);
 		kb_json_s64(&d->js, "bytes", seg->size);
+		kb_json_u64(&d->js, "journal_bytes", seg->overlay.bytes);
 		kb_json_array(&d->js, "batches");
 	} else if (!d->format) {
-		kb_section("%s  %s", path, kb_human_bytes((uint64_t)seg->size, size));
+		if (seg->overlay.bytes)
+			snprintf(more, sizeof(more), ", %s only in the journal",
+				 kb_human_bytes(seg->overlay.bytes, size));
+		kb_section("%s  %s%s", path, kb_human_bytes((uint64_t)seg->size, size), more);
 		batch_head();
 	}
 	while ((ret = kb_seg_next(seg)) > 0) {
@@ -267,11 +271,17 @@ static int dump_batches(struct dump *d, struct kb_seg *seg, const char *topic, i
 	return ret;
 }
 
-static int dump_segment(struct dump *d, const char *path, const char *topic, int32_t partition)
+static int dump_lone_segment(struct dump *d, const char *path)
 {
+	struct kb_logdir dir;
 	struct kb_seg seg;
+	int ret;
 
-	return kb_seg_open(path, &seg) ?: dump_batches(d, &seg, topic, partition);
+	kb_logdir_open_around(path, &dir);
+	kb_logdir_warn(&dir);
+	ret = kb_seg_open(&dir, path, &seg) ?: dump_batches(d, &seg, "", -1);
+	kb_logdir_release(&dir);
+	return ret;
 }
 
 static bool dump_object(void *arg, const struct kb_browsed *object)
@@ -489,13 +499,14 @@ static int dump_one_segment(struct dump *d, const struct kb_logdir *dir, size_t 
 {
 	int64_t base = dir->segments[i];
 	char *path = kb_logdir_file(dir, base, ".log");
+	struct kb_seg seg;
 	int ret;
 
 	if (kb.json) {
 		kb_json_object(&d->js, NULL);
 		kb_json_s64(&d->js, "base_offset", base);
 	}
-	ret = dump_segment(d, path, dir->topic, dir->partition);
+	ret = kb_seg_open(dir, path, &seg) ?: dump_batches(d, &seg, dir->topic, dir->partition);
 	free(path);
 	if (d->indexes) {
 		path = kb_logdir_file(dir, base, ".index");
@@ -547,6 +558,7 @@ static int dump_dir(struct dump *d, const char *path)
 	ret = kb_logdir_open(path, &dir);
 	if (ret != KB_OK)
 		return ret;
+	kb_logdir_warn(&dir);
 	if (!dir.segments_count) {
 		kb_logdir_release(&dir);
 		return kb_fail(ENOENT, "a partition directory is BROKER-DIRECTORY/TOPIC-PARTITION",
@@ -581,7 +593,9 @@ static int dump_file(struct dump *d, const char *path)
 	name = name ? name + 1 : path;
 	base = strtoll(name, NULL, 10);
 	if (dot && !strcmp(dot, ".log"))
-		return dump_segment(d, path, "", -1);
+		return dump_lone_segment(d, path);
+	if (!strcmp(name, KBR_JOURNAL_PREFIX "0") || !strcmp(name, KBR_JOURNAL_PREFIX "1"))
+		return kb_journal_dump(path, dot[1] == '1', &d->js);
 	if (dot && !strcmp(dot, ".index"))
 		return dump_index(d, path, base, KB_INDEX_ENTRY);
 	if (dot && !strcmp(dot, ".timeindex"))
@@ -601,20 +615,33 @@ static int dump_file(struct dump *d, const char *path)
 	if (strstr(name, "checkpoint") || !strcmp(name, "partition.metadata") ||
 	    !strcmp(name, "meta.properties"))
 		return dump_text(d, path, "lines", true);
-	return kb_fail(EINVAL, "give a partition directory, one of its files, a checkpoint file or meta.properties",
+	return kb_fail(EINVAL,
+		       "give a partition directory, one of its files, journal.0, journal.1, a checkpoint file or meta.properties",
 		       "%s is not a file of a log", path);
+}
+
+static bool is_only_in_journal(const char *path)
+{
+	struct kb_logdir dir;
+	bool is;
+
+	kb_logdir_open_around(path, &dir);
+	is = kb_logdir_has_segment(&dir, path);
+	kb_logdir_release(&dir);
+	return is;
 }
 
 static int dump_path(const char *path, void *context)
 {
 	struct dump *d = context;
-	struct stat st;
-	int ret;
+	struct stat st = { 0 };
+	int ret, err;
 
 	if (kb_is_backup_place(path))
 		return dump_backup(d, path);
-	if (stat(path, &st))
-		return kb_fail(errno, NULL, "cannot read %s: %s", path, strerror(errno));
+	err = stat(path, &st) ? errno : 0;
+	if (err && (err != ENOENT || !is_only_in_journal(path)))
+		return kb_fail(err, NULL, "cannot read %s: %s", path, strerror(err));
 	if (kb_browse_opts_given())
 		return kb_usage("%s has no backups, so --backup, --topic and --partition do not apply", path);
 	if (kb.json)

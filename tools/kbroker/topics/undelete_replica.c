@@ -146,7 +146,7 @@ static int each_batch(struct rescue *r, int (*one)(struct rescue *r, const struc
 	for (i = 0; i < r->dir.segments_count && ret == KB_OK && !r->damage; i++) {
 		r->end = r->dir.segments[i];
 		path = kb_logdir_file(&r->dir, r->end, ".log");
-		ret = kb_seg_open(path, &seg);
+		ret = kb_seg_open(&r->dir, path, &seg);
 		free(path);
 		if (ret != KB_OK)
 			break;
@@ -284,6 +284,10 @@ static int report(const struct rescue *r, int ret)
 		return kb_fail(EBADMSG, "'kbroker log dump' prints what follows the damage",
 			       "%s is damaged at offset %" PRId64 " (%s); topic %s has the %" PRIu64
 			       " records before that", r->dir.path, r->end, r->damage, r->as, r->records);
+	if (r->dir.markers.problem)
+		return kb_fail(EBADMSG, NULL,
+			       "%s may lack acknowledged records: %s; topic %s has the %" PRIu64
+			       " records that were found", r->dir.path, r->dir.markers.problem, r->as, r->records);
 	kb_note("copied %" PRIu64 " record%s into topic %s, which has mode 0600 and keeps them until it is deleted",
 		r->records, r->records == 1 ? "" : "s", r->as);
 	return KB_OK;
