@@ -53,6 +53,17 @@ def failures(one):
     os.rmdir(f"{one.dir}/meta.properties.tmp")
 
 
+def lost_journal(one: Machine) -> None:
+    marker = f"{one.dir}/lines-0/journal.{1 << 32 | 1:016x}"
+    one.stop_broker()
+    os.mknod(marker)
+    one.start_broker(listen=False)
+    say(refuses(one, "the journal has not restored", *INIT) and not is_member(one), "a log that has lost its journal is not adopted")
+    one.stop_broker()
+    os.unlink(marker)
+    one.start_broker(listen=False)
+
+
 def logins(one, two, three):
     join = [word for word in cluster_command(one, "token")[1].split()[2:] if word != "--sasl"]
     say(refuses(two, "brokers require a login", *join), "join without --sasl is refused")
@@ -88,6 +99,7 @@ def main(nodes):
     for user in "alice", "bob":
         one.add_user(user)
     failures(one)
+    lost_journal(one)
     one.run("user", "remove", "bob")
     one.run("topic", "create", "late")
     one.write("lines/0", "b\n")

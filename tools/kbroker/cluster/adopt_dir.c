@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "cluster/adopt.h"
+#include "codec/journal.h"
 #include "log/dir.h"
 
 #define META		"meta.properties"
@@ -162,16 +163,52 @@ static uint32_t highest_epoch(const char *dir)
 	return epoch;
 }
 
+static int check_no_marker(const char *dir, const char *name)
+{
+	char *path = kb_asprintf("%s/%s", dir, name);
+	DIR *files = opendir(path);
+	struct dirent *file;
+	int ret = KB_OK;
+
+	while (ret == KB_OK && files && (file = readdir(files)))
+		if (kbr_journal_marker_parse(file->d_name))
+			ret = kb_fail(EUCLEAN,
+				      "run 'kbroker log check' on that directory, do what it says, and try again",
+				      KB_ADOPT_FAILS ": the journal has not restored the newest records of %s", path);
+	if (files)
+		closedir(files);
+	free(path);
+	return ret;
+}
+
+/* A log that keeps its marker at a stop may lack records, and the new cluster has no other replica of it. */
+static int check_no_markers(const char *dir)
+{
+	DIR *logs = opendir(dir);
+	int ret = logs ? KB_OK : kb_fail_errno(errno, "cannot read %s", dir);
+	struct dirent *log;
+
+	while (ret == KB_OK && (log = readdir(logs)))
+		if (strcmp(log->d_name, ".") && strcmp(log->d_name, ".."))
+			ret = check_no_marker(dir, log->d_name);
+	if (logs)
+		closedir(logs);
+	return ret;
+}
+
+/* The version stays: after a stop that has failed, it makes the next start look for a journal. */
 static int write_meta(int dir, const struct kb_adoption *adoption, int64_t node)
 {
+	char version[16];
 	struct stat st;
 	int fd, ret = KB_OK;
 
+	kb_read_key(adoption->broker.dir, META, "version", version, sizeof(version));
 	unlinkat(dir, META ".tmp", 0);
 	fd = openat(dir, META ".tmp", O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0 || fstatat(dir, META, &st, 0) || fchown(fd, st.st_uid, st.st_gid) || fchmod(fd, st.st_mode & 0777) ||
-	    dprintf(fd, "version=1\nnode.id=%" PRId64 "\ndirectory.id=%s\ncluster.id=%s\n", node, adoption->id,
-		    adoption->id) < 0 || fsync(fd))
+	    dprintf(fd, "version=%d\nnode.id=%" PRId64 "\ndirectory.id=%s\ncluster.id=%s\n", atoi(version) ?: 1,
+		    node, adoption->id, adoption->id) < 0 || fsync(fd))
 		ret = kb_fail_errno(errno, "cannot write %s/" META, adoption->broker.dir);
 	if (fd >= 0)
 		close(fd);
@@ -197,6 +234,7 @@ int kb_adopt_dir_hand_over(const struct kb_adoption *adoption, int64_t node, str
 	if (lock < 0 || lockf(lock, F_TLOCK, 0))
 		ret = kb_fail(errno, "stop the broker that has been started there", "cannot lock %s: %s", path,
 			      strerror(errno));
+	ret = ret ?: check_no_markers(path);
 	for (store = 0; ret == KB_OK && store < STORES; store++)
 		ret = store_commit(path, store);
 	kbd_put_u32(adopt, KBD_A_EPOCH_FLOOR, highest_epoch(path));
