@@ -48,7 +48,7 @@ warning()
 	broker_stop
 }
 
-fit() { verdict "$1 is fit" "flushed its disks in each of 24 syncs"; warning "$1" ""; }
+fit() { verdict "$1 is fit" "flushed its disks in each of 36 syncs"; warning "$1" ""; }
 unfit() { verdict "$1 is unfit" "did not flush the write cache of $2 in"; warning "$1" "$2"; }
 # dropping DISK COMMAND...: meanwhile the flushes of that loop device do not reach its file
 dropping() { cache "$1" through; "${@:2}"; cache "$1" back; }

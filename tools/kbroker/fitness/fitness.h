@@ -58,6 +58,7 @@ struct kb_fit_volume {
  * @remedy: what to do if it is unfit
  * @nobarrier: a mount option says that it does not flush
  * @rounds: syncs that were measured
+ * @overwrites: those of them that were KB_FIT_OVERWRITE
  * @disks: those with a volatile cache
  * @disk_count: how many; without any there is nothing to measure
  * @volumes: what they belong to
@@ -70,6 +71,7 @@ struct kb_fitness {
 	const char *remedy;
 	bool nobarrier;
 	unsigned int rounds;
+	unsigned int overwrites;
 	struct kb_fit_disk disks[KB_FIT_DISKS_MAX];
 	size_t disk_count;
 	struct kb_fit_volume volumes[KB_FIT_DISKS_MAX];
@@ -80,7 +82,8 @@ struct kb_fitness {
 enum kb_fit_span {
 	KB_FIT_IGNORE,
 	KB_FIT_ROUND,	/* something was written and synced */
-	KB_FIT_PAUSE,	/* nothing was, for as long as a round takes */
+	KB_FIT_OVERWRITE, /* the same in blocks that a file had, so only a volume with the records was needed */
+	KB_FIT_PAUSE,	/* nothing was written, for as long as a round takes */
 };
 
 static inline bool kb_fit_needs_rounds(const struct kb_fitness *fs)

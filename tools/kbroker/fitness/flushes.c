@@ -58,7 +58,7 @@ void kb_fit_count(struct kb_fitness *fs, enum kb_fit_span span)
 	for (disk = fs->disks; disk < fs->disks + fs->disk_count; disk++) {
 		look(fs, disk, &written, &flushed);
 		disk->noisy += span == KB_FIT_PAUSE && flushed;
-		if (span != KB_FIT_ROUND)
+		if (span != KB_FIT_ROUND && (span != KB_FIT_OVERWRITE || !fs->volumes[disk->volume].records))
 			continue;
 		disk->flushed += flushed;
 		disk->skipped += written && !flushed;
@@ -67,7 +67,14 @@ void kb_fit_count(struct kb_fitness *fs, enum kb_fit_span span)
 	}
 	for (i = 0; i < fs->volume_count; i++)
 		fs->volumes[i].missed += any_written[i] && !any_flushed[i];
-	fs->rounds += span == KB_FIT_ROUND;
+	fs->rounds += span == KB_FIT_ROUND || span == KB_FIT_OVERWRITE;
+	fs->overwrites += span == KB_FIT_OVERWRITE;
+}
+
+/* The number of rounds that count for a volume */
+static unsigned int rounds_of(const struct kb_fitness *fs, size_t volume)
+{
+	return fs->rounds - (fs->volumes[volume].records ? 0 : fs->overwrites);
 }
 
 static unsigned int flushes_of(const struct kb_fitness *fs, size_t volume)
@@ -85,12 +92,12 @@ static unsigned int flushes_of(const struct kb_fitness *fs, size_t volume)
 static void judge_volume(struct kb_fitness *fs, size_t index)
 {
 	const struct kb_fit_volume *volume = &fs->volumes[index];
-	unsigned int flushed = flushes_of(fs, index);
+	unsigned int flushed = flushes_of(fs, index), rounds = rounds_of(fs, index);
 
-	if (volume->opaque || !volume->missed || (!volume->records && (flushed || volume->missed <= fs->rounds / 2)))
+	if (volume->opaque || !volume->missed || (!volume->records && (flushed || volume->missed <= rounds / 2)))
 		return;
 	kb_fit_lower(fs, KB_UNFIT, "did not flush the write cache of %s in %u of %u syncs", volume->name,
-		     volume->missed, fs->rounds);
+		     volume->missed, rounds);
 }
 
 static void judge_disk(struct kb_fitness *fs, const struct kb_fit_disk *disk)
@@ -98,7 +105,7 @@ static void judge_disk(struct kb_fitness *fs, const struct kb_fit_disk *disk)
 	bool records = fs->volumes[disk->volume].records;
 	const char *why = NULL;
 
-	if (disk->blind && disk->flushed < fs->rounds)
+	if (disk->blind && disk->flushed < rounds_of(fs, disk->volume))
 		why = disk->blind;
 	else if (!disk->flushed)
 		why = "no sync has flushed it, and perhaps none needed it";

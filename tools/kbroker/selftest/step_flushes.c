@@ -1,13 +1,19 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* The step that has the broker sync, for one partition and for two together, and counts the disks' flushes. */
+/*
+ * The step that counts the disks' flushes in each way in which the broker syncs: the segment of one partition, those
+ * of two together, and the journal.
+ */
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
 #include <linux/kbroker.h>
 
+#include "codec/journal.h"
 #include "nl.h"
 #include "selftest/selftest.h"
 
@@ -16,6 +22,9 @@
 /* Of each kind of sync */
 #define ROUNDS		12
 #define TRIES		(20 * ROUNDS)
+/* Bytes of a line. Syncs of more than 64 KiB never use the journal, and do not make the broker create one. */
+#define LARGE		(65 * 1024)
+#define SMALL		8
 
 static void take_syncs(const struct kb_nl_msg *msg, void *syncs)
 {
@@ -30,12 +39,15 @@ static int count_syncs(struct kb_nl *nl, uint64_t *syncs)
 }
 
 /* The writes do not wait, so the first fsync() usually syncs them all. */
-static int write_and_sync(const int *fds, int count)
+static int write_and_sync(const int *fds, int count, size_t len)
 {
+	static char line[LARGE];
 	int i;
 
+	memset(line, 'f', len - 1);
+	line[len - 1] = '\n';
 	for (i = 0; i < count; i++)
-		if (write(fds[i], "flush\n", 6) != 6)
+		if (write(fds[i], line, len) != (ssize_t)len)
 			return kb_fail_errno(errno, "cannot write to topic " TOPIC);
 	for (i = 0; i < count; i++)
 		if (fsync(fds[i]))
@@ -44,7 +56,7 @@ static int write_and_sync(const int *fds, int count)
 }
 
 /* Measure syncs of @count partitions. A round with two syncs is dropped, since one flush would hide the other. */
-static int measure(struct kb_fitness *fs, struct kb_nl *nl, const int *fds, int count)
+static int measure(struct kb_fitness *fs, struct kb_nl *nl, const int *fds, int count, size_t len)
 {
 	uint64_t before = 0, after = 0;
 	int tries, rounds = 0;
@@ -53,12 +65,12 @@ static int measure(struct kb_fitness *fs, struct kb_nl *nl, const int *fds, int 
 	for (tries = 0; tries < TRIES && rounds < ROUNDS; tries++) {
 		began = kb_mono_ns();
 		kb_fit_count(fs, KB_FIT_IGNORE);
-		if (count_syncs(nl, &before) || write_and_sync(fds, count) || count_syncs(nl, &after))
+		if (count_syncs(nl, &before) || write_and_sync(fds, count, len) || count_syncs(nl, &after))
 			return KB_REFUSED;
 		if (after != before + 1)
 			continue;
 		took = kb_mono_ns() - began;
-		kb_fit_count(fs, KB_FIT_ROUND);
+		kb_fit_count(fs, len == SMALL ? KB_FIT_OVERWRITE : KB_FIT_ROUND);
 		usleep((useconds_t)(took / 1000));
 		kb_fit_count(fs, KB_FIT_PAUSE);
 		rounds++;
@@ -67,6 +79,26 @@ static int measure(struct kb_fitness *fs, struct kb_nl *nl, const int *fds, int 
 		kb_fit_lower(fs, KB_FIT_UNKNOWN,
 			     "could not be measured, because the broker's syncs could not be told apart");
 	return KB_OK;
+}
+
+/*
+ * Make small syncs until partition 0 has a marker. The journal is complete by then, so the flushes of its creation
+ * are not counted. A broker that gets none, as on a full disk, syncs small appends as it does large ones.
+ */
+static int join_journal(const struct kb_test_node *node, const int *fd)
+{
+	char *pattern = kb_asprintf("%s/" TOPIC "-0/" KBR_JOURNAL_PREFIX "*", node->logs);
+	int tries, ret = KB_OK;
+	bool joined = false;
+	glob_t found;
+
+	for (tries = 0; tries < TRIES && ret == KB_OK && !joined; tries++) {
+		ret = write_and_sync(fd, 1, SMALL);
+		joined = !glob(pattern, 0, NULL, &found);
+		globfree(&found);
+	}
+	free(pattern);
+	return ret;
 }
 
 static int open_partition(const struct kb_test_node *node, int partition, int *fd)
@@ -97,8 +129,9 @@ int kb_test_flushes(struct kb_test *test)
 	for (i = 0, ret = KB_OK; i < PARTITIONS && ret == KB_OK; i++)
 		ret = open_partition(node, i, &fds[i]);
 	/* The first sync also has the new files and directories. */
-	ret = ret ?: write_and_sync(fds, PARTITIONS) ?: measure(test->fs, &nl, fds, 1) ?:
-	      measure(test->fs, &nl, fds, PARTITIONS);
+	ret = ret ?: write_and_sync(fds, PARTITIONS, LARGE) ?: measure(test->fs, &nl, fds, 1, LARGE) ?:
+	      measure(test->fs, &nl, fds, PARTITIONS, LARGE) ?: join_journal(node, fds) ?:
+	      measure(test->fs, &nl, fds, 1, SMALL);
 	while (i--)
 		close(fds[i]);
 	kb_nl_close(&nl);

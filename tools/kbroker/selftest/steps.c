@@ -13,8 +13,10 @@
 #include "selftest/selftest.h"
 
 #define HOST	"127.0.0.1"
-/* Enough small appends and syncs for the broker to preallocate */
+/* Enough small appends for the broker to preallocate */
 #define LINES	256
+/* Enough small syncs for the logs to use the journal, so that the start after a crash replays it */
+#define SYNCS	64
 
 static int check_lock(const struct kb_test_node *node, bool wanted)
 {
@@ -162,7 +164,8 @@ static int step_recovery(struct kb_test *test)
 	int partition, ret;
 	glob_t found;
 
-	ret = kb_test_write_batches(test, node) ?: kb_test_command(test, node, "broker stop --crash");
+	ret = kb_test_write_batches(test, node) ?: kb_test_write_lines(test, node, SYNCS) ?:
+	      kb_test_command(test, node, "broker stop --crash");
 	for (partition = 0; partition < KB_TEST_PARTITIONS && ret == KB_OK; partition++) {
 		ret = find_segments(node, partition, &found) ?:
 		      kb_test_write_torn(test, found.gl_pathv[found.gl_pathc - 1]);
