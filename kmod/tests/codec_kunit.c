@@ -409,7 +409,7 @@ static void codec_test_spare(struct kunit *test)
 		for (at = KBR_BATCH_HEADER_LEN; at < b.size; at += packed->len / 20 + 1) {
 			buf[at] ^= 1 << at % 8;
 			KUNIT_EXPECT_EQ_MSG(test, codec_over_old_bytes(spare, 0x55, &b, buf),
-					    codec_over_old_bytes(spare, 0xaa, &b, buf), "%s, byte %u", packed->name, at);
+					    codec_over_old_bytes(spare, 0xaa, &b, buf), "%s at %u", packed->name, at);
 			buf[at] ^= 1 << at % 8;
 		}
 	}
