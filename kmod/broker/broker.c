@@ -52,6 +52,7 @@ static void kbr_broker_release_work(struct work_struct *work)
 	destroy_workqueue(broker->ops_wq);
 	destroy_workqueue(broker->work_wq);
 	cleanup_srcu_struct(&broker->io);
+	kbr_log_env_exit(&broker->env);
 	kbr_config_set_free(&broker->static_set);
 	kbr_config_set_free(&broker->dynamic_set);
 	kbr_config_set_free(&broker->config_set);

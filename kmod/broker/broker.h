@@ -351,12 +351,6 @@ struct kbr_broker *kbr_broker_lookup(const char *name);
 struct kbr_broker *kbr_broker_next(const char *after);
 void kbr_broker_get(struct kbr_broker *broker);
 void kbr_broker_put(struct kbr_broker *broker);
-/** kbr_broker_unsynced_bytes() - appended and not yet known to be durable, all logs; never negative */
-static inline u64 kbr_broker_unsynced_bytes(const struct kbr_broker *broker)
-{
-	return max_t(s64, atomic64_read(&broker->env.unsynced_bytes), 0);
-}
-
 /**
  * kbr_broker_has_room() - may more be appended, or is too much unsynced?
  *
@@ -365,12 +359,11 @@ static inline u64 kbr_broker_unsynced_bytes(const struct kbr_broker *broker)
  */
 static inline bool kbr_broker_has_room(struct kbr_broker *broker)
 {
-	if (likely(kbr_broker_unsynced_bytes(broker) <=
-		   READ_ONCE(broker->config.unsynced_bytes_max)))
+	if (likely(!kbr_log_env_exceeds(&broker->env, READ_ONCE(broker->config.unsynced_bytes_max))))
 		return true;
 	WRITE_ONCE(broker->throttled, true);
 	smp_mb();	/* pairs with the one in kbr_broker_room_made() */
-	return kbr_broker_unsynced_bytes(broker) <= READ_ONCE(broker->config.unsynced_bytes_max);
+	return !kbr_log_env_exceeds(&broker->env, READ_ONCE(broker->config.unsynced_bytes_max));
 }
 
 /** kbr_broker_room_made() - unsynced bytes fell, or their limit rose: wake who waits for it */

@@ -454,11 +454,14 @@ int kbr_broker_save_cut(struct kbr_broker *broker, struct kbr_log *log)
 
 int kbr_broker_write_checkpoints(struct kbr_broker *broker)
 {
+	bool markers;
+
 	/* First: the offsets of logs that change during the sync are due again. */
 	atomic_set(&broker->checkpoints_due, 0);
+	markers = kbr_journal_checkpoint(&broker->env.journal);
 	kbr_offsets_sync(broker);
 	/* The next one sees whether these logs are still busy. */
-	if (atomic64_read(&broker->env.preallocated))
+	if (markers || atomic64_read(&broker->env.preallocated))
 		atomic_set(&broker->checkpoints_due, 1);
 	return kbr_broker_save_offsets(broker);
 }

@@ -145,11 +145,15 @@ static void kbr_partition_sync_failed(struct kbr_partition *part, int err)
 {
 	struct kbr_broker *broker = part->topic->broker;
 	int idx = srcu_read_lock(&broker->io);
+	u32 state;
 
-	if (kbr_topic_gone(part->topic) || !kbr_partition_serves(part))
-		goto out;
-	WRITE_ONCE(part->error, err);
-	kbr_partition_set_state(part, KBR_PARTITION_REPAIRING);
+	/* Two syncers may report the failure at once. */
+	do {
+		state = kbr_partition_state(part);
+		if (kbr_topic_gone(part->topic) || (state != KBR_PARTITION_LEADER && state != KBR_PARTITION_FOLLOWER))
+			goto out;
+		WRITE_ONCE(part->error, err);
+	} while (!try_cmpxchg(&part->state, &state, KBR_PARTITION_REPAIRING));
 	WRITE_ONCE(part->failed_from, kbr_log_synced(&part->log));
 	/* Pairs with the acquire in kbr_partition_lost(): failed_from is set before. */
 	smp_store_release(&part->sync_failures, part->sync_failures + 1);
@@ -305,10 +309,10 @@ static int kbr_partition_throttle(struct kbr_partition *part, const struct kbr_p
 /* The last close() must not wait: its line may go beyond the limit, but not without end. */
 static int kbr_partition_check_final(const struct kbr_partition *part)
 {
-	const struct kbr_broker *broker = part->topic->broker;
+	struct kbr_broker *broker = part->topic->broker;
 	u64 max = READ_ONCE(broker->config.unsynced_bytes_max) + KBR_CLOSED_BYTES_MAX;
 
-	return kbr_broker_unsynced_bytes(broker) > max ? -ENOBUFS : 0;
+	return kbr_log_env_exceeds(&broker->env, max) ? -ENOBUFS : 0;
 }
 
 /*
@@ -318,19 +322,20 @@ static int kbr_partition_check_final(const struct kbr_partition *part)
 static bool kbr_partition_sync_can_wait(const struct kbr_partition *part)
 {
 	const struct kbr_topic_config *config = &part->topic->config;
-	const struct kbr_broker *broker = part->topic->broker;
+	struct kbr_broker *broker = part->topic->broker;
 
 	return READ_ONCE(part->log.end) - READ_ONCE(part->log.synced) <
 		       READ_ONCE(config->flush_messages) &&
 	       READ_ONCE(config->flush_ms) >= KBR_UPKEEP_MS_MAX &&
-	       kbr_broker_unsynced_bytes(broker) < READ_ONCE(broker->config.unsynced_bytes_max) / 4;
+	       !kbr_log_env_exceeds(&broker->env, READ_ONCE(broker->config.unsynced_bytes_max) / 4);
 }
 
 void kbr_partition_want_sync(struct kbr_partition *part, int acks, bool async)
 {
-	if (async && kbr_partition_sync_can_wait(part))
-		return;
-	kbr_log_request_sync(&part->log, acks == KBR_ACKS_ALL && !async);
+	if (!async)
+		kbr_log_request_sync(&part->log, acks == KBR_ACKS_ALL);
+	else if (!kbr_partition_sync_can_wait(part))
+		kbr_log_request_flush(&part->log);
 }
 
 /* Append what was validated, inside an I/O section. */
@@ -863,7 +868,7 @@ static int kbr_partition_map_below(struct kbr_partition *part, struct kbr_log_po
 	ret = kbr_log_map(&part->log, pos, limit, max, slice);
 out:
 	srcu_read_unlock(&broker->io, idx);
-	return ret;
+	return unlikely(ret == -ETXTBSY) ? -EIO : ret;
 }
 
 int kbr_partition_map(struct kbr_partition *part, struct kbr_log_pos *pos, size_t max,

@@ -144,7 +144,7 @@ static int kbr_partition_settle(struct kbr_partition *part, s64 hw)
 
 	if (kbr_log_synced(log) < kbr_log_end(log)) {
 		kbr_log_request_sync(log, 1);
-		kbr_syncer_flush(log->env->syncer, &log->sync);
+		kbr_log_wait_syncs(log);
 		if (kbr_log_synced(log) < kbr_log_end(log))
 			return -EIO;
 	}
@@ -223,8 +223,11 @@ int kbr_partition_open(struct kbr_partition *part, bool clean, s64 recovery_poin
 	return 0;
 
 failed:
-	pr_err("%s: %s: cannot open the log (%d); the partition is offline\n",
-	       topic->broker->name, name, err);
+	if (report->marker)
+		pr_err("%s: %s: the journal has not restored the newest records of the log; the partition is offline\n",
+		       topic->broker->name, name);
+	else
+		pr_err("%s: %s: cannot open the log (%d); the partition is offline\n", topic->broker->name, name, err);
 	kbr_partition_fail(part, err, -1);
 	return err;
 }
@@ -299,9 +302,10 @@ static void kbr_partition_repair_work(struct work_struct *work)
 		}
 		kbr_partition_repaired(part);
 	} else if (err == -EBADMSG) {
+		lost = READ_ONCE(part->log.flushed);
 		pr_err("%s: %s-%u: the disk lost synced records; stopped at offset %lld\n",
-		       broker->name, part->topic->name, part->index, kbr_log_end(&part->log));
-		kbr_partition_fail(part, err, kbr_log_end(&part->log));
+		       broker->name, part->topic->name, part->index, lost);
+		kbr_partition_fail(part, err, lost);
 		kbr_replica_give_up(part);
 	} else {
 		/* The disk does not answer yet: upkeep tries again. */

@@ -557,6 +557,9 @@ int kbr_trash_take(struct kbr_kept *kept, struct kbr_partition *part, bool open)
 	if (open) {
 		bytes = kbr_log_size(&part->log);
 		err = kbr_log_set_aside(&part->log, to);
+		if (!kbr_log_is_flushed(&part->log))
+			pr_warn_ratelimited("%s: %s: only the journal has its newest records; the other logs run without a journal until the next start\n",
+					    part->topic->broker->name, name);
 	} else {
 		err = kbr_dir_rename(dir, name, to);
 		if (err == -ENOENT)

@@ -632,6 +632,11 @@ ssize_t kbr_reader_read(struct kbr_partition *part, struct kbr_log_pos *pos, str
 	u64 began = local_clock();
 	ssize_t ret = kbr_partition_read_committed(part, pos, to, room, committed);
 
+	/* The reader waits for the repair, which begins when the flusher has reported the error. */
+	if (unlikely(ret == -ETXTBSY)) {
+		cond_resched();
+		return 0;
+	}
 	if (likely(ret > 0))
 		kbr_latency_add(&part->topic->latency[KBR_API_FETCH], local_clock() - began);
 	return ret;
@@ -909,7 +914,7 @@ static bool kbr_reader_part_ready(struct kbr_open *open, struct kbr_partition *p
 	const struct kbr_remote_want *want;
 
 	if (likely(!kbr_reader_is_remote(part, max(position, 0LL))))
-		return kbr_reader_end(open, part) >
+		return min(kbr_reader_end(open, part), kbr_log_held_from(&part->log)) >
 		       (position < 0 ? kbr_log_start(&part->log) : position);
 	want = xa_load(&open->reader.wants, part->index);
 	return !want || READ_ONCE(want->step) != KBR_REMOTE_WAITING ||

@@ -168,10 +168,12 @@ static int kbr_coord_load_some(struct kbr_coord *coord, u32 first, u32 end)
 			kvfree(load.buf);
 			return -ENODEV;
 		}
-		WRITE_ONCE(coord->parts[i].err, coord->ops->whole ? load.err : 0);
+		/* Records that wait for a repair are not lost: the partition is loaded again later. */
+		WRITE_ONCE(coord->parts[i].err, coord->ops->whole || load.err == -ETXTBSY ? load.err : 0);
 		/* What was passed over may mean something to a newer version. */
 		coord->parts[i].partial = load.err || load.skipped > before;
-		err = err ?: load.err;
+		if (load.err != -ETXTBSY)
+			err = err ?: load.err;
 		if (coord->parts[i].err) {
 			WRITE_ONCE(coord->parts[i].where, KBR_COORD_COMING);
 			coord->ops->forget(coord, i);

@@ -25,6 +25,9 @@
 
 #define KBR_META_PROPERTIES	"meta.properties"
 #define KBR_META_BYTES_MAX	(64u << 10)
+/* Kafka's version of that file, and ours while there is a journal */
+#define KBR_META_VERSION	1
+#define KBR_META_VERSION_JOURNAL	2
 #define KBR_LOCK_FILE		".lock"
 #define KBR_CLEAN_MARKER	".kafka_cleanshutdown"
 #define KBR_MARKER_BYTES_MAX	4096
@@ -90,19 +93,51 @@ static int kbr_meta_parse(struct kbr_meta *meta, char *text)
 }
 
 /* @cluster NULL: it belongs to none. */
-static int kbr_meta_write(struct kbr_broker *broker, const u8 *cluster)
+static int kbr_meta_write(struct kbr_broker *broker, s32 version, const u8 *cluster)
 {
 	char id[KBR_UUID_TEXT_LEN + 1], text[160];
 	size_t len;
 
 	kbr_uuid_print(broker->directory_id, id);
-	len = scnprintf(text, sizeof(text), "version=1\nnode.id=%d\ndirectory.id=%s\n",
-			broker->id, id);
+	len = scnprintf(text, sizeof(text), "version=%d\nnode.id=%d\ndirectory.id=%s\n",
+			version, broker->id, id);
 	if (cluster)
 		kbr_uuid_print(cluster, id);
 	len += scnprintf(text + len, sizeof(text) - len, "%s=%s\n",
 			 cluster ? "cluster.id" : KBR_META_FOR_KAFKA, id);
 	return kbr_checkpoint_replace(broker->dir, KBR_META_PROPERTIES, text, len);
+}
+
+/* Write the file again. The journal and a join may do so at once: @version 0 and @cluster NULL keep what it says. */
+static int kbr_meta_update(struct kbr_broker *broker, s32 version, const u8 *cluster)
+{
+	struct kbr_meta meta = { };
+	char *text = NULL;
+	size_t len;
+	u8 id[16];
+	int err;
+
+	mutex_lock(&broker->checkpoint_lock);
+	err = kbr_checkpoint_read(broker->dir, KBR_META_PROPERTIES, KBR_META_BYTES_MAX, &text, &len);
+	if (!err) {
+		err = kbr_meta_parse(&meta, text);
+		if (!err && !cluster && meta.cluster_id) {
+			err = kbr_uuid_parse(meta.cluster_id, id);
+			cluster = id;
+		}
+		kvfree(text);
+	} else if (err == -ENOENT) {
+		err = 0;
+		cluster = cluster ?: kbr_cluster_id(broker, id) ? id : NULL;
+	}
+	err = err ?: kbr_meta_write(broker, version ?: max(meta.version, KBR_META_VERSION), cluster);
+	mutex_unlock(&broker->checkpoint_lock);
+	return err;
+}
+
+int kbr_broker_dir_announce_journal(struct kbr_broker *broker, bool exists)
+{
+	return kbr_meta_update(broker, exists ? KBR_META_VERSION_JOURNAL : KBR_META_VERSION, NULL);
 }
 
 /* Anything but what a new file system, a shell or an unfinished first start leaves? */
@@ -193,9 +228,9 @@ static int kbr_dir_check_meta(struct kbr_broker *broker, const struct kbr_meta *
 		return kbr_refuse(why, -ENOTEMPTY, 0,
 				  "%.80s has the partitions of an Apache Kafka broker: give kbroker an empty directory",
 				  broker->dir_path);
-	if (meta->version > 1)
+	if (meta->version > KBR_META_VERSION_JOURNAL)
 		return kbr_refuse(why, -EPROTONOSUPPORT, 0,
-				  "meta.properties in %.80s has version %d, but this module only supports version 1",
+				  "meta.properties in %.80s has version %d, but this module only supports versions up to 2",
 				  broker->dir_path, meta->version);
 	if (meta->cluster_id && kbr_uuid_parse(meta->cluster_id, cluster))
 		return kbr_refuse(why, -EBADMSG, 0,
@@ -219,12 +254,13 @@ static int kbr_dir_check_meta(struct kbr_broker *broker, const struct kbr_meta *
  * @broker: gets its id, and its directory id if there is one
  * @wanted_id: node.id asked for, -1: any
  * @fresh: out: it is to be claimed with kbr_broker_dir_claim(), or written anew with it
+ * @journal: out: the directory may have a journal
  * @why: what is wrong with it
  *
  * Changes nothing, since it may turn out to be somebody else's.
  * Return: 0, or an error with the sentence in @why.
  */
-int kbr_broker_dir_check(struct kbr_broker *broker, s32 wanted_id, bool *fresh,
+int kbr_broker_dir_check(struct kbr_broker *broker, s32 wanted_id, bool *fresh, bool *journal,
 			 struct kbr_refusal *why)
 {
 	struct kbr_meta meta;
@@ -246,6 +282,7 @@ int kbr_broker_dir_check(struct kbr_broker *broker, s32 wanted_id, bool *fresh,
 				 broker->dir_path);
 	else
 		err = kbr_dir_check_meta(broker, &meta, wanted_id, fresh, why);
+	*journal = meta.version == KBR_META_VERSION_JOURNAL;
 	kvfree(text);
 	return err;
 }
@@ -253,14 +290,14 @@ int kbr_broker_dir_check(struct kbr_broker *broker, s32 wanted_id, bool *fresh,
 int kbr_broker_dir_claim(struct kbr_broker *broker, struct kbr_refusal *why)
 {
 	bool known = memchr_inv(broker->directory_id, 0, sizeof(broker->directory_id));
-	u8 cluster[16], id[16];
+	u8 id[16];
 	int err;
 
 	if (!known) {
 		generate_random_uuid(id);
 		kbr_broker_dir_set_id(broker, id);
 	}
-	err = kbr_meta_write(broker, kbr_cluster_id(broker, cluster) ? cluster : NULL);
+	err = kbr_meta_update(broker, 0, NULL);
 	/* A directory of an older version lacks only what is for Kafka's tools. */
 	if (err && !known)
 		return kbr_refuse(why, err, 0, "cannot write to %.80s", broker->dir_path);
@@ -269,7 +306,7 @@ int kbr_broker_dir_claim(struct kbr_broker *broker, struct kbr_refusal *why)
 
 int kbr_broker_dir_join(struct kbr_broker *broker, const u8 id[16], struct kbr_refusal *why)
 {
-	int err = kbr_meta_write(broker, id);
+	int err = kbr_meta_update(broker, 0, id);
 
 	if (err)
 		return kbr_refuse(why, err, 0, "cannot write meta.properties in %.80s",

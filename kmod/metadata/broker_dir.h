@@ -11,8 +11,8 @@
 struct kbr_broker;
 struct kbr_refusal;
 
-/** kbr_broker_dir_check() - does the directory suit the broker? @fresh: out: meta.properties is not complete */
-int kbr_broker_dir_check(struct kbr_broker *broker, s32 wanted_id, bool *fresh,
+/** kbr_broker_dir_check() - does the directory suit the broker? */
+int kbr_broker_dir_check(struct kbr_broker *broker, s32 wanted_id, bool *fresh, bool *journal,
 			 struct kbr_refusal *why);
 /** kbr_broker_dir_lock() - keep other programs out as Kafka's brokers do; released with broker->lock_file */
 int kbr_broker_dir_lock(struct kbr_broker *broker, struct kbr_refusal *why);
@@ -22,6 +22,8 @@ int kbr_broker_dir_claim(struct kbr_broker *broker, struct kbr_refusal *why);
 int kbr_broker_dir_check_hidden(struct kbr_broker *broker, struct kbr_refusal *why);
 /** kbr_broker_dir_join() - the directory belongs to cluster @id from now on, durably */
 int kbr_broker_dir_join(struct kbr_broker *broker, const u8 id[16], struct kbr_refusal *why);
+/** kbr_broker_dir_announce_journal() - older versions and Kafka refuse the directory from now on, or no longer */
+int kbr_broker_dir_announce_journal(struct kbr_broker *broker, bool exists);
 /** kbr_broker_dir_take_marker() - was it stopped cleanly, at which epoch? The marker is durably gone afterwards. */
 int kbr_broker_dir_take_marker(struct kbr_broker *broker, bool *clean);
 /** kbr_broker_dir_put_marker() - it stops cleanly, and had broker epoch @epoch last, -1 none */

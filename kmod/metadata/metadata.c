@@ -341,7 +341,7 @@ static int kbr_metadata_sync(struct kbr_broker *broker)
 	struct kbr_log *log = &broker->metadata->log;
 
 	kbr_log_request_sync(log, 1);
-	kbr_syncer_flush(broker->env.syncer, &log->sync);
+	kbr_log_wait_syncs(log);
 	return kbr_log_synced(log) >= kbr_log_end(log) ? 0 : -EIO;
 }
 

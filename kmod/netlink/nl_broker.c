@@ -58,14 +58,18 @@ out:
 static int kbr_nl_broker_fill_syncs(struct sk_buff *skb, struct kbr_broker *broker)
 {
 	struct kbr_syncer_stats stats = { };
+	s64 unsynced = 0;
 	int idx;
 
 	idx = srcu_read_lock(&broker->io);
 	/* Pairs with kbr_start_env(). The syncer is destroyed after the last I/O section. */
-	if (smp_load_acquire(&broker->env_ready) && !READ_ONCE(broker->dead))
-		kbr_syncer_get_stats(broker->env.syncer, &stats);
+	if (smp_load_acquire(&broker->env_ready) && !READ_ONCE(broker->dead)) {
+		kbr_log_env_get_stats(&broker->env, &stats);
+		unsynced = percpu_counter_sum_positive(&broker->env.unsynced_bytes);
+	}
 	srcu_read_unlock(&broker->io, idx);
-	return kbr_nl_put_u64(skb, KBROKER_A_BROKER_SYNC_ROUNDS, stats.rounds) ||
+	return kbr_nl_put_u64(skb, KBROKER_A_BROKER_UNSYNCED_BYTES, unsynced) ||
+	       kbr_nl_put_u64(skb, KBROKER_A_BROKER_SYNC_ROUNDS, stats.rounds) ||
 	       kbr_nl_put_u64(skb, KBROKER_A_BROKER_SYNC_WRITERS, stats.waiters) ||
 	       kbr_nl_put_u64(skb, KBROKER_A_BROKER_SYNC_USECS, stats.usecs) ||
 	       kbr_nl_put_u64(skb, KBROKER_A_BROKER_SYNC_ERRORS, stats.errors);
@@ -96,9 +100,7 @@ int kbr_nl_broker_fill(struct sk_buff *skb, void *obj)
 		if (nla_put_string(skb, KBROKER_A_BROKER_CLUSTER_ID, text))
 			return -EMSGSIZE;
 	}
-	if (kbr_nl_put_u64(skb, KBROKER_A_BROKER_UNSYNCED_BYTES,
-			   max_t(s64, atomic64_read(&broker->env.unsynced_bytes), 0)) ||
-	    kbr_nl_broker_fill_syncs(skb, broker) ||
+	if (kbr_nl_broker_fill_syncs(skb, broker) ||
 	    kbr_nl_broker_fill_device(skb, broker, KBROKER_A_BROKER_DEVICE, KBROKER_A_BROKER_FS_TYPE))
 		return -EMSGSIZE;
 

@@ -68,6 +68,11 @@ static bool kbr_start_make_room(struct kbr_log_env *env, unsigned int room)
 	return kbr_trash_make_room(container_of(env, struct kbr_broker, env), room);
 }
 
+static int kbr_start_announce_journal(struct kbr_log_env *env, bool exists)
+{
+	return kbr_broker_dir_announce_journal(container_of(env, struct kbr_broker, env), exists);
+}
+
 void kbr_broker_configure_env(struct kbr_broker *broker)
 {
 	WRITE_ONCE(broker->env.producer_expiration_ms, broker->config.producer_expiration_ms);
@@ -76,23 +81,22 @@ void kbr_broker_configure_env(struct kbr_broker *broker)
 
 static int kbr_start_env(struct kbr_broker *broker)
 {
-	struct kbr_syncer *syncer;
 	int err;
 
 	err = kbr_log_env_init(&broker->env, broker->dir, broker->config.files_max);
 	if (err)
 		return err;
-	syncer = kbr_syncer_create(broker->dir, broker->name);
-	if (!syncer) {
-		kbr_log_env_exit(&broker->env);
-		return -ENOMEM;
+	err = kbr_log_env_start(&broker->env, broker->name);
+	if (err) {
+		kbr_log_env_stop(&broker->env);
+		return err;
 	}
-	broker->env.syncer = syncer;
 	kbr_broker_configure_env(broker);
 	broker->env.synced = kbr_start_synced;
 	broker->env.make_room = kbr_start_make_room;
 	broker->env.bad_aborts = kbr_start_bad_aborts;
 	broker->env.set_aside = kbr_start_set_aside;
+	broker->env.announce_journal = kbr_start_announce_journal;
 	smp_store_release(&broker->env_ready, true);	/* pairs with kbr_nl_broker_fill_syncs() */
 	return 0;
 }
@@ -333,6 +337,25 @@ static int kbr_start_read_offsets(struct kbr_broker *broker, struct kbr_refusal 
 	return err;
 }
 
+static void kbr_start_replay_journal(struct kbr_broker *broker, bool announced)
+{
+	struct kbr_journal_report report;
+
+	kbr_journal_replay(&broker->env.journal, announced, &report);
+	/* The reserve may be all that the segments lack. */
+	if (report.err == -ENOSPC && !kbr_dir_unlink(broker->dir, KBR_RESERVE_FILE) && !kbr_dir_sync(broker->dir, ""))
+		kbr_journal_replay(&broker->env.journal, announced, &report);
+	if (report.err)
+		pr_err("%s: cannot replay the journal (%d); %u logs stay offline until the next start, and the others run without a journal\n",
+		       broker->name, report.err, report.failed);
+	if (report.lost)
+		pr_err("%s: the journal is damaged or missing; %u logs may lack acknowledged records, and stay offline\n",
+		       broker->name, report.lost);
+	if (report.logs > report.failed + report.lost)
+		pr_info("%s: replayed the journal: wrote %llu bytes to the segments of %u logs\n", broker->name,
+			report.bytes, report.logs);
+}
+
 /* Let the topics be found. */
 static int kbr_start_publish_topics(struct kbr_broker *broker)
 {
@@ -366,10 +389,10 @@ static int kbr_start_steps(struct kbr_broker *broker, struct kbr_refusal *why)
 {
 	struct kbr_start *start = broker->start;
 	s64 recovery_point, log_start;
-	bool fresh = false;
+	bool fresh = false, journal = false;
 	int err;
 
-	err = kbr_broker_dir_check(broker, broker->id, &fresh, why);
+	err = kbr_broker_dir_check(broker, broker->id, &fresh, &journal, why);
 	if (!err)
 		err = kbr_broker_check_membership(broker, &broker->config, why);
 	if (!err)
@@ -392,6 +415,7 @@ static int kbr_start_steps(struct kbr_broker *broker, struct kbr_refusal *why)
 	/* a clean stop wrote them last of all */
 	WRITE_ONCE(broker->checkpoints_unknown, !start->clean);
 	kbr_start_delete_leftovers(broker);
+	kbr_start_replay_journal(broker, journal);
 	recovery_point = kbr_offset_table_find(start->recovery, KBR_METADATA_TOPIC, 0);
 	log_start = kbr_offset_table_find(start->starts, KBR_METADATA_TOPIC, 0);
 	err = kbr_metadata_open(broker, start->clean, recovery_point, log_start,

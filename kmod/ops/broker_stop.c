@@ -169,8 +169,9 @@ void kbr_broker_take_down(struct kbr_broker *broker, bool clean, struct kbr_op *
 		err = kbr_broker_write_checkpoints(broker) ?: err;
 	err = kbr_metadata_close(broker, !clean) ?: err;
 	if (broker->env_ready) {
-		kbr_syncer_destroy(broker->env.syncer);
-		kbr_log_env_exit(&broker->env);
+		if (clean)
+			err = kbr_journal_remove(&broker->env.journal) ?: err;
+		kbr_log_env_stop(&broker->env);
 		WRITE_ONCE(broker->env_ready, false);
 	}
 	if (clean && !err)

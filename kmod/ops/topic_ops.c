@@ -375,6 +375,22 @@ static int kbr_topic_create_logs(struct kbr_topic *topic, struct kbr_partition_a
 	return err;
 }
 
+/* Each log would do this for itself when it is removed, with two syncs of its own. */
+static void kbr_topic_leave_journal(struct kbr_partition_array *array, unsigned int from)
+{
+	struct kbr_log *logs[KBR_CHECKPOINT_LOGS_MAX];
+	unsigned int i, count = 0;
+
+	for (i = from; i < array->count; i++) {
+		if (array->part[i]->opened)
+			logs[count++] = &array->part[i]->log;
+		if (count == ARRAY_SIZE(logs) || i == array->count - 1) {
+			kbr_log_leave_journal_many(logs, count, false);
+			count = 0;
+		}
+	}
+}
+
 /* Move all logs of a topic that is no longer in use to @kept, or remove them if that is NULL. */
 static void kbr_topic_remove_logs(struct kbr_topic *topic, struct kbr_partition_array *array,
 				  unsigned int from, struct kbr_kept *kept)
@@ -383,6 +399,7 @@ static void kbr_topic_remove_logs(struct kbr_topic *topic, struct kbr_partition_
 	unsigned int i;
 	int err;
 
+	kbr_topic_leave_journal(array, from);
 	for (i = from; i < array->count; i++) {
 		struct kbr_partition *part = array->part[i];
 

@@ -84,8 +84,12 @@ static void kbr_upkeep_partition(struct kbr_partition *part, s64 now_ms, bool re
 	if (unlikely(READ_ONCE(part->returned)))
 		kbr_partition_abort_left(part);
 	/* What no writer waits for (acks=1, flush.policy=async) is not left for long. */
-	if (kbr_log_synced(&part->log) < kbr_log_end(&part->log))
-		kbr_log_request_sync(&part->log, 0);
+	if (kbr_log_synced(&part->log) < kbr_log_end(&part->log)) {
+		if (READ_ONCE(part->topic->config.flush_async))
+			kbr_log_request_flush(&part->log);
+		else
+			kbr_log_request_sync(&part->log, 0);
+	}
 	if (retain)
 		kbr_upkeep_retain(part, now_ms, false);
 	/* Records that were deleted at the leader make room now; at time 0 no others are too old. */

@@ -449,6 +449,10 @@ static int kbr_clean_begin(struct kbr_log *log, const struct kbr_log_clean_limit
 	err = kbr_log_get_dirt(log, limits, &dirt);
 	if (err || dirt.from == dirt.to)
 		return err;
+	/* A replay would write the old batches into the new segments. */
+	err = kbr_log_has_entries_below(log, dirt.to) ? kbr_log_leave_journal(log) : 0;
+	if (err)
+		return err;
 	c = kvzalloc(sizeof(*c), GFP_KERNEL_ACCOUNT);
 	if (!c)
 		return -ENOMEM;
@@ -903,7 +907,8 @@ int kbr_log_clean(struct kbr_log *log, const struct kbr_log_clean_limits *limits
 	kbr_clean_unlock(cleaner);
 	if (limits->pace && log->env->syncer)
 		kbr_clean_pace_note(limits->pace, kbr_clock_mono_ns(),
-				    kbr_syncer_served_ns(log->env->syncer));
+				    kbr_syncer_served_ns(log->env->syncer) +
+				    kbr_syncer_served_ns(log->env->journal_syncer));
 	return ret;
 }
 KBR_EXPORT_IF_KUNIT(kbr_log_clean);

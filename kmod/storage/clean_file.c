@@ -174,6 +174,7 @@ int kbr_cleaned_finish(struct kbr_cleaned *out)
 	if (err)
 		return err;
 	out->seg->synced = out->seg->size;
+	out->seg->flushed = out->seg->size;
 	err = kbr_aborts_adopt(out->seg, &out->aborted);
 	if (err)
 		return err;

@@ -68,6 +68,7 @@ static int kbr_found_add(void *arg, const struct kbr_dirent *ent)
 	struct kbr_found_all *all = arg;
 	struct kbr_found f;
 
+	all->marker |= !!kbr_journal_marker_parse(ent->name);
 	if (ent->is_dir || !kbr_found_parse(ent->name, &f))
 		return 0;
 	if (all->count == all->room) {

@@ -48,11 +48,13 @@ struct kbr_found {
  * @file: the files; kvfree() it
  * @count: how many
  * @room: entries that fit @file
+ * @marker: the directory has a marker of the journal
  */
 struct kbr_found_all {
 	struct kbr_found *file;
 	size_t count;
 	size_t room;
+	bool marker;
 };
 
 /** kbr_found_list() - read the directory of @log into @all, whose old contents are freed */

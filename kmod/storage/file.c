@@ -117,6 +117,11 @@ int kbr_file_sync_many(struct kbr_dir *dir, struct kbr_file **files, int *errs, 
 }
 KBR_EXPORT_IF_KUNIT(kbr_file_sync_many);
 
+bool kbr_file_has_failed(struct kbr_file *file)
+{
+	return file->ops->has_failed && file->ops->has_failed(file);
+}
+
 int kbr_file_invalidate(struct kbr_file *file, loff_t from)
 {
 	return file->ops->invalidate(file, from);

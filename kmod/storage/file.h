@@ -46,7 +46,7 @@ typedef int (*kbr_dir_actor)(void *arg, const struct kbr_dirent *ent);
 /**
  * struct kbr_file_ops - an implementation of the seam
  *
- * @get_pages, @read_ahead and @write_cached may be missing: there is no page cache.
+ * @get_pages, @read_ahead, @write_cached and @has_failed may be missing: there is no page cache.
  * All others may sleep. They return 0 or a byte count, or a negative errno; a short
  * write is retried inside and never returned: a write is whole or an error,
  * after which the bytes from @pos on are undefined.
@@ -67,6 +67,7 @@ struct kbr_file_ops {
 	int (*truncate)(struct kbr_file *file, loff_t size);
 	int (*sync)(struct kbr_file *file);
 	int (*sync_many)(struct kbr_dir *dir, struct kbr_file **files, int *errs, unsigned int n);
+	bool (*has_failed)(struct kbr_file *file);
 	int (*invalidate)(struct kbr_file *file, loff_t from);
 	int (*lock)(struct kbr_file *file);
 	int (*mkdir)(struct kbr_dir *dir, const char *path);
@@ -109,12 +110,6 @@ void kbr_dir_put(struct kbr_dir *dir);
 
 /** kbr_dir_device() - dev_t of the file system and its type's name, for "what does the broker pin"; RAM: 0 */
 dev_t kbr_dir_device(struct kbr_dir *dir, const char **fstype);
-/**
- * kbr_dir_prealloc_helps() - is a sync cheaper if a file did not become longer?
- *
- * On ext4 and XFS, where files share a flush; btrfs writes to new places anyway.
- */
-bool kbr_dir_prealloc_helps(struct kbr_dir *dir);
 /**
  * kbr_dir_overwrite_helps() - is a small write cheaper if the file has these bytes already?
  *
@@ -168,6 +163,13 @@ int kbr_file_sync(struct kbr_file *file);
  * Return: 0 if every file is durable, else the first error.
  */
 int kbr_file_sync_many(struct kbr_dir *dir, struct kbr_file **files, int *errs, unsigned int n);
+/**
+ * kbr_file_has_failed() - may reads have returned other bytes than were written?
+ *
+ * True from a failed write-back on, whether a sync has reported it or not, until the file is truncated after
+ * that report.
+ */
+bool kbr_file_has_failed(struct kbr_file *file);
 /** kbr_file_invalidate() - after a sync: drop the clean pages from @from on, so that reads show the disk */
 int kbr_file_invalidate(struct kbr_file *file, loff_t from);
 /**

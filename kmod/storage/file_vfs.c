@@ -206,6 +206,7 @@ static int kbr_vfs_open(struct kbr_dir *d, const char *path, unsigned int flags,
 	file->filp = args.filp;
 	file->cred = flags & KBR_FILE_RECORDS ? args.dir->records_cred : args.dir->cred;
 	file->active = flags & KBR_FILE_ACTIVE;
+	file->wb_err = args.filp->f_wb_err;
 	file->synced_size = -1;
 	*out = &file->file;
 	return 0;
@@ -650,9 +651,17 @@ static int kbr_vfs_truncate(struct kbr_file *f, loff_t size)
 
 	if (!kbr_vfs_is_writable(file->filp))
 		return -EBADF;
+	WRITE_ONCE(file->wb_err, READ_ONCE(file->filp->f_wb_err));
 	if (rlimit(RLIMIT_FSIZE) < size)
 		return kbr_vfs_err(kbr_vfs_offload(kbr_vfs_truncate_fn, &io));
 	return kbr_vfs_err(kbr_vfs_truncate_fn(&io));
+}
+
+static bool kbr_vfs_has_failed(struct kbr_file *f)
+{
+	struct kbr_vfs_file *file = kbr_vfs_file(f);
+
+	return filemap_check_wb_err(file->filp->f_mapping, READ_ONCE(file->wb_err));
 }
 
 static const struct kbr_file_ops kbr_vfs_ops = {
@@ -669,6 +678,7 @@ static const struct kbr_file_ops kbr_vfs_ops = {
 	.truncate = kbr_vfs_truncate,
 	.sync = kbr_vfs_sync,
 	.sync_many = kbr_vfs_sync_many,
+	.has_failed = kbr_vfs_has_failed,
 	.invalidate = kbr_vfs_invalidate,
 	.lock = kbr_vfs_lock,
 	.mkdir = kbr_vfs_mkdir,
@@ -774,11 +784,6 @@ bool kbr_dir_same(struct kbr_dir *a, struct kbr_dir *b)
 	if (a->ops != &kbr_vfs_ops || b->ops != &kbr_vfs_ops)
 		return false;
 	return d_inode(kbr_vfs_dir(a)->path.dentry) == d_inode(kbr_vfs_dir(b)->path.dentry);
-}
-
-bool kbr_dir_prealloc_helps(struct kbr_dir *dir)
-{
-	return dir->ops != &kbr_vfs_ops || kbr_vfs_dir(dir)->group != KBR_VFS_GROUP_NONE;
 }
 
 bool kbr_dir_overwrite_helps(struct kbr_dir *dir)

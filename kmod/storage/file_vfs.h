@@ -63,6 +63,7 @@ struct kbr_vfs_dir {
  * @cred: for writes: one of its directory's two
  * @locked: locked against other programs
  * @active: it was opened with KBR_FILE_ACTIVE, or has been written to (READ_ONCE())
+ * @wb_err: the write-back errors that kbr_file_has_failed() ignores (READ_ONCE())
  * @synced_size: its size when it was synced last, -1 it was not; the syncing thread's own
  * @tail: the page that was last written in place, with a reference, until the next sync; or NULL (xchg())
  */
@@ -72,6 +73,7 @@ struct kbr_vfs_file {
 	const struct cred *cred;
 	bool locked;
 	bool active;
+	errseq_t wb_err;
 	loff_t synced_size;
 	struct folio *tail;
 };

@@ -2,7 +2,7 @@
 /*
  * The log of one partition: creating, closing and appending.
  *
- * Other files read (log_read.c), sync (log_sync.c), delete old records
+ * Other files read (log_read.c), sync (log_sync.c, log_journal.c), delete old records
  * (log_retention.c), truncate (log_truncate.c), and open a log after a stop or a crash (recovery.c).
  *
  * Barriers: an append writes the file, then publishes the segment's size (D)
@@ -46,37 +46,6 @@ const struct kbr_log_config kbr_log_config_default = {
 };
 KBR_EXPORT_IF_KUNIT(kbr_log_config_default);
 
-int kbr_log_env_init(struct kbr_log_env *env, struct kbr_dir *dir, unsigned int files_max)
-{
-	memset(env, 0, sizeof(*env));
-	env->dir = dir;
-	kbr_clock_jumps_init(&env->jumps);
-	env->producer_expiration_ms = 24LL * 3600 * 1000;
-	env->prealloc_syncs = kbr_dir_prealloc_helps(dir) ? KBR_PREALLOC_SYNCS : UINT_MAX;
-	env->prealloc_appends = kbr_dir_overwrite_helps(dir) ? KBR_PREALLOC_APPENDS : UINT_MAX;
-	env->files = kbr_file_cache_create(files_max);
-	return env->files ? 0 : -ENOMEM;
-}
-KBR_EXPORT_IF_KUNIT(kbr_log_env_init);
-
-void kbr_log_env_exit(struct kbr_log_env *env)
-{
-	kbr_file_cache_destroy(env->files);
-	env->files = NULL;
-}
-KBR_EXPORT_IF_KUNIT(kbr_log_env_exit);
-
-void kbr_log_env_set_files_max(struct kbr_log_env *env, unsigned int files_max)
-{
-	kbr_file_cache_set_max(env->files, files_max);
-}
-
-void kbr_log_env_trim(struct kbr_log_env *env, unsigned int idle_ms)
-{
-	kbr_file_cache_trim(env->files, idle_ms);
-}
-KBR_EXPORT_IF_KUNIT(kbr_log_env_trim);
-
 char *kbr_log_path(const struct kbr_log *log, const char *file)
 {
 	return kasprintf(GFP_KERNEL, "%s/%s", log->name, file);
@@ -96,7 +65,6 @@ int kbr_log_init(struct kbr_log *log, struct kbr_log_env *env, const char *name,
 	kbr_txn_open_init(&log->txns);
 	log->env = env;
 	log->config = config;
-	log->round = -1;
 	log->noted = -1;
 	log->snapshot = -1;
 	log->snapshot_wanted = -1;
@@ -110,6 +78,7 @@ int kbr_log_init(struct kbr_log *log, struct kbr_log_env *env, const char *name,
 	INIT_LIST_HEAD(&log->doomed);
 	log->epoch = -1;
 	kbr_sync_target_init(&log->sync, &kbr_log_sync_ops);
+	kbr_sync_target_init(&log->flush, &kbr_log_flush_ops);
 	log->name = kstrdup(name, GFP_KERNEL_ACCOUNT);
 	return log->name ? 0 : -ENOMEM;
 }
@@ -168,6 +137,7 @@ void kbr_log_free(struct kbr_log *log)
 	unsigned int i;
 
 	kbr_clean_forget(log);
+	kbr_log_free_journal(log, false);
 	mutex_lock(&log->lock);
 	list = kbr_log_list_locked(log);
 	for (i = 0; list && i < list->count; i++) {
@@ -318,6 +288,7 @@ static int kbr_log_try_make(struct kbr_log *log, struct kbr_log_env *env, const 
 	WRITE_ONCE(log->start, start);
 	WRITE_ONCE(log->end, start);
 	WRITE_ONCE(log->synced, start);
+	WRITE_ONCE(log->flushed, start);
 	log->checkpoint = start;
 	err = kbr_dir_mkdir(env->dir, name);
 	if (err)
@@ -827,7 +798,7 @@ static void kbr_log_publish_end(struct kbr_log *log, struct kbr_segment *seg,
 
 	lockdep_assert_held(&log->lock);
 	log->snapshot_behind += len;
-	atomic64_add(len, &log->env->unsynced_bytes);
+	kbr_log_env_add_unsynced(log->env, len);
 	write_seqlock(&log->tail);
 	smp_store_release(&seg->size, seg->size + len);	/* (D) */
 	border = &log->borders[log->borders_at++ % KBR_LOG_BORDERS];
@@ -871,16 +842,6 @@ static void kbr_append_cut_back(struct kbr_log *log, struct kbr_segment *seg,
 	kbr_log_note_cut_back_locked(log, seg, files);
 }
 
-/* Count a small append; enough of them make the log busy. */
-static void kbr_append_count(struct kbr_log *log, const struct kbr_log_appending *a)
-{
-	if (a->len > KBR_PREALLOC_SMALL || log->prealloc.appends == U8_MAX)
-		return;
-	WRITE_ONCE(log->prealloc.appends, log->prealloc.appends + 1);
-	if (log->prealloc.appends == log->env->prealloc_appends)
-		kbr_prealloc_note_appends(log);
-}
-
 static int kbr_append_write(struct kbr_log *log, struct kbr_log_appending *a)
 {
 	struct kbr_segment *seg = kbr_log_active_locked(log);
@@ -902,8 +863,9 @@ static int kbr_append_write(struct kbr_log *log, struct kbr_log_appending *a)
 		return err;
 	}
 	kbr_append_note(log, seg, a);
-	kbr_append_count(log, a);
-	if (unlikely(READ_ONCE(log->prealloc.wanted)) && seg->size + a->len > log->prealloc_end)
+	kbr_prealloc_count(&log->prealloc, a->len);
+	if (unlikely(kbr_prealloc_is_wanted(&log->prealloc, log->env->prealloc_appends)) &&
+	    seg->size + a->len > log->prealloc_end)
 		kbr_prealloc_extend(log, files->log, seg->size + a->len);
 	kbr_log_publish_end(log, seg, files, a->end, a->len);
 	return 0;
@@ -934,7 +896,7 @@ static int kbr_append_atomic(struct kbr_log *log, struct kbr_log_appending *a)
 	/* The cache keeps a reference of its own while the lock is held, so no put closes a file. */
 	if (files && kbr_file_write_cached(files->log, a->buf, a->len, seg->size)) {
 		kbr_append_note(log, seg, a);
-		kbr_append_count(log, a);
+		kbr_prealloc_count(&log->prealloc, a->len);
 		kbr_log_publish_end(log, seg, files, a->end, a->len);
 		err = 0;
 	} else if (files) {
@@ -1047,8 +1009,7 @@ int kbr_log_check_room(struct kbr_log *log, const void *buf, size_t len)
 
 void kbr_log_abandon(struct kbr_log *log)
 {
-	if (log->env->syncer)
-		kbr_syncer_remove(log->env->syncer, &log->sync);
+	kbr_log_close_syncs(log);
 	kbr_log_free(log);
 }
 KBR_EXPORT_IF_KUNIT(kbr_log_abandon);

@@ -8,9 +8,12 @@
  * when they are used and kept in an LRU list of the broker (struct
  * kbr_log_env); an idle log has no open file, no timer and no thread.
  *
- * Invariant: start <= end and synced <= end (all offsets). The start can pass
- * the synced end, when records are deleted before they are synced. The high
- * watermark belongs to the broker layer and lies between start and end.
+ * A log is synced as far as its segments or the journal have it on disk, and
+ * flushed as far as the segments alone have it.
+ *
+ * Invariant: start <= end and flushed <= synced <= end (all offsets). The start
+ * can pass the synced end, when records are deleted before they are synced. The
+ * high watermark belongs to the broker layer and lies between start and end.
  */
 #ifndef _KBR_STORAGE_LOG_H
 #define _KBR_STORAGE_LOG_H
@@ -18,6 +21,7 @@
 #include <linux/atomic.h>
 #include <linux/list.h>
 #include <linux/mutex.h>
+#include <linux/percpu_counter.h>
 #include <linux/seqlock.h>
 #include <linux/types.h>
 #include <linux/uio.h>
@@ -25,11 +29,13 @@
 #include "base/clock_jumps.h"
 #include "codec/batch.h"
 #include "storage/file.h"
+#include "storage/journal.h"
 #include "storage/prealloc.h"
 #include "storage/syncer.h"
 #include "storage/txn_abort.h"
 #include "storage/txn_open.h"
 
+struct kbr_log_journal;
 struct kbr_log_rest;
 struct kbr_log_slice;
 struct kbr_segment;
@@ -66,7 +72,8 @@ struct kbr_cleaner;
  * @append_time: message.timestamp.type=LogAppendTime
  * @compact: cleanup.policy contains compact (null keys are refused)
  * @retain: cleanup.policy contains delete
- * @privileged: the log may use the space that the file system keeps for root; never changes
+ * @privileged: the metadata log: it may use the space that the file system keeps for root, and never
+ *	uses the journal; never changes
  */
 struct kbr_log_config {
 	u32 segment_bytes;
@@ -95,15 +102,17 @@ extern const struct kbr_log_config kbr_log_config_default;
 /**
  * struct kbr_log_env - what the logs of one broker share
  * @dir: the broker directory
- * @syncer: group commit
+ * @syncer: syncs segments for writers. NULL: there are no syncers, and the caller runs the rounds (tests)
+ * @journal_syncer: commits rounds of the journal for writers
+ * @flusher: syncs segments that no writer waits for
+ * @journal: the journal
  * @files: LRU of open segment files (opaque; kbr_log_env_init() makes it)
  * @producer_expiration_ms: producer.id.expiration.ms
  * @unsynced_bytes: appended and not known to be durable, all logs; kept by storage
  * @preallocated: zeros behind logs, bytes, including those that appends have replaced since;
  *	kept by storage
- * @prealloc_syncs: KBR_PREALLOC_SYNCS, UINT_MAX never (constant; tests change it)
  * @prealloc_appends: KBR_PREALLOC_APPENDS, UINT_MAX never (constant; tests change it)
- * @synced: called from the syncer's worker, without locks, after the synced end
+ * @synced: called from the syncers' workers, also at once, without locks, after the synced end
  *	moved (err 0) or a sync failed (err < 0; the log is then stopped until
  *	kbr_log_repair()); may be NULL
  * @room: counts what @make_room has removed; for attempts that fail at the same time
@@ -115,27 +124,49 @@ extern const struct kbr_log_config kbr_log_config_default;
  *	missing, and is rebuilt. May be NULL
  * @set_aside: called without a lock while a log is being opened, before whole batches are cut off behind
  *	damage. After an error nothing is cut, and the log is not opened. May be NULL
+ * @announce_journal: notes durably, for versions that do not know it, whether there is a journal. May be NULL
  * @jumps: of the clock, which do not make records older; the broker notes them
  */
 struct kbr_log_env {
 	struct kbr_dir *dir;
 	struct kbr_syncer *syncer;
+	struct kbr_syncer *journal_syncer;
+	struct kbr_syncer *flusher;
 	struct kbr_file_cache *files;
 	s64 producer_expiration_ms;
-	atomic64_t unsynced_bytes;
+	struct percpu_counter unsynced_bytes;
 	atomic64_t preallocated;
-	unsigned int prealloc_syncs;
 	unsigned int prealloc_appends;
 	void (*synced)(struct kbr_log *log, int err);
 	unsigned int room;
 	bool (*make_room)(struct kbr_log_env *env, unsigned int room);
 	void (*bad_aborts)(struct kbr_log *log, s64 base);
 	int (*set_aside)(struct kbr_log *log, struct kbr_log_rest *rest);
+	int (*announce_journal)(struct kbr_log_env *env, bool exists);
 	struct kbr_clock_jumps jumps;
+	struct kbr_journal journal;
 };
 
 int kbr_log_env_init(struct kbr_log_env *env, struct kbr_dir *dir, unsigned int files_max);
+/** kbr_log_env_start() - create the syncers; @name is the broker's. 0 or -ENOMEM */
+int kbr_log_env_start(struct kbr_log_env *env, const char *name);
+/** kbr_log_env_stop() - no log is open: release the syncers and all files. May be repeated */
+void kbr_log_env_stop(struct kbr_log_env *env);
+/** kbr_log_env_exit() - stop, and release the counters. A zeroed @env is left alone */
 void kbr_log_env_exit(struct kbr_log_env *env);
+/** kbr_log_env_get_stats() - the counters of all syncers together */
+void kbr_log_env_get_stats(struct kbr_log_env *env, struct kbr_syncer_stats *stats);
+
+/* Bytes by which a processor's part of kbr_log_env.unsynced_bytes may change before others see it */
+#define KBR_LOG_UNSYNCED_BATCH	(256 << 10)
+
+/** kbr_log_env_exceeds() - are more than @bytes unsynced? Cheap unless it is about so many */
+static inline bool kbr_log_env_exceeds(struct kbr_log_env *env, u64 bytes)
+{
+	return __percpu_counter_compare(&env->unsynced_bytes, min_t(u64, bytes, S64_MAX / 2),
+					KBR_LOG_UNSYNCED_BATCH) > 0;
+}
+
 /** kbr_log_env_set_files_max() - how many segments keep their files open from now on */
 void kbr_log_env_set_files_max(struct kbr_log_env *env, unsigned int files_max);
 /**
@@ -164,16 +195,22 @@ struct kbr_log_border {
  * Fields are storage's own except where an accessor below reads them; the
  * struct is public so that it can be embedded in a partition.
  *
- * Lock order: kbr_cleaner.lock, @lock, @tail, then the file cache's lock.
+ * Lock order: kbr_cleaner.lock, @lock, @tail, then the journal's lock or the file cache's.
  *
  * @lock: append, roll, truncate, delete segments ("append lock"; held over
- *	page-cache writes, never over a disk sync of appends or a fault of user
- *	memory)
+ *	page-cache writes, over syncs only for a cut, and never over a fault of
+ *	user memory)
  * @tail: short; what appends publish to readers and to the syncer
  * @start: log start offset (release/acquire; written under @lock)
  * @end: log end offset (release/acquire; written under @lock and @tail)
  * @synced: first offset not known to be durable (release/acquire; written
  *	under @tail)
+ * @flushed: first offset not known to be durable in a segment (READ_ONCE; written under @tail)
+ * @token: names the log's marker, which may be on disk; 0 there is none (READ_ONCE; written under @tail)
+ * @journalling: enum kbr_journalling (likewise)
+ * @small_syncs: small syncs of its segments since the last checkpoint (READ_ONCE)
+ * @flushing: the one who syncs its segments now, an enum kbr_flushing; 0 nobody (@tail)
+ * @flush_again: the others who have found that, as a mask (@tail)
  * @checkpointing: kbr_log_checkpoint() runs (@lock)
  * @checkpoint: recovery point: data and indexes below are durable (READ_ONCE)
  * @checkpoint_max: it does not rise above this while the log is being cut
@@ -198,7 +235,7 @@ struct kbr_log_border {
  * @noted_base: segment of @noted_pos (@tail)
  * @noted: end of the running sync round, -1 none (@tail)
  * @noted_pos: its file position (@tail)
- * @round: files that the running sync round was given, -1 none runs (@tail)
+ * @round: files that the running sync of segments was given (@tail)
  * @retaining: kbr_log_retain() is under way (@lock)
  * @meta_dirty: indexes, epochs or snapshots may be newer than on disk (@lock)
  * @epochs_dirty: leader-epoch-checkpoint is older than @epochs (@lock)
@@ -226,8 +263,10 @@ struct kbr_log_border {
  * @txns: transactions that hold up readers of committed records
  * @aborted: some may have been aborted (READ_ONCE; written under @lock)
  * @index_tail: index entries not yet written, NULL if none (@lock)
- * @sync: handle for the syncer
- * @dirty: segments with unsynced bytes, oldest first (@tail)
+ * @sync: handle for kbr_log_env.syncer
+ * @flush: handle for kbr_log_env.flusher
+ * @journal: what the log needs to use the journal, NULL until then (release/acquire; written once)
+ * @dirty: segments with bytes that are not flushed, oldest first (@tail)
  * @doomed: removed segments whose files are still there (@lock)
  * @unsynced_bytes: appended and not known to be durable (@tail)
  * @prealloc: what is known of the need for these zeros
@@ -240,6 +279,8 @@ struct kbr_log {
 	s64 start;
 	s64 end;
 	s64 synced;
+	s64 flushed;
+	u64 token;
 	s64 checkpoint;
 	s64 checkpoint_max;
 	s64 checkpoint_noted;
@@ -266,6 +307,10 @@ struct kbr_log {
 	bool may_gap;
 	bool roll_failed;
 	u16 cuts;
+	u8 journalling;
+	u8 small_syncs;
+	u8 flushing;
+	u8 flush_again;
 	s64 snapshot;
 	s64 snapshot_wanted;
 	s64 snapshot_durable;
@@ -282,6 +327,8 @@ struct kbr_log {
 	struct kbr_epoch_cache __rcu *epochs;
 	struct kbr_index_tail *index_tail;
 	struct kbr_sync_target sync;
+	struct kbr_sync_target flush;
+	struct kbr_log_journal *journal;
 	struct list_head dirty;
 	struct list_head doomed;
 	u64 unsynced_bytes;
@@ -290,6 +337,7 @@ struct kbr_log {
 /**
  * struct kbr_log_report - what opening a log found and did
  * @clean: nothing had to be read
+ * @marker: the log was refused, because kbr_journal_replay() has not restored it
  * @scanned_bytes: bytes read to check what was not known to be synced
  * @cut_bytes: bytes of a torn tail that were cut; not preallocated zeros
  * @cut_offset: first offset that was cut
@@ -300,6 +348,7 @@ struct kbr_log {
  */
 struct kbr_log_report {
 	bool clean;
+	bool marker;
 	u64 scanned_bytes;
 	u64 cut_bytes;
 	s64 cut_offset;
@@ -384,7 +433,7 @@ int kbr_log_discard(struct kbr_log *log);
 /** kbr_log_discard_unopened() - the same of one that could not be opened; 0 too if there is none */
 int kbr_log_discard_unopened(struct kbr_dir *dir, const char *name);
 /**
- * kbr_log_set_aside() - close it without a sync and rename its directory to @to
+ * kbr_log_set_aside() - close it, with what was synced, and rename its directory to @to
  *
  * A later kbr_log_open() recovers it. Records that retention or delete-records has removed are
  * gone. The broker directory is synced by the caller.
@@ -433,11 +482,11 @@ u64 kbr_log_dir_bytes(struct kbr_dir *dir, const char *name);
 int kbr_log_delete_leftovers(struct kbr_dir *dir);
 
 /**
- * kbr_log_checkpoint() - make indexes, epochs and snapshots durable as far as the data is
+ * kbr_log_checkpoint() - flush the log as far as it is synced, and make indexes, epochs and snapshots durable
  *
  * What recovery-point-offset-checkpoint should say for this log. Cheap when
  * nothing changed since the last time. A second caller waits for the first.
- * Context: may sync small files; takes @log->lock, but not over a sync.
+ * Context: may sync files; takes @log->lock, but not over a sync.
  * Return: the recovery point (also when syncing failed: then it did not move).
  */
 s64 kbr_log_checkpoint(struct kbr_log *log);
@@ -453,12 +502,12 @@ s64 kbr_log_checkpoint(struct kbr_log *log);
  */
 void kbr_log_checkpoint_many(struct kbr_log **logs, unsigned int count);
 
-/** kbr_log_needs_checkpoint() - may the recovery point rise, or zeros go? Cheap: most logs rest */
+/** kbr_log_needs_checkpoint() - may the recovery point rise, or zeros or a marker go? Cheap: most logs rest */
 static inline bool kbr_log_needs_checkpoint(const struct kbr_log *log)
 {
 	return READ_ONCE(log->meta_dirty) || READ_ONCE(log->snapshots_stale) ||
 	       READ_ONCE(log->checkpoint) < READ_ONCE(log->synced) ||
-	       READ_ONCE(log->prealloc_end);
+	       READ_ONCE(log->prealloc_end) || READ_ONCE(log->token);
 }
 
 /**
@@ -514,6 +563,20 @@ static inline s64 kbr_log_end(const struct kbr_log *log)
 static inline s64 kbr_log_synced(const struct kbr_log *log)
 {
 	return smp_load_acquire(&log->synced);	/* pairs with (C) in kbr_log_publish_synced() */
+}
+
+/** kbr_log_is_flushed() - do the segments on disk have all that is synced? */
+static inline bool kbr_log_is_flushed(const struct kbr_log *log)
+{
+	s64 synced = kbr_log_synced(log);
+
+	return READ_ONCE(log->flushed) >= synced;
+}
+
+/** kbr_log_held_from() - the offset from which readers wait for a repair; S64_MAX: they do not */
+static inline s64 kbr_log_held_from(const struct kbr_log *log)
+{
+	return unlikely(READ_ONCE(log->stopped) == -EIO) && READ_ONCE(log->token) ? READ_ONCE(log->flushed) : S64_MAX;
 }
 
 /** kbr_log_size() - bytes of all segments; a kbr_log_end() asked for afterwards counts them, too */
@@ -624,6 +687,19 @@ int kbr_log_check_room(struct kbr_log *log, const void *buf, size_t len);
  * @waiters as in kbr_syncer_request().
  */
 void kbr_log_request_sync(struct kbr_log *log, unsigned int waiters);
+/** kbr_log_request_flush() - the same for bytes that neither a writer nor a reader waits for */
+void kbr_log_request_flush(struct kbr_log *log);
+/** kbr_log_wait_syncs() - run the rounds that were requested for the log now, and wait for them */
+void kbr_log_wait_syncs(struct kbr_log *log);
+
+/**
+ * kbr_log_leave_journal_many() - flush logs, and make their entries in the journal void
+ * @idle: only those that have added no entry since the last such call
+ *
+ * The logs share the syncs. One for which it fails keeps its marker. Context: waits for the disk.
+ * Return: 0 or the first error.
+ */
+int kbr_log_leave_journal_many(struct kbr_log **logs, unsigned int count, bool idle);
 
 /**
  * struct kbr_log_pos - a reader's place; belongs to one reader, zero it to start
@@ -678,6 +754,7 @@ struct kbr_log_slice {
  *
  * Return: 1 with a slice; 0 nothing below @limit; -ERANGE @pos->offset is
  * below the log start or above the end; -EBADMSG damage, at @pos->offset;
+ * -ETXTBSY a repair has to write these batches again first;
  * -EIO, -ENOMEM.
  */
 int kbr_log_map(struct kbr_log *log, struct kbr_log_pos *pos, s64 limit, size_t max,
@@ -818,7 +895,7 @@ int kbr_log_truncate(struct kbr_log *log, s64 offset);
 int kbr_log_restart(struct kbr_log *log, s64 offset);
 
 /**
- * kbr_log_repair() - after a failed sync: cut the log at its synced end,
+ * kbr_log_repair() - after a failed sync: restore what only the journal has, cut the log at its synced end,
  * roll to a new segment and allow appends again
  * @lost: out: offset from which records are gone, -1 if none
  */
@@ -838,7 +915,7 @@ struct kbr_log_damage {
  * kbr_log_scrub() - verify the checksums of a log, a piece at a time
  * @pos: in/out: where to go on (zeroed: the beginning); offset is S64_MAX when through
  * @budget: bytes to read at most (one batch at least)
- * @active: also verify the synced part of the active segment
+ * @active: also verify the flushed part of the active segment
  * @damage: out: what was found; the next call then goes on with the next segment
  *
  * Return: 0, or why nothing could be read.

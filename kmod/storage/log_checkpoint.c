@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Checkpoints: make indexes, epochs and snapshots of logs durable, so that their recovery
- * points rise.
+ * Checkpoints: flush logs, and make their indexes, epochs and snapshots durable, so that their
+ * recovery points rise.
  *
  * Each sync of a file takes a commit of the file system, unless many files are synced with
  * one call. So the indexes of many logs are collected first, and synced together, and then
@@ -27,7 +27,7 @@
  * struct kbr_checkpoint_log - a log whose checkpoint is under way
  * @log: the log
  * @cuts: how often it had been cut when that began
- * @target: its synced end then
+ * @target: its flushed end then
  * @err: what failed first, 0 nothing
  * @ends: the log stopped at damage: there is nothing to do
  */
@@ -309,9 +309,9 @@ static void kbr_checkpoint_begin(struct kbr_checkpoint_round *round, struct kbr_
 		mutex_lock(&log->lock);
 	}
 	WRITE_ONCE(log->checkpointing, true);
-	/* Together: a cut counts first, and lowers the synced end later. */
+	/* Together: a cut counts first, and lowers the flushed end later. */
 	of->cuts = log->cuts;
-	of->target = kbr_log_synced(log);
+	of->target = READ_ONCE(log->flushed);
 	mutex_unlock(&log->lock);
 	/* a damaged log ends before what it had promised: that promise is kept in mind */
 	of->ends = READ_ONCE(log->stopped) == -EBADMSG;
@@ -386,6 +386,13 @@ out:
 	wake_up_var(&log->checkpointing);
 }
 
+/* An idle log gives up its marker, so that damage to the journal does not concern it. */
+static void kbr_checkpoint_flush(struct kbr_log **logs, unsigned int count)
+{
+	kbr_log_flush_many(logs, count);
+	kbr_log_leave_journal_many(logs, count, true);
+}
+
 void kbr_log_checkpoint_many(struct kbr_log **logs, unsigned int count)
 {
 	struct {
@@ -403,6 +410,7 @@ void kbr_log_checkpoint_many(struct kbr_log **logs, unsigned int count)
 			kbr_log_checkpoint(logs[i]);
 		return;
 	}
+	kbr_checkpoint_flush(logs, count);
 	round = (struct kbr_checkpoint_round) {
 		.room = KBR_CHECKPOINT_SEGMENTS,
 		.segment = all->segment,
@@ -434,6 +442,7 @@ s64 kbr_log_checkpoint(struct kbr_log *log)
 	struct kbr_checkpoint_log of = { .log = log };
 	struct kbr_replacement epochs;
 
+	kbr_checkpoint_flush(&log, 1);
 	kbr_checkpoint_begin(&round, &of);
 	kbr_checkpoint_sync(&round);
 	kbr_checkpoint_epochs(&of, &epochs, 1);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The clean stop of logs: everything is durable, a producer snapshot is at the end, and files
- * are closed.
+ * The clean stop of logs: everything is flushed, the marker is gone, a producer snapshot is at
+ * the end, and files are closed.
  *
  * A broker may have tens of thousands of logs that were written since their last snapshot. Each
  * step is done for many of them, so that they share the commits of the file system.
@@ -25,30 +25,26 @@ static int kbr_close_trim(struct kbr_log *log)
 	return err;
 }
 
-/* The syncer writes what is left, of all logs together. */
+/* The flusher writes what is left, of all logs together. */
 static void kbr_close_sync(struct kbr_log **logs, unsigned int count)
 {
-	struct kbr_syncer *syncer = logs[0]->env->syncer;
 	unsigned int i;
 
-	if (!syncer)
-		return;
 	for (i = 0; i < count; i++) {
 		/* A failure is found again below. */
 		kbr_close_trim(logs[i]);
-		if (kbr_log_synced(logs[i]) < kbr_log_end(logs[i]))
-			kbr_log_request_sync(logs[i], 1);
+		if (READ_ONCE(logs[i]->flushed) < kbr_log_end(logs[i]))
+			kbr_log_request_flush(logs[i]);
 	}
 	for (i = 0; i < count; i++)
-		kbr_syncer_flush(syncer, &logs[i]->sync);
+		kbr_log_wait_syncs(logs[i]);
 }
 
 static int kbr_close_begin(struct kbr_log *log)
 {
 	int err = kbr_close_trim(log);
 
-	if (log->env->syncer)
-		kbr_syncer_remove(log->env->syncer, &log->sync);
+	kbr_log_close_syncs(log);
 	kbr_log_clean_stop(log);
 	err = READ_ONCE(log->stopped) ?: err ?: kbr_log_sync_now(log);
 	if (err)
@@ -114,6 +110,7 @@ void kbr_log_close_many(struct kbr_log **logs, int *errs, unsigned int count)
 		kbr_close_sync(logs, count);
 	for (i = 0; i < count; i++)
 		errs[i] = kbr_close_begin(logs[i]);
+	kbr_log_leave_journal_many(logs, count, false);
 	kbr_close_snapshots(logs, errs, count);
 	kbr_log_checkpoint_many(logs, count);
 	for (i = 0; i < count; i++) {
@@ -124,7 +121,7 @@ void kbr_log_close_many(struct kbr_log **logs, int *errs, unsigned int count)
 			kbr_close_snapshots(&logs[i], &errs[i], 1);
 			kbr_log_checkpoint(logs[i]);
 		}
-		if (!errs[i] && logs[i]->checkpoint != logs[i]->end)
+		if (!errs[i] && (logs[i]->checkpoint != logs[i]->end || logs[i]->token))
 			errs[i] = -EIO;
 		err = kbr_log_unlink_doomed(logs[i]);
 		errs[i] = errs[i] ?: err;

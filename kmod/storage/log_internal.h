@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Shared by clean.c, log.c, log_checkpoint.c, log_close.c, log_read.c, log_truncate.c, log_retention.c, log_sync.c
- * and recovery.c.
+ * Shared by log.c, the files log_*.c, clean.c and recovery.c.
  * "_locked": the caller holds log->lock (opening a log counts as holding it).
  */
 #ifndef _KBR_STORAGE_LOG_INTERNAL_H
@@ -84,12 +83,30 @@ void kbr_log_note_cut_back_locked(struct kbr_log *log, struct kbr_segment *seg,
 
 /* log_sync.c */
 extern const struct kbr_sync_ops kbr_log_sync_ops;
+extern const struct kbr_sync_ops kbr_log_flush_ops;
+
+/** kbr_log_env_add_unsynced() - @bytes were appended, or are synced or gone if negative */
+static inline void kbr_log_env_add_unsynced(struct kbr_log_env *env, s64 bytes)
+{
+	percpu_counter_add_batch(&env->unsynced_bytes, bytes, KBR_LOG_UNSYNCED_BATCH);
+}
+
+/** kbr_segment_raise_synced() - @seg is durable up to @pos; returns by how many bytes that has risen. log->tail */
+u32 kbr_segment_raise_synced(struct kbr_log *log, struct kbr_segment *seg, u32 pos);
+/** kbr_log_publish_synced() - raise the synced end, which lies in segment @base at @pos; under log->tail */
+void kbr_log_publish_synced(struct kbr_log *log, s64 synced, s64 base, u32 pos);
+/** kbr_log_close_syncs() - the syncers are done with the log, for good */
+void kbr_log_close_syncs(struct kbr_log *log);
 /**
- * kbr_log_sync_now() - make everything durable
+ * kbr_log_sync_now() - sync the segments in this thread, also those of a stopped log
  *
- * No round of the syncer may run; env->synced is not called.
+ * It waits for a syncer that has them. env->synced is not called.
  */
 int kbr_log_sync_now(struct kbr_log *log);
+/** kbr_log_flush_now() - the same for a log that is in use: fails if it is stopped, and env->synced follows */
+int kbr_log_flush_now(struct kbr_log *log);
+/** kbr_log_flush_many() - flush logs as far as they are synced now, except those that are stopped or fail */
+void kbr_log_flush_many(struct kbr_log **logs, unsigned int count);
 /**
  * kbr_log_forget_unsynced_locked() - @seg leaves the log
  *
@@ -128,6 +145,73 @@ void kbr_log_epochs_failed(struct kbr_log *log);
 
 /** kbr_log_skip_synced_locked() - no segment holds anything below @base any more: nothing needs a sync there */
 void kbr_log_skip_synced_locked(struct kbr_log *log, s64 base);
+
+/* log_journal.c */
+/**
+ * enum kbr_journalling - may the journal take a log's appends?
+ * @KBR_JOURNALLING_OFF: no
+ * @KBR_JOURNALLING_SOON: not yet: the sync that is under way has the log's new marker
+ * @KBR_JOURNALLING_ON: yes
+ */
+enum kbr_journalling {
+	KBR_JOURNALLING_OFF,
+	KBR_JOURNALLING_SOON,
+	KBR_JOURNALLING_ON,
+};
+
+/**
+ * struct kbr_log_journal - what a log needs to use the journal
+ * @log: the log
+ * @sync: handle for kbr_log_env.journal_syncer, whose worker owns the next four fields
+ * @entry: the log's entry in the round under way
+ * @end: the log's end behind it
+ * @added: the round has that entry
+ * @handed_over: the round leaves the log to kbr_log_env.syncer
+ * @used: an entry was added since the last checkpoint (log->tail)
+ * @first: base of the oldest segment with entries under this token, S64_MAX none (log->tail)
+ * @member: the entries that are still needed
+ * @marker: the new marker while it is being synced; belongs to the worker of kbr_log_env.syncer
+ */
+struct kbr_log_journal {
+	struct kbr_log *log;
+	struct kbr_sync_target sync;
+	struct kbr_journal_entry entry;
+	s64 end;
+	bool added;
+	bool handed_over;
+	bool used;
+	s64 first;
+	struct kbr_journal_member member;
+	struct kbr_file *marker;
+};
+
+/** kbr_log_journal() - NULL if the log has never had a marker */
+static inline struct kbr_log_journal *kbr_log_journal(const struct kbr_log *log)
+{
+	return smp_load_acquire(&log->journal);	/* pairs with the release in kbr_log_begin_joining() */
+}
+
+/** kbr_log_note_direct_sync() - the syncer has synced @bytes of the log's segments */
+void kbr_log_note_direct_sync(struct kbr_log *log, u64 bytes);
+/** kbr_log_begin_joining() - the syncer has the log's segments: a new marker to sync with them, or NULL */
+struct kbr_file *kbr_log_begin_joining(struct kbr_log *log);
+/** kbr_log_end_joining() - that sync has ended with @err; the syncer still has the segments */
+void kbr_log_end_joining(struct kbr_log *log, int err);
+
+/** kbr_log_leave_journal() - kbr_log_leave_journal_many() for one log, whose lock may be held */
+static inline int kbr_log_leave_journal(struct kbr_log *log)
+{
+	return kbr_log_leave_journal_many(&log, 1, false);
+}
+
+/** kbr_log_has_entries_below() - may a replay write to a segment below the one at @base? */
+bool kbr_log_has_entries_below(struct kbr_log *log, s64 base);
+/** kbr_log_restore_locked() - a stopped log gets its synced bytes back from the journal, and leaves it */
+int kbr_log_restore_locked(struct kbr_log *log);
+/** kbr_log_free_journal() - the log is being freed. Unless it is @deleted, the journal keeps what it needs */
+void kbr_log_free_journal(struct kbr_log *log, bool deleted);
+/** kbr_log_unlink_marker() - remove the marker of @token from directory @name; a missing one is no error */
+int kbr_log_unlink_marker(struct kbr_dir *dir, const char *name, u64 token);
 
 /* log_read.c */
 /**

@@ -275,6 +275,19 @@ static void kbr_read_fill_slice(const struct kbr_log_reading *r, u32 generation,
 	};
 }
 
+/*
+ * After a failed write-back, the cache may drop pages that only the journal has on disk. Lower @limit
+ * to what is safe to read, and have the error reported, which begins the repair.
+ */
+static noinline s64 kbr_read_limit_to_safe(struct kbr_log_reading *r, s64 limit)
+{
+	if (!READ_ONCE(r->log->stopped) &&
+	    (!kbr_file_has_failed(r->files->log) || r->next_base <= READ_ONCE(r->log->flushed)))
+		return limit;
+	kbr_log_request_flush(r->log);
+	return min(limit, READ_ONCE(r->log->flushed));
+}
+
 /* one try: as kbr_log_map(), and -EAGAIN when a segment was removed in between */
 static int kbr_log_try_map(struct kbr_log *log, const struct kbr_log_pos *pos, s64 limit, size_t max,
 			   struct kbr_log_slice *slice)
@@ -306,7 +319,9 @@ static int kbr_log_try_map(struct kbr_log *log, const struct kbr_log_pos *pos, s
 			return err;
 		}
 		r.size = kbr_segment_size(r.seg);
-		err = kbr_read_find_start(&r, pos);
+		if (READ_ONCE(log->token))
+			limit = kbr_read_limit_to_safe(&r, limit);
+		err = unlikely(at >= limit) ? -ETXTBSY : kbr_read_find_start(&r, pos);
 		if (err == 1)
 			err = kbr_read_find_end(&r, limit, max);
 		else if (!err && r.next_base != S64_MAX)
@@ -546,6 +561,8 @@ int kbr_log_search_time(struct kbr_log *log, struct kbr_log_time_search *s)
 	struct kbr_segment *seg;
 	int err;
 
+	if (limit > kbr_log_held_from(log))
+		return -EIO;
 	s->at = max(s->at, kbr_log_start(log));
 	seg = s->at < limit ? kbr_log_segment_get(log, s->at, &next) : NULL;
 	if (!seg)
@@ -661,9 +678,10 @@ int kbr_log_scrub(struct kbr_log *log, struct kbr_log_pos *pos, size_t budget, b
 	seg = kbr_log_segment_get(log, pos->hint && pos->offset >= start ? pos->base : max(pos->offset, start), &next);
 	if (!seg)
 		return 0;
-	/* The scrub skips unsynced batches, because a failed sync removes them. */
-	until = next == S64_MAX ? kbr_log_synced(log) : S64_MAX;
-	if (next == S64_MAX && (!active || max(pos->offset, start) >= until)) {
+	/* The scrub skips batches that are not flushed, because a repair removes or rewrites them. */
+	until = next == S64_MAX ? READ_ONCE(log->flushed) : S64_MAX;
+	if (next == S64_MAX ? !active || max(pos->offset, start) >= until :
+	    READ_ONCE(log->token) && next > READ_ONCE(log->flushed)) {
 		kbr_segment_put(seg);
 		pos->offset = S64_MAX;
 		return 0;

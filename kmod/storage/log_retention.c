@@ -153,9 +153,13 @@ int kbr_log_unlink_doomed(struct kbr_log *log)
 /* When the file of @seg was last written; S64_MAX: not known */
 static s64 kbr_log_written_ms(struct kbr_log *log, struct kbr_segment *seg)
 {
-	struct kbr_files *files = kbr_files_get(log, seg);
+	struct kbr_files *files;
 	s64 timestamp;
 
+	/* A sync of the file sets its time. */
+	if (data_race(seg->flushed < seg->synced))
+		return S64_MAX;
+	files = kbr_files_get(log, seg);
 	if (IS_ERR(files))
 		return S64_MAX;
 	timestamp = kbr_file_mtime_ms(files->log);
@@ -282,7 +286,7 @@ static int kbr_log_drop_below_locked(struct kbr_log *log, s64 first, s64 now_ms)
 	/* a truncation may have been faster */
 	while (due + 1 < list->count && list->seg[due + 1]->base <= first)
 		due++;
-	if (!due)
+	if (!due || kbr_log_has_entries_below(log, first))
 		return 0;
 	first = list->seg[due]->base;
 	kbr_log_raise_start_locked(log, max(log->start, first));
@@ -303,7 +307,9 @@ static int kbr_log_remove_due(struct kbr_log *log, s64 hw, s64 now_ms)
 	mutex_unlock(&log->lock);
 	if (ret <= 0)
 		return ret;
-	ret = kbr_log_secure_producers(log, first);
+	/* A replay would create the segments again. */
+	ret = kbr_log_has_entries_below(log, first) ? kbr_log_leave_journal(log) : 0;
+	ret = ret ?: kbr_log_secure_producers(log, first);
 	if (ret)
 		return ret == -EAGAIN ? 0 : ret;
 	mutex_lock(&log->lock);

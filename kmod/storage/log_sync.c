@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Makes a log durable: the log's part in the rounds of the syncer, its snapshots and
- * epochs, and repair after a failed sync. log_checkpoint.c has the checkpoints.
+ * Makes a log's segments durable, and its snapshots and epochs; repairs it after a failed sync.
+ * log_journal.c has the other way to sync a log, and log_checkpoint.c the checkpoints.
  *
- * A round notes the log's end and the size of each segment with unsynced
- * bytes, has the files synced, and then moves the synced end. Segments with
- * unsynced bytes are in log->dirty and keep their files open: a file that was
- * closed before its sync could have lost an error.
+ * A round notes the log's end and the size of each segment with bytes that are not flushed, has
+ * the files synced, and then moves the synced and the flushed end. These segments are in
+ * log->dirty and keep their files open: a file that was closed before its sync could have lost
+ * an error. Of two syncs of an open file only one reports its error, so a log is in one round
+ * at a time. A syncer that finds it in another one is requested again when that has ended.
  */
 #include <linux/err.h>
 #include <linux/kernel.h>
@@ -14,6 +15,7 @@
 #include <linux/module.h>
 #include <linux/sched.h>
 #include <linux/slab.h>
+#include <linux/wait_bit.h>
 
 #include "base/kunit.h"
 #include "storage/checkpoint.h"
@@ -23,25 +25,78 @@
 /* Files synced with one call when no syncer does it */
 #define KBR_LOG_SYNC_FILES	16
 
-static struct kbr_log *kbr_log_of_target(struct kbr_sync_target *target)
-{
-	return container_of(target, struct kbr_log, sync);
-}
+/**
+ * enum kbr_flushing - who syncs a log's segments
+ * @KBR_FLUSHING_SYNCER: kbr_log_env.syncer
+ * @KBR_FLUSHING_FLUSHER: kbr_log_env.flusher
+ * @KBR_FLUSHING_CALLER: a caller of kbr_log_sync_now() or kbr_log_flush_now()
+ */
+enum kbr_flushing {
+	KBR_FLUSHING_SYNCER = BIT(0),
+	KBR_FLUSHING_FLUSHER = BIT(1),
+	KBR_FLUSHING_CALLER = BIT(2),
+};
 
 void kbr_log_request_sync(struct kbr_log *log, unsigned int waiters)
 {
-	if (waiters && !READ_ONCE(log->prealloc.awaited))
-		WRITE_ONCE(log->prealloc.awaited, true);
-	if (log->env->syncer)
-		kbr_syncer_request(log->env->syncer, &log->sync, waiters);
+	struct kbr_log_journal *lj = kbr_log_journal(log);
+	struct kbr_log_env *env = log->env;
+
+	if (!env->syncer)
+		return;
+	/* This is a guess, which the journal's round checks. */
+	if (lj && READ_ONCE(log->journalling) == KBR_JOURNALLING_ON && READ_ONCE(env->journal.open) &&
+	    READ_ONCE(log->unsynced_bytes) <= KBR_JOURNAL_ENTRY_MAX)
+		kbr_syncer_request(env->journal_syncer, &lj->sync, waiters);
+	else
+		kbr_syncer_request(env->syncer, &log->sync, waiters);
 }
 KBR_EXPORT_IF_KUNIT(kbr_log_request_sync);
 
-static void kbr_log_begin_round(struct kbr_log *log)
+void kbr_log_request_flush(struct kbr_log *log)
+{
+	if (log->env->syncer)
+		kbr_syncer_request(log->env->flusher, &log->flush, 0);
+}
+
+/* Apply @fn to the log's place at each syncer. The one of segments comes twice, since the others hand over to it. */
+static void kbr_log_each_syncer(struct kbr_log *log, void (*fn)(struct kbr_syncer *, struct kbr_sync_target *))
+{
+	struct kbr_log_env *env = log->env;
+
+	if (!env->syncer)
+		return;
+	fn(env->syncer, &log->sync);
+	if (kbr_log_journal(log))
+		fn(env->journal_syncer, &log->journal->sync);
+	fn(env->flusher, &log->flush);
+	fn(env->syncer, &log->sync);
+}
+
+void kbr_log_wait_syncs(struct kbr_log *log)
+{
+	kbr_log_each_syncer(log, kbr_syncer_flush);
+}
+KBR_EXPORT_IF_KUNIT(kbr_log_wait_syncs);
+
+void kbr_log_close_syncs(struct kbr_log *log)
+{
+	kbr_log_each_syncer(log, kbr_syncer_close);
+}
+
+/* Begin a round for @who. False: another one is under way, whose end calls @who. */
+static bool kbr_log_begin_round(struct kbr_log *log, enum kbr_flushing who)
 {
 	struct kbr_segment *seg;
+	bool begun;
 
-	lockdep_assert_held(&log->tail.lock);
+	write_seqlock(&log->tail);
+	begun = !log->flushing;
+	if (!begun) {
+		log->flush_again |= who;
+		goto unlock;
+	}
+	WRITE_ONCE(log->flushing, who);
 	log->round = 0;
 	log->noted = log->end;
 	log->noted_base = log->tail_base;
@@ -52,6 +107,9 @@ static void kbr_log_begin_round(struct kbr_log *log)
 		seg->cut_collected = seg->cut_back;
 		seg->cut_back = false;
 	}
+unlock:
+	write_sequnlock(&log->tail);
+	return begun;
 }
 
 static int kbr_log_collect_files(struct kbr_log *log, struct kbr_file **files, unsigned int max)
@@ -59,9 +117,7 @@ static int kbr_log_collect_files(struct kbr_log *log, struct kbr_file **files, u
 	struct kbr_segment *seg;
 	int n = 0, skip;
 
-	write_seqlock(&log->tail);
-	if (log->round < 0)
-		kbr_log_begin_round(log);
+	read_seqlock_excl(&log->tail);
 	skip = log->round;
 	list_for_each_entry(seg, &log->dirty, dirty) {
 		if (n == max)
@@ -71,19 +127,27 @@ static int kbr_log_collect_files(struct kbr_log *log, struct kbr_file **files, u
 			files[n++] = seg->pin->log;
 	}
 	log->round += n;
-	if (!log->round)
-		log->round = -1;	/* nothing to do: there is no round to end */
-	write_sequnlock(&log->tail);
+	read_sequnlock_excl(&log->tail);
 	return n;
 }
 
-static int kbr_log_collect(struct kbr_sync_target *target, struct kbr_file **files,
-			   unsigned int max)
+static int kbr_log_collect(struct kbr_log *log, enum kbr_flushing who, struct kbr_file **files, unsigned int max)
 {
-	struct kbr_log *log = kbr_log_of_target(target);
+	bool first = READ_ONCE(log->flushing) != who;
+	struct kbr_file *marker = NULL;
+	int err;
 
-	/* also while a repair syncs: its round is none of the syncer's */
-	return READ_ONCE(log->stopped) ?: kbr_log_collect_files(log, files, max);
+	if (first && !READ_ONCE(log->stopped) && !kbr_log_begin_round(log, who))
+		return 0;
+	/* Again: the round before may have failed just now, and a second sync would succeed. */
+	err = READ_ONCE(log->stopped);
+	if (err || READ_ONCE(log->flushing) != who)
+		return err;
+	if (first && who == KBR_FLUSHING_SYNCER)
+		marker = kbr_log_begin_joining(log);
+	if (marker)
+		*files++ = marker;
+	return !!marker + kbr_log_collect_files(log, files, max - !!marker);
 }
 
 /* one segment whose bytes are all durable now, or that has left the log; NULL when there is none */
@@ -94,7 +158,7 @@ static struct kbr_segment *kbr_log_take_clean(struct kbr_log *log, struct kbr_fi
 	lockdep_assert_held(&log->tail.lock);
 	list_for_each_entry(seg, &log->dirty, dirty) {
 		if (seg->collecting || (!READ_ONCE(seg->removed) &&
-					(seg->cut_back || seg->synced < seg->size)))
+					(seg->cut_back || seg->flushed < seg->size)))
 			continue;
 		list_del_init(&seg->dirty);
 		*pin = seg->pin;
@@ -120,7 +184,17 @@ static void kbr_log_release_clean(struct kbr_log *log)
 	} while (seg);
 }
 
-static void kbr_log_publish_synced(struct kbr_log *log, s64 synced, s64 base, u32 pos)
+u32 kbr_segment_raise_synced(struct kbr_log *log, struct kbr_segment *seg, u32 pos)
+{
+	u32 bytes = pos > seg->synced ? pos - seg->synced : 0;
+
+	lockdep_assert_held(&log->tail.lock);
+	seg->synced += bytes;
+	WRITE_ONCE(log->unsynced_bytes, log->unsynced_bytes - bytes);
+	return bytes;
+}
+
+void kbr_log_publish_synced(struct kbr_log *log, s64 synced, s64 base, u32 pos)
 {
 	lockdep_assert_held(&log->tail.lock);
 	if (synced <= log->synced)
@@ -130,10 +204,21 @@ static void kbr_log_publish_synced(struct kbr_log *log, s64 synced, s64 base, u3
 	smp_store_release(&log->synced, synced);	/* (C) */
 }
 
-static void kbr_log_end_round(struct kbr_log *log, int err)
+/* The flushed end comes first, so that a log without entries in the journal always counts as flushed. */
+static void kbr_log_publish_flushed(struct kbr_log *log, s64 flushed, s64 base, u32 pos)
+{
+	WRITE_ONCE(log->flushed, max(log->flushed, flushed));
+	kbr_log_publish_synced(log, flushed, base, pos);
+	if (log->token)
+		kbr_journal_release(&log->env->journal, &log->journal->member, log->flushed);
+}
+
+/* Return: the bytes that the round has synced */
+static u64 kbr_log_end_round(struct kbr_log *log, int err)
 {
 	struct kbr_segment *seg;
 	u64 bytes = 0;
+	u8 again;
 
 	write_seqlock(&log->tail);
 	list_for_each_entry(seg, &log->dirty, dirty) {
@@ -142,54 +227,124 @@ static void kbr_log_end_round(struct kbr_log *log, int err)
 		seg->collecting = false;
 		if (err)
 			seg->cut_back |= seg->cut_collected;
-		if (err || seg->collected <= seg->synced || READ_ONCE(seg->removed))
+		seg->cut_collected = false;
+		if (err || READ_ONCE(seg->removed))
 			continue;
-		bytes += seg->collected - seg->synced;
-		seg->synced = seg->collected;
+		bytes += kbr_segment_raise_synced(log, seg, seg->collected);
+		seg->flushed = max(seg->flushed, seg->collected);
 	}
 	if (err && !READ_ONCE(log->stopped))
 		WRITE_ONCE(log->stopped, -EIO);
-	if (!err && log->round >= 0) {
-		kbr_log_publish_synced(log, log->noted, log->noted_base, log->noted_pos);
-		kbr_prealloc_note_sync(log, bytes);
-	}
-	log->round = -1;
+	if (!err && log->round)
+		kbr_log_publish_flushed(log, log->noted, log->noted_base, log->noted_pos);
 	log->noted = -1;
-	WRITE_ONCE(log->unsynced_bytes, log->unsynced_bytes - bytes);
+	again = log->flush_again;
+	log->flush_again = 0;
+	WRITE_ONCE(log->flushing, 0);
 	write_sequnlock(&log->tail);
-	atomic64_sub(bytes, &log->env->unsynced_bytes);
+	kbr_log_env_add_unsynced(log->env, -(s64)bytes);
 	kbr_log_release_clean(log);
+	if (again & KBR_FLUSHING_SYNCER)
+		kbr_log_request_sync(log, 1);
+	if (again & KBR_FLUSHING_FLUSHER)
+		kbr_log_request_flush(log);
+	if (again & KBR_FLUSHING_CALLER) {
+		smp_mb();	/* pairs with the barrier of wait_var_event() in kbr_log_run_round() */
+		wake_up_var(&log->flushing);
+	}
+	return bytes;
 }
 
-static void kbr_log_sync_done(struct kbr_sync_target *target, int err)
+static void kbr_log_done(struct kbr_log *log, enum kbr_flushing who, int err)
 {
-	struct kbr_log *log = kbr_log_of_target(target);
-
-	kbr_log_end_round(log, err);
+	if (READ_ONCE(log->flushing) != who) {
+		/* A repair may have ended since the log was found stopped. */
+		err = err ? READ_ONCE(log->stopped) : 0;
+	} else if (who == KBR_FLUSHING_SYNCER) {
+		kbr_log_end_joining(log, err);
+		kbr_log_note_direct_sync(log, kbr_log_end_round(log, err));
+	} else {
+		kbr_log_end_round(log, err);
+	}
 	if (log->env->synced)
 		log->env->synced(log, err);
 }
 
-const struct kbr_sync_ops kbr_log_sync_ops = {
-	.collect = kbr_log_collect,
-	.done = kbr_log_sync_done,
-};
+static int kbr_log_sync_collect(struct kbr_sync_target *target, struct kbr_file **files, unsigned int max)
+{
+	return kbr_log_collect(container_of(target, struct kbr_log, sync), KBR_FLUSHING_SYNCER, files, max);
+}
 
-int kbr_log_sync_now(struct kbr_log *log)
+static void kbr_log_sync_done(struct kbr_sync_target *target, int err)
+{
+	kbr_log_done(container_of(target, struct kbr_log, sync), KBR_FLUSHING_SYNCER, err);
+}
+
+static int kbr_log_flush_collect(struct kbr_sync_target *target, struct kbr_file **files, unsigned int max)
+{
+	return kbr_log_collect(container_of(target, struct kbr_log, flush), KBR_FLUSHING_FLUSHER, files, max);
+}
+
+static void kbr_log_flush_done(struct kbr_sync_target *target, int err)
+{
+	kbr_log_done(container_of(target, struct kbr_log, flush), KBR_FLUSHING_FLUSHER, err);
+}
+
+const struct kbr_sync_ops kbr_log_sync_ops = { .collect = kbr_log_sync_collect, .done = kbr_log_sync_done };
+const struct kbr_sync_ops kbr_log_flush_ops = { .collect = kbr_log_flush_collect, .done = kbr_log_flush_done };
+
+/* A round in the caller's thread. @repairing: it also syncs a log that is stopped. */
+static int kbr_log_run_round(struct kbr_log *log, bool repairing)
 {
 	struct kbr_file *files[KBR_LOG_SYNC_FILES];
 	int errs[KBR_LOG_SYNC_FILES];
-	int n, err = 0, ret;
+	int n = ARRAY_SIZE(files), err;
 
-	do {
+	/* Without syncers, the other round is this thread's own. */
+	if (!log->env->syncer && READ_ONCE(log->flushing))
+		return -EAGAIN;
+	wait_var_event(&log->flushing, kbr_log_begin_round(log, KBR_FLUSHING_CALLER));
+	err = repairing ? 0 : READ_ONCE(log->stopped);
+	while (!err && n == ARRAY_SIZE(files)) {
 		n = kbr_log_collect_files(log, files, ARRAY_SIZE(files));
-		ret = n ? kbr_file_sync_many(log->env->dir, files, errs, n) : 0;
-		err = err ?: ret;
-	} while (n == ARRAY_SIZE(files));
+		err = kbr_file_sync_many(log->env->dir, files, errs, n);
+	}
 	kbr_log_end_round(log, err);
 	return err;
 }
+
+int kbr_log_sync_now(struct kbr_log *log)
+{
+	return kbr_log_run_round(log, true);
+}
 KBR_EXPORT_IF_KUNIT(kbr_log_sync_now);
+
+int kbr_log_flush_now(struct kbr_log *log)
+{
+	int err = kbr_log_run_round(log, false);
+
+	/* The flusher's round tells the broker of the new end, or of the error. */
+	kbr_log_request_flush(log);
+	return err;
+}
+
+void kbr_log_flush_many(struct kbr_log **logs, unsigned int count)
+{
+	s64 synced[KBR_CHECKPOINT_LOGS_MAX];
+	unsigned int i;
+
+	for (i = 0; i < count; i++) {
+		synced[i] = kbr_log_synced(logs[i]);
+		if (count > 1 && READ_ONCE(logs[i]->flushed) < synced[i])
+			kbr_log_request_flush(logs[i]);
+	}
+	for (i = 0; i < count; i++) {
+		if (count > 1 && READ_ONCE(logs[i]->flushed) < synced[i] && logs[i]->env->syncer)
+			kbr_syncer_flush(logs[i]->env->flusher, &logs[i]->flush);
+		if (READ_ONCE(logs[i]->flushed) < synced[i] && !READ_ONCE(logs[i]->stopped))
+			kbr_log_flush_now(logs[i]);
+	}
+}
 
 void kbr_log_forget_unsynced_locked(struct kbr_log *log, struct kbr_segment *seg)
 {
@@ -199,11 +354,12 @@ void kbr_log_forget_unsynced_locked(struct kbr_log *log, struct kbr_segment *seg
 	write_seqlock(&log->tail);
 	bytes = seg->size - seg->synced;
 	seg->synced = seg->size;
+	seg->flushed = seg->size;
 	seg->cut_back = false;
 	seg->cut_collected = false;
 	WRITE_ONCE(log->unsynced_bytes, log->unsynced_bytes - bytes);
 	write_sequnlock(&log->tail);
-	atomic64_sub(bytes, &log->env->unsynced_bytes);
+	kbr_log_env_add_unsynced(log->env, -(s64)bytes);
 	/* a running round lets go of it when it ends */
 	kbr_log_release_clean(log);
 }
@@ -217,6 +373,7 @@ void kbr_log_clamp_synced_locked(struct kbr_log *log, struct kbr_segment *seg, s
 	bytes = (s64)seg->size - seg->synced;
 	smp_store_release(&seg->size, pos);		/* (D) */
 	seg->synced = min(seg->synced, pos);
+	seg->flushed = min(seg->flushed, pos);
 	bytes -= (s64)seg->size - seg->synced;
 	/* what a running round covers behind the cut may be other bytes by its end */
 	if (seg->collecting)
@@ -231,12 +388,13 @@ void kbr_log_clamp_synced_locked(struct kbr_log *log, struct kbr_segment *seg, s
 		log->synced_pos = pos;
 		smp_store_release(&log->synced, offset);	/* (C) */
 	}
+	WRITE_ONCE(log->flushed, min(log->flushed, offset));
 	/* At once, or a round that begins now would vouch for the old end. */
 	if (log->end > offset)
 		kbr_log_reset_tail(log, seg, offset);
 	WRITE_ONCE(log->unsynced_bytes, log->unsynced_bytes - bytes);
 	write_sequnlock(&log->tail);
-	atomic64_sub(bytes, &log->env->unsynced_bytes);
+	kbr_log_env_add_unsynced(log->env, -bytes);
 	if (log->checkpoint > offset)
 		WRITE_ONCE(log->checkpoint, offset);
 }
@@ -245,7 +403,7 @@ void kbr_log_skip_synced_locked(struct kbr_log *log, s64 base)
 {
 	lockdep_assert_held(&log->lock);
 	write_seqlock(&log->tail);
-	kbr_log_publish_synced(log, base, S64_MIN, 0);
+	kbr_log_publish_flushed(log, base, S64_MIN, 0);
 	write_sequnlock(&log->tail);
 }
 
@@ -431,6 +589,11 @@ static int kbr_log_repair_locked(struct kbr_log *log, s64 *lost)
 	unsigned int i = 0;
 	int err;
 
+	err = kbr_log_restore_locked(log);
+	if (err) {
+		WRITE_ONCE(log->stopped, err == -EBADMSG ? err : -EIO);
+		return err;
+	}
 	while (i < list->count - 1 && list->seg[i]->synced == list->seg[i]->size)
 		i++;
 	offset = max(log->synced, list->seg[i]->base);
@@ -460,8 +623,7 @@ int kbr_log_repair(struct kbr_log *log, s64 *lost)
 	int err;
 
 	*lost = -1;
-	if (log->env->syncer)
-		kbr_syncer_remove(log->env->syncer, &log->sync);
+	kbr_log_each_syncer(log, kbr_syncer_remove);
 	err = kbr_clean_begin_cut(log);
 	/* damage that recovery found is not repaired by reading it again */
 	if (READ_ONCE(log->stopped) && READ_ONCE(log->stopped) != -EIO)

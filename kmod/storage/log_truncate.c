@@ -176,6 +176,10 @@ int kbr_log_cut_locked(struct kbr_log *log, unsigned int keep, s64 offset, u32 p
 	int err;
 
 	lockdep_assert_held(&log->lock);
+	/* A replay must not bring back what is cut, nor write over what takes its place. */
+	err = kbr_log_leave_journal(log);
+	if (err)
+		return err;
 	if (keep && keep < kbr_log_list_locked(log)->count) {
 		/* before anything is changed */
 		list = kbr_log_list_alloc(keep);
@@ -337,11 +341,14 @@ static int kbr_log_remove(struct kbr_log *log, bool sync)
 	char *doomed;
 	int err;
 
-	if (log->env->syncer)
-		kbr_syncer_remove(log->env->syncer, &log->sync);
+	kbr_log_close_syncs(log);
+	/* If the marker stays, it goes with the directory. */
+	if (kbr_log_leave_journal(log))
+		sync = true;
 	err = kbr_log_doom(dir, log->name, &doomed);
 	if (!err && sync)
 		err = kbr_dir_sync(dir, "");
+	kbr_log_free_journal(log, !err);
 	kbr_log_free(log);
 	if (!err)
 		err = kbr_log_remove_dir(dir, doomed);
@@ -380,8 +387,9 @@ int kbr_log_set_aside(struct kbr_log *log, const char *to)
 	/* without success the next start does it */
 	kbr_prealloc_trim(log);
 	mutex_unlock(&log->lock);
-	if (log->env->syncer)
-		kbr_syncer_remove(log->env->syncer, &log->sync);
+	kbr_log_close_syncs(log);
+	/* If the marker stays, so does the journal, and the next start restores the directory under any name. */
+	kbr_log_leave_journal(log);
 	kbr_log_clean_stop(log);
 	kbr_log_unlink_doomed(log);
 	err = kbr_dir_rename(log->env->dir, log->name, to);

@@ -1,15 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Preallocation: the active segment of a busy log gets zeros behind its last batch.
+ * Preallocation: the active segment of a log with many small appends gets zeros behind its last batch.
  *
- * An append that makes a file longer changes the file's metadata, so that its sync takes a
- * commit of the file system: two flushes of the disk. One that replaces zeros, which were synced
- * earlier, takes one flush. The price is that each byte is written twice, so only logs get
- * zeros that are synced often, for writers who wait, and with few bytes each time.
- *
- * On ext4, a small batch that replaces zeros also takes a fraction of the time of one that makes
- * the file longer (kbr_file_write_cached()). So a log that gets many small batches has zeros, too,
- * even if nobody waits for a sync.
+ * On ext4, a small batch that replaces zeros takes a fraction of the time of one that makes the
+ * file longer (kbr_file_write_cached()). Zeros that a flush finds are written to disk in vain, so a
+ * broker has few of them, and the logs that become busy first get them.
  *
  * The zeros are cut off when the next segment begins, when the log is closed, and when it is not
  * busy any more. A crash leaves them: recovery takes them for an end that was never written.
@@ -17,46 +12,50 @@
 #ifndef _KBR_STORAGE_PREALLOC_H
 #define _KBR_STORAGE_PREALLOC_H
 
+#include <linux/limits.h>
 #include <linux/types.h>
 
 struct kbr_file;
 struct kbr_log;
-struct kbr_segment;
 
-/* Syncs with a waiting writer between two checkpoints that make a log busy */
-#define KBR_PREALLOC_SYNCS	32
-/* Small appends in this time that do so, too, and how small they are, bytes */
+/* Small appends between two checkpoints that make a log busy, and how small they are, bytes */
 #define KBR_PREALLOC_APPENDS	200
 #define KBR_PREALLOC_SMALL	1024
+/* Zeros that a log gets at a time, and that all logs of a broker have at most */
+#define KBR_PREALLOC_BYTES	(256U << 10)
+#define KBR_PREALLOC_BYTES_ALL	(8U << 20)
 
 /**
- * struct kbr_prealloc - the zeros behind a log, which end at kbr_log.prealloc_end
- * @kib: KiB of kbr_log_env.preallocated that are this log's (kbr_log.lock)
- * @sync_bytes: moving average of what such a sync covers, at most U16_MAX (kbr_log.tail)
- * @syncs: such syncs since the last checkpoint, at most U8_MAX (kbr_log.tail)
- * @appends: small appends since then, at most U8_MAX (kbr_log.lock)
- * @awaited: somebody waits for the next sync (READ_ONCE)
- * @wanted: the log is busy (READ_ONCE; written under kbr_log.tail)
+ * struct kbr_prealloc - the zeros behind a log, which end at kbr_log.prealloc_end; under kbr_log.lock
+ * @kib: KiB of kbr_log_env.preallocated that are this log's
+ * @appends: small appends since the last checkpoint, at most U8_MAX
+ * @busy: there were enough of them before that checkpoint
  */
 struct kbr_prealloc {
 	u16 kib;
-	u16 sync_bytes;
 	u8 appends;
-	u8 syncs;
-	bool awaited;
-	bool wanted;
+	bool busy;
 };
 
-/** kbr_prealloc_note_sync() - a sync has covered @bytes. Context: kbr_log.tail */
-void kbr_prealloc_note_sync(struct kbr_log *log, u64 bytes);
-/** kbr_prealloc_note_appends() - as many small appends as make a log busy. Context: kbr_log.lock */
-void kbr_prealloc_note_appends(struct kbr_log *log);
+/** kbr_prealloc_count() - @len bytes were appended */
+static inline void kbr_prealloc_count(struct kbr_prealloc *pre, size_t len)
+{
+	if (len <= KBR_PREALLOC_SMALL && pre->appends < U8_MAX)
+		pre->appends++;
+}
+
+/** kbr_prealloc_is_wanted() - should the log have zeros? @appends: kbr_log_env.prealloc_appends */
+static inline bool kbr_prealloc_is_wanted(const struct kbr_prealloc *pre, unsigned int appends)
+{
+	return pre->busy || pre->appends >= appends;
+}
+
 /**
  * kbr_prealloc_extend() - write zeros behind position @from, if there is space to spare
  * @file: of the active segment, which ends at @from
  *
  * A failure has no consequence.
- * Context: kbr_log.lock, which is held while a few MiB go to the page cache.
+ * Context: kbr_log.lock, which is held while the zeros go to the page cache.
  */
 void kbr_prealloc_extend(struct kbr_log *log, struct kbr_file *file, u32 from);
 /**

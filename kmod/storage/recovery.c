@@ -64,6 +64,7 @@ static int kbr_recovery_add_segment(struct kbr_log *log, struct kbr_segment *seg
 		return -EFBIG;
 	seg->size = size;
 	seg->synced = size;
+	seg->flushed = size;
 	seg->index_count = KBR_COUNT_UNKNOWN;
 	seg->time_count = KBR_COUNT_UNKNOWN;
 	seg->max_timestamp = KBR_TIME_UNKNOWN;
@@ -445,6 +446,7 @@ static int kbr_recovery_damaged(struct kbr_recovery *rec, unsigned int at, u32 p
 	WRITE_ONCE(rec->log->stopped, -EBADMSG);
 	seg->size = pos;
 	seg->synced = pos;
+	seg->flushed = pos;
 	return kbr_recovery_drop(rec, at + 1, false);
 }
 
@@ -541,6 +543,7 @@ static int kbr_recovery_cut(struct kbr_recovery *rec, unsigned int at, u32 pos)
 		err = kbr_file_truncate(files->log, pos);
 		seg->size = pos;
 		seg->synced = pos;
+		seg->flushed = pos;
 	}
 	kbr_files_put(files);
 	return err;
@@ -1149,6 +1152,7 @@ static int kbr_recovery_finish(struct kbr_recovery *rec, bool clean)
 	log->start = max(rec->start, list->seg[0]->base);
 	log->end = rec->offset;
 	log->synced = log->end;
+	log->flushed = log->end;
 	/* damage stays known: the next start must not take the end for what was promised */
 	if (log->stopped)
 		log->checkpoint = rec->recovery_point;
@@ -1190,7 +1194,12 @@ static int kbr_log_recover(struct kbr_recovery *rec, bool clean)
 	struct kbr_log *log = rec->log;
 	int err;
 
-	err = kbr_found_list(log, &rec->found) ?: kbr_found_tidy(log, &rec->found) ?:
+	err = kbr_found_list(log, &rec->found);
+	/* The replay of the journal has not restored this log, so acknowledged records may be missing. */
+	rec->report->marker = rec->found.marker;
+	if (rec->found.marker)
+		return -EIO;
+	err = err ?: kbr_found_tidy(log, &rec->found) ?:
 	      kbr_recovery_segments(rec, clean) ?: kbr_recovery_check_aborts(rec, trusted);
 	if (!err)
 		err = kbr_recovery_load_epochs(rec, clean);
@@ -1211,6 +1220,7 @@ static void kbr_log_keep_checkpoints(struct kbr_log *log, s64 recovery_point, s6
 	WRITE_ONCE(log->checkpoint, recovery_point);
 	WRITE_ONCE(log->start, start);
 	WRITE_ONCE(log->synced, start);
+	WRITE_ONCE(log->flushed, start);
 	WRITE_ONCE(log->end, start);
 }
 

@@ -40,7 +40,8 @@
  * @dirty: in log->dirty, with a reference to the segment (log->tail)
  * @doomed: in log->doomed (log->lock)
  * @pin: reference to the open files while in log->dirty (log->tail)
- * @synced: bytes known to be durable (log->tail)
+ * @synced: bytes known to be durable, in the file or in the journal (log->tail)
+ * @flushed: bytes known to be durable in the file (log->tail)
  * @collected: bytes that the running sync round covers (log->tail)
  * @index_count: entries in .index, KBR_COUNT_UNKNOWN until looked at
  *	(release/acquire; written under log->lock, or once by whoever looks)
@@ -81,6 +82,7 @@ struct kbr_segment {
 	struct list_head doomed;
 	struct kbr_files *pin;
 	u32 synced;
+	u32 flushed;
 	u32 collected;
 	u32 index_count;
 	u32 time_count;

@@ -60,6 +60,8 @@
 /* Files of one flush */
 #define KBR_SYNC_FILES_MIN	64
 #define KBR_SYNC_FILES_MAX	4096
+/* The disk makes writers wait behind a flush in the background, so such a flush has few files. */
+#define KBR_SYNC_FILES_BACKGROUND	32
 
 /**
  * struct kbr_sync_batch - files of one flush; the worker's own
@@ -68,6 +70,7 @@
  * @owners: whose they are
  * @n: how many
  * @cap: room in the three, which are one allocation
+ * @cap_max: it does not grow beyond this
  */
 struct kbr_sync_batch {
 	struct kbr_file **files;
@@ -75,12 +78,13 @@ struct kbr_sync_batch {
 	int *errs;
 	unsigned int n;
 	unsigned int cap;
+	unsigned int cap_max;
 };
 
 /**
  * struct kbr_syncer - see the head of this file
  * @dir: whose files are synced
- * @wq: one worker of its own, which is there under memory pressure too
+ * @wq: one worker of its own
  * @work: the leader; delayed if nobody waits
  * @lock: guards what follows up to @stats; taken with interrupts off
  * @queue: targets of the next round
@@ -125,10 +129,10 @@ struct kbr_syncer {
 
 static int kbr_sync_batch_grow(struct kbr_sync_batch *batch)
 {
-	unsigned int cap = batch->cap ? batch->cap * 2 : KBR_SYNC_FILES_MIN;
-	struct kbr_sync_batch new = { .n = batch->n, .cap = cap };
+	unsigned int cap = batch->cap ? batch->cap * 2 : min_t(unsigned int, KBR_SYNC_FILES_MIN, batch->cap_max);
+	struct kbr_sync_batch new = { .n = batch->n, .cap = cap, .cap_max = batch->cap_max };
 
-	if (cap > KBR_SYNC_FILES_MAX)
+	if (cap > batch->cap_max)
 		return -E2BIG;
 	new.files = kvmalloc_array(cap, sizeof(*new.files) + sizeof(*new.owners) +
 				   sizeof(*new.errs), GFP_KERNEL | __GFP_NOWARN);
@@ -244,14 +248,16 @@ static void kbr_syncer_sync(struct kbr_syncer *syncer)
 	ktime_t start = ktime_get();
 	unsigned int i;
 	u64 ns;
-	int err;
 
 	if (!batch->n)
 		return;
-	err = kbr_file_sync_many(syncer->dir, batch->files, batch->errs, batch->n);
+	if (batch->owners[0]->ops->sync)
+		batch->owners[0]->ops->sync(batch->owners[0], batch->errs, batch->n);
+	else
+		kbr_file_sync_many(syncer->dir, batch->files, batch->errs, batch->n);
 	ns = ktime_to_ns(ktime_sub(ktime_get(), start));
 	syncer->sync_ns = syncer->sync_ns ? (syncer->sync_ns * 7 + ns) / 8 : ns;
-	for (i = 0; err && i < batch->n; i++)
+	for (i = 0; i < batch->n; i++)
 		if (batch->errs[i] && !batch->owners[i]->err)
 			batch->owners[i]->err = batch->errs[i];
 
@@ -284,7 +290,7 @@ static void kbr_syncer_end(struct kbr_syncer *syncer, struct list_head *done)
 }
 
 /* Collect the files of one target; more than there is room for are synced on the way. */
-static void kbr_syncer_collect(struct kbr_syncer *syncer, struct kbr_sync_target *target)
+static void kbr_syncer_collect(struct kbr_syncer *syncer, struct kbr_sync_target *target, struct list_head *done)
 {
 	struct kbr_sync_batch *batch = &syncer->batch;
 	unsigned int room, i;
@@ -296,6 +302,12 @@ static void kbr_syncer_collect(struct kbr_syncer *syncer, struct kbr_sync_target
 			kbr_syncer_sync(syncer);
 		room = batch->cap - batch->n;
 		n = target->ops->collect(target, batch->files + batch->n, room);
+		if (n == -ENOBUFS && batch->n) {
+			kbr_syncer_sync(syncer);
+			kbr_syncer_end(syncer, done);
+			room = batch->cap;
+			n = target->ops->collect(target, batch->files, room);
+		}
 		if (n < 0) {
 			target->err = target->err ?: n;
 			return;
@@ -320,7 +332,7 @@ static void kbr_syncer_round(struct kbr_syncer *syncer)
 			kbr_syncer_sync(syncer);
 			kbr_syncer_end(syncer, &done);
 		}
-		kbr_syncer_collect(syncer, target);
+		kbr_syncer_collect(syncer, target, &done);
 		list_move_tail(&target->node, &done);
 	}
 	kbr_syncer_sync(syncer);
@@ -370,13 +382,14 @@ static void kbr_syncer_kick_locked(struct kbr_syncer *syncer)
 }
 
 /**
- * kbr_syncer_create() - make the syncer of a broker
+ * kbr_syncer_create() - make a syncer of a broker
  * @dir: broker directory; must live longer
  * @name: of the broker, shown in the worker's name
+ * @background: no writer is going to wait for it
  *
  * Return: the syncer, or NULL without memory.
  */
-struct kbr_syncer *kbr_syncer_create(struct kbr_dir *dir, const char *name)
+struct kbr_syncer *kbr_syncer_create(struct kbr_dir *dir, const char *name, bool background)
 {
 	struct kbr_syncer *syncer = kzalloc(sizeof(*syncer), GFP_KERNEL);
 
@@ -384,6 +397,7 @@ struct kbr_syncer *kbr_syncer_create(struct kbr_dir *dir, const char *name)
 		return NULL;
 	syncer->dir = dir;
 	syncer->serving_ns = -1;
+	syncer->batch.cap_max = background ? KBR_SYNC_FILES_BACKGROUND : KBR_SYNC_FILES_MAX;
 	spin_lock_init(&syncer->lock);
 	INIT_LIST_HEAD(&syncer->queue);
 	init_waitqueue_head(&syncer->window);
@@ -391,7 +405,7 @@ struct kbr_syncer *kbr_syncer_create(struct kbr_dir *dir, const char *name)
 	INIT_DELAYED_WORK(&syncer->work, kbr_syncer_work);
 	if (kbr_sync_batch_grow(&syncer->batch))
 		goto err_free;
-	syncer->wq = alloc_workqueue("kbr_sync/%s", WQ_UNBOUND | WQ_HIGHPRI, 1, name);
+	syncer->wq = alloc_workqueue("kbr_sync/%s", WQ_UNBOUND | (background ? 0 : WQ_HIGHPRI), 1, name);
 	if (!syncer->wq)
 		goto err_batch;
 	return syncer;
@@ -438,7 +452,7 @@ KBR_EXPORT_IF_KUNIT(kbr_sync_target_init);
 /**
  * kbr_syncer_request() - have a target synced soon
  * @syncer: of its broker
- * @target: what has something to sync; not being removed
+ * @target: what has something to sync
  * @waiters: how many more writers will wait for it; 0: nobody, no hurry
  *
  * What the target had before this call is collected by a round that begins
@@ -452,6 +466,8 @@ void kbr_syncer_request(struct kbr_syncer *syncer, struct kbr_sync_target *targe
 	unsigned long flags;
 
 	spin_lock_irqsave(&syncer->lock, flags);
+	if (unlikely(target->closed))
+		goto unlock;
 	target->waiters += waiters;
 	WRITE_ONCE(syncer->joined, syncer->joined + waiters);
 	if (!target->queued) {
@@ -464,6 +480,7 @@ void kbr_syncer_request(struct kbr_syncer *syncer, struct kbr_sync_target *targe
 		kbr_syncer_kick_locked(syncer);
 	else if (!syncer->running)
 		queue_delayed_work(syncer->wq, &syncer->work, msecs_to_jiffies(KBR_SYNC_LAZY_MS));
+unlock:
 	spin_unlock_irqrestore(&syncer->lock, flags);
 }
 KBR_EXPORT_IF_KUNIT(kbr_syncer_request);
@@ -504,7 +521,7 @@ KBR_EXPORT_IF_KUNIT(kbr_syncer_flush);
 /**
  * kbr_syncer_remove() - forget a target
  * @syncer: of its broker
- * @target: nobody requests it any more; may be freed when this returns
+ * @target: may be freed when this returns, if nobody requests it any more
  *
  * What is only queued is not synced. A round that includes it is waited for.
  *
@@ -512,31 +529,41 @@ KBR_EXPORT_IF_KUNIT(kbr_syncer_flush);
  */
 void kbr_syncer_remove(struct kbr_syncer *syncer, struct kbr_sync_target *target)
 {
+	u32 begun;
+
 	spin_lock_irq(&syncer->lock);
+	begun = target->begun;
 	if (target->queued && !target->busy)
 		list_del_init(&target->node);
 	target->queued = false;
 	WRITE_ONCE(syncer->joined, syncer->joined - target->waiters);
 	target->waiters = 0;
 	spin_unlock_irq(&syncer->lock);
-	wait_event(syncer->ended, kbr_syncer_target_ended(syncer, target, target->begun));
+	wait_event(syncer->ended, kbr_syncer_target_ended(syncer, target, begun));
 	/* Others who flushed it see that it is no longer queued. */
 	wake_up_all(&syncer->ended);
 }
 KBR_EXPORT_IF_KUNIT(kbr_syncer_remove);
 
-/**
- * kbr_syncer_get_stats() - read the counters
- * @syncer: syncer
- * @stats: result
- */
-void kbr_syncer_get_stats(struct kbr_syncer *syncer, struct kbr_syncer_stats *stats)
+void kbr_syncer_close(struct kbr_syncer *syncer, struct kbr_sync_target *target)
 {
 	spin_lock_irq(&syncer->lock);
-	*stats = syncer->stats;
+	target->closed = true;
+	spin_unlock_irq(&syncer->lock);
+	kbr_syncer_remove(syncer, target);
+}
+
+void kbr_syncer_add_stats(struct kbr_syncer *syncer, struct kbr_syncer_stats *stats)
+{
+	spin_lock_irq(&syncer->lock);
+	stats->rounds += syncer->stats.rounds;
+	stats->files += syncer->stats.files;
+	stats->waiters += syncer->stats.waiters;
+	stats->errors += syncer->stats.errors;
+	stats->usecs += syncer->stats.usecs;
 	spin_unlock_irq(&syncer->lock);
 }
-KBR_EXPORT_IF_KUNIT(kbr_syncer_get_stats);
+KBR_EXPORT_IF_KUNIT(kbr_syncer_add_stats);
 
 s64 kbr_syncer_served_ns(struct kbr_syncer *syncer)
 {

@@ -3,11 +3,12 @@
  * Group commit: one slow sync of the disk serves every writer that waits,
  * across the partitions of a broker.
  *
- * A log registers when somebody waits for its unsynced bytes. One worker per
- * broker takes all registered logs, waits a moment for the writers of the
+ * A log registers when somebody waits for its unsynced bytes. The syncer's
+ * worker takes all registered logs, waits a moment for the writers of the
  * previous round to join (only if there was more than one), notes each log's
  * end, syncs the files together (kbr_file_sync_many()) and reports to each log
- * the offset up to which it is durable.
+ * the offset up to which it is durable. A broker has three syncers, whose
+ * rounds overlap; see struct kbr_log_env.
  */
 #ifndef _KBR_STORAGE_SYNCER_H
 #define _KBR_STORAGE_SYNCER_H
@@ -30,6 +31,7 @@ struct kbr_syncer;
  * @err: result of the round under way; the worker's own
  * @queued: to be in the next round (syncer's lock)
  * @busy: a round that includes it is running (syncer's lock)
+ * @closed: requests are ignored (syncer's lock)
  * @ops: how to reach it
  */
 struct kbr_sync_target {
@@ -40,6 +42,7 @@ struct kbr_sync_target {
 	int err;
 	bool queued;
 	bool busy;
+	bool closed;
 	const struct kbr_sync_ops *ops;
 };
 
@@ -50,12 +53,16 @@ struct kbr_sync_target {
  *	do), or a negative errno (of this call: files given by earlier calls of
  *	the round are still synced). Called again in the same round until it
  *	returns fewer than @max. Takes no lock that is held over I/O for long.
+ *	After -ENOBUFS, the files of other targets are synced, and it is called again.
+ * @sync: takes the place of kbr_file_sync_many() for the @n files that all
+ *	targets have given; the targets of a syncer agree on it. May be NULL.
  * @done: the noted end is durable (@err 0) or the sync failed; drops the
  *	references of the files given by @collect. Once a round. May request
  *	another round of the target, but neither flush nor remove it.
  */
 struct kbr_sync_ops {
 	int (*collect)(struct kbr_sync_target *target, struct kbr_file **files, unsigned int max);
+	void (*sync)(struct kbr_sync_target *target, int *errs, unsigned int n);
 	void (*done)(struct kbr_sync_target *target, int err);
 };
 
@@ -95,8 +102,8 @@ struct kbr_sync_habit {
 
 void kbr_sync_habit_note(struct kbr_sync_habit *habit, unsigned int served, unsigned int late);
 
-/** kbr_syncer_create() - one per broker; NULL on -ENOMEM */
-struct kbr_syncer *kbr_syncer_create(struct kbr_dir *dir, const char *name);
+/** kbr_syncer_create() - NULL on -ENOMEM */
+struct kbr_syncer *kbr_syncer_create(struct kbr_dir *dir, const char *name, bool background);
 /** kbr_syncer_destroy() - finishes the round under way; no target may be registered afterwards */
 void kbr_syncer_destroy(struct kbr_syncer *syncer);
 
@@ -112,7 +119,10 @@ void kbr_syncer_request(struct kbr_syncer *syncer, struct kbr_sync_target *targe
 void kbr_syncer_flush(struct kbr_syncer *syncer, struct kbr_sync_target *target);
 /** kbr_syncer_remove() - forget @target; waits for a round that touches it */
 void kbr_syncer_remove(struct kbr_syncer *syncer, struct kbr_sync_target *target);
-void kbr_syncer_get_stats(struct kbr_syncer *syncer, struct kbr_syncer_stats *stats);
+/** kbr_syncer_close() - the same, and later requests are ignored */
+void kbr_syncer_close(struct kbr_syncer *syncer, struct kbr_sync_target *target);
+/** kbr_syncer_add_stats() - add its counters to @stats */
+void kbr_syncer_add_stats(struct kbr_syncer *syncer, struct kbr_syncer_stats *stats);
 /** kbr_syncer_served_ns() - how long rounds have taken so far that writers waited for */
 s64 kbr_syncer_served_ns(struct kbr_syncer *syncer);
 

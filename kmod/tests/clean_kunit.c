@@ -1177,7 +1177,7 @@ static void clean_step(struct clean *c)
 	if (dice < 40) {
 		clean_step_append(c);
 	} else if (dice < 50) {
-		if (!c->fix->log.stopped && !kbr_log_sync_now(&c->fix->log))
+		if (!c->fix->log.stopped && !fix_commit(c->fix))
 			c->acked = kbr_log_synced(&c->fix->log);
 	} else if (dice < 58) {
 		c->point = kbr_log_checkpoint(&c->fix->log);
@@ -1216,6 +1216,7 @@ static const char *clean_run(struct kunit *test, u64 seed)
 
 	KUNIT_ASSERT_NOT_NULL(test, c);
 	c->fix->replica = seed & 1;
+	c->fix->journal = seed & 2;
 	c->fix->config.segment_bytes = 4096U << clean_below(c, 4);
 	c->fix->config.index_interval_bytes = 64U << clean_below(c, 7);
 	KUNIT_ASSERT_EQ(test, fix_create(c->fix), 0);

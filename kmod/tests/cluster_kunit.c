@@ -899,7 +899,7 @@ static void kbr_request_test_lags(struct kunit *test)
 	for (end = 1; end <= 100; end++) {
 		kbr_test_lead_produce(&lead);
 		kbr_log_request_sync(&lead.part->log, 1);
-		kbr_syncer_flush(lead.part->log.env->syncer, &lead.part->log.sync);
+		kbr_log_wait_syncs(&lead.part->log);
 		kbr_test_lead_fetched(&lead, end, end - 1);
 		kbr_replica_check_followers(lead.part, lead.now_ms);
 	}

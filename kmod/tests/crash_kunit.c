@@ -5,7 +5,7 @@
  * then opened again and must agree with a model: it has everything that was synced, byte
  * for byte at its offset, then a prefix of the rest, and nothing else.
  *
- * Most logs have preallocated zeros behind them.
+ * Most logs have preallocated zeros behind them, and every second one uses the journal.
  *
  * Some allocations fail, in appends as well as while the log is closed or opened. That must
  * not lose synced records either.
@@ -27,7 +27,7 @@ static unsigned long crash_seed;
 module_param(crash_seed, ulong, 0444);
 MODULE_PARM_DESC(crash_seed, "run this seed of the crash simulation only");
 
-static unsigned int crash_seeds = 40;
+static unsigned int crash_seeds = 80;
 module_param(crash_seeds, uint, 0444);
 MODULE_PARM_DESC(crash_seeds, "how many seeds the crash simulation runs");
 
@@ -56,6 +56,7 @@ struct crash_entry {
  * @acked: all below was synced
  * @point: recovery point as the broker would have noted it
  * @start: log start that was asked for last
+ * @retained: end of the log when retention last removed segments; a snapshot up to there has their producers
  * @next_sequence: per producer
  * @clock: fake time of the records
  * @short_of: there was no memory since it was opened
@@ -73,6 +74,7 @@ struct crash {
 	s64 acked;
 	s64 point;
 	s64 start;
+	s64 retained;
 	s32 next_sequence[CRASH_PRODUCERS];
 	s64 clock;
 	bool short_of;
@@ -237,8 +239,7 @@ static void crash_sync(struct crash *c)
 	/* as the syncer: what one sync lost the next would not find */
 	if (c->fix->log.stopped)
 		return;
-	kbr_log_request_sync(&c->fix->log, 1);
-	if (kbr_log_sync_now(&c->fix->log))
+	if (fix_commit(c->fix))
 		return;
 	crash_expect(c, kbr_log_synced(&c->fix->log) == end, "sync: synced end",
 		     kbr_log_synced(&c->fix->log), end);
@@ -270,7 +271,7 @@ static void crash_repair(struct crash *c)
 	s64 end = kbr_log_end(&c->fix->log);
 	int err;
 
-	if (c->dying || c->fix->log.stopped || kbr_log_synced(&c->fix->log) == end)
+	if (c->dying || c->fix->log.stopped || c->fix->log.flushed == end)
 		return;
 	kbr_ram_fail(c->fix->dir, KBR_RAM_SYNC, 0, 0, -EIO, NULL);
 	err = kbr_log_sync_now(&c->fix->log);
@@ -315,15 +316,18 @@ static void crash_raise_start(struct crash *c)
 static void crash_truncate(struct crash *c)
 {
 	s64 end = kbr_log_end(&c->fix->log), to;
+	/* The broker lowers the recovery point before it cuts a follower's log below that. */
+	s64 from = c->fix->journal ? min(max(c->point, c->retained), c->acked) : c->acked;
 
-	/* as a follower does: above what is committed */
-	if (end <= c->acked || c->fix->log.stopped || c->dying)
+	if (end <= from || c->fix->log.stopped || c->dying)
 		return;
-	to = c->acked + crash_below(c, min_t(s64, end - c->acked, U32_MAX - 1) + 1);
+	to = from + crash_below(c, min_t(s64, end - from, U32_MAX - 1) + 1);
 	to = max(to, kbr_log_start(&c->fix->log));
 	if (!crash_expect(c, !kbr_log_truncate(&c->fix->log, to), "truncate", to, end))
 		return;
 	crash_cut_model(c, kbr_log_end(&c->fix->log));
+	c->acked = min(c->acked, kbr_log_end(&c->fix->log));
+	c->start = min(c->start, kbr_log_end(&c->fix->log));
 	crash_expect(c, kbr_log_end(&c->fix->log) <= to || to == end, "truncate: end",
 		     kbr_log_end(&c->fix->log), to);
 	crash_resume_producers(c);
@@ -438,6 +442,8 @@ static void crash_retain(struct crash *c)
 	c->fix->config.retention_bytes = crash_below(c, 2) ? crash_below(c, 60000) : -1;
 	c->fix->config.file_delete_delay_ms = crash_below(c, 2) ? 0 : 1000;
 	ret = kbr_log_retain(&c->fix->log, c->acked, c->clock + 1000 * crash_below(c, 5));
+	if (ret)
+		c->retained = kbr_log_end(&c->fix->log);
 	if (!c->dying)
 		crash_expect(c, ret >= 0, "retain", ret, 0);
 	crash_expect(c, kbr_log_start(&c->fix->log) <= c->acked, "retain: start",
@@ -553,12 +559,17 @@ static void crash_step(struct crash *c)
 			kbr_log_synced(&c->fix->log), c->fix->log.stopped);
 	if (dice < 55) {
 		crash_append(c, false);
+		/* A log needs a run of small syncs to fill the journal. */
+		if (c->fix->journal && dice % 2)
+			crash_sync(c);
 	} else if (dice < 72) {
 		crash_sync(c);
 	} else if (dice < 76) {
 		s64 point = kbr_log_checkpoint(&c->fix->log);
 
-		crash_expect(c, point <= c->acked, "checkpoint: not synced", point, c->acked);
+		/* It flushes what the journal has, and with that whatever was appended since. */
+		c->acked = max(c->acked, kbr_log_synced(&c->fix->log));
+		crash_expect(c, point <= c->fix->log.flushed, "checkpoint: not flushed", point, c->fix->log.flushed);
 		c->point = point;
 	} else if (dice < 79) {
 		crash_raise_start(c);
@@ -572,7 +583,7 @@ static void crash_step(struct crash *c)
 		kbr_log_env_trim(&c->fix->env, 0);
 	} else if (dice < 90) {
 		crash_reopen_clean(c);
-	} else if (dice < 91) {
+	} else if (dice < 91 || (c->fix->journal && dice == 94)) {
 		crash_truncate(c);
 	} else if (dice < 92) {
 		kbr_log_set_epoch(&c->fix->log, c->fix->log.epoch + 1);
@@ -629,11 +640,9 @@ static const char *crash_run(struct kunit *test, u64 seed)
 	c.fix->config.segment_bytes = 4096U << crash_below(&c, 4);
 	c.fix->config.index_interval_bytes = 64U << crash_below(&c, 7);
 	c.fix->config.retention_ms = -1;
-	/* all logs are preallocated, at once, now and then, or after some small appends */
 	if (seed % 3)
-		c.fix->env.prealloc_syncs = seed % 3;
-	else
 		c.fix->env.prealloc_appends = 1 + seed % 10;
+	c.fix->journal = seed % 2;
 	KUNIT_ASSERT_EQ(test, fix_create(c.fix), 0);
 	for (life = 0; life < CRASH_LIVES && !c.what; life++)
 		crash_life(&c);

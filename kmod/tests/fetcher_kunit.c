@@ -687,8 +687,8 @@ static void kbr_lnk_test_many_cuts(struct kunit *test)
 	answers[1].index = 1;
 	kbr_lnk_ask(lt);
 	KUNIT_EXPECT_EQ(test, kbr_lnk_take_many(lt, answers, 2), 0);
-	kbr_syncer_flush(broker->env.syncer, &lt->part->log.sync);
-	kbr_syncer_flush(broker->env.syncer, &lt->other->log.sync);
+	kbr_log_wait_syncs(&lt->part->log);
+	kbr_log_wait_syncs(&lt->other->log);
 	KUNIT_EXPECT_EQ(test, kbr_broker_write_checkpoints(broker), 0);
 	KUNIT_EXPECT_EQ(test, kbr_log_recovery_point(&lt->part->log), 4);
 	KUNIT_EXPECT_EQ(test, kbr_log_recovery_point(&lt->other->log), 4);

@@ -421,7 +421,7 @@ static void log_repairs(struct kunit *test)
 	KUNIT_EXPECT_TRUE(test, fix_exists(fix, "00000000000000000200.log"));
 	KUNIT_EXPECT_EQ(test, kbr_log_sync_now(&fix->log), 0);
 	KUNIT_EXPECT_EQ(test, kbr_log_synced(&fix->log), 210LL);
-	KUNIT_EXPECT_EQ(test, (u64)atomic64_read(&fix->env.unsynced_bytes), 0ULL);
+	KUNIT_EXPECT_EQ(test, percpu_counter_sum(&fix->env.unsynced_bytes), 0LL);
 }
 
 /* What a failed truncation leaves on the disk is no part of the log after its repair. */
@@ -604,7 +604,7 @@ static void log_keeps_no_file_open(struct kunit *test)
 	kbr_ram_get_stats(fix->dir, &stats);
 	KUNIT_EXPECT_EQ(test, stats.files, 0U);
 	KUNIT_EXPECT_EQ(test, fix_walk(fix, FIX_BUF_SIZE), 600LL);
-	KUNIT_EXPECT_LE(test, sizeof(struct kbr_log) + sizeof(struct kbr_segment), (size_t)936);
+	KUNIT_EXPECT_LE(test, sizeof(struct kbr_log) + sizeof(struct kbr_segment), (size_t)1016);
 }
 
 static void log_cap_on_files(struct kunit *test)

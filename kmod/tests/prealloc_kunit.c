@@ -8,6 +8,7 @@
 #include "tests/lib/log_fixture.h"
 
 #define PREALLOC_FIRST	FIX_NAME "/00000000000000000000.log"
+#define PREALLOC_APPENDS	32
 
 static int prealloc_test_init(struct kunit *test)
 {
@@ -17,6 +18,7 @@ static int prealloc_test_init(struct kunit *test)
 	if (!fix)
 		return -ENOMEM;
 	fix->config.segment_bytes = 8U << 20;
+	fix->env.prealloc_appends = PREALLOC_APPENDS;
 	return fix_create(fix);
 }
 
@@ -26,15 +28,13 @@ static void prealloc_test_exit(struct kunit *test)
 		fix_free(test->priv);
 }
 
-/* @n batches of 10 records, each synced; @waiters: for whom */
-static void prealloc_write(struct kunit *test, unsigned int n, unsigned int value_len,
-			   unsigned int waiters)
+/* @n batches of 10 records, each synced */
+static void prealloc_write(struct kunit *test, unsigned int n, unsigned int value_len)
 {
 	struct fix *fix = test->priv;
 
 	while (n--) {
 		KUNIT_ASSERT_GE(test, fix_append_one(fix, 10, value_len, 1000), 0LL);
-		kbr_log_request_sync(&fix->log, waiters);
 		KUNIT_ASSERT_EQ(test, kbr_log_sync_now(&fix->log), 0);
 	}
 }
@@ -57,34 +57,43 @@ static void prealloc_busy(struct kunit *test)
 	struct fix *fix = test->priv;
 
 	fix->config.segment_bytes = 1U << 20;
-	prealloc_write(test, KBR_PREALLOC_SYNCS, 10, 1);
+	prealloc_write(test, PREALLOC_APPENDS - 1, 10);
 	KUNIT_EXPECT_EQ(test, prealloc_zeros(test), 0LL);
-	prealloc_write(test, 1, 10, 1);
+	prealloc_write(test, 2, 10);
 	KUNIT_EXPECT_GT(test, prealloc_zeros(test), 100000LL);
 	KUNIT_EXPECT_GT(test, atomic64_read(&fix->env.preallocated), 100000LL);
-	KUNIT_EXPECT_EQ(test, fix_walk(fix, 1000), 10LL * (KBR_PREALLOC_SYNCS + 1));
+	KUNIT_EXPECT_EQ(test, fix_walk(fix, 1000), 10LL * (PREALLOC_APPENDS + 1));
 	/* never beyond the largest size of a segment */
-	prealloc_write(test, 20, 2000, 1);
+	prealloc_write(test, 20, 2000);
 	KUNIT_EXPECT_LE(test, prealloc_zeros(test) + (s64)kbr_log_size(&fix->log), 1LL << 20);
 	/* a clean stop leaves none */
 	KUNIT_EXPECT_EQ(test, fix_close(fix), 0);
 	KUNIT_EXPECT_EQ(test, atomic64_read(&fix->env.preallocated), 0LL);
-	KUNIT_EXPECT_EQ(test, fix_open(fix, true, 10 * (KBR_PREALLOC_SYNCS + 21), 0), 0);
+	KUNIT_EXPECT_EQ(test, fix_open(fix, true, 10 * (PREALLOC_APPENDS + 21), 0), 0);
 	KUNIT_EXPECT_TRUE(test, fix->report.clean);
 	KUNIT_EXPECT_EQ(test, prealloc_zeros(test), 0LL);
 }
 
 static void prealloc_not_worth_it(struct kunit *test)
 {
-	/* nobody waits */
-	prealloc_write(test, 2 * KBR_PREALLOC_SYNCS, 10, 0);
-	KUNIT_EXPECT_EQ(test, prealloc_zeros(test), 0LL);
-	/* much is synced at once */
-	prealloc_write(test, KBR_PREALLOC_SYNCS + 1, 10000, 1);
+	prealloc_write(test, 2 * PREALLOC_APPENDS, KBR_PREALLOC_SMALL / 10);
 	KUNIT_EXPECT_EQ(test, prealloc_zeros(test), 0LL);
 }
 
-/* Many small appends are enough where they are cheaper then. */
+/* A log gets no zeros while the others have the broker's ration, and tries again later. */
+static void prealloc_rationed(struct kunit *test)
+{
+	struct fix *fix = test->priv;
+
+	atomic64_set(&fix->env.preallocated, KBR_PREALLOC_BYTES_ALL - KBR_PREALLOC_BYTES + 1);
+	prealloc_write(test, PREALLOC_APPENDS, 10);
+	KUNIT_EXPECT_EQ(test, prealloc_zeros(test), 0LL);
+	atomic64_dec(&fix->env.preallocated);
+	prealloc_write(test, PREALLOC_APPENDS, 10);
+	KUNIT_EXPECT_EQ(test, prealloc_zeros(test), (s64)KBR_PREALLOC_BYTES);
+}
+
+/* Large appends between the small ones do not count. */
 static void prealloc_small_appends(struct kunit *test)
 {
 	struct fix *fix = test->priv;
@@ -99,7 +108,6 @@ static void prealloc_small_appends(struct kunit *test)
 	KUNIT_EXPECT_GT(test, prealloc_zeros(test), 100000LL);
 	KUNIT_EXPECT_EQ(test, fix_walk(fix, 5000), 2LL * KBR_PREALLOC_APPENDS);
 	/* they stay until a checkpoint that comes after fewer appends */
-	kbr_log_request_sync(&fix->log, 0);
 	KUNIT_ASSERT_EQ(test, kbr_log_sync_now(&fix->log), 0);
 	kbr_log_checkpoint(&fix->log);
 	KUNIT_EXPECT_GT(test, prealloc_zeros(test), 0LL);
@@ -114,16 +122,16 @@ static void prealloc_idle(struct kunit *test)
 	struct fix *fix = test->priv;
 	s64 end;
 
-	prealloc_write(test, KBR_PREALLOC_SYNCS + 1, 10, 1);
+	prealloc_write(test, PREALLOC_APPENDS + 1, 10);
 	end = kbr_log_end(&fix->log);
 	KUNIT_EXPECT_EQ(test, kbr_log_checkpoint(&fix->log), end);
 	KUNIT_EXPECT_GT(test, prealloc_zeros(test), 0LL);
 	KUNIT_EXPECT_TRUE(test, kbr_log_needs_checkpoint(&fix->log));
-	/* nothing was synced since then */
+	/* nothing was appended since then */
 	KUNIT_EXPECT_EQ(test, kbr_log_checkpoint(&fix->log), end);
 	KUNIT_EXPECT_EQ(test, prealloc_zeros(test), 0LL);
 	KUNIT_EXPECT_FALSE(test, kbr_log_needs_checkpoint(&fix->log));
-	prealloc_write(test, 1, 10, 1);
+	prealloc_write(test, 1, 10);
 	KUNIT_EXPECT_EQ(test, prealloc_zeros(test), 0LL);
 }
 
@@ -132,18 +140,17 @@ static void prealloc_full_disk(struct kunit *test)
 	struct fix *fix = test->priv;
 
 	kbr_ram_set_space(fix->dir, 2 << 20);
-	prealloc_write(test, KBR_PREALLOC_SYNCS + 1, 10, 1);
+	prealloc_write(test, PREALLOC_APPENDS + 1, 10);
 	KUNIT_EXPECT_EQ(test, prealloc_zeros(test), 0LL);
 	/* a failure in the middle leaves nothing */
 	kbr_ram_set_space(fix->dir, 1 << 30);
-	prealloc_write(test, KBR_PREALLOC_SYNCS - 1, 10, 1);
+	prealloc_write(test, PREALLOC_APPENDS - 2, 10);
 	kbr_ram_fail(fix->dir, KBR_RAM_WRITE, 3, 1, -ENOSPC, ".log");
-	prealloc_write(test, 1, 10, 1);
-	prealloc_write(test, 1, 10, 1);
+	prealloc_write(test, 3, 10);
 	kbr_ram_heal(fix->dir);
 	KUNIT_EXPECT_EQ(test, prealloc_zeros(test), 0LL);
 	KUNIT_EXPECT_EQ(test, atomic64_read(&fix->env.preallocated), 0LL);
-	KUNIT_EXPECT_EQ(test, fix_walk(fix, 1000), 10LL * (2 * KBR_PREALLOC_SYNCS + 2));
+	KUNIT_EXPECT_EQ(test, fix_walk(fix, 1000), 10LL * (2 * PREALLOC_APPENDS + 2));
 }
 
 static void prealloc_rolls(struct kunit *test)
@@ -151,18 +158,18 @@ static void prealloc_rolls(struct kunit *test)
 	struct fix *fix = test->priv;
 	s64 zeros, size;
 
-	prealloc_write(test, KBR_PREALLOC_SYNCS + 1, 10, 1);
+	prealloc_write(test, PREALLOC_APPENDS + 1, 10);
 	zeros = prealloc_zeros(test);
 	size = kbr_log_size(&fix->log);
 	KUNIT_EXPECT_GT(test, zeros, 0LL);
 	KUNIT_EXPECT_EQ(test, kbr_log_roll(&fix->log, 0), 0);
 	KUNIT_EXPECT_EQ(test, prealloc_zeros(test), 0LL);
 	/* the next segment is preallocated at once, and with its first sync the cut is durable */
-	prealloc_write(test, 1, 10, 1);
+	prealloc_write(test, 1, 10);
 	KUNIT_EXPECT_GT(test, atomic64_read(&fix->env.preallocated), 0LL);
 	KUNIT_EXPECT_EQ(test, fix_crash(fix, 7), 0);
 	KUNIT_EXPECT_EQ(test, fix_open(fix, false, 0, 0), 0);
-	KUNIT_EXPECT_EQ(test, fix_walk(fix, 1000), 10LL * (KBR_PREALLOC_SYNCS + 2));
+	KUNIT_EXPECT_EQ(test, fix_walk(fix, 1000), 10LL * (PREALLOC_APPENDS + 2));
 	KUNIT_EXPECT_GT(test, (s64)kbr_log_size(&fix->log), size);
 }
 
@@ -171,11 +178,11 @@ static void prealloc_crash(struct kunit *test)
 {
 	struct fix *fix = test->priv;
 
-	prealloc_write(test, KBR_PREALLOC_SYNCS + 5, 10, 1);
+	prealloc_write(test, PREALLOC_APPENDS + 5, 10);
 	KUNIT_EXPECT_GT(test, prealloc_zeros(test), 0LL);
 	KUNIT_EXPECT_EQ(test, fix_crash(fix, 7), 0);
 	KUNIT_EXPECT_EQ(test, fix_open(fix, false, 30, 0), 0);
-	KUNIT_EXPECT_EQ(test, kbr_log_end(&fix->log), 10LL * (KBR_PREALLOC_SYNCS + 5));
+	KUNIT_EXPECT_EQ(test, kbr_log_end(&fix->log), 10LL * (PREALLOC_APPENDS + 5));
 	KUNIT_EXPECT_EQ(test, fix->report.cut_bytes, 0ULL);
 	KUNIT_EXPECT_EQ(test, fix->report.damaged_offset, -1LL);
 	KUNIT_EXPECT_EQ(test, prealloc_zeros(test), 0LL);
@@ -184,6 +191,7 @@ static void prealloc_crash(struct kunit *test)
 static struct kunit_case prealloc_cases[] = {
 	KUNIT_CASE(prealloc_busy),
 	KUNIT_CASE(prealloc_not_worth_it),
+	KUNIT_CASE(prealloc_rationed),
 	KUNIT_CASE(prealloc_small_appends),
 	KUNIT_CASE(prealloc_idle),
 	KUNIT_CASE(prealloc_full_disk),

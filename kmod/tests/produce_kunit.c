@@ -562,7 +562,7 @@ static void kbr_prod_test_room(struct kunit *test)
 	topic = kbr_test_topic(ts->tb, "t");
 	part = kbr_topic_partition(topic, 0);
 	kbr_ram_hold_syncs(ts->tb->dir, true);
-	for (i = 0; kbr_broker_unsynced_bytes(ts->server.broker) <= 65536 && i < 5000; i++)
+	for (i = 0; !kbr_log_env_exceeds(&ts->server.broker->env, 65536) && i < 5000; i++)
 		KUNIT_ASSERT_GE(test, kbr_test_produce(part, "fill", KBR_ACKS_LEADER), 0);
 	first = kbr_prod_test_send_one(ts, 8, 10);
 	second = kbr_prod_test_send_one(ts, 8, KBR_TEST_LONG_MS);
@@ -621,7 +621,7 @@ static void kbr_prod_test_many(struct kunit *test)
 
 	KUNIT_ASSERT_EQ(test, kbr_test_create(ts->tb, "t", 50, NULL, NULL), 0);
 	kbr_ram_set_sync_delay(ts->tb->dir, 10000);
-	kbr_syncer_get_stats(ts->server.broker->env.syncer, &before);
+	kbr_log_env_get_stats(&ts->server.broker->env, &before);
 	kbr_test_batch(&batch, "v", 1);
 	tr = kbr_test_produce_begin(ts, 8, KBR_ACKS_ALL, KBR_TEST_LONG_MS, 1);
 	kbr_test_produce_topic(tr, "t", 50);
@@ -636,7 +636,7 @@ static void kbr_prod_test_many(struct kunit *test)
 		KUNIT_EXPECT_EQ(test, got.error, 0);
 	}
 	kbr_test_release(tr);
-	kbr_syncer_get_stats(ts->server.broker->env.syncer, &after);
+	kbr_log_env_get_stats(&ts->server.broker->env, &after);
 	KUNIT_EXPECT_EQ(test, after.waiters - before.waiters, 50ULL);
 	/* the first may go alone, and upkeep may come in between */
 	KUNIT_EXPECT_LE(test, after.rounds - before.rounds, 5ULL);

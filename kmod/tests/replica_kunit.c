@@ -678,7 +678,7 @@ static void kbr_replica_test_cut(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_replica_truncate(rt.part, epoch, &diverging), 0);
 	len = kbr_rep_batch(&rt, 0, 1, 1, epoch);
 	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch, 1, 0), 0);
-	kbr_syncer_flush(broker->env.syncer, &rt.part->log.sync);
+	kbr_log_wait_syncs(&rt.part->log);
 	KUNIT_EXPECT_EQ(test, kbr_log_synced(&rt.part->log), 2);
 	kbr_broker_put(broker);
 	kbr_topic_put(rt.topic);
@@ -886,7 +886,7 @@ static void kbr_replica_test_restart_epochs(struct kunit *test)
 	KUNIT_ASSERT_EQ(test, kbr_replica_restart(rt.part, epoch, 10), 0);
 	len = kbr_rep_batch(&rt, 0, 10, 1, epoch - 1);
 	KUNIT_ASSERT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch, 10, 10), 0);
-	kbr_syncer_flush(broker->env.syncer, &rt.part->log.sync);
+	kbr_log_wait_syncs(&rt.part->log);
 	KUNIT_ASSERT_EQ(test, kbr_broker_save_offsets(broker), 0);
 	kbr_rep_crash(test, &rt);
 	KUNIT_EXPECT_EQ(test, kbr_log_end(&rt.part->log), 11);
@@ -945,7 +945,7 @@ static void kbr_replica_test_cut_before(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, kbr_log_end(&rt.part->log), 0);
 	len = kbr_rep_batch(&rt, 0, 0, 1, epoch);
 	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, epoch, 1, 0), 0);
-	kbr_syncer_flush(rt.part->log.env->syncer, &rt.part->log.sync);
+	kbr_log_wait_syncs(&rt.part->log);
 	/* nor does a loss of power take it for deleted */
 	kbr_rep_crash(test, &rt);
 	KUNIT_EXPECT_EQ(test, kbr_log_start(&rt.part->log), 0);
@@ -1009,7 +1009,7 @@ static void kbr_replica_test_cut_fails(struct kunit *test)
 	epoch = rt.state.leader_epoch;
 	KUNIT_ASSERT_TRUE(test, kbr_ram_fail(rt.tb->dir, KBR_RAM_TRUNCATE, 0, 1, -EIO, "t-0/"));
 	KUNIT_EXPECT_EQ(test, kbr_replica_truncate(rt.part, epoch, &diverging), -EIO);
-	kbr_syncer_flush(rt.part->log.env->syncer, &rt.part->log.sync);
+	kbr_log_wait_syncs(&rt.part->log);
 	flush_work(&rt.part->repair);
 	KUNIT_EXPECT_EQ(test, rt.part->state, KBR_PARTITION_FOLLOWER);
 	KUNIT_EXPECT_EQ(test, kbr_log_end(&rt.part->log), 1);
@@ -1041,7 +1041,7 @@ static void kbr_replica_test_repaired(struct kunit *test)
 	KUNIT_EXPECT_TRUE(test, kbr_ram_fail(rt.tb->dir, KBR_RAM_SYNC, 0, 1, -EIO, "t-0/"));
 	len = kbr_rep_batch(&rt, 0, 0, 1, rt.state.leader_epoch);
 	KUNIT_EXPECT_EQ(test, kbr_replica_append(rt.part, rt.buf, len, rt.state.leader_epoch, 0, 0), 0);
-	kbr_syncer_flush(rt.part->log.env->syncer, &rt.part->log.sync);
+	kbr_log_wait_syncs(&rt.part->log);
 	flush_work(&rt.part->repair);
 	KUNIT_EXPECT_EQ(test, kbr_log_end(&rt.part->log), 0);
 	KUNIT_EXPECT_GT(test, kbr_rep_told, 0U);
@@ -1294,7 +1294,7 @@ static void kbr_replica_test_no_files(struct kunit *test)
 /* The synced end, once the syncs that were requested are over */
 static s64 kbr_rep_synced(struct kbr_rep_test *rt)
 {
-	kbr_syncer_flush(rt->part->log.env->syncer, &rt->part->log.sync);
+	kbr_log_wait_syncs(&rt->part->log);
 	return kbr_log_synced(&rt->part->log);
 }
 

@@ -107,7 +107,7 @@ static int syncer_env_init(struct kunit *test)
 	test->priv = env;
 	env->dir = kbr_ram_create(1);
 	KUNIT_ASSERT_NOT_NULL(test, env->dir);
-	env->syncer = kbr_syncer_create(env->dir, "kunit");
+	env->syncer = kbr_syncer_create(env->dir, "kunit", false);
 	KUNIT_ASSERT_NOT_NULL(test, env->syncer);
 	return 0;
 }
@@ -225,14 +225,14 @@ static void syncer_group_one(struct kunit *test)
 {
 	struct syncer_env *env = test->priv;
 	struct syncer_target *t = syncer_target_make(test, "t", 1);
-	struct kbr_syncer_stats stats;
+	struct kbr_syncer_stats stats = { };
 	u64 flushes;
 
 	kbr_ram_set_sync_delay(env->dir, 3000);
 	flushes = syncer_run(test, &t, 1, 16, 60, true);
 	kunit_info(test, "960 batches of 16 writers on one target: %llu flushes\n", flushes);
 	KUNIT_EXPECT_LE(test, flushes, 960 / 12);
-	kbr_syncer_get_stats(env->syncer, &stats);
+	kbr_syncer_add_stats(env->syncer, &stats);
 	KUNIT_EXPECT_EQ(test, stats.waiters, 960);
 	KUNIT_EXPECT_EQ(test, stats.rounds, flushes);
 	KUNIT_EXPECT_EQ(test, stats.errors, 0);
@@ -327,7 +327,7 @@ static void syncer_lazy(struct kunit *test)
 static void syncer_errors(struct kunit *test)
 {
 	struct syncer_env *env = test->priv;
-	struct kbr_syncer_stats stats;
+	struct kbr_syncer_stats stats = { };
 	struct syncer_target *t[5];
 	char name[8];
 	int i;
@@ -351,7 +351,7 @@ static void syncer_errors(struct kunit *test)
 	KUNIT_EXPECT_EQ(test, t[4]->err, -EIO);
 	for (i = 0; i < 5; i++)
 		KUNIT_EXPECT_EQ(test, t[i]->done, 1);
-	kbr_syncer_get_stats(env->syncer, &stats);
+	kbr_syncer_add_stats(env->syncer, &stats);
 	KUNIT_EXPECT_EQ(test, stats.errors, 3);
 
 	t[3]->collect_err = 0;

@@ -425,9 +425,11 @@ static struct kbr_dir *kbr_rest_test_disk(struct kbr_test_broker *tb, u32 *size)
 	memset(value, 2, 1000);
 	KUNIT_ASSERT_EQ(tb->test, kbr_test_start(tb), 0);
 	KUNIT_ASSERT_EQ(tb->test, kbr_test_create(tb, "t", 1, "segment.bytes", "16384"), 0);
+	topic = kbr_test_topic(tb, "t");
+	/* A journal would repair the damage. */
+	topic->broker->env.journal.create_syncs = UINT_MAX;
 	for (i = 0; i < KBR_REST_TEST_BATCHES; i++)
 		KUNIT_ASSERT_EQ(tb->test, kbr_trash_test_produce(tb, "t", 0, value), i);
-	topic = kbr_test_topic(tb, "t");
 	*size = div_u64(kbr_log_size(&kbr_topic_partition(topic, 0)->log), KBR_REST_TEST_BATCHES);
 	kbr_topic_put(topic);
 	disk = kbr_ram_crash(tb->dir, U64_MAX);

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: GPL-2.0-only
 """The tests of tests/powercut/disks (runs in the machine). Prints TAP.
 
-They go by acknowledgements and records alone, and know nothing of how the module syncs.
+They judge by acknowledgements and records alone, however the module syncs.
 
 For a power cut all disks stop making anything stable. The writers run on until they rest, and all that they were
 acknowledged by then must be in the image of that moment. The disks then continue, so that one run gives several
@@ -12,6 +12,7 @@ import contextlib
 import ctypes
 import errno
 import fcntl
+import glob
 import os
 import re
 import string
@@ -36,7 +37,7 @@ CHECKPOINT_MS = "log.flush.offset.checkpoint.interval.ms"
 WRITERS = 2 * store.PARTITIONS
 # With segments of 64 KiB, small lines stay in the first one, and large ones begin a new one after about ten.
 SMALL, LARGE = (10, 100, 300), (100, 3000, 9000, 12000)
-# So many small writes of each writer make the module preallocate, where it does that at all.
+# So many small writes of each writer make the module use its journal.
 BUSY = 45
 
 
@@ -164,7 +165,9 @@ def cut(bench: Bench) -> None:
             load.advance(4)
             bench.cut("growing segments", load)
             load.advance(BUSY)
-            bench.cut("preallocated segments", load)
+            if len(glob.glob(f"{bench.broker.directory}/first-*/journal.*")) != store.PARTITIONS:
+                bench.wrong.append("not all partitions use the journal")
+            bench.cut("records in the journal", load)
         with bench.load("first", SMALL, writers=1) as load:
             load.advance(5)
             bench.cut("one writer", load)

@@ -4,6 +4,7 @@
 # timeout: 900
 """A single broker of each released version is upgraded with "kbroker upgrade", while programs write and read
 through devices and Kafka clients produce and consume. Then the current module replaces itself in the same way.
+At the end the released module must refuse the directory while it has a journal.
 """
 import errno
 import glob
@@ -155,6 +156,30 @@ def start_released(directory):
         subprocess.run(argv, stdout=subprocess.DEVNULL, check=True)
 
 
+def start_with(directory):
+    """Starts the broker with the released module and stops it again. Returns what the start said if it failed."""
+    subprocess.run(("rmmod", "kbroker"), check=True)
+    subprocess.run(("insmod", f"{directory}/{SERIES}/kbroker.ko"), check=True)
+    start = subprocess.run(("kbroker", "broker", "start", "--dir", DIR), capture_output=True, text=True, check=False)
+    if not start.returncode:
+        kbroker("broker", "stop")
+    subprocess.run(("rmmod", "kbroker"), check=True)
+    subprocess.run(("modprobe", "kbroker"), check=True)
+    return start.stderr if start.returncode else ""
+
+
+def go_back(directory):
+    with open(NODE, "wb", buffering=0) as node:
+        wait_for(lambda: node.write(b"small\n") and glob.glob(f"{DIR}/devices-0/journal.*"))
+    kbroker("broker", "stop", "--crash")
+    refusal = start_with(directory)
+    say("has version 2" in refusal, "the released module refuses a directory with a journal", refusal)
+    kbroker("broker", "start", "--dir", DIR)
+    kbroker("broker", "stop")
+    equal("and takes it after a clean stop", start_with(directory), "")
+    kbroker("broker", "start", "--dir", DIR)
+
+
 def test(directory):
     version, current = f"version {os.path.basename(directory)}", loaded()
     start_released(directory)
@@ -195,6 +220,7 @@ def test(directory):
     kbroker("broker", "stop")
     say(kbroker("log", "check", DIR), "the directory is sound")
     kbroker("broker", "start", "--dir", DIR)
+    go_back(directory)
 
 
 def main():

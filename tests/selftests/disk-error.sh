@@ -29,16 +29,20 @@ for i in 1 2 3 4 5; do
 done
 sync
 
-# Only the block that the records are in fails: the file system's own writes go
+# break_block TOPIC: only the first block of its segment fails. The file system's own writes go
 # on, or it would stop before the broker could show what it does.
-block=$(filefrag -v -b4096 /run/eio/dir/t-0/00000000000000000000.log | awk '$1 == "0:" { sub(/\.\..*/, "", $4); print $4 }')
-case $block in
-''|*[!0-9]*) filefrag -v /run/eio/dir/t-0/*.log | sed 's/^/# /'; bail "where the segment is on the disk is not known" ;;
-esac
-first=$((block * 8)) behind=$((block * 8 + 8))
-swap "0 $first linear $loop 0
+break_block() {
+	block=$(filefrag -v -b4096 "/run/eio/dir/$1-0/00000000000000000000.log" | awk '$1 == "0:" { sub(/\.\..*/, "", $4); print $4 }')
+	case $block in
+	''|*[!0-9]*) filefrag -v "/run/eio/dir/$1-0"/*.log | sed 's/^/# /'; bail "where the segment is on the disk is not known" ;;
+	esac
+	first=$((block * 8)) behind=$((block * 8 + 8))
+	swap "0 $first linear $loop 0
 $first 8 flakey $loop $first 0 600 1 error_writes
 $behind $((size - behind)) linear $loop $behind" || bail "cannot break the disk"
+}
+
+break_block t
 check_fails "a write that can't be synced is EIO" "Input/output error" bash -c 'echo lost >/dev/kbroker/t/0'
 check_equal "what was safe is still read" "$(timeout 60 head -n 5 /dev/kbroker/t/0 | tr '\n' ' ')" "safe 1 safe 2 safe 3 safe 4 safe 5 "
 swap "$good"
@@ -47,4 +51,29 @@ check "the broker stops" kbroker broker stop
 check "and starts" kbroker broker start --dir /run/eio/dir
 # what was not acknowledged may be there, or twice if it was tried again
 check_equal "every acknowledged record is there, in order" "$(kbroker consume t --exit | grep safe | uniq | tr '\n' ' ')" "safe 1 safe 2 safe 3 safe 4 safe 5 safe 6 "
+
+# The journal has acknowledged records that their segment cannot take, and the cache drops them.
+topic_create busy --partitions 1
+topic_create late --partitions 1
+has_marker() { echo "$2" >"/dev/kbroker/$1/0" && compgen -G "/run/eio/dir/$1-0/journal.*" >/dev/null; }
+wait_for 60 has_marker busy x || bail "the broker uses no journal"
+for i in 1 2 3 4 5; do
+	echo "$i"
+done >/dev/kbroker/late/0
+sync
+break_block late
+check "the journal takes a write whose segment is broken" has_marker late 6
+sync
+echo 1 >/proc/sys/vm/drop_caches
+timeout 120 head -n 6 /dev/kbroker/late/0 >"$T_TMP/read" &
+reader=$!
+check "a reader finds the failed write-back" wait_for 60 bash -c 'dmesg | grep -q "late-0: failed to repair the log"'
+check "other partitions go on" has_marker busy x
+swap "$good"
+wait "$reader"
+check_equal "the reader waits for the repair, and gets all records" "$(xargs <"$T_TMP/read")" "1 2 3 4 5 6"
+check "the broker stops" kbroker broker stop
+echo 1 >/proc/sys/vm/drop_caches
+check_equal "the segment has them" "$(kbroker log dump --format '%s ' /run/eio/dir/late-0)" "1 2 3 4 5 6 "
+check "and the broker starts" kbroker broker start --dir /run/eio/dir
 done_testing

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-2.0-only
 # kernels: uml 6.1
-# A synced write changes the time of its segment, which retention and programs that copy files go by.
+# A write that is flushed changes the time of its segment, which retention and programs that copy files go by.
 . "$(dirname "$0")/lib.sh"
 
 broker_start
@@ -16,13 +16,14 @@ echo one >/dev/kbroker/t/0
 check "a write that makes the segment longer" is_new "${segments[0]}"
 check_equal "and only that segment" "$(stat -c %Y "${segments[1]}")" 1000000000
 
-# Frequent syncs give the segment zeros, which the next records replace.
+# The journal takes frequent small writes, and the segment gets its time when it is flushed.
 for i in $(seq 100); do
 	echo "$i"
 done >/dev/kbroker/t/0
 age
 echo two >/dev/kbroker/t/0
-check "a write into a preallocated segment" is_new "${segments[0]}"
+kbroker broker alter --config log.flush.offset.checkpoint.interval.ms=100 >/dev/null || bail "cannot alter the broker"
+check "a write that the journal has taken" wait_for 60 is_new "${segments[0]}"
 
 kbroker topic alter t --config flush.policy=async >/dev/null || bail "cannot alter the topic"
 age

@@ -341,11 +341,9 @@ static int kbr_bench_open(struct kbr_bench *b)
 	err = kbr_log_env_init(&b->env, b->dir, 64);
 	if (err)
 		goto put_dir;
-	b->env.syncer = kbr_syncer_create(b->dir, "kbr_bench");
-	if (!b->env.syncer) {
-		err = -ENOMEM;
+	err = kbr_log_env_start(&b->env, "kbr_bench");
+	if (err)
 		goto exit_env;
-	}
 	return 0;
 
 exit_env:
@@ -357,7 +355,7 @@ put_dir:
 
 static void kbr_bench_close(struct kbr_bench *b)
 {
-	kbr_syncer_destroy(b->env.syncer);
+	kbr_journal_remove(&b->env.journal);
 	kbr_log_env_exit(&b->env);
 	kbr_dir_put(b->dir);
 }

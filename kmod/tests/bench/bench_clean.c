@@ -215,7 +215,7 @@ static int kbr_bench_produce(struct kbr_bench_beside *s, int most, u64 *ns)
 		if (err)
 			break;
 		kbr_log_request_sync(&s->log, 1);
-		kbr_syncer_flush(s->b->env->syncer, &s->log.sync);
+		kbr_log_wait_syncs(&s->log);
 	}
 	*ns += ktime_get_ns() - start;
 	return err ?: n;

@@ -52,12 +52,28 @@ int fix_create(struct fix *fix)
 	return err ?: kbr_log_set_epoch(&fix->log, 0);
 }
 
+/* The environment of a broker that starts on @dir */
+static int fix_restart(struct fix *fix, struct kbr_dir *dir)
+{
+	unsigned int prealloc_appends = fix->env.prealloc_appends;
+	int err;
+
+	kbr_log_env_exit(&fix->env);
+	err = kbr_log_env_init(&fix->env, dir, 8);
+	fix->env.prealloc_appends = prealloc_appends;
+	return err;
+}
+
 int fix_open(struct fix *fix, bool clean, s64 recovery_point, s64 start)
 {
-	int err = kbr_log_open(&fix->log, &fix->env, FIX_NAME, fix_topic_id, &fix->config,
-			       (clean ? KBR_LOG_CLEAN : 0) | (fix->replica ? KBR_LOG_REPLICA : 0),
-			       recovery_point, start, &fix->report);
+	struct kbr_journal_report report;
+	int err = fix->journal ? fix_restart(fix, fix->dir) : 0;
 
+	if (!err && fix->journal)
+		kbr_journal_replay(&fix->env.journal, false, &report);
+	err = err ?: kbr_log_open(&fix->log, &fix->env, FIX_NAME, fix_topic_id, &fix->config,
+				  (clean ? KBR_LOG_CLEAN : 0) | (fix->replica ? KBR_LOG_REPLICA : 0),
+				  recovery_point, start, &fix->report);
 	fix->opened = !err;
 	return err;
 }
@@ -70,8 +86,6 @@ int fix_close(struct fix *fix)
 
 int fix_crash(struct fix *fix, u64 seed)
 {
-	unsigned int prealloc_appends = fix->env.prealloc_appends;
-	unsigned int prealloc_syncs = fix->env.prealloc_syncs;
 	struct kbr_dir *dir = kbr_ram_crash(fix->dir, seed);
 	int err;
 
@@ -80,13 +94,47 @@ int fix_crash(struct fix *fix, u64 seed)
 	if (fix->opened)
 		kbr_log_abandon(&fix->log);
 	fix->opened = false;
-	kbr_log_env_exit(&fix->env);
+	err = fix_restart(fix, dir);
 	kbr_dir_put(fix->dir);
 	fix->dir = dir;
-	err = kbr_log_env_init(&fix->env, dir, 8);
-	fix->env.prealloc_syncs = prealloc_syncs;
-	fix->env.prealloc_appends = prealloc_appends;
 	return err;
+}
+
+/* A round of a syncer with one target */
+static void fix_round(struct fix *fix, struct kbr_sync_target *target)
+{
+	struct kbr_file *files[8];
+	int errs[8], n, err = 0;
+
+	do {
+		n = target->ops->collect(target, files, ARRAY_SIZE(files));
+		if (n > 0 && target->ops->sync)
+			target->ops->sync(target, errs, n);
+		else if (n > 0)
+			errs[0] = kbr_file_sync_many(fix->dir, files, errs, n);
+		err = err ?: n > 0 ? errs[0] : n;
+	} while (n == ARRAY_SIZE(files));
+	target->ops->done(target, err);
+}
+
+int fix_commit(struct fix *fix)
+{
+	struct kbr_journal *journal = &fix->env.journal;
+	struct kbr_log *log = &fix->log;
+
+	if (!fix->journal)
+		return kbr_log_sync_now(log);
+	journal->join_syncs = 0;
+	journal->file_max = 12 * max_t(u32, PAGE_SIZE, KBR_JOURNAL_BLOCK_MIN);
+	/* The flusher is slow: it comes to a lap when both have ended. */
+	if (!journal->open && log->token)
+		fix_round(fix, &log->flush);
+	kbr_journal_tend(journal);
+	if (log->journal)
+		fix_round(fix, &log->journal->sync);
+	if (!log->journal || log->journal->handed_over)
+		fix_round(fix, &log->sync);
+	return log->stopped;
 }
 
 void fix_reset(struct fix *fix)

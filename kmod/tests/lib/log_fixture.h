@@ -50,6 +50,7 @@ struct fix_batch {
  * @log: the log, if @opened
  * @opened: it is
  * @replica: it is opened as one of several replicas
+ * @journal: fix_commit() uses a journal, whose laps are short
  * @report: of the last open
  * @buf: FIX_BUF_SIZE bytes: batches to append
  * @len: bytes used of it
@@ -64,6 +65,7 @@ struct fix {
 	struct kbr_log log;
 	bool opened;
 	bool replica;
+	bool journal;
 	struct kbr_log_report report;
 	u8 *buf;
 	size_t len;
@@ -84,6 +86,13 @@ int fix_open(struct fix *fix, bool clean, s64 recovery_point, s64 start);
 int fix_close(struct fix *fix);
 /** fix_crash() - loss of power: abandon the log, go on with what the disk has kept */
 int fix_crash(struct fix *fix, u64 seed);
+
+/**
+ * fix_commit() - sync the log as the broker's syncers would for a writer; 0 or an error
+ *
+ * With @fix->journal, that is a round of the journal where possible. A lap that has ended is flushed.
+ */
+int fix_commit(struct fix *fix);
 
 /** fix_reset() - no batches in the buffer */
 void fix_reset(struct fix *fix);

@@ -10,6 +10,7 @@
 #include "metadata/producer_id.h"
 #include "ops/cluster_join.h"
 #include "ops/topic_ops.h"
+#include "storage/log_internal.h"
 #include "tests/sim/sim_txn.h"
 
 static const u8 sim_cluster_id[16] = "a simulated one";
@@ -181,7 +182,8 @@ static void sim_node_still(struct sim_node *node)
 
 	for (p = 0; p < SIM_LOGS; p++)
 		if (node->replica[p].topic && READ_ONCE(node->replica[p].part->opened))
-			kbr_syncer_flush(node->syncer, &node->replica[p].part->log.sync);
+			kbr_log_wait_syncs(&node->replica[p].part->log);
+	flush_work(&node->broker->env.journal.work);
 	node->broker->env.syncer = NULL;
 }
 
@@ -252,7 +254,10 @@ void sim_node_start(struct sim *s, unsigned int i)
 	node->syncer = node->broker->env.syncer;
 	/* Every second broker preallocates at once. */
 	if (i % 2)
-		node->broker->env.prealloc_syncs = 1;
+		node->broker->env.prealloc_appends = 1;
+	node->broker->env.journal.create_syncs = UINT_MAX;
+	node->broker->env.journal.join_syncs = 0;
+	node->broker->env.journal.file_max = 8 * max_t(u32, PAGE_SIZE, KBR_JOURNAL_BLOCK_MIN);
 	sim_node_still(node);
 	node->up = true;
 	node->life = -1;
@@ -399,21 +404,19 @@ void sim_node_fill(struct sim *s, unsigned int i, bool full)
 
 /* ---- its works ---- */
 
-/* As the syncer's round: the files of all logs, synced at once; @owner: whose they are */
-static unsigned int sim_node_collect(struct sim *s, struct sim_node *node, unsigned int *owner,
-				     int *err)
+/* The files of all targets, which may be NULL; @owner: whose they are */
+static unsigned int sim_node_collect(struct sim *s, struct sim_node *node, struct kbr_sync_target **targets,
+				     unsigned int *owner, int *err)
 {
 	unsigned int n = 0, p;
 	int ret;
 
 	for (p = 0; p < s->logs; p++) {
-		struct kbr_sync_target *target = &node->replica[p].part->log.sync;
-
 		owner[p] = n;
 		err[p] = 0;
-		if (!sim_opened(node, p))
+		if (!targets[p])
 			continue;
-		ret = target->ops->collect(target, node->files + n, SIM_FILES_MAX - n);
+		ret = targets[p]->ops->collect(targets[p], node->files + n, SIM_FILES_MAX - n);
 		if (ret < 0)
 			err[p] = ret;
 		else
@@ -425,10 +428,9 @@ static unsigned int sim_node_collect(struct sim *s, struct sim_node *node, unsig
 }
 
 /* The sync of @p ended, with @err. */
-static void sim_node_synced(struct sim *s, unsigned int i, unsigned int p, int err)
+static void sim_node_synced(struct sim *s, unsigned int i, unsigned int p, struct kbr_sync_target *target, int err)
 {
 	struct sim_replica *rep = &s->node[i].replica[p];
-	struct kbr_sync_target *target = &rep->part->log.sync;
 	enum kbroker_replica_role role;
 	struct kbr_replica_state state;
 	bool followed;
@@ -443,32 +445,71 @@ static void sim_node_synced(struct sim *s, unsigned int i, unsigned int p, int e
 		rep->hw = min(rep->hw, kbr_partition_hw(rep->part));
 }
 
-void sim_node_sync(struct sim *s, unsigned int i, bool fail)
+/* A round of a syncer, during which other things happen */
+static void sim_node_round(struct sim *s, unsigned int i, struct kbr_sync_target **targets)
 {
 	struct sim_node *node = &s->node[i];
 	unsigned int owner[SIM_LOGS + 1], n, p;
-	bool opened[SIM_LOGS];
 	int err[SIM_LOGS];
 
-	if (fail)
-		kbr_ram_fail(node->tb->dir, KBR_RAM_SYNC, 0, 1, -EIO,
-			     sim_dirs[sim_below(s, s->logs)]);
-	for (p = 0; p < s->logs; p++)
-		opened[p] = sim_opened(node, p);
-	n = sim_node_collect(s, node, owner, err);
+	n = sim_node_collect(s, node, targets, owner, err);
+	for (p = 0; n && !targets[p]; p++)
+		;
 	node->syncing = true;
-	node->yields = true;
-	if (n)
+	if (n && targets[p]->ops->sync) {
+		sim_meanwhile(s, i);
+		targets[p]->ops->sync(targets[p], node->errs, n);
+		sim_meanwhile(s, i);
+	} else if (n) {
+		node->yields = true;
 		kbr_file_sync_many(node->tb->dir, node->files, node->errs, n);
-	node->yields = false;
+		node->yields = false;
+	}
 	node->syncing = false;
 	for (p = 0; p < s->logs; p++)
 		for (n = owner[p]; n < owner[p + 1] && !err[p]; n++)
 			err[p] = node->errs[n];
 	sim_node_heal(node);
 	for (p = 0; p < s->logs; p++)
-		if (opened[p])
-			sim_node_synced(s, i, p, node->image ? 0 : err[p]);
+		if (targets[p])
+			sim_node_synced(s, i, p, targets[p], node->image ? 0 : err[p]);
+}
+
+/* The journal takes the logs that it can. The others stay in @targets. */
+static void sim_node_journal(struct sim *s, unsigned int i, struct kbr_sync_target **targets)
+{
+	struct kbr_sync_target *own[SIM_LOGS] = { };
+	struct sim_node *node = &s->node[i];
+	unsigned int p;
+
+	kbr_journal_tend(&node->broker->env.journal);
+	for (p = 0; p < s->logs; p++)
+		if (targets[p] && node->replica[p].part->log.journal)
+			own[p] = &node->replica[p].part->log.journal->sync;
+	sim_node_round(s, i, own);
+	for (p = 0; p < s->logs; p++) {
+		struct kbr_log *log = &node->replica[p].part->log;
+
+		targets[p] = sim_opened(node, p) && (!own[p] || log->journal->handed_over) ? &log->sync : NULL;
+	}
+}
+
+void sim_node_sync(struct sim *s, unsigned int i, bool fail)
+{
+	struct kbr_sync_target *targets[SIM_LOGS];
+	struct sim_node *node = &s->node[i];
+	unsigned int p;
+
+	if (fail)
+		kbr_ram_fail(node->tb->dir, KBR_RAM_SYNC, 0, 1, -EIO,
+			     sim_dirs[sim_below(s, s->logs)]);
+	for (p = 0; p < s->logs; p++)
+		targets[p] = sim_opened(node, p) ? &node->replica[p].part->log.sync : NULL;
+	/* The seeds that find the planted bugs were chosen without a journal. */
+	if (!fail && i != 0 && s->bug == SIM_BUG_NONE)
+		sim_node_journal(s, i, targets);
+	if (!node->image)
+		sim_node_round(s, i, targets);
 	if (node->image)
 		sim_node_bury(s, node);
 }

@@ -1,0 +1,390 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * Writes the journal; see journal.h.
+ *
+ * One lap is active. The other file holds the lap before until all its members are flushed. The
+ * work then gives that file a new header, which makes it the spare. When the active lap has ended
+ * and there is a spare, the two change places.
+ *
+ * A file grows with its first laps. Small rounds write zeros ahead, so that the rounds after them
+ * overwrite blocks, and their syncs need no commit of the file system.
+ */
+#include <linux/err.h>
+#include <linux/minmax.h>
+#include <linux/mm.h>
+#include <linux/random.h>
+#include <linux/slab.h>
+
+#include "base/kunit.h"
+#include "kbr_workqueue.h"
+#include "storage/log.h"
+
+/* No page has parts of two rounds, since some file systems write pages whole. */
+#define KBR_JOURNAL_BLOCK	((u32)clamp(PAGE_SIZE, (ulong)KBR_JOURNAL_BLOCK_MIN, (ulong)KBR_JOURNAL_BLOCK_MAX))
+/* A file takes at most this part of the free space. With less than the minimum no lap begins. */
+#define KBR_JOURNAL_SHARE	32
+#define KBR_JOURNAL_FREE_MIN	(8U << 20)
+/* Rounds up to this size write zeros ahead: as many as the file has bytes, within these limits */
+#define KBR_JOURNAL_SMALL_ROUND	(128U << 10)
+#define KBR_JOURNAL_ZEROS_MIN	(256U << 10)
+#define KBR_JOURNAL_ZEROS_MAX	(1U << 20)
+
+static void kbr_journal_work(struct work_struct *work)
+{
+	kbr_journal_tend(container_of(work, struct kbr_journal, work));
+}
+
+void kbr_journal_init(struct kbr_journal *journal, struct kbr_log_env *env)
+{
+	*journal = (struct kbr_journal) {
+		.env = env,
+		.active = 1,
+		.create_syncs = KBR_JOURNAL_CREATE_SYNCS,
+		.join_syncs = KBR_JOURNAL_JOIN_SYNCS,
+		.file_max = KBR_JOURNAL_FILE_MAX,
+	};
+	spin_lock_init(&journal->lock);
+	mutex_init(&journal->rewrite_lock);
+	INIT_LIST_HEAD(&journal->lap[0].members);
+	INIT_LIST_HEAD(&journal->lap[1].members);
+	INIT_WORK(&journal->work, kbr_journal_work);
+}
+
+/* ---- laps ---- */
+
+/* Can the lap before the active one be given up? */
+static bool kbr_journal_can_free_locked(struct kbr_journal *journal)
+{
+	lockdep_assert_held(&journal->lock);
+	return !journal->spare && !journal->pinned && !journal->stopped &&
+	       list_empty(&journal->lap[!journal->active].members);
+}
+
+static void kbr_journal_kick_locked(struct kbr_journal *journal)
+{
+	if (kbr_journal_can_free_locked(journal) && journal->env->syncer)
+		queue_work(system_dfl_wq, &journal->work);
+}
+
+/* Begin the next lap if the active one has ended, its last round is committed, and there is a spare. */
+static void kbr_journal_turn_locked(struct kbr_journal *journal)
+{
+	lockdep_assert_held(&journal->lock);
+	if (journal->open || journal->len || !journal->spare)
+		return;
+	journal->previous = journal->lap[journal->active].end;
+	journal->active = !journal->active;
+	journal->spare = false;
+	WRITE_ONCE(journal->open, true);
+	kbr_journal_kick_locked(journal);
+}
+
+static void kbr_journal_end_lap_locked(struct kbr_journal *journal)
+{
+	struct kbr_journal_member *member;
+	unsigned int i = journal->active;
+
+	lockdep_assert_held(&journal->lock);
+	WRITE_ONCE(journal->open, false);
+	if (journal->env->syncer)
+		list_for_each_entry(member, &journal->lap[i].members, node[i])
+			kbr_syncer_request(journal->env->flusher, member->flush, 0);
+	kbr_journal_turn_locked(journal);
+}
+
+/* How large a file may be that has @size bytes now; 0: the disk is too full for a lap. */
+static u32 kbr_journal_limit(struct kbr_journal *journal, u32 size)
+{
+	u64 total, avail;
+
+	if (kbr_dir_stat_space(journal->env->dir, &total, &avail) || avail + size < KBR_JOURNAL_FREE_MIN)
+		return 0;
+	return round_down(min_t(u64, journal->file_max, div_u64(avail + size, KBR_JOURNAL_SHARE)), KBR_JOURNAL_BLOCK);
+}
+
+/* Give the file of @lap the header of lap @number, which voids its rounds. */
+static int kbr_journal_prepare(struct kbr_journal *journal, struct kbr_journal_lap *lap, u64 number)
+{
+	void *block = kvzalloc(KBR_JOURNAL_BLOCK, GFP_KERNEL);
+	u32 size;
+	int err;
+
+	if (!block)
+		return -ENOMEM;
+	lap->header.lap = number;
+	lap->header.salt = get_random_u64();
+	kbr_journal_header_encode(&lap->header, block);
+	err = kbr_file_write(lap->file, block, KBR_JOURNAL_BLOCK, 0) ?: kbr_file_sync(lap->file);
+	kvfree(block);
+	if (err)
+		return err;
+	/* The header comes first: under the old one, a shorter file would look damaged. */
+	lap->end = KBR_JOURNAL_BLOCK;
+	lap->size = kbr_file_size(lap->file);
+	lap->limit = kbr_journal_limit(journal, lap->size);
+	size = lap->failed ? lap->end : clamp(lap->limit, lap->end, lap->size);
+	if (size < lap->size) {
+		err = kbr_file_truncate(lap->file, size) ?: kbr_file_sync(lap->file);
+		lap->size = size;
+	}
+	lap->failed = err;
+	return err ?: lap->limit ? 0 : -ENOSPC;
+}
+
+static void kbr_journal_close_files(struct kbr_journal *journal)
+{
+	unsigned int i;
+
+	for (i = 0; i < 2; i++) {
+		kbr_file_close(journal->lap[i].file);
+		journal->lap[i].file = NULL;
+	}
+	kvfree(journal->buf);
+	journal->buf = NULL;
+}
+
+/* Older versions must refuse the directory before it has a journal, and both files exist before any marker. */
+static void kbr_journal_create(struct kbr_journal *journal)
+{
+	const unsigned int flags = KBR_FILE_CREATE | KBR_FILE_TRUNC | KBR_FILE_RECORDS;
+	struct kbr_log_env *env = journal->env;
+	u32 id = get_random_u32() ?: 1;
+	unsigned int i;
+	int err;
+
+	if (!kbr_journal_limit(journal, 0))
+		return;
+	journal->announced = true;
+	err = env->announce_journal ? env->announce_journal(env, true) : 0;
+	journal->buf = err ? NULL : kvmalloc(KBR_JOURNAL_ROUND_MAX, GFP_KERNEL);
+	for (i = 0; i < 2 && journal->buf && !err; i++) {
+		struct kbr_journal_lap *lap = &journal->lap[i];
+
+		lap->header = (struct kbr_journal_header) { .id = id, .block = KBR_JOURNAL_BLOCK };
+		err = kbr_file_open(env->dir, kbr_journal_name(i), flags, &lap->file) ?:
+		      kbr_journal_prepare(journal, lap, i);
+	}
+	if (err || !journal->buf || kbr_dir_sync(env->dir, "")) {
+		kbr_journal_close_files(journal);
+		return;
+	}
+	spin_lock(&journal->lock);
+	journal->active = 0;
+	journal->spare = true;
+	WRITE_ONCE(journal->open, true);
+	spin_unlock(&journal->lock);
+}
+
+void kbr_journal_tend(struct kbr_journal *journal)
+{
+	unsigned int active;
+	bool free;
+
+	spin_lock(&journal->lock);
+	free = kbr_journal_can_free_locked(journal);
+	active = journal->active;
+	spin_unlock(&journal->lock);
+	if (!free || journal->kept)
+		return;
+	if (!journal->buf) {
+		kbr_journal_create(journal);
+		return;
+	}
+	/* Without a spare the laps do not change places. The next checkpoint retries after an error. */
+	if (kbr_journal_prepare(journal, &journal->lap[!active], journal->lap[active].header.lap + 1))
+		return;
+	spin_lock(&journal->lock);
+	journal->spare = true;
+	kbr_journal_turn_locked(journal);
+	spin_unlock(&journal->lock);
+}
+KBR_EXPORT_IF_KUNIT(kbr_journal_tend);
+
+void kbr_journal_note_small_sync(struct kbr_journal *journal)
+{
+	if (READ_ONCE(journal->open) || ++journal->small_syncs < journal->create_syncs)
+		return;
+	journal->small_syncs = 0;
+	spin_lock(&journal->lock);
+	/* A journal that exists is retried by checkpoints: a disk that fails would slow all syncs down. */
+	if (!journal->counter)
+		kbr_journal_kick_locked(journal);
+	spin_unlock(&journal->lock);
+}
+
+bool kbr_journal_checkpoint(struct kbr_journal *journal)
+{
+	bool markers;
+
+	spin_lock(&journal->lock);
+	if (journal->open && journal->spare && journal->lap[journal->active].end > KBR_JOURNAL_BLOCK)
+		kbr_journal_end_lap_locked(journal);
+	else if (journal->counter)
+		kbr_journal_kick_locked(journal);
+	markers = journal->markers;
+	spin_unlock(&journal->lock);
+	return markers;
+}
+KBR_EXPORT_IF_KUNIT(kbr_journal_checkpoint);
+
+/* ---- members ---- */
+
+u64 kbr_journal_join(struct kbr_journal *journal)
+{
+	u64 token = 0;
+
+	spin_lock(&journal->lock);
+	if (journal->open && journal->counter < U32_MAX) {
+		token = (u64)journal->lap[0].header.id << 32 | ++journal->counter;
+		journal->markers++;
+	}
+	spin_unlock(&journal->lock);
+	return token;
+}
+
+void kbr_journal_leave(struct kbr_journal *journal)
+{
+	spin_lock(&journal->lock);
+	journal->markers--;
+	spin_unlock(&journal->lock);
+}
+
+void kbr_journal_release(struct kbr_journal *journal, struct kbr_journal_member *member, s64 flushed)
+{
+	unsigned int i;
+
+	spin_lock(&journal->lock);
+	for (i = 0; i < 2; i++) {
+		if (list_empty(&member->node[i]) || member->end[i] > flushed)
+			continue;
+		list_del_init(&member->node[i]);
+		if (i != journal->active)
+			kbr_journal_kick_locked(journal);
+	}
+	spin_unlock(&journal->lock);
+}
+
+void kbr_journal_pin(struct kbr_journal *journal, struct kbr_journal_member *member)
+{
+	spin_lock(&journal->lock);
+	journal->pinned |= !list_empty(&member->node[0]) || !list_empty(&member->node[1]);
+	list_del_init(&member->node[0]);
+	list_del_init(&member->node[1]);
+	spin_unlock(&journal->lock);
+}
+
+/* ---- rounds ---- */
+
+void *kbr_journal_space(struct kbr_journal *journal, u32 len)
+{
+	u32 at = (journal->len ?: KBR_JOURNAL_ROUND_LEN) + KBR_JOURNAL_ENTRY_LEN;
+
+	return at + len <= KBR_JOURNAL_ROUND_MAX ? journal->buf + at : NULL;
+}
+
+static bool kbr_journal_has_room_locked(const struct kbr_journal *journal, u32 len)
+{
+	const struct kbr_journal_lap *lap = &journal->lap[journal->active];
+
+	return journal->open && lap->end + len <= lap->limit;
+}
+
+struct kbr_file *kbr_journal_add(struct kbr_journal *journal, struct kbr_journal_member *member,
+				 const struct kbr_journal_entry *entry, s64 end)
+{
+	u32 at = journal->len ?: KBR_JOURNAL_ROUND_LEN, len = at + KBR_JOURNAL_ENTRY_LEN + entry->len;
+	struct kbr_file *file = ERR_PTR(journal->len ? -ENOBUFS : -ENOSPC);
+	unsigned int i;
+
+	kbr_journal_entry_encode(entry, journal->buf + at);
+	spin_lock(&journal->lock);
+	if (!kbr_journal_has_room_locked(journal, len) && journal->open && !journal->len &&
+	    journal->lap[journal->active].end > KBR_JOURNAL_BLOCK)
+		kbr_journal_end_lap_locked(journal);
+	if (kbr_journal_has_room_locked(journal, len)) {
+		i = journal->active;
+		if (list_empty(&member->node[i]))
+			list_add_tail(&member->node[i], &journal->lap[i].members);
+		member->end[i] = end;
+		journal->len = len;
+		file = journal->lap[i].file;
+	}
+	spin_unlock(&journal->lock);
+	return file;
+}
+
+/* Write the @size bytes of the round, and zeros behind it if it makes the file longer. */
+static int kbr_journal_write(struct kbr_journal *journal, struct kbr_journal_lap *lap, u32 size)
+{
+	u32 end = lap->end + size, zeros = 0;
+	int err;
+
+	memset(journal->buf + journal->len, 0, size - journal->len);
+	kbr_journal_round_seal(journal->buf, journal->len, lap->header.salt, journal->previous);
+	err = kbr_file_write(lap->file, journal->buf, size, lap->end);
+	if (err || end <= lap->size)
+		return err;
+	if (size <= KBR_JOURNAL_SMALL_ROUND)
+		zeros = min(clamp(end, KBR_JOURNAL_ZEROS_MIN, KBR_JOURNAL_ZEROS_MAX), lap->limit - end);
+	lap->size = end + zeros;
+	memset(journal->buf, 0, zeros);
+	return zeros ? kbr_file_write(lap->file, journal->buf, zeros, end) : 0;
+}
+
+int kbr_journal_commit(struct kbr_journal *journal)
+{
+	/* The laps do not change places while a round is being built. */
+	struct kbr_journal_lap *lap = &journal->lap[journal->active];
+	u32 size = round_up(journal->len, KBR_JOURNAL_BLOCK);
+	int err = kbr_journal_write(journal, lap, size) ?: kbr_file_sync(lap->file);
+
+	spin_lock(&journal->lock);
+	journal->len = 0;
+	if (err) {
+		lap->failed = true;
+		kbr_journal_end_lap_locked(journal);
+	} else {
+		lap->end += size;
+		kbr_journal_turn_locked(journal);
+	}
+	spin_unlock(&journal->lock);
+	return err;
+}
+
+/* ---- the end ---- */
+
+void kbr_journal_stop(struct kbr_journal *journal)
+{
+	spin_lock(&journal->lock);
+	journal->stopped = true;
+	spin_unlock(&journal->lock);
+	cancel_work_sync(&journal->work);
+	kbr_journal_close_files(journal);
+}
+
+int kbr_journal_unlink(struct kbr_journal *journal)
+{
+	struct kbr_log_env *env = journal->env;
+	unsigned int i;
+	int err;
+
+	for (i = 0; i < 2; i++) {
+		err = kbr_dir_unlink(env->dir, kbr_journal_name(i));
+		if (err && err != -ENOENT)
+			return err;
+	}
+	err = kbr_dir_sync(env->dir, "");
+	if (!err && !journal->foreign && env->announce_journal)
+		err = env->announce_journal(env, false);
+	journal->announced = err;
+	return err;
+}
+
+int kbr_journal_remove(struct kbr_journal *journal)
+{
+	kbr_journal_stop(journal);
+	if (journal->markers || journal->kept)
+		return -EBUSY;
+	return journal->announced ? kbr_journal_unlink(journal) : 0;
+}
+KBR_EXPORT_IF_KUNIT(kbr_journal_remove);

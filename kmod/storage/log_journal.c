@@ -1,0 +1,380 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * A log's use of the journal: it gets a marker, has its appends copied into rounds, and leaves
+ * again. Documentation/disk-format.rst has the rules.
+ *
+ * A round of the journal runs beside appends, beside a sync of the log's segments, and beside a
+ * caller that makes the log leave. So each step of the round checks under log->tail that the
+ * log still uses the same token. If it does not, or if anything fails, the round hands the log
+ * to the syncer of segments, which serves the writers.
+ */
+#include <linux/err.h>
+#include <linux/slab.h>
+
+#include "base/kunit.h"
+#include "storage/log_internal.h"
+
+/* Markers whose removal is synced with one call */
+#define KBR_LOG_LEAVE_LOGS	32
+
+static char *kbr_log_marker_path(const char *name, u64 token)
+{
+	return kasprintf(GFP_KERNEL, "%s/" KBR_JOURNAL_MARKER, name, token);
+}
+
+int kbr_log_unlink_marker(struct kbr_dir *dir, const char *name, u64 token)
+{
+	char *path = kbr_log_marker_path(name, token);
+	int err = path ? kbr_dir_unlink(dir, path) : -ENOMEM;
+
+	kfree(path);
+	return err == -ENOENT ? 0 : err;
+}
+
+/* ---- rounds ---- */
+
+static struct kbr_log_journal *kbr_log_journal_of(struct kbr_sync_target *target)
+{
+	return container_of(target, struct kbr_log_journal, sync);
+}
+
+static bool kbr_log_journal_is_valid(const struct kbr_log *log, u64 token)
+{
+	lockdep_assert_held(&log->tail.lock);
+	return log->journalling == KBR_JOURNALLING_ON && log->token == token && !READ_ONCE(log->stopped);
+}
+
+/*
+ * The segment whose unsynced bytes may become an entry, or NULL. Older segments must be flushed, and so
+ * must the beginning of this one and each cut: a start would end the log at what a crash undoes of these.
+ */
+static struct kbr_segment *kbr_log_journal_segment(struct kbr_log *log)
+{
+	struct kbr_segment *seg = list_first_entry_or_null(&log->dirty, struct kbr_segment, dirty);
+
+	lockdep_assert_held(&log->tail.lock);
+	if (!seg || !list_is_singular(&log->dirty) || seg->base != log->tail_base || !seg->flushed ||
+	    seg->cut_back || seg->cut_collected || seg->size - seg->synced > KBR_JOURNAL_ENTRY_MAX)
+		return NULL;
+	return seg;
+}
+
+/* Choose the bytes of the round's entry. Return: the segment's files, with a reference; NULL there is no entry. */
+static struct kbr_files *kbr_log_journal_begin(struct kbr_log *log, struct kbr_log_journal *lj)
+{
+	struct kbr_files *files = NULL;
+	struct kbr_segment *seg;
+
+	read_seqlock_excl(&log->tail);
+	seg = kbr_log_journal_is_valid(log, log->token) ? kbr_log_journal_segment(log) : NULL;
+	/* An earlier round may have taken the bytes that this one was requested for. */
+	lj->handed_over = !seg || seg->synced < seg->size;
+	if (seg && seg->synced < seg->size) {
+		lj->entry = (struct kbr_journal_entry) { log->token, seg->base, seg->synced, seg->size - seg->synced };
+		lj->end = log->end;
+		files = seg->pin;
+		refcount_inc(&files->ref);
+	}
+	read_sequnlock_excl(&log->tail);
+	return files;
+}
+
+/* A log that was flushed since its bytes were copied gets no entry: retention may be removing that segment. */
+static struct kbr_file *kbr_log_journal_add(struct kbr_log *log, struct kbr_log_journal *lj)
+{
+	struct kbr_file *file = ERR_PTR(-ESTALE);
+
+	read_seqlock_excl(&log->tail);
+	if (kbr_log_journal_is_valid(log, lj->entry.token) && log->flushed < lj->end)
+		file = kbr_journal_add(&log->env->journal, &lj->member, &lj->entry, lj->end);
+	if (!IS_ERR(file)) {
+		lj->first = min(lj->first, lj->entry.base);
+		lj->used = true;
+	}
+	read_sequnlock_excl(&log->tail);
+	return file;
+}
+
+static int kbr_log_journal_collect(struct kbr_sync_target *target, struct kbr_file **files, unsigned int max)
+{
+	struct kbr_log_journal *lj = kbr_log_journal_of(target);
+	struct kbr_log *log = lj->log;
+	struct kbr_files *from;
+	void *to;
+
+	/* The syncer asks again if the entry has filled its batch. */
+	if (lj->added)
+		return 0;
+	from = kbr_log_journal_begin(log, lj);
+	if (!from)
+		return 0;
+	to = kbr_journal_space(&log->env->journal, lj->entry.len);
+	files[0] = ERR_PTR(to ? -EIO : -ENOBUFS);
+	/* After a failed write-back the cache may have dropped these bytes, and read others. */
+	if (to && kbr_file_read(from->log, to, lj->entry.len, lj->entry.pos) == lj->entry.len &&
+	    !kbr_file_has_failed(from->log))
+		files[0] = kbr_log_journal_add(log, lj);
+	kbr_files_put(from);
+	lj->added = !IS_ERR(files[0]);
+	return files[0] == ERR_PTR(-ENOBUFS) ? -ENOBUFS : lj->added;
+}
+
+/* A failed round is no error of its logs, whose segments have the same bytes. */
+static void kbr_log_journal_commit(struct kbr_sync_target *target, int *errs, unsigned int n)
+{
+	int err = kbr_journal_commit(&kbr_log_journal_of(target)->log->env->journal);
+
+	while (n--)
+		errs[n] = err;
+}
+
+static void kbr_log_journal_done(struct kbr_sync_target *target, int err)
+{
+	struct kbr_log_journal *lj = kbr_log_journal_of(target);
+	u32 pos = lj->entry.pos + lj->entry.len, bytes = 0;
+	struct kbr_log *log = lj->log;
+	struct kbr_segment *seg;
+
+	write_seqlock(&log->tail);
+	if (lj->added && !err && kbr_log_journal_is_valid(log, lj->entry.token)) {
+		list_for_each_entry(seg, &log->dirty, dirty)
+			if (seg->base == lj->entry.base)
+				bytes = kbr_segment_raise_synced(log, seg, pos);
+		kbr_log_publish_synced(log, lj->end, lj->entry.base, pos);
+		lj->handed_over = false;
+	}
+	write_sequnlock(&log->tail);
+	lj->added = false;
+	kbr_log_env_add_unsynced(log->env, -(s64)bytes);
+	if (lj->handed_over && log->env->syncer)
+		kbr_syncer_request(log->env->syncer, &log->sync, 1);
+	else if (!lj->handed_over && log->env->synced)
+		log->env->synced(log, 0);
+}
+
+static const struct kbr_sync_ops kbr_log_journal_ops = {
+	.collect = kbr_log_journal_collect,
+	.sync = kbr_log_journal_commit,
+	.done = kbr_log_journal_done,
+};
+
+/* ---- joining ---- */
+
+/* The metadata log must open whatever becomes of the journal. */
+static bool kbr_log_may_journal(const struct kbr_log *log)
+{
+	return !log->config->privileged;
+}
+
+static struct kbr_log_journal *kbr_log_journal_alloc(struct kbr_log *log)
+{
+	struct kbr_log_journal *lj = kzalloc(sizeof(*lj), GFP_KERNEL);
+
+	if (!lj)
+		return NULL;
+	lj->log = log;
+	lj->first = S64_MAX;
+	lj->member.flush = &log->flush;
+	INIT_LIST_HEAD(&lj->member.node[0]);
+	INIT_LIST_HEAD(&lj->member.node[1]);
+	kbr_sync_target_init(&lj->sync, &kbr_log_journal_ops);
+	return lj;
+}
+
+struct kbr_file *kbr_log_begin_joining(struct kbr_log *log)
+{
+	struct kbr_journal *journal = &log->env->journal;
+	struct kbr_log_journal *lj;
+	char *path;
+	u64 token;
+
+	if (READ_ONCE(log->token) || READ_ONCE(log->small_syncs) < journal->join_syncs ||
+	    !READ_ONCE(journal->open) || !kbr_log_may_journal(log))
+		return NULL;
+	lj = log->journal ?: kbr_log_journal_alloc(log);
+	/* Pairs with the acquire in kbr_log_journal(). */
+	smp_store_release(&log->journal, lj);
+	/* A cut has made sure that there is no marker, and keeps the lock until it is done. */
+	if (!lj || !mutex_trylock(&log->lock))
+		return NULL;
+	token = kbr_journal_join(journal);
+	write_seqlock(&log->tail);
+	WRITE_ONCE(log->token, token);
+	WRITE_ONCE(log->journalling, token ? KBR_JOURNALLING_SOON : KBR_JOURNALLING_OFF);
+	lj->used = true;
+	write_sequnlock(&log->tail);
+	mutex_unlock(&log->lock);
+	path = token ? kbr_log_marker_path(log->name, token) : NULL;
+	if (path && kbr_file_open(log->env->dir, path, KBR_FILE_CREATE, &lj->marker))
+		lj->marker = NULL;
+	kfree(path);
+	return lj->marker;
+}
+
+/* A marker that may be half made stays the log's, until a checkpoint finds that it is not used. */
+void kbr_log_end_joining(struct kbr_log *log, int err)
+{
+	struct kbr_log_journal *lj = log->journal;
+	bool made;
+
+	if (READ_ONCE(log->journalling) != KBR_JOURNALLING_SOON)
+		return;
+	made = lj->marker && !err;
+	kbr_file_close(lj->marker);
+	lj->marker = NULL;
+	write_seqlock(&log->tail);
+	WRITE_ONCE(log->journalling, made ? KBR_JOURNALLING_ON : KBR_JOURNALLING_OFF);
+	write_sequnlock(&log->tail);
+}
+
+void kbr_log_note_direct_sync(struct kbr_log *log, u64 bytes)
+{
+	u8 syncs = READ_ONCE(log->small_syncs);
+
+	if (!bytes || bytes > KBR_JOURNAL_ENTRY_MAX || !kbr_log_may_journal(log))
+		return;
+	WRITE_ONCE(log->small_syncs, min_t(unsigned int, syncs + 1, U8_MAX));
+	kbr_journal_note_small_sync(&log->env->journal);
+}
+
+/* ---- leaving ---- */
+
+/* No entry is added from now on. Return: the log's token; 0: it has none, or its marker cannot go now. */
+static u64 kbr_log_stop_journalling(struct kbr_log *log)
+{
+	bool joining;
+	u64 token;
+
+	do {
+		write_seqlock(&log->tail);
+		token = log->token;
+		joining = log->journalling == KBR_JOURNALLING_SOON;
+		if (!joining)
+			WRITE_ONCE(log->journalling, KBR_JOURNALLING_OFF);
+		WRITE_ONCE(log->small_syncs, 0);
+		write_sequnlock(&log->tail);
+		/* This waits for the round that creates the marker. */
+	} while (joining && !kbr_log_flush_now(log));
+	return joining ? 0 : token;
+}
+
+/* The marker of @token is gone for good. Another caller may have seen to it first. */
+static void kbr_log_forget_token(struct kbr_log *log, u64 token)
+{
+	write_seqlock(&log->tail);
+	if (log->token == token) {
+		WRITE_ONCE(log->token, 0);
+		log->journal->first = S64_MAX;
+		kbr_journal_release(&log->env->journal, &log->journal->member, S64_MAX);
+		kbr_journal_leave(&log->env->journal);
+	}
+	write_sequnlock(&log->tail);
+}
+
+/* Was nothing added since the last call? */
+static bool kbr_log_journal_is_idle(struct kbr_log *log)
+{
+	bool used;
+
+	read_seqlock_excl(&log->tail);
+	used = log->journal->used;
+	log->journal->used = false;
+	read_sequnlock_excl(&log->tail);
+	return !used;
+}
+
+static int kbr_log_leave_some(struct kbr_log **logs, unsigned int count)
+{
+	const char *names[KBR_LOG_LEAVE_LOGS];
+	u64 tokens[KBR_LOG_LEAVE_LOGS];
+	unsigned int i, n = 0;
+	int err = 0, ret;
+
+	for (i = 0; i < count; i++)
+		tokens[i] = kbr_log_stop_journalling(logs[i]);
+	kbr_log_flush_many(logs, count);
+	for (i = 0; i < count; i++) {
+		ret = tokens[i] && kbr_log_is_flushed(logs[i]) ?
+		      kbr_log_unlink_marker(logs[i]->env->dir, logs[i]->name, tokens[i]) : -EIO;
+		if (!ret)
+			names[n++] = logs[i]->name;
+		else if (READ_ONCE(logs[i]->token))
+			err = err ?: ret;
+		if (ret)
+			tokens[i] = 0;
+	}
+	ret = n ? kbr_dir_sync_many(logs[0]->env->dir, names, n) : 0;
+	for (i = 0; i < count && !ret; i++)
+		if (tokens[i])
+			kbr_log_forget_token(logs[i], tokens[i]);
+	return err ?: ret;
+}
+
+int kbr_log_leave_journal_many(struct kbr_log **logs, unsigned int count, bool idle)
+{
+	struct kbr_log *some[KBR_LOG_LEAVE_LOGS];
+	unsigned int i, n = 0;
+	int err = 0, ret;
+
+	for (i = 0; i < count; i++) {
+		if (idle)
+			WRITE_ONCE(logs[i]->small_syncs, 0);
+		if (READ_ONCE(logs[i]->token) && (!idle || kbr_log_journal_is_idle(logs[i])))
+			some[n++] = logs[i];
+		if (n == ARRAY_SIZE(some) || (n && i == count - 1)) {
+			ret = kbr_log_leave_some(some, n);
+			err = err ?: ret;
+			n = 0;
+		}
+	}
+	return err;
+}
+KBR_EXPORT_IF_KUNIT(kbr_log_leave_journal_many);
+
+bool kbr_log_has_entries_below(struct kbr_log *log, s64 base)
+{
+	bool some;
+
+	read_seqlock_excl(&log->tail);
+	some = log->token && log->journal->first < base;
+	read_sequnlock_excl(&log->tail);
+	return some;
+}
+
+int kbr_log_restore_locked(struct kbr_log *log)
+{
+	struct kbr_journal_entry from = { .token = kbr_log_stop_journalling(log) };
+	struct kbr_segment_list *list = kbr_log_list_locked(log);
+	struct kbr_segment *seg;
+	unsigned int i;
+	int err;
+
+	/* At most one segment is synced further than it is flushed, and no round changes that now. */
+	for (i = 0; from.token && i < list->count; i++) {
+		seg = list->seg[i];
+		if (seg->flushed == seg->synced)
+			continue;
+		from.base = seg->base;
+		from.pos = seg->flushed;
+		err = kbr_journal_rewrite(&log->env->journal, &log->journal->member, log->name, &from);
+		if (err)
+			return err;
+		write_seqlock(&log->tail);
+		seg->flushed = seg->synced;
+		WRITE_ONCE(log->flushed, log->synced);
+		write_sequnlock(&log->tail);
+	}
+	return kbr_log_leave_journal(log);
+}
+
+void kbr_log_free_journal(struct kbr_log *log, bool deleted)
+{
+	if (log->token && deleted)
+		kbr_log_forget_token(log, log->token);
+	if (log->token)
+		kbr_journal_pin(&log->env->journal, &log->journal->member);
+	WRITE_ONCE(log->token, 0);
+	WRITE_ONCE(log->journalling, KBR_JOURNALLING_OFF);
+	kfree(log->journal);
+	log->journal = NULL;
+}

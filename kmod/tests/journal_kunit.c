@@ -1,0 +1,547 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/*
+ * The journal of a broker on the RAM disk, with its real syncers: what it saves, and each of its
+ * rules in Documentation/disk-format.rst. The simulations of crashes, compaction and clusters use
+ * it, too.
+ */
+#include <kunit/test.h>
+
+#include "broker/broker_checkpoint.h"
+#include "storage/checkpoint.h"
+#include "storage/log_internal.h"
+#include "tests/lib/broker_test.h"
+
+#define JOURNAL_PARTS	20
+#define JOURNAL_BLOCK	max_t(u32, PAGE_SIZE, KBR_JOURNAL_BLOCK_MIN)
+#define JOURNAL_LOG	"/00000000000000000000.log"
+
+/**
+ * struct journal_test - a broker with the topic t
+ * @tb: the fixture
+ * @broker: while it runs, with a reference
+ * @topic: likewise
+ * @acked: for each partition, the records that were acknowledged. Each has its offset and @life as its value
+ * @life: changes the values
+ */
+struct journal_test {
+	struct kbr_test_broker *tb;
+	struct kbr_broker *broker;
+	struct kbr_topic *topic;
+	s64 acked[JOURNAL_PARTS];
+	unsigned int life;
+};
+
+static struct kbr_partition *journal_part(struct journal_test *jt, unsigned int p)
+{
+	return kbr_topic_partition(jt->topic, p);
+}
+
+static void journal_drop(struct journal_test *jt)
+{
+	kbr_topic_put(jt->topic);
+	if (jt->broker)
+		kbr_broker_put(jt->broker);
+	jt->topic = NULL;
+	jt->broker = NULL;
+}
+
+static void journal_start(struct journal_test *jt)
+{
+	KUNIT_ASSERT_EQ(jt->tb->test, kbr_test_start(jt->tb), 0);
+	jt->broker = kbr_test_get(jt->tb);
+	jt->topic = kbr_test_topic(jt->tb, "t");
+}
+
+/* The disk keeps nothing that was not synced. */
+static void journal_cut_power(struct journal_test *jt)
+{
+	journal_drop(jt);
+	kbr_test_crash(jt->tb, 0);
+}
+
+static void journal_write(struct journal_test *jt, unsigned int p, unsigned int count)
+{
+	char value[32];
+
+	for (; count; count--, jt->acked[p]++) {
+		snprintf(value, sizeof(value), "%lld in %u", jt->acked[p], jt->life);
+		KUNIT_ASSERT_EQ(jt->tb->test, kbr_test_produce(journal_part(jt, p), value, KBR_ACKS_ALL), jt->acked[p]);
+	}
+}
+
+/* Write until the newest record of @p is on disk only in the journal. */
+static void journal_enter(struct journal_test *jt, unsigned int p)
+{
+	unsigned int tries = 0;
+
+	do {
+		journal_write(jt, p, 1);
+		flush_work(&jt->broker->env.journal.work);
+		KUNIT_ASSERT_LT(jt->tb->test, tries++, 100U);
+	} while (kbr_log_is_flushed(&journal_part(jt, p)->log));
+}
+
+static void journal_check_from(struct journal_test *jt, unsigned int p, s64 from)
+{
+	char value[32], want[32];
+
+	KUNIT_ASSERT_EQ(jt->tb->test, (int)kbr_partition_state(journal_part(jt, p)), (int)KBR_PARTITION_LEADER);
+	KUNIT_EXPECT_EQ(jt->tb->test, kbr_log_end(&journal_part(jt, p)->log), jt->acked[p]);
+	for (; from < jt->acked[p]; from++) {
+		snprintf(want, sizeof(want), "%lld in %u", from, jt->life);
+		KUNIT_ASSERT_EQ(jt->tb->test, kbr_test_read(journal_part(jt, p), from, value, sizeof(value)), from);
+		KUNIT_ASSERT_STREQ(jt->tb->test, value, want);
+	}
+}
+
+static void journal_check(struct journal_test *jt)
+{
+	unsigned int p;
+
+	for (p = 0; p < JOURNAL_PARTS; p++)
+		journal_check_from(jt, p, 0);
+}
+
+static void journal_crash_and_check(struct journal_test *jt)
+{
+	journal_cut_power(jt);
+	journal_start(jt);
+	journal_check(jt);
+}
+
+/* The size of a file, or an error */
+static s64 journal_size(struct journal_test *jt, const char *path)
+{
+	struct kbr_file *file;
+	s64 size = kbr_file_open(jt->tb->dir, path, KBR_FILE_RDONLY, &file);
+
+	if (size)
+		return size;
+	size = kbr_file_size(file);
+	kbr_file_close(file);
+	return size;
+}
+
+static int journal_version(struct journal_test *jt)
+{
+	int version = -1;
+	size_t len;
+	char *text;
+
+	KUNIT_ASSERT_EQ(jt->tb->test, kbr_checkpoint_read(jt->tb->dir, "meta.properties", 1000, &text, &len), 0);
+	KUNIT_EXPECT_EQ(jt->tb->test, sscanf(text, "version=%d", &version), 1);
+	kvfree(text);
+	return version;
+}
+
+static u64 journal_lap(struct journal_test *jt)
+{
+	struct kbr_journal *journal = &jt->broker->env.journal;
+
+	flush_work(&journal->work);
+	return journal->lap[journal->active].header.lap;
+}
+
+static void journal_expect_offline(struct journal_test *jt, unsigned int p)
+{
+	KUNIT_EXPECT_EQ(jt->tb->test, (int)kbr_partition_state(journal_part(jt, p)), (int)KBR_PARTITION_FAILED);
+	KUNIT_EXPECT_FALSE(jt->tb->test, kbr_partition_opened(journal_part(jt, p)));
+}
+
+static int journal_test_init(struct kunit *test)
+{
+	struct journal_test *jt = kunit_kzalloc(test, sizeof(*jt), GFP_KERNEL);
+
+	KUNIT_ASSERT_NOT_NULL(test, jt);
+	test->priv = jt;
+	jt->tb = kbr_test_init(test);
+	journal_start(jt);
+	jt->broker->env.journal.file_max = 64 * JOURNAL_BLOCK;
+	KUNIT_ASSERT_EQ(test, kbr_test_create(jt->tb, "t", JOURNAL_PARTS, NULL, NULL), 0);
+	jt->topic = kbr_test_topic(jt->tb, "t");
+	return 0;
+}
+
+static void journal_test_exit(struct kunit *test)
+{
+	if (test->priv)
+		journal_drop(test->priv);
+	kbr_test_cleanup(test);
+}
+
+/* A round syncs one file however many logs it has, and its records survive without their segments. */
+static void journal_test_one_sync(struct kunit *test)
+{
+	struct journal_test *jt = test->priv;
+	struct kbr_ram_stats before, after;
+	char value[32];
+	unsigned int p;
+
+	jt->broker->env.journal.file_max = KBR_JOURNAL_FILE_MAX;
+	for (p = 0; p < JOURNAL_PARTS; p++)
+		journal_enter(jt, p);
+	kbr_ram_get_stats(jt->tb->dir, &before);
+	kbr_ram_hold_syncs(jt->tb->dir, true);
+	for (p = 0; p < JOURNAL_PARTS; p++) {
+		snprintf(value, sizeof(value), "%lld in 0", jt->acked[p]++);
+		KUNIT_EXPECT_GE(test, kbr_test_produce(journal_part(jt, p), value, KBR_ACKS_LEADER), 0LL);
+	}
+	kbr_ram_hold_syncs(jt->tb->dir, false);
+	for (p = 0; p < JOURNAL_PARTS; p++)
+		KUNIT_EXPECT_TRUE(test, kbr_test_until(kbr_partition_hw(journal_part(jt, p)) == jt->acked[p]));
+	kbr_ram_get_stats(jt->tb->dir, &after);
+	/* The first round may have begun before the last append. */
+	KUNIT_EXPECT_LE(test, after.syncs - before.syncs, 2ULL);
+	journal_crash_and_check(jt);
+}
+
+static void journal_test_life(struct kunit *test)
+{
+	struct journal_test *jt = test->priv;
+	char marker[64];
+
+	KUNIT_EXPECT_EQ(test, journal_version(jt), 1);
+	journal_enter(jt, 0);
+	snprintf(marker, sizeof(marker), "t-0/" KBR_JOURNAL_MARKER, journal_part(jt, 0)->log.token);
+	KUNIT_EXPECT_EQ(test, journal_size(jt, marker), 0LL);
+	KUNIT_EXPECT_EQ(test, journal_version(jt), 2);
+	KUNIT_EXPECT_EQ(test, kbr_broker_write_checkpoints(jt->broker), 0);
+	KUNIT_EXPECT_EQ(test, kbr_log_recovery_point(&journal_part(jt, 0)->log), jt->acked[0]);
+	KUNIT_EXPECT_EQ(test, journal_lap(jt), 1ULL);
+	/* The second checkpoint finds the log idle. */
+	KUNIT_EXPECT_EQ(test, kbr_broker_write_checkpoints(jt->broker), 0);
+	KUNIT_EXPECT_EQ(test, journal_size(jt, marker), (s64)-ENOENT);
+	journal_enter(jt, 0);
+	journal_drop(jt);
+	kbr_test_stop(jt->tb);
+	kbr_test_crash(jt->tb, 0);
+	KUNIT_EXPECT_EQ(test, journal_version(jt), 1);
+	KUNIT_EXPECT_EQ(test, journal_size(jt, "journal.0"), (s64)-ENOENT);
+	KUNIT_EXPECT_EQ(test, journal_size(jt, "journal.1"), (s64)-ENOENT);
+	journal_start(jt);
+	KUNIT_EXPECT_TRUE(test, jt->broker->clean);
+	journal_check(jt);
+}
+
+/* The files are reused, and a log that has rested since an earlier lap loses nothing by that. */
+static void journal_test_laps(struct kunit *test)
+{
+	struct journal_test *jt = test->priv;
+	unsigned int tries = 0;
+
+	journal_enter(jt, 1);
+	while (journal_lap(jt) < 4 && tries++ < 1000)
+		journal_write(jt, 0, 10);
+	KUNIT_EXPECT_GE(test, journal_lap(jt), 4ULL);
+	KUNIT_EXPECT_LE(test, journal_size(jt, "journal.0"), 64LL * JOURNAL_BLOCK);
+	journal_crash_and_check(jt);
+	KUNIT_EXPECT_EQ(test, journal_version(jt), 1);
+}
+
+/* A large append goes to its segment, with the small ones before it; the next small one goes on from there. */
+static void journal_test_large(struct kunit *test)
+{
+	struct journal_test *jt = test->priv;
+	struct kbr_log *log = &journal_part(jt, 0)->log;
+	char value[32];
+
+	journal_enter(jt, 0);
+	kbr_ram_hold_syncs(jt->tb->dir, true);
+	while (READ_ONCE(log->unsynced_bytes) <= 2 * KBR_JOURNAL_ENTRY_MAX) {
+		snprintf(value, sizeof(value), "%lld in 0", jt->acked[0]++);
+		KUNIT_ASSERT_GE(test, kbr_test_produce(journal_part(jt, 0), value, KBR_ACKS_LEADER), 0LL);
+	}
+	kbr_ram_hold_syncs(jt->tb->dir, false);
+	kbr_log_wait_syncs(log);
+	KUNIT_EXPECT_EQ(test, READ_ONCE(log->flushed), jt->acked[0]);
+	journal_enter(jt, 0);
+	journal_crash_and_check(jt);
+}
+
+/* The records that a cut has removed neither return nor overwrite their successors. */
+static void journal_test_cut(struct kunit *test)
+{
+	struct journal_test *jt = test->priv;
+	struct kbr_partition *part = journal_part(jt, 0);
+	s64 at;
+
+	journal_enter(jt, 0);
+	at = jt->acked[0];
+	journal_write(jt, 0, 5);
+	KUNIT_ASSERT_EQ(test, kbr_log_truncate(&part->log, at), 0);
+	WRITE_ONCE(part->hw, at);
+	jt->acked[0] = at;
+	jt->life = 1;
+	journal_write(jt, 0, 2);
+	journal_cut_power(jt);
+	journal_start(jt);
+	journal_check_from(jt, 0, at);
+}
+
+/* Neither a segment that retention has removed comes back, nor a deleted topic in its successor. */
+static void journal_test_removed(struct kunit *test)
+{
+	struct journal_test *jt = test->priv;
+
+	journal_enter(jt, 0);
+	KUNIT_EXPECT_EQ(test, kbr_test_delete_records(jt->tb, "t", 0, jt->acked[0]), 0);
+	KUNIT_EXPECT_EQ(test, journal_size(jt, "t-0" JOURNAL_LOG), (s64)-ENOENT);
+	journal_cut_power(jt);
+	journal_start(jt);
+	KUNIT_EXPECT_EQ(test, journal_size(jt, "t-0" JOURNAL_LOG), (s64)-ENOENT);
+	journal_enter(jt, 1);
+	kbr_topic_put(jt->topic);
+	jt->topic = NULL;
+	KUNIT_ASSERT_EQ(test, kbr_test_delete(jt->tb, "t"), 0);
+	KUNIT_EXPECT_EQ(test, jt->broker->env.journal.markers, 0U);
+	KUNIT_ASSERT_EQ(test, kbr_test_create(jt->tb, "t", JOURNAL_PARTS, NULL, NULL), 0);
+	memset(jt->acked, 0, sizeof(jt->acked));
+	journal_crash_and_check(jt);
+}
+
+/* The repair keeps what the journal has acknowledged. Until it succeeds readers wait, and other logs go on. */
+static void journal_test_failed_flush(struct kunit *test)
+{
+	struct journal_test *jt = test->priv;
+	struct kbr_partition *part = journal_part(jt, 0);
+	char value[32];
+
+	journal_enter(jt, 0);
+	journal_write(jt, 0, 5);
+	kbr_ram_fail(jt->tb->dir, KBR_RAM_SYNC, 0, 0, -EIO, "t-0/");
+	kbr_log_checkpoint(&part->log);
+	KUNIT_ASSERT_TRUE(test, kbr_test_wait_state(part, KBR_PARTITION_REPAIRING));
+	KUNIT_EXPECT_LT(test, kbr_log_recovery_point(&part->log), jt->acked[0] - 5);
+	KUNIT_EXPECT_EQ(test, kbr_test_read(part, 0, value, sizeof(value)), 0LL);
+	KUNIT_EXPECT_EQ(test, kbr_test_read(part, jt->acked[0] - 1, value, sizeof(value)), (s64)-ETXTBSY);
+	/* These would fill the first file again. */
+	journal_write(jt, 1, 200);
+	KUNIT_EXPECT_EQ(test, journal_lap(jt), 1ULL);
+	kbr_ram_heal(jt->tb->dir);
+	mod_delayed_work(jt->broker->work_wq, &jt->broker->upkeep, 0);
+	KUNIT_ASSERT_TRUE(test, kbr_test_wait_state(part, KBR_PARTITION_LEADER));
+	journal_check(jt);
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(journal_lap(jt) == 2));
+	journal_crash_and_check(jt);
+}
+
+/* A broker that stops before such a repair leaves the journal to the next start, in the same boot. */
+static void journal_test_stop_unrepaired(struct kunit *test)
+{
+	struct journal_test *jt = test->priv;
+
+	journal_enter(jt, 0);
+	kbr_ram_fail(jt->tb->dir, KBR_RAM_SYNC, 0, 0, -EIO, "t-0/");
+	journal_drop(jt);
+	kbr_test_stop(jt->tb);
+	KUNIT_EXPECT_EQ(test, journal_version(jt), 2);
+	kbr_ram_heal(jt->tb->dir);
+	journal_start(jt);
+	journal_crash_and_check(jt);
+}
+
+/* No writer notices that the journal cannot be synced or written, and it is used again later. */
+static void journal_test_failed_round(struct kunit *test)
+{
+	static const u32 calls[] = { KBR_RAM_SYNC, KBR_RAM_WRITE };
+	struct journal_test *jt = test->priv;
+	unsigned int i;
+
+	for (i = 0; i < ARRAY_SIZE(calls); i++) {
+		journal_enter(jt, 0);
+		kbr_ram_fail(jt->tb->dir, calls[i], 0, 0, i ? -ENOSPC : -EIO, i ? "journal." : "journal.0");
+		journal_write(jt, 0, 10);
+		KUNIT_EXPECT_EQ(test, READ_ONCE(journal_part(jt, 0)->sync_failures), 0U);
+		flush_work(&jt->broker->env.journal.work);
+		kbr_ram_heal(jt->tb->dir);
+		KUNIT_EXPECT_EQ(test, kbr_broker_write_checkpoints(jt->broker), 0);
+		journal_enter(jt, 0);
+		journal_crash_and_check(jt);
+	}
+}
+
+/* A disk that is nearly full gets no journal. */
+static void journal_test_no_space(struct kunit *test)
+{
+	struct journal_test *jt = test->priv;
+
+	kbr_ram_set_space(jt->tb->dir, 6 << 20);
+	journal_write(jt, 0, 3 * KBR_JOURNAL_CREATE_SYNCS);
+	flush_work(&jt->broker->env.journal.work);
+	KUNIT_EXPECT_EQ(test, journal_size(jt, "journal.0"), (s64)-ENOENT);
+	KUNIT_EXPECT_EQ(test, journal_version(jt), 1);
+	journal_crash_and_check(jt);
+}
+
+/* Wherever a replay is interrupted, the next one finishes it. */
+static void journal_test_interrupted(struct kunit *test)
+{
+	struct journal_test *jt = test->priv;
+	struct kbr_journal_report report;
+	struct kbr_log_env *env = kunit_kzalloc(test, sizeof(*env), GFP_KERNEL);
+	unsigned int after = 0;
+
+	KUNIT_ASSERT_NOT_NULL(test, env);
+	journal_enter(jt, 0);
+	journal_enter(jt, 1);
+	journal_write(jt, 0, 3);
+	journal_cut_power(jt);
+	do {
+		kbr_ram_fail(jt->tb->dir, KBR_RAM_CHANGES | KBR_RAM_SYNC_MANY, after++, 0, -EIO, NULL);
+		KUNIT_ASSERT_EQ(test, kbr_log_env_init(env, jt->tb->dir, 8), 0);
+		kbr_journal_replay(&env->journal, false, &report);
+		kbr_log_env_exit(env);
+		KUNIT_ASSERT_EQ(test, report.lost, 0U);
+		kbr_test_crash(jt->tb, after);
+	} while (journal_size(jt, "journal.1") >= 0 && after < 100);
+	KUNIT_EXPECT_GT(test, after, 10U);
+	KUNIT_EXPECT_LT(test, after, 100U);
+	journal_start(jt);
+	journal_check(jt);
+}
+
+/* A log that the replay cannot write stays offline and keeps its entries, while the others run. */
+static void journal_test_replay_fails(struct kunit *test)
+{
+	struct journal_test *jt = test->priv;
+
+	journal_enter(jt, 0);
+	journal_enter(jt, 1);
+	journal_cut_power(jt);
+	kbr_ram_fail(jt->tb->dir, KBR_RAM_WRITE, 0, 0, -EIO, "t-0/");
+	journal_start(jt);
+	journal_expect_offline(jt, 0);
+	journal_write(jt, 1, 3 * KBR_JOURNAL_CREATE_SYNCS);
+	journal_drop(jt);
+	kbr_test_stop(jt->tb);
+	KUNIT_EXPECT_EQ(test, journal_version(jt), 2);
+	journal_crash_and_check(jt);
+}
+
+/* Partitions 0 and 1 have markers. The first lap has @rounds rounds, and the second one two. */
+static void journal_crash_in_second_lap(struct journal_test *jt, u32 *rounds, char marker[2][64])
+{
+	struct kbr_journal *journal = &jt->broker->env.journal;
+	struct kbr_dir *image;
+	unsigned int p;
+
+	for (p = 0; p < 2; p++) {
+		journal_enter(jt, p);
+		snprintf(marker[p], 64, "t-%u/" KBR_JOURNAL_MARKER, p, journal_part(jt, p)->log.token);
+	}
+	journal_write(jt, 2, 1);
+	*rounds = journal->lap[0].end / JOURNAL_BLOCK - 1;
+	/* The first file is not freed. */
+	kbr_ram_fail(jt->tb->dir, KBR_RAM_WRITE, 0, 0, -EIO, "journal.0");
+	kbr_journal_checkpoint(journal);
+	for (p = 0; p < 2; p++)
+		kbr_log_wait_syncs(&journal_part(jt, p)->log);
+	journal_write(jt, 0, 2);
+	image = kbr_ram_crash(jt->tb->dir, 0);
+	journal_drop(jt);
+	kbr_ram_heal(jt->tb->dir);
+	kbr_test_stop(jt->tb);
+	kbr_test_set_disk(jt->tb, image);
+}
+
+static void journal_test_damage(struct kunit *test)
+{
+	struct journal_test *jt = test->priv;
+	struct kbr_dir *image;
+	char marker[2][64];
+	unsigned int i;
+	u32 rounds;
+
+	journal_crash_in_second_lap(jt, &rounds, marker);
+	image = kbr_ram_crash(jt->tb->dir, 0);
+	for (i = 0; i < 5; i++) {
+		kbr_test_set_disk(jt->tb, kbr_ram_crash(image, 0));
+		/* a header, the last round of the older lap, the first of the newer one, a file, and both */
+		if (i < 3)
+			KUNIT_EXPECT_EQ(test, kbr_ram_damage(jt->tb->dir, kbr_journal_name(i == 2),
+							     (i == 1 ? rounds : i / 2) * JOURNAL_BLOCK + 30, 1), 0);
+		if (i >= 3)
+			KUNIT_EXPECT_EQ(test, kbr_dir_unlink(jt->tb->dir, "journal.1"), 0);
+		if (i == 4)
+			KUNIT_EXPECT_EQ(test, kbr_dir_unlink(jt->tb->dir, "journal.0"), 0);
+		journal_start(jt);
+		/* A second start does not trust them either. */
+		journal_cut_power(jt);
+		journal_start(jt);
+		journal_expect_offline(jt, 0);
+		journal_expect_offline(jt, 1);
+		journal_check_from(jt, 2, 0);
+		KUNIT_EXPECT_EQ(test, journal_version(jt), 2);
+		journal_cut_power(jt);
+		/* The operator accepts what is left. */
+		KUNIT_EXPECT_EQ(test, kbr_dir_unlink(jt->tb->dir, marker[0]), 0);
+		KUNIT_EXPECT_EQ(test, kbr_dir_unlink(jt->tb->dir, marker[1]), 0);
+		journal_start(jt);
+		journal_check_from(jt, 1, 0);
+		KUNIT_EXPECT_GE(test, kbr_log_end(&journal_part(jt, 0)->log), jt->acked[0] - 2);
+		KUNIT_EXPECT_EQ(test, journal_version(jt), 1);
+		journal_cut_power(jt);
+	}
+	kbr_dir_put(image);
+}
+
+/* Any name of a topic is found, and a directory that cannot be searched keeps the journal. */
+static void journal_test_directories(struct kunit *test)
+{
+	struct journal_test *jt = test->priv;
+
+	kbr_topic_put(jt->topic);
+	KUNIT_EXPECT_EQ(test, kbr_test_create(jt->tb, ".a-b", JOURNAL_PARTS, NULL, NULL), 0);
+	jt->topic = kbr_test_topic(jt->tb, ".a-b");
+	journal_enter(jt, 0);
+	journal_cut_power(jt);
+	kbr_ram_fail(jt->tb->dir, KBR_RAM_LIST, 0, 0, -EACCES, ".a-b-0");
+	journal_start(jt);
+	journal_cut_power(jt);
+	journal_start(jt);
+	kbr_topic_put(jt->topic);
+	jt->topic = kbr_test_topic(jt->tb, ".a-b");
+	journal_check(jt);
+}
+
+/* An incomplete last round is no damage: nobody was told of it. */
+static void journal_test_torn(struct kunit *test)
+{
+	struct journal_test *jt = test->priv;
+	char marker[2][64];
+	u32 rounds;
+
+	journal_crash_in_second_lap(jt, &rounds, marker);
+	KUNIT_EXPECT_EQ(test, kbr_ram_damage(jt->tb->dir, "journal.1", 2 * JOURNAL_BLOCK + 30, 1), 0);
+	jt->acked[0]--;
+	journal_start(jt);
+	journal_check(jt);
+}
+
+static struct kunit_case journal_cases[] = {
+	KUNIT_CASE(journal_test_one_sync),
+	KUNIT_CASE(journal_test_life),
+	KUNIT_CASE(journal_test_laps),
+	KUNIT_CASE(journal_test_large),
+	KUNIT_CASE(journal_test_cut),
+	KUNIT_CASE(journal_test_removed),
+	KUNIT_CASE(journal_test_failed_flush),
+	KUNIT_CASE(journal_test_stop_unrepaired),
+	KUNIT_CASE(journal_test_failed_round),
+	KUNIT_CASE(journal_test_no_space),
+	KUNIT_CASE(journal_test_interrupted),
+	KUNIT_CASE(journal_test_replay_fails),
+	KUNIT_CASE(journal_test_damage),
+	KUNIT_CASE(journal_test_directories),
+	KUNIT_CASE(journal_test_torn),
+	{}
+};
+
+static struct kunit_suite journal_suite = {
+	.name = "kbroker_journal",
+	.init = journal_test_init,
+	.exit = journal_test_exit,
+	.test_cases = journal_cases,
+};
+
+kunit_test_suite(journal_suite);
