@@ -230,6 +230,7 @@ static int kbr_replica_append_some(struct kbr_partition *part, void *buf, size_t
 		.buf = buf,
 		.verdicts = verdicts,
 		.as_follower = true,
+		.syncs = !READ_ONCE(part->topic->config.flush_async),
 		.follows = *end,
 		.now_ms = kbr_clock_now_ms(),
 	};

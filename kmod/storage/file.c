@@ -105,6 +105,12 @@ int kbr_file_truncate(struct kbr_file *file, loff_t size)
 }
 KBR_EXPORT_IF_KUNIT(kbr_file_truncate);
 
+void kbr_file_start_sync(struct kbr_file *file, loff_t pos, size_t len)
+{
+	if (file->ops->start_sync)
+		file->ops->start_sync(file, pos, len);
+}
+
 int kbr_file_sync(struct kbr_file *file)
 {
 	return file->ops->sync(file);

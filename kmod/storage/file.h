@@ -46,7 +46,7 @@ typedef int (*kbr_dir_actor)(void *arg, const struct kbr_dirent *ent);
 /**
  * struct kbr_file_ops - an implementation of the seam
  *
- * @get_pages, @read_ahead, @write_cached and @has_failed may be missing: there is no page cache.
+ * @get_pages, @read_ahead, @write_cached, @start_sync and @has_failed may be missing: there is no page cache.
  * All others may sleep. They return 0 or a byte count, or a negative errno; a short
  * write is retried inside and never returned: a write is whole or an error,
  * after which the bytes from @pos on are undefined.
@@ -65,6 +65,7 @@ struct kbr_file_ops {
 	loff_t (*size)(struct kbr_file *file);
 	s64 (*mtime_ms)(struct kbr_file *file);
 	int (*truncate)(struct kbr_file *file, loff_t size);
+	void (*start_sync)(struct kbr_file *file, loff_t pos, size_t len);
 	int (*sync)(struct kbr_file *file);
 	int (*sync_many)(struct kbr_dir *dir, struct kbr_file **files, int *errs, unsigned int n);
 	bool (*has_failed)(struct kbr_file *file);
@@ -151,6 +152,8 @@ bool kbr_file_write_cached(struct kbr_file *file, const void *buf, size_t len, l
 loff_t kbr_file_size(struct kbr_file *file);
 s64 kbr_file_mtime_ms(struct kbr_file *file);
 int kbr_file_truncate(struct kbr_file *file, loff_t size);
+/** kbr_file_start_sync() - begin to write a range back, so that a later sync has less to do */
+void kbr_file_start_sync(struct kbr_file *file, loff_t pos, size_t len);
 /** kbr_file_sync() - data, and the metadata needed to read it, are on stable storage when it returns 0 */
 int kbr_file_sync(struct kbr_file *file);
 /**

@@ -676,6 +676,7 @@ static const struct kbr_file_ops kbr_vfs_ops = {
 	.size = kbr_vfs_size,
 	.mtime_ms = kbr_vfs_mtime_ms,
 	.truncate = kbr_vfs_truncate,
+	.start_sync = kbr_vfs_start_sync,
 	.sync = kbr_vfs_sync,
 	.sync_many = kbr_vfs_sync_many,
 	.has_failed = kbr_vfs_has_failed,

@@ -39,7 +39,6 @@ enum kbr_vfs_group {
  * @cred: those of the process that started the broker, without the right to exceed a quota; held
  * @records_cred: the same for writes to files with KBR_FILE_RECORDS; held
  * @group: how to sync many files
- * @commits_inodes: the file system can be told to commit what has changed of an inode
  * @ext4: the file system is ext2, ext3 or ext4
  * @journal: the superblock of its internal journal, which shows an abort; NULL: none is in use
  * @journal_errno: what it said at first; e2fsck alone clears it
@@ -50,7 +49,6 @@ struct kbr_vfs_dir {
 	const struct cred *cred;
 	const struct cred *records_cred;
 	enum kbr_vfs_group group;
-	bool commits_inodes;
 	bool ext4;
 	struct buffer_head *journal;
 	__be32 journal_errno;
@@ -106,6 +104,7 @@ void kbr_vfs_sync_init(struct kbr_vfs_dir *dir);
 void kbr_vfs_sync_exit(struct kbr_vfs_dir *dir);
 bool kbr_vfs_journal_lives(const struct kbr_vfs_dir *dir);
 int kbr_vfs_check_alive(struct kbr_vfs_dir *dir, struct inode *inode);
+void kbr_vfs_start_sync(struct kbr_file *f, loff_t pos, size_t len);
 int kbr_vfs_sync(struct kbr_file *f);
 int kbr_vfs_sync_many(struct kbr_dir *d, struct kbr_file **files, int *errs, unsigned int n);
 int kbr_vfs_sync_dirs(struct kbr_dir *d, const char *const *paths, unsigned int n);

@@ -5,8 +5,7 @@
  * Each file is fsynced, unless kbr_vfs_sync_init() has established that one flush
  * of one device covers all files. Then they share it, as in syncfs(2), but with the
  * data of these files only: start writing all of them, wait for all, then call
- * sync_fs() of the file system once, which makes one commit. If no file has become
- * longer, there may be nothing to commit: see kbr_vfs_sync_data().
+ * sync_fs() of the file system once, which makes one commit.
  *
  * A file system that was aborted may have nothing left to commit, and then
  * reports success: kbr_vfs_check_alive() asks it after each sync.
@@ -16,7 +15,6 @@
 #include <linux/backing-dev.h>
 #include <linux/blkdev.h>
 #include <linux/buffer_head.h>
-#include <linux/exportfs.h>
 #include <linux/fs.h>
 #include <linux/jbd2.h>
 #include <linux/magic.h>
@@ -111,8 +109,6 @@ void kbr_vfs_sync_init(struct kbr_vfs_dir *dir)
 		dir->journal_errno = kbr_vfs_journal_errno(dir);
 	if ((dir->journal || sb->s_magic == XFS_SUPER_MAGIC) && kbr_vfs_has_plain_options(sb))
 		dir->group = dir->ext4 ? KBR_VFS_GROUP_EXT4 : KBR_VFS_GROUP_XFS;
-	dir->commits_inodes = dir->group != KBR_VFS_GROUP_NONE && sb->s_export_op &&
-			      sb->s_export_op->commit_metadata;
 }
 
 /** kbr_vfs_sync_exit() - the opposite; the path is still held */
@@ -222,27 +218,18 @@ static int kbr_vfs_sync_fs(struct kbr_vfs_dir *dir)
 	return err ?: kbr_vfs_check_alive(dir, d_inode(dir->path.dentry));
 }
 
-/*
- * The same for files whose bytes were overwritten in place, as those of preallocated segments are:
- * a flush is enough then. The file system knows whether it is, and commits what else has changed.
- */
-static int kbr_vfs_sync_data(struct kbr_vfs_dir *dir, struct kbr_file **files, unsigned int n)
+/* Only whole pages, since the next append would have to wait for the last one. A sync reports the errors. */
+void kbr_vfs_start_sync(struct kbr_file *f, loff_t pos, size_t len)
 {
-	const struct export_operations *ops = dir->path.dentry->d_sb->s_export_op;
-	struct file *filp = kbr_vfs_file(files[0])->filp;
-	unsigned int i;
-	int err = 0;
+	loff_t end = round_down(pos + len, PAGE_SIZE);
 
-	for (i = 0; i < n && !err; i++)
-		err = ops->commit_metadata(file_inode(kbr_vfs_file(files[i])->filp));
-	/* flushes once, and notices if the file system was shut down */
-	return err ?: vfs_fsync(filp, 1) ?: kbr_vfs_check_alive(dir, file_inode(filp));
+	if (end > pos)
+		filemap_fdatawrite_range(kbr_vfs_file(f)->filp->f_mapping, pos, end - 1);
 }
 
 int kbr_vfs_sync_many(struct kbr_dir *d, struct kbr_file **files, int *errs, unsigned int n)
 {
 	struct kbr_vfs_dir *dir = kbr_vfs_dir(d);
-	bool same_size, in_place = dir->commits_inodes;
 	struct file *filp;
 	int err, ret = 0;
 	unsigned int i;
@@ -258,9 +245,7 @@ int kbr_vfs_sync_many(struct kbr_dir *d, struct kbr_file **files, int *errs, uns
 	for (i = 0; i < n; i++) {
 		filp = kbr_vfs_file(files[i])->filp;
 		kbr_vfs_set_tail(kbr_vfs_file(files[i]), NULL);
-		same_size = kbr_vfs_keeps_size(kbr_vfs_file(files[i]));
-		in_place &= same_size;
-		kbr_vfs_stamp(filp, same_size);
+		kbr_vfs_stamp(filp, kbr_vfs_keeps_size(kbr_vfs_file(files[i])));
 		errs[i] = filemap_fdatawrite(filp->f_mapping);
 	}
 	for (i = 0; i < n; i++) {
@@ -269,7 +254,7 @@ int kbr_vfs_sync_many(struct kbr_dir *d, struct kbr_file **files, int *errs, uns
 		err = file_fdatawait_range(filp, 0, LLONG_MAX);
 		errs[i] = errs[i] ?: err;
 	}
-	err = in_place ? kbr_vfs_sync_data(dir, files, n) : kbr_vfs_sync_fs(dir);
+	err = kbr_vfs_sync_fs(dir);
 	for (i = 0; i < n; i++) {
 		errs[i] = kbr_vfs_err(errs[i] ?: err);
 		ret = ret ?: errs[i];

@@ -599,6 +599,7 @@ static inline u64 kbr_log_size(const struct kbr_log *log)
  * @from_zero: see kbr_producer_check_first(); for batches of transactions
  * @known_only: the same for all batches, which fail with -ESRCH
  * @atomic: the caller cannot sleep; -EAGAIN unless the lock is free, and the append is a copy into the cache
+ * @syncs: the caller is going to request a sync, so a large append starts its write-back at once
  * @follows: a follower: the log's end that they go on from
  * @txn_guard: in/out: see kbr_producer_check_txn()
  * @marker: a leader appends this transaction marker, which is the one batch; or NULL
@@ -621,6 +622,7 @@ struct kbr_append {
 	bool from_zero;
 	bool known_only;
 	bool atomic;
+	bool syncs;
 	s64 follows;
 	u64 txn_guard;
 	const struct kbr_txn_marker *marker;
