@@ -40,7 +40,7 @@ class Contender:
 
 @dataclasses.dataclass(frozen=True)
 class FieldLoad:
-    """The name is for --load. In a long one kbroker writes what --mib says. NATS runs only a few: it has no partitions."""
+    """The name is for --load. In a long one kbroker writes what --mib says. The peers leave out some, which saves time."""
     name: str
     title: str
     partitions: int = 100
@@ -52,13 +52,12 @@ class FieldLoad:
     local: str = ""
     long: bool = False
     nats: bool = False
+    synced_peers: bool = True
 
     def suits(self, contender: Contender, with_async: bool) -> bool:
-        if self.local == "read":
-            return contender.name in (Kbroker.name, Kafka.name)
         if isinstance(contender.server, Kbroker):
-            return contender.durable or with_async or bool(self.local)
-        return self.nats or not isinstance(contender.server, Nats)
+            return contender.durable or with_async or self.local == "write"
+        return (self.nats or not isinstance(contender.server, Nats)) and (self.synced_peers or not contender.durable)
 
 
 FIELD_LOADS = (
@@ -66,15 +65,15 @@ FIELD_LOADS = (
     FieldLoad("full-100", "100 partitions", long=True, nats=True),
     FieldLoad("full-1000", "1,000 partitions", 1000, long=True),
     FieldLoad("replicas", "three replicas, 100 partitions", replicas=3, long=True, nats=True),
-    FieldLoad("lz4", "lz4, 100 partitions", codec="lz4"),
+    FieldLoad("lz4", "lz4, 100 partitions", codec="lz4", synced_peers=False),
     FieldLoad("zstd", "zstd, 100 partitions", codec="zstd", long=True),
-    FieldLoad("tls", "TLS, 100 partitions", tls=True),
-    FieldLoad("backlog", "read a cold backlog beside a producer", 1, 500, backlog=True),
+    FieldLoad("tls", "TLS, 100 partitions", tls=True, synced_peers=False),
+    FieldLoad("backlog", "read a cold backlog beside a producer", 1, 500, backlog=True, synced_peers=False),
     FieldLoad("local-write", "a local program writes", local="write"),
-    FieldLoad("local-read", "a local program reads", local="read"),
+    FieldLoad("local-read", "a local program reads", local="read", synced_peers=False),
     FieldLoad("paced-1", f"1 partition, {RATE:,} a second", 1, RATE, long=True, nats=True),
     FieldLoad("paced-100", f"100 partitions, {RATE:,} a second", 100, RATE, long=True),
-    FieldLoad("paced-1000", f"1,000 partitions, {RATE:,} a second", 1000, RATE, long=True),
+    FieldLoad("paced-1000", f"1,000 partitions, {RATE:,} a second", 1000, RATE, long=True, synced_peers=False),
 )
 
 
@@ -157,13 +156,13 @@ class Client:
         server.forget_files()
         return self.backlogs[server]
 
-    def run(self, load: FieldLoad, contender: Contender, seconds: float, mib: int = 0) -> Figures:
+    def run(self, load: FieldLoad, contender: Contender, seconds: float, mib: int = 0, longest: float = 0) -> Figures:
         """The counters of the disk cover the lead-in, the measurement and the write-back of both."""
         server = contender.server
         if load.local:
             return run_local(load, contender, seconds)
         size = (mib << 20) * (load.long and contender.name == Kbroker.name)
-        longest = max(seconds, size / (RATE * VALUE_BYTES))
+        longest = max(seconds, longest)
         options: dict[str, object] = {
             "producers": 4, "rate": load.rate, "tail": int(self.tail), "durable": int(contender.durable), "lead": min(seconds / 3, 1),
             "seconds": seconds, "bytes": size, "longest": longest, "acks": "all", "linger.ms": 1, "compression.type": load.codec,

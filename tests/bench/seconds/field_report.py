@@ -63,8 +63,8 @@ class Field:
             for load in loads:
                 found = [self.medians(load, figure, unit) for figure, unit in figures.items()]
                 rows.append(["the producer beside the backlog" if load.backlog and loads is paced else load.title,
-                             *(", ".join(bars.number(of[name]) for of in found) + self.behind(load, name) if name in found[0] else ""
-                               for name in names)])
+                             *(", ".join(bars.number(of[name]) for of in found) + self.behind(load, name) * ("p50_us" in figures)
+                               if name in found[0] else "" for name in names)])
         print_markup(rows)
 
     def print_ratios(self) -> None:

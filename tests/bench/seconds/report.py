@@ -7,7 +7,7 @@ from typing import Any
 
 import bars
 from bench_lib import print_table
-from field_report import Field
+from field_report import Field, print_markup
 
 TITLES = {"broker": "Small requests, one broker", "cluster": "Small requests, three replicas",
           "processors": "Small requests, one processor"}
@@ -41,6 +41,26 @@ def print_loads(rows: list[dict[str, Any]]) -> None:
             lines.append((row["name"] if name == "kbroker" else "", name, bars.number(rate), f"{(max(rates) - min(rates)) / rate:.0%}",
                           "" if row["rate"] else bars.number(medians(row, "cpu_us")[name]), p50, p99, p999))
     print_table(lines)
+
+
+def print_small_markup(results: dict[str, Any]) -> None:
+    """The manual's table of small requests"""
+    def cells(row: dict[str, Any]) -> dict[str, str]:
+        if row["rate"]:
+            return {name: ", ".join(bars.number(medians(row, figure, 1000)[name]) for figure in ("p50_us", "p99_us")) +
+                    " (behind)" * (rate < 0.95 * row["rate"]) for name, rate in medians(row, "records_per_second").items()}
+        return {name: f"{bars.number(rate)} ({bars.number(medians(row, 'cpu_us')[name])})"
+                for name, rate in medians(row, "records_per_second").items()}
+
+    names = ["kbroker", *results["peers"], "floor"]
+    lines = [["What", *names]]
+    for part, title in TITLES.items():
+        rows = [row for row in results["loads"].values() if row["part"] == part]
+        lines += [[f"**{title}:** records a second (processor µs a record)"]] * bool(rows)
+        lines += [[row["name"] + ": median and 99th percentile, ms" * bool(row["rate"]), *(cells(row).get(name, "") for name in names)]
+                  for row in rows]
+    lines += [["**Start, memory and flushes**"]] * bool(results["facts"])
+    print_markup(lines + [[what, *(bars.number(of[name]) if name in of else "" for name in names)] for what, of in results["facts"].items()])
 
 
 def tails(row: dict[str, Any]) -> dict[str, float]:
@@ -107,7 +127,7 @@ def show_field(field: Field, results: dict[str, Any], folder: str, where: str) -
     groups = field.groups()
     for row in results["loads"].values():
         if row["durable"] and row["connections"] == 16:
-            groups[f"records of 100 bytes, 16 connections{', three replicas' * (row['replicas'] > 1)}"] = {
+            groups[f"100 bytes, 16 connections{', three replicas' * (row['replicas'] > 1)}"] = {
                 name + ", synced" * (name in results["peers"]): rate for name, rate in medians(row, "records_per_second").items()}
     draw(f"{folder}/speed.svg", "Records of 1 KiB a second (more is better), and ms to their acknowledgement", where, groups)
 
@@ -141,11 +161,8 @@ def show(results: dict[str, Any], folder: str) -> None:
         show_mirrors(results["mirrors"])
     if results["backups"].get("whole"):
         show_backups(results["backups"]["tenth"][0], results["backups"]["whole"])
-    if results["facts"]:
-        names = ["kbroker", *results["peers"], "floor"]
-        print()
-        print_table([("what", *names)] + [(what, *(bars.number(of[name]) if name in of else "" for name in names))
-                                          for what, of in results["facts"].items()])
+    if results["loads"]:
+        print_small_markup(results)
     print()
     for kind, rates in results["writers"].items():
         one, two = (statistics.median(rates[count]) for count in "12")

@@ -28,7 +28,7 @@ import org.HdrHistogram.Histogram;
  *   backlog   a topic with backlog_partitions; the measurement lasts until a further consumer has read all of it
  */
 final class Run {
-    /** At full speed the producers wait while the consumer lacks so many records. */
+    /** At full speed the producers wait while so many records are not done. */
     private static final int AHEAD_MAX = 50_000;
     /** At a fixed rate, the records that were due get so long for their answers. */
     private static final long GRACE_NS = 1_000_000_000;
@@ -37,6 +37,7 @@ final class Run {
     private final Options options;
     private final Topic topic;
     private final double rate;
+    private final boolean tail;
     private final List<Topic.Writer> writers = new ArrayList<>();
     private final List<Task> producers = new ArrayList<>(), consumers = new ArrayList<>();
     private final LongAdder sent = new LongAdder(), acknowledged = new LongAdder(), consumed = new LongAdder();
@@ -47,12 +48,13 @@ final class Run {
     private volatile Exception failure;
 
     /** The counters at one moment. The times of the processors are those of the host and of this program. */
-    private record Moment(long ns, long acknowledged, double bytes, long busyNs, long ownNs) { }
+    private record Moment(long ns, long done, double bytes, long busyNs, long ownNs) { }
 
     Run(Options options) {
         this.options = options;
         topic = Topic.of(options);
         rate = options.number("rate");
+        tail = options.count("tail") > 0;
     }
 
     private void fail(Exception e) {
@@ -94,9 +96,9 @@ final class Run {
         }
     }
 
-    private void produceAtFullSpeed(int index, LongAdder done) throws Exception {
+    private void produceAtFullSpeed(int index) throws Exception {
         for (long n = index; until == Long.MAX_VALUE; n += writers.size()) {
-            while (sent.sum() - done.sum() > AHEAD_MAX)
+            while (sent.sum() - done() > AHEAD_MAX)
                 Thread.sleep(1);
             sent.increment();
             writers.get(index).send(System.nanoTime(), Values.get(n));
@@ -137,6 +139,11 @@ final class Run {
             throw new TimeoutException(what);
     }
 
+    /** Returns the records that are acknowledged and, if there is a consumer, read. */
+    private long done() {
+        return tail ? Math.min(acknowledged.sum(), consumed.sum()) : acknowledged.sum();
+    }
+
     private double bytes() {
         return writers.stream().mapToDouble(Topic.Writer::bytes).sum();
     }
@@ -148,13 +155,11 @@ final class Run {
         long processors = stat.stream().filter(line -> line.startsWith("cpu")).count() - 1, now = System.nanoTime();
         long idle = Long.parseLong(ticks[4]) + Long.parseLong(ticks[5]) + Long.parseLong(ticks[8]);
 
-        return new Moment(now, acknowledged.sum(), bytes(), now * processors - idle * TICK_NS,
+        return new Moment(now, done(), bytes(), now * processors - idle * TICK_NS,
                           ProcessHandle.current().info().totalCpuDuration().get().toNanos());
     }
 
     private void start() throws Exception {
-        boolean tail = options.count("tail") > 0;
-
         for (int i = 0; i < options.count("producers"); i++)
             writers.add(topic.writer(options, this::answered));
         if (tail)
@@ -167,10 +172,10 @@ final class Run {
             int index = i;
 
             producers.add(new Task(rate > 0 ? () -> produceAtRate(index, begin) :
-                                   () -> produceAtFullSpeed(index, tail ? consumed : acknowledged), this::fail));
+                                   () -> produceAtFullSpeed(index), this::fail));
         }
         await(() -> false, options.nanos("lead"));
-        expect(() -> acknowledged.sum() > 0 && (!tail || consumed.sum() > 0), "the first record does not arrive");
+        expect(() -> done() > 0, "the first record does not arrive");
     }
 
     private void close() throws Exception {
@@ -193,33 +198,34 @@ final class Run {
 
         try {
             start();
+            from = System.nanoTime();
             first = moment();
-            from = first.ns;
             if (late != null) {
                 expect(consume(late, new LongAdder(), waiting)::isDone, "the backlog is not read");
             } else {
                 await(() -> false, options.nanos("seconds"));
                 await(() -> bytes() - first.bytes >= options.number("bytes"), options.nanos("longest") - options.nanos("seconds"));
             }
-            expect(() -> acknowledged.sum() > first.acknowledged, "no record is acknowledged");
+            expect(() -> done() > first.done, "no record arrives");
             last = moment();
-            until = last.ns;
+            until = System.nanoTime();
             endedMs = System.currentTimeMillis();
             if (rate > 0)
-                await(() -> producers.stream().allMatch(Task::isDone) && acknowledged.sum() == sent.sum() &&
-                      (options.count("tail") == 0 || consumed.sum() >= sent.sum()), GRACE_NS);
+                await(() -> producers.stream().allMatch(Task::isDone) && done() == sent.sum(), GRACE_NS);
         } finally {
             close();
         }
-        long stored = topic.records() - before, records = late == null ? last.acknowledged - first.acknowledged : waiting;
+        long stored = topic.records() - before, records = late == null ? last.done - first.done : waiting;
         double seconds = (last.ns - first.ns) / 1e9, ownNs = last.ownNs - first.ownNs;
         Map<String, Number> figures = new LinkedHashMap<>();
 
         if (stored < acknowledged.sum())
             throw new IOException(acknowledged.sum() + " records were acknowledged, but the topic has " + stored);
         figures.put("records_per_second", records / seconds);
-        figures.put("p50_us", acknowledgements.getValueAtPercentile(50));
-        figures.put("p99_us", acknowledgements.getValueAtPercentile(99));
+        if (acknowledgements.getTotalCount() > 0) {
+            figures.put("p50_us", acknowledgements.getValueAtPercentile(50));
+            figures.put("p99_us", acknowledgements.getValueAtPercentile(99));
+        }
         if (deliveries.getTotalCount() > 0)
             figures.put("delivery_p99_us", deliveries.getValueAtPercentile(99));
         figures.put("cpu_us", Math.max(last.busyNs - first.busyNs - ownNs, 0) / 1e3 / records);
