@@ -218,13 +218,17 @@ static int kbr_vfs_sync_fs(struct kbr_vfs_dir *dir)
 	return err ?: kbr_vfs_check_alive(dir, d_inode(dir->path.dentry));
 }
 
-/* Only whole pages, since the next append would have to wait for the last one. A sync reports the errors. */
+/*
+ * Only whole pages: the first may have bytes of others, and the next append would have to wait for the last.
+ * If ext4 cannot allocate blocks, it drops the pages and only returns the error, so it is noted for the sync.
+ */
 void kbr_vfs_start_sync(struct kbr_file *f, loff_t pos, size_t len)
 {
-	loff_t end = round_down(pos + len, PAGE_SIZE);
+	struct address_space *mapping = kbr_vfs_file(f)->filp->f_mapping;
+	loff_t start = round_up(pos, PAGE_SIZE), end = round_down(pos + len, PAGE_SIZE);
 
-	if (end > pos)
-		filemap_fdatawrite_range(kbr_vfs_file(f)->filp->f_mapping, pos, end - 1);
+	if (start < end)
+		mapping_set_error(mapping, filemap_fdatawrite_range(mapping, start, end - 1));
 }
 
 int kbr_vfs_sync_many(struct kbr_dir *d, struct kbr_file **files, int *errs, unsigned int n)

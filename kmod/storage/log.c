@@ -511,8 +511,6 @@ struct kbr_log_appending {
 	size_t len;
 	s64 end;			/* log end afterwards */
 	s64 max_timestamp;
-	struct kbr_files *large;	/* a reference, if the write-back is to start */
-	u32 pos;			/* where it was written then */
 };
 
 /*
@@ -869,11 +867,9 @@ static int kbr_append_write(struct kbr_log *log, struct kbr_log_appending *a)
 	if (unlikely(kbr_prealloc_is_wanted(&log->prealloc, log->env->prealloc_appends)) &&
 	    seg->size + a->len > log->prealloc_end)
 		kbr_prealloc_extend(log, files->log, seg->size + a->len);
-	if (unlikely(a->len > KBR_JOURNAL_ENTRY_MAX) && a->append->syncs) {
-		refcount_inc(&files->ref);
-		a->large = files;
-		a->pos = seg->size;
-	}
+	/* No round vouches for these bytes before an error of this is noted. */
+	if (unlikely(a->len > KBR_JOURNAL_ENTRY_MAX) && a->append->syncs)
+		kbr_file_start_sync(files->log, seg->size, a->len);
 	kbr_log_publish_end(log, seg, files, a->end, a->len);
 	return 0;
 }
@@ -956,10 +952,6 @@ static int kbr_log_try_append(struct kbr_log *log, struct kbr_append *append, bo
 	else if (unlikely(a.txns) && log->producers)
 		kbr_producer_begin(log->producers);	/* a follower's next append may check nothing */
 	mutex_unlock(&log->lock);
-	if (unlikely(a.large)) {
-		kbr_file_start_sync(a.large->log, a.pos, a.len);
-		kbr_files_put(a.large);
-	}
 	return err;
 }
 
