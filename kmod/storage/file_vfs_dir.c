@@ -240,8 +240,8 @@ static bool kbr_vfs_list_one(struct dir_context *ctx, const char *name, int len,
 	return true;
 }
 
-/* Some file systems do not say in the listing what an entry is. */
-static bool kbr_vfs_list_is_dir(struct file *filp, const char *name, unsigned char type)
+/* Some file systems do not say in the listing what an entry is. Return: 1, 0 or an error. */
+static int kbr_vfs_list_is_dir(struct file *filp, const char *name, unsigned char type)
 {
 	struct qstr last = QSTR_INIT(name, strlen(name));
 	struct dentry *dentry;
@@ -252,7 +252,7 @@ static bool kbr_vfs_list_is_dir(struct file *filp, const char *name, unsigned ch
 	dentry = lookup_one_positive_unlocked(kbr_mnt_idmap(filp->f_path.mnt), &last,
 					      filp->f_path.dentry);
 	if (IS_ERR(dentry))
-		return false;
+		return PTR_ERR(dentry) == -ENOENT ? 0 : PTR_ERR(dentry);
 	is_dir = d_is_dir(dentry);
 	dput(dentry);
 	return is_dir;
@@ -284,8 +284,10 @@ int kbr_vfs_list(struct kbr_dir *d, const char *path, kbr_dir_actor actor, void 
 		err = iterate_dir(filp, &list->ctx);
 		for (at = 0; !err && at < list->used; at += strlen(list->buf + at + 1) + 2) {
 			ent.name = list->buf + at + 1;
-			ent.is_dir = kbr_vfs_list_is_dir(filp, ent.name, list->buf[at]);
-			err = actor(arg, &ent);
+			err = kbr_vfs_list_is_dir(filp, ent.name, list->buf[at]);
+			ent.is_dir = err > 0;
+			if (err >= 0)
+				err = actor(arg, &ent);
 		}
 	} while (!err && list->seen);
 	fput(filp);
