@@ -347,9 +347,6 @@ static int kbr_fetch_map(struct kbr_request *req, struct kbr_fetch_answer *answe
 		ret = kbr_fetch_map_committed(fp, max, slice, &answer->aborted);
 	else
 		ret = kbr_partition_map(fp->part, &fp->pos, max, slice, &fp->now);
-	/* A small marker may make much readable. */
-	if (state->committed && fp->now.stable < fp->now.hw)
-		fp->mark.size = 0;
 	if (ret == 1 && slice->len > max && req->slices_bytes) {
 		/* Only the first one may go beyond the limits, so that a consumer gets on. */
 		kbr_log_unmap(slice);
@@ -497,6 +494,9 @@ static int kbr_fetch_partition(struct kbr_request *req, struct kbr_fetch_answer 
 	fp->cleaned_now = -1;
 	answer->aborted.count = 0;
 	ret = kbr_fetch_map(req, answer, fp, &slice);
+	/* A small marker may make much readable. */
+	if (state->committed && fp->now.stable < fp->now.hw)
+		fp->mark.size = 0;
 	if (ret >= 0 && !fp->diverges && fp->cleaned >= 0 && kbr_fetch_is_replica(req))
 		fp->cleaned_now = kbr_replica_tombstones_below(fp->part);
 	/* A follower has records above the watermark, and wants to know of this alone, too. */
