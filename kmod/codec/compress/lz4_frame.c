@@ -32,7 +32,7 @@
 #define KBR_LZ4_BD_RESERVED	0x8f
 #define KBR_LZ4_UNCOMPRESSED	0x80000000u
 #define KBR_LZ4_MATCH_MIN	4
-/* A block ends with so many literals, and its last match starts so many bytes before its end, at least */
+/* A block ends with so many literals, and a frame's last match starts so many bytes before its end, at least */
 #define KBR_LZ4_LAST_LITERALS	5
 #define KBR_LZ4_LAST_MATCH	12
 /* One byte of a block gives at most so many */
@@ -179,8 +179,8 @@ static void kbr_lz4_match(u8 *out, const u8 *from, size_t len)
 	}
 }
 
-/* Expand one block to @dst; its matches may begin at @first. Return: bytes, or -EBADMSG. */
-static ssize_t kbr_lz4_block(const u8 *p, size_t src_len, u8 *dst, size_t room, const u8 *first)
+/* Expand one block, perhaps the @last of its frame, to @dst; matches may begin at @first. Return: bytes, -EBADMSG. */
+static ssize_t kbr_lz4_block(const u8 *p, size_t src_len, u8 *dst, size_t room, const u8 *first, bool last)
 {
 	const u8 *end = p + src_len, *quick = end - min_t(size_t, src_len, KBR_LZ4_SLACK), *from, *match = NULL;
 	u8 *out = dst, *out_end = dst + room, *out_quick = out_end - min_t(size_t, room, KBR_LZ4_SLACK);
@@ -226,7 +226,7 @@ static ssize_t kbr_lz4_block(const u8 *p, size_t src_len, u8 *dst, size_t room, 
 	}
 	out += len;
 	if (p + len != end || (out == dst && token) ||
-	    (match && (len < KBR_LZ4_LAST_LITERALS || out - match < KBR_LZ4_LAST_MATCH)))
+	    (match && (len < KBR_LZ4_LAST_LITERALS || (last && out - match < KBR_LZ4_LAST_MATCH))))
 		return -EBADMSG;
 	return out - dst;
 }
@@ -286,7 +286,8 @@ static ssize_t kbr_lz4_expand(const u8 *src, size_t len, u8 *dst, size_t dst_siz
 			continue;
 		}
 		size = kbr_lz4_block(f.block, f.block_len, dst + total, min_t(size_t, dst_size - total, f.block_max),
-				     f.flags & KBR_LZ4_INDEPENDENT ? dst + total : dst);
+				     f.flags & KBR_LZ4_INDEPENDENT ? dst + total : dst,
+				     f.end - f.pos < 4 || !kbr_get_le32(f.pos));
 		if (size < 0)
 			return size;
 		total += size;
