@@ -195,11 +195,6 @@ static int kbr_vfs_open(struct kbr_dir *d, const char *path, unsigned int flags,
 	spin_lock(&args.filp->f_lock);
 	args.filp->f_flags |= O_NOATIME;
 	spin_unlock(&args.filp->f_lock);
-	/*
-	 * A time stamp costs as much as the rest of a small append, since it
-	 * starts a transaction of the file system: syncs set it instead.
-	 */
-	args.filp->f_mode |= FMODE_NOCMTIME;
 
 	file->file.ops = &kbr_vfs_ops;
 	file->file.dir = d;
@@ -207,7 +202,6 @@ static int kbr_vfs_open(struct kbr_dir *d, const char *path, unsigned int flags,
 	file->cred = flags & KBR_FILE_RECORDS ? args.dir->records_cred : args.dir->cred;
 	file->active = flags & KBR_FILE_ACTIVE;
 	file->wb_err = args.filp->f_wb_err;
-	file->synced_size = -1;
 	*out = &file->file;
 	return 0;
 
@@ -303,16 +297,6 @@ struct kbr_vfs_io {
 	loff_t pos;
 };
 
-/* init_sync_kiocb() without the I/O priority, which the page cache does not ask for. */
-static void kbr_vfs_kiocb_init(struct kiocb *kiocb, struct file *filp, loff_t pos)
-{
-	*kiocb = (struct kiocb) {
-		.ki_filp = filp,
-		.ki_pos = pos,
-		.ki_flags = filp->f_iocb_flags,
-	};
-}
-
 /* The folio of @len bytes at @pos, which are of one page, if they can be copied from it; with a reference. */
 static struct folio *kbr_vfs_get_cached(struct kbr_vfs_file *file, size_t len, loff_t pos)
 {
@@ -360,10 +344,6 @@ static int kbr_vfs_fill_fn(void *arg)
 }
 
 /*
- * Straight to the file system: what the VFS does on top (notification, access
- * checks that were made at open, accounting of calls) is not for log files.
- * Reads need no credentials either: they were checked at open.
- *
  * XFS keeps writes out of a file while it reads. So a limited process only copies from the cache of a
  * file that is being written, and a worker fills that cache.
  */
@@ -371,7 +351,7 @@ static ssize_t kbr_vfs_read_iter(struct kbr_file *f, struct iov_iter *to, loff_t
 {
 	struct kbr_vfs_file *file = kbr_vfs_file(f);
 	size_t len = iov_iter_count(to);
-	struct kiocb kiocb;
+	const struct cred *old;
 	ssize_t copied = 0;
 
 	if (!len)
@@ -385,8 +365,10 @@ static ssize_t kbr_vfs_read_iter(struct kbr_file *f, struct iov_iter *to, loff_t
 	}
 	if (copied)
 		return copied;
-	kbr_vfs_kiocb_init(&kiocb, file->filp, pos);
-	return file->filp->f_op->read_iter(&kiocb, to);
+	old = override_creds(kbr_vfs_dir(f->dir)->cred);
+	copied = vfs_iter_read(file->filp, to, &pos, 0);
+	revert_creds(old);
+	return copied;
 }
 
 /*
@@ -566,30 +548,19 @@ static bool kbr_vfs_write_cached(struct kbr_file *f, const void *buf, size_t len
 static int kbr_vfs_write_fn(void *arg)
 {
 	struct kbr_vfs_io *io = arg;
-	struct file *filp = io->file->filp;
-	const struct cred *old;
 	struct mem_cgroup *old_memcg;
-	struct kiocb kiocb;
-	struct iov_iter from;
-	struct kvec vec;
+	const struct cred *old;
 	ssize_t ret;
 
 	old_memcg = set_active_memcg(io->file->file.dir->memcg);
 	old = override_creds(io->file->cred);
-	file_start_write(filp);
 	do {
-		vec.iov_base = io->buf;
-		vec.iov_len = io->len;
-		iov_iter_kvec(&from, ITER_SOURCE, &vec, 1, io->len);
-		kbr_vfs_kiocb_init(&kiocb, filp, io->pos);
-		ret = filp->f_op->write_iter(&kiocb, &from);
+		ret = kernel_write(io->file->filp, io->buf, io->len, &io->pos);
 		if (ret <= 0)
 			break;
 		io->buf += ret;
-		io->pos += ret;
 		io->len -= ret;
 	} while (io->len && !fatal_signal_pending(current));
-	file_end_write(filp);
 	revert_creds(old);
 	set_active_memcg(old_memcg);
 
@@ -609,7 +580,7 @@ static int kbr_vfs_write(struct kbr_file *f, const void *buf, size_t len, loff_t
 	};
 	int err;
 
-	if (unlikely(!kbr_vfs_is_writable(file->filp)))
+	if (unlikely(!(file->filp->f_mode & FMODE_WRITE)))
 		return -EBADF;
 	if (!len || kbr_vfs_write_cached(f, buf, len, pos))
 		return 0;
@@ -649,7 +620,7 @@ static int kbr_vfs_truncate(struct kbr_file *f, loff_t size)
 	struct kbr_vfs_file *file = kbr_vfs_file(f);
 	struct kbr_vfs_io io = { .file = file, .pos = size };
 
-	if (!kbr_vfs_is_writable(file->filp))
+	if (!(file->filp->f_mode & FMODE_WRITE))
 		return -EBADF;
 	WRITE_ONCE(file->wb_err, READ_ONCE(file->filp->f_wb_err));
 	if (rlimit(RLIMIT_FSIZE) < size)

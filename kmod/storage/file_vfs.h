@@ -62,7 +62,6 @@ struct kbr_vfs_dir {
  * @locked: locked against other programs
  * @active: it was opened with KBR_FILE_ACTIVE, or has been written to (READ_ONCE())
  * @wb_err: the write-back errors that kbr_file_has_failed() ignores (READ_ONCE())
- * @synced_size: its size when it was synced last, -1 it was not; the syncing thread's own
  * @tail: the page that was last written in place, with a reference, until the next sync; or NULL (xchg())
  */
 struct kbr_vfs_file {
@@ -72,7 +71,6 @@ struct kbr_vfs_file {
 	bool locked;
 	bool active;
 	errseq_t wb_err;
-	loff_t synced_size;
 	struct folio *tail;
 };
 
@@ -84,12 +82,6 @@ static inline struct kbr_vfs_dir *kbr_vfs_dir(struct kbr_dir *dir)
 static inline struct kbr_vfs_file *kbr_vfs_file(struct kbr_file *file)
 {
 	return container_of(file, struct kbr_vfs_file, file);
-}
-
-/* A sync changes another bit of the mode for a moment. */
-static inline bool kbr_vfs_is_writable(const struct file *filp)
-{
-	return READ_ONCE(filp->f_mode) & FMODE_WRITE;
 }
 
 /* file_vfs.c */

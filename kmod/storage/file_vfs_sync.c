@@ -149,41 +149,20 @@ int kbr_vfs_check_alive(struct kbr_vfs_dir *dir, struct inode *inode)
 	return inode->i_sb->s_op->write_inode(inode, &wbc);
 }
 
-/* Has the file the size that it had at its last sync? Then its metadata has hardly changed. */
-static bool kbr_vfs_keeps_size(struct kbr_vfs_file *file)
-{
-	loff_t size = i_size_read(file_inode(file->filp));
-	bool same = size == file->synced_size;
-
-	file->synced_size = size;
-	return same;
-}
-
-static void kbr_vfs_set_nocmtime(struct file *filp, bool set)
-{
-	spin_lock(&filp->f_lock);
-	WRITE_ONCE(filp->f_mode, set ? filp->f_mode | FMODE_NOCMTIME : filp->f_mode & ~FMODE_NOCMTIME);
-	spin_unlock(&filp->f_lock);
-}
-
 /*
- * The time of the last write, as far as anybody wants to know it: see
- * kbr_vfs_open(). Not in a file system that is frozen, for a snapshot of its
- * device say: everything was written before, and a change must wait for its end.
- * @same_size: once a second is enough.
+ * kbr_file_write_cached() does not set the file's time, so the sync does. Not in a file system that
+ * is frozen: everything was written before, and a change must wait for its end.
  */
-static void kbr_vfs_stamp(struct file *filp, bool same_size)
+static void kbr_vfs_stamp(struct kbr_vfs_file *file)
 {
-	struct super_block *sb = file_inode(filp)->i_sb;
+	struct super_block *sb = file_inode(file->filp)->i_sb;
 
-	if (same_size && kbr_inode_mtime(file_inode(filp)).tv_sec == ktime_get_real_seconds())
+	if (!READ_ONCE(file->tail))
 		return;
-	if (!kbr_vfs_is_writable(filp) || !sb_start_write_trylock(sb))
+	kbr_vfs_set_tail(file, NULL);
+	if (!sb_start_write_trylock(sb))
 		return;
-	/* Newer kernels obey the flag here, too. notify_change() would wait for readers and appends. */
-	kbr_vfs_set_nocmtime(filp, false);
-	file_update_time(filp);
-	kbr_vfs_set_nocmtime(filp, true);
+	file_update_time(file->filp);
 	sb_end_write(sb);
 }
 
@@ -194,8 +173,7 @@ int kbr_vfs_sync(struct kbr_file *f)
 	struct inode *inode = file_inode(file->filp);
 	int err;
 
-	kbr_vfs_set_tail(file, NULL);
-	kbr_vfs_stamp(file->filp, kbr_vfs_keeps_size(file));
+	kbr_vfs_stamp(file);
 	err = vfs_fsync(file->filp, 1);
 	/* Before Linux 7.3, ext4's fsync can flush only the device of an external journal. */
 	if (!err && dir->ext4 && !dir->journal)
@@ -248,8 +226,7 @@ int kbr_vfs_sync_many(struct kbr_dir *d, struct kbr_file **files, int *errs, uns
 
 	for (i = 0; i < n; i++) {
 		filp = kbr_vfs_file(files[i])->filp;
-		kbr_vfs_set_tail(kbr_vfs_file(files[i]), NULL);
-		kbr_vfs_stamp(filp, kbr_vfs_keeps_size(kbr_vfs_file(files[i])));
+		kbr_vfs_stamp(kbr_vfs_file(files[i]));
 		errs[i] = filemap_fdatawrite(filp->f_mapping);
 	}
 	for (i = 0; i < n; i++) {

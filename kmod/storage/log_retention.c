@@ -156,7 +156,7 @@ static s64 kbr_log_written_ms(struct kbr_log *log, struct kbr_segment *seg)
 	struct kbr_files *files;
 	s64 timestamp;
 
-	/* A sync of the file sets its time. */
+	/* Only a sync sets the file's time after writes that replace zeros. */
 	if (data_race(seg->flushed < seg->synced))
 		return S64_MAX;
 	files = kbr_files_get(log, seg);
