@@ -29,8 +29,8 @@ for i in 1 2 3 4 5; do
 done
 sync
 
-# break_block TOPIC: only the first block of its segment fails. The file system's own writes go
-# on, or it would stop before the broker could show what it does.
+# break_block TOPIC [TARGET]: only the first block of its segment fails. The file system's own writes go
+# on, or it would stop before the broker could show what it does. With the target error, flushes succeed.
 break_block() {
 	block=$(filefrag -v -b4096 "/run/eio/dir/$1-0/00000000000000000000.log" | awk '$1 == "0:" { sub(/\.\..*/, "", $4); print $4 }')
 	case $block in
@@ -38,7 +38,7 @@ break_block() {
 	esac
 	first=$((block * 8)) behind=$((block * 8 + 8))
 	swap "0 $first linear $loop 0
-$first 8 flakey $loop $first 0 600 1 error_writes
+$first 8 ${2:-flakey $loop $first 0 600 1 error_writes}
 $behind $((size - behind)) linear $loop $behind" || bail "cannot break the disk"
 }
 
@@ -61,7 +61,7 @@ for i in 1 2 3 4 5; do
 	echo "$i"
 done >/dev/kbroker/late/0
 sync
-break_block late
+break_block late error
 check "the journal takes a write whose segment is broken" has_marker late 6
 sync
 echo 1 >/proc/sys/vm/drop_caches
