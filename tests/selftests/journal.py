@@ -94,7 +94,7 @@ def main():
     subprocess.run(("kbroker", "broker", "start", "--dir", DIR), check=False)
     said = subprocess.run(("dmesg",), stdout=subprocess.PIPE, check=True).stdout.decode(errors="replace")
     say("the journal is damaged or missing; 2 logs may lack acknowledged records" in said, "a start reports damage before a valid round")
-    say(all("failed" in kbroker("partition", "describe", "t", "--partition", str(n)) for n in range(2)), "its logs are offline")
+    say(all("failed" in kbroker("partition", "describe", "t", str(n)) for n in range(2)), "its logs are offline")
     equal("the other one is not", lines_of(f"{DEV}/quiet/0"), b"rare\n")
     kbroker("broker", "stop")
     subprocess.run(("find", DIR, "-mindepth", "2", "-name", "journal.*", "-delete"), check=True)
