@@ -70,6 +70,9 @@ static bool sim_read(struct sim *s, unsigned int p, struct kbr_partition *part,
 	ret = kbr_partition_read(part, pos, &to, &room);
 	sim_expect(s, pos->offset >= before, "an open's position moves back", p, before,
 		   pos->offset);
+	/* The reader waits for a repair. */
+	if (ret == -ETXTBSY && pos->offset >= kbr_log_held_from(&part->log))
+		return false;
 	if (!sim_expect(s, ret >= 0, "a reader can't read", p, ret, before) || !ret)
 		return false;
 	if (sim_is_compacted(s, p))

@@ -271,8 +271,11 @@ static void sim_take_answer(struct sim *s, const struct sim_msg *msg)
 		if (!fetched->asked)
 			continue;
 		err = sim_obey(s, rep, msg->from, fetched);
-		/* an append that the disk refuses may come after the log was begun anew a little before */
-		if (node->refuses && (err == -EIO || err == -ENOSPC))
+		/*
+		 * An append that the disk refuses may come after the log was begun anew a little before.
+		 * A cut that has to wait for the sync under way fails here, and is tried again.
+		 */
+		if ((node->refuses && (err == -EIO || err == -ENOSPC)) || (node->syncing && err == -EIO))
 			rep->hw = min(rep->hw, kbr_partition_hw(rep->part));
 		sim_trace(s, "answer", sim_at(msg->to, p), err, kbr_log_end(&rep->part->log));
 		sim_expect(s, err != -EBADMSG || fetched->error,

@@ -475,6 +475,12 @@ static void sim_node_round(struct sim *s, unsigned int i, struct kbr_sync_target
 			sim_node_synced(s, i, p, targets[p], node->image ? 0 : err[p]);
 }
 
+/* The seeds that find the planted bugs were chosen without a journal. */
+static bool sim_node_has_journal(const struct sim *s, unsigned int i)
+{
+	return i && s->bug == SIM_BUG_NONE;
+}
+
 /* The journal takes the logs that it can. The others stay in @targets. */
 static void sim_node_journal(struct sim *s, unsigned int i, struct kbr_sync_target **targets)
 {
@@ -505,13 +511,28 @@ void sim_node_sync(struct sim *s, unsigned int i, bool fail)
 			     sim_dirs[sim_below(s, s->logs)]);
 	for (p = 0; p < s->logs; p++)
 		targets[p] = sim_opened(node, p) ? &node->replica[p].part->log.sync : NULL;
-	/* The seeds that find the planted bugs were chosen without a journal. */
-	if (!fail && i != 0 && s->bug == SIM_BUG_NONE)
+	if (!fail && sim_node_has_journal(s, i))
 		sim_node_journal(s, i, targets);
 	if (!node->image)
 		sim_node_round(s, i, targets);
 	if (node->image)
 		sim_node_bury(s, node);
+}
+
+/* A checkpoint flushes what the journal has. Beside upkeep, chance would decide which of its appends that includes. */
+static void sim_node_upkeep_in_turn(struct kbr_broker *broker)
+{
+	s64 now_ms = kbr_clock_now_ms(), last_ms = broker->checkpointed_ms;
+
+	broker->checkpointed_ms = now_ms;
+	mod_delayed_work(broker->work_wq, &broker->upkeep, 0);
+	flush_delayed_work(&broker->upkeep);
+	cancel_delayed_work_sync(&broker->upkeep);
+	if (atomic_read(&broker->checkpoints_due) &&
+	    (now_ms < last_ms || now_ms - last_ms >= broker->config.checkpoint_ms))
+		queue_work(broker->work_wq, &broker->checkpoint);
+	else
+		broker->checkpointed_ms = last_ms;
 }
 
 void sim_node_upkeep(struct sim *s, unsigned int i)
@@ -525,9 +546,7 @@ void sim_node_upkeep(struct sim *s, unsigned int i)
 	for (p = 0; p < s->logs && s->bug == SIM_BUG_FULL; p++)
 		WRITE_ONCE(node->replica[p].part->replicas->no_room_for, 0);
 	kbr_clock_set_error(node->clock_error);
-	mod_delayed_work(node->broker->work_wq, &node->broker->upkeep, 0);
-	flush_delayed_work(&node->broker->upkeep);
-	cancel_delayed_work_sync(&node->broker->upkeep);
+	sim_node_upkeep_in_turn(node->broker);
 	flush_work(&node->broker->checkpoint);
 	kbr_clock_set_error(0);
 	for (p = 0; p < s->logs; p++)

@@ -133,7 +133,7 @@ void sim_reader_read(struct sim *s, unsigned int i, unsigned int p)
 	/* what was deleted is passed over */
 	if (reader->pos.offset < start)
 		reader->pos = (struct kbr_log_pos) { .offset = start };
-	while (!s->what && reader->pos.offset < kbr_partition_hw(part)) {
+	while (!s->what && reader->pos.offset < min(kbr_partition_hw(part), kbr_log_held_from(&part->log))) {
 		before = reader->pos.offset;
 		committed.aborted.count = 0;
 		len = sim_below(s, 2) ? sim_reader_copy(s, part, &reader->pos, &committed) :
