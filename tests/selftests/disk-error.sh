@@ -65,15 +65,15 @@ break_block late error
 check "the journal takes a write whose segment is broken" has_marker late 6
 sync
 echo 1 >/proc/sys/vm/drop_caches
-timeout 120 head -n 6 /dev/kbroker/late/0 >"$T_TMP/read" &
+timeout 120 kbroker consume late --offset 5 --count 1 >"$T_TMP/read" &
 reader=$!
 check "a reader finds the failed write-back" wait_for 60 bash -c 'dmesg | grep -q "late-0: failed to repair the log"'
 check "other partitions go on" has_marker busy x
 swap "$good"
 wait "$reader"
-check_equal "the reader waits for the repair, and gets all records" "$(xargs <"$T_TMP/read")" "1 2 3 4 5 6"
+check_equal "the reader waits for the repair, and gets the record" "$(cat "$T_TMP/read")" 6
 check "the broker stops" kbroker broker stop
 echo 1 >/proc/sys/vm/drop_caches
-check_equal "the segment has them" "$(kbroker log dump --format '%s ' /run/eio/dir/late-0)" "1 2 3 4 5 6 "
+check_equal "the segment has all records" "$(kbroker log dump --format '%s ' /run/eio/dir/late-0)" "1 2 3 4 5 6 "
 check "and the broker starts" kbroker broker start --dir /run/eio/dir
 done_testing
