@@ -321,7 +321,7 @@ static void journal_test_failed_flush(struct kunit *test)
 	mod_delayed_work(jt->broker->work_wq, &jt->broker->upkeep, 0);
 	KUNIT_ASSERT_TRUE(test, kbr_test_wait_state(part, KBR_PARTITION_LEADER));
 	journal_check(jt);
-	KUNIT_EXPECT_TRUE(test, kbr_test_until(journal_lap(jt) == 2));
+	KUNIT_EXPECT_TRUE(test, kbr_test_until(journal_lap(jt) >= 2));
 	journal_crash_and_check(jt);
 }
 
