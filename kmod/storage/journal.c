@@ -25,9 +25,9 @@
 #define KBR_JOURNAL_SHARE	32
 #define KBR_JOURNAL_FREE_MIN	(8U << 20)
 /* Rounds up to this size write zeros ahead: as many as the file has bytes, within these limits */
-#define KBR_JOURNAL_SMALL_ROUND	(128U << 10)
+#define KBR_JOURNAL_SMALL_ROUND	(512U << 10)
 #define KBR_JOURNAL_ZEROS_MIN	(256U << 10)
-#define KBR_JOURNAL_ZEROS_MAX	(1U << 20)
+#define KBR_JOURNAL_ZEROS_MAX	KBR_JOURNAL_ROUND_MAX
 
 static void kbr_journal_work(struct work_struct *work)
 {

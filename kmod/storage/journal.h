@@ -23,7 +23,7 @@ struct kbr_sync_target;
 
 /* Small syncs of all logs after which the journal is created, and of one log after which it gets a marker */
 #define KBR_JOURNAL_CREATE_SYNCS	32
-#define KBR_JOURNAL_JOIN_SYNCS		3
+#define KBR_JOURNAL_JOIN_SYNCS		1
 /* More unsynced bytes of a log cost more to write twice than a sync of its segment does. */
 #define KBR_JOURNAL_ENTRY_MAX		(64U << 10)
 
