@@ -308,7 +308,8 @@ static void journal_test_failed_flush(struct kunit *test)
 
 	journal_enter(jt, 0);
 	journal_write(jt, 0, 5);
-	kbr_ram_fail(jt->tb->dir, KBR_RAM_SYNC, 0, 0, -EIO, "t-0/");
+	/* The indexes can be synced, so only the segment holds the recovery point back. */
+	kbr_ram_fail(jt->tb->dir, KBR_RAM_SYNC, 0, 0, -EIO, "t-0" JOURNAL_LOG);
 	kbr_log_checkpoint(&part->log);
 	KUNIT_ASSERT_TRUE(test, kbr_test_wait_state(part, KBR_PARTITION_REPAIRING));
 	KUNIT_EXPECT_LT(test, kbr_log_recovery_point(&part->log), jt->acked[0] - 5);
