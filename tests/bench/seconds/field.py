@@ -37,6 +37,11 @@ class Contender:
             return self.server.name + ", async" * (not self.durable)
         return self.server.name + ", synced" * self.durable
 
+    @property
+    def is_main(self) -> bool:
+        """kbroker and Kafka with its defaults run in each round. The others run only in the first, which saves time."""
+        return isinstance(self.server, Kbroker) or self.name == Kafka.name
+
 
 @dataclasses.dataclass(frozen=True)
 class FieldLoad:
