@@ -129,7 +129,8 @@ static int journal_version(struct journal_test *jt)
 	char *text;
 
 	KUNIT_ASSERT_EQ(jt->tb->test, kbr_checkpoint_read(jt->tb->dir, "meta.properties", 1000, &text, &len), 0);
-	KUNIT_EXPECT_EQ(jt->tb->test, sscanf(text, "version=%d", &version), 1);
+	if (sscanf(text, "version=%d", &version) != 1)
+		KUNIT_FAIL(jt->tb->test, "meta.properties does not begin with its version");
 	kvfree(text);
 	return version;
 }
