@@ -82,9 +82,10 @@ void sim_node_init(struct sim *s, unsigned int i)
 	node->linked = true;
 	err = kbr_config_set_put(&node->tb->configs, "replica.lag.time.max.ms", "1000") ?:
 	      kbr_config_set_put(&node->tb->configs, "log.retention.check.interval.ms", "100");
-	/* compaction runs when the seed says so */
+	/* Compaction runs when the seed says so. The order in which files are created decides what a crash leaves. */
 	if (!err)
-		err = kbr_config_set_put(&node->tb->configs, "log.cleaner.enable", "false");
+		err = kbr_config_set_put(&node->tb->configs, "log.cleaner.enable", "false") ?:
+		      kbr_config_set_put(&node->tb->configs, "num.recovery.threads.per.data.dir", "1");
 	if ((s->habits.compact || s->habits.txns) && !err)
 		err = kbr_config_set_put(&node->tb->configs,
 					 "log.flush.offset.checkpoint.interval.ms", "10") ?:
@@ -227,10 +228,14 @@ void sim_node_start(struct sim *s, unsigned int i)
 	sim_node_hook(node);
 	kbr_clock_set_error(node->clock_error);
 	err = kbr_test_start(node->tb);
+	/* Upkeep must not see the clock change, or its timer would decide whether there is a checkpoint. */
+	if (!err) {
+		node->broker = kbr_test_get(node->tb);
+		cancel_delayed_work_sync(&node->broker->upkeep);
+	}
 	kbr_clock_set_error(0);
 	if (!sim_expect(s, !err, "a broker does not start", i, err, 0))
 		return;
-	node->broker = kbr_test_get(node->tb);
 	/* The seed alone decides a run, so its producer ids are not random. */
 	atomic64_set(&node->broker->producer_ids->last, ((s64)i << 48) + ((s64)node->starts++ << 28));
 	kbr_cluster_describe(node->broker, &info);
@@ -249,7 +254,6 @@ void sim_node_start(struct sim *s, unsigned int i)
 		sim_expect(s, false, "a broker does not come back", i, err, 0);
 		return;
 	}
-	cancel_delayed_work_sync(&node->broker->upkeep);
 	flush_work(&node->broker->checkpoint);
 	node->syncer = node->broker->env.syncer;
 	/* Every second broker preallocates at once. */
