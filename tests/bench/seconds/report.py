@@ -169,8 +169,8 @@ def show(results: dict[str, Any], folder: str) -> None:
         print(f"Two writers to two {kind} have {two / one:.2f} times the speed of one, which writes {one / 1e6:,.0f} MB a second.")
     versions = "".join(f" {name} is {version}." for name, version in results["peers"].items())
     for words in (f"The host has {results['host']}.{versions} Each figure is the median of its rounds; with keyed records, NATS "
-                  "and the synced Kafka have only one. CPU is the host's processor "
-                  "time for a record, without that of the client. JIT is the share of one processor that Kafka's compilers still take.",
+                  "and the synced Kafka have only one. CPU is the host's processor time for a record, without that of the client. "
+                  "JIT is the share of one processor that Kafka's compilers still take.",
                   *(each.format(machine=machine) for each in UNFAIR if versions),
                   *results["warnings"], f"{os.path.relpath(folder)} has the plots."):
         print("\n" + textwrap.fill(words, 110))
