@@ -252,6 +252,12 @@ static void report_gaps(struct check *c)
 	c->warnings += c->gaps_count - i;
 }
 
+/* After a crash the files beside the segments lag from the recovery point on, and a start makes them anew. */
+static bool is_recovered(const struct check *c, int64_t offset)
+{
+	return !c->dir.clean && offset >= c->recovery_point;
+}
+
 static void check_batch(struct check *c, const struct kb_seg *seg, int64_t base)
 {
 	const struct kbr_batch *b = &seg->batch;
@@ -272,7 +278,7 @@ static void check_batch(struct check *c, const struct kb_seg *seg, int64_t base)
 			b->leader_epoch);
 	/* no epochs are kept for deleted records, which may share a batch with others */
 	epoch = epoch_at(c, kept);
-	if (c->epochs_count && kept <= kbr_batch_last_offset(b) && epoch != b->leader_epoch)
+	if (c->epochs_count && kept <= kbr_batch_last_offset(b) && epoch != b->leader_epoch && !is_recovered(c, kept))
 		problem(c, true, seg->path, seg->pos,
 			"batch at offset %" PRId64 " has leader epoch %d, but leader-epoch-checkpoint has %" PRId64,
 			(int64_t)b->base_offset, b->leader_epoch, epoch);
@@ -581,7 +587,9 @@ static int check_segment(struct check *c, size_t i)
 static void check_snapshot(struct check *c, int64_t offset, bool newest)
 {
 	char *path = kb_logdir_file(&c->dir, offset, ".snapshot"), *buf;
-	const char *note = newest ? "" : " (the broker starts from a newer snapshot)";
+	bool needed = newest && !is_recovered(c, offset);
+	const char *note = needed ? "" : newest ? " (the next start does without it)" :
+			   " (the broker starts from a newer snapshot)";
 	size_t len;
 	int64_t count;
 
@@ -589,9 +597,9 @@ static void check_snapshot(struct check *c, int64_t offset, bool newest)
 	if (!buf) {
 		problem(c, true, path, -1, "%s", strerror(errno));
 	} else if (len < KB_SNAPSHOT_HEADER || kb_be(buf, 2) != 1) {
-		problem(c, newest, path, 0, "not a producer snapshot of version 1%s", note);
+		problem(c, needed, path, 0, "not a producer snapshot of version 1%s", note);
 	} else if (kbr_crc32c(0, buf + 6, len - 6) != (uint32_t)kb_be(buf + 2, 4)) {
-		problem(c, newest, path, 2, "wrong checksum%s", note);
+		problem(c, needed, path, 2, "wrong checksum%s", note);
 	} else {
 		count = kb_be(buf + 6, 4);
 		if (count < 0 || (uint64_t)count != (len - KB_SNAPSHOT_HEADER) / KB_SNAPSHOT_ENTRY ||
