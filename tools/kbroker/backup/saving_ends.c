@@ -215,6 +215,20 @@ static void await_leaders(struct kb_nl *nl, struct kb_saving *saving)
 		find_leaderless(nl, saving, true);
 }
 
+/* A start ends a log at its damage, so the log looks whole to a reader. In a cluster another replica is read. */
+static void take_cut_partition(const struct kb_nl_msg *msg, void *arg)
+{
+	struct kb_saving *saving = arg;
+	const struct kb_saved_topic *saved = kb_manifest_find(&saving->manifest,
+							      kb_attr_text(msg->attrs[KBROKER_A_PARTITION_TOPIC]));
+	struct nlattr *damaged = msg->attrs[KBROKER_A_PARTITION_DAMAGED_OFFSET];
+	uint32_t index = kb_attr_u32(msg->attrs[KBROKER_A_PARTITION_INDEX]);
+
+	if (saved && index < (uint32_t)saved->topic.partitions && damaged &&
+	    kb_attr_u64(damaged) >= kb_attr_u64(msg->attrs[KBROKER_A_PARTITION_LOG_END]))
+		saving->topics[saved - saving->manifest.topics].errors[index] = -EBADMSG;
+}
+
 /* @settle_by: 0 in the first pass */
 static int visit_all(struct kb_nl *nl, struct kb_saving *saving, int64_t settle_by, struct withheld *withheld)
 {
@@ -253,6 +267,8 @@ int kb_saving_find_ends(struct kb_nl *nl, struct kb_saving *saving)
 	struct withheld withheld = { 0 };
 	char span[24];
 
+	if (!saving->manifest.clustered)
+		kb_nl_call(nl, kb_request(nl, KBROKER_CMD_PARTITION_GET, NLM_F_DUMP), take_cut_partition, saving);
 	await_leaders(nl, saving);
 	if (visit_all(nl, saving, 0, NULL) || visit_all(nl, saving, kb_mono_ms() + COMMIT_WAIT_MS, &withheld))
 		return KB_REFUSED;

@@ -359,6 +359,21 @@ static void explain_address(const char *daemon)
 		kb_remark(KBD_HINT_MOVED);
 }
 
+static void count_failed(const struct kb_nl_msg *msg, void *arg)
+{
+	*(unsigned int *)arg += kb_attr_u8(msg->attrs[KBROKER_A_PARTITION_STATE]) == KBROKER_PARTITION_STATE_FAILED;
+}
+
+static void warn_of_failed(struct kb_nl *nl)
+{
+	unsigned int count = 0;
+
+	kb_nl_call(nl, kb_nl_request(nl, KBROKER_CMD_PARTITION_GET, NLM_F_DUMP), count_failed, &count);
+	if (count)
+		kb_warn("%u %s failed; 'kbroker partition list' shows which, and the kernel log says why", count,
+			count == 1 ? "partition has" : "partitions have");
+}
+
 static int start_checked(const char *name, const char *daemon, struct kb_server_file *file)
 {
 	bool as_member = daemon && !kb_opt_has("listener"), advertised = kb_opt_has("advertised-listener");
@@ -411,6 +426,9 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 	if (ret == KB_OK && !kb_opt_has("no-wait")) {
 		kb_tls_settle(&nl);
 		kb_listeners_warn(&nl, &listeners);
+		/* A cluster copies them from other replicas. */
+		if (!daemon)
+			warn_of_failed(&nl);
 	}
 	if (ret == KB_OK)
 		kb_server_file_note(file, name);

@@ -54,6 +54,7 @@ struct source {
  * @start: where to start
  * @until: stop at records of this time (ms) or later; INT64_MAX none
  * @lost: how often retention removed records before they were read
+ * @offline: a partition was left out, since the broker could not open its log
  * @held: records that the command ends without
  * @printer: prints the records
  * @walk: record walker
@@ -71,6 +72,7 @@ struct consume {
 	struct kb_start start;
 	int64_t until;
 	uint64_t lost;
+	bool offline;
 	struct kb_held held;
 	struct kb_printer printer;
 	struct kb_batch_walk walk;
@@ -149,6 +151,17 @@ static int seek_failed(const struct consume *c, const struct source *src, int er
 			     src->partition, c->dev.topic);
 }
 
+/* The other partitions are read, and the command fails in the end. */
+static int leave_out(struct consume *c, struct source *src)
+{
+	kb_fail(EIO, "the kernel log says why", "partition %" PRId32 " of topic %s is offline", src->partition,
+		c->dev.topic);
+	c->offline = true;
+	src->next = 0;
+	src->stop = 0;
+	return KB_OK;
+}
+
 /* set the position of a newly opened device */
 static int seek_source(struct consume *c, struct source *src)
 {
@@ -157,7 +170,7 @@ static int seek_source(struct consume *c, struct source *src)
 	off_t reached = 0;
 
 	if (ioctl(src->fd, KBROKER_IOC_GET_POSITION, &pos))
-		return seek_failed(c, src, errno);
+		return errno == EIO ? leave_out(c, src) : seek_failed(c, src, errno);
 	src->stop = kb_opt_has("exit") ? pos.high_watermark : INT64_MAX;
 	if (kb_opt_has("exit"))
 		kb_held_count(&c->held, c->dev.topic, src->partition, &pos);
@@ -514,7 +527,7 @@ out:
 	free(c.walk.headers);
 	kb_printer_release(&c.printer);
 	kb_topic_dev_release(&c.dev);
-	return ret;
+	return ret == KB_OK && c.offline ? KB_REFUSED : ret;
 }
 
 const struct kb_cmd kb_cmds_consume[] = {

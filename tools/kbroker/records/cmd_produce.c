@@ -229,7 +229,7 @@ static const char *why_failed(const struct produce *p, int err, const char **con
 	case ENOSPC:
 		return "the disk is full";
 	case EIO:
-		return "the disk failed";
+		return "the disk failed, or the partition has stopped; the kernel log says which";
 	case ENODEV:
 		return "the topic was deleted, or its broker has stopped";
 	case ECANCELED:
