@@ -127,7 +127,10 @@ int kbr_journal_read_headers(struct kbr_journal_reader *reader)
 	return kbr_journal_read_header(reader, 0) ?: kbr_journal_read_header(reader, 1);
 }
 
-/* Read the round at @pos. Return: its length; 0 no valid round begins there; -ENODATA the file ends; an error. */
+/*
+ * Read the round at @pos. Return: its length; 0 no valid round begins there; -ENODATA the file ends there;
+ * -ERANGE it ends within the round; an error.
+ */
 static ssize_t kbr_journal_read_round(struct kbr_journal_reader *reader, const struct kbr_journal_header *header,
 				      u32 pos)
 {
@@ -141,9 +144,9 @@ static ssize_t kbr_journal_read_round(struct kbr_journal_reader *reader, const s
 	if (be64_to_cpu(round->salt) != header->salt || len < sizeof(*round) || len > KBR_JOURNAL_ROUND_MAX)
 		return 0;
 	got = reader->read(reader, header->lap % 2, reader->buf, len, pos);
-	if (got < 0)
-		return got;
-	return got == (ssize_t)len && round->crc == kbr_journal_crc(round, len) ? got : 0;
+	if (got < (ssize_t)len)
+		return got < 0 ? got : -ERANGE;
+	return round->crc == kbr_journal_crc(round, len) ? got : 0;
 }
 
 /* Pass on the entries of the round in the buffer. One that no broker writes makes a hole. */
@@ -184,8 +187,11 @@ static int kbr_journal_walk(struct kbr_journal_reader *reader, const struct kbr_
 	*extent = (struct kbr_journal_extent) { .end = pos };
 	while (header->id && pos < until) {
 		len = kbr_journal_read_round(reader, header, pos);
+		/* A file is longer than a round before that is written, so this one was cut short. */
+		if (!extent->hole && (len == -ERANGE || (len == -ENODATA && pos == extent->end && pos > header->block)))
+			extent->hole = extent->end;
 		if (len < 0)
-			return len == -ENODATA ? 0 : (int)len;
+			return len == -ENODATA || len == -ERANGE ? 0 : (int)len;
 		if (!len) {
 			pos += header->block;
 			continue;

@@ -353,7 +353,7 @@ static void kbr_start_replay_journal(struct kbr_broker *broker, bool announced)
 		       broker->name, report.lost);
 	if (report.logs > report.failed + report.lost)
 		pr_info("%s: replayed the journal: wrote %llu bytes to the segments of %u logs\n", broker->name,
-			report.bytes, report.logs);
+			report.bytes, report.logs - report.failed - report.lost);
 }
 
 /* Let the topics be found. */

@@ -6,8 +6,8 @@
  * work then gives that file a new header, which makes it the spare. When the active lap has ended
  * and there is a spare, the two change places.
  *
- * A file grows with its first laps. Small rounds write zeros ahead, so that the rounds after them
- * overwrite blocks, and their syncs need no commit of the file system.
+ * A file grows with its first laps, and always ahead of its rounds, so a reader knows when it was cut short. For
+ * small rounds it grows by zeros. These rounds overwrite blocks, and their syncs need no commit of the file system.
  */
 #include <linux/err.h>
 #include <linux/minmax.h>
@@ -24,10 +24,10 @@
 /* A file takes at most this part of the free space. With less than the minimum no lap begins. */
 #define KBR_JOURNAL_SHARE	32
 #define KBR_JOURNAL_FREE_MIN	(8U << 20)
-/* Rounds up to this size write zeros ahead: as many as the file has bytes, within these limits */
+/* A file grows by as many bytes as it has, within these limits. A small round writes them as zeros. */
+#define KBR_JOURNAL_GROWTH_MIN	(256U << 10)
+#define KBR_JOURNAL_GROWTH_MAX	(2U << 20)
 #define KBR_JOURNAL_SMALL_ROUND	(512U << 10)
-#define KBR_JOURNAL_ZEROS_MIN	(256U << 10)
-#define KBR_JOURNAL_ZEROS_MAX	KBR_JOURNAL_ROUND_MAX
 
 static void kbr_journal_work(struct work_struct *work)
 {
@@ -286,7 +286,7 @@ static bool kbr_journal_has_room_locked(const struct kbr_journal *journal, u32 l
 {
 	const struct kbr_journal_lap *lap = &journal->lap[journal->active];
 
-	return journal->open && lap->end + len <= lap->limit;
+	return journal->open && lap->end + len + KBR_JOURNAL_BLOCK <= lap->limit;
 }
 
 struct kbr_file *kbr_journal_add(struct kbr_journal *journal, struct kbr_journal_member *member,
@@ -313,22 +313,30 @@ struct kbr_file *kbr_journal_add(struct kbr_journal *journal, struct kbr_journal
 	return file;
 }
 
-/* Write the @size bytes of the round, and zeros behind it if it makes the file longer. */
+/* Make the file durably longer than the round of @size bytes needs it. The zeros come from behind that round. */
+static int kbr_journal_grow(struct kbr_journal *journal, struct kbr_journal_lap *lap, u32 size)
+{
+	u32 end = lap->end + size, at = lap->size, len;
+	int err = 0;
+
+	lap->size = min(end + clamp(end, KBR_JOURNAL_GROWTH_MIN, KBR_JOURNAL_GROWTH_MAX), lap->limit);
+	if (size > KBR_JOURNAL_SMALL_ROUND)
+		return kbr_file_truncate(lap->file, lap->size) ?: kbr_file_sync(lap->file);
+	for (; at < lap->size && !err; at += len) {
+		len = min(lap->size - at, KBR_JOURNAL_ROUND_MAX - size);
+		memset(journal->buf + size, 0, len);
+		err = kbr_file_write(lap->file, journal->buf + size, len, at);
+	}
+	return err ?: kbr_file_sync(lap->file);
+}
+
 static int kbr_journal_write(struct kbr_journal *journal, struct kbr_journal_lap *lap, u32 size)
 {
-	u32 end = lap->end + size, zeros = 0;
-	int err;
+	int err = lap->end + size < lap->size ? 0 : kbr_journal_grow(journal, lap, size);
 
 	memset(journal->buf + journal->len, 0, size - journal->len);
 	kbr_journal_round_seal(journal->buf, journal->len, lap->header.salt, journal->previous);
-	err = kbr_file_write(lap->file, journal->buf, size, lap->end);
-	if (err || end <= lap->size)
-		return err;
-	if (size <= KBR_JOURNAL_SMALL_ROUND)
-		zeros = min(clamp(end, KBR_JOURNAL_ZEROS_MIN, KBR_JOURNAL_ZEROS_MAX), lap->limit - end);
-	lap->size = end + zeros;
-	memset(journal->buf, 0, zeros);
-	return zeros ? kbr_file_write(lap->file, journal->buf, zeros, end) : 0;
+	return err ?: kbr_file_write(lap->file, journal->buf, size, lap->end);
 }
 
 int kbr_journal_commit(struct kbr_journal *journal)

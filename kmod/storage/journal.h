@@ -79,7 +79,7 @@ struct kbr_journal_lap {
  * @join_syncs: KBR_JOURNAL_JOIN_SYNCS (likewise)
  * @file_max: KBR_JOURNAL_FILE_MAX (likewise)
  * @announced: kbr_log_env.announce_journal may have been told of a journal
- * @kept: the start could not replay the journal, which stays on disk and is not used
+ * @kept: the start could not replay all of the journal, which stays on disk and is not used
  * @foreign: the start found markers that no journal can restore any more
  * @buf: KBR_JOURNAL_ROUND_MAX bytes, once there is a journal
  * @work: creates the journal, and prepares a file for the next lap

@@ -336,11 +336,12 @@ void kbr_journal_replay(struct kbr_journal *journal, bool announced, struct kbr_
 		report->err = report->err ?: log->err;
 	}
 	report->bytes = restore.bytes;
+	/* Somebody may still find what a damaged journal lacks. */
+	journal->kept = report->err || (restore.reader.damaged && (restore.file[0] || restore.file[1]));
 	kbr_file_close(restore.file[0]);
 	kbr_file_close(restore.file[1]);
 	kbr_restore_exit(&restore);
 	journal->announced = true;
-	journal->kept = report->err;
 	journal->foreign = report->lost;
 	/* Without markers the files mean nothing. After an error the stop, or a new journal, replaces them. */
 	if (!journal->kept)

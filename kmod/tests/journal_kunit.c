@@ -487,6 +487,32 @@ static void journal_test_damage(struct kunit *test)
 	kbr_dir_put(image);
 }
 
+/* A copy has missed the end of a file. The start keeps the journal, so that a whole copy can take its place. */
+static void journal_test_short_file(struct kunit *test)
+{
+	struct journal_test *jt = test->priv;
+	struct kbr_file *file;
+	char marker[2][64];
+	u32 rounds;
+	void *rest = kunit_kzalloc(test, 2 * JOURNAL_BLOCK, GFP_KERNEL);
+
+	KUNIT_ASSERT_NOT_NULL(test, rest);
+	journal_crash_in_second_lap(jt, &rounds, marker);
+	KUNIT_ASSERT_EQ(test, kbr_file_open(jt->tb->dir, "journal.1", 0, &file), 0);
+	KUNIT_EXPECT_GT(test, kbr_file_read(file, rest, 2 * JOURNAL_BLOCK, 2 * JOURNAL_BLOCK), (ssize_t)0);
+	KUNIT_EXPECT_EQ(test, kbr_file_truncate(file, 2 * JOURNAL_BLOCK), 0);
+	kbr_file_close(file);
+	journal_start(jt);
+	journal_expect_offline(jt, 0);
+	journal_drop(jt);
+	kbr_test_stop(jt->tb);
+	KUNIT_ASSERT_EQ(test, kbr_file_open(jt->tb->dir, "journal.1", 0, &file), 0);
+	KUNIT_EXPECT_EQ(test, kbr_file_write(file, rest, 2 * JOURNAL_BLOCK, 2 * JOURNAL_BLOCK), 0);
+	kbr_file_close(file);
+	journal_start(jt);
+	journal_check(jt);
+}
+
 /* Any name of a topic is found, and a directory that cannot be searched keeps the journal. */
 static void journal_test_directories(struct kunit *test)
 {
@@ -534,6 +560,7 @@ static struct kunit_case journal_cases[] = {
 	KUNIT_CASE(journal_test_interrupted),
 	KUNIT_CASE(journal_test_replay_fails),
 	KUNIT_CASE(journal_test_damage),
+	KUNIT_CASE(journal_test_short_file),
 	KUNIT_CASE(journal_test_directories),
 	KUNIT_CASE(journal_test_torn),
 	{}

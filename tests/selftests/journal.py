@@ -5,6 +5,7 @@ import glob
 import os
 import struct
 import subprocess
+import tempfile
 
 from device_lib import DEV, DIR, batches_in, crc32c, equal, kbroker, lines_of, run, say, topic, wait_for
 
@@ -22,6 +23,11 @@ def version():
 
 def markers():
     return sorted(glob.glob(f"{DIR}/*/journal.*"))
+
+
+def expect(what, words, status, message):
+    done = subprocess.run(("kbroker", *words), capture_output=True, text=True, check=False)
+    equal(what, (done.returncode, message if message in done.stderr else done.stderr), (status, message))
 
 
 def rounds():
@@ -85,17 +91,22 @@ def main():
     equal("a start restores the records", [lines_of(f"{DEV}/t/{partition}") for partition in range(2)], [lines, lines])
     equal("and removes the journal", (version(), markers(), glob.glob(f"{DIR}/journal.*")), (b"version=1", [], []))
 
+    place, saved = tempfile.mkdtemp(), lines.count(b"\n")
+    kbroker("backup", place)
     lines = fill()
     found = rounds()
     lose_segments(found)
     with open(f"{DIR}/journal.0", "r+b") as file:
         file.seek(found[-2][0] + 50)
         file.write(b"damage")
-    subprocess.run(("kbroker", "broker", "start", "--dir", DIR), check=False)
+    expect("the start warns", ("broker", "start", "--dir", DIR), 0, "2 partitions have failed")
     said = subprocess.run(("dmesg",), stdout=subprocess.PIPE, check=True).stdout.decode(errors="replace")
     say("the journal is damaged or missing; 2 logs may lack acknowledged records" in said, "a start reports damage before a valid round")
     say(all("failed" in kbroker("partition", "describe", "t", str(n)) for n in range(2)), "its logs are offline")
     equal("the other one is not", lines_of(f"{DEV}/quiet/0"), b"rare\n")
+    equal("the journal stays", sorted(glob.glob(f"{DIR}/journal.*")), [f"{DIR}/journal.0", f"{DIR}/journal.1"])
+    expect("a consumer does not take them for empty", ("consume", "t", "--exit"), 1, "partition 1 of topic t is offline")
+    expect("nor does a backup", ("backup", place), 1, f"lacks t partition 1 from offset {saved} on: it is offline")
     kbroker("broker", "stop")
     subprocess.run(("find", DIR, "-mindepth", "2", "-name", "journal.*", "-delete"), check=True)
     kbroker("broker", "start", "--dir", DIR)
@@ -103,7 +114,12 @@ def main():
           [b"".join(lines.splitlines(keepends=True)[:-1]), lines])
     kbroker("broker", "stop")
     equal("a clean stop leaves Kafka's format", (version(), glob.glob(f"{DIR}/**/journal.*", recursive=True)), (b"version=1", []))
-    kbroker("broker", "start", "--dir", DIR)
+
+    # The start ends the log at this damage, so no read meets it.
+    os.truncate(f"{DIR}/t-1/{FIRST}", os.path.getsize(f"{DIR}/t-1/{FIRST}") // 2)
+    expect("a start warns of a damaged segment, too", ("broker", "start", "--dir", DIR), 0, "1 partition has failed")
+    expect("a backup of that log is partial", ("backup", place), 1, f"lacks t partition 1 from offset {saved} on: its log has a damaged")
+    kbroker("topic", "delete", "t")
 
 
 run(main)

@@ -140,10 +140,10 @@ static void journal_sound(void)
 	expect_read("a spare file with the rounds of an earlier lap", "ef", false, 0, 0);
 	files[0][2 * BLOCK + FIRST] ^= 1;
 	expect_read("a torn last round", "abcde", false, 0, 0);
-	sizes[0] = 2 * BLOCK + FIRST + 99;
-	expect_read("a file that ends in its last round", "abcde", false, 0, 0);
-	sizes[0] = 2 * BLOCK + FIRST + 100;
-	expect_read("a last round without padding", "abcdef", false, 0, 0);
+	sizes[0] = 4 * BLOCK;
+	expect_read("one block behind the last round", "abcdef", false, 0, 0);
+	sizes[0] = BLOCK;
+	expect_read("a file that has only its header", "abcd", false, 0, 0);
 	put_round(5, 5, "x", 10, 0);
 	expect_read("a failed round that has reached the disk", "abcdxef", false, 0, 0);
 	memset(files[0] + 2 * BLOCK + 4, 0xff, 4);
@@ -163,6 +163,12 @@ static void journal_holes(void)
 	expect_read("the last round of the older lap", "abcef", true, 4, 0);
 	sizes[1] = 2 * BLOCK;
 	expect_read("a short file", "abef", true, 2, 0);
+	sizes[0] = 2 * BLOCK;
+	expect_read("a file that ends with a round", "abcde", true, 0, 2);
+	sizes[0] = 2 * BLOCK + FIRST + 99;
+	expect_read("a file that ends in a round", "abcde", true, 0, 2);
+	sizes[0] = BLOCK + FIRST;
+	expect_read("a file that ends in its first round", "abcd", true, 0, 1);
 }
 
 static void journal_headers(void)
