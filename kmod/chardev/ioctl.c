@@ -186,7 +186,7 @@ static long kbr_ioctl_get_position(struct kbr_open *open, void __user *arg)
 		err = kbr_reader_get_bounds(part, &bounds);
 		if (err)
 			return err;
-	} else if (kbr_partition_is_lost(part) && !kbr_partition_opened(part)) {
+	} else if (kbr_partition_is_lost(part) && READ_ONCE(part->damaged) < 0) {
 		return -EIO;
 	}
 	if (mutex_lock_interruptible(&open->reader.lock))

@@ -7,7 +7,7 @@
  * and there is a spare, the two change places.
  *
  * A file grows with its first laps, and always ahead of its rounds, so a reader knows when it was cut short. For
- * small rounds it grows by zeros. These rounds overwrite blocks, and their syncs need no commit of the file system.
+ * a small round it grows by zeros. The next rounds then overwrite blocks, and need no commit of the file system.
  */
 #include <linux/err.h>
 #include <linux/minmax.h>
@@ -391,6 +391,9 @@ int kbr_journal_unlink(struct kbr_journal *journal)
 int kbr_journal_remove(struct kbr_journal *journal)
 {
 	kbr_journal_stop(journal);
+	/* A damaged one is left to the next start. Its logs are offline, which the caller notices, or were replaced. */
+	if (journal->kept && journal->foreign)
+		return 0;
 	if (journal->markers || journal->kept)
 		return -EBUSY;
 	return journal->announced ? kbr_journal_unlink(journal) : 0;

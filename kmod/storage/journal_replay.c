@@ -310,6 +310,7 @@ void kbr_journal_replay(struct kbr_journal *journal, bool announced, struct kbr_
 {
 	struct kbr_restore_log *log;
 	struct kbr_restore restore;
+	bool in_use = false;
 	unsigned int i;
 	int err = 0, ret;
 
@@ -334,10 +335,12 @@ void kbr_journal_replay(struct kbr_journal *journal, bool announced, struct kbr_
 		else if (restore.reader.damaged || log->token >> 32 != restore.reader.id)
 			report->lost++;
 		report->err = report->err ?: log->err;
+		/* Only the name of a partition's own directory ends with its number. */
+		in_use |= isdigit(log->name[strlen(log->name) - 1]);
 	}
 	report->bytes = restore.bytes;
-	/* Somebody may still find what a damaged journal lacks. */
-	journal->kept = report->err || (restore.reader.damaged && (restore.file[0] || restore.file[1]));
+	/* Somebody may still find what a damaged journal lacks, unless its logs were deleted or replaced. */
+	journal->kept = report->err || (restore.reader.damaged && in_use && (restore.file[0] || restore.file[1]));
 	kbr_file_close(restore.file[0]);
 	kbr_file_close(restore.file[1]);
 	kbr_restore_exit(&restore);

@@ -513,6 +513,24 @@ static void journal_test_short_file(struct kunit *test)
 	journal_check(jt);
 }
 
+/* Once its logs are deleted, a damaged journal neither makes a stop unclean, nor stays. */
+static void journal_test_damage_deleted(struct kunit *test)
+{
+	struct journal_test *jt = test->priv;
+	char marker[2][64];
+	u32 rounds;
+
+	journal_crash_in_second_lap(jt, &rounds, marker);
+	KUNIT_EXPECT_EQ(test, kbr_dir_unlink(jt->tb->dir, "journal.0"), 0);
+	journal_start(jt);
+	journal_drop(jt);
+	KUNIT_EXPECT_EQ(test, kbr_test_delete(jt->tb, "t"), 0);
+	kbr_test_stop(jt->tb);
+	journal_start(jt);
+	KUNIT_EXPECT_TRUE(test, jt->broker->clean);
+	KUNIT_EXPECT_EQ(test, journal_size(jt, "journal.1"), (s64)-ENOENT);
+}
+
 /* Any name of a topic is found, and a directory that cannot be searched keeps the journal. */
 static void journal_test_directories(struct kunit *test)
 {
@@ -561,6 +579,7 @@ static struct kunit_case journal_cases[] = {
 	KUNIT_CASE(journal_test_replay_fails),
 	KUNIT_CASE(journal_test_damage),
 	KUNIT_CASE(journal_test_short_file),
+	KUNIT_CASE(journal_test_damage_deleted),
 	KUNIT_CASE(journal_test_directories),
 	KUNIT_CASE(journal_test_torn),
 	{}

@@ -106,6 +106,7 @@ def main():
     equal("the other one is not", lines_of(f"{DEV}/quiet/0"), b"rare\n")
     equal("the journal stays", sorted(glob.glob(f"{DIR}/journal.*")), [f"{DIR}/journal.0", f"{DIR}/journal.1"])
     expect("a consumer does not take them for empty", ("consume", "t", "--exit"), 1, "partition 1 of topic t is offline")
+    expect("nor does a group", ("consume", "t", "--group", "g", "--exit"), 1, "partition 1 of topic t is offline")
     expect("nor does a backup", ("backup", place), 1, f"lacks t partition 1 from offset {saved} on: it is offline")
     kbroker("broker", "stop")
     subprocess.run(("find", DIR, "-mindepth", "2", "-name", "journal.*", "-delete"), check=True)
@@ -115,10 +116,14 @@ def main():
     kbroker("broker", "stop")
     equal("a clean stop leaves Kafka's format", (version(), glob.glob(f"{DIR}/**/journal.*", recursive=True)), (b"version=1", []))
 
-    # The start ends the log at this damage, so no read meets it.
-    os.truncate(f"{DIR}/t-1/{FIRST}", os.path.getsize(f"{DIR}/t-1/{FIRST}") // 2)
-    expect("a start warns of a damaged segment, too", ("broker", "start", "--dir", DIR), 0, "1 partition has failed")
-    expect("a backup of that log is partial", ("backup", place), 1, f"lacks t partition 1 from offset {saved} on: its log has a damaged")
+    # The start ends the log at this damage, so no read meets it. A backup keeps the longer of this log and the last backup's.
+    end = lines.count(b"\n") - 1
+    for size in (os.path.getsize(f"{DIR}/t-1/{FIRST}") - 1, 100):
+        os.truncate(f"{DIR}/t-1/{FIRST}", size)
+        expect("a start warns of a damaged segment, too", ("broker", "start", "--dir", DIR), 0, "1 partition has failed")
+        expect("a backup of that log is partial", ("backup", place), 1, f"lacks t partition 1 from offset {end} on: its log has a damaged")
+        kbroker("broker", "stop")
+    kbroker("broker", "start", "--dir", DIR)
     kbroker("topic", "delete", "t")
 
 

@@ -184,7 +184,7 @@ static int consider(struct copy *copy, const char *group, const struct kb_group 
 static int copy_group(struct copy *copy, const struct kb_source_group *group)
 {
 	const struct kb_group *here = kb_group_find(&copy->here, group->name);
-	int i, stay = 0, ret = KB_OK;
+	int i, stay = 0, ret = KB_OK, missed = KB_OK;
 	char *name;
 
 	for (i = 0; group->offsets && i < group->offsets->cnt && !ret; i++) {
@@ -193,12 +193,12 @@ static int copy_group(struct copy *copy, const struct kb_source_group *group)
 
 		stay += result > 0;
 		if (result < 0 && copy->promoted)
-			ret = kb_fail_errno(-result, "cannot find the end of %s/%" PRId32, from->topic,
-					    from->partition);
+			missed = kb_fail_errno(-result, "cannot find the end of %s/%" PRId32, from->topic,
+					       from->partition);
 		else if (copy->count == ARRAY_SIZE(copy->changes))
 			ret = commit(copy, group->name);
 	}
-	ret = commit(copy, group->name) ?: ret;
+	ret = commit(copy, group->name) ?: ret ?: missed;
 	if (stay && copy->promoted) {
 		name = kb_disarm(kb_strdup(group->name));
 		kb_remark("group %s has members or offsets of its own here, so %d offset%s of the source %s not copied",

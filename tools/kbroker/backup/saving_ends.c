@@ -215,18 +215,31 @@ static void await_leaders(struct kb_nl *nl, struct kb_saving *saving)
 		find_leaderless(nl, saving, true);
 }
 
-/* A start ends a log at its damage, so the log looks whole to a reader. In a cluster another replica is read. */
+/*
+ * A start ends a log at its damage, so no read meets that. Another replica's log ends later. Of the records before
+ * the damage and those of the previous backup, the backup gets the longer run.
+ */
 static void take_cut_partition(const struct kb_nl_msg *msg, void *arg)
 {
 	struct kb_saving *saving = arg;
-	const struct kb_saved_topic *saved = kb_manifest_find(&saving->manifest,
+	const struct kb_saved_topic *found = kb_manifest_find(&saving->manifest,
 							      kb_attr_text(msg->attrs[KBROKER_A_PARTITION_TOPIC]));
 	struct nlattr *damaged = msg->attrs[KBROKER_A_PARTITION_DAMAGED_OFFSET];
-	uint32_t index = kb_attr_u32(msg->attrs[KBROKER_A_PARTITION_INDEX]);
+	uint32_t p = kb_attr_u32(msg->attrs[KBROKER_A_PARTITION_INDEX]);
+	struct kb_saving_topic *work;
+	struct kb_saved_topic *saved;
 
-	if (saved && index < (uint32_t)saved->topic.partitions && damaged &&
-	    kb_attr_u64(damaged) >= kb_attr_u64(msg->attrs[KBROKER_A_PARTITION_LOG_END]))
-		saving->topics[saved - saving->manifest.topics].errors[index] = -EBADMSG;
+	if (!found || !damaged || p >= (uint32_t)found->topic.partitions)
+		return;
+	saved = &saving->manifest.topics[found - saving->manifest.topics];
+	work = &saving->topics[found - saving->manifest.topics];
+	if (work->gone || work->errors[p] || saved->parts[p].end > (int64_t)kb_attr_u64(damaged))
+		return;
+	if (p < (uint32_t)work->previous.topic.partitions && work->previous.parts[p].end > saved->parts[p].end)
+		work->errors[p] = -EBADMSG;
+	else
+		kb_saving_lacks(&saved->lacks, "%s partition %" PRIu32 " from offset %" PRId64
+				" on: its log has a damaged batch", saved->topic.name, p, saved->parts[p].end);
 }
 
 /* @settle_by: 0 in the first pass */
@@ -267,10 +280,11 @@ int kb_saving_find_ends(struct kb_nl *nl, struct kb_saving *saving)
 	struct withheld withheld = { 0 };
 	char span[24];
 
-	if (!saving->manifest.clustered)
-		kb_nl_call(nl, kb_request(nl, KBROKER_CMD_PARTITION_GET, NLM_F_DUMP), take_cut_partition, saving);
 	await_leaders(nl, saving);
-	if (visit_all(nl, saving, 0, NULL) || visit_all(nl, saving, kb_mono_ms() + COMMIT_WAIT_MS, &withheld))
+	if (visit_all(nl, saving, 0, NULL))
+		return KB_REFUSED;
+	kb_nl_call(nl, kb_request(nl, KBROKER_CMD_PARTITION_GET, NLM_F_DUMP), take_cut_partition, saving);
+	if (visit_all(nl, saving, kb_mono_ms() + COMMIT_WAIT_MS, &withheld))
 		return KB_REFUSED;
 	if (withheld.offsets)
 		kb_warn("open transactions keep %" PRId64

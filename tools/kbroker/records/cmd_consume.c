@@ -154,8 +154,7 @@ static int seek_failed(const struct consume *c, const struct source *src, int er
 /* The other partitions are read, and the command fails in the end. */
 static int leave_out(struct consume *c, struct source *src)
 {
-	kb_fail(EIO, "the kernel log says why", "partition %" PRId32 " of topic %s is offline", src->partition,
-		c->dev.topic);
+	kb_partition_offline(&c->dev, src->partition);
 	c->offline = true;
 	src->next = 0;
 	src->stop = 0;

@@ -36,6 +36,7 @@
  * @printer: prints the records
  * @stop: with --exit the ends of the partitions when the command started, else NULL
  * @partitions: entries of @stop
+ * @offline: with --exit, a partition was left out, since the broker could not open its log
  * @held: records that the command ends without
  * @append_time: timestamps are the broker's
  * @headers: headers of the current record
@@ -50,6 +51,7 @@ struct group_consume {
 	struct kb_printer printer;
 	int64_t *stop;
 	uint32_t partitions;
+	bool offline;
 	struct kb_held held;
 	bool append_time;
 	struct kb_bytes *headers;
@@ -125,11 +127,16 @@ static int note_ends(struct group_consume *g)
 	for (i = 0; i < info.partitions; i++) {
 		struct kbroker_position pos = { .partition = (int32_t)i };
 
-		if (ioctl(g->fd, KBROKER_IOC_GET_POSITION, &pos))
+		if (!ioctl(g->fd, KBROKER_IOC_GET_POSITION, &pos)) {
+			g->stop[i] = pos.high_watermark;
+			kb_held_count(&g->held, g->dev.topic, (int32_t)i, &pos);
+		} else if (errno == EIO) {
+			kb_partition_offline(&g->dev, (int32_t)i);
+			g->offline = true;
+		} else {
 			return kb_fail_errno(errno, "cannot find the end of partition %" PRIu32 " of topic %s",
 					     i, g->dev.topic);
-		g->stop[i] = pos.high_watermark;
-		kb_held_count(&g->held, g->dev.topic, (int32_t)i, &pos);
+		}
 	}
 	return KB_OK;
 }
@@ -193,7 +200,7 @@ static bool has_read_all(const struct group_consume *g, int32_t except)
 	for (i = 0; i < share.count && i < share.room && done; i++) {
 		struct kbroker_position pos = { .partition = (int32_t)list[i] };
 
-		if ((int32_t)list[i] == except || list[i] >= g->partitions)
+		if ((int32_t)list[i] == except || list[i] >= g->partitions || (g->offline && !g->stop[list[i]]))
 			continue;
 		done = !ioctl(g->fd, KBROKER_IOC_GET_POSITION, &pos) &&
 		       MAX(pos.position, pos.log_start) >= MIN(g->stop[list[i]], pos.high_watermark);
@@ -381,5 +388,5 @@ int kb_consume_group(const char *topic, int64_t timeout_ms)
 	free(g.headers);
 	kb_printer_release(&g.printer);
 	kb_topic_dev_release(&g.dev);
-	return ret;
+	return ret == KB_OK && g.offline ? KB_REFUSED : ret;
 }

@@ -284,6 +284,12 @@ int kb_topic_ended(const struct kb_topic_dev *dev)
 		       "stopped reading topic %s: its broker has stopped, or the topic was deleted", dev->topic);
 }
 
+/** kb_partition_offline() - report a partition whose log the broker could not open; the command goes on without it */
+void kb_partition_offline(const struct kb_topic_dev *dev, int32_t partition)
+{
+	kb_fail(EIO, "the kernel log says why", "partition %" PRId32 " of topic %s is offline", partition, dev->topic);
+}
+
 /**
  * kb_device_info() - what an open device is
  * @dev: topic

@@ -30,6 +30,7 @@ int kb_group_open(const struct kb_topic_dev *dev, const char *group, int *fd);
 int kb_check_queue(const char *group);
 int kb_queue_refused(const struct kb_topic_dev *dev, const char *group, int err);
 int kb_topic_ended(const struct kb_topic_dev *dev);
+void kb_partition_offline(const struct kb_topic_dev *dev, int32_t partition);
 int kb_device_info(const struct kb_topic_dev *dev, int fd, struct kbroker_info *info);
 int kb_offset_of_time(const struct kb_topic_dev *dev, int32_t partition, int64_t time, int64_t *offset);
 int kb_parse_partitions(const char *option, const char *text, uint32_t partitions, uint8_t *wanted);
