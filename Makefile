@@ -48,6 +48,7 @@ help:
 	@echo "make fuzz-kernel     conversations with the module, guided by coverage, for FUZZ_SECONDS=600"
 	@echo "make coverage        line coverage of kmod/ by the KUnit suites"
 	@echo "make bench           speed in seconds beside Apache Kafka and NATS: tables and plots"
+	@echo "make bench-copies    the speed of mirrors and backups"
 	@echo "make bench-counts    instructions, flushes and memory, in an emulated machine"
 	@echo "make clean           remove build/ (kernels and sources stay in ~/.cache/kbroker)"
 
@@ -155,7 +156,10 @@ coverage: setup-uml setup-coverage
 	@tests/kunit/coverage
 
 bench: setup-bench
-	@tests/bench/seconds/run
+	@tests/bench/seconds/run $(addprefix --only ,field broker queues replicas cluster processors)
+
+bench-copies: setup-bench
+	@tests/bench/seconds/run --only mirror --only backup
 
 bench-counts: setup-bench-counts tools
 	@tests/bench/run
@@ -164,4 +168,4 @@ bench-counts: setup-bench-counts tools
 	@tests/bench/transactions
 
 .PHONY: all help modules tools install uninstall deb docs clean demo shell check check-release check-long check-install check-chaos check-accidents check-races check-debug check-static check-one \
-	kunit selftest interop interop-apps soak fuzz fuzz-kernel coverage bench bench-counts
+	kunit selftest interop interop-apps soak fuzz fuzz-kernel coverage bench bench-copies bench-counts
