@@ -187,7 +187,7 @@ static int kbr_journal_walk(struct kbr_journal_reader *reader, const struct kbr_
 	*extent = (struct kbr_journal_extent) { .end = pos };
 	while (header->id && pos < until) {
 		len = kbr_journal_read_round(reader, header, pos);
-		/* A file is longer than a round before that is written, so this one was cut short. */
+		/* The broker extends a file before it writes a round, so a file that ends here was truncated. */
 		if (!extent->hole && (len == -ERANGE || (len == -ENODATA && pos == extent->end && pos > header->block)))
 			extent->hole = extent->end;
 		if (len < 0)

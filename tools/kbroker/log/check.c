@@ -252,7 +252,7 @@ static void report_gaps(struct check *c)
 	c->warnings += c->gaps_count - i;
 }
 
-/* After a crash the files beside the segments lag from the recovery point on, and a start makes them anew. */
+/* After a crash, a start rebuilds the leader epochs and the producers' state from the recovery point on. */
 static bool is_recovered(const struct check *c, int64_t offset)
 {
 	return !c->dir.clean && offset >= c->recovery_point;
