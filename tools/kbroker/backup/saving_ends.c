@@ -279,11 +279,14 @@ int kb_saving_find_ends(struct kb_nl *nl, struct kb_saving *saving)
 {
 	struct withheld withheld = { 0 };
 	char span[24];
+	int err;
 
 	await_leaders(nl, saving);
 	if (visit_all(nl, saving, 0, NULL))
 		return KB_REFUSED;
-	kb_nl_call(nl, kb_request(nl, KBROKER_CMD_PARTITION_GET, NLM_F_DUMP), take_cut_partition, saving);
+	err = kb_nl_call(nl, kb_request(nl, KBROKER_CMD_PARTITION_GET, NLM_F_DUMP), take_cut_partition, saving);
+	if (err)
+		return kb_nl_refused(nl, err, NULL, "cannot list the partitions");
 	if (visit_all(nl, saving, kb_mono_ms() + COMMIT_WAIT_MS, &withheld))
 		return KB_REFUSED;
 	if (withheld.offsets)
