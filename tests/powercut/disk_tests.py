@@ -340,7 +340,7 @@ KINDS = {
     "control": (control, ["ext4", "xfs-realtime"], "a loss is found if one disk gets no flushes"),
 }
 SETS = {kind: [f"{kind}:{name}" for name in layouts] for kind, (_, layouts, _) in KINDS.items()} | {
-    "sample": ["cut:ext4-external-journal", "cut:xfs-realtime", "full:xfs", "freeze:ext4", "control:xfs-realtime"],
+    "sample": ["cut:ext4-external-journal", "cut:ext4-no-journal", "cut:xfs-realtime", "full:xfs", "freeze:ext4", "control:xfs-realtime"],
     "two": [f"cut:{name}" for name, layout in LAYOUTS.items() if layout.disks == 2] + ["control:xfs-realtime"],
 }
 
