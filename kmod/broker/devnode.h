@@ -12,6 +12,9 @@
 
 #include "base/limits.h"
 
+/* A ".now" node has the device number of its partition or "all", and this bit in its inode number. */
+#define KBR_DEVNODE_NOW_INO	(1ul << 30)
+
 struct kbr_topic;
 struct kbr_partition;
 

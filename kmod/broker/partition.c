@@ -1002,6 +1002,18 @@ int kbr_partition_producers(struct kbr_partition *part, void **buf, size_t *len)
 	return err;
 }
 
+s64 kbr_partition_newest_ms(struct kbr_partition *part)
+{
+	struct kbr_broker *broker = part->topic->broker;
+	struct kbr_log_stats stats = { .max_timestamp = -1 };
+	int idx = srcu_read_lock(&broker->io);
+
+	if (!kbr_topic_gone(part->topic) && kbr_partition_opened(part))
+		kbr_log_get_stats(&part->log, &stats);
+	srcu_read_unlock(&broker->io, idx);
+	return stats.max_timestamp;
+}
+
 void kbr_partition_describe(struct kbr_partition *part, struct kbr_partition_info *info)
 {
 	struct kbr_broker *broker = part->topic->broker;

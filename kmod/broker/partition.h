@@ -426,6 +426,8 @@ struct kbr_partition_info {
 
 /** kbr_partition_producers() - the idempotent producers of its log, see kbr_producer_encode(); or an error */
 int kbr_partition_producers(struct kbr_partition *part, void **buf, size_t *len);
+/** kbr_partition_newest_ms() - about the timestamp of its last record; -1 if this broker knows none */
+s64 kbr_partition_newest_ms(struct kbr_partition *part);
 /** kbr_partition_describe() - fill @info; at any time while a reference on the topic is held */
 void kbr_partition_describe(struct kbr_partition *part, struct kbr_partition_info *info);
 

@@ -74,6 +74,7 @@ static int kbr_open_join(struct kbr_open *open, struct kbr_devnode *node, struct
 
 static int kbr_chardev_open(struct inode *inode, struct file *file)
 {
+	bool ours = inode->i_sb->s_type->owner == THIS_MODULE;
 	struct kbr_open *open;
 	struct kbr_devnode node;
 	int err;
@@ -87,7 +88,7 @@ static int kbr_chardev_open(struct inode *inode, struct file *file)
 	err = -ENXIO;
 	if (kbr_topic_gone(node.topic))
 		goto out_put;
-	if (node.group && inode->i_sb->s_type->owner != THIS_MODULE)
+	if (node.group && !ours)
 		goto out_put;	/* N9b */
 	err = -EROFS;
 	if (node.group && (file->f_mode & FMODE_WRITE))
@@ -114,13 +115,14 @@ static int kbr_chardev_open(struct inode *inode, struct file *file)
 		kbr_open_free(open);
 		goto out_put;
 	}
-	if (node.group) {
+	if (node.group)
 		err = kbr_open_join(open, &node, file);
-		if (err) {
-			kbr_handle_del(&open->handle);
-			kbr_open_free(open);
-			goto out_put;
-		}
+	else if (ours && (inode->i_ino & KBR_DEVNODE_NOW_INO))
+		err = kbr_snapshot_open(open);
+	if (err) {
+		kbr_handle_del(&open->handle);
+		kbr_open_free(open);
+		goto out_put;
 	}
 	file->private_data = open;
 	/* P5: the position is ours; lseek() moves it, the VFS's is not used. */
@@ -255,7 +257,7 @@ ssize_t kbr_open_try_read(struct kbr_open *open, struct iov_iter *to, bool nowai
 	ssize_t ret;
 
 	if (kbr_topic_gone(topic))
-		return 0;	/* P12 */
+		return kbr_snapshot_eof(open);
 	ret = kbr_open_lock(&open->reader.lock, nowait);
 	if (ret)
 		return ret;
@@ -271,8 +273,9 @@ ssize_t kbr_open_try_read(struct kbr_open *open, struct iov_iter *to, bool nowai
 	mutex_unlock(&open->reader.lock);
 	if (likely(ret > 0))
 		return ret;
-	if (ret == -ENODATA || (ret == -ENODEV && kbr_topic_gone(topic)))
-		return 0;
+	if (ret == -ENODATA || (ret == -ENODEV && kbr_topic_gone(topic)) ||
+	    (!ret && unlikely(open->reader.ends) && kbr_snapshot_is_read(open)))
+		return kbr_snapshot_eof(open);
 	if (ret == -EINTR)
 		return -ERESTARTSYS;
 	return ret ?: -EAGAIN;
@@ -580,7 +583,7 @@ static loff_t kbr_chardev_llseek(struct file *file, loff_t offset, int whence)
 	/* P5a: many programs seek before they append, and give up if that fails. */
 	if (!(file->f_mode & FMODE_READ) && whence <= SEEK_END)
 		return offset ? -ESPIPE : 0;
-	if (whence == SEEK_CUR || kbr_open_group(open))
+	if (whence == SEEK_CUR || kbr_open_group(open) || open->reader.ends)
 		return -ESPIPE;
 	if (whence != SEEK_SET && whence != SEEK_END)
 		return -EINVAL;

@@ -22,7 +22,7 @@ static const u64 kbr_ioctl_features =
 	KBROKER_FEATURE_LINES | KBROKER_FEATURE_RECORD | KBROKER_FEATURE_BATCH |
 	KBROKER_FEATURE_GZIP | KBROKER_FEATURE_SNAPPY | KBROKER_FEATURE_LZ4 |
 	KBROKER_FEATURE_ZSTD | KBROKER_FEATURE_GROUP | KBROKER_FEATURE_TXN | KBROKER_FEATURE_QUEUE |
-	KBROKER_FEATURE_MIRROR;
+	KBROKER_FEATURE_MIRROR | KBROKER_FEATURE_BY_KEY;
 
 /* Index of partition @partition in what this open has, or -EINVAL. */
 static int kbr_ioctl_index(struct kbr_open *open, s32 partition)
@@ -40,7 +40,7 @@ static long kbr_ioctl_set_format(struct kbr_open *open, u32 format)
 	struct kbr_writer *writer = &open->writer;
 	long ret = 0;
 
-	if (format > KBROKER_FORMAT_BATCH)
+	if (format > KBROKER_FORMAT_BATCH || (format == KBROKER_FORMAT_BATCH && reader->ends))
 		return -EINVAL;
 	if (mutex_lock_interruptible(&reader->lock))
 		return -ERESTARTSYS;

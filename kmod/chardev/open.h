@@ -89,6 +89,9 @@ struct kbr_cursors {
  *	read() says so
  * @wants: &struct kbr_remote_want of partitions that were read at their leaders,
  *	by their numbers; they stay until the last close
+ * @ends: of a ".now" node: where each partition ended at the open; otherwise NULL
+ * @ends_count: entries of @ends
+ * @damaged: one of these logs ends at damage, so the read must not end like a whole one
  */
 struct kbr_reader {
 	struct mutex lock;	/* outer to the writer's; never held while waiting for records */
@@ -111,6 +114,9 @@ struct kbr_reader {
 	size_t done;
 	bool overtaken;
 	struct xarray wants;
+	s64 *ends;
+	unsigned int ends_count;
+	bool damaged;
 };
 
 /**
@@ -416,6 +422,17 @@ bool kbr_reader_ready(struct kbr_open *open);
 s64 kbr_reader_position(struct kbr_open *open, unsigned int index);
 void kbr_reader_seek(struct kbr_open *open, unsigned int index, s64 offset);
 s64 kbr_reader_skip_gap(struct kbr_open *open);
+
+/* snapshot.c */
+int kbr_snapshot_open(struct kbr_open *open);
+bool kbr_snapshot_is_read(struct kbr_open *open);
+int kbr_snapshot_eof(struct kbr_open *open);
+
+/* Is @offset beyond what a ".now" node returns of partition @index? */
+static inline bool kbr_snapshot_excludes(const struct kbr_reader *reader, unsigned int index, s64 offset)
+{
+	return unlikely(reader->ends) && (index >= reader->ends_count || offset >= reader->ends[index]);
+}
 
 /* writer.c */
 void kbr_open_init_writer(struct kbr_open *open);

@@ -105,6 +105,7 @@ void kbr_open_destroy_reader(struct kbr_open *open)
 		kbr_unpacked_release(&reader->unpacked);
 	kbr_reader_free_buf(reader);
 	kvfree(rcu_dereference_protected(reader->cursors, 1));
+	kvfree(reader->ends);
 	xa_destroy(&reader->wants);
 	mutex_destroy(&reader->lock);
 }
@@ -732,6 +733,8 @@ static int kbr_reader_load_from(struct kbr_open *open, unsigned int index)
 	/* What was loaded last was read to its end, behind which there was aborted data. */
 	if (unlikely(position >= 0 && position < pos->offset))
 		kbr_reader_skip(open, index, pos->offset);
+	if (kbr_snapshot_excludes(reader, index, pos->offset))
+		return 0;
 	if (unlikely(kbr_reader_is_remote(part, pos->offset)))
 		return kbr_reader_load_remote(open, index);
 	ret = kbr_reader_fetch(open, index, reader->size ?: KBR_READER_BUF_MIN);
@@ -853,6 +856,8 @@ int kbr_reader_next(struct kbr_open *open)
 			ret = kbr_reader_open_batch(reader);
 			if (ret)
 				break;
+			if (kbr_snapshot_excludes(reader, reader->current_index, reader->it.batch.base_offset))
+				kbr_reader_seek(open, reader->current_index, reader->it.batch.base_offset);
 		} else {
 			ret = kbr_reader_load(open);
 			if (ret <= 0)
@@ -972,9 +977,10 @@ bool kbr_reader_ready(struct kbr_open *open)
 		if (!part)
 			break;
 		position = index < known ? READ_ONCE(cursors->positions[index]) : -1;
-		ready = kbr_reader_part_ready(open, part, position);
+		ready = !kbr_snapshot_excludes(&open->reader, index, position) &&
+			kbr_reader_part_ready(open, part, position);
 	}
 	rcu_read_unlock();
-	return ready;
+	return ready || (unlikely(open->reader.ends) && kbr_snapshot_is_read(open));
 }
 KBR_EXPORT_IF_KUNIT(kbr_reader_ready);

@@ -13,6 +13,7 @@
 #include "base/limits.h"
 #include "chardev/open.h"
 #include "codec/varint.h"
+#include "kbr_unaligned.h"
 
 /**
  * kbr_record_user_size() - bytes that @rec takes in record format
@@ -181,9 +182,36 @@ static ssize_t kbr_record_pack_headers(u8 *buf, size_t len, u32 count)
 	return from == end ? to - buf : -EINVAL;
 }
 
-/* The partition that the record asks for. */
-static struct kbr_partition *kbr_record_pick(struct kbr_open *open, s32 partition)
+/* MurmurHash2 with the seed of Kafka's Java client, which also drops the sign */
+static u32 kbr_record_hash_key(const u8 *key, u32 len)
 {
+	const u32 m = 0x5bd1e995;
+	u32 hash = 0x9747b28c ^ len, word, i;
+
+	for (; len >= 4; len -= 4, key += 4) {
+		word = get_unaligned_le32(key) * m;
+		hash = hash * m ^ (word ^ word >> 24) * m;
+	}
+	for (i = 0; i < len; i++)
+		hash ^= key[i] << 8 * i;
+	if (len)
+		hash *= m;
+	hash = (hash ^ hash >> 13) * m;
+	return (hash ^ hash >> 15) & S32_MAX;
+}
+
+/* R2, R2a: the partition that a record asks for, or NULL. Its key is in the writer's stage. */
+static struct kbr_partition *kbr_record_pick(struct kbr_open *open, const struct kbroker_record *user)
+{
+	s32 partition = user->partition;
+
+	if (user->flags & KBROKER_RECORD_BY_KEY) {
+		if (open->part || partition >= 0)
+			return NULL;
+		if (!(user->flags & KBROKER_RECORD_NULL_KEY))
+			partition = kbr_record_hash_key(open->writer.stage, user->key_len) %
+				    kbr_topic_partitions(kbr_open_topic(open));
+	}
 	if (partition < 0)
 		return kbr_writer_pick(open);
 	if (open->part)
@@ -221,9 +249,6 @@ ssize_t kbr_record_write(struct kbr_open *open, struct iov_iter *from, struct kb
 	err = kbr_record_check(&user, count);
 	if (err)
 		return err;
-	part = kbr_record_pick(open, user.partition);
-	if (!part)
-		return -EINVAL;
 	/* Packed it is smaller, but never by more than its fixed lengths. */
 	rest = count - sizeof(user);
 	if (rest - min(rest, (size_t)user.headers_count * sizeof(struct kbroker_header)) >
@@ -235,6 +260,9 @@ ssize_t kbr_record_write(struct kbr_open *open, struct iov_iter *from, struct kb
 		return err;
 	if (!copy_from_iter_full(writer->stage, rest, from))
 		return -EFAULT;
+	part = kbr_record_pick(open, &user);
+	if (!part)
+		return -EINVAL;
 
 	rec = (struct kbr_record) {
 		.timestamp = user.timestamp < 0 ? kbr_clock_now_ms() : user.timestamp,

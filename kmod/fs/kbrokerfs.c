@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * The file system that shows a broker's devices: <topic>/<partition>,
- * <topic>/all, <topic>/@<group> and <topic>/+<group>. An inode is created by a lookup and freed
- * after its last use. The files are ordinary device nodes, which the character
+ * <topic>/all, these two with ".now", <topic>/@<group> and <topic>/+<group>. An inode is created by a
+ * lookup and freed after its last use. The files are ordinary device nodes, which the character
  * device layer opens. Documentation/ABI/testing/dev-kbroker describes them.
  *
  * A mount only knows the broker's name, so the broker and the mount can come
@@ -55,6 +55,11 @@ static bool kbr_fs_is_group(const struct inode *inode)
 	return inode->i_op == &kbr_fs_group_iops;
 }
 
+static bool kbr_fs_is_read_only(const struct inode *inode)
+{
+	return kbr_fs_is_group(inode) || (S_ISCHR(READ_ONCE(inode->i_mode)) && (inode->i_ino & KBR_DEVNODE_NOW_INO));
+}
+
 static unsigned long kbr_fs_topic_ino(const struct kbr_topic *topic)
 {
 	u32 id;
@@ -77,7 +82,7 @@ static void kbr_fs_refresh(struct inode *inode)
 	if (!topic)
 		return;
 	mode = topic->internal ? 0400 : READ_ONCE(topic->mode) & 0666;
-	if (kbr_fs_is_group(inode))
+	if (kbr_fs_is_read_only(inode))
 		mode &= 0444;
 	WRITE_ONCE(inode->i_uid, topic->internal ? GLOBAL_ROOT_UID : READ_ONCE(topic->uid));
 	WRITE_ONCE(inode->i_gid, topic->internal ? GLOBAL_ROOT_GID : READ_ONCE(topic->gid));
@@ -107,7 +112,7 @@ static int kbr_fs_permission(struct mnt_idmap *idmap, struct inode *inode, int m
 	/* N10: its numbers may be another topic's by now. */
 	if (!S_ISDIR(READ_ONCE(inode->i_mode)) && kbr_topic_gone(topic))
 		return -ENXIO;
-	if (kbr_fs_is_group(inode) && (mask & MAY_WRITE))
+	if (kbr_fs_is_read_only(inode) && (mask & MAY_WRITE))
 		return -EROFS;
 	kbr_fs_refresh(inode);
 	err = generic_permission(idmap, inode, mask);
@@ -116,6 +121,36 @@ static int kbr_fs_permission(struct mnt_idmap *idmap, struct inode *inode, int m
 		kbr_audit_note_open(topic, (mask & MAY_READ ? KBR_MAY_CONSUME : 0) |
 					   (mask & MAY_WRITE ? KBR_MAY_PRODUCE : 0));
 	return err;
+}
+
+/* The partition that a name means in canonical decimal, with or without ".now"; -1 for "all"; or -ENOENT. */
+static s64 kbr_fs_parse_node(const struct dentry *dentry)
+{
+	const char *suffix = strchrnul(dentry->d_name.name, '.');
+	size_t len = suffix - (const char *)dentry->d_name.name;
+	char name[12] = "";
+	u32 index;
+
+	if (len >= sizeof(name) || (*suffix && strcmp(suffix, ".now")))
+		return -ENOENT;
+	memcpy(name, dentry->d_name.name, len);
+	if (!strcmp(name, "all"))
+		return -1;
+	if (name[0] < '0' || name[0] > '9' || (name[0] == '0' && name[1]) ||
+	    kstrtou32(name, 10, &index) || index >= KBR_TOPIC_PARTITIONS_MAX)
+		return -ENOENT;
+	return index;
+}
+
+/* N12: the time of the last record of partition @index, or of any partition if that is negative */
+static struct timespec64 kbr_fs_mtime(struct kbr_topic *topic, s64 index)
+{
+	u32 end = index < 0 ? kbr_topic_partitions(topic) : index + 1, i;
+	s64 ms = 0;
+
+	for (i = max(index, 0LL); i < end; i++)
+		ms = max(ms, kbr_partition_newest_ms(kbr_topic_partition(topic, i)));
+	return (struct timespec64) { ms / MSEC_PER_SEC, ms % MSEC_PER_SEC * NSEC_PER_MSEC };
 }
 
 static int kbr_fs_getattr(struct mnt_idmap *idmap, const struct path *path, struct kstat *stat,
@@ -128,8 +163,10 @@ static int kbr_fs_getattr(struct mnt_idmap *idmap, const struct path *path, stru
 	else
 		kbr_fs_refresh_root(inode);
 	generic_fillattr(idmap, request_mask, inode, stat);
-	if (S_ISCHR(READ_ONCE(inode->i_mode)))
+	if (S_ISCHR(READ_ONCE(inode->i_mode))) {
 		stat->blksize = KBR_FS_BLKSIZE;
+		stat->mtime = kbr_fs_mtime(kbr_fs_topic(inode), kbr_fs_parse_node(path->dentry));
+	}
 	return 0;
 }
 
@@ -212,24 +249,12 @@ static struct dentry *kbr_fs_group_lookup(struct inode *dir, struct dentry *dent
 	return d_splice_alias(inode, dentry);
 }
 
-/* The partition that @name means in canonical decimal, -1 for "all", or -ENOENT. */
-static s64 kbr_fs_parse_node(const char *name)
-{
-	u32 index;
-
-	if (!strcmp(name, "all"))
-		return -1;
-	if (name[0] < '0' || name[0] > '9' || (name[0] == '0' && name[1]) ||
-	    kstrtou32(name, 10, &index) || index >= KBR_TOPIC_PARTITIONS_MAX)
-		return -ENOENT;
-	return index;
-}
-
 static struct dentry *kbr_fs_topic_dir_lookup(struct inode *dir, struct dentry *dentry,
 					      unsigned int flags)
 {
 	struct kbr_topic *topic = kbr_fs_topic(dir);
-	s64 index = kbr_fs_parse_node(dentry->d_name.name);
+	unsigned long now = strchr(dentry->d_name.name, '.') ? KBR_DEVNODE_NOW_INO : 0;
+	s64 index = kbr_fs_parse_node(dentry);
 	struct kbr_partition *part;
 	struct inode *inode;
 	u32 minor;
@@ -248,7 +273,7 @@ static struct dentry *kbr_fs_topic_dir_lookup(struct inode *dir, struct dentry *
 		minor = part->minor;
 	}
 	kbr_topic_get(topic);
-	inode = kbr_fs_topic_inode(dir->i_sb, topic, S_IFCHR, kbr_fs_node_ino(minor));
+	inode = kbr_fs_topic_inode(dir->i_sb, topic, S_IFCHR, kbr_fs_node_ino(minor) | now);
 	if (IS_ERR(inode))
 		return ERR_CAST(inode);
 	init_special_inode(inode, inode->i_mode, MKDEV(MAJOR(kbr_devnode_devt), minor));

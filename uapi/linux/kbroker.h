@@ -37,7 +37,9 @@ enum kbroker_isolation {
 
 #define KBROKER_RECORD_NULL_KEY		(1u << 0)
 #define KBROKER_RECORD_NULL_VALUE	(1u << 1)
-#define KBROKER_RECORD_FLAGS		(KBROKER_RECORD_NULL_KEY | KBROKER_RECORD_NULL_VALUE)
+/* In a write to "all": the hash of the key chooses the partition */
+#define KBROKER_RECORD_BY_KEY		(1u << 2)
+#define KBROKER_RECORD_FLAGS		(KBROKER_RECORD_NULL_KEY | KBROKER_RECORD_NULL_VALUE | KBROKER_RECORD_BY_KEY)
 /* In the flags of a job that a worker has read: the number of this delivery, from 1 on */
 #define KBROKER_RECORD_ATTEMPT_SHIFT	16
 #define KBROKER_RECORD_ATTEMPT(flags)	((flags) >> KBROKER_RECORD_ATTEMPT_SHIFT)
@@ -48,8 +50,8 @@ enum kbroker_isolation {
  *	must equal the length of the write
  * @flags: KBROKER_RECORD_*; unknown bits are refused
  * @partition: read: partition it came from; write: partition to write to
- *	through "all" (-1: the kernel chooses in turn); on a partition node -1
- *	or that partition
+ *	through "all" (-1: the kernel chooses in turn, or by the key with
+ *	KBROKER_RECORD_BY_KEY); on a partition node -1 or that partition
  * @headers_count: number of headers
  * @offset: read: its offset; write: must be 0
  * @timestamp: ms since the epoch; write: -1 lets the kernel stamp it
@@ -121,6 +123,7 @@ struct kbroker_info {
 #define KBROKER_FEATURE_TXN	(1ull << 8)
 #define KBROKER_FEATURE_QUEUE	(1ull << 9)
 #define KBROKER_FEATURE_MIRROR	(1ull << 10)
+#define KBROKER_FEATURE_BY_KEY	(1ull << 11)
 
 /**
  * struct kbroker_position - KBROKER_IOC_GET_POSITION: offsets of one partition

@@ -48,7 +48,7 @@ def records():
             ("no whole struct", b"x" * 47),
             ("size beyond the write", record(b"v", size=50)),
             ("a byte more than size", record(b"v") + b"x"),
-            ("an unknown flag", record(b"v", key=b"k", flags=4)),
+            ("an unknown flag", record(b"v", key=b"k", flags=8)),
             ("a null key with bytes", record(b"v", key=b"k", flags=NULL_KEY)),
             ("a null value with bytes", record(b"v", key=b"k", flags=NULL_VALUE)),
             ("lengths beyond the write", record(b"v", value_len=2)),

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: GPL-2.0-only
+/* The ".now" nodes, whose readers get the records that were there at the open, and then end of file. */
+#include <linux/slab.h>
+
+#include "broker/replica.h"
+#include "chardev/open.h"
+
+/* E1, E4. The reader begins at a known offset, so that it counts the records that retention takes from it. */
+int kbr_snapshot_open(struct kbr_open *open)
+{
+	struct kbr_reader *reader = &open->reader;
+	struct kbr_remote_bounds bounds;
+	struct kbr_partition *part;
+	unsigned int i;
+	int err;
+
+	mutex_lock(&reader->lock);
+	err = kbr_reader_grow(open);
+	if (!err) {
+		reader->ends_count = kbr_reader_cursors(open)->count;
+		reader->ends = kvcalloc(reader->ends_count, sizeof(*reader->ends), GFP_KERNEL_ACCOUNT);
+		err = reader->ends ? 0 : -ENOMEM;
+	}
+	for (i = 0; !err && i < reader->ends_count; i++) {
+		part = kbr_open_partition(open, i);
+		err = kbr_reader_get_bounds(part, &bounds);
+		if (err)
+			break;
+		if (kbr_partition_is_lost(part) && kbr_replica_knows_bounds(part)) {
+			reader->damaged = true;
+			err = READ_ONCE(part->damaged) < 0 ? -EIO : 0;
+		}
+		reader->ends[i] = bounds.stable;
+		kbr_reader_seek(open, i, bounds.start);
+	}
+	mutex_unlock(&reader->lock);
+	return err;
+}
+
+/* Has the reader of a ".now" node reached all its ends? Any context. */
+bool kbr_snapshot_is_read(struct kbr_open *open)
+{
+	struct kbr_reader *reader = &open->reader;
+	struct kbr_cursors *cursors;
+	unsigned int i = 0;
+
+	rcu_read_lock();
+	cursors = rcu_dereference(reader->cursors);
+	while (i < reader->ends_count && READ_ONCE(cursors->positions[i]) >= reader->ends[i])
+		i++;
+	rcu_read_unlock();
+	return i == reader->ends_count;
+}
+
+/* P12, E3: what read() returns when no more records will come */
+int kbr_snapshot_eof(struct kbr_open *open)
+{
+	if (!open->reader.ends)
+		return 0;
+	if (!kbr_snapshot_is_read(open))
+		return -ENODEV;
+	if (open->reader.damaged)
+		return -EBADMSG;
+	return READ_ONCE(open->handle.lost) ? -EPIPE : 0;
+}
