@@ -18,7 +18,9 @@
 #include "kbroker.h"
 #include "log/dir.h"
 #include "records/device.h"
+#include "records/filter.h"
 #include "records/held.h"
+#include "records/latest.h"
 #include "records/printer.h"
 
 #define READ_BYTES	(1u << 20)
@@ -32,6 +34,7 @@
  * @fd: device, -1 once it is done
  * @next: next offset to print; records below it are skipped
  * @stop: with --exit the end of the partition when the command started, else INT64_MAX
+ * @first_end: end of the partition when it was opened
  * @ready: there may be something to read
  */
 struct source {
@@ -39,6 +42,7 @@ struct source {
 	int fd;
 	int64_t next;
 	int64_t stop;
+	int64_t first_end;
 	bool ready;
 };
 
@@ -56,6 +60,11 @@ struct source {
  * @lost: how often retention removed records before they were read
  * @offline: a partition was left out, since the broker could not open its log
  * @held: records that the command ends without
+ * @read: records read, whether chosen or not
+ * @news: those of them that restart --timeout-ms
+ * @filter: chooses the records
+ * @only_latest: --latest
+ * @latest: the records that --latest prints in the end
  * @printer: prints the records
  * @walk: record walker
  * @buf: read buffer
@@ -74,6 +83,11 @@ struct consume {
 	uint64_t lost;
 	bool offline;
 	struct kb_held held;
+	uint64_t read;
+	uint64_t news;
+	struct kb_filter filter;
+	bool only_latest;
+	struct kb_latest latest;
 	struct kb_printer printer;
 	struct kb_batch_walk walk;
 	char *buf;
@@ -87,7 +101,11 @@ static const struct kb_opt consume_opts[] = {
 	{ "offset", 'o', "earliest|latest|N|-N|@TIME",
 	  "start at an offset, N records before the end, or at a time (ms, -2h, 2026-01-31T12:00Z)", true },
 	{ "until", 0, "TIME", "stop each partition at its first record of this time or later" },
-	{ "count", 'c', "N", "stop after N records" },
+	{ "key", 'k', "KEY", "print only records with this key; repeat it to allow several" },
+	{ "header", 'H', "NAME[=VALUE]", "print only records with this header; repeat it to require several" },
+	{ "latest", 0, NULL, "read to the present end, print the latest value of each key, and exit" },
+	{ "max-memory", 0, "BYTES", "fail if --latest needs more memory than this (default: 256M)" },
+	{ "count", 'c', "N", "stop after N records were printed" },
 	{ "exit", 'e', NULL, "stop after the records that existed when the command started" },
 	{ "timeout-ms", 0, "MS", "stop after this time without a record" },
 	{ "format", 'f', "FORMAT", "format of a record, as for kcat: %s %S %R %k %K %h %t %p %o %T" },
@@ -124,6 +142,9 @@ static int read_options(struct consume *c)
 	int ret;
 	size_t i;
 
+	c->only_latest = kb_opt_has("latest");
+	if (c->only_latest)
+		kb_opt_set("exit", NULL);
 	c->until = INT64_MAX;
 	c->start.kind = kb_opt_has("exit") || kb_opt_has("until") ? KB_START_BEGINNING : KB_START_END;
 	if (kb_opt_has("from-beginning")) {
@@ -142,7 +163,7 @@ static int read_options(struct consume *c)
 		if (ret != KB_OK)
 			return ret;
 	}
-	return kb_printer_init(&c->printer);
+	return kb_filter_init(&c->filter) ?: kb_latest_init(&c->latest) ?: kb_printer_init(&c->printer);
 }
 
 static int seek_failed(const struct consume *c, const struct source *src, int err)
@@ -170,6 +191,7 @@ static int seek_source(struct consume *c, struct source *src)
 
 	if (ioctl(src->fd, KBROKER_IOC_GET_POSITION, &pos))
 		return errno == EIO ? leave_out(c, src) : seek_failed(c, src, errno);
+	src->first_end = pos.high_watermark;
 	src->stop = kb_opt_has("exit") ? pos.high_watermark : INT64_MAX;
 	if (kb_opt_has("exit"))
 		kb_held_count(&c->held, c->dev.topic, src->partition, &pos);
@@ -271,11 +293,27 @@ static int damaged(const struct consume *c, const struct source *src, const char
 		       src->partition, c->dev.topic, src->next, what);
 }
 
+/* Print a record, keep it for --latest, or pass over it. */
+static int take_record(struct consume *c, const struct source *src, const struct kb_rec *rec)
+{
+	bool has_key = kb_filter_key_matches(&c->filter, rec);
+	bool chosen = has_key && kb_filter_headers_match(&c->filter, rec);
+
+	c->read++;
+	/* The time-out must not cut short a search of the old records. */
+	c->news += chosen || rec->offset < src->first_end;
+	if (c->only_latest)
+		return has_key ? kb_latest_put(&c->latest, rec, chosen) : KB_OK;
+	if (chosen)
+		kb_printer_print(&c->printer, rec);
+	return KB_OK;
+}
+
 static int print_batch(struct consume *c, struct source *src, const struct kbr_batch *batch,
 		       const void *data)
 {
 	struct kb_rec rec = { .topic = c->dev.topic, .partition = src->partition };
-	int ret;
+	int ret, taken = KB_OK;
 
 	if (kbr_batch_check_crc(data, batch->size))
 		return damaged(c, src, "wrong checksum");
@@ -294,10 +332,13 @@ static int print_batch(struct consume *c, struct source *src, const struct kbr_b
 			break;
 		}
 		src->next = rec.offset + 1;
-		if (!kb_printer_print(&c->printer, &rec))
+		taken = take_record(c, src, &rec);
+		if (taken != KB_OK || c->printer.left <= 0 || ferror(stdout))
 			break;
 	}
 	kb_walk_end(&c->walk);
+	if (taken != KB_OK)
+		return taken;
 	if (ret < 0)
 		return damaged(c, src, ret == -EBADMSG ? "malformed record" : strerror(-ret));
 	if (src->fd >= 0 && src->next <= kbr_batch_last_offset(batch) && c->printer.left > 0)
@@ -448,7 +489,7 @@ static int consume(struct consume *c, int64_t timeout_ms)
 	kb_progress_start(&pr, "consuming");
 	pr.on = pr.on && !kb.out_tty;
 	while (c->open && c->printer.left > 0 && !kb_interrupted()) {
-		uint64_t before = c->printer.printed;
+		uint64_t before = c->news;
 		bool any;
 
 		if (kb_mono_ms() >= look) {
@@ -458,10 +499,10 @@ static int consume(struct consume *c, int64_t timeout_ms)
 			look = kb_mono_ms() + LOOK_MS;
 		}
 		any = read_sources(c, &ret);
-		kb_progress_update(&pr, 0, 0, "%" PRIu64 " records", c->printer.printed);
+		kb_progress_update(&pr, 0, 0, "%" PRIu64 " records", c->read);
 		if (ret != KB_OK || ferror(stdout))
 			break;
-		if (c->printer.printed != before)
+		if (c->news != before)
 			quiet = kb_mono_ms();
 		if (any)
 			continue;
@@ -474,6 +515,20 @@ static int consume(struct consume *c, int64_t timeout_ms)
 	}
 	kb_progress_end(&pr);
 	return ret;
+}
+
+/* A part of a topic may have old values that look like the latest, so the command prints all or nothing. */
+static int print_latest(struct consume *c)
+{
+	if (c->lost)
+		return kb_fail(ENODATA, "run the command again",
+			       "cannot tell the latest values of topic %s: retention removed unread records",
+			       c->dev.topic);
+	if (c->open && c->printer.left > 0)
+		return kb_fail(kb_interrupted() ? EINTR : ETIMEDOUT, NULL,
+			       "cannot tell the latest values of topic %s: stopped before its end", c->dev.topic);
+	kb_latest_print(&c->latest, c->dev.topic, &c->printer);
+	return KB_OK;
 }
 
 /* The command has ended by --exit or --timeout-ms: its output looks complete. */
@@ -510,9 +565,11 @@ static int cmd_consume(int argc, char **argv)
 	ret = c.epfd < 0 ? kb_fail(errno, NULL, "cannot wait for records: %s", strerror(errno)) : open_sources(&c);
 	if (ret == KB_OK)
 		ret = consume(&c, timeout_ms);
+	if (ret == KB_OK && c.only_latest)
+		ret = print_latest(&c);
 	if (ret == KB_OK)
 		ret = kb_out_check();
-	if (ret == KB_OK && c.printer.left > 0 && !kb_interrupted())
+	if (ret == KB_OK && (c.printer.left > 0 || c.only_latest) && !kb_interrupted())
 		warn_held(&c);
 	kb_printer_summary(&c.printer, kb_mono_ms() - began);
 out:
@@ -524,6 +581,8 @@ out:
 	free(c.sources);
 	free(c.buf);
 	free(c.walk.headers);
+	kb_filter_release(&c.filter);
+	kb_latest_release(&c.latest);
 	kb_printer_release(&c.printer);
 	kb_topic_dev_release(&c.dev);
 	return ret == KB_OK && c.offline ? KB_REFUSED : ret;

@@ -336,9 +336,14 @@ static void warn_held(struct group_consume *g)
 
 static int read_options(struct group_consume *g)
 {
-	static const char *const others[] = { "partition", "until" };
+	static const char *const others[] = { "partition", "until", "max-memory" };
+	static const char *const choices[] = { "key", "header", "latest" };
 	size_t i;
 
+	for (i = 0; i < ARRAY_SIZE(choices); i++)
+		if (kb_opt_has(choices[i]))
+			return kb_usage("--group and --%s cannot be used together: the group would skip records",
+					choices[i]);
 	for (i = 0; i < ARRAY_SIZE(others); i++)
 		if (kb_opt_has(others[i]))
 			return kb_usage("--group and --%s cannot be used together", others[i]);

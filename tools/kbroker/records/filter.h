@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: GPL-2.0-only */
+/* The choice of records by --key and --header of "kbroker consume". */
+#ifndef KBROKER_TOOL_FILTER_H
+#define KBROKER_TOOL_FILTER_H
+
+#include "records/record.h"
+
+/**
+ * struct kb_filter - the options; they point into the command line
+ * @keys: a record needs one of these keys, if there are any
+ * @keys_count: how many
+ * @headers: a record needs all of these, names and values in turn; a null value stands for any
+ * @headers_count: headers
+ */
+struct kb_filter {
+	struct kb_bytes *keys;
+	size_t keys_count;
+	struct kb_bytes *headers;
+	size_t headers_count;
+};
+
+/** kb_filter_init() - read the options into a zeroed @filter; KB_OK or KB_USAGE (reported) */
+int kb_filter_init(struct kb_filter *filter);
+void kb_filter_release(struct kb_filter *filter);
+bool kb_filter_key_matches(const struct kb_filter *filter, const struct kb_rec *rec);
+bool kb_filter_headers_match(const struct kb_filter *filter, const struct kb_rec *rec);
+
+#endif /* KBROKER_TOOL_FILTER_H */
