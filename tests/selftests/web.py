@@ -3,6 +3,7 @@
 """What "kbroker top", the web page and the metrics say while records flow, when names and records have
 HTML in them, and when the broker has stopped; and who may read what.
 """
+import fcntl
 import http.client
 import json
 import os
@@ -10,8 +11,10 @@ import pwd
 import re
 import shutil
 import socket
+import struct
 import subprocess
 import sys
+import termios
 import threading
 
 from prometheus_client.openmetrics.parser import text_string_to_metric_families
@@ -172,6 +175,27 @@ def check_state(web):
     say(wait_for(lambda: rate() > 0), "top has the rates at once")
     text = kbroker("top", "--interval", "100")
     say(re.search(r"^t\t[0-9.]+\t", text, re.MULTILINE) and "\033" not in text, "top prints a table for scripts", text)
+    say("\tOFFSETS\t" in text and "\tRECORDS\t" not in text and "not shown" not in text, "it is whole, and calls offsets so", text)
+
+
+def check_terminal():
+    master, slave = os.openpty()
+    fcntl.ioctl(slave, termios.TIOCSWINSZ, struct.pack("4H", 24, 80, 0, 0))
+    with subprocess.Popen(("kbroker", "top", "--color", "never"), stdin=slave, stdout=slave) as top, open(master, "r+b", 0) as terminal:
+        os.close(slave)
+
+        def screen():
+            text = b""
+            while not text.endswith(b"b brokers"):
+                text += terminal.read(1)
+            return re.sub(r"\033\[[0-9;?]*[a-zA-Z]|\r", "", text.decode())
+
+        text = screen()
+        say("Start its consumers." in " ".join(text.split()) and "\nTOPIC" in text and "not shown" in text and
+            all(len(line.rstrip()) < 80 for line in text.splitlines()), "a terminal gets whole advice, topics, and what it lacks", text)
+        terminal.write(b"w")
+        say(wait_for(lambda: "\nTOPIC" not in screen()), "a key shows only the warnings")
+        top.terminate()
 
 
 def check_many(web):
@@ -272,6 +296,7 @@ def main():
         try:
             web = Web()
             check_state(web)
+            check_terminal()
             check_access(web)
             check_metrics(web)
             check_nobody(pwd.getpwnam("nobody"))

@@ -11,6 +11,7 @@
 #include "kbroker.h"
 #include "keys.h"
 #include "watch/top.h"
+#include "watch/wrap.h"
 
 static const struct kb_opt top_opts[] = {
 	{ "interval", 'i', "MS", "time between updates (default: 2000)" },
@@ -29,6 +30,10 @@ static const struct kb_opt top_opts[] = {
 #define HOME		"\033[H"
 #define CLEAR_LINE	"\033[K"
 #define CLEAR_REST	"\033[J"
+
+#define KEYS		"q quit  a all  t topics  g groups  j queues  m mirrors  p processes  b brokers"
+/* A narrow terminal names this key only when it hides warnings. */
+#define KEYS_WIDE	"  w warnings"
 
 /**
  * struct screen - the terminal
@@ -59,27 +64,24 @@ static void leave(struct screen *screen)
 /* Each line replaces the one below it: a screen that is cleared first would flicker. */
 static void draw(const struct kb_watch *watch, const struct screen *screen)
 {
-	FILE *terminal = stdout;
-	char *text, *line, *end;
 	struct winsize ws = { 0 };
-	size_t len;
+	struct kb_draft draft;
+	char *line, *end;
+	int rows;
 
 	if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &ws) || ws.ws_row < 6)
 		ws.ws_row = 24;
-	/* glibc's standard streams are variables */
-	stdout = open_memstream(&text, &len);
-	if (!stdout)
-		abort();
-	kb_top_print(watch, screen->part, (size_t)ws.ws_row - 2, ws.ws_col ? ws.ws_col : 80);
-	fclose(stdout);
-	stdout = terminal;
+	rows = ws.ws_row - 1;
+	kb_draft_begin(&draft);
+	/* The last column stays empty: the cursor cannot leave it, so CLEAR_LINE would erase its character. */
+	kb_top_print(watch, screen->part, (size_t)rows, (size_t)(ws.ws_col ? ws.ws_col : 80) - 1);
+	kb_draft_end(&draft);
 	fputs(HOME, stdout);
-	for (line = text; (end = strchr(line, '\n')); line = end + 1)
+	for (line = draft.text; rows && (end = strchr(line, '\n')); line = end + 1, rows--)
 		printf("%.*s" CLEAR_LINE "\n", (int)(end - line), line);
-	printf(CLEAR_REST
-	       "\033[%d;1H%sq quit  a all  t topics  g groups  j queues  m mirrors  p processes  b brokers%s",
-	       ws.ws_row, kb_color(KB_DIM), kb_color(KB_RESET));
-	free(text);
+	printf("%s" CLEAR_REST "\033[%d;1H%s%s%s", kb_color(KB_RESET), ws.ws_row, kb_color(KB_DIM),
+	       ws.ws_col >= strlen(KEYS KEYS_WIDE) ? KEYS KEYS_WIDE : KEYS, kb_color(KB_RESET));
+	free(draft.text);
 }
 
 static int show(const struct kb_watch *watch, const struct screen *screen)
@@ -103,7 +105,8 @@ static int show(const struct kb_watch *watch, const struct screen *screen)
 static bool press(void *arg, char key)
 {
 	static const char keys[] = { [KB_TOP_TOPICS] = 't', [KB_TOP_GROUPS] = 'g', [KB_TOP_PROCESSES] = 'p',
-		[KB_TOP_QUEUES] = 'j', [KB_TOP_MIRRORS] = 'm', [KB_TOP_BROKERS] = 'b', [KB_TOP_ALL] = 'a' };
+		[KB_TOP_QUEUES] = 'j', [KB_TOP_MIRRORS] = 'm', [KB_TOP_BROKERS] = 'b', [KB_TOP_ALL] = 'a',
+		[KB_TOP_NOTICES] = 'w' };
 	struct screen *screen = arg;
 	size_t i;
 

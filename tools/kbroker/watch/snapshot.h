@@ -89,7 +89,7 @@ struct kb_snap_part {
  * @leaderless: partitions without a leader
  * @behind: partitions with replicas that are not in sync
  * @broken: partitions that are offline, failed or being repaired here
- * @records: records in the partitions that are here
+ * @records: offsets in the partitions that are here, with those of markers and of aborted or compacted records
  * @bytes: size of their logs
  * @rate: records per second
  * @byte_rate: bytes per second

@@ -14,6 +14,7 @@ enum kb_top_part {
 	KB_TOP_PROCESSES,
 	KB_TOP_BROKERS,
 	KB_TOP_ALL,
+	KB_TOP_NOTICES,
 };
 
 /**
@@ -22,6 +23,8 @@ enum kb_top_part {
  * @part: what to show below the figures
  * @rows: lines that fit, SIZE_MAX for all
  * @columns: characters that fit into a line, SIZE_MAX for all
+ *
+ * The last line counts what does not fit. Only a terminal without room for the figures gets more than @rows lines.
  */
 void kb_top_print(const struct kb_watch *watch, enum kb_top_part part, size_t rows, size_t columns);
 

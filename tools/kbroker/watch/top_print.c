@@ -3,15 +3,41 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "groups/queue.h"
 #include "kbroker.h"
 #include "objects.h"
 #include "watch/rank.h"
 #include "watch/top.h"
+#include "watch/wrap.h"
 
-/* A table with fewer lines than this says nothing. */
-#define TABLE_MIN 4
+/* lines of a table beside its rows: an empty one and the headings */
+#define TABLE_HEAD	2
+/* A table gets so many rows before the next one gets any. */
+#define TABLE_ROWS_MIN	3
+/* the width of a topic's rates, size and produce time, with enough of its name */
+#define TOPIC_WIDTH_MIN	70
+/* the place of the figures on a screen */
+#define FIGURE_INDENT	10
+
+/**
+ * struct page - one attempt to fill the screen
+ * @watch: the broker
+ * @columns: characters that fit into a line, SIZE_MAX for all
+ * @rows: lines that are left for notices and tables
+ * @notices: notices that are shown
+ * @hidden: rows of each table that are left out
+ * @hidden_columns: columns that the tables shown lack
+ */
+struct page {
+	const struct kb_watch *watch;
+	size_t columns;
+	size_t rows;
+	size_t notices;
+	size_t hidden[KB_TOP_ALL];
+	size_t hidden_columns;
+};
 
 /* ---- cells ---- */
 
@@ -67,7 +93,10 @@ static double topic_weight(const struct kb_snap *now, size_t i)
 	/* trouble first, the broker's own topics last */
 	if (topic->broken || topic->leaderless)
 		return 1e18;
-	return topic->internal ? -2 : topic->rate;
+	if (topic->internal)
+		return -2;
+	/* Idle topics lie between -1 and 0, the largest first. */
+	return topic->rate > 0 ? topic->rate : -1 / ((double)topic->bytes + 1);
 }
 
 static double group_weight(const struct kb_snap *now, size_t i)
@@ -189,7 +218,7 @@ static void peer_row(struct kb_table *tab, const struct kb_snap *now, size_t i)
 /* ---- tables ---- */
 
 static const char *const topic_heads[] = { "TOPIC", ">RECORDS/S", ">BYTES/S", ">PRODUCE-P99", ">FETCH-P99",
-	">RECORDS", ">BYTES", ">PARTITIONS", ">LEADERLESS", ">UNDER-REPLICATED", ">OFFLINE" };
+	">OFFSETS", ">BYTES", ">PARTITIONS", ">LEADERLESS", ">UNDER-REPLICATED", ">OFFLINE" };
 static const char *const group_heads[] = { "GROUP", "STATE", ">MEMBERS", ">RECORDS/S", ">LAG", ">LAG-TIME" };
 static const char *const queue_heads[] = { "QUEUE", ">WORKERS", ">JOBS/S", ">WAITING", ">WORKING", ">DELAYED",
 	">RETRIES", ">DEAD", ">LOST", ">OLDEST", "HELD-BY" };
@@ -198,8 +227,6 @@ static const char *const process_heads[] = { "PROCESS", ">PID", "TOPIC", "OPENED
 static const char *const peer_heads[] = { "BROKER", "ADDRESS", "STATE", ">LEADS", ">REPLICAS", ">OUT-OF-SYNC" };
 
 /* what a narrow terminal does not show, the least important first */
-static const char *const topic_spare[] = { "RECORDS", "PARTITIONS", "BYTES", "FETCH-P99", "PRODUCE-P99",
-	"BYTES/S", NULL };
 static const char *const group_spare[] = { "MEMBERS", NULL };
 static const char *const queue_spare[] = { "HELD-BY", "DELAYED", "LOST", "RETRIES", "WORKERS", NULL };
 static const char *const mirror_spare[] = { "PARTITIONS", "PEER", "AT-RISK", "STOPPED", "LOST", NULL };
@@ -213,7 +240,7 @@ static const struct {
 	double (*weight)(const struct kb_snap *now, size_t i);
 	void (*row)(struct kb_table *tab, const struct kb_snap *now, size_t i);
 } tables[] = {
-	[KB_TOP_TOPICS] = { topic_heads, topic_spare, ARRAY_SIZE(topic_heads), topic_weight, topic_row },
+	[KB_TOP_TOPICS] = { topic_heads, NULL, ARRAY_SIZE(topic_heads), topic_weight, topic_row },
 	[KB_TOP_GROUPS] = { group_heads, group_spare, ARRAY_SIZE(group_heads), group_weight, group_row },
 	[KB_TOP_QUEUES] = { queue_heads, queue_spare, ARRAY_SIZE(queue_heads), group_weight, queue_row },
 	[KB_TOP_MIRRORS] = { kb_mirror_heads, mirror_spare, KB_MIRROR_COLUMNS, mirror_weight, mirror_row },
@@ -250,11 +277,60 @@ static size_t entries(const struct kb_snap *now, enum kb_top_part part)
 	}
 }
 
-static void print_table(const struct kb_snap *now, enum kb_top_part part, size_t rows, size_t columns)
+/* the spare columns of topics; one that counts trouble goes first if it is all zeros, and stays otherwise */
+static void choose_topic_spare(const struct kb_snap *now, size_t columns, const char **spare)
 {
+	static const char *const heads[] = { "OFFLINE", "UNDER-REPLICATED", "LEADERLESS" };
+	size_t trouble[ARRAY_SIZE(heads)] = { 0 }, width = TOPIC_WIDTH_MIN, i;
+
+	for (i = 0; i < now->topics_count; i++) {
+		trouble[0] += now->topics[i].broken;
+		trouble[1] += now->topics[i].behind;
+		trouble[2] += now->topics[i].leaderless;
+	}
+	for (i = 0; i < ARRAY_SIZE(heads); i++) {
+		if (trouble[i])
+			width += strlen(heads[i]) + 2;
+		else
+			*spare++ = heads[i];
+	}
+	*spare++ = "OFFSETS";
+	*spare++ = "FETCH-P99";
+	*spare++ = "PARTITIONS";
+	/* In a wider terminal long names are cut instead. */
+	if (columns < width) {
+		*spare++ = "PRODUCE-P99";
+		*spare++ = "BYTES/S";
+		*spare++ = "BYTES";
+	}
+	*spare = NULL;
+}
+
+/* the number of headings, which are words in capitals, in the first line of a table */
+static size_t count_heads(const char *text)
+{
+	bool in_word = false;
+	size_t count = 0;
+
+	for (; *text && *text != '\n'; text++) {
+		if (*text == ' ' || *text == '\t') {
+			in_word = false;
+		} else if (*text >= 'A' && *text <= 'Z' && !in_word) {
+			in_word = true;
+			count++;
+		}
+	}
+	return count;
+}
+
+static void print_table(struct page *page, enum kb_top_part part, size_t rows)
+{
+	const struct kb_snap *now = &page->watch->now;
 	size_t count = entries(now, part), i, n;
 	struct kb_rank *list = kb_alloc(count * sizeof(*list));
 	struct kb_table *tab = kb_table_new(tables[part].heads, tables[part].columns);
+	const char *topic_spare[ARRAY_SIZE(topic_heads)];
+	struct kb_draft draft;
 
 	for (i = 0, n = 0; n < count; i++)
 		if (belongs(now, part, i))
@@ -262,50 +338,78 @@ static void print_table(const struct kb_snap *now, enum kb_top_part part, size_t
 	kb_rank_sort(list, count);
 	for (i = 0; i < count && i < rows; i++)
 		tables[part].row(tab, now, list[i].index);
-	putchar('\n');
-	kb_table_fit(tab, columns, tables[part].spare);
+	page->hidden[part] = count - i;
+	if (part == KB_TOP_TOPICS)
+		choose_topic_spare(now, page->columns, topic_spare);
+	kb_table_fit(tab, page->columns, part == KB_TOP_TOPICS ? topic_spare : tables[part].spare);
+	kb_draft_begin(&draft);
 	kb_table_print(tab);
+	kb_draft_end(&draft);
+	page->hidden_columns += tables[part].columns - count_heads(draft.text);
+	printf("\n%s", draft.text);
+	free(draft.text);
 	free(list);
 }
 
-/* Each table gets its share of the lines, and what the ones before it have left. */
-static void print_tables(const struct kb_snap *now, size_t rows, size_t columns)
+/* The tables get a few rows each, in their order, and then the remaining lines in turn. */
+static void print_tables(struct page *page)
 {
-	size_t left = 0, share, need, part;
+	size_t rows[KB_TOP_ALL] = { 0 }, part, before;
 
-	for (part = 0; part < KB_TOP_ALL; part++)
-		left += entries(now, (enum kb_top_part)part) > 0;
 	for (part = 0; part < KB_TOP_ALL; part++) {
-		/* an empty line and the headings */
-		need = entries(now, (enum kb_top_part)part) + 2;
-		if (need == 2)
-			continue;
-		share = rows / left--;
-		if (need < share)
-			share = need;
-		if (share < TABLE_MIN && share < need)
-			continue;
-		print_table(now, (enum kb_top_part)part, share - 2, columns);
-		rows -= share;
+		size_t first = MIN(page->hidden[part], TABLE_ROWS_MIN);
+
+		if (first && TABLE_HEAD + first <= page->rows) {
+			rows[part] = first;
+			page->rows -= TABLE_HEAD + first;
+		}
 	}
+	do {
+		before = page->rows;
+		for (part = 0; part < KB_TOP_ALL && page->rows; part++) {
+			if (rows[part] && rows[part] < page->hidden[part]) {
+				rows[part]++;
+				page->rows--;
+			}
+		}
+	} while (page->rows != before);
+	for (part = 0; part < KB_TOP_ALL; part++)
+		if (rows[part])
+			print_table(page, (enum kb_top_part)part, rows[part]);
 }
 
 /* ---- the lines above them ---- */
 
-static void print_head(const struct kb_snap *now)
+static void print_head(const struct kb_snap *now, size_t columns)
 {
-	char time[40], span[24];
+	char time[40], span[24], *text;
 
 	kb_human_time(now->at_ms, time);
 	if (now->broker.name)
-		kb_section("broker %s (%" PRId32 "), %s, started %s ago, %s", now->broker.name, now->broker.id,
-			   kb_broker_state_name(now->broker.state),
-			   kb_human_span(now->at_ms - now->broker.started_ms, span), time);
+		text = kb_asprintf("broker %s (%" PRId32 "), %s, started %s ago; now %s", now->broker.name,
+				   now->broker.id, kb_broker_state_name(now->broker.state),
+				   kb_human_span(now->at_ms - now->broker.started_ms, span), time);
 	else
-		kb_section("no broker, %s", time);
+		text = kb_asprintf("no broker, %s", time);
+	fputs(kb_color(KB_BOLD), stdout);
+	kb_wrap_text(kb_disarm(text), 0, 2, columns);
+	fputs(kb_color(KB_RESET), stdout);
+	free(text);
 }
 
-static void print_figures(const struct kb_watch *watch)
+/* takes @text, which is malloc()ed */
+static void print_figure(size_t columns, const char *name, char *text)
+{
+	if (columns == SIZE_MAX) {
+		kb_field(name, "%s", text);
+	} else {
+		printf("  %s%-*s%s", kb_color(KB_DIM), FIGURE_INDENT - 2, name, kb_color(KB_RESET));
+		kb_wrap_text(kb_disarm(text), FIGURE_INDENT, FIGURE_INDENT, columns);
+	}
+	free(text);
+}
+
+static void print_figures(const struct kb_watch *watch, size_t columns)
 {
 	const struct kb_snap *now = &watch->now;
 	struct kb_moment last = kb_watch_last(watch);
@@ -316,62 +420,155 @@ static void print_figures(const struct kb_watch *watch)
 	for (i = 0; i < now->groups.count; i++)
 		unknown += now->lags[i].unknown;
 	if (watch->seconds)
-		kb_field("records", "%.0f/s produced (%s/s), %.0f/s consumed by groups, lag %" PRId64 "%s", last.in,
-			 kb_human_bytes((uint64_t)last.in_bytes, in), last.out, last.lag, unknown ? "+" : "");
-	kb_field("latency", "produce %s, 99 %% within %s; fetch %s, 99 %% within %s", time_text(produce->p50, text[0]),
-		 time_text(produce->p99, text[1]), time_text(fetch->p50, text[2]), time_text(fetch->p99, text[3]));
+		print_figure(columns, "records",
+			     kb_asprintf("%.0f/s produced (%s/s), %.0f/s consumed by groups, lag %" PRId64 "%s",
+					 last.in, kb_human_bytes((uint64_t)last.in_bytes, in), last.out, last.lag,
+					 unknown ? "+" : ""));
+	print_figure(columns, "latency",
+		     kb_asprintf("produce %s, 99 %% within %s; fetch %s, 99 %% within %s",
+				 time_text(produce->p50, text[0]), time_text(produce->p99, text[1]),
+				 time_text(fetch->p50, text[2]), time_text(fetch->p99, text[3])));
 	if (now->disk.sized)
-		kb_field("disk", "%s, %s free, %s/s written, %.0f %% busy", now->disk.device,
-			 kb_human_bytes(now->disk.free, left),
-			 kb_human_bytes(now->disk.write_rate > 0 ? (uint64_t)now->disk.write_rate : 0, written),
-			 now->disk.busy > 0 ? now->disk.busy * 100 : 0);
-	kb_field("syncs", "%.0f/s, %.1f ms each, %s unsynced", now->broker.sync_rate > 0 ? now->broker.sync_rate : 0,
-		 now->broker.sync_ms > 0 ? now->broker.sync_ms : 0, kb_human_bytes(now->broker.unsynced, unsynced));
+		print_figure(columns, "disk",
+			     kb_asprintf("%s, %s free, %s/s written, %.0f %% busy", now->disk.device,
+					 kb_human_bytes(now->disk.free, left),
+					 kb_human_bytes((uint64_t)MAX(now->disk.write_rate, 0), written),
+					 MAX(now->disk.busy, 0) * 100));
+	print_figure(columns, "syncs",
+		     kb_asprintf("%.0f/s, %.1f ms each, %s unsynced", MAX(now->broker.sync_rate, 0),
+				 MAX(now->broker.sync_ms, 0), kb_human_bytes(now->broker.unsynced, unsynced)));
 	for (i = 0; i < now->backups.count; i++) {
 		const struct kb_fresh_place *place = &now->backups.list[i];
+		const char *span = place->good ? kb_human_span(now->at_ms - place->since_ms, age) : "none";
 
-		kb_field("backup", "%s%s, to %s", place->good ? kb_human_span(now->at_ms - place->since_ms, age) :
-			 "none",
-			 place->good ? " old" : " yet", place->place);
+		print_figure(columns, "backup",
+			     kb_asprintf("%s %s, to %s", span, place->good ? "old" : "yet", place->place));
 	}
 }
 
-/* returns the lines used */
-static size_t print_notices(const struct kb_notices *notices, size_t rows)
+static void print_notice(const struct kb_notice *notice, size_t columns)
 {
-	size_t i, lines = 0;
+	char *text = kb_disarm(kb_strdup(notice->text)), *command = kb_disarm(kb_strdup(notice->command));
+	bool error = notice->level == KB_NOTICE_ERROR;
+	const char *level = error ? "error" : "warning";
 
-	for (i = 0; i < notices->count && lines + 2 <= rows; i++) {
-		const struct kb_notice *notice = &notices->list[i];
-		char *text = kb_disarm(kb_strdup(notice->text)), *command = kb_disarm(kb_strdup(notice->command));
-		bool error = notice->level == KB_NOTICE_ERROR;
-
-		printf("%s%s%s %s\n    %s\n", kb_color(error ? KB_RED : KB_YELLOW), error ? "error" : "warning",
-		       kb_color(KB_RESET), text, command);
-		free(text);
-		free(command);
-		lines += 2;
-	}
-	return lines;
+	printf("%s%s%s ", kb_color(error ? KB_RED : KB_YELLOW), level, kb_color(KB_RESET));
+	kb_wrap_text(text, strlen(level) + 1, 2, columns);
+	kb_wrap_command(command, columns);
+	free(text);
+	free(command);
 }
 
-void kb_top_print(const struct kb_watch *watch, enum kb_top_part part, size_t rows, size_t columns)
+/* Notices are shown whole or not at all. They leave @keep lines to the tables, but the first one may take these. */
+static void print_notices(struct page *page, size_t keep)
 {
+	const struct kb_notices *notices = &page->watch->notices;
+	struct kb_draft draft;
+	bool fits = true;
+	size_t lines;
+
+	while (fits && page->notices < notices->count) {
+		kb_draft_begin(&draft);
+		print_notice(&notices->list[page->notices], page->columns);
+		lines = kb_draft_end(&draft);
+		fits = lines + (page->notices ? keep : 0) <= page->rows;
+		if (fits) {
+			fputs(draft.text, stdout);
+			page->rows -= lines;
+			page->notices++;
+		}
+		free(draft.text);
+	}
+}
+
+/* ---- the whole screen ---- */
+
+/* @hint: the key that shows them; @any: the list has begun */
+static void list_hidden(size_t count, const char *one, const char *many, const char *hint, bool *any)
+{
+	if (!count)
+		return;
+	printf("%s%zu %s%s", *any ? ", " : "not shown: ", count, count == 1 ? one : many, hint);
+	*any = true;
+}
+
+static void print_hidden(const struct page *page, enum kb_top_part view)
+{
+	static const struct {
+		const char *one, *many, *hint;
+	} names[] = {
+		[KB_TOP_TOPICS] = { "topic", "topics", " (t)" },
+		[KB_TOP_GROUPS] = { "group", "groups", " (g)" },
+		[KB_TOP_QUEUES] = { "queue", "queues", " (j)" },
+		[KB_TOP_MIRRORS] = { "mirror", "mirrors", " (m)" },
+		[KB_TOP_PROCESSES] = { "process", "processes", " (p)" },
+		[KB_TOP_BROKERS] = { "broker", "brokers", " (b)" },
+	};
+	const struct kb_notices *notices = &page->watch->notices;
+	const char *hint = view == KB_TOP_NOTICES ? "" : " (w)";
+	struct kb_draft draft;
+	size_t errors = 0, i;
+	bool any = false;
+
+	for (i = page->notices; i < notices->count; i++)
+		errors += notices->list[i].level == KB_NOTICE_ERROR;
+	kb_draft_begin(&draft);
+	list_hidden(errors, "error", "errors", hint, &any);
+	list_hidden(notices->count - page->notices - errors, "warning", "warnings", hint, &any);
+	for (i = 0; i < KB_TOP_ALL; i++)
+		list_hidden(page->hidden[i], names[i].one, names[i].many, i == view ? "" : names[i].hint, &any);
+	list_hidden(page->hidden_columns, "column", "columns", "", &any);
+	fputs("; --batch prints all", stdout);
+	kb_draft_end(&draft);
+	if (any) {
+		fputs(kb_color(errors ? KB_RED : KB_BOLD), stdout);
+		kb_wrap_text(draft.text, 0, 2, page->columns);
+		fputs(kb_color(KB_RESET), stdout);
+	}
+	free(draft.text);
+}
+
+/* @rows: lines for notices and tables */
+static void print_page(const struct kb_watch *watch, enum kb_top_part view, size_t rows, size_t columns)
+{
+	struct page page = { .watch = watch, .columns = columns, .rows = rows };
 	const struct kb_snap *now = &watch->now;
 	bool running = now->broker.name && now->broker.state == KBROKER_BROKER_STATE_RUNNING;
-	size_t used = running ? 5 + now->backups.count : 1;
+	size_t need = 0, part;
 
-	print_head(now);
+	print_head(now, columns);
 	if (running)
-		print_figures(watch);
-	rows = rows > used ? rows - used : 0;
-	/* with much trouble there is still a table */
-	used = print_notices(&watch->notices, rows / 2);
-	rows = rows > used ? rows - used : 0;
-	if (!running || rows < TABLE_MIN)
-		return;
-	if (part == KB_TOP_ALL)
-		print_tables(now, rows, columns);
+		print_figures(watch, columns);
 	else
-		print_table(now, part, rows - 2, columns);
+		view = KB_TOP_NOTICES;
+	for (part = 0; part < KB_TOP_ALL; part++) {
+		if (view == KB_TOP_ALL || view == part)
+			page.hidden[part] = entries(now, (enum kb_top_part)part);
+		if (page.hidden[part])
+			need += TABLE_HEAD + page.hidden[part];
+	}
+	if (view == KB_TOP_ALL || view == KB_TOP_NOTICES) {
+		print_notices(&page, MIN(need, rows / 2));
+		print_tables(&page);
+	} else if (rows > TABLE_HEAD) {
+		print_table(&page, view, rows - TABLE_HEAD);
+	}
+	print_hidden(&page, view);
+}
+
+/* The figures and the last line take as many lines as their texts need, so the rest shrinks until the page fits. */
+void kb_top_print(const struct kb_watch *watch, enum kb_top_part part, size_t rows, size_t columns)
+{
+	struct kb_draft draft;
+	size_t room;
+
+	for (room = rows; ; room--) {
+		kb_draft_begin(&draft);
+		print_page(watch, part, room, MAX(columns, KB_WRAP_COLUMNS_MIN));
+		if (kb_draft_end(&draft) <= rows || !room)
+			break;
+		free(draft.text);
+	}
+	fputs(draft.text, stdout);
+	free(draft.text);
 }

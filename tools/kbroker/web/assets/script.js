@@ -198,7 +198,7 @@ const tables = {
     { name: "Bytes/s", value: t => t.bytes_per_second, text: t => bytes(t.bytes_per_second), number: true, minor: true },
     { name: "Produce p99", value: t => t.produce_p99_ms, text: t => within(t.produce_p99_ms), number: true, minor: true },
     { name: "Fetch p99", value: t => t.fetch_p99_ms, text: t => within(t.fetch_p99_ms), number: true, minor: true },
-    { name: "Records", value: t => t.records, text: t => count(t.records), number: true, minor: true },
+    { name: "Offsets", value: t => t.records, text: t => count(t.records), number: true, minor: true },
     { name: "Size", value: t => t.bytes, text: t => bytes(t.bytes), number: true },
     { name: "Partitions", value: t => t.partitions, text: t => count(t.partitions), number: true, minor: true },
     { name: "Replicas", value: t => t.replication_factor, text: t => count(t.replication_factor), number: true, minor: true },
@@ -466,7 +466,7 @@ function drawStrip(partitions) {
 
 function drawTopic(topic) {
   setText($("topic-name"), topic.topic);
-  setText($("topic-line"), [plural(topic.partitions, "partition"), plural(topic.records, "record"), bytes(topic.bytes),
+  setText($("topic-line"), [plural(topic.partitions, "partition"), plural(topic.records, "offset"), bytes(topic.bytes),
     `${rate(topic.records_per_second)} produced per second`].join(" · "));
   setText($("topic-times"), [["Produce", topic.produce_p50_ms, topic.produce_p99_ms], ["Fetch", topic.fetch_p50_ms, topic.fetch_p99_ms]]
     .filter(([, half]) => half !== null)
