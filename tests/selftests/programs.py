@@ -5,6 +5,7 @@
 """The examples of Documentation/programs.rst: each configuration and program is taken from the page,
 and the records that it should produce must be there. A program that is not installed is skipped."""
 import contextlib
+import json
 import os
 import re
 import shutil
@@ -12,7 +13,7 @@ import signal
 import subprocess
 import sys
 
-from device_lib import results, say, wait_for
+from device_lib import equal, results, say, wait_for
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 DIR = "/var/lib/kbroker/programs"
@@ -147,6 +148,64 @@ def shippers(page):
 
 
 SYSTEMD = "/lib/systemd/systemd"
+COPIER = "/usr/local/sbin/journal-to-kbroker"
+
+
+def copy_journal(topic, init):
+    """The page's service is disturbed while messages are logged. Each must arrive whole, and in order."""
+    sent = []
+
+    def inside(command):
+        good, output = sh(f"nsenter -t {init} -m -p -C {command}")
+        if not good:
+            say(False, command, output)
+
+    def log(*messages):
+        """Twenty messages are more than journalctl --follow shows by default."""
+        messages = messages or [f"message {len(sent) + i}" for i in range(20)]
+        sent.extend(messages)
+        write("/run/messages", "".join(message + "\n" for message in messages))
+        inside("systemd-cat -t numbered </run/messages")
+        inside("journalctl --sync")
+
+    def copied():
+        lines = sh("kbroker consume journal --exit 2>/dev/null")[1].split("\n")
+        entries = [json.loads(line) for line in lines if line.endswith("}")]
+        return [entry["MESSAGE"] for entry in entries if entry.get("SYSLOG_IDENTIFIER") == "numbered"]
+
+    def complete(name):
+        good = wait_for(lambda: list(dict.fromkeys(copied())) == sent, 180)
+        say(good, name, "" if good else f"{len(copied())} of {len(sent)} messages\n" +
+            sh(f"nsenter -t {init} -m -p journalctl -n 20 -u journal")[1])
+
+    good, output = sh(topic)
+    say(good, "the journal's topic", output)
+    log()
+    inside("systemctl start journal")
+    log("a long message " + "x" * 40000)
+    complete("the journal is copied, with older messages and a long one")
+    inside("systemctl stop journal")
+    log()
+    inside("systemctl start journal")
+    complete("nothing is lost while the service is stopped")
+    equal("nothing is stored twice after that", copied(), sent)
+    # journalctl passes these messages on, but they are never stored.
+    inside("systemctl kill --kill-who=main --signal=STOP journal")
+    log()
+    inside("systemctl kill --signal=KILL journal")
+    log()
+    complete("nothing is lost when the service is killed")
+    sh("kbroker broker stop")
+    log()
+    sh(f"kbroker broker start --dir {DIR}")
+    complete("nothing is lost while the broker is stopped")
+    inside("systemctl stop journal")
+    write("/dev/kbroker/journal/0", '{"__CURSOR":"s=cut short')
+    sh("kbroker broker stop")
+    inside("systemctl start journal")
+    log()
+    sh(f"kbroker broker start --dir {DIR}")
+    complete("nor if the service starts before the broker, and the last record is cut short")
 
 
 def systemd(page):
@@ -159,13 +218,14 @@ def systemd(page):
     # it empties /tmp, which may have the command
     os.makedirs(units, exist_ok=True)
     os.symlink("/dev/null", units + "systemd-tmpfiles-setup.service")
-    service, journal = page["Services"][0], page["The journal"][0]
+    service, (topic, script, journal) = page["Services"][0], page["The journal"]
+    write(COPIER, script)
+    os.chmod(COPIER, 0o755)
     write(units + "app.service", "[Service]\nExecStart=/bin/sh -c 'echo from a service; echo its error >&2'\n")
     write(units + "app.service.d/override.conf", service)
     write(units + "journal.service", journal)
-    write(units + "cat.service", "[Unit]\nAfter=journal.service\n[Service]\nType=oneshot\nRemainAfterExit=yes\n"
-          "ExecStart=/bin/sh -c 'while sleep 1; do echo from systemd-cat | systemd-cat; done'\n")
-    write(units + "programs.target", "[Unit]\nRequires=app.service journal.service cat.service\nAfter=systemd-journald.service\n")
+    write(units + "journal.service.d/test.conf", f"[Service]\nEnvironment=PATH={os.environ['PATH']}\n")
+    write(units + "programs.target", "[Unit]\nRequires=app.service\nAfter=systemd-journald.service\n")
     good, output = sh(f"systemd-analyze verify --man=no {units}app.service {units}journal.service")
     say(good, "systemd accepts the units", output)
     with open("/run/systemd.log", "w", encoding="utf-8") as out:
@@ -174,12 +234,16 @@ def systemd(page):
                                    stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT)
     arrives("a service's output", "^from a service$", "/run/systemd.log")
     arrives("and its errors", "^its error$")
-    arrives("the journal, with what systemd-cat writes", '"MESSAGE":"from systemd-cat"', "/run/systemd.log")
+    if needs("the journal", "jq"):
+        copy_journal(topic, int(sh(f"pgrep -P {process.pid}")[1]))
     process.send_signal(signal.SIGKILL)
     process.wait()
 
 
 def languages(page):
+    # the default max.message.bytes, less the fields of a batch and a record
+    largest = "x" * (1048588 - 61 - 11) + "\n"
+    write("/dev/kbroker/logs/0", largest)
     for name, source, command in (("Python", "example.py", "exec python3 example.py"),
                                   ("C", "example.c", "gcc -Wall -Werror -o example example.c && exec ./example"),
                                   ("Go", "example.go", "go build -o example-go example.go && exec ./example-go"),
@@ -188,7 +252,8 @@ def languages(page):
             continue
         write("/run/programs/" + source, page[name][0])
         with daemon(f"bash -c 'cd /run/programs && HOME=/root && {command}'"):
-            say(wait_for(lambda name=name: f"from {name}" in said(), 600), f"{name} writes and reads", said())
+            say(wait_for(lambda name=name: f"from {name}" in said(), 600), f"{name} writes and reads", said()[-2000:])
+            say(largest in said(), f"{name} reads a record of the largest size")
 
 
 def main():
@@ -198,7 +263,7 @@ def main():
     os.makedirs(DIR)
     good, output = sh(f"kbroker broker start --dir {DIR} && " + re.search(r"^  (kbroker topic create .*)$", text, re.M)[1])
     say(good, "the topic", output)
-    for part in sys.argv[1:] or ("system_logs", "jobs", "shippers", "languages", "systemd"):
+    for part in sys.argv[1:] or ("system_logs", "jobs", "shippers", "systemd", "languages"):
         globals()[part](page)
     print(f"1..{len(results)}", flush=True)
     return 0 if all(results) else 1
