@@ -15,10 +15,10 @@ import (
 )
 
 const usage = `usage: example produce TOPIC KEY [NAME=VALUE]...  store standard input as one record with these headers
-       example consume TOPIC                      print the records that are there
-       example group TOPIC GROUP COUNT            print the group's next COUNT records
-       example transaction TOPIC TOPIC KEY        store standard input in both topics, or in neither
-       example work TOPIC GROUP DIRECTORY         save the value of each job in the file that its key names
+       example consume TOPIC                     print the records that are there
+       example group TOPIC GROUP COUNT           print the group's next COUNT records
+       example transaction TOPIC TOPIC KEY       store standard input in both topics, or in neither
+       example work TOPIC GROUP DIRECTORY        save the value of each job in the file that its key names
 `
 
 func produce(topic, key string, headers []string) error {
