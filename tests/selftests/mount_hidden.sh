@@ -25,7 +25,7 @@ broker_stop >/dev/null
 rm -r "$at"
 echo a >"$at"
 check_fails "a file in place of the mount point" "move the file away" start "$at"
-broker_stop >/dev/null
+check_fails "the broker does not stay" "no broker" kbroker listener list
 mkfifo "$T_TMP/fifo"
 check_fails "a special file is no logger's" "choose another mount point" start "$T_TMP/fifo"
 done_testing

@@ -334,7 +334,20 @@ static int request_start(struct kb_nl *nl, const char *dir, const char *name, in
 	return kb_nl_refused(nl, ret, start_hint(ret), "cannot start broker %s", name);
 }
 
-static int mount_devices(const char *name)
+/* Stop the broker of a start that has failed, so that its listeners do not stay open. */
+static void undo_start(struct kb_nl *nl, const char *name)
+{
+	struct nl_msg *msg = kb_nl_request(nl, KBROKER_CMD_BROKER_DEL, 0);
+	uint32_t op = 0;
+	int err;
+
+	kb_put_text(msg, KBROKER_A_BROKER_NAME, name);
+	nla_put_flag(msg, KBROKER_A_BROKER_NOW);
+	err = kb_nl_call(nl, msg, kb_op_take_id, &op);
+	kb_op_result(nl, err, op, NULL, "cannot stop broker %s again", name);
+}
+
+static int mount_devices(struct kb_nl *nl, const char *name)
 {
 	const char *at = kb_opt_get("mount");
 	char *path;
@@ -346,6 +359,8 @@ static int mount_devices(const char *name)
 	ret = kb_mount(name, path);
 	if (ret == KB_OK)
 		kb_note("broker %s is running; its devices are in %s", name, path);
+	else
+		undo_start(nl, name);
 	free(path);
 	return ret;
 }
@@ -422,7 +437,7 @@ static int start_checked(const char *name, const char *daemon, struct kb_server_
 	if (ret != KB_OK && as_member)
 		explain_address(daemon);
 	if (ret == KB_OK)
-		ret = mount_devices(name);
+		ret = mount_devices(&nl, name);
 	if (ret == KB_OK && !kb_opt_has("no-wait")) {
 		kb_tls_settle(&nl);
 		kb_listeners_warn(&nl, &listeners);

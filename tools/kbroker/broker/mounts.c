@@ -85,7 +85,7 @@ static const char *mount_hint(int err, const char *target)
 	if (err == ENOTDIR && !stat(target, &st) && !S_ISREG(st.st_mode))
 		return "choose another mount point, or another name for the broker";
 	if (err == ENOTDIR)
-		return "a program may have written there while no broker ran: stop the broker and move the file away";
+		return "a program may have written there while no broker ran: move the file away";
 	return err == ENODEV ? "the loaded kbroker module has no file system: it may be old" : NULL;
 }
 
