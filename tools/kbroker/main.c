@@ -68,17 +68,33 @@ static int enter_netns(const char *name)
 	return KB_OK;
 }
 
-/* the object that has the command @cmd, preferably @next ("create topic"); NULL if none has */
+/* the object that has the command @cmd, preferably @next ("create topic"), then "topic"; NULL if none has */
 static const struct kb_object *object_of(const char *cmd, const char *next)
 {
 	const struct kb_object *obj = next ? kb_object_find(next) : NULL;
 
 	if (obj && kb_cmd_find(obj, cmd))
 		return obj;
+	obj = kb_object_find("topic");
+	if (kb_cmd_find(obj, cmd))
+		return obj;
 	for (obj = kb_objects; obj->name; obj++)
 		if (kb_cmd_find(obj, cmd))
 			return obj;
 	return NULL;
+}
+
+/* the command that @word names, or NULL; its messages have the spelling that was typed */
+static const struct kb_cmd *as_typed(const struct kb_object *obj, const char *word)
+{
+	const struct kb_cmd *cmd = kb_cmd_find(obj, word);
+	static struct kb_cmd typed;
+
+	if (!cmd)
+		return NULL;
+	typed = *cmd;
+	typed.name = word;
+	return &typed;
 }
 
 static int unknown_object(const char *word, const char *next)
@@ -180,7 +196,7 @@ static int run(int argc, char **argv)
 		ret = unknown_object(words[0], n > 1 ? words[1] : NULL);
 		goto out;
 	}
-	named = n > 1 ? kb_cmd_find(kb.object, words[1]) : NULL;
+	named = n > 1 ? as_typed(kb.object, words[1]) : NULL;
 	kb.cmd = named ?: kb_cmd_find(kb.object, NULL);
 	if (kb.cmd) {
 		ret = named ? run_command(n - 2, words + 2) : run_command(n - 1, words + 1);

@@ -65,19 +65,47 @@ const struct kb_object *kb_object_find(const char *name)
 	return NULL;
 }
 
+/* the command that @word stands for at an object that has none of this name; NULL if there is none */
+static const char *synonym(const struct kb_object *obj, const char *word)
+{
+	static const struct {
+		const char *object;	/* NULL: any */
+		const char *word;
+		const char *command;
+	} synonyms[] = {
+		{ "quota", "add", "set" }, { "quota", "create", "set" },
+		{ "peer", "add", "set" }, { "peer", "create", "set" },
+		{ NULL, "add", "create" }, { NULL, "create", "add" },
+		{ NULL, "del", "delete" }, { NULL, "remove", "delete" },
+	};
+	size_t i;
+
+	/* An object that is itself a command takes such a word as its argument. */
+	if (!obj->cmds[0].name)
+		return NULL;
+	for (i = 0; i < ARRAY_SIZE(synonyms); i++)
+		if (!strcmp(synonyms[i].word, word) && (!synonyms[i].object || !strcmp(synonyms[i].object, obj->name)))
+			return synonyms[i].command;
+	return NULL;
+}
+
 /**
  * kb_cmd_find() - a command of an object
  * @obj: object
- * @name: second word, NULL for an object that is itself a command
+ * @name: second word or a synonym of it, NULL for an object that is itself a command
  */
 const struct kb_cmd *kb_cmd_find(const struct kb_object *obj, const char *name)
 {
-	const struct kb_cmd *cmd;
+	const char *other = name ? synonym(obj, name) : NULL;
+	const struct kb_cmd *cmd, *found = NULL;
 
-	for (cmd = obj->cmds; cmd->run; cmd++)
+	for (cmd = obj->cmds; cmd->run; cmd++) {
 		if (name ? cmd->name && !strcmp(cmd->name, name) : !cmd->name)
 			return cmd;
-	return NULL;
+		if (other && !strcmp(cmd->name, other))
+			found = cmd;
+	}
+	return found;
 }
 
 /**

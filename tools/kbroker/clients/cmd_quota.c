@@ -38,7 +38,7 @@ static const struct kb_opt set_opts[] = {
 	{ 0 }
 };
 
-static const struct kb_opt remove_opts[] = {
+static const struct kb_opt delete_opts[] = {
 	ENTITY_OPTS,
 	{ 0 }
 };
@@ -118,7 +118,7 @@ static int cmd_list(int argc, char **argv)
 	return kb_list_command(KBROKER_CMD_QUOTA_GET, &quotas, "quotas");
 }
 
-/* ---- set and remove ---- */
+/* ---- set and delete ---- */
 
 /* --cgroup as a path from the root of all cgroups; people copy it from /proc/PID/cgroup, or give the directory */
 static int get_cgroup(char path[KBROKER_QUOTA_NAME_MAX + 1])
@@ -302,7 +302,7 @@ static int cmd_set(int argc, char **argv)
 	return ret;
 }
 
-static int cmd_remove(int argc, char **argv)
+static int cmd_delete(int argc, char **argv)
 {
 	(void)argc;
 	(void)argv;
@@ -312,6 +312,6 @@ static int cmd_remove(int argc, char **argv)
 const struct kb_cmd kb_cmds_quota[] = {
 	{ "list", NULL, "list the quotas", NULL, cmd_list },
 	{ "set", NULL, "limit what a user, client, address or cgroup may use", set_opts, cmd_set },
-	{ "remove", NULL, "remove all limits of a user, client, address or cgroup", remove_opts, cmd_remove },
+	{ "delete", NULL, "delete all limits of a user, client, address or cgroup", delete_opts, cmd_delete },
 	{ 0 }
 };

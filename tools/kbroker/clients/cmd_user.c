@@ -21,8 +21,8 @@ static const struct kb_opt add_opts[] = {
 	{ 0 }
 };
 
-static const struct kb_opt remove_opts[] = {
-	{ "mechanism", 0, MECHANISMS, "remove the password for this mechanism only (default: the user)" },
+static const struct kb_opt delete_opts[] = {
+	{ "mechanism", 0, MECHANISMS, "delete the password for this mechanism only (default: the user)" },
 	{ 0 }
 };
 
@@ -104,7 +104,7 @@ static int cmd_list(int argc, char **argv)
 	return kb_list_command(KBROKER_CMD_USER_GET, &users, "users");
 }
 
-/* ---- add and remove ---- */
+/* ---- add and delete ---- */
 
 static void put_credential(struct nl_msg *msg, uint8_t mechanism, const struct kb_credential *credential)
 {
@@ -180,10 +180,10 @@ static int cmd_add(int argc, char **argv)
 	return ret;
 }
 
-static int cmd_remove(int argc, char **argv)
+static int cmd_delete(int argc, char **argv)
 {
 	(void)argc;
-	return change(KBROKER_CMD_USER_DEL, "remove", argv[0], put_mechanisms);
+	return change(KBROKER_CMD_USER_DEL, "delete", argv[0], put_mechanisms);
 }
 
 /* ---- mappings ---- */
@@ -304,7 +304,7 @@ static int cmd_unmap(int argc, char **argv)
 const struct kb_cmd kb_cmds_user[] = {
 	{ "list", NULL, "list the users", NULL, cmd_list },
 	{ "add", "USER", "create a user, or change its password", add_opts, cmd_add },
-	{ "remove", "USER", "remove a user and close its connections", remove_opts, cmd_remove },
+	{ "delete", "USER", "delete a user and close its connections", delete_opts, cmd_delete },
 	{ "map", "PRINCIPAL UNIX-USER", "let the clients of a principal act as a user of this machine", NULL, cmd_map },
 	{ "unmap", "PRINCIPAL", "let them act as the user of their listener again", NULL, cmd_unmap },
 	{ "mappings", NULL, "list the principals that act as Unix users", NULL, cmd_mappings },
