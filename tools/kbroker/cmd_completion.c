@@ -2,7 +2,7 @@
 /*
  * "kbroker completion": the shell's script passes the words typed so far to
  * "completion words", which prints what may follow. It uses the command table, the
- * device directory for topics and partitions, and the kernel for groups.
+ * device directory for topics and partitions, and the kernel for groups and listeners.
  */
 #include <dirent.h>
 #include <string.h>
@@ -63,14 +63,23 @@ static void offer_group(const struct kb_nl_msg *msg, void *arg)
 	offer(kb_attr_text(msg->attrs[KBROKER_A_GROUP_NAME]), arg);
 }
 
-static void offer_groups(const char *prefix)
+static void offer_listener(const struct kb_nl_msg *msg, void *arg)
+{
+	char id[16];
+
+	snprintf(id, sizeof(id), "%u", kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_ID]));
+	offer(id, arg);
+	if (msg->attrs[KBROKER_A_LISTENER_NAME])
+		offer(kb_attr_text(msg->attrs[KBROKER_A_LISTENER_NAME]), arg);
+}
+
+static void offer_dump(uint8_t cmd, kb_nl_handler offer_one, const char *prefix)
 {
 	struct kb_nl nl;
 
 	if (kb_nl_connect(&nl))
 		return;
-	kb_nl_call(&nl, kb_nl_request(&nl, KBROKER_CMD_GROUP_GET, NLM_F_DUMP), offer_group,
-		   (void *)(uintptr_t)prefix);
+	kb_nl_call(&nl, kb_nl_request(&nl, cmd, NLM_F_DUMP), offer_one, (void *)(uintptr_t)prefix);
 	kb_nl_close(&nl);
 }
 
@@ -87,7 +96,9 @@ static void offer_argument(const char *kind, const char *topic, const char *brok
 		snprintf(path, sizeof(path), "/dev/%s/%s", broker, topic);
 		offer_dir(path, prefix);
 	} else if (starts(kind, "CONSUMER-GROUP") || starts(kind, "SHARE-GROUP")) {
-		offer_groups(prefix);
+		offer_dump(KBROKER_CMD_GROUP_GET, offer_group, prefix);
+	} else if (!strcmp(kind, "LISTENER")) {
+		offer_dump(KBROKER_CMD_LISTENER_GET, offer_listener, prefix);
 	} else if (starts(kind, "FILE") || starts(kind, "DIR")) {
 		puts(starts(kind, "DIR") ? ":dir" : ":file");
 	} else if (starts(kind, "OBJECT")) {
@@ -128,7 +139,7 @@ static void offer_positional(const struct kb_cmd *cmd, int index, const char *to
 			snprintf(kind, sizeof(kind), "%.*s", (int)n, args);
 			/* GROUP is a consumer group here, but a group of users as an option's value */
 			if (!strcmp(kind, "GROUP"))
-				offer_groups(prefix);
+				offer_dump(KBROKER_CMD_GROUP_GET, offer_group, prefix);
 			else if (cmd->runs_other && strcmp(kind, "TOPIC"))
 				puts(repeats ? ":file" : ":command");
 			else

@@ -14,6 +14,7 @@ connect() { eval "exec $1<>/dev/tcp/127.0.0.1/$2"; }
 # --- no broker -----------------------------------------------------------------
 status 1 "a listener without a broker" kbroker listener add 127.0.0.1:9092
 check_fails "listener list says so, too" "no broker" kbroker listener list
+check_fails "and listener delete" "no broker" kbroker listener delete :9092
 check_fails "and connection list" "no broker" kbroker connection list
 mkdir -p "$T_DIR"
 check_fails "a start whose address can't be had fails" "no address 203.0.113.1:9092" \
@@ -29,6 +30,10 @@ for host in 0.0.0.0 '[::]' '*' 0; do
 done
 check_fails "a port alone" "write 127.0.0.1:9092, or :9092 for all" \
 	kbroker broker start --dir "$T_DIR" --listener 9092
+touch "$T_TMP/file"
+check_fails "a start that cannot mount fails" "cannot mount" \
+	kbroker broker start --dir "$T_DIR" --listener 127.0.0.1:9092 --mount "$T_TMP/file"
+check_fails "and leaves no port open" "[Rr]efused" bash -c 'exec 7<>/dev/tcp/127.0.0.1/9092'
 check_equal "no broker was left behind" "$(kbroker broker list --json | tr -d '[:space:]')" "[]"
 
 # --- with a start --------------------------------------------------------------
@@ -52,7 +57,11 @@ check_equal "whom its clients act as" "$(kbroker listener list --json | fields l
 check_equal "and by name" "$(kbroker listener list | cut -f 2,4 | tail -n 1 | tr '\t' ' ')" "127.0.0.1:9094 nobody"
 status 2 "nobody of that name" kbroker listener add 127.0.0.1:9095 --listener-user nobody-there
 check_fails "a listener that is not there" "listener 77 does not exist" kbroker listener del 77
-status 2 "an id that is none" kbroker listener del first
+status 2 "an id that is none" kbroker listener del 0
+status 2 "an empty word" kbroker listener delete ''
+status 2 "an address that is none" kbroker listener delete 127.0.0.1:port
+check_fails "a name that is not there" "no listener has this name" kbroker listener delete first
+check_fails "all addresses are not a single one" "no listener has this address" kbroker listener delete :9092
 
 # --- connections ---------------------------------------------------------------
 check_equal "nobody is connected" "$(kbroker connection list --json | tr -d '[:space:]')" "[]"
@@ -91,6 +100,27 @@ check_equal "the others stay" "$(kbroker listener list --json | fields listener)
 3
 4"
 check "the address is free again" kbroker --quiet listener add 127.0.0.1:9092
+ports() { kbroker listener list --json | fields port | xargs; }
+check "a listener is deleted by its address" kbroker listener delete 127.0.0.1:9093
+check "also with a protocol" kbroker listener remove SSL://127.0.0.1:9094
+check "and by the id" kbroker listener delete 3
+check "create is add" kbroker listener create apps=:9095
+kbroker listener add APPS=127.0.0.1:9096 2>/dev/null
+check_equal "names are completed" "$(kbroker completion words -- listener delete A | sort -u)" APPS
+check_fails "name and address must both fit" "no listener" kbroker listener delete OTHER=:9095
+check "a name stands for all that have it" kbroker listener delete Apps
+kbroker listener add :9095 2>/dev/null
+check "delete undoes an add on all addresses" kbroker listener delete :9095
+check_equal "only those are gone" "$(ports)" 9092
+status 1 "an add that cannot print its result fails" bash -c 'kbroker listener add --json :9095 >/dev/full'
+check_equal "and leaves no listener" "$(ports)" 9092
+
+# --- the warning ---------------------------------------------------------------
+said=$(kbroker listener add 127.0.0.1:9095 2>&1)
+check "the warning says who has access" grep -q "act as root: without a password, every user of this machine can" <<<"$said"
+check "its command works" bash -c "$(sed -n "s/.*Otherwise run '\([^']*\)'.*/\1/p" <<<"$said")"
+check_equal "and ends the warnings" "$(kbroker listener add 127.0.0.1:9096 2>&1)" ""
+
 check "a stop takes all of them" kbroker broker stop
 check_fails "no socket is left" "[Rr]efused" bash -c 'exec 7<>/dev/tcp/127.0.0.1/9092'
 done_testing

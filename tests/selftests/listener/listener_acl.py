@@ -48,6 +48,14 @@ def command():
     equal("the list", sorted(rows), sorted(wanted + [["User:alice", "*", "allow", "write", "topic:orders"]]))
     status, out = outcome("acl", "remove", "*", "read", "topic:bill*")
     say(status == 1 and "there is no such ACL" in out and "allows User:* to read topic:bill*" in out, "an ACL that does not exist", out)
+    before = kbroker("acl", "list")
+    for words in (("delete", "alice", "write", "topic:orders", "topic:none"),
+                  ("delete", "*", "read", "topic:bill*", "topic:none", "--deny", "--host", "0:0::1"),
+                  ("add", "alice", "all", "topic:new", "group:a\tb"), ("add", "alice", "write", "topic:orders", "transactional-id:a\tb")):
+        equal(f"a failed command changes nothing: {words}", (outcome("acl", *words)[0], kbroker("acl", "list")), (1, before))
+    kbroker("acl", "create", "alice", "write", "topic:orders", "topic:new", "topic:new")
+    kbroker("acl", "delete", "alice", "write", "topic:new", "topic:new")
+    equal("an ACL may be named twice", kbroker("acl", "list"), before)
     kbroker("acl", "remove", "*", "read", "topic:bill*", "--deny", "--host", "::1")
     equal("one is removed", len(kbroker("acl", "list").splitlines()), 5)
     equal("all ACLs of a principal are removed", outcome("acl", "remove", "*"), (0, ""))

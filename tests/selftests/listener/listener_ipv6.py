@@ -7,6 +7,7 @@ with it. A listener on all IPv6 addresses leaves the IPv4 addresses to others, a
 import json
 import os
 import socket
+import subprocess
 
 import listener_client
 from device_lib import batch, batch_records, equal, kbroker, run, say, topic, wait_for
@@ -58,6 +59,15 @@ def main():
     equal("each counts its own", [one["accepted"] for one in listeners()], [1, 1, 1])
     kbroker("listener", "add", ":9094")
     equal("no host stands for both kinds", sorted(one["address"] for one in listeners() if one["port"] == 9094), ["0.0.0.0", "::"])
+    before = [one["listener"] for one in listeners()]
+    kbroker("listener", "add", "[::]:9095")
+    failed = subprocess.run(("kbroker", "--json", "listener", "add", ":9095"), capture_output=True, text=True, check=False)
+    equal("an add fails if one kind is in use", (failed.returncode, failed.stdout), (1, ""))
+    equal("and leaves none of the other", [one["address"] for one in listeners() if one["port"] == 9095], ["::"])
+    kbroker("listener", "delete", "[0::0]:9095")
+    kbroker("listener", "add", ":9095")
+    kbroker("listener", "delete", ":9095")
+    equal("delete takes both kinds", [one["listener"] for one in listeners()], before)
 
     kbroker("broker", "alter", "--config", "max.connections.per.ip=2")
     say(wait_for(lambda: len(json.loads(kbroker("--json", "connection", "list"))) == 3), "three are connected")

@@ -5,13 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster/setup.h"
+#include "clients/listener.h"
 #include "kbroker.h"
 #include "names.h"
 #include "objects.h"
 #include "records/device.h"
 
-#define USE_ACLS "kbroker broker alter%s --config authorizer.class.name=StandardAuthorizer"
 #define OP(name) (1U << KBROKER_ACL_OPERATION_##name)
 
 /* the operations that Kafka has for each kind of resource */
@@ -31,9 +30,9 @@ static const struct kb_opt add_opts[] = {
 	{ 0 }
 };
 
-static const struct kb_opt remove_opts[] = {
-	{ "deny", 0, NULL, "remove only ACLs that deny something" },
-	{ "host", 0, "ADDRESS", "remove only ACLs for clients with this IP address" },
+static const struct kb_opt delete_opts[] = {
+	{ "deny", 0, NULL, "delete only ACLs that deny something" },
+	{ "host", 0, "ADDRESS", "delete only ACLs for clients with this IP address" },
 	{ 0 }
 };
 
@@ -75,7 +74,7 @@ static void warn_principal(const char *principal)
 
 /* ---- list ---- */
 
-/* as "kbroker acl remove" wants it */
+/* as "kbroker acl delete" wants it */
 static void acl_row(struct kb_table *tab, const struct kb_nl_msg *msg)
 {
 	bool prefixed = kb_attr_u8(msg->attrs[KBROKER_A_ACL_PATTERN]) == KBROKER_ACL_PATTERN_PREFIXED;
@@ -214,7 +213,7 @@ static int check_operations(unsigned int set, const struct resource *of)
 			names(applicable[of->kind]));
 }
 
-/* An ACL for a name that no topic can have can only be removed. */
+/* An ACL for a name that no topic can have can only be deleted. */
 static int check_new(const char *text, const struct resource *of)
 {
 	const char *problem = topic_problem(of->kind, of->pattern, of->name);
@@ -226,13 +225,13 @@ static int check_new(const char *text, const struct resource *of)
 	return KB_OK;
 }
 
-/* ---- add and remove ---- */
+/* ---- add and delete ---- */
 
 /* One ACL, or if @operation is 0, a filter for all of the principal */
 static int change(struct kb_nl *nl, uint8_t cmd, const char *principal, uint8_t operation,
 		  const struct resource *resource)
 {
-	const char *host = kb_opt_get("host"), *what = cmd == KBROKER_CMD_ACL_SET ? "add" : "remove";
+	const char *host = kb_opt_get("host"), *what = cmd == KBROKER_CMD_ACL_SET ? "add" : "delete";
 	struct nl_msg *msg = kb_request(nl, cmd, 0);
 	bool deny = kb_opt_has("deny");
 	const char *hint = NULL;
@@ -255,7 +254,7 @@ static int change(struct kb_nl *nl, uint8_t cmd, const char *principal, uint8_t 
 	if (ret == -ENOENT)
 		hint = "'kbroker acl list' lists the ACLs";
 	if (!operation)
-		return kb_op_result(nl, ret, op, hint, "cannot remove the ACLs of %s", principal);
+		return kb_op_result(nl, ret, op, hint, "cannot delete the ACLs of %s", principal);
 	return kb_op_result(nl, ret, op, hint, "cannot %s the ACL that %s %s to %s %s%s%s%s", what,
 			    deny ? "forbids" : "allows", principal, kb_acl_operations[operation],
 			    kb_acl_resources[resource->kind],
@@ -264,29 +263,146 @@ static int change(struct kb_nl *nl, uint8_t cmd, const char *principal, uint8_t 
 			    resource->pattern == KBROKER_ACL_PATTERN_PREFIXED ? "*" : "");
 }
 
-/* All operations with one resource */
-static int change_resource(struct kb_nl *nl, uint8_t cmd, const char *principal, unsigned int set,
-			   const struct resource *resource)
+/**
+ * struct step - one ACL of a command
+ * @resource: its resource
+ * @operation: its operation
+ * @alike: ACLs of the broker that differ from it at most in the address of --host
+ * @alike_before: the same before the command
+ * @done: the command has added or deleted it
+ */
+struct step {
+	struct resource resource;
+	uint8_t operation;
+	unsigned int alike;
+	unsigned int alike_before;
+	bool done;
+};
+
+/**
+ * struct steps - the ACLs of a command, of which the kernel takes one in each request
+ * @cmd: KBROKER_CMD_ACL_SET or KBROKER_CMD_ACL_DEL
+ * @principal: their principal
+ * @list: the ACLs, each once
+ * @count: entries of @list
+ */
+struct steps {
+	uint8_t cmd;
+	char *principal;
+	struct step *list;
+	size_t count;
+};
+
+static struct step *find_step(const struct steps *steps, uint8_t operation, uint8_t kind, uint8_t pattern,
+			      const char *name)
 {
-	int ret = KB_OK;
+	size_t i;
+
+	for (i = 0; i < steps->count; i++) {
+		struct step *step = &steps->list[i];
+
+		if (step->operation == operation && step->resource.kind == kind && step->resource.pattern == pattern &&
+		    !strcmp(step->resource.name, name))
+			return step;
+	}
+	return NULL;
+}
+
+/* all operations of @set with one resource */
+static void add_steps(struct steps *steps, unsigned int set, const struct resource *of)
+{
 	uint8_t i;
 
-	for (i = 1; ret == KB_OK && i < ARRAY_SIZE(kb_acl_operations); i++)
-		if (set & (1U << i))
-			ret = change(nl, cmd, principal, i, resource);
+	for (i = 1; i < ARRAY_SIZE(kb_acl_operations); i++) {
+		if (!(set & (1U << i)) || find_step(steps, i, of->kind, of->pattern, of->name))
+			continue;
+		steps->list = kb_realloc(steps->list, (steps->count + 1) * sizeof(*steps->list));
+		steps->list[steps->count++] = (struct step){ .resource = *of, .operation = i };
+	}
+}
+
+/* The kernel has its own spelling of an address, so --host is not compared. */
+static void take_alike(const struct kb_nl_msg *msg, void *arg)
+{
+	bool deny = kb_attr_u8(msg->attrs[KBROKER_A_ACL_PERMISSION]) == KBROKER_ACL_PERMISSION_DENY;
+	const struct steps *steps = arg;
+	struct step *step;
+
+	if (strcmp(kb_attr_text(msg->attrs[KBROKER_A_ACL_PRINCIPAL]), steps->principal) || deny != kb_opt_has("deny") ||
+	    (!kb_opt_has("host") && strcmp(kb_attr_text(msg->attrs[KBROKER_A_ACL_HOST]), "*")))
+		return;
+	step = find_step(steps, kb_attr_u8(msg->attrs[KBROKER_A_ACL_OPERATION]),
+			 kb_attr_u8(msg->attrs[KBROKER_A_ACL_RESOURCE]), kb_attr_u8(msg->attrs[KBROKER_A_ACL_PATTERN]),
+			 kb_attr_text(msg->attrs[KBROKER_A_ACL_NAME]));
+	if (step)
+		step->alike++;
+}
+
+static int count_alike(struct kb_nl *nl, struct steps *steps)
+{
+	size_t i;
+	int err;
+
+	for (i = 0; i < steps->count; i++) {
+		steps->list[i].alike_before = steps->list[i].alike;
+		steps->list[i].alike = 0;
+	}
+	err = kb_nl_call(nl, kb_request(nl, KBROKER_CMD_ACL_GET, NLM_F_DUMP), take_alike, steps);
+	return err ? kb_nl_refused(nl, err, NULL, "cannot list the ACLs") : KB_OK;
+}
+
+/* Take back the steps that are done. An ACL that was added although it existed stays. */
+static void undo_steps(struct kb_nl *nl, struct steps *steps)
+{
+	bool added = steps->cmd == KBROKER_CMD_ACL_SET;
+	int ret = kb_interrupted() ? KB_REFUSED : count_alike(nl, steps);
+	size_t i;
+
+	for (i = 0; ret == KB_OK && i < steps->count; i++) {
+		const struct step *step = &steps->list[i];
+
+		if (step->done && (!added || step->alike > step->alike_before))
+			ret = change(nl, added ? KBROKER_CMD_ACL_DEL : KBROKER_CMD_ACL_SET, steps->principal,
+				     step->operation, &step->resource);
+	}
+	if (ret != KB_OK)
+		kb_fail(0, "'kbroker acl list' lists the ACLs", "some of the ACLs stay %s",
+			added ? "added" : "deleted");
+}
+
+static int run_steps(struct kb_nl *nl, struct steps *steps)
+{
+	int ret = steps->count > 1 ? count_alike(nl, steps) : KB_OK, round;
+	bool changed = false;
+	size_t i;
+
+	/* The ACLs that do not exist come first, so that their deletion fails before anything has changed. */
+	for (round = 0; round < 2; round++) {
+		for (i = 0; ret == KB_OK && i < steps->count; i++) {
+			struct step *step = &steps->list[i];
+
+			if (step->done || (step->alike && !round))
+				continue;
+			ret = change(nl, steps->cmd, steps->principal, step->operation, &step->resource);
+			step->done = ret == KB_OK;
+			changed |= step->done;
+		}
+	}
+	if (ret != KB_OK && changed)
+		undo_steps(nl, steps);
 	return ret;
 }
 
 /* Nothing is changed unless all words are valid. */
 static int change_all(uint8_t cmd, int argc, char **argv)
 {
+	struct steps steps = { .cmd = cmd };
 	struct resource resource;
-	char *principal = NULL;
 	unsigned int set = 0;
 	struct kb_nl nl;
 	int i, ret;
 
-	ret = kb_arg_principal(argv[0], &principal);
+	ret = kb_arg_principal(argv[0], &steps.principal);
 	if (ret == KB_OK && argc == 2)
 		ret = kb_usage("missing argument: a RESOURCE, such as topic:NAME");
 	if (ret == KB_OK && argc > 2)
@@ -297,39 +413,35 @@ static int change_all(uint8_t cmd, int argc, char **argv)
 			ret = check_operations(set, &resource);
 		if (ret == KB_OK && cmd == KBROKER_CMD_ACL_SET)
 			ret = check_new(argv[i], &resource);
+		if (ret == KB_OK)
+			add_steps(&steps, set, &resource);
 	}
 	if (ret == KB_OK && cmd == KBROKER_CMD_ACL_SET)
-		warn_principal(principal);
+		warn_principal(steps.principal);
 	if (ret == KB_OK && kb_nl_open(&nl))
 		ret = KB_REFUSED;
 	if (ret != KB_OK)
 		goto out;
-	if (argc == 1)
-		ret = change(&nl, cmd, principal, 0, NULL);
-	for (i = 2; ret == KB_OK && i < argc; i++) {
-		take_resource(argv[i], &resource);
-		ret = change_resource(&nl, cmd, principal, set, &resource);
-	}
+	ret = argc == 1 ? change(&nl, cmd, steps.principal, 0, NULL) : run_steps(&nl, &steps);
 	kb_nl_close(&nl);
 out:
-	free(principal);
+	free(steps.list);
+	free(steps.principal);
 	return ret;
 }
 
 /* Who adds ACLs without using them should know. */
 static void remark_unused(void)
 {
-	struct kb_running running;
 	struct kb_nl nl;
 	char *class;
 
 	if (kb_nl_open(&nl))
 		return;
-	kb_running_get(kb_broker_name(), &running);
 	class = kb_config_value(&nl, NULL, "authorizer.class.name");
 	if (class && !class[0])
-		kb_remark("the broker does not use its ACLs yet; to change that, run '" USE_ACLS "'",
-			  running.member ? " --all-brokers" : "");
+		kb_remark("the broker does not use its ACLs yet; to change that, run '%s'",
+			  kb_acls_command(kb_broker_name()));
 	free(class);
 	kb_nl_close(&nl);
 }
@@ -343,7 +455,7 @@ static int cmd_add(int argc, char **argv)
 	return ret;
 }
 
-static int cmd_remove(int argc, char **argv)
+static int cmd_delete(int argc, char **argv)
 {
 	return change_all(KBROKER_CMD_ACL_DEL, argc, argv);
 }
@@ -351,6 +463,6 @@ static int cmd_remove(int argc, char **argv)
 const struct kb_cmd kb_cmds_acl[] = {
 	{ "list", NULL, "list the ACLs", NULL, cmd_list },
 	{ "add", "PRINCIPAL OPERATION RESOURCE...", "allow or deny operations", add_opts, cmd_add },
-	{ "remove", "PRINCIPAL [OPERATION] [RESOURCE...]", "remove ACLs of a principal", remove_opts, cmd_remove },
+	{ "delete", "PRINCIPAL [OPERATION] [RESOURCE...]", "delete ACLs of a principal", delete_opts, cmd_delete },
 	{ 0 }
 };

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /* "kbroker listener": the addresses where the broker accepts Kafka clients. */
+#include <arpa/inet.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
@@ -8,6 +9,9 @@
 #include "clients/tls.h"
 #include "kbroker.h"
 #include "objects.h"
+
+#define HINT_LIST "'kbroker listener list' lists the listeners"
+#define HINT_IN_USE "choose another port; 'kbroker listener list' and 'ss -ltnp' show what uses this one"
 
 static const struct kb_opt add_opts[] = {
 	{ "tls", 0, NULL, "encrypt its connections; needs --certificate" },
@@ -128,38 +132,38 @@ static struct nl_msg *request_one(struct kb_nl *nl, uint8_t cmd, uint32_t id)
 	return msg;
 }
 
-/* The TLS daemon opens it now; if that fails, it goes away again. */
+/* The TLS daemon opens it now. */
 static int open_tls(struct kb_nl *nl, uint32_t id, const char *at)
 {
 	struct kb_tls_verdict verdict = { .id = id };
 	int ret = kb_tls_wait(nl, &verdict);
 
-	if (ret == KB_OK && !verdict.failed)
-		return KB_OK;
-	kb_nl_call(nl, request_one(nl, KBROKER_CMD_LISTENER_DEL, id), NULL, NULL);
-	return ret == KB_OK ? kb_fail(EIO, NULL, "cannot listen on %s: %s", at, verdict.why) : ret;
+	return ret == KB_OK && verdict.failed ? kb_fail(EIO, NULL, "cannot listen on %s: %s", at, verdict.why) : ret;
 }
 
-static int add_one(struct kb_nl *nl, const struct kb_listeners *listeners, size_t n)
+/* *@id is set as soon as the listener exists, also if it then cannot be opened */
+static int add_one(struct kb_nl *nl, const struct kb_listeners *listeners, size_t n, uint32_t *id)
 {
 	struct nl_msg *msg = kb_request(nl, KBROKER_CMD_LISTENER_NEW, 0);
 	char at[KBROKER_ADDRESS_MAX + 16];
-	struct kb_json js;
-	uint32_t id = 0;
 	int ret;
 
 	kb_listener_put(msg, listeners, n);
 	kb_host_port(at, sizeof(at), listeners->list[n].address, listeners->list[n].port);
-	ret = kb_nl_call(nl, msg, take_id, &id);
+	ret = kb_nl_call(nl, msg, take_id, id);
 	if (ret)
 		return kb_nl_refused(nl, ret,
-				     ret == -EACCES ? "add --sasl, and create users with 'kbroker user add'" : NULL,
+				     ret == -EACCES ? "add --sasl, and create users with 'kbroker user add'" :
+				     ret == -EADDRINUSE ? HINT_IN_USE : NULL,
 				     "cannot listen on %s", at);
-	if (listeners->list[n].tls) {
-		ret = open_tls(nl, id, at);
-		if (ret != KB_OK)
-			return ret;
-	}
+	return listeners->list[n].tls ? open_tls(nl, *id, at) : KB_OK;
+}
+
+static int show_one(struct kb_nl *nl, uint32_t id)
+{
+	struct kb_json js;
+	int ret;
+
 	kb_json_init(&js, stdout, true);
 	if (kb.json)
 		kb_json_object(&js, NULL);
@@ -169,7 +173,39 @@ static int add_one(struct kb_nl *nl, const struct kb_listeners *listeners, size_
 		kb_json_finish(&js);
 	}
 	/* somebody may have deleted it at once */
-	return !ret || ret == -ENOENT ? KB_OK : kb_nl_refused(nl, ret, NULL, "cannot show the listener on %s", at);
+	if (ret && ret != -ENOENT)
+		return kb_nl_refused(nl, ret, NULL, "cannot show listener %" PRIu32, id);
+	return kb_out_check();
+}
+
+/* A listener that is gone already is no error. The id 0 stands for none. */
+static int delete_all(struct kb_nl *nl, const uint32_t *ids, size_t count)
+{
+	int ret = KB_OK, err;
+	size_t i;
+
+	for (i = 0; i < count; i++) {
+		err = ids[i] ? kb_nl_call(nl, request_one(nl, KBROKER_CMD_LISTENER_DEL, ids[i]), NULL, NULL) : 0;
+		if (err && err != -ENOENT)
+			ret = kb_nl_refused(nl, err, NULL, "cannot delete listener %" PRIu32, ids[i]);
+	}
+	return ret;
+}
+
+/* all of @listeners, or none */
+static int add_all(struct kb_nl *nl, const struct kb_listeners *listeners)
+{
+	uint32_t ids[KB_LISTENERS_MAX] = { 0 };
+	int ret = KB_OK;
+	size_t i;
+
+	for (i = 0; i < listeners->count && ret == KB_OK; i++)
+		ret = add_one(nl, listeners, i, &ids[i]);
+	for (i = 0; i < listeners->count && ret == KB_OK; i++)
+		ret = show_one(nl, ids[i]);
+	if (ret != KB_OK)
+		delete_all(nl, ids, listeners->count);
+	return ret;
 }
 
 static int cmd_add(int argc, char **argv)
@@ -177,7 +213,6 @@ static int cmd_add(int argc, char **argv)
 	struct kb_listeners listeners = { 0 };
 	int ret = kb_listeners_check();
 	struct kb_nl nl;
-	size_t i;
 
 	(void)argc;
 	if (ret == KB_OK)
@@ -192,29 +227,97 @@ static int cmd_add(int argc, char **argv)
 		return ret;
 	if (kb_nl_open(&nl))
 		return KB_REFUSED;
-	for (i = 0; i < listeners.count && ret == KB_OK; i++)
-		ret = add_one(&nl, &listeners, i);
+	ret = add_all(&nl, &listeners);
 	if (ret == KB_OK)
 		kb_listeners_warn(&nl, &listeners);
 	kb_nl_close(&nl);
-	return ret == KB_OK ? kb_out_check() : ret;
+	return ret;
 }
 
-static int cmd_del(int argc, char **argv)
+/**
+ * struct search - the listeners that a name or an address stands for
+ * @name: their name, or "" for any
+ * @at: their addresses; none: any
+ * @ids: result
+ * @count: entries of @ids
+ */
+struct search {
+	char name[KBROKER_LISTENER_NAME_MAX + 1];
+	struct kb_listeners at;
+	uint32_t ids[KB_LISTENERS_MAX];
+	size_t count;
+};
+
+/* The kernel and the C library write some IPv6 addresses differently. */
+static bool same_address(const char *a, const char *b)
+{
+	struct in6_addr raw_a, raw_b;
+
+	if (inet_pton(AF_INET6, a, &raw_a) == 1 && inet_pton(AF_INET6, b, &raw_b) == 1)
+		return !memcmp(&raw_a, &raw_b, sizeof(raw_a));
+	return !strcmp(a, b);
+}
+
+static void take_match(const struct kb_nl_msg *msg, void *arg)
+{
+	const char *address = kb_attr_text(msg->attrs[KBROKER_A_LISTENER_ADDRESS]);
+	uint16_t port = kb_attr_u16(msg->attrs[KBROKER_A_LISTENER_PORT]);
+	struct search *search = arg;
+	bool found = !search->at.count;
+	size_t i;
+
+	if (search->name[0] && strcmp(search->name, kb_attr_text(msg->attrs[KBROKER_A_LISTENER_NAME])))
+		return;
+	for (i = 0; i < search->at.count; i++)
+		found |= search->at.list[i].port == port && same_address(search->at.list[i].address, address);
+	if (found && search->count < ARRAY_SIZE(search->ids))
+		search->ids[search->count++] = kb_attr_u32(msg->attrs[KBROKER_A_LISTENER_ID]);
+}
+
+static int delete_matches(const char *text)
+{
+	struct search search = { 0 };
+	struct kb_nl nl;
+	int ret;
+
+	if (!kb_listener_name(text, strlen(text), search.name)) {
+		if (kb_listeners_describe(&search.at, text))
+			return KB_USAGE;
+		strcpy(search.name, search.at.list[0].name);
+	}
+	if (kb_nl_open(&nl))
+		return KB_REFUSED;
+	ret = kb_nl_call(&nl, kb_request(&nl, KBROKER_CMD_LISTENER_GET, NLM_F_DUMP), take_match, &search);
+	if (!ret && !search.count)
+		ret = kb_check_broker(&nl);
+	if (ret)
+		ret = kb_nl_refused(&nl, ret, NULL, "cannot delete listener %s", text);
+	else if (!search.count)
+		ret = kb_fail(ENOENT, HINT_LIST, "cannot delete listener %s: no listener has this %s", text,
+			      search.at.count ? "address" : "name");
+	else
+		ret = delete_all(&nl, search.ids, search.count);
+	kb_nl_close(&nl);
+	return ret;
+}
+
+static int cmd_delete(int argc, char **argv)
 {
 	static const struct kb_by_id listener = {
-		KBROKER_CMD_LISTENER_DEL, KBROKER_A_LISTENER_ID, 1, UINT32_MAX, "delete listener",
-		"'kbroker listener list' lists the listeners"
+		KBROKER_CMD_LISTENER_DEL, KBROKER_A_LISTENER_ID, 1, UINT32_MAX, "delete listener", HINT_LIST
 	};
+	const char *text = argv[0];
 
 	(void)argc;
-	return kb_remove_by_id(argv[0], &listener);
+	/* An empty word is a bad id here; as an address it would stand for all of port 9092. */
+	return text[strspn(text, "0123456789")] ? delete_matches(text) : kb_remove_by_id(text, &listener);
 }
 
 const struct kb_cmd kb_cmds_listener[] = {
 	{ "list", NULL, "list the broker's listeners", NULL, cmd_list },
 	{ "add", "ADDRESS", "make the broker listen on another address; NAME=ADDRESS names the listener",
 	  add_opts, cmd_add },
-	{ "del", "ID", "delete a listener and close its connections", NULL, cmd_del },
+	{ "delete", "LISTENER", "delete a listener by its id, name or address, and close its connections", NULL,
+	  cmd_delete },
 	{ 0 }
 };

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "clients/listener.h"
+#include "cluster/setup.h"
 #include "kbroker.h"
 #include "objects.h"
 
@@ -264,6 +265,40 @@ static int check_tls(const struct kb_endpoint *end)
 	return KB_OK;
 }
 
+/* @end gets the name, the protocol and the port of @text, and @host its host */
+static int parse(const char *text, struct kb_endpoint *end, char host[KBROKER_HOST_MAX + 1])
+{
+	const char *rest = kb_listener_skip_name(text), *address = skip_protocol(rest, end);
+
+	if (!address)
+		return KB_USAGE;
+	if (rest != text && !kb_listener_name(text, (size_t)(rest - text - 1), end->name))
+		return kb_usage("'%s': a listener's name has 1 to %d letters, digits, '_' and '-'", text,
+				KBROKER_LISTENER_NAME_MAX);
+	end->port = end->tls ? KB_PORT_TLS : KB_PORT_DEFAULT;
+	if (!kb_listener_split(address, host, &end->port))
+		return kb_usage("'%s' is not HOST:PORT, [IPV6]:PORT or :PORT", text);
+	if (is_number(host))
+		return kb_usage("'%s' is not HOST:PORT; write 127.0.0.1:%s, or :%s for all addresses", text, host,
+				host);
+	return KB_OK;
+}
+
+/* one entry for each address that @host stands for */
+static int add_host(struct kb_listeners *listeners, const char *host, const struct kb_endpoint *like,
+		    size_t advertised)
+{
+	int ret;
+
+	if (host[0] && strcmp(host, "*"))
+		return add_name(listeners, host, like, advertised);
+	ret = add_one(listeners, "0.0.0.0", like, advertised);
+	/* with port 0 the kernel would choose two different ports */
+	if (ret == KB_OK && like->port && !access("/proc/self/net/if_inet6", R_OK))
+		ret = add_one(listeners, "::", like, advertised);
+	return ret;
+}
+
 /**
  * kb_listeners_add() - parse a listener
  * @listeners: gets it; without a HOST these are two entries, for IPv4 and IPv6
@@ -279,32 +314,22 @@ int kb_listeners_add(struct kb_listeners *listeners, const char *text, size_t ad
 		.sasl = kb_opt_known("sasl") && kb_opt_has("sasl"),
 		.data_only = kb_opt_known("data-only") && kb_opt_has("data-only"),
 	};
-	const char *rest = kb_listener_skip_name(text), *address = skip_protocol(rest, &end);
 	char host[KBROKER_HOST_MAX + 1];
-	int ret;
 
-	if (!address)
-		return KB_USAGE;
-	if (rest != text && !kb_listener_name(text, (size_t)(rest - text - 1), end.name))
-		return kb_usage("'%s': a listener's name has 1 to %d letters, digits, '_' and '-'", text,
-				KBROKER_LISTENER_NAME_MAX);
-	end.port = end.tls ? KB_PORT_TLS : KB_PORT_DEFAULT;
-	if (!split(address, host, sizeof(host), &end.port))
-		return kb_usage("'%s' is not HOST:PORT, [IPV6]:PORT or :PORT", text);
-	if (end.tls && check_tls(&end))
+	if (parse(text, &end, host) || (end.tls && check_tls(&end)))
 		return KB_USAGE;
 	if (end.sasl && !mechanisms_of(&end))
 		return kb_usage("'%s': PLAIN sends the password, so it needs TLS", text);
-	if (is_number(host))
-		return kb_usage("'%s' is not HOST:PORT; write 127.0.0.1:%s, or :%s for all addresses", text, host,
-				host);
-	if (host[0] && strcmp(host, "*"))
-		return add_name(listeners, host, &end, advertised);
-	ret = add_one(listeners, "0.0.0.0", &end, advertised);
-	/* with port 0 the kernel would choose two different ports */
-	if (ret == KB_OK && end.port && !access("/proc/self/net/if_inet6", R_OK))
-		ret = add_one(listeners, "::", &end, advertised);
-	return ret;
+	return add_host(listeners, host, &end, advertised);
+}
+
+/** kb_listeners_describe() - kb_listeners_add() for a listener that exists, which needs no options */
+int kb_listeners_describe(struct kb_listeners *listeners, const char *text)
+{
+	char host[KBROKER_HOST_MAX + 1];
+	struct kb_endpoint end = { 0 };
+
+	return parse(text, &end, host) ?: add_host(listeners, host, &end, 0);
 }
 
 /**
@@ -545,30 +570,42 @@ void kb_listener_put(struct nl_msg *msg, const struct kb_listeners *listeners, s
 		nla_put_flag(msg, KBROKER_A_LISTENER_DATA_ONLY);
 }
 
-/* a broker or topic whose mode denies access to other users */
-struct closed {
+/**
+ * struct access - the broker's permissions
+ * @name: the broker's name, "" if there is none
+ * @uid: its owner
+ * @restricted: its mode or that of a topic keeps other users from reading or writing
+ */
+struct access {
+	char name[KBROKER_BROKER_NAME_MAX + 1];
 	uint32_t uid;
-	uint16_t mode;
-	bool known;
-	char topic[KBROKER_TOPIC_NAME_MAX + 1];
+	bool restricted;
 };
 
 static void take_broker(const struct kb_nl_msg *msg, void *arg)
 {
-	struct closed *closed = arg;
+	struct access *access = arg;
 
-	closed->uid = kb_attr_u32(msg->attrs[KBROKER_A_BROKER_UID]);
-	closed->mode = kb_attr_u16(msg->attrs[KBROKER_A_BROKER_MODE]);
-	closed->known = true;
+	snprintf(access->name, sizeof(access->name), "%s", kb_attr_text(msg->attrs[KBROKER_A_BROKER_NAME]));
+	access->uid = kb_attr_u32(msg->attrs[KBROKER_A_BROKER_UID]);
+	access->restricted = (kb_attr_u16(msg->attrs[KBROKER_A_BROKER_MODE]) & 06) != 06;
 }
 
 static void take_topic(const struct kb_nl_msg *msg, void *arg)
 {
-	struct closed *closed = arg;
+	struct access *access = arg;
 
 	if ((kb_attr_u16(msg->attrs[KBROKER_A_TOPIC_MODE]) & 06) != 06 &&
 	    !msg->attrs[KBROKER_A_TOPIC_INTERNAL])
-		snprintf(closed->topic, sizeof(closed->topic), "%s", kb_attr_text(msg->attrs[KBROKER_A_TOPIC_NAME]));
+		access->restricted = true;
+}
+
+/* whether a listener serves only clients with a password or a certificate */
+static bool authenticates(const struct kb_endpoint *end)
+{
+	const char *auth = tls_option(end, "client-auth");
+
+	return end->sasl || (end->tls && (auth ? !strcmp(auth, "required") : !!tls_option(end, "client-ca")));
 }
 
 static bool is_loopback(const char *address)
@@ -587,17 +624,41 @@ static bool warn_for_brokers(struct kb_nl *nl, const struct kb_listeners *listen
 	free(value);
 	for (i = 0; required && i < listeners->count; i++) {
 		const struct kb_endpoint *end = &listeners->list[i];
-		const char *auth = tls_option(end, "client-auth");
-		bool certificates = auth ? !strcmp(auth, "required") : !!tls_option(end, "client-ca");
 
-		if (end->sasl || (end->tls && certificates) || is_loopback(end->address))
+		if (authenticates(end) || is_loopback(end->address))
 			continue;
 		kb_host_port(at, sizeof(at), end->address, end->port);
-		kb_warn("the listener on %s serves no Kafka clients that do not authenticate, because listeners.require.authentication is set",
+		kb_warn("the listener on %s serves no Kafka clients that do not authenticate, because listeners.require.authentication is set; 'kbroker listener add --sasl :PORT' adds one for clients with a password",
 			at);
 		count++;
 	}
 	return count == listeners->count;
+}
+
+/** kb_acls_command() - the command that switches the ACLs of the broker @name on */
+const char *kb_acls_command(const char *name)
+{
+	struct kb_running running;
+
+	kb_running_get(name, &running);
+	return running.member ? "kbroker broker alter --all-brokers --config authorizer.class.name=StandardAuthorizer" :
+				"kbroker broker alter --config authorizer.class.name=StandardAuthorizer";
+}
+
+/* the people whom the most open of @listeners serves */
+static const char *audience(const struct kb_listeners *listeners)
+{
+	const char *who = "every user who logs in";
+	size_t i;
+
+	for (i = 0; i < listeners->count; i++) {
+		if (authenticates(&listeners->list[i]))
+			continue;
+		if (!is_loopback(listeners->list[i].address))
+			return "without a password, everybody who can reach this machine";
+		who = "without a password, every user of this machine";
+	}
+	return who;
 }
 
 /**
@@ -609,16 +670,15 @@ static bool warn_for_brokers(struct kb_nl *nl, const struct kb_listeners *listen
  */
 void kb_listeners_warn(struct kb_nl *nl, const struct kb_listeners *listeners)
 {
-	struct closed closed = { 0 };
-	bool local = true, sasl = true, acls;
+	struct access access = { 0 };
 	char *authorizer;
 	char user[32];
-	size_t i;
+	bool acls;
 
 	if (!listeners->count || warn_for_brokers(nl, listeners) || kb_opt_has("listener-user"))
 		return;
-	if (kb_nl_call(nl, kb_nl_request(nl, KBROKER_CMD_BROKER_GET, NLM_F_DUMP), take_broker, &closed) ||
-	    !closed.known)
+	if (kb_nl_call(nl, kb_nl_request(nl, KBROKER_CMD_BROKER_GET, NLM_F_DUMP), take_broker, &access) ||
+	    !access.name[0])
 		return;
 	/* with ACLs, modes do not count for these clients */
 	authorizer = kb_config_value(nl, NULL, "authorizer.class.name");
@@ -626,19 +686,11 @@ void kb_listeners_warn(struct kb_nl *nl, const struct kb_listeners *listeners)
 	free(authorizer);
 	if (acls)
 		return;
-	if ((closed.mode & 06) == 06)
-		kb_nl_call(nl, kb_nl_request(nl, KBROKER_CMD_TOPIC_GET, NLM_F_DUMP), take_topic, &closed);
-	if ((closed.mode & 06) == 06 && !closed.topic[0])
-		return;
-	for (i = 0; i < listeners->count; i++) {
-		local = local && is_loopback(listeners->list[i].address);
-		sasl = sasl && listeners->list[i].sasl;
-	}
-	kb_warn("Kafka clients act as the broker's owner, %s: %s now has access to %s%s, which its mode denies to others; --listener-user sets another user",
-		kb_user_name(closed.uid, user),
-		sasl ? "until ACLs are switched on, every user who logs in" :
-		local ? "every user of this machine" : "everybody who can reach this machine",
-		closed.topic[0] ? "topic " : "the broker", closed.topic);
+	if (!access.restricted)
+		kb_nl_call(nl, kb_nl_request(nl, KBROKER_CMD_TOPIC_GET, NLM_F_DUMP), take_topic, &access);
+	if (access.restricted)
+		kb_warn("Kafka clients act as %s: %s can now read, write and delete topics. If you trust them all, do nothing. Otherwise run '%s', which refuses each client until 'kbroker acl add' allows it",
+			kb_user_name(access.uid, user), audience(listeners), kb_acls_command(access.name));
 }
 
 /** kb_listeners_have_tls() - whether a --listener asks for TLS */

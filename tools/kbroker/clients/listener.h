@@ -71,6 +71,7 @@ bool kb_listener_name(const char *text, size_t len, char name[KBROKER_LISTENER_N
 const char *kb_listener_skip_name(const char *text);
 bool kb_listener_split(const char *text, char host[KBROKER_HOST_MAX + 1], uint16_t *port);
 int kb_listeners_add(struct kb_listeners *listeners, const char *text, size_t advertised);
+int kb_listeners_describe(struct kb_listeners *listeners, const char *text);
 int kb_listeners_limit(struct kb_listeners *listeners, const char *text);
 uint8_t kb_mechanism_parse(const char *name);
 uint8_t kb_mechanisms_given(void);
@@ -82,6 +83,7 @@ int kb_listeners_check_ports(const struct kb_listeners *listeners);
 bool kb_listeners_have_tls(void);
 void kb_listener_put(struct nl_msg *msg, const struct kb_listeners *listeners, size_t n);
 int kb_advertised_put(struct nl_msg *msg, size_t n, int host_type, int port_type);
+const char *kb_acls_command(const char *name);
 void kb_listeners_warn(struct kb_nl *nl, const struct kb_listeners *listeners);
 
 #endif /* KBROKER_TOOL_LISTENER_H */

@@ -105,7 +105,8 @@ static void take_listener(const struct kb_nl_msg *msg, void *arg)
 		return;
 	kb_host_port(at, sizeof(at), kb_attr_text(msg->attrs[KBROKER_A_LISTENER_ADDRESS]),
 		     kb_attr_u16(msg->attrs[KBROKER_A_LISTENER_PORT]));
-	kb_warn("the broker does not listen on %s: %s", at, look->verdict.why);
+	kb_warn("the broker does not listen on %s: %s; remove the cause, and kbroker-tlsd opens the listener by itself",
+		at, look->verdict.why);
 }
 
 static int look_at(struct kb_nl *nl, struct look *look)
