@@ -20,7 +20,9 @@ all: modules tools
 
 help:
 	@echo "make demo            see it work: builds, boots a throw-away machine, cuts its power"
-	@echo "make check           test it: builds the module, boots virtual machines"
+	@echo "make serve           a broker in a virtual machine, on localhost:9092 (PORT, NODES, DATA, SHARE)"
+	@echo "make serve-shell     a shell in that machine (PORT, COMMAND)"
+	@echo "make check           test it: the unit tests, and each feature once"
 	@echo "make shell           a shell in a machine with the module loaded"
 	@echo ""
 	@echo "make modules         kbroker.ko for KERNEL: native, running, uml, or one of tests/lib/kernels"
@@ -37,7 +39,8 @@ help:
 	@echo "make soak            mixed Kafka clients for half an hour"
 	@echo "make check-static    layers, style, sparse, documents"
 	@echo "make check-install   the packages in fresh Debians: install, boot, new kernels, purge"
-	@echo "make check-release   check, and what a release must pass; resumes at the same commit"
+	@echo "make check-all       check, and all that a change must pass; resumes at the same commit"
+	@echo "make check-release   check-all, and what a release must pass; resumes, too"
 	@echo "make check-long      check-release, and all that takes longer; resumes, too (KERNEL)"
 	@echo "make check-debug     KUnit and all selftests under KASAN, lockdep, UBSAN and kmemleak"
 	@echo "make check-chaos     ten thousand simulated clusters, and one of machines that die"
@@ -93,6 +96,12 @@ clean:
 demo:
 	@tests/demo/run
 
+serve:
+	@tests/serve/run
+
+serve-shell:
+	@tests/serve/shell
+
 shell: setup-demo setup-kcat modules tools
 	@tests/vm/run --interactive --timeout 86400 -- tests/demo/shell
 
@@ -100,6 +109,9 @@ shell: setup-demo setup-kcat modules tools
 
 check: setup-check
 	@tests/run
+
+check-all: setup-check-all
+	@tests/run --all
 
 check-release: setup-release
 	@tests/run --release
@@ -110,13 +122,13 @@ check-long: setup-all
 check-install:
 	@tests/deb/run
 
-check-debug: setup-check
+check-debug: setup-check-all
 	@tests/run kunit selftest-uml
 
-check-chaos: setup-check
+check-chaos: setup-check-all
 	@tests/run --verbose simulation clusters queue-clusters chaos machines
 
-check-accidents: setup-check
+check-accidents: setup-check-all
 	@tests/accidents/run
 	@tests/accidents/run --seconds $(or $(ACCIDENTS_SECONDS),600) $(if $(SEED),--seed $(SEED))
 
@@ -125,10 +137,10 @@ check-races: setup-races
 		tests/races/run --kernel $$kernel --seconds $(or $(RACES_SECONDS),180) $(if $(SEED),--seed $(SEED)) || exit; \
 	done
 
-check-static: setup-check
+check-static: setup-check-all
 	@tests/run static style style-all sparse
 
-check-one: setup-check
+check-one: setup-check-all
 	@tests/run --verbose $(SUITE)
 
 kunit: setup-uml
@@ -167,5 +179,5 @@ bench-counts: setup-bench-counts tools
 	@tests/bench/access
 	@tests/bench/transactions
 
-.PHONY: all help modules tools install uninstall deb docs clean demo shell check check-release check-long check-install check-chaos check-accidents check-races check-debug check-static check-one \
+.PHONY: all help modules tools install uninstall deb docs clean demo serve serve-shell shell check check-all check-release check-long check-install check-chaos check-accidents check-races check-debug check-static check-one \
 	kunit selftest interop interop-apps soak fuzz fuzz-kernel coverage bench bench-copies bench-counts

@@ -48,6 +48,7 @@ packages_for()
 	s3)         echo python3 openssl ;;	# and rclone
 	s3-servers) echo curl iproute2 python3 util-linux ;;
 	kcat)       echo kcat ;;
+	python)     echo python3 ;;
 	interop)    echo kcat python3-kafka python3-lz4 python3-snappy python3-zstandard python3-confluent-kafka ;;
 	kafkajs)    # keep a Node.js that was installed another way
 		    command -v node >/dev/null || echo nodejs

@@ -28,13 +28,13 @@
 #	containers	run Podman and Docker in a virtual machine
 #	disks		make the file systems and arrays of tests/powercut/disks
 #	docs, coverage, model, litmus, conversations, selftests, interop, kafkajs, librdkafka
-#	demo, selftest, bench, bench-counts	what these targets of make need, for one kernel
-#	check, release	what "make check" and "make check-release" need
+#	demo, serve, selftest, bench, bench-counts	what these targets of make need, for one kernel
+#	check, check-all, release	what "make check", "make check-all" and "make check-release" need
 #	all		everything
 #
 # Kernels and their headers are unpacked into the cache rather than installed: a test must
 # not add a boot entry. The machine's apt sources are never touched. The exit status is 4
-# if this machine cannot have a kernel; check, release and all go on without it.
+# if this machine cannot have a kernel; check, check-all, release and all go on without it.
 set -euo pipefail
 . "$(dirname "$0")/common.sh"
 . "$KB_TOP/tests/lib/packages.sh"
@@ -48,18 +48,23 @@ expand()
 	case $1 in
 	deb)   echo tools daemon deb ;;
 	demo)  echo "build-$kernel tools daemon vm-$kernel" ;;
+	serve) echo "$(expand demo) kcat python" ;;
 	selftest) echo "build-$kernel tools vm-$kernel selftests" ;;
 	bench) echo "build-$kernel tools daemon vm-$kernel source-7.3 kafka-peer mirrormaker kcat nats" ;;
 	bench-counts) echo "build-$kernel tools vm-$kernel uml bench-counts" ;;
 	races) echo source-7.3 tools daemon vm-6.12 selftests interop ;;
 	fuzz-kernel) echo source-7.3 tools fuzz conversations ;;
 	check)
+		[ "$(kb_sample_kernel)" = uml ] || echo build-native vm-native
+		echo tools uml unit daemon selftests kcat
+		;;
+	check-all)
 		for kernel in $(kb_check_kernels); do
 			echo "build-$kernel vm-$kernel"
 		done
 		echo tools uml unit instructions daemon checks litmus selftests docs interop s3
 		;;
-	release) echo "$(expand check) build-7.3 vm-7.3 source-7.3 debootstrap fuzz kafkajs kafka model disks" ;;
+	release) echo "$(expand check-all) build-7.3 vm-7.3 source-7.3 debootstrap fuzz kafkajs kafka model disks" ;;
 	all)   echo "$(expand release) apps foreign librdkafka bench-counts kafka-peer mirrormaker nats web containers" ;;
 	*)     echo "$1" ;;
 	esac
@@ -362,7 +367,7 @@ main()
 	exec 8>"$KB_CACHE/.setup.lock"
 	flock 8
 	for purpose; do
-		case $purpose in check|release|all) suites=1 ;; esac
+		case $purpose in check|check-all|release|all) suites=1 ;; esac
 		for part in $(expand "$purpose"); do
 			known "$part"
 			purposes+=("$part")

@@ -42,10 +42,16 @@ kb_kernel_release()
 	[ "${suite%-backports}" = "$(kb_debian_release)" ] || printf '%s\n' "${suite%-backports}"
 }
 
-# kb_check_kernels: the two kernels of "make check", which are the same one except on Debian 12
+# kb_check_kernels: the two kernels of "make check-all", which are the same one except on Debian 12
 kb_check_kernels()
 {
 	if [ "$(kb_debian_release) $(kb_host_arch)" = "bookworm amd64" ]; then echo 6.1 6.12; else echo native native; fi
+}
+
+# kb_sample_kernel: the kernel of the selftests in "make check"; only Debian 12 is sure to have the user-mode one
+kb_sample_kernel()
+{
+	if [ "$(kb_check_kernels)" = "native native" ]; then echo native; else echo uml; fi
 }
 
 # kb_default_kernel: the kernel for a command that names none
