@@ -353,7 +353,7 @@ int kbr_reader_check_start(struct kbr_open *open, unsigned int index)
 	if (likely(position >= start) || kbr_replica_is_elsewhere(part))
 		return 0;
 	kbr_reader_seek(open, index, start);
-	if (position < 0)
+	if (position < 0 || kbr_snapshot_excludes(&open->reader, index, position))
 		return 0;
 	WRITE_ONCE(open->handle.lost, open->handle.lost + (start - position));
 	if (!open->handle.read_any || open->handle.format == KBROKER_FORMAT_LINES)
@@ -471,7 +471,7 @@ int kbr_reader_look_remote(struct kbr_open *open, unsigned int index, struct kbr
 	/* Retention moved on; or the log was cut: it goes on at the end. */
 	kbr_reader_seek(open, index, pos->offset < bounds.start ? bounds.start : bounds.hw);
 	ret = 0;
-	if (position >= 0 && position < bounds.start) {
+	if (position >= 0 && position < bounds.start && !kbr_snapshot_excludes(&open->reader, index, position)) {
 		WRITE_ONCE(open->handle.lost, open->handle.lost + (bounds.start - position));
 		if (open->handle.read_any && open->handle.format != KBROKER_FORMAT_LINES)
 			ret = -EPIPE;
@@ -738,6 +738,9 @@ static int kbr_reader_load_from(struct kbr_open *open, unsigned int index)
 	if (unlikely(kbr_reader_is_remote(part, pos->offset)))
 		return kbr_reader_load_remote(open, index);
 	ret = kbr_reader_fetch(open, index, reader->size ?: KBR_READER_BUF_MIN);
+	/* E3: the log was cut, so the records that are left to read will never come. */
+	if (!ret && unlikely(reader->ends) && kbr_replica_leads(part) && kbr_log_end(&part->log) < reader->ends[index])
+		return -EIO;
 	if (ret <= 0)
 		return ret;
 	reader->len = ret;

@@ -192,8 +192,11 @@ static int kbr_vfs_open(struct kbr_dir *d, const char *path, unsigned int flags,
 	if (args.filp->f_path.mnt != args.dir->path.mnt)
 		goto err_close;
 	/* ext4 without a journal can take a new, empty file for clean. A sync then writes neither inode nor name. */
-	if ((args.filp->f_mode & FMODE_CREATED) && args.dir->ext4 && !args.dir->journal)
+	if ((args.filp->f_mode & FMODE_CREATED) && args.dir->ext4 && !args.dir->journal) {
+		file_start_write(args.filp);
 		mark_inode_dirty(file_inode(args.filp));
+		file_end_write(args.filp);
+	}
 	/* Reading a log is no access that anybody wants to have on disk. */
 	spin_lock(&args.filp->f_lock);
 	args.filp->f_flags |= O_NOATIME;

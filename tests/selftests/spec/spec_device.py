@@ -520,7 +520,7 @@ def record_format():
             ("the struct cut", record(b"")[:47]), ("one byte", b"\0"),
             ("key_len too large", record(b"value", key_len=1)), ("value_len too small", record(b"value", value_len=4)),
             ("value_len 2^32-1", record(b"value", value_len=0xffffffff)), ("lengths that wrap to the sum", record(b"value", key_len=0xffffffff, value_len=6)),
-            ("headers_len too large", record(b"value", headers_len=8)), ("flags unknown", record(b"value", flags=5)),
+            ("headers_len too large", record(b"value", headers_len=8)), ("flags unknown", record(b"value", flags=9)),
             ("flags bit 31", record(b"value", flags=1 << 31 | 1)), ("null key with a length", record(b"value", b"key", flags=NULL_KEY)),
             ("null value with a length", record(b"value", b"key", flags=NULL_VALUE)),
             ("headers_count too large", record(b"v", None, [(b"a", b"b")], headers_count=2)),
@@ -1313,7 +1313,7 @@ def ioctls():
     fails("I2 23, too", errno.EINVAL, fcntl.ioctl, reader, GET_INFO, block)
     got = info(reader)
     equal("GET_INFO says what this open is", [got[k] for k in ("size", "format", "partition", "partitions", "acks", "flags", "batch_bytes_max", "lost", "features")],
-          [64, LINES, 0, 1, -1, 0, 1048588, 0, 0x7ff])
+          [64, LINES, 0, 1, -1, 0, 1048588, 0, 0xfff])
     shown = json.loads(kbroker("topic", "describe", "x", "--json"))
     import base64
     say(base64.urlsafe_b64encode(got["topic_id"]).decode().rstrip("=") in find(shown, "id"), "GET_INFO has the topic's UUID")
