@@ -99,6 +99,9 @@ demo:
 serve:
 	@tests/serve/run
 
+# The shell there expands the command, not make.
+override COMMAND := $(value COMMAND)
+export COMMAND
 serve-shell:
 	@tests/serve/shell
 

@@ -32,8 +32,9 @@ packages_for()
 	deb)        echo build-essential debhelper dh-dkms dpkg-dev lintian python3-docutils ;;
 	fuzz)       echo clang libclang-rt-dev llvm make libc6-dev 'pkgconf|pkg-config' libzstd-dev liblz4-dev zlib1g-dev libpcre2-dev
 		    echo libuv1-dev libgnutls28-dev libsnappy-dev libjansson-dev nettle-dev ;;
-	checks)     echo sparse perl shellcheck flake8 mypy python3-typeshed python3 python3-yaml python3-jsonschema xz-utils ;;
-	selftests)  echo dmsetup libsodium23 python3 python3-prometheus-client logrotate procps util-linux strace xfsprogs btrfs-progs ;;
+	checks)     echo sparse perl shellcheck flake8 mypy python3-typeshed python3 python3-yaml python3-jsonschema xz-utils
+		    echo python3-pip python3-setuptools python3-wheel ;;
+	selftests)  echo dmsetup jq libsodium23 python3 python3-prometheus-client logrotate procps util-linux strace xfsprogs btrfs-progs ;;
 	disks)      echo dmsetup python3 util-linux xfsprogs btrfs-progs f2fs-tools
 		    # With apt, mdadm is unpacked into the cache.
 		    kb_has_apt || echo mdadm ;;
@@ -47,6 +48,8 @@ packages_for()
 	litmus)     echo debian-archive-keyring xz-utils ;;
 	s3)         echo python3 openssl ;;	# and rclone
 	s3-servers) echo curl iproute2 python3 util-linux ;;
+	examples)   command -v go >/dev/null || echo golang-go
+		    command -v rustc >/dev/null || echo rustc ;;
 	kcat)       echo kcat ;;
 	python)     echo python3 ;;
 	interop)    echo kcat python3-kafka python3-lz4 python3-snappy python3-zstandard python3-confluent-kafka ;;

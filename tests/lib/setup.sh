@@ -27,7 +27,7 @@
 #	web		click through the page of "kbroker web" in a browser
 #	containers	run Podman and Docker in a virtual machine
 #	disks		make the file systems and arrays of tests/powercut/disks
-#	docs, coverage, model, litmus, conversations, selftests, interop, kafkajs, librdkafka
+#	docs, coverage, model, litmus, conversations, selftests, examples, interop, kafkajs, librdkafka
 #	demo, serve, selftest, bench, bench-counts	what these targets of make need, for one kernel
 #	check, check-all, release	what "make check", "make check-all" and "make check-release" need
 #	all		everything
@@ -62,7 +62,7 @@ expand()
 		for kernel in $(kb_check_kernels); do
 			echo "build-$kernel vm-$kernel"
 		done
-		echo tools uml unit instructions daemon checks litmus selftests docs interop s3
+		echo tools uml unit instructions daemon checks litmus selftests docs interop s3 examples
 		;;
 	release) echo "$(expand check-all) build-7.3 vm-7.3 source-7.3 debootstrap fuzz kafkajs kafka model disks" ;;
 	all)   echo "$(expand release) apps foreign librdkafka bench-counts kafka-peer mirrormaker nats web containers" ;;

@@ -21,7 +21,7 @@ from device_lib import results, say
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 DIR = "/var/lib/kbroker"
-ELSEWHERE = ("make ", "rmmod ")
+ELSEWHERE = ("echo hello | kcat", "make ", "rmmod ")
 
 
 def fenced(text):
