@@ -52,7 +52,7 @@ bool kbr_snapshot_is_read(struct kbr_open *open)
 	return i == reader->ends_count;
 }
 
-/* P12, E3: what read() returns when no more records will come */
+/* P12, E3: read() returns this result when no more records will come. */
 int kbr_snapshot_eof(struct kbr_open *open)
 {
 	if (!open->reader.ends)

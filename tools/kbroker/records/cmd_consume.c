@@ -61,7 +61,7 @@ struct source {
  * @offline: a partition was left out, since the broker could not open its log
  * @held: records that the command ends without
  * @read: records read, whether chosen or not
- * @news: those of them that restart --timeout-ms
+ * @news: records read that restart the timer of --timeout-ms
  * @filter: chooses the records
  * @only_latest: --latest
  * @latest: the records that --latest prints in the end
