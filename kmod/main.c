@@ -47,7 +47,7 @@ static int __init kbr_init(void)
 	err = kbr_fs_init();
 	if (err)
 		goto exit_chardev;
-	/* Last: from now on brokers may be started. */
+	/* Netlink is registered last, because it lets users start brokers. */
 	err = kbr_netlink_init();
 	if (err)
 		goto exit_fs;
@@ -69,9 +69,8 @@ exit_offload:
 }
 
 /*
- * A running broker, an open device and a mount hold a reference on the module,
- * so that none is left here; what kbr_broker_exit() waits for is the rest of a
- * worker that has just let go.
+ * Running brokers, open devices and mounts hold a module reference, so none of them is left here.
+ * kbr_broker_exit() only waits for a work item that has dropped its reference but has not returned yet.
  */
 static void __exit kbr_exit(void)
 {

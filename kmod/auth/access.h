@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * What a client of the network or a process may do. All handlers of requests and the devices ask here,
- * and here alone ACLs and the owner, group and mode of topics meet (Documentation/security-reference.rst).
+ * Access checks for Kafka clients and local processes. All request handlers and the devices call these functions, the
+ * only place that combines ACLs with a topic's owner, group and mode (Documentation/security-reference.rst).
  *
- * Connections remember what they were allowed to do with topics: server/permit.c.
+ * Connections cache the decisions about topics: see server/request.c.
  */
 #ifndef _KBR_AUTH_ACCESS_H
 #define _KBR_AUTH_ACCESS_H
@@ -17,8 +17,8 @@
 #include "broker/topic.h"
 
 /**
- * struct kbr_identity - who a client is for the ACLs
- * @host: its address
+ * struct kbr_identity - the identity of a client, as ACLs match it
+ * @host: the client's address
  * @principal: like "User:alice"
  */
 struct kbr_identity {
@@ -29,13 +29,13 @@ struct kbr_identity {
 /**
  * struct kbr_client - a client that sends a request
  * @broker: the broker
- * @cred: the user of its listener, or the Unix user to which its principal is mapped
- * @identity: NULL if no ACLs are used, or if there was no memory for it: then nothing is allowed
- * @user: its principal without "User:", for the audit trail
- * @peer: its address, likewise
- * @mapped: its principal is mapped (mapping.h): owner, group and mode count also with ACLs
- * @trusted: it is a broker of the cluster, which has checked its own clients
- * @quiet: it has not asked for this itself, so that a refusal is not reported
+ * @cred: Unix credentials that the client acts with: those of its listener, or those its principal is mapped to
+ * @identity: NULL if ACLs are off, or if its allocation failed, in which case ACLs allow nothing
+ * @user: the principal without "User:", for the audit trail
+ * @peer: the client's address, for the audit trail
+ * @mapped: the principal is mapped to a Unix user (mapping.h), so a topic's mode counts even with ACLs on
+ * @trusted: the client is a broker of the cluster, which has already checked the client that it acts for
+ * @quiet: do not audit a refusal, because the client did not explicitly ask for this access
  */
 struct kbr_client {
 	struct kbr_broker *broker;
@@ -54,67 +54,67 @@ static inline bool kbr_access_uses_acls(const struct kbr_broker *broker)
 	return READ_ONCE(broker->config.acl_enabled);
 }
 
-/** kbr_identity_alloc() - @principal without "User:"; free it with kfree(); NULL without memory */
+/** kbr_identity_alloc() - allocate an identity for @principal (without "User:"); kfree() it. NULL: no memory */
 struct kbr_identity *kbr_identity_alloc(const char *principal, const char *host);
 
 /**
- * kbr_client_refuse() - tell a client why it was refused
- * @without: the sentence if no ACLs are used
+ * kbr_client_refuse() - fill @why with the reason for which a client was refused
+ * @without: the message to use when ACLs are off
  */
 void kbr_client_refuse(const struct kbr_client *client, const char *without,
 		       struct kbr_refusal *why);
 /**
- * kbr_client_may_admin() - may it do @operation with the broker (Kafka: with the cluster)?
+ * kbr_client_may_admin() - may @client do @operation on the broker (Kafka's cluster resource)?
  *
- * Without ACLs only its owner and root may.
+ * When ACLs are off, only the broker's owner and root may.
  */
 bool kbr_client_may_admin(const struct kbr_client *client, enum kbr_acl_operation operation);
-/** kbr_access_operation() - the operation of ACLs that @what, KBR_MAY_*, is */
+/** kbr_access_operation() - convert @what, KBR_MAY_*, to an ACL operation */
 static inline enum kbr_acl_operation kbr_access_operation(unsigned int what)
 {
 	return what & KBR_MAY_PRODUCE ? KBR_ACL_WRITE :
 	       what & KBR_MAY_CONSUME ? KBR_ACL_READ : KBR_ACL_DESCRIBE;
 }
 
-/** kbr_client_may_create() - may it create the topic @name? */
+/** kbr_client_may_create() - may @client create the topic @name? */
 bool kbr_client_may_create(const struct kbr_client *client, const char *name);
 /**
- * kbr_client_use_topic() - may it do @what with @topic? KBR_MAY_*
+ * kbr_client_use_topic() - may @client access @topic for @what (KBR_MAY_*)?
  *
  * Return: 0; -EACCES; -EROFS produce to an internal topic.
  */
 int kbr_client_use_topic(const struct kbr_client *client, const struct kbr_topic *topic,
 			 unsigned int what);
 /**
- * kbr_client_may_miss() - may it learn that no topic has the name @name?
- * @operation: what it wants to do with the topic: if it may not, it learns only that
+ * kbr_client_may_miss() - may @client learn that the topic @name does not exist?
+ * @operation: the requested operation; a client without the right to it only gets an authorization error
  */
 bool kbr_client_may_miss(const struct kbr_client *client, const struct kbr_str *name,
 			 enum kbr_acl_operation operation);
-/** kbr_client_may_see() - may it know of @topic (KBR_ACL_DESCRIBE), or of its configs (KBR_ACL_DESCRIBE_CONFIGS)? */
+/** kbr_client_may_see() - may @client see @topic (KBR_ACL_DESCRIBE) or its configs (KBR_ACL_DESCRIBE_CONFIGS)? */
 bool kbr_client_may_see(const struct kbr_client *client, const struct kbr_topic *topic,
 			enum kbr_acl_operation operation);
-/** kbr_client_may_change() - may it change or delete @topic? */
+/** kbr_client_may_change() - may @client change or delete @topic? */
 bool kbr_client_may_change(const struct kbr_client *client, const struct kbr_topic *topic,
 			   enum kbr_acl_operation operation);
-/** kbr_client_may_group() - may it do that with the group @name? */
+/** kbr_client_may_group() - may @client do @operation on the group @name? */
 bool kbr_client_may_group(const struct kbr_client *client, const struct kbr_str *name,
 			  enum kbr_acl_operation operation);
-/** kbr_client_may_txn() - may it do that with the transactional id @name? */
+/** kbr_client_may_txn() - may @client do @operation on the transactional id @name? */
 bool kbr_client_may_txn(const struct kbr_client *client, const struct kbr_str *name,
 			enum kbr_acl_operation operation);
-/** kbr_client_may_be_idempotent() - may it get a producer id without a transactional id? */
+/** kbr_client_may_be_idempotent() - may @client get a producer id without a transactional id? */
 bool kbr_client_may_be_idempotent(const struct kbr_client *client);
 
 /**
- * kbr_process_use_topic() - may a process with @cred open a device of @topic for @what? KBR_MAY_*
+ * kbr_process_use_topic() - may a process with @cred open a device of @topic for the access @what (KBR_MAY_*)?
  *
- * The mode must allow it, and no ACL deny it. A refusal is reported to the audit trail. Waits for
- * the ACLs, which a broker of a cluster gets after its start.
+ * The mode must allow the access, and no ACL may deny it. A refusal is audited. Just after the start of a cluster
+ * member, the call waits for the ACLs to arrive.
  * Return: 0; -EACCES; -EROFS produce to an internal topic; -ERESTARTSYS; -ENXIO the topic is gone.
  */
 int kbr_process_use_topic(const struct cred *cred, const struct kbr_topic *topic, unsigned int what);
-/** kbr_process_may_group() - may it join the group @name with a device that it has open? Reports a refusal, too */
+/** kbr_process_may_group() - may a process with an open device join the group @name? A refusal is audited */
 bool kbr_process_may_group(const struct cred *cred, struct kbr_broker *broker, const struct kbr_str *name);
 
 #endif /* _KBR_AUTH_ACCESS_H */

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The access control lists of a broker (codec/auth/acl.h), in memory and in its directory.
- * auth/access.h says when they are used. Those of a cluster are entries of its metadata
- * (ops/entry_ops.h), which its brokers have in memory.
+ * The access control lists of a broker (codec/auth/acl.h), in memory and in the file .acls. auth/access.h says when
+ * they apply. In a cluster, the controller stores the ACLs (ops/entry_ops.h), and the brokers keep them in memory.
  */
 #ifndef _KBR_AUTH_ACL_H
 #define _KBR_AUTH_ACL_H
@@ -17,18 +16,18 @@
 
 struct kbr_broker;
 
-/* Configs of a broker that give rights */
+/* Number of broker configs that affect access rights */
 #define KBR_ACL_CONFIGS	4
 
 /**
  * struct kbr_acls - the ACLs of a broker
- * @lock: guards all that follows; never held during disk I/O. Only the broker's ordered queue
- *	replaces @table, so it reads it without the lock
+ * @lock: guards all that follows; never held during disk I/O. Only work on kbr_broker.ops_wq replaces @table, so that
+ *	work may read @table without the lock
  * @table: the ACLs
  * @count: number of ACLs (READ_ONCE)
- * @super_users: super.users
- * @generation: changes whenever a decision may change; never 0 (READ_ONCE)
- * @configs: the texts of the configs that give rights, as last reported; NULL: not set
+ * @super_users: value of the config super.users
+ * @generation: changes whenever cached access decisions may be outdated; never 0 (READ_ONCE)
+ * @configs: last audited values of the configs that affect access rights; NULL: not set
  * @audit: the broker's audit trail; it has a lock of its own
  */
 struct kbr_acls {
@@ -43,9 +42,9 @@ struct kbr_acls {
 
 /**
  * struct kbr_acl_change - ACLs to create, or to delete, all at once
- * @remove: delete those that match a filter; else create them
+ * @remove: delete the ACLs that match a filter; false: create ACLs
  * @count: entries of @acl
- * @acl: ACLs in their order, each once; or filters. Their texts follow
+ * @acl: sorted ACLs without duplicates, or filters. Their strings follow the array
  */
 struct kbr_acl_change {
 	bool remove;
@@ -53,42 +52,42 @@ struct kbr_acl_change {
 	struct kbr_acl acl[];
 };
 
-/** kbr_acls_init() - 0 or -ENOMEM */
+/** kbr_acls_init() - set up @broker's ACL state with an empty table; returns 0 or -ENOMEM */
 int kbr_acls_init(struct kbr_broker *broker);
 void kbr_acls_free(struct kbr_broker *broker);
-/** kbr_acls_load() - read the file when the broker starts */
+/** kbr_acls_load() - read the stored ACLs from the file .acls when the broker starts */
 int kbr_acls_load(struct kbr_broker *broker, struct kbr_refusal *why);
-/** kbr_acls_ask_again() - a topic may have another name, owner or mode: what connections remember is outdated */
+/** kbr_acls_ask_again() - invalidate connections' cached decisions after a topic's name, owner or mode changed */
 void kbr_acls_ask_again(struct kbr_broker *broker);
-/** kbr_acls_configure() - apply the broker's configs, which may have changed */
+/** kbr_acls_configure() - apply the current values of the broker configs that affect access, such as super.users */
 void kbr_acls_configure(struct kbr_broker *broker);
 
 /**
- * kbr_acl_take() - is @acl valid (@filter: as a filter)?
- * @host: room for @acl->host, which is written like the addresses of clients
+ * kbr_acl_take() - validate @acl (as a filter if @filter), and normalize its host
+ * @host: buffer for the normalized @acl->host, in the form used for clients' addresses
  *
  * Return: 0, or -EINVAL and @why.
  */
 int kbr_acl_take(struct kbr_acl *acl, bool filter, char host[KBR_ACL_HOST_MAX + 1],
 		 struct kbr_refusal *why);
-/** kbr_acl_apply() - make @change durably; -ENOENT: nothing to delete. Context: the broker's ordered queue */
+/** kbr_acl_apply() - apply and store @change; -ENOENT: no ACL to delete. Context: the broker's ordered workqueue */
 int kbr_acl_apply(struct kbr_broker *broker, const struct kbr_acl_change *change,
 		  struct kbr_refusal *why);
-/** kbr_acls_set() - the cluster has these ACLs; @table is taken over. Context: one at a time */
+/** kbr_acls_set() - install @table from the cluster, taking ownership. Context: callers serialize */
 void kbr_acls_set(struct kbr_broker *broker, struct kbr_acl_table *table);
 /**
  * kbr_acl_each() - call @each for the ACLs that match @filter, grouped by resource
- * @skip: number of ACLs to pass over first, whether they match or not
+ * @skip: number of ACLs to skip first, whether they match or not
  * @each: returns false to stop; it may allocate memory, but wait for nothing else
  *
- * Return: number of ACLs before the one at which @each has stopped.
+ * Return: the index of the ACL at which @each stopped, for use as @skip in the next call.
  */
 u32 kbr_acl_each(struct kbr_broker *broker, const struct kbr_acl *filter, u32 skip,
 		 bool (*each)(const struct kbr_acl *acl, void *arg), void *arg);
 
-/** kbr_acl_allows() - kbr_acl_table_allows() */
+/** kbr_acl_allows() - decide @query with the broker's ACLs; see kbr_acl_table_allows() */
 bool kbr_acl_allows(struct kbr_broker *broker, const struct kbr_acl_query *query);
-/** kbr_acl_allows_some() - kbr_acl_table_allows_some() */
+/** kbr_acl_allows_some() - is @query allowed for at least one resource? See kbr_acl_table_allows_some() */
 bool kbr_acl_allows_some(struct kbr_broker *broker, const struct kbr_acl_query *query);
 
 #endif /* _KBR_AUTH_ACL_H */

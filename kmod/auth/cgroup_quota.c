@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Counts what the processes of cgroups move through devices; see cgroup_quota.h. */
+/* Accounts the device I/O of processes to their cgroups; see cgroup_quota.h. */
 #include <linux/rcupdate.h>
 #include <linux/slab.h>
 #include <linux/string.h>
@@ -8,17 +8,17 @@
 #include "auth/rate.h"
 #include "kbr_cgroup.h"
 
-/* The kinds of limits that a cgroup can have come first. */
+/* The limit kinds that apply to cgroups come first in enum kbr_quota_kind. */
 #define KBR_CGROUP_KINDS	(KBR_QUOTA_FETCH + 1)
 
 /**
- * struct kbr_cgroup_quota - the limits of one path, and what was used of them
+ * struct kbr_cgroup_quota - the limits and the usage of one cgroup path
  * @node: in kbr_cgroup_quotas.paths
- * @rcu: to free it
+ * @rcu: for kfree_rcu()
  * @outer: the next quota towards the root, or NULL. kbr_cgroup_quotas_find() sets it, so it
  *	can be followed from a hint that is current (READ_ONCE)
  * @limit: by kind: bytes in a second; 0: none (READ_ONCE)
- * @paid: by kind: see auth/rate.h
+ * @paid: by kind: the time at which the usage is paid off (auth/rate.h)
  * @path: the path
  */
 struct kbr_cgroup_quota {
@@ -62,7 +62,7 @@ static struct kbr_cgroup_quota *kbr_cgroup_quota_at(struct kbr_cgroup_quotas *qu
 	return rb_entry_safe(node, struct kbr_cgroup_quota, node);
 }
 
-/* ---- changes: nobody else changes the tree, so it is searched without the lock ---- */
+/* ---- changes: there is only one writer, so it searches the tree without the lock ---- */
 
 static struct kbr_cgroup_quota *kbr_cgroup_quota_add(struct kbr_cgroup_quotas *quotas, const char *path)
 {
@@ -111,9 +111,9 @@ int kbr_cgroup_quota_set(struct kbr_cgroup_quotas *quotas, const char *path,
 	return 0;
 }
 
-/* ---- calls of devices ---- */
+/* ---- charging device reads and writes ---- */
 
-/* Fill @hint for @cgroup, and link the quotas from the root down to it. */
+/* Fill @hint with the innermost quota for @cgroup, and chain the quotas of its ancestors through ->outer. */
 static void kbr_cgroup_quotas_find(struct kbr_cgroup_quotas *quotas, struct cgroup *cgroup,
 				   struct kbr_cgroup_hint *hint)
 {
@@ -125,13 +125,13 @@ static void kbr_cgroup_quotas_find(struct kbr_cgroup_quotas *quotas, struct cgro
 	hint->quota = NULL;
 	spin_lock(&quotas->lock);
 	hint->generation = quotas->generation;
-	/* No quota has a deeper or longer path: cgroups below pay into those found so far. */
+	/* No quota has a deeper or longer path, so deeper cgroups are charged to the quotas found so far. */
 	for (level = 0; level <= KBR_QUOTA_DEPTH_MAX && kbr_cgroup_path_at(cgroup, level, path, sizeof(path));
 	     level++) {
 		quota = kbr_cgroup_quota_at(quotas, path);
 		if (!quota)
 			continue;
-		/* Pairs with READ_ONCE() in kbr_cgroup_quota_charge(): whoever follows it finds a whole chain. */
+		/* Pairs with READ_ONCE() in kbr_cgroup_quota_charge(), which must see a complete chain. */
 		smp_store_release(&quota->outer, hint->quota);
 		hint->quota = quota;
 	}

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * What the processes of cgroups have written to devices and read from them, and how long they
- * must wait for it. auth/quota.h stores the limits.
+ * Accounts the bytes that the processes of a cgroup write to and read from devices, and computes how long they must be
+ * throttled. auth/quota.h stores the limits.
  *
- * A quota belongs to a path, not to the cgroup that has this path now: the cgroup may come and go.
- * A process pays into the quotas of its own cgroup and of all cgroups above it.
+ * A quota belongs to a path, so it survives the removal and recreation of the cgroup. A process is charged to the
+ * quotas of its own cgroup and of all ancestors.
  */
 #ifndef _KBR_AUTH_CGROUP_QUOTA_H
 #define _KBR_AUTH_CGROUP_QUOTA_H
@@ -19,9 +19,9 @@ struct kbr_cgroup_quota;
 
 /**
  * struct kbr_cgroup_quotas - the quotas of a broker that are for cgroups
- * @lock: guards the others; calls of devices take it only to fill a struct kbr_cgroup_hint
+ * @lock: guards the other members; device calls take it only to fill a struct kbr_cgroup_hint
  * @paths: struct kbr_cgroup_quota by path
- * @generation: rises when one is added or deleted (READ_ONCE)
+ * @generation: incremented when a quota is added or deleted (READ_ONCE)
  */
 struct kbr_cgroup_quotas {
 	spinlock_t lock;
@@ -30,11 +30,12 @@ struct kbr_cgroup_quotas {
 };
 
 /**
- * struct kbr_cgroup_hint - which quota applied to the last caller of an open device
- * @lock: guards the others
+ * struct kbr_cgroup_hint - caches the quota that applied to the last caller of an open device
+ * @lock: guards the other members
  * @cgroup: id of the caller's cgroup
- * @generation: kbr_cgroup_quotas.generation of that time; 0: nobody has called
- * @quota: the innermost one, or NULL; no reference: it exists while @generation is current (RCU)
+ * @generation: kbr_cgroup_quotas.generation when the hint was filled; 0: never filled
+ * @quota: the quota of @cgroup or of its nearest ancestor, or NULL; holds no reference, and is valid while @generation
+ *	is current (RCU)
  */
 struct kbr_cgroup_hint {
 	spinlock_t lock;
@@ -46,27 +47,26 @@ struct kbr_cgroup_hint {
 void kbr_cgroup_quotas_init(struct kbr_cgroup_quotas *quotas);
 void kbr_cgroup_quotas_free(struct kbr_cgroup_quotas *quotas);
 
-/** kbr_cgroup_quotas_used() - are there any? */
 static inline bool kbr_cgroup_quotas_used(const struct kbr_cgroup_quotas *quotas)
 {
 	return !RB_EMPTY_ROOT(&quotas->paths);
 }
 
 /**
- * kbr_cgroup_quota_set() - the cgroup @path has other limits; what was used at another rate is forgiven
- * @limits: NULL: none
+ * kbr_cgroup_quota_set() - set the limits of the cgroup @path; a changed limit resets its usage
+ * @limits: NULL: delete the quota
  *
- * Context: may sleep; one at a time. Return: 0; -ENOMEM.
+ * Context: may sleep; callers serialize. Return: 0; -ENOMEM.
  */
 int kbr_cgroup_quota_set(struct kbr_cgroup_quotas *quotas, const char *path,
 			 const struct kbr_quota_limits *limits);
 /**
- * kbr_cgroup_quota_charge() - note that the calling process has moved @bytes, which may be 0
- * @hint: of the open that it uses, always with the same @quotas
+ * kbr_cgroup_quota_charge() - charge @bytes, which may be 0, to the cgroups of the calling process
+ * @hint: the open device's cache; always used with the same @quotas
  * @kind: KBR_QUOTA_PRODUCE or KBR_QUOTA_FETCH
  *
  * Context: process; does not sleep.
- * Return: milliseconds until it may move more; 0: at once.
+ * Return: milliseconds for which the process is throttled; 0: not throttled.
  */
 u32 kbr_cgroup_quota_charge(struct kbr_cgroup_quotas *quotas, struct kbr_cgroup_hint *hint,
 			    enum kbr_quota_kind kind, size_t bytes);

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The queue of passwords that wait for the TLS daemon, which computes their slow hashes, and the file
- * through which it does so (linux/kbroker_hasher.h). A password is wiped as soon as the daemon has
- * read it, or its client does not wait any more.
+ * The queue of passwords that wait for the TLS daemon to compute their slow hashes, and the file that the daemon uses
+ * for this (linux/kbroker_hasher.h). A password is wiped as soon as the daemon has read it or its client stops waiting.
  */
 #ifndef _KBR_AUTH_HASHER_H
 #define _KBR_AUTH_HASHER_H
@@ -18,14 +17,14 @@ struct kbr_hasher;
 struct kbr_waiter;
 
 /**
- * struct kbr_hash - one password on its way; the hasher's lock guards it until it has ended
+ * struct kbr_hash - one password being hashed; the hasher's lock guards it until it completes
  * @node: in a list of the hasher
- * @job: what the daemon will read, from kmalloc(); NULL once it has
- * @result: its id is the job's
+ * @job: the job for the daemon, from kmalloc(); NULL once the daemon has read it
+ * @result: the daemon's result; its id is set to the job's from the start
  * @origin: the client's IPv4 address, or its IPv6 network
- * @rank: the round in which it is read; each origin has one job in a round
- * @waiter: kicked when it ends
- * @err: -EINPROGRESS; 0: @result is there; -EPIPE: the daemon has gone; -EUSERS: it has made room
+ * @rank: position in the fair queue: the daemon reads jobs in rounds, one job per @origin in each round
+ * @waiter: kicked on completion
+ * @err: -EINPROGRESS; 0: @result is valid; -EPIPE: the daemon closed the file; -EUSERS: evicted from the full queue
  */
 struct kbr_hash {
 	struct list_head node;
@@ -37,31 +36,30 @@ struct kbr_hash {
 	int err;
 };
 
-/** kbr_hasher_alloc() - with one reference; NULL without memory */
+/** kbr_hasher_alloc() - allocate a hasher with one reference; NULL if out of memory */
 struct kbr_hasher *kbr_hasher_alloc(void);
 void kbr_hasher_put(struct kbr_hasher *hasher);
-/** kbr_hasher_open() - its file, which holds a reference; -EBUSY it is open, -ENODEV it has stopped, -ENOMEM */
+/** kbr_hasher_open() - open the daemon's file, which holds a reference; -EBUSY if open, -ENODEV if stopped, -ENOMEM */
 struct file *kbr_hasher_open(struct kbr_hasher *hasher);
-/** kbr_hasher_stop() - the broker stops: wait a moment for the daemon to close the file, which holds the module */
+/** kbr_hasher_stop() - stop the hasher, and wait briefly for the daemon to close the file, which pins the module */
 void kbr_hasher_stop(struct kbr_hasher *hasher);
 
 /**
  * kbr_hash_start() - queue a password
- * @hasher: the broker's
  * @hash: out; kbr_hash_end() must follow a success
- * @job: complete but for its id; taken over, also on error
+ * @job: filled in except for its id; consumed, also on error
  * @peer: the client's address
- * @waiter: kicked when kbr_hash_result() has news
+ * @waiter: kicked when the job completes
  *
- * Return: 0; -EUSERS too many wait already, or too many of @peer.
+ * Return: 0; -EUSERS too many jobs are queued, in total or from @peer.
  */
 int kbr_hash_start(struct kbr_hasher *hasher, struct kbr_hash *hash, struct kbroker_hash_job *job,
 		   const struct sockaddr_storage *peer, struct kbr_waiter *waiter);
-/** kbr_hash_result() - @hash->err; once that is not -EINPROGRESS, the hasher does not touch @hash any more */
+/** kbr_hash_result() - return @hash->err; once it is not -EINPROGRESS, the hashing queue no longer touches @hash */
 int kbr_hash_result(struct kbr_hasher *hasher, const struct kbr_hash *hash);
-/** kbr_hash_end() - take @hash out of the queue, if it is still there */
+/** kbr_hash_end() - remove @hash from the queue if it is still queued, and free its job */
 void kbr_hash_end(struct kbr_hasher *hasher, struct kbr_hash *hash);
-/** kbr_hasher_take() - the next job for the daemon, which the caller frees; NULL: there is none */
+/** kbr_hasher_take() - dequeue the next password job for the TLS daemon, or return NULL; the caller frees the job */
 struct kbroker_hash_job *kbr_hasher_take(struct kbr_hasher *hasher);
 
 #endif /* _KBR_AUTH_HASHER_H */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Principals whose clients act as a Unix user. access.h says what follows from that.
+ * Maps principals to the Unix users that their clients act as. access.h applies the resulting rights.
  *
- * A mapping is an entry of the metadata (ops/entry_ops.h): "mapping User:alice" has the value
+ * A mapping is stored as a name-value pair (ops/entry_ops.h): the name "mapping User:alice" has the value
  * "UID GID GROUP...", with ids of the initial user namespace.
  */
 #ifndef _KBR_AUTH_MAPPING_H
@@ -18,15 +18,15 @@
 struct kbr_broker;
 
 #define KBR_MAPPING_ENTRY	"mapping"
-/* Bytes of the longest value, with its NUL */
+/* Buffer size for a mapping as text, "UID GID GROUP...": up to 10 digits and a space or NUL for each id */
 #define KBR_MAPPING_VALUE_SIZE	((2 + KBROKER_MAPPING_GROUPS_MAX) * 11)
 
 /**
- * struct kbr_unix_user - whom clients act as
+ * struct kbr_unix_user - the Unix identity that a principal is mapped to
  * @uid: the user
- * @gid: its group
+ * @gid: the group
  * @count: entries of @groups
- * @groups: its supplementary groups
+ * @groups: the supplementary groups
  */
 struct kbr_unix_user {
 	kuid_t uid;
@@ -36,10 +36,10 @@ struct kbr_unix_user {
 };
 
 /**
- * struct kbr_mappings - those of a broker
- * @lock: guards the others
- * @names: by principal
- * @generation: changes with each of them; never 0 (READ_ONCE)
+ * struct kbr_mappings - the mappings of a broker
+ * @lock: guards the other members
+ * @names: tree of struct kbr_mapping, sorted by principal
+ * @generation: changes whenever a mapping is set or deleted; never 0 (READ_ONCE)
  */
 struct kbr_mappings {
 	spinlock_t lock;
@@ -50,25 +50,25 @@ struct kbr_mappings {
 void kbr_mappings_init(struct kbr_broker *broker);
 void kbr_mappings_free(struct kbr_broker *broker);
 
-/** kbr_unix_cred_alloc() - in the initial user namespace, with capabilities for root alone; NULL without memory */
+/** kbr_unix_cred_alloc() - credentials in the initial user namespace; only root keeps capabilities. NULL: no memory */
 const struct cred *kbr_unix_cred_alloc(kuid_t uid, kgid_t gid, const kgid_t *groups, unsigned int count);
 
-/** kbr_mapping_check_principal() - NULL, or why @principal cannot be mapped */
+/** kbr_mapping_check_principal() - return NULL if @principal can be mapped to a Unix user, else an error message */
 const char *kbr_mapping_check_principal(const char *principal);
-/** kbr_mapping_print() - the value of an entry */
+/** kbr_mapping_print() - format @user as "UID GID GROUP...", the form in which a principal's mapping is stored */
 void kbr_mapping_print(const struct kbr_unix_user *user, char value[KBR_MAPPING_VALUE_SIZE]);
 /**
- * kbr_mapping_set_entry() - there is a new mapping, or another one
- * @principal: the entry's name without its kind
- * @value: it is cut up; NULL: the mapping was deleted
+ * kbr_mapping_set_entry() - create, change or delete the mapping of @principal, given in its stored text form
+ * @principal: such as "User:alice"
+ * @value: "UID GID GROUP...", which parsing modifies; NULL: the mapping was deleted
  *
  * Return: 0; -EBADMSG; -ENOMEM.
  */
 int kbr_mapping_set_entry(struct kbr_broker *broker, char *principal, char *value);
 
-/** kbr_mapping_lookup() - whom the principal "User:" @name acts as, for put_cred(); NULL: it is not mapped */
+/** kbr_mapping_lookup() - get a reference to the credentials of the principal "User:" @name; NULL: not mapped */
 const struct cred *kbr_mapping_lookup(struct kbr_broker *broker, const char *name);
-/** kbr_mapping_next() - the same for the first name after @name ("": of all), which replaces it; NULL: there is none */
+/** kbr_mapping_next() - advance @name ("": start) to the next mapping, and get its credentials; NULL: no more */
 const struct cred *kbr_mapping_next(struct kbr_broker *broker, char name[KBROKER_SUBJECT_MAX + 1]);
 
 #endif /* _KBR_AUTH_MAPPING_H */

@@ -21,7 +21,7 @@ static int kbr_plain_find_params(struct kbr_broker *broker, struct kbr_plain *pl
 	if (err)
 		return err;
 	params->iterations = credential->iterations;
-	/* The user may have been deleted since. */
+	/* Pad to the slowest user's iterations. max() is needed because this user may have been deleted meanwhile. */
 	params->padding = max(most, credential->iterations) - credential->iterations + 1;
 	params->salt_len = credential->salt_len;
 	memcpy(params->salt, credential->salt, credential->salt_len);

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The broker's side of SASL PLAIN: a client sends a password, which is compared with those that the user
- * has for SCRAM. The TLS daemon computes the slow hashes (hasher.h).
+ * The broker's side of SASL PLAIN: a client sends a password, which is checked against the user's stored SCRAM
+ * credentials. The TLS daemon computes the slow hashes (hasher.h).
  *
- * Every password is hashed for both mechanisms, with as many iterations as the broker's slowest user
- * needs. So the time is the same for all names, whether such a user exists or not.
+ * Every password is hashed for both SCRAM-SHA-256 and SCRAM-SHA-512, with the highest iteration count of any user. So
+ * the time that a login takes does not reveal whether the user exists.
  */
 #ifndef _KBR_AUTH_PLAIN_H
 #define _KBR_AUTH_PLAIN_H
@@ -14,10 +14,10 @@
 
 /**
  * struct kbr_plain - a login that waits for its hashes
- * @hasher: where it waits
- * @hash: its place there
- * @credentials: what the password must match, by mechanism
- * @user: who the client claims to be
+ * @hasher: the hasher that has the job
+ * @hash: the queued job
+ * @credentials: the credentials that the password must match, by mechanism
+ * @user: the claimed user name
  */
 struct kbr_plain {
 	struct kbr_hasher *hasher;
@@ -27,12 +27,11 @@ struct kbr_plain {
 };
 
 /**
- * kbr_plain_begin() - have a client's password hashed
- * @broker: has the users
- * @hasher: the broker's
- * @text: what the client has sent; the caller wipes it
- * @peer: its address
- * @waiter: kicked when kbr_plain_finish() has news
+ * kbr_plain_begin() - parse a client's PLAIN message and queue its password for hashing
+ * @broker: the broker whose users are checked
+ * @text: the client's message; the caller wipes it
+ * @peer: the client's address
+ * @waiter: kicked when the hashes are ready or have failed
  *
  * Return: the login, for kbr_plain_free(); -EPROTO, see kbr_plain_parse(); -EUSERS, see kbr_hash_start();
  * -ENOMEM; the error of the kernel's crypto.
@@ -41,16 +40,15 @@ struct kbr_plain *kbr_plain_begin(struct kbr_broker *broker, struct kbr_hasher *
 				  const struct kbr_str *text, const struct sockaddr_storage *peer,
 				  struct kbr_waiter *waiter);
 /**
- * kbr_plain_finish() - is it the password of @plain->user?
- * @plain: the login
- * @mechanisms: those of the listener. If it offers some kinds of SCRAM, only these passwords count:
- *	another one may be an old one that nobody has removed.
+ * kbr_plain_finish() - check whether the hashed password is that of @plain->user
+ * @mechanisms: the listener's mechanisms. If they include SCRAM mechanisms, only the passwords for these count, because
+ *	a password for another one may be stale.
  *
- * Return: the enum kbr_scram_kind for which it is; -EACCES it is not, or the user does not exist;
- * -EINPROGRESS; -EPIPE, -EUSERS see struct kbr_hash; the error of the kernel's crypto.
+ * Return: the enum kbr_scram_kind that matched; -EACCES wrong password or unknown user; -EINPROGRESS; -EPIPE, -EUSERS
+ * see struct kbr_hash; an error of the kernel's crypto API.
  */
 int kbr_plain_finish(struct kbr_plain *plain, u8 mechanisms);
-/** kbr_plain_free() - end it in any state; @plain may be NULL */
+/** kbr_plain_free() - cancel and free a login in any state; @plain may be NULL */
 void kbr_plain_free(struct kbr_plain *plain);
 
 #endif /* _KBR_AUTH_PLAIN_H */

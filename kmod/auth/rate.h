@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The arithmetic of quotas. What somebody uses is paid for by time that passes, so one number is
- * enough to count it: the time at which everything is paid for (ktime_get_ns()).
+ * The arithmetic of quotas. Usage is a debt that passing time pays off, so one number is enough to track it: the time
+ * at which the debt is paid (ktime_get_ns()).
  */
 #ifndef _KBR_AUTH_RATE_H
 #define _KBR_AUTH_RATE_H
@@ -13,38 +13,38 @@
 
 #include "codec/auth/quota.h"
 
-/* For so many seconds a quota can be used at once after a pause: Kafka looks at as many */
+/* An idle client may use this many seconds' worth of its quota in a burst. Kafka's window is equally long. */
 #define KBR_QUOTA_BURST		10
 #define KBR_QUOTA_BURST_NS	((s64)(KBR_QUOTA_BURST * NSEC_PER_SEC))
 
-/** kbr_rate_forgive() - nothing was used so far */
+/** kbr_rate_forgive() - reset a quota's usage to zero; @paid is the time until which earlier usage counts */
 static inline void kbr_rate_forgive(atomic64_t *paid)
 {
 	atomic64_set(paid, S64_MIN);
 }
 
-/** kbr_rate_cost() - for how many nanoseconds @amount uses all of @limit; a sum of two fits */
+/** kbr_rate_cost() - nanoseconds that @amount takes at the rate @limit; capped so that a sum cannot overflow */
 static inline s64 kbr_rate_cost(enum kbr_quota_kind kind, u64 amount, u64 limit)
 {
 	u64 unit = kind == KBR_QUOTA_REQUEST ? 100 : NSEC_PER_SEC;
 
 	unit *= kbr_quota_fraction(kind);
-	/* The largest request or call has less. */
+	/* Clamp to avoid overflows. No real request or call is that large. */
 	return min(div64_u64(min(amount, div64_u64(U64_MAX, unit)) * unit, limit), 1ull << 61);
 }
 
 /**
- * kbr_rate_charge() - add @cost to what is to be paid
- * @always: also if that has to be waited for
+ * kbr_rate_charge() - charge @cost (ns) to a quota by advancing @paid, the time at which its usage is paid off
+ * @always: charge even if the quota is exceeded; if false, a call that returns a wait charges nothing
  *
- * Return: milliseconds until everything, with @cost, is paid for; 0: it is.
+ * Return: milliseconds until the debt, including @cost, is paid; 0: no wait.
  */
 static inline u32 kbr_rate_charge(atomic64_t *paid, s64 cost, bool always)
 {
 	s64 now = ktime_get_ns(), old = atomic64_read(paid), next;
 
 	do {
-		/* Time in which nothing was used counts up to the burst. */
+		/* Idle time earns credit, but only up to the burst. */
 		next = min(max(old, now - KBR_QUOTA_BURST_NS) + cost, 1ll << 62);
 		if (!cost || (!always && next > now))
 			break;

@@ -14,20 +14,20 @@
 
 /* Bytes of the broker's part of the nonce */
 #define KBR_SCRAM_NONCE_LEN	24
-/* Room for the broker's first message */
+/* Buffer size for the broker's first message */
 #define KBR_SCRAM_ANSWER_MAX \
 	(KBR_SCRAM_MESSAGE_MAX + KBR_SCRAM_BASE64_LEN(KBROKER_SALT_MAX) + 64)
 
 /**
- * struct kbr_scram - an exchange between its two rounds
+ * struct kbr_scram - the state of a SCRAM exchange between its two rounds
  * @kind: mechanism
- * @credential: what the user's password must match
- * @user: who the client claims to be
- * @head: what the client must repeat, in base64
- * @first: the client's first message without its head
+ * @credential: the credential that the client's proof must match
+ * @user: the claimed user name
+ * @head: the GS2 header in base64, which the client must repeat
+ * @first: the client's first message without the GS2 header
  * @answer: the broker's first message
- * @nonce_len: bytes of the nonces of both, behind the "r=" of @answer
- * @client_len: bytes of the client's, with which they begin
+ * @nonce_len: length of the combined nonce, which follows the "r=" in @answer
+ * @client_len: length of the client's nonce, with which the combined nonce begins
  */
 struct kbr_scram {
 	enum kbr_scram_kind kind;
@@ -42,10 +42,10 @@ struct kbr_scram {
 
 /**
  * kbr_scram_begin() - answer a client's first message
- * @broker: has the users
+ * @broker: the broker whose users are checked
  * @scram: out: the exchange; @scram->answer is sent to the client
  * @kind: mechanism that the client has chosen
- * @text: what it has sent
+ * @text: the client's message
  * @nonce: the broker's part of the nonce: printable, without commas, and new each time
  *
  * Return: 0; -EPROTO, -EOPNOTSUPP, see kbr_scram_parse_first(); the error of the kernel's crypto.
@@ -54,12 +54,10 @@ int kbr_scram_begin(struct kbr_broker *broker, struct kbr_scram *scram, enum kbr
 		    const struct kbr_str *text, const char *nonce);
 /**
  * kbr_scram_finish() - check a client's last message
- * @scram: exchange
- * @text: what the client has sent
+ * @text: the client's message
  * @answer: out: the broker's last message
  *
- * Return: 0: it is that user; -EACCES: it does not know the password, or the user does not exist;
- * -EPROTO; the error of the kernel's crypto.
+ * Return: 0 authenticated; -EACCES wrong password or unknown user; -EPROTO; an error of the kernel's crypto API.
  */
 int kbr_scram_finish(const struct kbr_scram *scram, const struct kbr_str *text,
 		     char answer[KBR_SCRAM_BASE64_LEN(KBR_SCRAM_DIGEST_MAX) + 3]);

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The users that Kafka clients can authenticate as, and what is kept of their passwords.
+ * The users that Kafka clients can authenticate as, and their SCRAM credentials.
  *
- * Those of a standalone broker are in memory and in the file .users of its directory, which
- * only root can read. Those of a cluster are entries of its metadata (broker/entry.h), which
- * its brokers have in memory.
+ * A standalone broker keeps its users in memory and in the file .users, which only root can read. In a cluster, the
+ * controller stores users as name-value pairs ("entries", broker/entry.h), which the brokers keep in memory.
  */
 #ifndef _KBR_AUTH_USER_H
 #define _KBR_AUTH_USER_H
@@ -22,13 +21,14 @@
 struct kbr_broker;
 struct kbr_entry_list;
 
-/* The kind of the entries that are users */
+/*
+ * In a cluster, a user's credential is stored as a name-value pair (broker/entry.h) whose name begins with this word.
+ */
 #define KBR_USER_ENTRY	"user"
 
-/* What is before a user's name in a principal */
 #define KBR_USER_PREFIX	"User:"
 
-/* The mechanisms of SCRAM; bit N of a set is KBROKER_SASL_MECHANISM_* */
+/* The SCRAM mechanisms. BIT(kind) equals the matching KBROKER_SASL_MECHANISM_* flag. */
 enum kbr_scram_kind {
 	KBR_SCRAM_SHA_256,
 	KBR_SCRAM_SHA_512,
@@ -37,16 +37,16 @@ enum kbr_scram_kind {
 
 #define KBR_SCRAM_ALL	(BIT(KBR_SCRAM_KINDS) - 1)
 
-/** kbr_scram_kind_name() - as clients write it: "SCRAM-SHA-256" */
+/** kbr_scram_kind_name() - the mechanism's SASL name, such as "SCRAM-SHA-256" */
 const char *kbr_scram_kind_name(enum kbr_scram_kind kind);
-/** kbr_scram_size() - bytes of its hash */
+/** kbr_scram_size() - size of the mechanism's hash in bytes */
 size_t kbr_scram_size(enum kbr_scram_kind kind);
 
 /**
- * struct kbr_credential - what is kept of a password
- * @iterations: of PBKDF2; 0: there is no password
+ * struct kbr_credential - the SCRAM credential that is stored in place of a password
+ * @iterations: PBKDF2 iteration count; 0: there is no password
  * @salt_len: bytes of @salt
- * @salt: its salt
+ * @salt: PBKDF2 salt
  * @stored_key: checks a client's proof
  * @server_key: proves to the client that the broker knows the user
  */
@@ -60,12 +60,13 @@ struct kbr_credential {
 
 /**
  * struct kbr_users - the users of a broker
- * @lock: guards all that follows; never held over the disk. Changes are made by the broker's
- *	ordered queue alone, or in a cluster by ops/entry_ops.c alone, which read without it
- * @names: by name
- * @count: how many
- * @iterations_max: by mechanism: the most that a password has; not exact up to KBROKER_ITERATIONS_MIN
- * @decoy_key: makes salts for users that do not exist; never changes once there are users
+ * @lock: guards all members; never held during disk I/O. The only writer (the broker's ordered queue, or
+ *	ops/entry_ops.c in a cluster) reads without the lock
+ * @names: tree of struct kbr_user, sorted by name
+ * @count: number of users
+ * @iterations_max: highest iteration count of any password, by mechanism; may be stale if it is not above
+ *	KBROKER_ITERATIONS_MIN, the least that readers use
+ * @decoy_key: key from which fake salts for unknown users are derived; never changes once there are users
  */
 struct kbr_users {
 	struct rw_semaphore lock;
@@ -78,8 +79,8 @@ struct kbr_users {
 /**
  * struct kbr_user_change - a new user, or new passwords, or their deletion
  * @name: the user
- * @put: set of mechanisms that get @credentials
- * @del: set of mechanisms whose passwords are deleted
+ * @put: bit mask of the SCRAM mechanisms whose passwords are set from @credentials
+ * @del: bit mask of the SCRAM mechanisms whose passwords are deleted
  * @credentials: by mechanism
  */
 struct kbr_user_change {
@@ -90,7 +91,7 @@ struct kbr_user_change {
 };
 
 /**
- * struct kbr_user_info - what is shown of a user
+ * struct kbr_user_info - the public properties of a user
  * @name: the user
  * @iterations: by mechanism, 0: no password
  */
@@ -101,43 +102,43 @@ struct kbr_user_info {
 
 void kbr_users_init(struct kbr_broker *broker);
 void kbr_users_free(struct kbr_broker *broker);
-/** kbr_users_load() - read the file, at the broker's start */
+/** kbr_users_load() - read .users when the broker starts */
 int kbr_users_load(struct kbr_broker *broker, struct kbr_refusal *why);
 
 /** kbr_user_check() - is @change possible? 0, -EINVAL, -ENOENT the user or its password does not exist, -E2BIG */
 int kbr_user_check(struct kbr_broker *broker, const struct kbr_user_change *change,
 		   struct kbr_refusal *why);
-/** kbr_user_apply() - make @change, durably. Context: the broker's ordered queue */
+/** kbr_user_apply() - apply @change to the users and store it in .users. Context: the broker's ordered workqueue */
 int kbr_user_apply(struct kbr_broker *broker, const struct kbr_user_change *change,
 		   struct kbr_refusal *why);
 
-/** kbr_user_add_entries() - what @change means for the entries of a cluster; errors of kbr_entry_list_add() */
+/** kbr_user_add_entries() - append @change to @list as cluster metadata entries; fails as kbr_entry_list_add() does */
 int kbr_user_add_entries(const struct kbr_user_change *change, struct kbr_entry_list *list);
 /**
- * kbr_user_parse_entry() - what an entry of a cluster means; both texts are cut up
- * @name: without its kind
- * @value: NULL: the entry was deleted
+ * kbr_user_parse_entry() - parse a user's stored name-value pair into @change; modifies both strings
+ * @name: the pair's name without the leading KBR_USER_ENTRY
+ * @value: the credential as text; NULL: the credential was deleted
  *
  * Return: 0; -EBADMSG.
  */
 int kbr_user_parse_entry(char *name, char *value, struct kbr_user_change *change);
-/** kbr_user_take() - the cluster has made @change; 0, -ENOMEM. Context: one at a time */
+/** kbr_user_take() - apply @change from the cluster, in memory only; 0, -ENOMEM. Context: callers serialize */
 int kbr_user_take(struct kbr_broker *broker, const struct kbr_user_change *change);
 
 /**
- * kbr_user_credential() - what a client that claims to be @name must know
+ * kbr_user_credential() - get the credential against which a login as @name is checked
  *
- * For a user that does not exist, it is a password that nobody knows: always the same
- * salt, in the same time.
+ * An unknown user gets a fake credential that no password matches. Its salt is stable and the call takes the same time,
+ * so that clients cannot find out which users exist.
  * Return: 0; the error of the kernel's crypto.
  */
 int kbr_user_credential(struct kbr_broker *broker, const char *name, enum kbr_scram_kind kind,
 			struct kbr_credential *credential);
-/** kbr_users_iterations_max() - the most iterations that a result of kbr_user_credential() has now */
+/** kbr_users_iterations_max() - highest iteration count that kbr_user_credential() can currently return */
 u32 kbr_users_iterations_max(struct kbr_broker *broker, enum kbr_scram_kind kind);
-/** kbr_user_next() - the first user after @name ("": of all); false: there is none */
+/** kbr_user_next() - describe the first user after @name ("": the very first); false: there is none */
 bool kbr_user_next(struct kbr_broker *broker, const char *name, struct kbr_user_info *info);
-/** kbr_user_find() - the user @name; false: it does not exist */
+/** kbr_user_find() - describe the user @name; false: no such user */
 bool kbr_user_find(struct kbr_broker *broker, const char *name, struct kbr_user_info *info);
 
 #endif /* _KBR_AUTH_USER_H */

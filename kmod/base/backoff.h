@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
  * The pause before something that has failed is retried. It doubles with each
- * failure in a row. The owner's lock protects it, and the owner has the timer.
+ * failure in a row. The caller provides the locking and the timer for the retry.
  */
 #ifndef _KBR_BASE_BACKOFF_H
 #define _KBR_BASE_BACKOFF_H
@@ -11,10 +11,10 @@
 #include <linux/types.h>
 
 /**
- * struct kbr_backoff - all zero: it may be tried at once
- * @waits: not before @until
+ * struct kbr_backoff - retry state; all zero allows an attempt at once
+ * @waits: no attempt is allowed before @until
  * @until: jiffies
- * @failures: in a row
+ * @failures: number of consecutive failures
  */
 struct kbr_backoff {
 	bool waits;
@@ -22,21 +22,21 @@ struct kbr_backoff {
 	unsigned int failures;
 };
 
-/** kbr_backoff_wait() - not again before @ms from now */
+/** kbr_backoff_wait() - forbid attempts for the next @ms */
 static inline void kbr_backoff_wait(struct kbr_backoff *backoff, unsigned int ms)
 {
 	backoff->waits = true;
 	backoff->until = jiffies + msecs_to_jiffies(ms);
 }
 
-/** kbr_backoff_fail() - it failed: the next pause in ms, @first after the first failure, @most at most */
+/** kbr_backoff_fail() - count a failure and return the next pause in ms, which doubles from @first up to @most */
 static inline unsigned int kbr_backoff_fail(struct kbr_backoff *backoff, unsigned int first,
 					    unsigned int most)
 {
 	return min(first << min(backoff->failures++, 16u), most);
 }
 
-/** kbr_backoff_reset() - it succeeded, or everything is different now */
+/** kbr_backoff_reset() - allow an attempt at once, after a success or a change of circumstances */
 static inline void kbr_backoff_reset(struct kbr_backoff *backoff)
 {
 	*backoff = (struct kbr_backoff) {};
@@ -48,7 +48,7 @@ static inline bool kbr_backoff_holds(const struct kbr_backoff *backoff)
 	return backoff->waits && time_before(jiffies, backoff->until);
 }
 
-/** kbr_backoff_sooner() - the smaller of @first and the jiffies until a try, 0 now; -1: neither waits */
+/** kbr_backoff_sooner() - return the timeout @first (jiffies, -1: none), shortened to the end of @backoff's pause */
 static inline long kbr_backoff_sooner(const struct kbr_backoff *backoff, long first)
 {
 	long left = max_t(long, (long)(backoff->until - jiffies), 0);

@@ -16,8 +16,8 @@ void kbr_base64_print(const void *data, size_t len, char *text);
 /**
  * kbr_base64_parse() - read @len bytes; false if @text has another length or other characters
  *
- * The last character may stand for more bits than are left. They are ignored, as Kafka does:
- * many people's cluster ids are 22 characters of their own choice.
+ * The last character may stand for more bits than are left. The surplus bits are ignored, as in Kafka, because many
+ * cluster ids are 22 hand-picked characters in which those bits are not zero.
  */
 bool kbr_base64_parse(const char *text, void *data, size_t len);
 

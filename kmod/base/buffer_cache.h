@@ -2,7 +2,7 @@
 /*
  * A cache of buffers: the memory of large frames is kept for the next ones.
  *
- * The page allocator clears what it hands out on most kernels, and that costs as much as
+ * On most kernels the page allocator zeroes new memory, and that costs as much as
  * receiving the frame. A buffer that is used again still has the bytes of its last user, so one
  * that held a secret must be freed with kvfree_sensitive() instead.
  *
@@ -20,7 +20,7 @@
 #define KBR_BUFFER_CACHE_SLOTS		2
 
 /**
- * struct kbr_buffer_cache - one processor's buffers that nobody uses
+ * struct kbr_buffer_cache - one processor's free buffers
  * @buf: by size; NULL: the slot is empty (xchg(), cmpxchg())
  */
 struct kbr_buffer_cache {
@@ -30,7 +30,6 @@ struct kbr_buffer_cache {
 /**
  * kbr_buffer_cache_alloc() - a buffer of at least @size bytes, whose contents are undefined
  * @cache: where to look first
- * @size: bytes
  *
  * Context: may sleep. Return: memory for kbr_buffer_cache_free() or kvfree(); NULL if there is none.
  */
@@ -40,7 +39,7 @@ void *kbr_buffer_cache_alloc(struct kbr_buffer_cache __percpu *cache, size_t siz
  * kbr_buffer_cache_free() - keep a buffer if a slot is empty, and free it otherwise
  * @cache: where to keep it
  * @buf: the buffer, or NULL
- * @size: what kbr_buffer_cache_alloc() was asked for; 0 for other memory that kvfree() takes
+ * @size: the size that was passed to kbr_buffer_cache_alloc(); 0 for other memory that kvfree() takes
  */
 void kbr_buffer_cache_free(struct kbr_buffer_cache __percpu *cache, void *buf, size_t size);
 

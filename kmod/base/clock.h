@@ -13,10 +13,10 @@
 /** kbr_clock_now_ms() - wall clock, milliseconds since the epoch. Any context. */
 s64 kbr_clock_now_ms(void);
 
-/** kbr_clock_mono_ms() - a clock that is never set: for deadlines that tests drive, too. Any context. */
+/** kbr_clock_mono_ms() - monotonic time, for deadlines that tests must be able to control. Any context. */
 s64 kbr_clock_mono_ms(void);
 
-/** kbr_clock_mono_ns() - the same clock, for durations that may be short. Any context. */
+/** kbr_clock_mono_ns() - kbr_clock_mono_ms() in nanoseconds, for short durations. Any context. */
 s64 kbr_clock_mono_ns(void);
 
 /** kbr_clock_boot_ms() - time since boot, including suspends; nobody can set it. Any context. */
@@ -27,7 +27,7 @@ s64 kbr_clock_boot_ms(void);
  * @ms: pointer to the fake time in ms; NULL gives the real clock back
  */
 void kbr_clock_set_fake(const s64 *ms);
-/** kbr_clock_set_error() - while the clock is fake, the wall clock is wrong by so many ms */
+/** kbr_clock_set_error() - offset the fake wall clock by @ms, to simulate a wrong clock */
 void kbr_clock_set_error(s64 ms);
 
 #endif /* _KBR_BASE_CLOCK_H */

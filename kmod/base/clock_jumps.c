@@ -52,7 +52,7 @@ s64 kbr_clock_jumps_correct(struct kbr_clock_jumps *jumps, s64 ms)
 	s64 latest_ms = ms;
 
 	spin_lock(&jumps->lock);
-	/* All of them were over at the last jump, even if a crash had one counted twice. */
+	/* Cap the result at the last jump, where all spans had ended: a crash may have counted a jump twice. */
 	for (span = jumps->span; span < jumps->span + jumps->count; span++)
 		if (ms >= span->from_ms && ms <= span->to_ms)
 			latest_ms = max(latest_ms, min(ms + span->behind_ms, jumps->since_ms));

@@ -12,11 +12,8 @@
 
 #include <linux/types.h>
 
-/** kbr_error_to_kafka() - Kafka error code for negative errno @err (0 for 0) */
 s16 kbr_error_to_kafka(int err);
-/** kbr_error_from_kafka() - negative errno for Kafka error code @code */
 int kbr_error_from_kafka(s16 code);
-/** kbr_error_name() - Kafka's name of what @err means, for messages */
 const char *kbr_error_name(int err);
 
 #endif /* _KBR_BASE_ERROR_H */

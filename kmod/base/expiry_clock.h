@@ -7,18 +7,18 @@
 #include <linux/time64.h>
 #include <linux/types.h>
 
-/* A change of the wall clock by so much is a jump, and a jump is believed after so long, ms */
+/* The smallest change of the wall clock that counts as a jump, and how long a jump is distrusted, ms */
 #define KBR_CLOCK_JUMP_MS	60000
 #define KBR_CLOCK_DOUBT_MS	(24 * 3600 * 1000LL)
-/* No kernel has a later wall clock */
+/* Largest wall-clock time that the kernel can represent */
 #define KBR_CLOCK_MS_MAX	(S64_MAX / NSEC_PER_MSEC)
 
 /**
  * struct kbr_expiry_clock - the time by which records expire
- * @believed_ms: wall clock less time since boot, as it is believed
- * @seen_ms: the same, as it was when last looked at
+ * @believed_ms: the trusted wall clock minus the time since boot
+ * @seen_ms: the actual wall clock minus the time since boot, at the last read
  * @until_ms: time since boot at which @seen_ms will be believed; 0: there was no jump
- * @unsaved: its copy on the disk is out of date
+ * @unsaved: this structure has changed since it was last written to disk
  *
  * A wall clock that has jumped is believed after a day. Until then records expire by
  * the earlier one of the old and the new time, so a wrong clock deletes nothing.
@@ -34,18 +34,18 @@ struct kbr_expiry_clock {
  * kbr_expiry_clock_init() - continue after a restart
  * @last_ms: wall clock when the broker last ran, as far as that is known
  * @boot_ms: kbr_clock_boot_ms()
- * @ahead_ms: how far ahead of the believed time that was; may be negative
- * @left_ms: @ahead_ms is not 0: how long that is still doubted
+ * @ahead_ms: how far @last_ms was ahead of the trusted time; may be negative
+ * @left_ms: if @ahead_ms is not 0, how much longer the jump is distrusted
  */
 void kbr_expiry_clock_init(struct kbr_expiry_clock *clock, s64 last_ms, s64 boot_ms,
 			   s64 ahead_ms, s64 left_ms);
-/** kbr_expiry_clock_read() - the time by which records expire now */
+/** kbr_expiry_clock_read() - return the time that retention uses: @now_ms, or an earlier time after a clock jump */
 s64 kbr_expiry_clock_read(struct kbr_expiry_clock *clock, s64 now_ms, s64 boot_ms);
 /**
- * kbr_expiry_clock_compare() - doubt the clock if that of another machine is behind it
+ * kbr_expiry_clock_compare() - distrust the local wall clock if another machine's clock is behind it
  * @other_ms: the other wall clock, less this machine's time since boot
  *
- * For after kbr_expiry_clock_read(). Return: by how much the time by which records expire goes back.
+ * The caller must call kbr_expiry_clock_read() first. Return: the ms to subtract from the result of that call.
  */
 s64 kbr_expiry_clock_compare(struct kbr_expiry_clock *clock, s64 other_ms, s64 boot_ms);
 

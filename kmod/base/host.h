@@ -13,7 +13,7 @@
 void kbr_host_print(const struct sockaddr_storage *address, char *text, size_t size);
 /** kbr_host_parse() - set family and address; false: @text is not exactly one address ("/32" and "/128" may follow) */
 bool kbr_host_parse(const char *text, size_t len, struct sockaddr_storage *address);
-/** kbr_host_tidy() - write the address @text as kbr_host_print() does; false: it is none */
+/** kbr_host_tidy() - normalize the address @text as kbr_host_print() does; false if it is not an address */
 bool kbr_host_tidy(const char *text, size_t len, char tidy[KBR_HOST_TEXT_MAX + 1]);
 
 #endif /* _KBR_BASE_HOST_H */

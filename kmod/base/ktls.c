@@ -29,7 +29,7 @@ int kbr_tls_claim(struct socket *sock, struct kbr_refusal *why)
 	if (!sk_is_inet(sk) || !sk_is_tcp(sk) || !kbr_tls_is_on(sk))
 		return kbr_refuse(why, -EINVAL, 0,
 				  "the socket is no TCP connection that the kernel encrypts and decrypts");
-	/* No callback looks at the mark: its owner replaces both at once. */
+	/* @sock is only a placeholder. No callback reads it, as the owner replaces it together with the callbacks. */
 	write_lock_bh(&sk->sk_callback_lock);
 	used = sk->sk_user_data;
 	if (!used)
@@ -61,7 +61,7 @@ int kbr_tls_recv(struct socket *sock, void *buf, size_t len)
 	case KBR_TLS_ALERT:
 		return 0;
 	default:
-		/* It wants new keys, which only the daemon could have derived. */
+		/* The peer wants a key update, and only the daemon could derive the new keys. */
 		return -EKEYEXPIRED;
 	}
 }
@@ -76,7 +76,7 @@ u64 kbr_tls_records(const struct socket *sock)
 void kbr_socket_put(struct socket *sock)
 {
 	if (sock->file) {
-		/* The daemon may still have it open, and then only this ends the connection. */
+		/* The daemon may still hold the file open, so only a shutdown reliably ends the connection. */
 		kernel_sock_shutdown(sock, SHUT_RDWR);
 		sockfd_put(sock);
 	} else {

@@ -40,8 +40,8 @@ noinline int kbr_offload(struct workqueue_struct *wq, int (*fn)(void *arg), void
 }
 
 /*
- * The same with the module's own queue, which is drained before its code goes. The functions take
- * locks of many ranks, and after flush_work() lockdep would take them all for one work's.
+ * kbr_offload() on the module's own workqueue, which is drained before unload. It waits for a completion, not with
+ * flush_work(): the functions take locks of many ranks, and lockdep would attribute them all to one work item.
  */
 static noinline int kbr_offload_limited(int (*fn)(void *arg), void *arg)
 {
@@ -61,6 +61,7 @@ bool kbr_task_is_limited(void)
 
 	if (current->flags & PF_KTHREAD)
 		return false;
+	/* A priority that changes meanwhile applies from the next call on. */
 	if (data_race(task_nice(current) > 0 || current->policy == SCHED_IDLE ||
 		      (io && IOPRIO_PRIO_CLASS(io->ioprio) == IOPRIO_CLASS_IDLE)))
 		return true;

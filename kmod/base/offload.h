@@ -11,25 +11,25 @@ void kbr_offload_exit(void);
 /**
  * kbr_offload() - have a worker of @wq call @fn, and return its result
  *
- * Context: process; sleeps, and no signal ends that.
+ * Context: process; sleeps uninterruptibly until @fn has returned.
  */
 int kbr_offload(struct workqueue_struct *wq, int (*fn)(void *arg), void *arg);
 
 /**
- * kbr_task_is_limited() - can limits of its own keep the calling process waiting in the kernel?
+ * kbr_task_is_limited() - can the caller's resource limits stall it inside the kernel?
  *
- * They can if its cgroup has a limit of memory or processor time, a low weight, or the io controller,
- * and if it has lowered its priority. Such a process must not be preemptible or enter a file system
- * while it holds a lock that others need, nor wait for such a lock, which it may be handed while it is stopped.
+ * That is possible if the caller's cgroup has a limit of memory or processor time, a low weight, or the io controller,
+ * or if it has lowered its priority. Such a process must not be preemptible or enter a file system while it holds a
+ * lock that others need, nor wait for such a lock, because it could be handed the lock while it is throttled.
  *
  * Context: process; does not sleep.
  */
 bool kbr_task_is_limited(void);
 
 /**
- * kbr_call_unlimited() - call @fn, in a worker if the caller is limited, and return its result
+ * kbr_call_unlimited() - call @fn, in a worker if kbr_task_is_limited(), and return its result
  *
- * Context: process. If the worker calls it, no signal ends the wait.
+ * Context: process. The wait for the worker is uninterruptible.
  */
 int kbr_call_unlimited(int (*fn)(void *arg), void *arg);
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Each processor keeps the memory in which it expanded the last batch, because most kernels clear what
- * they allocate, and that takes longer than a small batch. One caller at a time borrows a spare buffer,
- * and may sleep with it; others allocate meanwhile. It still has the bytes of its last user.
+ * Each processor keeps the buffer into which it last decompressed a batch, because most kernels zero new memory, which
+ * takes longer than decompressing a small batch. One caller at a time borrows a spare buffer, and may sleep with it;
+ * others allocate meanwhile. A spare buffer is not cleared between users.
  */
 #ifndef _KBR_BASE_SPARE_H
 #define _KBR_BASE_SPARE_H
@@ -13,10 +13,10 @@ enum kbr_spare_use { KBR_SPARE_RECORDS, KBR_SPARE_GZIP, KBR_SPARE_ZSTD, KBR_SPAR
 
 /**
  * struct kbr_spare - one buffer of one processor
- * @busy: bit 0 locks the rest
+ * @busy: bit 0 is a lock for the other members
  * @data: the buffer, or NULL
- * @size: its bytes, at most KBR_UNPACKED_SMALL
- * @state: what a borrower has set up in @data for the next one; NULL in a new buffer
+ * @size: size of @data, at most KBR_UNPACKED_SMALL
+ * @state: data that a borrower has set up in @data for the next one; NULL in a new buffer
  */
 struct kbr_spare {
 	unsigned long busy;
@@ -26,8 +26,8 @@ struct kbr_spare {
 };
 
 /**
- * kbr_spare_alloc() - @size bytes, whose contents are undefined
- * @spare: out: where they are borrowed; NULL: they are allocated, and charged to the caller
+ * kbr_spare_alloc() - borrow or allocate @size bytes, whose contents are undefined
+ * @spare: out: the borrowed buffer; NULL if the memory was allocated and charged to the caller
  *
  * Context: may sleep. Return: memory for kbr_spare_free(); NULL if there is none.
  */

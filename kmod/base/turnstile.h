@@ -3,12 +3,12 @@
  * A turnstile in front of a mutex that many work items want. It admits as many of them as there are
  * processors; the others give up their workers, and are queued again when one has left.
  *
- * Without it, a holder that is preempted puts a worker to sleep for each of these works. Once awake,
- * such a worker waits for the time slices of all the others, and those go on with newer works. So some
- * works wait for hundreds of ms while the rest is served at once. The workqueue itself keeps the order.
+ * Without a turnstile, each of these work items puts a worker thread to sleep when the mutex's holder is preempted.
+ * Once woken, each thread competes for a CPU with all the others, which go on to newer work items. So some items wait
+ * for hundreds of ms while the rest is served at once. Items that wait in the workqueue instead run in order.
  *
- * The order is not strict: a newcomer can pass those that are woken and have not run yet, and one that
- * is refused again goes to the back. All are woken, so that none has to pass on a turn that it drops.
+ * The order is not strict: a new item can overtake items that were woken but have not run yet, and an item that is
+ * refused again goes to the back. All waiters are woken, so a waiter that gives up need not wake the next one.
  */
 #ifndef _KBR_BASE_TURNSTILE_H
 #define _KBR_BASE_TURNSTILE_H
@@ -17,10 +17,10 @@
 #include <linux/wait.h>
 
 /**
- * struct kbr_turnstile - see the head of this file
- * @wait: of those that were refused; its lock guards the rest
- * @inside: how many were admitted and have not left
- * @refused: some were refused since @wait was last woken
+ * struct kbr_turnstile - limits the work items that contend for a mutex to the number of CPUs
+ * @wait: wait queue of the refused callers; its lock protects the other members
+ * @inside: number of callers that were admitted and have not left
+ * @refused: a caller was refused since @wait was last woken
  */
 struct kbr_turnstile {
 	wait_queue_head_t wait;
@@ -39,10 +39,10 @@ void kbr_turnstile_init(struct kbr_turnstile *turnstile);
  */
 bool kbr_turnstile_enter(struct kbr_turnstile *turnstile);
 
-/** kbr_turnstile_has_room() - the condition for a process that sleeps in @turnstile->wait; admits nobody */
+/** kbr_turnstile_has_room() - is a slot free? This is the wait condition for @turnstile->wait; it takes no slot */
 bool kbr_turnstile_has_room(struct kbr_turnstile *turnstile);
 
-/** kbr_turnstile_leave() - make room, and wake all that were refused */
+/** kbr_turnstile_leave() - release the slot from kbr_turnstile_enter(), and wake all callers that were refused one */
 void kbr_turnstile_leave(struct kbr_turnstile *turnstile);
 
 #endif /* _KBR_BASE_TURNSTILE_H */

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Turns for expanding large batches; see unpack_turn.h. */
+/* Limits how many large batches are decompressed at once; see unpack_turn.h. */
 #include <linux/atomic.h>
 #include <linux/sched.h>
 #include <linux/semaphore.h>
@@ -13,7 +13,7 @@ static atomic_t kbr_unpack_waiting;
 
 bool kbr_unpack_turn_begin(void)
 {
-	/* A process pays with its cgroup's memory, and may be throttled for it: it holds up nobody. */
+	/* A process needs no turn: its cgroup pays for the memory, and could throttle it while it holds one. */
 	if (!(current->flags & PF_KTHREAD))
 		return false;
 	atomic_inc(&kbr_unpack_waiting);

@@ -14,7 +14,7 @@ kuid_t kbr_user_charged(kuid_t uid)
 		return uid;
 	while (ns->parent != &init_user_ns)
 		ns = ns->parent;
-	/* What root has made is a container or a sandbox, which must not get root's part. */
+	/* A namespace that root created is a container or a sandbox, which must not get root's share. */
 	user = uid_eq(ns->owner, GLOBAL_ROOT_UID) ? make_kuid(ns, 0) : ns->owner;
 	return uid_valid(user) && !uid_eq(user, GLOBAL_ROOT_UID) ? user : uid;
 }
@@ -49,7 +49,7 @@ void kbr_user_limit_put(struct kbr_user_limit *limit, kuid_t uid)
 
 	xa_lock(&limit->users);
 	mine = xa_to_value(xa_load(&limit->users, id)) - 1;
-	/* It replaces or removes an entry, which needs no memory. */
+	/* This store cannot fail: replacing or removing an entry needs no memory. */
 	__xa_store(&limit->users, id, mine ? xa_mk_value(mine) : NULL, GFP_ATOMIC);
 	WRITE_ONCE(limit->count, limit->count - 1);
 	xa_unlock(&limit->users);

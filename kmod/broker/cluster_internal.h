@@ -14,20 +14,20 @@
 #include "broker/cluster.h"
 #include "broker/controller_request.h"
 
-/* Buckets of the open requests for in-sync sets, a power of two: a peer that is lost makes many at once */
+/* log2 of the hash buckets for in-sync set requests; the loss of a peer opens many requests at once */
 #define KBR_ISR_BUCKETS_BITS	8
 
 /**
- * struct kbr_requests - the open requests of a member
- * @lock: all here; outer to nothing but memory
- * @closed: the broker ends: none is opened any more
- * @open: by id
+ * struct kbr_requests - a cluster member's open requests to the controller
+ * @lock: protects all members; only memory allocation nests inside it
+ * @closed: the broker is stopping, so new requests are refused
+ * @open: all open requests, by id
  * @last_id: the id last given
  * @count: entries of @open
- * @bounded: those of them that count against KBR_CLUSTER_REQUESTS_MAX
- * @timed: those that have a deadline
- * @isr: those for in-sync sets, by partition
- * @deadline: ends those of @timed whose time is over
+ * @bounded: number of requests that count against KBR_CLUSTER_REQUESTS_MAX
+ * @timed: requests that have a deadline
+ * @isr: requests to change an in-sync set, hashed by partition
+ * @deadline: work item that fails expired requests
  */
 struct kbr_requests {
 	struct mutex lock;
@@ -42,27 +42,27 @@ struct kbr_requests {
 };
 
 /**
- * struct kbr_cluster - a broker's part in its cluster
+ * struct kbr_cluster - a broker's cluster membership
  * @broker: the broker, which owns this
  * @id: UUID of the cluster; never changes
- * @lock: all below but @requests; peers are copied under it
+ * @lock: protects the members below except @requests; peers are copied under it
  * @epoch: broker epoch, -1 none (atomic: read without @lock)
- * @fenced: the controller has taken the session
+ * @fenced: the controller has ended the broker's session
  * @controller: node.id, -1 not known
- * @controller_lost: the daemon says that there is none
- * @voters: the daemons that elect it
- * @metadata_offset: how far the broker has been told of the metadata
- * @rack: where it stands
+ * @controller_lost: the daemon reports that there is no controller
+ * @voters: the daemons that elect the controller
+ * @metadata_offset: how much of the cluster's metadata log the broker has received
+ * @rack: the broker's rack
  * @secret_len: bytes of @secret, 0 none yet
- * @secret: never leaves this file
+ * @secret: the cluster's shared secret; only cluster.c reads it
  * @peers: by node.id (@lock; entries are added under @peers_lock)
  * @peers_lock: held over a change of @peers, which may allocate
  * @peers_count: entries of @peers
- * @requests: what is asked of the controller
- * @level: that all nodes have agreed on, 0 not told (READ_ONCE)
+ * @requests: open requests to the controller
+ * @level: cluster level that all nodes have agreed on, 0 if not received yet (READ_ONCE)
  * @tls: KBROKER_CLUSTER_TLS_* (READ_ONCE)
  * @lacks_topics: see kbr_cluster_lacks_topics() (acquire, release)
- * @unheard_ms: monotonic time since which no daemon listens, 0 one does (READ_ONCE; upkeep's)
+ * @unheard_ms: monotonic time since which no daemon has been listening; 0 while one is (READ_ONCE; upkeep writes it)
  */
 struct kbr_cluster {
 	struct kbr_broker *broker;
@@ -87,7 +87,7 @@ struct kbr_cluster {
 	s64 unheard_ms;
 };
 
-/* For readers of any kind: it is published complete, and stays as long as the broker. */
+/* No lock is needed: the structure is published fully initialized and lives as long as the broker. */
 static inline struct kbr_cluster *kbr_cluster_of(const struct kbr_broker *broker)
 {
 	/* pairs with the release in kbr_cluster_create() */

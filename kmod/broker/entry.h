@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Entries of a cluster's metadata: names with values that the controller stores
- * for all brokers without reading them. ops/entry_ops.h knows what they mean.
+ * Entries of a cluster's metadata: name-value pairs that hold users, ACLs, quotas and the like. The controller stores
+ * them for all brokers without interpreting them; ops/entry_ops.h interprets them.
  */
 #ifndef _KBR_BROKER_ENTRY_H
 #define _KBR_BROKER_ENTRY_H
@@ -10,9 +10,9 @@
 
 /**
  * struct kbr_entry - one entry
- * @name: its kind, a space, and what it is about: at most KBROKER_ENTRY_MAX bytes
- * @value: likewise; NULL: the entry is deleted
- * @created: when it was created, by the controller's log; 0: not known
+ * @name: the entry's kind, a space and its subject, as in "mapping User:alice"; at most KBROKER_ENTRY_MAX bytes
+ * @value: at most KBROKER_ENTRY_MAX bytes; NULL: the entry is deleted
+ * @created: position of its creation in the controller's log; 0 if unknown
  */
 struct kbr_entry {
 	char *name;
@@ -23,9 +23,9 @@ struct kbr_entry {
 /**
  * struct kbr_entry_list - entries that change together
  * @count: entries in use
- * @room: entries that there is memory for
+ * @room: allocated size of @entry
  * @entry: the entries
- * @base: in a request: the changes of the cluster that were known, see struct kbr_entries
+ * @base: in a request: the position in the controller's log that the change is based on, see struct kbr_entries
  */
 struct kbr_entry_list {
 	unsigned int count;

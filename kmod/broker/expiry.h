@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The time by which a broker's records expire (struct kbr_expiry_clock), across restarts: a
- * wrong clock is often noticed only after one.
+ * Keeps the clock that retention uses (struct kbr_expiry_clock) across broker restarts, because a wrong wall clock is
+ * often noticed only after a restart.
  */
 #ifndef _KBR_BROKER_EXPIRY_H
 #define _KBR_BROKER_EXPIRY_H
@@ -10,15 +10,16 @@
 
 struct kbr_broker;
 
-/** kbr_expiry_start() - compare the clock with when the broker last ran; before any file is written */
+/** kbr_expiry_start() - compare the clock with the time of the broker's last run; call before writing any file */
 void kbr_expiry_start(struct kbr_broker *broker);
 /**
- * kbr_expiry_hear() - the wall clock of another broker of the cluster shows @now_ms
+ * kbr_expiry_hear() - note that another broker's wall clock shows @now_ms
  *
- * A clock that was wrong from the broker's first start never jumps; only this shows it. Any context.
+ * A clock that has been wrong since the broker's first start never jumps, so only this comparison detects it. Any
+ * context.
  */
 void kbr_expiry_hear(struct kbr_broker *broker, s64 now_ms);
-/** kbr_expiry_now_ms() - the time by which records expire now; sets latest_ms, reports a jump. Context: upkeep */
+/** kbr_expiry_now_ms() - return the time that retention uses; sets @broker->latest_ms. Only for the upkeep work */
 s64 kbr_expiry_now_ms(struct kbr_broker *broker);
 
 #endif /* _KBR_BROKER_EXPIRY_H */

@@ -18,25 +18,23 @@ struct kbr_partition;
  * struct kbr_handle - embedded in a front end's per-open struct
  * @id: in kbr_topic.handles; rises with each open
  * @topic: holds a reference
- * @uid: who is charged for it in kbr_topic.opens
+ * @uid: the user whose limit in kbr_topic.opens it counts against
  * @partition: index, -1 for "all"
  * @pid: thread group id of the opener, in the initial pid namespace
- * @comm: its name
+ * @comm: command name of the opener
  * @mode: FMODE_READ, FMODE_WRITE
  * @format: enum kbroker_format (READ_ONCE)
- * @uncommitted: it reads open and aborted transactions, too (READ_ONCE)
- * @read_any: it has read (readers only)
- * @worker: it takes the jobs of a queue, and has no position (READ_ONCE)
- * @lost: records that retention took from it
- * @positions: next offset wanted, one a partition (one only for a partition
- *	node); written by the open under its own lock, read with READ_ONCE
- *	under handles_lock; replaced under handles_lock when the topic grows
- * @positions_count: entries
- * @member: the member of a device group that this open is, or NULL; set under
- *	handles_lock
+ * @uncommitted: the reader also sees open and aborted transactions (READ_ONCE)
+ * @read_any: the device has been read from (readers only)
+ * @worker: the reader belongs to a share group, and so has no position (READ_ONCE)
+ * @lost: records that retention deleted before this reader got to them
+ * @positions: next offset to read in each partition (a single entry for a partition's device); the open writes them
+ *	under its own lock, others use READ_ONCE under handles_lock; replaced under handles_lock when the topic grows
+ * @positions_count: entries of @positions
+ * @member: this open device's membership in a consumer group, or NULL; set under handles_lock
  * @wait: the wait queue that this member sleeps in, or NULL; set with @member
- * @parts: member of a group: the partitions of @positions, in order, some of which
- *	it may have lost; else NULL; replaced with them
+ * @parts: for a group member, the partition of each entry of @positions, which may have been revoked; otherwise NULL;
+ *	replaced together with @positions
  */
 struct kbr_handle {
 	u32 id;
@@ -59,20 +57,23 @@ struct kbr_handle {
 };
 
 /**
- * kbr_handle_add() - register; takes a reference on @topic and counts on its broker
+ * kbr_handle_add() - register an open device; takes a reference on @topic and counts in kbr_broker.handles
+ * @handle: positions and format are set by the caller, the rest here
+ * @partition: index, -1 for "all"
+ * @mode: FMODE_READ, FMODE_WRITE
  *
- * Return: 0; -ENFILE too many are open, of all users or of this one; -ENOMEM.
+ * Return: 0; -ENFILE if the topic's limit of opens or this user's share of it is reached; -ENOMEM.
  */
 int kbr_handle_add(struct kbr_handle *handle, struct kbr_topic *topic, s32 partition,
 		   fmode_t mode);
 void kbr_handle_del(struct kbr_handle *handle);
 
-/** kbr_handle_set_member() - it is a member of a group from now on, which lives until kbr_handle_del() */
+/** kbr_handle_set_member() - attach a group member to @handle; @member must live until kbr_handle_del() */
 void kbr_handle_set_member(struct kbr_handle *handle, struct kbr_devgroup_member *member,
 			   wait_queue_head_t *wait);
-/** kbr_handles_count() - how many read and write @part */
+/** kbr_handles_count() - count the open devices that read and that write @part */
 void kbr_handles_count(struct kbr_partition *part, struct kbr_handle_counts *counts);
-/** kbr_handles_wake() - wake members of groups, who do not sleep in a wait queue of @topic */
+/** kbr_handles_wake() - wake the group members of @topic, which sleep on their own wait queues */
 void kbr_handles_wake(struct kbr_topic *topic);
 
 #endif /* _KBR_BROKER_HANDLE_H */

@@ -11,20 +11,20 @@
 
 #define KBR_MAY_CONSUME	0x1
 #define KBR_MAY_PRODUCE	0x2
-#define KBR_MAY_LOOK	0x4	/* see how far it is written: as consume, but a right of its own in ACLs */
+#define KBR_MAY_LOOK	0x4	/* query offsets: needs the mode's read bit, but is a separate right in ACLs */
 
-/** kbr_access_is_root() - has @cred CAP_DAC_OVERRIDE in the initial user namespace? */
+/** kbr_access_is_root() - does @cred have CAP_DAC_OVERRIDE in the initial user namespace? */
 bool kbr_access_is_root(const struct cred *cred);
 /**
  * kbr_access_check() - may @cred do @what with @topic?
  *
- * Root may, whatever the mode. Internal topics
- * (kbr_topic_name_internal()): only root can read them, and nobody can write to them.
+ * The mode does not restrict root. Internal topics (kbr_topic_name_internal()): only root can read them, and nobody can
+ * write to them.
  * Return: 0; -EACCES; -EROFS produce to an internal topic.
  */
 int kbr_access_check(const struct kbr_topic *topic, const struct cred *cred, unsigned int what);
 
-/** kbr_owner_check() - 0; -EINVAL an id is none, or the mode has strange bits */
+/** kbr_owner_check() - validate @owner; 0, or -EINVAL for an invalid id or mode bits outside of 0777 */
 int kbr_owner_check(const struct kbr_owner *owner, struct kbr_refusal *why);
 
 #endif /* _KBR_BROKER_MODE_H */

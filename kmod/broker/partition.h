@@ -21,13 +21,13 @@
 #include "storage/producer.h"
 
 enum kbr_partition_state {
-	KBR_PARTITION_OFFLINE,		/* not opened, or could not be */
+	KBR_PARTITION_OFFLINE,		/* the log is not open */
 	KBR_PARTITION_LEADER,
 	KBR_PARTITION_REPAIRING,	/* a sync failed; the unsynced end is being cut off */
 	KBR_PARTITION_FAILED,		/* stopped at damage or an I/O error, see @error */
 	KBR_PARTITION_DELETED,
-	KBR_PARTITION_FOLLOWER,		/* a member's: copies its leader, if there is one */
-	KBR_PARTITION_REMOTE,		/* a member's: no replica is here */
+	KBR_PARTITION_FOLLOWER,		/* in a cluster: copies from the leader, if any */
+	KBR_PARTITION_REMOTE,		/* in a cluster: this broker has no replica */
 };
 
 /**
@@ -36,8 +36,7 @@ enum kbr_partition_state {
  * @topic: its topic (no reference: the topic owns the partition)
  * @index: its number
  * @minor: minor of its device node
- * @state: enum kbr_partition_state (kbr_partition_state(); changed by the operation or the
- *	work that brings it there)
+ * @state: enum kbr_partition_state (kbr_partition_state(); set by the operation or work item that causes the change)
  * @error: errno that made it REPAIRING or FAILED
  * @opened: @log was opened and not yet closed (operations only, or inside an
  *	I/O section)
@@ -46,18 +45,17 @@ enum kbr_partition_state {
  *	an append, see kbr_partition_lost() (release/acquire)
  * @failed_from: log's synced end when the last sync failed (before @sync_failures)
  * @damaged: offset of damage found by recovery or the scrub, -1 none
- * @damaged_end: where what the scrub found ends (before @damaged)
+ * @damaged_end: end of the damaged range that the scrub found (written before @damaged)
  * @hw: high watermark (release/acquire), see kbr_partition_hw()
- * @returned: log end when its topic came back after it was deleted: nobody ends the transactions
- *	that began below; 0 there are none; negative: they are being aborted (READ_ONCE)
- * @hw_noted: the last one for its checkpoint file (kbr_broker.checkpoint_lock)
+ * @returned: log end when the topic was undeleted. Open transactions that began below it must be aborted, because no
+ *	coordinator will end them. 0: there are none; negated while they are being aborted (READ_ONCE)
+ * @hw_noted: the high watermark last sampled for the checkpoint file (kbr_broker.checkpoint_lock)
  * @wait: readers at the end and writers that wait for their acks
- * @turnstile: for appends with &kbr_produce.takes_turn
- * @repair: work item
- * @scrub: where the scrub goes on
- * @cleaner_pause_ms: it is not compacted before (monotonic, READ_ONCE; compaction)
- * @replicas: what a member of a cluster is to it; NULL standalone. Set once,
- *	before it is published
+ * @turnstile: limits how many appends with &kbr_produce.takes_turn contend for the log's lock
+ * @repair: work item that repairs the log after a failed sync
+ * @scrub: position at which the scrub, a background check of the log for damage, continues
+ * @cleaner_pause_ms: compaction is paused until this monotonic time (READ_ONCE; compaction)
+ * @replicas: replication state; NULL on a standalone broker. Set once, before the partition is published
  * @handles: open devices of this partition alone (kbr_topic.handles_lock)
  */
 struct kbr_partition {
@@ -86,8 +84,8 @@ struct kbr_partition {
 };
 
 /*
- * @state and @opened announce the log to code that holds no lock, which finds the log as it was
- * when they were set. They are read and set through these four functions.
+ * @state and @opened publish the log to lockless readers, which see all changes to the log that preceded the store.
+ * Access them only through these four functions.
  */
 static inline u32 kbr_partition_state(const struct kbr_partition *part)
 {
@@ -117,7 +115,7 @@ struct kbr_replicas;
 #define KBR_ACKS_ALL	(-1)
 
 /**
- * struct kbr_produce_txn - the transaction of a device that batches belong to
+ * struct kbr_produce_txn - the Kafka transaction of a local /dev writer that batches belong to
  * @id: its transactional id
  * @account: gets the results of batches that are sent to another broker
  */
@@ -127,37 +125,36 @@ struct kbr_produce_txn {
 };
 
 /**
- * struct kbr_produce - one produce: in and out
+ * struct kbr_produce - arguments and results of one append
  * @buf: whole batches back to back in kernel memory; stamped in place
  * @len: bytes (<= KBR_WRITE_BYTES_MAX in at most KBR_WRITE_BATCHES_MAX batches,
  *	or one batch)
  * @acks: KBR_ACKS_*
- * @trusted: built by our own code from checked parts: not validated again;
+ * @trusted: the module built the batch from checked parts, so it is not validated again;
  *	@verdict must then describe the one batch
  * @internal: the broker's own code writes to an internal topic
- * @nowait: -EAGAIN instead of waiting for unsynced bytes to fall; who parks on
- *	kbr_broker.unsynced_wait then tries again
- * @takes_turn: -EAGAIN also if kbr_partition.turnstile does not admit it; for workers
- * @defer_sync: kbr_partition_request_sync() follows, so that what one caller
- *	appends to several partitions shares a sync
- * @final: the last close() of a device: no signal may end it, nor does it wait
- *	for room
+ * @nowait: return -EAGAIN instead of waiting for the unsynced bytes to fall; the caller can park on
+ *	kbr_broker.unsynced_wait and retry
+ * @takes_turn: for work items: return -EAGAIN if too many others are appending (kbr_partition.turnstile is full)
+ * @defer_sync: the caller will call kbr_partition_request_sync(), so that its appends to several partitions share a
+ *	sync
+ * @final: the append is for a device's last close(): it ignores signals and does not wait for room
  * @transactional: batches may be parts of transactions
- * @from_zero: the first batch of such a transaction has sequence 0 (transaction.version 2)
+ * @from_zero: the first batch of a transaction must have sequence 0 (transaction.version 2)
  * @known_only: a producer that the partition does not know must begin with sequence 0; else -ESRCH
- * @mirror: from the writer of a mirror: the batches keep their offsets and times (M3 to M5)
- * @txn: of a device, for batches that go to another broker; else NULL
+ * @mirror: the write copies another topic to a mirror topic: the batches keep their offsets and times (M3 to M5)
+ * @txn: the device transaction, for batches that are forwarded to another broker; else NULL
  * @txn_guard: in/out: 0 at first; see kbr_partition_produce()
  * @marker: see kbr_partition_end_txn()
- * @now_ms: time of the append, if the caller has asked the clock already; else 0
+ * @now_ms: time of the append, if the caller has already read the clock; else 0
  * @verdict: see @trusted
- * @base_offset: out
- * @last_offset: out
- * @records: out
- * @log_append_time: out: ms or -1
- * @failures: out: what kbr_partition_wait_acks() compares
+ * @base_offset: out: offset of the first appended record
+ * @last_offset: out: offset of the last appended record
+ * @records: out: number of appended records
+ * @log_append_time: out: the LogAppendTime timestamp in ms, or -1
+ * @failures: out: kbr_partition.sync_failures at the append, for kbr_partition_wait_acks()
  * @fault: out: why a batch was refused
- * @turn: out: if the turnstile has not admitted it, where to wait for another try; else NULL
+ * @turn: out: the wait queue for a retry if the turnstile was full; else NULL
  */
 struct kbr_produce {
 	void *buf;
@@ -193,58 +190,56 @@ struct kbr_produce {
  * Asks for a sync where @p->acks needs one (and lets the background do it
  * otherwise). Interruptible until the append begins.
  *
- * Return: 0; -EBADMSG, -EINVAL, -EMSGSIZE, -EFBIG, -ETIME, -EOPNOTSUPP as
- * kbr_batch_validate(); -ENOLINK in-sync set too small; -ENODEV gone;
- * -EREMOTE another broker leads it; -EIO stopped; -ENOSPC; -EROFS internal
- * topic, or @p->mirror does not fit the topic; -ERANGE the mirror ends elsewhere; -EAGAIN; -EINTR; -ENOMEM;
- * -EILSEQ, -EKEYEXPIRED idempotent producer; -EUNATCH not a part of the transaction that
- * the producer has open; -ENOTCONN it would begin a transaction in the partition: ask the
- * transaction's coordinator whether the partition belongs to it, then call again with the same
- * @p->txn_guard. If something of the producer has come meanwhile, the answer is void, and
- * the next one is -ENOTCONN again. Who knows that it does sets KBR_TXN_GUARD_KNOWN.
+ * Return: 0; -EBADMSG, -EINVAL, -EMSGSIZE, -EFBIG, -ETIME, -EOPNOTSUPP as kbr_batch_validate(); -ENOLINK in-sync set
+ * too small; -ENODEV gone; -EREMOTE another broker leads it; -EIO stopped; -ENOSPC; -EROFS internal topic, or
+ * @p->mirror does not fit the topic; -ERANGE the mirror ends elsewhere; -EAGAIN; -EINTR; -ENOMEM; -EILSEQ, -EKEYEXPIRED
+ * idempotent producer; -EUNATCH not a part of the transaction that the producer has open; -ENOTCONN it would begin a
+ * transaction in the partition: ask the transaction's coordinator whether the partition belongs to it, then call again
+ * with the same @p->txn_guard. If a batch or marker of that producer was appended meanwhile, the call returns -ENOTCONN
+ * again. A caller that already knows that the partition belongs to the transaction sets KBR_TXN_GUARD_KNOWN.
  */
 int kbr_partition_produce(struct kbr_partition *part, struct kbr_produce *p);
 
 /**
- * kbr_partition_check() - would the leader of @part refuse what @p holds?
+ * kbr_partition_check() - validate the batches of @p as the leader of @part would, without appending
  *
- * Return: 0, or as kbr_partition_produce() what is wrong with it.
+ * Return: 0, or the error that kbr_partition_produce() would return for the batches.
  */
 int kbr_partition_check(struct kbr_partition *part, struct kbr_produce *p);
 
 /**
- * kbr_partition_synced_hw() - the high watermark, once the leader's own disk has all of the log
+ * kbr_partition_synced_hw() - return the high watermark that @part will have once the leader has synced its log
  *
- * Only without other replicas is that known to be the log end. Context: any.
+ * That is the log end if there are no other replicas; otherwise the current value is returned. Context: any.
  */
 s64 kbr_partition_synced_hw(const struct kbr_partition *part);
 /**
- * kbr_partition_want_sync() - have what was appended synced: at once if somebody waits, soon if nobody does
- * @async: the topic's flush.policy; upkeep then syncs it, unless the configs or the memory cannot wait so long
+ * kbr_partition_want_sync() - request a sync of the appended records: at once if a writer waits, otherwise soon
+ * @async: flush.policy is async: upkeep syncs later, unless flush.ms, flush.messages or the unsynced bytes demand it
+ *	now
  *
  * Context: inside an I/O section.
  */
 void kbr_partition_want_sync(struct kbr_partition *part, int acks, bool async);
-/** kbr_partition_request_sync() - the sync that @p->defer_sync left out, if @p->acks needs it */
+/** kbr_partition_request_sync() - request the sync that @p->defer_sync postponed, if @p->acks needs one */
 void kbr_partition_request_sync(struct kbr_partition *part, const struct kbr_produce *p);
-/** kbr_partition_sync_markers() - likewise, of markers: see kbr_partition_marked() */
+/** kbr_partition_sync_markers() - request an immediate sync of transaction markers; see kbr_partition_marked() */
 void kbr_partition_sync_markers(struct kbr_partition *part);
 
 /**
- * kbr_partition_acked() - kbr_partition_wait_acks() for who must not wait
+ * kbr_partition_acked() - the non-blocking form of kbr_partition_wait_acks()
  *
  * Context: any.
- * Return: 1 committed; 0 not yet; -EIO the sync failed (the records may be
- * gone); -EREMOTE it leads no more: they may still be committed; -ENODEV
- * deleted or stopped.
+ * Return: 1 committed; 0 not yet; -EIO the sync failed (the records may be gone); -EREMOTE this broker is no longer the
+ * leader (the records may still be committed); -ENODEV deleted or stopped.
  */
 int kbr_partition_acked(const struct kbr_partition *part, s64 offset, u32 failures);
 
 /**
  * kbr_partition_wait_acks() - wait until @offset is committed
- * @offset: last offset of what was appended
- * @failures: kbr_produce.failures of that append: offsets are used again after
- *	a failed sync cut the log, so the offset alone does not tell
+ * @offset: last offset of the append
+ * @failures: kbr_produce.failures of that append; a failed sync truncates the log and offsets are reused, so the offset
+ *	alone is ambiguous
  * @timeout_ms: delivery.timeout.ms
  *
  * Only a fatal signal ends the wait early. Return: 0; -ETIMEDOUT; -EINTR;
@@ -263,7 +258,7 @@ int kbr_partition_wait_acks(struct kbr_partition *part, s64 offset, u32 failures
 int kbr_partition_sync(struct kbr_partition *part, s64 end, u32 failures);
 
 /**
- * kbr_partition_lost() - may a failed sync have taken the record at @offset?
+ * kbr_partition_lost() - may a failed sync have discarded the record at @offset?
  * @failures: kbr_produce.failures of its append
  *
  * For writers that did not wait for their acks.
@@ -276,7 +271,7 @@ static inline s64 kbr_partition_hw(const struct kbr_partition *part)
 	/* pairs with the release in kbr_partition_raise_hw() */
 	s64 hw = smp_load_acquire(&part->hw);
 
-	/* a repair cuts the log of an async topic before it lowers the watermark */
+	/* A repair truncates an async topic's log before it lowers the high watermark. */
 	return min(hw, kbr_log_end(&part->log));
 }
 
@@ -287,12 +282,12 @@ static inline s64 kbr_partition_stable(struct kbr_partition *part)
 {
 	s64 hw = kbr_partition_hw(part);
 
-	/* Who sees a high watermark sees the transactions that were opened below it. */
+	/* Read the high watermark first: its acquire makes the transactions that were opened below it visible. */
 	return likely(!kbr_txn_open_any(&part->log.txns)) ? hw : kbr_partition_stable_slow(part, hw);
 }
 
 /**
- * kbr_partition_read() - whole batches from @pos on, below the high watermark
+ * kbr_partition_read() - copy whole batches from @pos on, up to the high watermark
  *
  * Return: as kbr_log_read(); 0 at the high watermark; -ENODATA gone (end of file).
  */
@@ -300,7 +295,7 @@ ssize_t kbr_partition_read(struct kbr_partition *part, struct kbr_log_pos *pos,
 			   struct iov_iter *to, size_t *room);
 
 /**
- * kbr_partition_read_committed() - the same below the last stable offset
+ * kbr_partition_read_committed() - kbr_partition_read() up to the last stable offset
  * @committed: as for kbr_log_read(); NULL: up to the high watermark, as kbr_partition_read()
  */
 ssize_t kbr_partition_read_committed(struct kbr_partition *part, struct kbr_log_pos *pos,
@@ -308,7 +303,7 @@ ssize_t kbr_partition_read_committed(struct kbr_partition *part, struct kbr_log_
 				     struct kbr_log_committed *committed);
 
 /**
- * struct kbr_partition_bounds - what a fetch tells beside the records
+ * struct kbr_partition_bounds - the offsets that a fetch reports along with the records
  * @start: log start
  * @hw: high watermark
  * @stable: last stable offset: below it no transaction is open
@@ -319,40 +314,38 @@ struct kbr_partition_bounds {
 	s64 stable;
 };
 
-/* Of a partition that can't be looked at */
+/* The bounds of a partition whose log is not accessible */
 #define KBR_PARTITION_NO_BOUNDS	((struct kbr_partition_bounds) { .start = -1, .hw = -1, .stable = -1 })
 
-/** kbr_partition_get_bounds() - 0; -ENODATA gone; -EIO it was never opened */
+/** kbr_partition_get_bounds() - fill in @bounds; 0, -ENODATA if the topic is gone, -EIO if the log is not open */
 int kbr_partition_get_bounds(struct kbr_partition *part, struct kbr_partition_bounds *bounds);
 
 /**
- * kbr_partition_map() - whole batches from @pos on, below the high watermark, to be sent
+ * kbr_partition_map() - find whole batches from @pos up to the high watermark, to be sent without a copy
  * @max: as kbr_log_map()
- * @slice: result; holds segment and file alone: neither the deletion of the
- *	topic nor its broker's stop waits for it, but the directory must live
- *	until kbr_log_unmap()
- * @bounds: as they were before @slice was looked for
+ * @slice: result; it pins only the segment and its file, so neither the topic's deletion nor the broker's stop waits
+ *	for it, but the directory must live until kbr_log_unmap()
+ * @bounds: out: sampled before @slice was looked up
  *
- * Return: 1 with a slice; 0 nothing below the high watermark; -ERANGE outside
- * of the log; -EBADMSG damage; -EIO; -ENOMEM; -ENODATA gone. @bounds is set
- * unless it is gone.
+ * Return: 1 with a slice; 0 nothing below the high watermark; -ERANGE outside of the log; -EBADMSG damage; -EIO;
+ * -ENOMEM; -ENODATA gone. @bounds is set unless the topic is gone.
  */
 int kbr_partition_map(struct kbr_partition *part, struct kbr_log_pos *pos, size_t max,
 		      struct kbr_log_slice *slice, struct kbr_partition_bounds *bounds);
 
-/** kbr_partition_map_committed() - the same, below the last stable offset */
+/** kbr_partition_map_committed() - kbr_partition_map() up to the last stable offset */
 int kbr_partition_map_committed(struct kbr_partition *part, struct kbr_log_pos *pos, size_t max,
 				struct kbr_log_slice *slice, struct kbr_partition_bounds *bounds);
 
 /**
- * kbr_partition_check_epoch() - is @epoch, which a client believes in, the leader epoch?
+ * kbr_partition_check_epoch() - compare a client's @epoch with the current leader epoch
  * @epoch: -1: the client does not know
  *
  * Return: 0; -ESTALE it is older; -ESRCH it is newer; -ENODATA gone.
  */
 int kbr_partition_check_epoch(struct kbr_partition *part, s32 epoch);
 
-/** kbr_partition_epoch_end() - as kbr_log_epoch_end(); 0, -ENODATA gone, -EIO */
+/** kbr_partition_epoch_end() - find where leader epoch @epoch ends; 0, -ENODATA topic gone, -EREMOTE, -EIO */
 int kbr_partition_epoch_end(struct kbr_partition *part, s32 epoch, s32 *found, s64 *end);
 
 /** kbr_partition_epoch_at() - leader epoch of the record at @offset, -1 unknown */
@@ -376,12 +369,12 @@ int kbr_partition_find_time(struct kbr_partition *part, s64 timestamp, s64 *offs
 
 /**
  * struct kbr_partition_lag - how far a position is behind the end
- * @position: it, or the log start if that is above it
+ * @position: the reader's position, or the log start if that is higher
  * @start: log start
  * @hw: high watermark
- * @records: between @position and the end for the reader
- * @held: those that an open transaction holds back: from there to @hw
- * @bytes: between @position and the log end, estimated, without what is held back
+ * @records: records from @position to the last one that the reader may see
+ * @held: records below @hw that an open transaction holds back
+ * @bytes: estimated bytes from @position to the log end, without the held records
  * @ms: age of the record at @position, estimated; 0 at the end, -1 not known
  */
 struct kbr_partition_lag {
@@ -405,9 +398,9 @@ struct kbr_partition_lag {
  * @log_end: offset of the next append
  * @synced: first offset not known to be durable
  * @stable: last stable offset
- * @oldest_ms: about the timestamp of the record at @log_start, -1 none or not known
+ * @oldest_ms: approximate timestamp of the record at @log_start, -1 if none or unknown
  * @txn: the oldest open transaction; its @first is -1 if there is none
- * @stats: what storage counts; zero once the broker has stopped
+ * @stats: the log's statistics; zero once the broker has stopped
  */
 struct kbr_partition_info {
 	enum kbr_partition_state state;
@@ -424,9 +417,9 @@ struct kbr_partition_info {
 	struct kbr_log_stats stats;
 };
 
-/** kbr_partition_producers() - the idempotent producers of its log, see kbr_producer_encode(); or an error */
+/** kbr_partition_producers() - serialize the log's idempotent producers as kbr_producer_encode() does; 0 or -errno */
 int kbr_partition_producers(struct kbr_partition *part, void **buf, size_t *len);
-/** kbr_partition_newest_ms() - about the timestamp of its last record; -1 if this broker knows none */
+/** kbr_partition_newest_ms() - return the approximate timestamp of the last record, -1 if this broker knows none */
 s64 kbr_partition_newest_ms(struct kbr_partition *part);
 /** kbr_partition_describe() - fill @info; at any time while a reference on the topic is held */
 void kbr_partition_describe(struct kbr_partition *part, struct kbr_partition_info *info);
@@ -434,12 +427,12 @@ void kbr_partition_describe(struct kbr_partition *part, struct kbr_partition_inf
 /**
  * kbr_partition_map_replica() - as kbr_partition_map(), for a follower: up to the log end
  *
- * kbr_replica_fetched() comes first.
+ * The caller must have called kbr_replica_fetched().
  */
 int kbr_partition_map_replica(struct kbr_partition *part, struct kbr_log_pos *pos, size_t max,
 			      struct kbr_log_slice *slice, struct kbr_partition_bounds *bounds);
 
-/** kbr_partition_check_leader() - 0, or -EREMOTE: another broker leads it, or none */
+/** kbr_partition_check_leader() - return -EREMOTE if this broker does not lead @part, otherwise 0 */
 static inline int kbr_partition_check_leader(const struct kbr_partition *part)
 {
 	u8 state = kbr_partition_state(part);
@@ -447,7 +440,7 @@ static inline int kbr_partition_check_leader(const struct kbr_partition *part)
 	return state == KBR_PARTITION_FOLLOWER || state == KBR_PARTITION_REMOTE ? -EREMOTE : 0;
 }
 
-/** kbr_partition_leader_epoch() - of its leadership as far as it is known here, -1 not at all */
+/** kbr_partition_leader_epoch() - return the latest leader epoch that this broker knows, or -1 */
 s32 kbr_partition_leader_epoch(const struct kbr_partition *part);
 
 /** kbr_partition_serves() - is there a log that consumers may read? */
@@ -458,34 +451,34 @@ static inline bool kbr_partition_serves(const struct kbr_partition *part)
 	return state == KBR_PARTITION_LEADER || state == KBR_PARTITION_FOLLOWER;
 }
 
-/** kbr_partition_advance() - storage's news: the synced end moved, or a sync failed (@err); wakes who waits for it */
+/** kbr_partition_advance() - handle a completed sync, or a failed one (@err), and wake the waiters */
 void kbr_partition_advance(struct kbr_partition *part, int err);
 /**
- * kbr_partition_check_room() - would the disk take @len bytes more?
- * @buf: any bytes; they are not kept
+ * kbr_partition_check_room() - test whether the disk can take @len more bytes
+ * @buf: @len arbitrary bytes for a trial write; they do not stay in the log
  *
  * Context: may sleep. Return: 0, also where this broker does not lead; -ENOSPC; -EIO; -EROFS an internal
  * topic, or a mirror.
  */
 int kbr_partition_check_room(struct kbr_partition *part, const void *buf, size_t len);
-/** kbr_partition_wake() - wake everybody who sleeps on it (death of topic or broker) */
+/** kbr_partition_wake() - wake all readers and writers of @part, for example when its topic or broker ends */
 void kbr_partition_wake(struct kbr_partition *part);
 
 /* For replica.c and replica_follow.c */
 
-/** kbr_partition_raise_hw() - the high watermark is at least @to; several may come at once; any context */
+/** kbr_partition_raise_hw() - raise the high watermark to at least @to; safe against concurrent calls; any context */
 void kbr_partition_raise_hw(struct kbr_partition *part, s64 to);
-/** kbr_partition_advance_hw() - a follower has come further: raise the high watermark, wake who waits */
+/** kbr_partition_advance_hw() - recompute the leader's high watermark after a follower's progress, and wake readers */
 void kbr_partition_advance_hw(struct kbr_partition *part);
-/** kbr_partition_follow_hw() - a follower's high watermark is at least @hw; wake who waits */
+/** kbr_partition_follow_hw() - raise a follower's high watermark to @hw, and wake readers */
 void kbr_partition_follow_hw(struct kbr_partition *part, s64 hw);
 /**
- * kbr_partition_cutting() - what lies at @offset and above is about to go
+ * kbr_partition_cutting() - announce that the records from @offset on are about to be truncated
  *
- * Its writers must not take other records for theirs.
+ * Their writers get an error, so that they do not mistake later records at the same offsets for their own.
  */
 void kbr_partition_cutting(struct kbr_partition *part, s64 offset);
-/** kbr_partition_is_lost() - is its log damaged, gone, or could it not be opened, and no try is left? */
+/** kbr_partition_is_lost() - has @part failed for good, because its log is damaged, missing or cannot be opened? */
 static inline bool kbr_partition_is_lost(const struct kbr_partition *part)
 {
 	return unlikely(kbr_partition_state(part) == KBR_PARTITION_FAILED);
@@ -496,7 +489,7 @@ static inline struct kbr_partition *kbr_partition_of(struct kbr_log *log)
 	return container_of(log, struct kbr_partition, log);
 }
 
-/* Bytes of "<topic>-<n>" with its end */
+/* Size of "<topic>-<n>", including the NUL */
 #define KBR_PARTITION_NAME_SIZE	(KBR_TOPIC_NAME_MAX + 12)
 
 #endif /* _KBR_BROKER_PARTITION_H */

@@ -8,15 +8,15 @@
 #include "broker/partition.h"
 
 /**
- * kbr_partition_get_lag() - of a reader at @position
- * @committed: it reads committed records; else all below the high watermark
+ * kbr_partition_get_lag() - compute the lag of a reader at @position
+ * @committed: the reader sees only committed transactions; otherwise all records below the high watermark
  *
  * Return: 0; -ENODATA the log is not open, or gone.
  */
 int kbr_partition_get_lag(struct kbr_partition *part, s64 position, bool committed,
 			  struct kbr_partition_lag *lag);
 /**
- * kbr_partition_get_readable_lag() - the same for committed records, from the next one that can be read
+ * kbr_partition_get_readable_lag() - compute a read_committed reader's lag, from the next record that it can read
  *
  * Clients commit the offset after their last record, which may be that of a marker or of an aborted
  * record. Context: process; may read the log.

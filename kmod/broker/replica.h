@@ -17,7 +17,7 @@
  * A log is truncated according to leader epochs only (KIP-101, KIP-279,
  * KIP-320).
  *
- * tests/model/replication.pml checks these rules. Its assumptions, M1 to M9,
+ * tests/model/replication.pml checks these rules. Its assumptions, H1 to H9,
  * are named where the code fulfils them: here, in the fetcher and in the
  * daemon.
  */
@@ -37,19 +37,19 @@ struct kbr_link_part;
 bool kbr_id_set_has(const struct kbr_id_set *set, s32 id);
 
 /**
- * struct kbr_replica_state - what the controller says of a partition
+ * struct kbr_replica_state - a partition's state, as decided by the controller
  * @leader: node.id, -1 none
  * @leader_epoch: rises with each change of @leader
- * @partition_epoch: rises with each change of anything here
+ * @partition_epoch: rises with each change of this state
  * @replicas: the preferred leader first
  * @isr: in-sync replicas
  * @elr: eligible leader replicas
  * @min_isr: the controller's min.insync.replicas; 0: not known, and the topic's config applies
  * @adding: which of @replicas a reassignment adds: bit 0 the first
- * @removing: which it will remove
- * @added_epoch: leader epoch in which it added the replica here, if it did; 0: not known
+ * @removing: which of @replicas the reassignment will remove
+ * @added_epoch: leader epoch in which a reassignment added this broker's replica; 0 if unknown
  * @unclean_epoch: the last leader epoch whose leader may have lacked committed records; 0: none
- * @move_rate: bytes per second for the replicas of @adding, together with those of other partitions; 0: no limit
+ * @move_rate: limit in bytes per second for copying to the replicas in @adding, shared with other partitions; 0: none
  */
 struct kbr_replica_state {
 	s32 leader;
@@ -66,23 +66,23 @@ struct kbr_replica_state {
 	s64 move_rate;
 };
 
-/* What a follower whose disk is full says instead of its partition epoch; it is older than any state */
+/* A follower whose disk is full reports this as its partition epoch. It is lower than any real epoch. */
 #define KBR_REPLICA_NO_ROOM	(-2)
 
 /**
- * struct kbr_replica_progress - what a leader knows of a follower
+ * struct kbr_replica_progress - a leader's view of one follower
  * @id: node.id
- * @broker_epoch: that it proved with its last Fetch, -1: has not fetched
+ * @broker_epoch: broker epoch of its last authenticated Fetch, -1 if it has not fetched
  * @end: its log end, -1 not known
- * @synced: what it has on its disk, -1 not known
+ * @synced: its synced log end, -1 not known
  * @start: its log start, -1 not known
  * @hw: the high watermark that it knows, -1 not known
  * @cleaned: up to where its log is compacted, -1 not known
- * @partition_epoch: the newest state of the partition that its broker has applied;
- *	S32_MAX: it does not say
- * @caught_up_ms: when it last had all that the leader had (monotonic)
- * @mark_ms: a time at which it fetched
- * @mark_end: the leader's end then: once it has that, it was caught up then; S64_MAX none
+ * @partition_epoch: the newest partition epoch that its broker has applied; S32_MAX if it does not report one
+ * @caught_up_ms: when it last had all of the leader's records (monotonic)
+ * @mark_ms: time of an earlier Fetch
+ * @mark_end: the leader's log end at @mark_ms: on reaching it, the follower counts as caught up at that time; S64_MAX:
+ *	none
  */
 struct kbr_replica_progress {
 	s32 id;
@@ -99,34 +99,31 @@ struct kbr_replica_progress {
 };
 
 /**
- * struct kbr_replicas - hangs on a partition of a member
- * @lock: everything here; inner to all but the wait queues' locks; any context
- *	but interrupts
+ * struct kbr_replicas - the replication state of a partition on a cluster member
+ * @lock: protects all members; only wait queue locks nest inside it; any context but interrupts
  * @role: enum kbroker_replica_role (also READ_ONCE)
- * @followed: the fetcher has it (operations alone)
- * @fetched: what the fetcher notes about it; NULL: it does not fetch it (RCU; the fetcher's)
- * @state: as told; @state.leader_epoch is -1 before anything was told
- * @wanted: in-sync set that was asked for; empty: none
+ * @followed: the partition is registered with the fetcher (operations only)
+ * @fetched: the fetcher's state for the partition; NULL if it is not fetched (RCU; owned by the fetcher)
+ * @state: as received from the controller; @state.leader_epoch is -1 until then
+ * @wanted: the in-sync set requested from the controller; empty if none
  * @epoch_start: leader: the log's end when its leadership began
- * @absent: a log that the broker may have had was missing when it started or the topic was brought
- *	back (written by operations alone)
- * @resigned: leader epoch in which it led, and will not again; -1 none
- * @lost: leader epoch in which it first asked to be in no set, as its log is lost; -1 none
- * @lost_asked: partition epoch in which it last asked for that
- * @lost_ms: when that was
+ * @absent: a log that the broker may have had was missing at the start or at an undelete (only operations write it)
+ * @resigned: leader epoch in which this broker stepped down and must not lead again; -1 none
+ * @lost: leader epoch in which this replica first reported its log as lost; -1 none
+ * @lost_asked: partition epoch of the last such report
+ * @lost_ms: time of the last such report
  * @followers: entries of @progress
- * @progress: leader: of its followers; there may be tens of thousands of partitions, so it has no
- *	room for others
+ * @progress: leader: one entry per follower; sized exactly, as there may be tens of thousands of partitions
  * @cleaned: follower: up to where all replicas are compacted, as its leader said; 0 not known
- * @inherited: follower: its log below this offset is not from the present leadership; S64_MAX
- *	until the first append (the fetcher's, while it follows)
- * @set_aside: follower: the trash has its records from this offset on, which it has yet to cut off;
- *	S64_MAX: none (likewise)
+ * @inherited: follower: records below this offset came from earlier leaderships; S64_MAX until the first append (owned
+ *	by the fetcher while it follows)
+ * @set_aside: follower: records from this offset on are copied to the trash but not yet truncated; S64_MAX: none (owned
+ *	by the fetcher, too)
  * @no_room_for: size of the last append that failed because the disk was full, or had an error; 0: none (READ_ONCE)
- * @unsynced_end: leader: its end at @unsynced_ms, which its disk is to have by now
- * @unsynced_ms: monotonic
- * @forward: device writes for another leader; NULL: there were none (forward/forward.c)
- * @remote: what device readers want of its leader; NULL: nothing was (forward/remote_read.c)
+ * @unsynced_end: leader: the log end at @unsynced_ms; if syncing up to it takes too long, the disk counts as hung
+ * @unsynced_ms: monotonic time at which @unsynced_end was sampled
+ * @forward: device writes for another leader; NULL: there were none (remote/forward.c)
+ * @remote: device reads from a leader on another broker; NULL: there were none (remote/read.c)
  */
 struct kbr_replicas {
 	spinlock_t lock;
@@ -153,60 +150,60 @@ struct kbr_replicas {
 	struct kbr_remote *remote;
 };
 
-/** kbr_replica_alloc() - @part belongs to a cluster: no replica is here until something is told; 0, -ENOMEM */
+/** kbr_replica_alloc() - allocate @part's replication state, without a role; 0 or -ENOMEM */
 int kbr_replica_alloc(struct kbr_partition *part);
 void kbr_replica_free(struct kbr_partition *part);
 /**
- * kbr_replica_give_up() - @part's log may be lost: then ask the controller to be in no set
+ * kbr_replica_give_up() - if @part's log is damaged or missing, ask the controller to remove it from ISR and ELR
  *
- * Nothing where it is not lost, was told nothing yet, or asked a moment ago.
+ * Does nothing before the first state from the controller, or if the same request was made recently.
  * Context: process, may sleep.
  */
 void kbr_replica_give_up(struct kbr_partition *part);
-/** kbr_replica_tell_leader() - there is news of @part for its leader; any context but interrupts */
+/** kbr_replica_tell_leader() - make the fetcher report @part's progress to its leader; any context but interrupts */
 void kbr_replica_tell_leader(struct kbr_partition *part);
-/** kbr_replica_found() - @part's log is lost no longer; nothing if standalone. Context: process, may sleep */
+/** kbr_replica_found() - withdraw the report to the controller that @part's log is damaged or missing. May sleep */
 void kbr_replica_found(struct kbr_partition *part);
-/** kbr_replica_leads() - is @part's leader here? Of a standalone broker all are. Any context */
+/** kbr_replica_leads() - does this broker lead @part? Always true if it is standalone. Any context */
 static inline bool kbr_replica_leads(const struct kbr_partition *part)
 {
 	return !part->replicas || READ_ONCE(part->replicas->role) == KBROKER_REPLICA_ROLE_LEADER;
 }
 
-/** kbr_replica_unfollow() - the fetcher does not touch it from here on; operations */
+/** kbr_replica_unfollow() - stop fetching @part; the fetcher does not touch it afterwards. Only in an operation */
 void kbr_replica_unfollow(struct kbr_partition *part);
 
 /**
- * kbr_replica_prepare() - before kbr_replica_apply(), for many: make the log of a new replica
+ * kbr_replica_prepare() - create a new replica's log ahead of kbr_replica_apply(), so that many share one sync
  *
- * Return: 1: it was made, and kbr_broker_save_logs() is to be called before it is
- * applied; 0: it is there, or is not to be; or what kbr_replica_apply() will say.
+ * Return: 1 if the log was created: call kbr_broker_save_logs() before kbr_replica_apply(); 0 if it exists or is not
+ * needed; or the error that kbr_replica_apply() would return.
  */
 int kbr_replica_prepare(struct kbr_partition *part, const struct kbr_replica_state *state,
 			struct kbr_refusal *why);
 
 /**
- * kbr_replica_apply() - be what the controller says
+ * kbr_replica_apply() - take on the role that the controller's @state assigns to this broker
  *
- * Makes the log of a replica that is new here, and removes that of one that is
- * here no more. A partition epoch that was told before changes nothing.
+ * Creates the log of a newly assigned replica, and removes the log of a replica that is no longer assigned. A partition
+ * epoch that was already applied changes nothing.
  *
  * Context: operations of the broker only.
- * Return: 0; -ESTALE what is known is newer; -EINVAL sets that contradict each
- * other; -ENODEV gone; errors of the log: then it is FAILED and says so.
+ * Return: 0; -ESTALE the known state is newer; -EINVAL the sets contradict each other; -ENODEV gone; an error of the
+ * log, after which the partition is FAILED.
  */
 int kbr_replica_apply(struct kbr_partition *part, const struct kbr_replica_state *state,
 		      struct kbr_refusal *why);
 
-/** kbr_replica_epoch_start() - of a leader: its log's end when its leadership began; after kbr_replica_get() */
+/** kbr_replica_epoch_start() - return the log end at which the leadership began; call kbr_replica_get() first */
 s64 kbr_replica_epoch_start(struct kbr_partition *part);
-/** kbr_replica_get() - what was told, and the role; false: standalone, or nothing was told yet */
+/** kbr_replica_get() - copy the controller's state and this broker's role; false if standalone or none was received */
 bool kbr_replica_get(struct kbr_partition *part, struct kbr_replica_state *state,
 		     enum kbroker_replica_role *role);
-/** kbr_replica_get_progress() - a leader's knowledge of its followers: entries of @out (KBROKER_REPLICAS_MAX) in use */
+/** kbr_replica_get_progress() - copy the followers' progress to @out[KBROKER_REPLICAS_MAX]; returns the count */
 unsigned int kbr_replica_get_progress(struct kbr_partition *part, struct kbr_replica_progress *out);
 
-/** kbr_replica_is_elsewhere() - was it told that no replica of @part is here? Any context */
+/** kbr_replica_is_elsewhere() - has the controller assigned no replica of @part to this broker? Any context */
 static inline bool kbr_replica_is_elsewhere(const struct kbr_partition *part)
 {
 	const struct kbr_replicas *reps = part->replicas;
@@ -216,73 +213,72 @@ static inline bool kbr_replica_is_elsewhere(const struct kbr_partition *part)
 }
 
 /**
- * kbr_replica_can_commit() - has @part a leader and enough replicas for acks=all, as far as this broker was told?
+ * kbr_replica_can_commit() - does the last known state of @part have a leader and enough replicas for acks=all?
  *
  * Context: any but interrupts. True for a standalone partition, whose only replica is here.
  */
 bool kbr_replica_can_commit(struct kbr_partition *part);
 
 /**
- * kbr_replica_knows_bounds() - does this broker know where readers of @part begin and end?
+ * kbr_replica_knows_bounds() - does this broker know the current start and end offsets for readers of @part?
  *
- * Else its leader does: no replica is here, or one that is lost, or not in sync.
- * Context: any but interrupts.
+ * If not, ask the leader: the local replica is missing, lost or out of sync. Context: any but interrupts.
  */
 bool kbr_replica_knows_bounds(struct kbr_partition *part);
 
 /* ---- a leader's side ---- */
 
 /**
- * kbr_replica_raise_hw() - raise a leader's high watermark as far as it may go now
+ * kbr_replica_raise_hw() - raise a leader's high watermark to the smallest end in the in-sync set
  *
- * Context: any but interrupts; @part->replicas is there.
+ * Context: any but interrupts; @part->replicas must be set.
  */
 void kbr_replica_raise_hw(struct kbr_partition *part);
 
 /**
- * kbr_replica_hw_known() - does a leader know as much as the one before it did (KIP-207)?
+ * kbr_replica_hw_known() - is a new leader's high watermark at least that of the previous leader (KIP-207)?
  *
- * Not before its high watermark has reached the start of its leadership: till
- * then more may be committed than it knows. Context: any but interrupts.
+ * That is only certain once the high watermark has reached the offset at which the leadership began. Until then, more
+ * records may be committed than this leader knows. Context: any but interrupts.
  */
 bool kbr_replica_hw_known(struct kbr_partition *part);
 /**
- * kbr_replica_readers_end() - up to where readers may have come: the high watermark
+ * kbr_replica_readers_end() - return the highest offset that readers may have reached
  *
- * Or what it will be at least, as long as a leader does not know it: else who goes
- * to where it was, or to the end, would read again what it has read.
- * Context: any but interrupts.
+ * That is the high watermark, or the start of the leadership while a new leader's high watermark lags behind it.
+ * Otherwise a reader that seeks to its old position or to the end would read records twice. Context: any but
+ * interrupts.
  */
 s64 kbr_replica_readers_end(struct kbr_partition *part);
-/** kbr_replica_readers_stable() - the same for readers of committed records: the last stable offset */
+/** kbr_replica_readers_stable() - kbr_replica_readers_end() for read_committed readers: the last stable offset */
 s64 kbr_replica_readers_stable(struct kbr_partition *part);
 
-/** kbr_replica_has() - how far a follower has come, as it counts; @async: its topic's flush.policy */
+/** kbr_replica_has() - return the follower's synced end offset, or its log end if @async (flush.policy=async) */
 static inline s64 kbr_replica_has(const struct kbr_replica_progress *progress, bool async)
 {
 	return async ? progress->end : progress->synced;
 }
 
-/** kbr_replica_set_state_locked() - store what the controller has told */
+/** kbr_replica_set_state_locked() - store the controller's @state; @reps->lock held */
 void kbr_replica_set_state_locked(struct kbr_replicas *reps, const struct kbr_replica_state *state);
-/** kbr_replica_find() - what is known of follower @id, NULL nothing; @reps->lock held */
+/** kbr_replica_find() - return the progress of follower @id, or NULL; @reps->lock held */
 struct kbr_replica_progress *kbr_replica_find(struct kbr_replicas *reps, s32 id);
 
-/** kbr_replica_check_isr() - may acks=all be promised? 0; -ENOLINK the in-sync set is too small; -EREMOTE */
+/** kbr_replica_check_isr() - can @part accept acks=all? 0; -ENOLINK the in-sync set is too small; -EREMOTE */
 int kbr_replica_check_isr(struct kbr_partition *part);
 
 /**
- * struct kbr_replica_fetch - what a follower's Fetch says
- * @id: its node.id, as proved
- * @broker_epoch: as proved
- * @leader_epoch: that it follows in
+ * struct kbr_replica_fetch - the contents of a follower's Fetch for one partition
+ * @id: its authenticated node.id
+ * @broker_epoch: its authenticated broker epoch
+ * @leader_epoch: the leader epoch that it follows
  * @last_epoch: leader epoch of its last record, -1 none
  * @offset: its log end
- * @synced: what it has on its disk, -1 it does not say
- * @start: its log start, -1 it does not say
- * @hw: the high watermark that it was told, -1 none
- * @cleaned: up to where its log is compacted, -1 it does not say
- * @has_partition_epoch: it says @partition_epoch, as brokers before it do not
+ * @synced: its synced log end, -1 if not reported
+ * @start: its log start, -1 if not reported
+ * @hw: the last high watermark that it received, -1 none
+ * @cleaned: offset up to which its log is compacted, -1 if not reported
+ * @has_partition_epoch: @partition_epoch is valid; older brokers do not send it
  * @partition_epoch: the newest state of the partition that its broker has applied
  */
 struct kbr_replica_fetch {
@@ -300,10 +296,10 @@ struct kbr_replica_fetch {
 };
 
 /**
- * struct kbr_replica_diverging - where a follower's log is another one
- * @epoch: the largest epoch of the leader's log up to the follower's last
- * @end: where it ends in the leader's log
- * @start: the leader's log start, -1 not said
+ * struct kbr_replica_diverging - the point at which a follower's log diverges from the leader's
+ * @epoch: the leader's largest epoch that is not above the follower's last epoch
+ * @end: end of @epoch in the leader's log
+ * @start: the leader's log start, -1 if not reported
  */
 struct kbr_replica_diverging {
 	s32 epoch;
@@ -314,15 +310,15 @@ struct kbr_replica_diverging {
 /* ---- a follower's side: for the fetcher alone, one caller at a time ---- */
 
 /**
- * struct kbr_replica_position - where a follower goes on
- * @leader: whom it follows, -1 nobody
- * @leader_epoch: in which epoch
- * @partition_epoch: of the state that says so
- * @last_epoch: of its last record, -1 none
+ * struct kbr_replica_position - a follower's position, for its next Fetch
+ * @leader: node.id of the leader, -1 none
+ * @leader_epoch: current leader epoch
+ * @partition_epoch: the last partition epoch applied, or KBR_REPLICA_NO_ROOM
+ * @last_epoch: leader epoch of the last record, -1 none
  * @start: log start
- * @end: log end: what it fetches next
- * @synced: what it has on its disk
- * @cleaned: up to where it is compacted, -1: its topic is not to be
+ * @end: log end, which is the next offset to fetch
+ * @synced: synced log end
+ * @cleaned: offset up to which the log is compacted, -1 if the topic is not compacted
  */
 struct kbr_replica_position {
 	s32 leader;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* What a follower does with the records that it fetched; see replica_follow.c. */
+/* A follower appends fetched records and truncates its log; see replica_follow.c. */
 #ifndef _KBR_BROKER_REPLICA_FOLLOW_H
 #define _KBR_BROKER_REPLICA_FOLLOW_H
 
@@ -7,48 +7,47 @@
 
 #include "broker/replica.h"
 
-/** kbr_replica_get_position() - 0; -EREMOTE it is no follower now; -EIO its log is stopped; -ENODATA gone */
+/** kbr_replica_get_position() - fill in @position; 0, -EREMOTE not a follower, -EIO log stopped, -ENODATA gone */
 int kbr_replica_get_position(struct kbr_partition *part, struct kbr_replica_position *position);
 /**
- * kbr_replica_append() - append what a leader sent
+ * kbr_replica_append() - append the batches that the leader sent
  * @buf: batches back to back, at most KBR_BATCH_BYTES_MAX; the last may be cut off. In
  *	kernel memory; not changed
- * @leader_epoch: of the position that they were fetched from
+ * @leader_epoch: the leader epoch in which they were fetched
  * @hw: the leader's high watermark
  * @start: the leader's log start
  *
- * Checks each batch as a client's is checked, but keeps its offsets and epoch.
- * Has it synced. @len 0: only the high watermark and the start are news.
+ * Checks each batch as a client's is checked, but keeps its offsets and epoch. Requests a sync. With @len 0, only the
+ * high watermark and the log start are updated.
  *
  * Context: process.
- * Return: 0; -ESTALE the role or the epoch is another one now; -EBADMSG damage,
- * or not what was asked for; -EAGAIN the log was cut instead (replica_clean.h), and answers
- * to earlier requests must be dropped; -ENOSPC, -EIO, -ENOMEM; -ENODATA gone.
+ * Return: 0; -ESTALE the role or the epoch has changed; -EBADMSG damage, or not what was asked for; -EAGAIN the log was
+ * cut instead (replica_clean.h), and answers to earlier requests must be dropped; -ENOSPC, -EIO, -ENOMEM; -ENODATA
+ * gone.
  */
 int kbr_replica_append(struct kbr_partition *part, void *buf, size_t len, s32 leader_epoch,
 		       s64 hw, s64 start);
 /**
- * kbr_replica_truncate() - the leader says that the log diverges
+ * kbr_replica_truncate() - truncate a follower's log where it diverges from the leader's
  *
- * Cuts where the own largest epoch up to @diverging->epoch ends, or at
- * @diverging->end if that is below. What the leader has deleted is not kept: a log
- * that would end there begins anew at @diverging->start. Return: as
- * kbr_replica_append().
+ * Truncates at the end of the largest local epoch up to @diverging->epoch, or at @diverging->end if that is lower. If
+ * only records that the leader has deleted would remain, the log restarts empty at @diverging->start.
+ * Return: as kbr_replica_append().
  */
 int kbr_replica_truncate(struct kbr_partition *part, s32 leader_epoch,
 			 const struct kbr_replica_diverging *diverging);
 /**
- * kbr_replica_restart() - the leader has nothing any more of what comes next: begin anew at its start
+ * kbr_replica_restart() - restart the log at the leader's @start, as the leader has deleted the next records
  *
  * Drops the whole log. Return: as kbr_replica_append().
  */
 int kbr_replica_restart(struct kbr_partition *part, s32 leader_epoch, s64 start);
 /**
- * kbr_replica_plan_cut() - kbr_replica_truncate() follows, or kbr_replica_restart() if @diverging is NULL
+ * kbr_replica_plan_cut() - announce kbr_replica_truncate(), or kbr_replica_restart() if @diverging is NULL
  *
- * Before a cut the checkpoint files must not promise more than will be left, and they list all
- * partitions. So plan several cuts, and then cut: the first that needs the files to be written has
- * this done for all. Whatever comes of it, kbr_replica_end_plan() follows.
+ * Before a truncation the checkpoint files must be lowered, and they list all partitions. If several truncations are
+ * announced first, one write of the files covers them all. The caller must always call kbr_replica_end_plan()
+ * afterwards.
  */
 void kbr_replica_plan_cut(struct kbr_partition *part, s32 leader_epoch,
 			  const struct kbr_replica_diverging *diverging, s64 start);

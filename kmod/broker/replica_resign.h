@@ -9,12 +9,12 @@ struct kbr_replica_state;
 /**
  * kbr_replica_resign() - step down, and ask the controller for another leader
  *
- * After a repair, when followers may have records of this leadership that the log lacks, or
- * because the disk hangs. Context: process, may sleep.
+ * This is used after a repair, when followers may have records of this leadership that the log lacks, or when the disk
+ * hangs. Context: process, may sleep.
  */
 void kbr_replica_resign(struct kbr_partition *part);
 /**
- * kbr_replica_resign_again() - the same, since @state makes this broker the leader again
+ * kbr_replica_resign_again() - step down again, because @state names this broker leader in the epoch that it gave up
  *
  * The controller decided that before it knew of the request to step down. Context: process,
  * may sleep.
@@ -23,10 +23,10 @@ void kbr_replica_resign_again(struct kbr_partition *part, const struct kbr_repli
 /**
  * kbr_replica_abdicate() - step down, since neither kbrokerd nor a follower is active
  *
- * Another broker probably leads, and could not say so. Records that this one still took would
- * be truncated, and clients would not look for the new leader. If there is none, this log has
- * all committed records; so the broker asks to stay in sync, because the others may never
- * return. Context: process, may sleep.
+ * Another broker has probably been elected, and this one cannot learn of it. Records that this broker still accepted
+ * would be truncated, and clients would not look for the new leader. If there is no new leader, this log has all
+ * committed records; so the broker asks to stay in sync, because the others may never return. Context: process, may
+ * sleep.
  */
 void kbr_replica_abdicate(struct kbr_partition *part);
 /** kbr_replica_hand_over() - kbr_replica_resign() before a repair, if other replicas are in sync */

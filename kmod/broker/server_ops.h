@@ -31,14 +31,14 @@ struct socket;
 #define KBR_HOST_MAX	255
 
 /**
- * struct kbr_listener_tls - what a listener with TLS is made of; never changes
+ * struct kbr_listener_tls - the TLS settings of a listener; immutable
  * @ref: each copy of the listener's parameters holds one
  * @client_auth: KBROKER_CLIENT_AUTH_*
  * @certificate: path of the server's certificate
  * @key: path of its private key
- * @client_ca: path of the certificates that clients' are checked with, or ""
- * @principal_rules: make principals of the subjects of those, or ""
- * @text: the paths and the rules
+ * @client_ca: path of the CA certificates that verify clients, or ""
+ * @principal_rules: rules that map certificate subjects to principals, or ""
+ * @text: storage for the strings above
  *
  * The module only keeps them for the TLS daemon, which reads the files.
  */
@@ -54,13 +54,13 @@ struct kbr_listener_tls {
 
 /**
  * struct kbr_listener_params - one listener
- * @name: by which the cluster's daemon finds its like on other brokers, or ""
+ * @name: name by which the cluster's daemon finds the matching listener on other brokers, or ""
  * @address: where it listens: AF_INET or AF_INET6, port 0: the kernel chooses
- * @advertised_host: what Metadata tells; "" the address that the client used
- * @advertised_port: likewise; 0 the port that the client used
- * @uid: whom its clients act as; invalid: the broker's owner at the time
- * @gid: likewise; invalid: the broker's group
- * @tls: the TLS daemon accepts its clients; NULL: it has no TLS
+ * @advertised_host: host in Metadata responses; "": the address that the client used
+ * @advertised_port: port in Metadata responses; 0: the port that the client used
+ * @uid: the user that its clients act as; invalid: the broker's current owner
+ * @gid: the group that its clients act as; invalid: the broker's group
+ * @tls: TLS settings, with which the TLS daemon accepts the listener's clients; NULL: no TLS
  * @sasl: set of KBROKER_SASL_MECHANISM_*: clients must authenticate with one; 0: they need not
  * @data_only: it serves clients only the requests of producers and consumers
  */
@@ -76,11 +76,11 @@ struct kbr_listener_params {
 	bool data_only;
 };
 
-/* Characters of what the TLS daemon says about a listener */
+/* Longest status message from the TLS daemon about a listener */
 #define KBR_TLS_MESSAGE_MAX	383
 
 /**
- * struct kbr_listener_report - what the TLS daemon says about a listener
+ * struct kbr_listener_report - a listener's status, as reported by the TLS daemon
  * @state: KBROKER_LISTENER_STATE_*
  * @port: the port that it got, 0: unchanged
  * @valid_until_ms: when the certificate expires, 0: not known
@@ -94,13 +94,13 @@ struct kbr_listener_report {
 };
 
 /**
- * struct kbr_listener_info - a copy of a listener's state; kbr_listener_info_drop() ends it
- * @params: with the port it got
- * @report: of a listener with TLS
+ * struct kbr_listener_info - a copy of a listener's state; release it with kbr_listener_info_drop()
+ * @params: its settings, with the port that was actually bound
+ * @report: the TLS daemon's status, for a TLS listener
  * @connections: open connections
  * @accepted: connections since it was added
- * @refused: connections that limits closed at once
- * @malformed: connections closed for what is no request, or none that is served
+ * @refused: connections closed at once because of a limit
+ * @malformed: connections closed for a malformed or unsupported request
  */
 struct kbr_listener_info {
 	struct kbr_listener_params params;
@@ -117,11 +117,11 @@ struct kbr_listener_info {
 #define KBR_SUBJECT_MAX	511
 
 /**
- * struct kbr_tls_client - what the TLS daemon knows of a client
+ * struct kbr_tls_client - a client's identity, as established by the TLS daemon
  * @cipher: version of TLS and cipher
  * @subject: of its certificate, or ""
  * @name: of its principal, without "User:"; or ""
- * @node: the cluster's daemon has accepted it for the broker with this node.id; -1: a client
+ * @node: node.id of the other broker if the cluster's daemon accepted the connection; -1 for a client
  */
 struct kbr_tls_client {
 	const char *cipher;
@@ -141,8 +141,8 @@ struct kbr_tls_client {
  * @local: the address that it connected to
  * @client_id: of its last request
  * @software_name: of ApiVersions v3+, or ""
- * @software_version: likewise
- * @versions: last version used of each API key below 80, -1 none
+ * @software_version: the version of @software_name, or ""
+ * @versions: last request version that the client used, by API key; -1 none
  * @received_bytes: from the client
  * @sent_bytes: to the client
  * @requests: requests taken
@@ -152,8 +152,8 @@ struct kbr_tls_client {
  * @idle_ms: since the last byte in either direction
  * @cipher: version of TLS and cipher, or "": it is not encrypted
  * @subject: of the client's certificate, which was verified, or ""
- * @user: name of the principal that the client has proved to be, or ""
- * @node: node.id of the other broker, if the daemons of the cluster have made it; else -1
+ * @user: name of the authenticated principal, or ""
+ * @node: node.id of the other broker if the cluster's daemons set up the connection; else -1
  */
 struct kbr_connection_info {
 	u64 id;
@@ -178,24 +178,24 @@ struct kbr_connection_info {
 };
 
 /**
- * struct kbr_server_ops - what the server provides
+ * struct kbr_server_ops - the functions that the server provides
  * @listener_add: listen; takes a reference on @broker until the listener ends.
  *	0 and *@id, or -EADDRINUSE, -EADDRNOTAVAIL, -EACCES, ... and @why
  * @listener_del: close it and its connections; -ENOENT
- * @listener_report: note what the TLS daemon says; -ENOENT, -EINVAL it has no TLS
- * @open: the broker runs: begin to accept what waits at its listeners
+ * @listener_report: store the TLS daemon's status of a listener; -ENOENT, or -EINVAL if it has no TLS
+ * @open: start accepting connections, as the broker is running now
  * @abort: the namespace ends: close all sockets at once; waits for no handler
  * @stop: the broker stops (@answer: accepted requests are answered first, for
- *	at most KBR_SERVER_DRAIN_MS): when it returns no handler of it runs or
+ *	at most KBR_SERVER_DRAIN_MS): on return, none of the broker's request handlers runs or
  *	will run; may sleep
  * @listener_next: the listener with the smallest id above @after; false: none
- * @connection_next: likewise
+ * @connection_next: the same for connections
  * @connection_add: serve the socket of a TLS daemon's client, whose reference is
- *	taken over on success (@listener does not count for another node); 0 and *@id, or -errno and @why
+ *	taken over on success (@listener is ignored if the peer is a broker); 0 and *@id, or -errno and @why
  * @connection_close: close one; -ENOENT
- * @require_tls: close the connections of other brokers that their daemons have not made
+ * @require_tls: close connections from other brokers that the daemons did not set up with TLS
  * @user_del: close the connections that have authenticated as user @name with one of @mechanisms
- * @hasher_open: the file of linux/kbroker_hasher.h, or an error pointer and @why
+ * @hasher_open: open the TLS daemon's file for password hashing (linux/kbroker_hasher.h); or an ERR_PTR and @why
  */
 struct kbr_server_ops {
 	int (*listener_add)(struct kbr_broker *broker, const struct kbr_listener_params *params,
@@ -218,22 +218,21 @@ struct kbr_server_ops {
 	struct file *(*hasher_open)(struct kbr_broker *broker, struct kbr_refusal *why);
 };
 
-/** kbr_server_register() - at module load, before any broker can start; NULL at unload */
+/** kbr_server_register() - register @ops at module load, before any broker can start; NULL at unload */
 void kbr_server_register(const struct kbr_server_ops *ops);
-/** kbr_server() - what was registered; never NULL once the module has loaded */
+/** kbr_server() - return the registered operations; never NULL once the module has loaded */
 const struct kbr_server_ops *kbr_server(void);
 
-/** kbr_listener_tls_create() - with one reference; @client_ca and @principal_rules may be ""; NULL without memory */
+/** kbr_listener_tls_create() - allocate TLS settings with one reference, or NULL; @client_ca and the rules may be "" */
 struct kbr_listener_tls *kbr_listener_tls_create(const char *certificate, const char *key,
 						 const char *client_ca, u8 client_auth,
 						 const char *principal_rules);
-/** kbr_listener_is_exposed() - can other machines reach it, and be served without a password or a certificate? */
+/** kbr_listener_is_exposed() - can other machines use the listener without a password or a certificate? */
 bool kbr_listener_is_exposed(const struct kbr_listener_params *params);
-/** kbr_listener_params_hold() - @params is a copy now, and holds what it points to */
+/** kbr_listener_params_hold() - take the references that a new copy of @params needs */
 void kbr_listener_params_hold(const struct kbr_listener_params *params);
-/** kbr_listener_params_drop() - @params goes away */
 void kbr_listener_params_drop(struct kbr_listener_params *params);
-/** kbr_listener_params_free() - free an array of @count with all they hold; may be NULL */
+/** kbr_listener_params_free() - drop the TLS references of @count listeners and free the array @params (may be NULL) */
 void kbr_listener_params_free(struct kbr_listener_params *params, unsigned int count);
 
 static inline void kbr_listener_info_drop(struct kbr_listener_info *info)
@@ -243,12 +242,12 @@ static inline void kbr_listener_info_drop(struct kbr_listener_info *info)
 
 /* For ops/ */
 
-/** kbr_broker_keep_listeners() - copy its listeners for the start's operation; -E2BIG, -ENOMEM */
+/** kbr_broker_keep_listeners() - copy the listeners for the start operation to add later; 0, -E2BIG or -ENOMEM */
 int kbr_broker_keep_listeners(struct kbr_broker *broker, const struct kbr_listener_params *params,
 			      unsigned int count, struct kbr_refusal *why);
-/** kbr_broker_check_exposure() - 0; -EBUSY: it has a listener that listeners.require.authentication forbids */
+/** kbr_broker_check_exposure() - return -EBUSY if a listener violates listeners.require.authentication, else 0 */
 int kbr_broker_check_exposure(struct kbr_broker *broker, struct kbr_refusal *why);
-/** kbr_broker_add_listeners() - last step of a start; nothing is accepted before kbr_server_ops.open */
+/** kbr_broker_add_listeners() - create the start request's listeners; they accept only after kbr_server_ops.open */
 int kbr_broker_add_listeners(struct kbr_broker *broker, struct kbr_refusal *why);
 
 #endif /* _KBR_BROKER_SERVER_OPS_H */

@@ -2,11 +2,10 @@
 /*
  * Deleted topics and replicas, whose files stay for a time.
  *
- * A directory "<topic>-<n>" is renamed to "<topic>-<n>.deleted-<key>-stray", which neither
- * kbroker nor Kafka takes for a partition. What else is needed to bring a topic back is in the
- * file "deleted-<key>"; a replica has none. Records that a follower or a start cuts off although they
- * may have been committed are kept like a replica. The files are removed when their time is over, and
- * earlier, oldest first, when the disk is full.
+ * A directory "<topic>-<n>" is renamed to "<topic>-<n>.deleted-<key>-stray", which neither kbroker nor Kafka takes for
+ * a partition. For a whole topic, the file "deleted-<key>" has the other data that undelete needs. Records that a
+ * follower or log recovery truncates although they may have been committed are kept like a deleted replica. The files
+ * are removed when they expire, and earlier, oldest first, when the disk is full.
  */
 #ifndef _KBR_BROKER_TRASH_H
 #define _KBR_BROKER_TRASH_H
@@ -23,18 +22,18 @@ struct kbr_log_rest;
 struct kbr_partition;
 struct kbr_topic;
 
-/* Room for a name of a directory entry */
+/* Buffer size for a file name, including the NUL */
 #define KBR_KEPT_NAME_SIZE	256
 
 /**
- * struct kbr_trash - what a broker keeps of deleted topics and replicas
- * @lock: @kept, @count and @turn; never held over a disk
- * @emptying: held while something is removed to make room: others who need room wait for it
+ * struct kbr_trash - the deleted topics and replicas whose files a broker still keeps
+ * @lock: protects @kept, @count and @turn; never held across disk I/O
+ * @emptying: held while an entry is removed to free space, so that others who need space wait for it
  * @kept: struct kbr_kept, oldest first
- * @count: how many
- * @turn: counts deletions, for their keys
- * @now_ms: the time by which they expire, at the last upkeep (READ_ONCE)
- * @work: removes what is due and measures what is new
+ * @count: entries of @kept
+ * @turn: counts deletions; it provides the low 16 bits of kbr_kept.key
+ * @now_ms: the current time for expiring entries, as of the last periodic upkeep (READ_ONCE)
+ * @work: removes expired entries and measures the size of new ones
  */
 struct kbr_trash {
 	struct mutex lock;
@@ -50,16 +49,15 @@ struct kbr_trash {
  * struct kbr_kept - a deleted topic or replica
  * @node: in kbr_trash.kept
  * @key: time of the deletion in ms since the epoch, << 16, and a number that makes it unique
- * @partition: of a replica; -1: a topic
- * @partitions: of the topic; 0: a replica
- * @logs: directories that are kept
- * @bytes: of their segments
+ * @partition: partition index of a deleted replica; -1: the entry is a whole topic
+ * @partitions: partition count of a deleted topic; 0: the entry is a single replica
+ * @logs: number of log directories that are kept
+ * @bytes: size of their segments
  * @measured: @bytes is known
- * @diverged: it is not a whole replica, but records that its leader lacked or that were behind damage
- * @marked: coordinators keep the markers of its transactions; otherwise those that are open are aborted
- *	when it comes back
- * @max_ms: kept no longer than this, whatever the broker's config is
- * @id: of the topic; zero: not known
+ * @diverged: the entry is not a whole replica, but records that the leader lacked or that followed damage
+ * @marked: coordinators keep its transactions' markers; otherwise undelete aborts the open transactions
+ * @max_ms: upper limit of the time to keep it, regardless of the broker's config
+ * @id: UUID of the topic; zero: not known
  * @name: of the topic
  */
 struct kbr_kept {
@@ -82,107 +80,105 @@ static inline s64 kbr_kept_since_ms(const struct kbr_kept *kept)
 	return kept->key >> 16;
 }
 
-/** kbr_kept_until_ms() - when its time is over; S64_MAX: only the need for room ends it */
+/** kbr_kept_until_ms() - return when @kept expires; S64_MAX if only a full disk removes it */
 s64 kbr_kept_until_ms(const struct kbr_broker *broker, const struct kbr_kept *kept);
 /** kbr_kept_dir() - the name of the directory with the log of partition @index */
 void kbr_kept_dir(const struct kbr_kept *kept, u32 index, char name[KBR_KEPT_NAME_SIZE]);
 
 void kbr_trash_init(struct kbr_broker *broker);
-/** kbr_trash_free() - forget all, without touching the disk */
+/** kbr_trash_free() - free all entries, without touching the disk */
 void kbr_trash_free(struct kbr_broker *broker);
-/** kbr_trash_stop() - wait for its work; the broker is dead */
+/** kbr_trash_stop() - cancel the trash's work item and wait for it; the broker must be dead */
 void kbr_trash_stop(struct kbr_broker *broker);
-/** kbr_trash_tidy() - remove what is due at @now_ms, soon; any context */
+/** kbr_trash_tidy() - schedule the removal of the entries that have expired at @now_ms; any context */
 void kbr_trash_tidy(struct kbr_broker *broker, s64 now_ms);
 
 /**
- * kbr_trash_begin() - before @topic is deleted: store what is needed to bring it back
+ * kbr_trash_begin() - store the data that undelete needs, before @topic is deleted
  * @marked: see &struct kbr_kept
  *
- * Return: for kbr_trash_take(), and then kbr_trash_end() or kbr_trash_cancel(); NULL: it is not
- * to be kept, or cannot be.
+ * Return: an entry for kbr_trash_take(), and then kbr_trash_end() or kbr_trash_cancel(); NULL if the topic is not to be
+ * kept, or cannot be.
  */
 struct kbr_kept *kbr_trash_begin(struct kbr_topic *topic, bool marked);
-/** kbr_trash_cancel() - the topic stays; @kept may be NULL */
+/** kbr_trash_cancel() - undo kbr_trash_begin() if the topic is not deleted after all; @kept may be NULL */
 void kbr_trash_cancel(struct kbr_broker *broker, struct kbr_kept *kept);
 /**
  * kbr_trash_take() - move the files of @part, which is no longer in use, to @kept
- * @kept: NULL: they are removed, as are those of a log that never had a record
- * @open: its log is open, and is closed; otherwise it could not be opened
+ * @kept: if NULL, the files are removed; so are those of a log that never had a record
+ * @open: the log is open, and this function closes it; false if the log failed to open
  *
  * The caller syncs the broker directory. Return: 0; an error: the next start tries again.
  */
 int kbr_trash_take(struct kbr_kept *kept, struct kbr_partition *part, bool open);
-/** kbr_trash_end() - all is taken: @kept, which may be NULL, is the trash's */
+/** kbr_trash_end() - hand @kept, which may be NULL, over to the trash after the last kbr_trash_take() */
 void kbr_trash_end(struct kbr_broker *broker, struct kbr_kept *kept);
-/** kbr_trash_drop() - kbr_trash_take() for one replica that this broker loses */
+/** kbr_trash_drop() - kbr_trash_take() for a single replica that is removed from this broker */
 int kbr_trash_drop(struct kbr_partition *part, bool open);
 /**
  * kbr_trash_copy() - keep a durable copy of @part's records from @from on, which are about to be cut off
  *
- * Context: an I/O section in which nobody else appends or cuts.
- * Return: 1; 0: the configs say that nothing is to be kept; -ENOSPC it would have to be removed at once; -errno.
+ * Context: an SRCU read section of kbr_broker.io, with no concurrent append or truncation.
+ * Return: 1; 0: the configs say that nothing is to be kept; -ENOSPC the disk is too full to keep the copy; -errno.
  */
 int kbr_trash_copy(struct kbr_partition *part, s64 from);
 /**
- * kbr_trash_copy_rest() - the same for the whole batches behind damage, while @part's log is being opened
+ * kbr_trash_copy_rest() - kbr_trash_copy() for the whole batches after damage, while @part's log is being opened
  *
  * Return: 0: the log may be cut, and the kernel log says what became of the records; -errno.
  */
 int kbr_trash_copy_rest(struct kbr_partition *part, struct kbr_log_rest *rest);
 /**
- * kbr_trash_clear_way() - the directory of a log that was to be removed is in the way of @part's new one
+ * kbr_trash_clear_way() - move away a leftover directory that has the name of @part's new log
  *
- * Return: 0: it is gone, and kept if possible.
+ * Return: 0 if the name is free now; the old directory is kept in the trash if possible.
  */
 int kbr_trash_clear_way(struct kbr_partition *part);
 
 /**
- * kbr_trash_make_room() - remove the oldest, since the disk is full
- * @room: kbr_log_env.room before the disk turned out to be full. If something was removed
- *	since, that is enough for now
+ * kbr_trash_make_room() - remove the oldest entry, because the disk is full
+ * @room: kbr_log_env.room before the failed write; if an entry was removed since then, none is removed now
  *
- * Context: may take as long as removing a topic. Return: false: there is nothing left.
+ * Context: may take as long as removing a topic. Return: false if the trash has nothing left to remove.
  */
 bool kbr_trash_make_room(struct kbr_broker *broker, unsigned int room);
 
 /**
- * kbr_trash_next() - copy the first one after @kept into it; false: there is none
+ * kbr_trash_next() - overwrite @kept with a copy of the next entry; returns false at the end
  * @kept: all zero before the first call; only @kept->key and @kept->partition are read
  */
 bool kbr_trash_next(struct kbr_broker *broker, struct kbr_kept *kept);
-/** kbr_trash_has() - is there anything that kbr_trash_pull() would find? */
+/** kbr_trash_has() - would kbr_trash_pull() find an entry? */
 bool kbr_trash_has(struct kbr_broker *broker, const char *name, const u8 *id, bool replicas);
 /**
- * kbr_trash_pull() - take the topic out that was deleted last
+ * kbr_trash_pull() - take the most recently deleted matching topic out of the trash
  * @name: its name; NULL: any
  * @id: it must have this id; NULL: any
- * @replicas: replicas will do, too
+ * @replicas: entries of single replicas match, too
  *
- * Return: for kbr_trash_end(), which puts it back, or kbr_trash_remove(); NULL: there is none.
+ * Return: the entry, or NULL. The caller puts it back with kbr_trash_end() or deletes it with kbr_trash_remove().
  */
 struct kbr_kept *kbr_trash_pull(struct kbr_broker *broker, const char *name, const u8 *id,
 				bool replicas);
 /** kbr_trash_remove() - remove the files of @kept, which is in no trash, and free it */
 void kbr_trash_remove(struct kbr_broker *broker, struct kbr_kept *kept);
 
-/* For a start, which finds the files */
+/* For the broker's start, which rebuilds the trash from the directory */
 
-/** kbr_trash_is_record() - is this the name of a file with a deleted topic, perhaps unfinished? */
+/** kbr_trash_is_record() - is @name the file, perhaps temporary, that describes a deleted topic? */
 bool kbr_trash_is_record(const char *name);
-/** kbr_trash_found_record() - such a file */
+/** kbr_trash_found_record() - add the deleted topic that the file @name describes */
 void kbr_trash_found_record(struct kbr_broker *broker, const char *name);
-/** kbr_trash_is_log() - is this the name of a directory that is kept? */
 bool kbr_trash_is_log(const char *name);
-/** kbr_trash_found_log() - such a directory; after all kbr_trash_found_record() */
+/** kbr_trash_found_log() - add the log directory @name; call it after all kbr_trash_found_record() calls */
 void kbr_trash_found_log(struct kbr_broker *broker, const char *name);
 /**
- * kbr_trash_adopt() - a partition's directory without a topic: put it to the deleted topic @id
+ * kbr_trash_adopt() - move an orphaned partition directory to the trash entry of the deleted topic @id
  *
  * Return: false: there is no such topic, or the directory cannot be renamed.
  */
 bool kbr_trash_adopt(struct kbr_broker *broker, const char *name, u32 partition, const u8 id[16]);
-/** kbr_trash_found_all() - what has no log is forgotten, unless the broker is in a cluster */
+/** kbr_trash_found_all() - finish the scan: a standalone broker drops the entries that have no log */
 void kbr_trash_found_all(struct kbr_broker *broker);
 
 #endif /* _KBR_BROKER_TRASH_H */

@@ -27,21 +27,18 @@ struct kbr_waiter;
 struct kbr_watch;
 
 /**
- * struct kbr_waiter_entry - a place on one wait queue
+ * struct kbr_waiter_entry - a waiter's entry in one wait queue
  * @wait: on @head
- * @head: NULL while it is on none
- * @waiter: whose
+ * @head: the wait queue; NULL while the entry is not queued
+ * @waiter: the owner
  * @part: partition whose @offset is waited for; NULL: any wake-up counts
- * @offset: news are the high watermark above it, a failed sync, or the
- *	partition's end
- * @failures: syncs that had failed before
- * @size: bytes of the log that are accounted for (under @head's lock); 0: not
- *	known, any progress is news
- * @start: log start when @size was read: bytes that retention took do not hide
- *	bytes that came
- * @end: a follower's: a log end above it is news, too; -1: it is nobody's follower
- * @state: enum kbr_partition_state as it was: another one is news
- * @condemned: likewise, of its topic
+ * @offset: wake when the high watermark passes this offset; a failed sync or the partition's end also wakes
+ * @failures: kbr_partition.sync_failures when the wait began
+ * @size: log size that has been counted so far (under @head's lock); 0: unknown, so any progress wakes
+ * @start: log start when @size was read, so that bytes removed by retention do not hide appended ones
+ * @end: for a follower, also wake when the log end passes this offset; otherwise -1
+ * @state: enum kbr_partition_state when the wait began; a change wakes
+ * @condemned: kbr_topic.condemned when the wait began; a change wakes
  */
 struct kbr_waiter_entry {
 	wait_queue_entry_t wait;
@@ -58,15 +55,14 @@ struct kbr_waiter_entry {
 };
 
 /**
- * struct kbr_waiter - see the head of this file
+ * struct kbr_waiter - waits on several wait queues without a thread, and queues a work item when woken
  * @wq: where @work is queued
- * @work: queued at news (any context, also under a wait queue's lock)
- * @news: something happened, see kbr_waiter_take_news()
- * @missing: bytes that must be appended, to all logs together, before progress
- *	of those whose size is known is news
- * @count: entries
- * @entries: an array of the owner
- * @watch: that wakes it, too, or NULL
+ * @work: queued on a wake-up (any context, also under a wait queue's lock)
+ * @news: a wake-up is pending, see kbr_waiter_take_news()
+ * @missing: bytes that must still be appended, over all entries with a known size, before @work is queued
+ * @count: entries in use
+ * @entries: array provided by the owner
+ * @watch: a fetch session's watch that also wakes this waiter, or NULL
  */
 struct kbr_waiter {
 	struct workqueue_struct *wq;
@@ -79,8 +75,8 @@ struct kbr_waiter {
 };
 
 /**
- * struct kbr_waiter_mark - how much a log holds, see kbr_waiter_mark()
- * @size: bytes, all of them committed; 0 if some are not
+ * struct kbr_waiter_mark - a snapshot of a log's size, see kbr_waiter_mark()
+ * @size: log size in bytes; 0 unless all of the log is committed
  * @start: log start
  */
 struct kbr_waiter_mark {
@@ -93,44 +89,44 @@ void kbr_waiter_init(struct kbr_waiter *waiter, struct workqueue_struct *wq,
 /**
  * kbr_waiter_add_partition() - wait for the high watermark of @part to pass @offset
  *
- * The caller holds a reference on its topic until kbr_waiter_drop(). After it
- * the caller must look at the partition once more before it goes to sleep.
+ * The caller holds a reference on its topic until kbr_waiter_drop(). It must check the partition once more after this
+ * call, before it goes to sleep.
  */
 void kbr_waiter_add_partition(struct kbr_waiter *waiter, struct kbr_partition *part, s64 offset);
-/** kbr_waiter_mark() - note how much @part holds, before looking how much of it there is to read */
+/** kbr_waiter_mark() - sample the size of @part's log; call it before checking how much there is to read */
 void kbr_waiter_mark(struct kbr_waiter_mark *mark, const struct kbr_partition *part);
 /**
- * kbr_waiter_add_bytes() - as kbr_waiter_add_partition(), for somebody who also waits for bytes
- * @mark: taken before the caller looked how much there is
+ * kbr_waiter_add_bytes() - kbr_waiter_add_partition() for a request that needs a minimum number of bytes
+ * @mark: sampled before the caller checked how much there is to read
  *
- * kbr_waiter_need_bytes() comes first.
+ * Call kbr_waiter_need_bytes() first.
  */
 void kbr_waiter_add_bytes(struct kbr_waiter *waiter, struct kbr_partition *part, s64 offset,
 			  const struct kbr_waiter_mark *mark);
-/** kbr_waiter_need_bytes() - so many bytes more make it worth looking */
+/** kbr_waiter_need_bytes() - wake @waiter only after @bytes more have been appended */
 static inline void kbr_waiter_need_bytes(struct kbr_waiter *waiter, s64 bytes)
 {
 	atomic64_set(&waiter->missing, bytes);
 }
 
 /**
- * kbr_waiter_add_replica() - a follower's Fetch waits
- * @end: for records from here on, committed or not
- * @hw: or for a high watermark above this one
+ * kbr_waiter_add_replica() - make a follower's Fetch wait on @part
+ * @end: wake for records from this offset on, committed or not
+ * @hw: also wake for a high watermark above this one
  */
 void kbr_waiter_add_replica(struct kbr_waiter *waiter, struct kbr_partition *part, s64 end, s64 hw);
 
 /** kbr_waiter_add_head() - wait for any wake-up of @head, which lives until kbr_waiter_drop() */
 void kbr_waiter_add_head(struct kbr_waiter *waiter, wait_queue_head_t *head);
 /**
- * kbr_waiter_take_news() - has something happened since the last time?
+ * kbr_waiter_take_news() - test and clear the pending wake-up
  *
- * Once for each piece of news; what made it news is visible afterwards.
+ * After true, the change that caused the wake-up is visible to the caller.
  */
 bool kbr_waiter_take_news(struct kbr_waiter *waiter);
-/** kbr_waiter_kick() - there is news; any context */
+/** kbr_waiter_kick() - mark a wake-up as pending and queue the work; any context */
 void kbr_waiter_kick(struct kbr_waiter *waiter);
-/** kbr_waiter_drop() - leave all queues; after it no more news comes (work may still be queued) */
+/** kbr_waiter_drop() - leave all wait queues; no wake-up follows, but the work may still be queued */
 void kbr_waiter_drop(struct kbr_waiter *waiter);
 
 #endif /* _KBR_BROKER_WAITER_H */

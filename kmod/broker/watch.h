@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * A fetch session waits for the same partitions with each request. Its watch stays in their
- * wait queues and collects the partitions that have news. So the cost of a request depends
- * on how many have changed, not on how many are watched.
+ * A fetch session waits for the same partitions with each request. Its watch stays in their wait queues and collects
+ * the partitions that have changed ("have news"). So the cost of a request depends on how many have changed, not on how
+ * many are watched.
  *
- * Each piece of news is worth some bytes, and a request is woken when they add up to what it
- * needs. For a follower all news are worth that. For a consumer any wake-up of a partition is
- * news, but only committed records and a change of the partition's state are worth something.
+ * Each change has a weight in bytes, and a request is woken when the weights add up to its minimum. A follower's Fetch
+ * is woken by any change. For a consumer any wake-up marks the partition as changed, but only committed records and a
+ * change of the partition's state have a weight.
  */
 #ifndef _KBR_BROKER_WATCH_H
 #define _KBR_BROKER_WATCH_H
@@ -22,12 +22,12 @@ struct kbr_waiter_mark;
 
 /**
  * struct kbr_watch - partitions that are watched over many requests
- * @lock: guards all of it; taken inside wait queues' locks
- * @news: &struct kbr_watch_entry of which there is news
- * @bytes: what they are worth together
- * @need: @bytes that wake @waiter
- * @waiter: to be woken by news, or NULL
- * @consumer: it is no follower's (constant)
+ * @lock: protects all members; nests inside wait queue locks
+ * @news: list of the &struct kbr_watch_entry that have changed
+ * @bytes: total weight of their changes
+ * @need: value of @bytes at which @waiter is woken
+ * @waiter: the parked request, or NULL
+ * @consumer: the session is a consumer's, not a follower's (constant)
  */
 struct kbr_watch {
 	spinlock_t lock;
@@ -40,18 +40,18 @@ struct kbr_watch {
 
 /**
  * struct kbr_watch_entry - a partition that is watched
- * @wait: on its queue
- * @watch: whose
+ * @wait: in the partition's wait queue
+ * @watch: the owner
  * @part: the partition; NULL while none is watched
- * @news: in kbr_watch.news, or empty (its lock)
- * @bytes: what its news are worth (that lock)
- * @queued: @wait is on the queue; otherwise it has news, or is about to be looked at
- * @end: a follower's: news are a log end above it
- * @hw: news are a high watermark above it
- * @start: news are a log start above it
- * @size: a consumer's: kbr_waiter_mark.size
- * @state: a consumer's: kbr_partition.state when it was looked at
- * @failures: likewise, kbr_partition.sync_failures
+ * @news: in kbr_watch.news, or empty (kbr_watch.lock)
+ * @bytes: weight of its changes (kbr_watch.lock)
+ * @queued: @wait is on the queue; otherwise the entry is marked as changed, or is about to be read
+ * @end: for a follower, a log end above this is a change
+ * @hw: a high watermark above this is a change
+ * @start: a log start above this is a change
+ * @size: for a consumer, the log size in bytes at the last read (kbr_waiter_mark.size)
+ * @state: for a consumer, kbr_partition.state at the last read
+ * @failures: for a consumer, kbr_partition.sync_failures at the last read
  */
 struct kbr_watch_entry {
 	wait_queue_entry_t wait;
@@ -68,30 +68,26 @@ struct kbr_watch_entry {
 	u32 failures;
 };
 
-/** kbr_watch_init() - nothing is watched yet */
 void kbr_watch_init(struct kbr_watch *watch, bool consumer);
 /**
- * kbr_watch_look() - the caller is going to look at @part
+ * kbr_watch_look() - start watching @part; call it before each read of @part
  *
- * It is watched from now on. Any change after this is news, until kbr_watch_expect() says
- * what was found. The caller holds a reference on its topic until kbr_watch_del().
+ * Every wake-up counts as a change until kbr_watch_expect() records the offsets that the read found. The caller holds a
+ * reference on the topic until kbr_watch_del().
  */
 void kbr_watch_look(struct kbr_watch *watch, struct kbr_watch_entry *entry,
 		    struct kbr_partition *part);
-/**
- * kbr_watch_expect() - news are a log end above @end, a high watermark above @hw, a log start
- * above @start, or the partition's end
- */
+/** kbr_watch_expect() - record the log end, high watermark and log start that a Fetch saw; a rise is a change */
 void kbr_watch_expect(struct kbr_watch_entry *entry, s64 end, s64 hw, s64 start);
-/** kbr_watch_expect_bytes() - a consumer's: a high watermark above @hw is worth what the log gained since @mark */
+/** kbr_watch_expect_bytes() - once the high watermark passes @hw, count the bytes since @mark as new for a consumer */
 void kbr_watch_expect_bytes(struct kbr_watch_entry *entry, s64 hw, const struct kbr_waiter_mark *mark);
-/** kbr_watch_del() - watch it no longer; also if it is not watched */
+/** kbr_watch_del() - stop watching @entry's partition; harmless if it is not watched */
 void kbr_watch_del(struct kbr_watch_entry *entry);
-/** kbr_watch_take() - a partition that had news since it was looked at, or NULL */
+/** kbr_watch_take() - dequeue an entry whose partition has changed since its last read, or return NULL */
 struct kbr_watch_entry *kbr_watch_take(struct kbr_watch *watch);
-/** kbr_watch_wake() - news worth @bytes wake @waiter until kbr_waiter_drop(); those that have come count */
+/** kbr_watch_wake() - wake @waiter once the watched partitions have @bytes of new data, until kbr_waiter_drop() */
 void kbr_watch_wake(struct kbr_watch *watch, struct kbr_waiter *waiter, s32 bytes);
-/** kbr_watch_leave() - news wake its waiter no longer */
+/** kbr_watch_leave() - detach the waiter, so that changes no longer wake it */
 void kbr_watch_leave(struct kbr_watch *watch);
 
 #endif /* _KBR_BROKER_WATCH_H */

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Makes the callers of an open device keep the quotas of their cgroups: Q1 to Q9 of the ABI.
+ * Enforces the cgroup quotas of the callers of an open device: Q1 to Q9 of the ABI.
  *
- * Nobody wakes a caller that must wait when quotas change, its topic ends or it is moved to
- * another cgroup: it looks again after KBR_OPEN_LOOK_MS at the latest.
+ * A throttled caller gets no wake-up when quotas change, its topic is deleted or it moves to another cgroup. It checks
+ * again after KBR_OPEN_LOOK_MS at the latest.
  */
 #include <linux/hash.h>
 #include <linux/math64.h>
@@ -12,19 +12,19 @@
 #include "chardev/open.h"
 #include "kbr_workqueue.h"
 
-/* Longest time between two looks at the quotas, ms */
+/* The longest time between two quota checks of a throttled caller, ms */
 #define KBR_OPEN_LOOK_MS	1000u
-/* Shortest time between two wake-ups of poll(), whose wait queues others use, too, ms */
+/* The shortest time between two wake-ups of poll(), which also disturb the wait queue's other users, ms */
 #define KBR_OPEN_REMIND_MS	100u
 #define KBR_OPEN_WOKEN_BITS	6
 
-/* Reminders are due at multiples of that time, its ticks. */
+/* Convert jiffies to ticks of KBR_OPEN_REMIND_MS; the wake-ups of poll() are aligned to these ticks. */
 static u64 kbr_open_tick(u64 at_jiffies)
 {
 	return div_u64(at_jiffies, msecs_to_jiffies(KBR_OPEN_REMIND_MS));
 }
 
-/* One wake-up serves all opens on a queue whose reminders are due in this tick, however many they are. */
+/* Wake @queue at most once per tick, however many opens have a reminder due on it. */
 static void kbr_open_wake_once(wait_queue_head_t *queue)
 {
 	static struct { const void *queue; u64 tick; } woken[1 << KBR_OPEN_WOKEN_BITS];
@@ -43,8 +43,8 @@ static void kbr_open_wake_once(wait_queue_head_t *queue)
 }
 
 /*
- * epoll joins wait queues once, perhaps before there is a quota, and io_uring joins two at most.
- * So poll() has no queue of its own for quotas.
+ * Wake a throttled poll() through its ordinary wait queues. A separate queue for quotas would not work: epoll joins
+ * queues only once, perhaps before a quota exists, and io_uring joins at most two.
  */
 static void kbr_open_remind_work(struct work_struct *work)
 {
@@ -64,7 +64,7 @@ void kbr_open_init_quota(struct kbr_open *open)
 	INIT_DELAYED_WORK(&open->remind, kbr_open_remind_work);
 }
 
-/** kbr_open_end_quota() - the last close, while the open and its former ones still hold their topics */
+/** kbr_open_end_quota() - cancel the reminder at the last close, while the opens still hold their topics */
 void kbr_open_end_quota(struct kbr_open *open)
 {
 	if (open->cgroup.generation)
@@ -75,7 +75,7 @@ void kbr_open_end_quota(struct kbr_open *open)
  * kbr_open_charge() - count @bytes, which may be 0, for the caller's cgroups
  * @open: the open
  * @kind: KBR_QUOTA_PRODUCE or KBR_QUOTA_FETCH
- * @bytes: what a call has written or read
+ * @bytes: the bytes that a call has written or read
  *
  * Context: process; any lock. Return: milliseconds until the caller may go on; 0: at once.
  */
@@ -87,13 +87,7 @@ u32 kbr_open_charge(struct kbr_open *open, enum kbr_quota_kind kind, size_t byte
 	return kbr_topic_gone(topic) ? 0 : ms;
 }
 
-/**
- * kbr_open_poll_quota() - must the caller wait? Then poll() is woken when it is time to look again
- * @open: the open
- * @kind: KBR_QUOTA_PRODUCE or KBR_QUOTA_FETCH
- *
- * Context: process; any lock.
- */
+/** kbr_open_poll_quota() - true if the caller is throttled, and then poll() gets a later wake-up; any lock */
 bool kbr_open_poll_quota(struct kbr_open *open, enum kbr_quota_kind kind)
 {
 	u32 ms = kbr_open_charge(open, kind, 0);

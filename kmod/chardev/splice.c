@@ -2,10 +2,9 @@
 /*
  * splice() between a device and a pipe: W15, W16 and Q4 of the ABI.
  *
- * The pipe is never locked while the broker reads or writes. Both can wait for a file
- * system that is being frozen, and the freeze waits for a splice() from the same pipe to
- * one of its files, which waits for the pipe's lock. The kernel's generic functions keep
- * the pipe locked, also while they wait for records, quotas and syncs.
+ * The pipe is never locked while the broker reads or writes. Both can wait for a file system that is being frozen, and
+ * the freeze waits for a splice() from the same pipe to one of its files, which waits for the pipe's lock. The kernel's
+ * generic functions keep the pipe locked, also while they wait for records, quotas and syncs.
  */
 #include <linux/bvec.h>
 #include <linux/hashtable.h>
@@ -42,7 +41,7 @@ static bool kbr_splice_is_busy(const struct kbr_splice_turn *turn)
 	return busy;
 }
 
-/* The pipe is locked, and has been since it was found not to be busy. */
+/* The caller must have held the pipe's lock ever since kbr_splice_is_busy() returned false. */
 static void kbr_splice_begin_turn(struct kbr_splice_turn *turn)
 {
 	spin_lock(&kbr_splice_lock);
@@ -104,10 +103,7 @@ static int kbr_splice_wait(struct kbr_open *open, struct pipe_inode_info *pipe)
 	return err;
 }
 
-/*
- * Wait until the pipe has room and no other device is read for it. Devices take turns so
- * that they do not count on the same room, and so that their records do not mix.
- */
+/* Wait for room and for this pipe's turn, so that two devices neither count on the same room nor mix records. */
 static int kbr_splice_wait_to_fill(struct pipe_inode_info *pipe, struct kbr_splice_turn *turn, bool nonblock)
 {
 	int err;
@@ -134,7 +130,7 @@ static int kbr_splice_wait_to_fill(struct pipe_inode_info *pipe, struct kbr_spli
 	return err;
 }
 
-/* A pipe wakes only those who sleep interruptibly. */
+/* A pipe wakes only interruptible sleepers, so widen the mode to wake this killable sleeper too. */
 static int kbr_splice_wake_killable(struct wait_queue_entry *wait, unsigned int mode, int sync,
 				    void *key)
 {
@@ -156,7 +152,7 @@ static int kbr_splice_need_room(struct pipe_inode_info *pipe)
 		remove_wait_queue(&pipe->wr_wait, &wait);
 		pipe_lock(pipe);
 	}
-	/* A FIFO keeps them for its next reader. */
+	/* A FIFO without readers keeps the records for its next reader, so fail only if the pipe is full. */
 	return kbr_splice_pipe_full(pipe) ? kbr_splice_check_readers(pipe) : 0;
 }
 
@@ -200,7 +196,7 @@ static int kbr_splice_hand_over(struct pipe_inode_info *pipe, struct bio_vec *pa
 	return err;
 }
 
-/* One try, as kbr_open_try_read(). The pipe is locked before and after it. */
+/* Try one read into the pipe, as kbr_open_try_read() does. The pipe is unlocked during the read. */
 static ssize_t kbr_splice_try(struct kbr_open *open, struct pipe_inode_info *pipe, size_t len,
 			      bool nowait, bool again)
 {
@@ -240,8 +236,7 @@ out:
  * @len: bytes at most
  * @flags: SPLICE_F_*
  *
- * Return: bytes; 0 end of file; -EINVAL it is sendfile(); -EAGAIN; -EPIPE
- * nobody reads the pipe; -ENOMEM; as read().
+ * Return: bytes; 0 end of file; -EINVAL it is sendfile(); -EAGAIN; -EPIPE nobody reads the pipe; -ENOMEM; as read().
  */
 ssize_t kbr_open_splice_read(struct file *file, loff_t *ppos, struct pipe_inode_info *pipe,
 			     size_t len, unsigned int flags)
@@ -252,13 +247,13 @@ ssize_t kbr_open_splice_read(struct file *file, loff_t *ppos, struct pipe_inode_
 	ssize_t ret;
 	int err;
 
-	/* W15: the kernel's own pipe is sendfile()'s. */
+	/* W15: refuse sendfile(), which uses the task's internal pipe. */
 	if (pipe == current->splice_pipe)
 		return -EINVAL;
 	if (!len)
 		return 0;
 	for (;; again = true) {
-		/* A member of a group counts when it reads, be there something or not. */
+		/* A member's read counts its previous records as processed, so try even if none is ready. */
 		if (kbr_reader_ready(open) || (!again && kbr_open_group(open))) {
 			ret = kbr_splice_try(open, pipe, len, nonblock, again);
 			if (ret != -EAGAIN)
@@ -280,10 +275,10 @@ ssize_t kbr_open_splice_read(struct file *file, loff_t *ppos, struct pipe_inode_
 /**
  * struct kbr_splice_taken - the bytes that were taken from a pipe for a write
  * @bufs: their buffers, each with a reference
- * @vecs: the same for an iterator
+ * @vecs: the same buffers, for an iov_iter
  * @count: entries of both
  * @bytes: their sum
- * @turn: lasts until the rest is back, if any bytes were taken; so the stream keeps its order
+ * @turn: held, if any bytes were taken, until the unwritten bytes are back, so that the stream keeps its order
  */
 struct kbr_splice_taken {
 	struct pipe_buffer *bufs;
@@ -294,9 +289,8 @@ struct kbr_splice_taken {
 };
 
 /*
- * The actor for __splice_from_pipe(): take all that is wanted, so that
- * no other reader gets it as well. The emptied buffers stay in the pipe. They keep writers
- * from using the room that is needed to put bytes back.
+ * The actor for __splice_from_pipe(): take all that is wanted, so that no other reader gets it as well. The emptied
+ * buffers stay in the pipe. They keep writers from using the room that is needed to put bytes back.
  */
 static int kbr_splice_take(struct pipe_inode_info *pipe, struct pipe_buffer *buf,
 			   struct splice_desc *sd)
@@ -342,7 +336,7 @@ static bool kbr_splice_put_back(struct pipe_inode_info *pipe, struct pipe_buffer
 {
 	struct pipe_buffer *first = kbr_splice_slot(pipe, pipe->tail);
 
-	/* It is the beginning of a buffer that was not emptied, or that a writer has added to. */
+	/* Merge with the first buffer if @own directly precedes it in the same page. */
 	if (!pipe_empty(pipe->head, pipe->tail) && first->page == own->page &&
 	    first->offset == own->offset + own->len) {
 		first->offset = own->offset;
@@ -388,7 +382,7 @@ static bool kbr_splice_settle(struct pipe_inode_info *pipe, struct kbr_splice_ta
 	return whole;
 }
 
-/* Each write is one batch, so it may take several. */
+/* Write the taken bytes. One write appends at most one batch, so several may be needed. */
 static ssize_t kbr_splice_write_taken(struct file *file, loff_t *ppos,
 				      const struct kbr_splice_taken *taken)
 {
@@ -422,7 +416,7 @@ ssize_t kbr_open_splice_write(struct pipe_inode_info *pipe, struct file *file, l
 {
 	struct kbr_open *open = kbr_open_current(file);
 	struct kbr_splice_taken taken = { .turn.end = &pipe->rd_wait };
-	/* A wait for data inside would end by freeing the emptied buffers of the splice whose turn it is. */
+	/* Never block in __splice_from_pipe(): its wait would free the emptied buffers that another splice needs. */
 	struct splice_desc sd = { .total_len = len, .flags = flags | SPLICE_F_NONBLOCK, .u.data = &taken };
 	ssize_t ret = 0;
 

@@ -54,7 +54,7 @@ struct kbr_batch_wire {
 /**
  * struct kbr_batch - a batch header in host order
  * @base_offset: offset of the first record
- * @size: total bytes, header and prefix included
+ * @size: size of the whole batch in bytes, including the header
  * @leader_epoch: epoch of the leader that appended it
  * @crc: CRC-32C as stored
  * @attributes: KBR_BATCH_* bits
@@ -115,25 +115,25 @@ u32 kbr_batch_crc(const void *buf, size_t size);
 
 /** kbr_batch_seal() - compute and store the CRC of the batch of @size bytes at @buf */
 void kbr_batch_seal(void *buf, size_t size);
-/** kbr_batch_seal_header() - the same, of a batch whose @len bytes behind the header lie elsewhere */
+/** kbr_batch_seal_header() - like kbr_batch_seal(), but the @len bytes of records are in a separate buffer */
 void kbr_batch_seal_header(void *header, const void *records, size_t len);
 
 /** kbr_batch_check_crc() - 0 if the stored CRC of the whole batch at @buf is right, else -EBADMSG */
 int kbr_batch_check_crc(const void *buf, size_t size);
 
 /**
- * struct kbr_batch_rules - what a client batch must obey (see kbr_batch_validate())
+ * struct kbr_batch_rules - the rules that kbr_batch_validate() applies to a client's batch
  * @batch_bytes_max: max.message.bytes of the topic
  * @segment_bytes_max: segment.bytes of the topic
  * @append_time: message.timestamp.type=LogAppendTime (create-time rules off)
  * @key_required: a compacted topic: null keys are refused
- * @now_ms: the clock
+ * @now_ms: current time
  * @before_max_ms: message.timestamp.before.max.ms (S64_MAX: no limit)
  * @after_max_ms: message.timestamp.after.max.ms (S64_MAX: no limit)
  * @internal: the broker's own code appends (control and transactional
  *	batches, internal topics)
- * @transactional: the client says which transaction its batches belong to
- * @mirror: it is copied from another log, with its offsets and times; only the sizes above apply
+ * @transactional: the request has a transactional id, so transactional batches are allowed
+ * @mirror: the batch is copied from another log with its offsets and times; only the size limits above apply
  */
 struct kbr_batch_rules {
 	u32 batch_bytes_max;
@@ -151,8 +151,7 @@ struct kbr_batch_rules {
 /**
  * enum kbr_batch_fault - why a client batch was refused, for messages and counters
  *
- * kbr_batch_fault_text() gives the sentence. The errno that goes with it is
- * what kbr_batch_validate() returned.
+ * kbr_batch_fault_text() returns the message for a fault, and kbr_batch_validate() the errno.
  */
 enum kbr_batch_fault {
 	KBR_FAULT_NONE = 0,
@@ -174,17 +173,17 @@ enum kbr_batch_fault {
 	KBR_FAULT_NULL_KEY,		/* compacted topic */
 	KBR_FAULT_TIMESTAMP,		/* out of the allowed range, or type bit set */
 	KBR_FAULT_PRODUCER,		/* producer id without a sequence, or the reverse */
-	KBR_FAULT_TRANSACTION,		/* part of a transaction, of which there are none */
+	KBR_FAULT_TRANSACTION,		/* transactional batch without a transactional id or producer id */
 	KBR_FAULT_COUNT_MAX
 };
 
 const char *kbr_batch_fault_text(enum kbr_batch_fault fault);
 
 /**
- * struct kbr_batch_verdict - what kbr_batch_validate() found
+ * struct kbr_batch_verdict - the result of kbr_batch_validate()
  * @batch: the header; valid when the return is 0
  * @fault: why it was refused
- * @record: index of the offending record, -1 if it is none
+ * @record: index of the offending record, or -1
  * @max_timestamp: largest timestamp of the records (CreateTime)
  * @max_timestamp_delta: offset delta of the first record that has @max_timestamp
  */
@@ -198,20 +197,19 @@ struct kbr_batch_verdict {
 
 /**
  * kbr_batch_validate() - check the client batch at the start of @buf, completely
- * @buf: kernel memory that nobody else can change
+ * @buf: kernel memory that cannot change during the call
  * @len: bytes at @buf; the batch may be followed by others
  * @rules: the topic's rules
  * @verdict: result
  *
- * Every rule for producer batches: header, CRC, size, every record walked
- * (compressed ones are unpacked into a temporary buffer for it, bounded by
- * KBR_UNPACKED_BYTES_MAX). Where a CreateTime batch's maxTimestamp differs
- * from its records', verdict->max_timestamp holds the right one and the
- * caller must rewrite it (kbr_batch_set_max_timestamp()).
+ * Checks every rule for producer batches: header, CRC, size and each record. Compressed records are expanded
+ * into a temporary buffer of at most KBR_UNPACKED_BYTES_MAX. If a CreateTime batch's maxTimestamp differs from
+ * that of its records, verdict->max_timestamp holds the right value, and the caller must store it with
+ * kbr_batch_set_max_timestamp().
  *
  * Context: may sleep (allocates for compressed batches only).
  * Return: 0; -EBADMSG corrupt; -EINVAL breaks a rule (Kafka's INVALID_RECORD);
- * -EMSGSIZE; -EFBIG larger than a segment or a bomb; -ETIME timestamp;
+ * -EMSGSIZE; -EFBIG larger than a segment, or a decompression bomb; -ETIME timestamp;
  * -EOPNOTSUPP unknown codec; -ENOMEM.
  */
 int kbr_batch_validate(const void *buf, size_t len, const struct kbr_batch_rules *rules,
@@ -220,10 +218,10 @@ int kbr_batch_validate(const void *buf, size_t len, const struct kbr_batch_rules
 /** kbr_batch_stamp() - set base offset and leader epoch in place; the CRC does not cover them */
 void kbr_batch_stamp(void *buf, s64 base_offset, s32 leader_epoch);
 
-/** kbr_batch_set_append_time() - set LogAppendTime and @now_ms in place and reseal; @size is the whole batch */
+/** kbr_batch_set_append_time() - switch the @size-byte batch at @buf to LogAppendTime @now_ms, and update its CRC */
 void kbr_batch_set_append_time(void *buf, size_t size, s64 now_ms);
 
-/** kbr_batch_set_max_timestamp() - correct maxTimestamp in place and reseal */
+/** kbr_batch_set_max_timestamp() - overwrite the maxTimestamp of the batch at @buf, and update its CRC */
 void kbr_batch_set_max_timestamp(void *buf, size_t size, s64 max_timestamp);
 
 #endif /* _KBR_CODEC_BATCH_H */

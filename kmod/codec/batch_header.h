@@ -9,8 +9,8 @@
 #include "codec/batch.h"
 
 /*
- * Reads the KBR_BATCH_HEADER_LEN bytes at @buf. What it refuses can't be a
- * batch at all, whoever wrote it; @batch is then undefined.
+ * Decode the KBR_BATCH_HEADER_LEN bytes at @buf. Only headers that are invalid from any source, client or disk,
+ * are refused; @batch is then undefined.
  */
 enum kbr_batch_fault kbr_batch_read_header(struct kbr_batch *batch, const void *buf);
 

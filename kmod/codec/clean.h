@@ -5,11 +5,10 @@
  * has not compacted yet, and then kbr_clean_batch() for those of all segments
  * that it rewrites.
  *
- * A rewritten batch is what Kafka's cleaner writes: it keeps its offsets, its
- * producer's fields and its codec (it is stored uncompressed only if the kernel
- * lacks the compressor). A batch with tombstones gets a delete horizon
- * (KBR_BATCH_DELETE_HORIZON), which is the time from which they may go; its base
- * timestamp holds it.
+ * A rewritten batch matches the output of Kafka's cleaner: it keeps its offsets, its producer fields and its
+ * codec (it is stored uncompressed only if the kernel lacks the compressor). A batch with tombstones gets a
+ * delete horizon (KBR_BATCH_DELETE_HORIZON), the time from which they may be removed. The base timestamp holds
+ * that time.
  */
 #ifndef _KBR_CODEC_CLEAN_H
 #define _KBR_CODEC_CLEAN_H
@@ -19,12 +18,11 @@
 #include "codec/compress/scratch.h"
 
 /**
- * struct kbr_clean_rules - what a pass knows of the log
- * @newest: whether no later record with this key was found, that is, the pass
- *	found none at all or the last one at @offset or before; may sleep
+ * struct kbr_clean_rules - the parameters of a compaction pass
+ * @newest: returns true if the pass found no record with this key after @offset; may sleep
  * @context: for @newest
- * @mapped_end: the pass has looked for keys up to here, exclusive; later records
- *	stay, and a batch that reaches beyond gets no delete horizon
+ * @mapped_end: the key map covers the offsets below this one; later records are kept, and a batch that
+ *	extends beyond it gets no delete horizon
  * @now: ms; delete horizons up to this time have passed
  * @delete_retention: ms from @now to a new delete horizon
  * @tombstones_below: tombstones and transaction markers from this offset on stay,
@@ -40,22 +38,22 @@ struct kbr_clean_rules {
 };
 
 /*
- * The batch stays without records if need be: it is the last one of its producer
- * or of its segment, or the one that ends at the high watermark.
+ * Keep the batch even if no record is left: it is the last batch of its producer or of its segment, or it ends
+ * at the high watermark.
  */
 #define KBR_CLEAN_MUST_STAY	0x1
 /*
- * No reader needs the batch: it is data of an aborted transaction, which goes at
- * once, or the marker of a transaction without data, which goes as a tombstone does.
+ * No reader needs the batch. Either it holds data of an aborted transaction, which is removed at once, or it is
+ * the marker of a transaction without data, which expires like a tombstone.
  */
 #define KBR_CLEAN_UNNEEDED	0x2
 
 /**
- * enum kbr_clean_result - what became of a batch
+ * enum kbr_clean_result - the outcome of compacting a batch
  * @KBR_CLEAN_SAME: nothing changes; the caller copies its own bytes
  * @KBR_CLEAN_REWRITTEN: the buffer has the batch that replaces it
- * @KBR_CLEAN_EMPTIED: the same, and it has no records
- * @KBR_CLEAN_GONE: nothing is left of it
+ * @KBR_CLEAN_EMPTIED: the buffer has a replacement batch without records
+ * @KBR_CLEAN_GONE: the whole batch is removed
  */
 enum kbr_clean_result {
 	KBR_CLEAN_SAME,
@@ -65,18 +63,18 @@ enum kbr_clean_result {
 };
 
 /**
- * struct kbr_clean_buffer - the batch that replaces another, and memory to make it
- * @batch: its header
- * @data: its bytes, @batch.size of them
- * @expanded: raised by the bytes that compressed records have expanded to
+ * struct kbr_clean_buffer - a replacement batch, and the memory for building it
+ * @batch: header of the replacement
+ * @data: the whole replacement, @batch.size bytes
+ * @expanded: counter to which the uncompressed size of compressed records is added
  * @out: memory of @data
- * @plain: its records before they are compressed
+ * @plain: the replacement's records before they are compressed
  * @work: memory of the compressor
- * @kept: a bit for each record
+ * @kept: bitmap of the records that stay in the batch
  *
- * Begins as zeros. A compressed batch takes about twice KBR_UNPACKED_BYTES_MAX at
- * most, another one its own size or KBR_BATCH_BYTES_MAX at most. No more than
- * KBR_SCRATCH_KEPT of each area is left for the next batch.
+ * Zero the struct before its first use. A compressed batch needs at most about twice KBR_UNPACKED_BYTES_MAX,
+ * and an uncompressed one at most its own size or KBR_BATCH_BYTES_MAX. Areas larger than KBR_SCRATCH_KEPT are
+ * freed before the next batch.
  */
 struct kbr_clean_buffer {
 	struct kbr_batch batch;
@@ -91,13 +89,12 @@ struct kbr_clean_buffer {
 void kbr_clean_buffer_release(struct kbr_clean_buffer *buffer);
 
 /**
- * kbr_clean_keys() - the keys of the batch at @buf, for the pass's map
+ * kbr_clean_keys() - pass the keys of the batch at @buf to @put, to build the key map
  * @batch: its decoded header
  * @buf: the whole batch
- * @put: called for each record with a key, in the order of their offsets; what is
- *	not 0 ends the walk
+ * @put: called for each record with a key, in offset order; a non-zero result ends the walk
  * @context: for @put
- * @expanded: raised by the bytes that compressed records have expanded to
+ * @expanded: counter to which the uncompressed size of compressed records is added
  *
  * The caller skips batches of aborted transactions.
  *
@@ -114,14 +111,13 @@ int kbr_clean_keys(const struct kbr_batch *batch, const void *buf,
  * @batch: the decoded header
  * @buf: the whole batch
  * @flags: KBR_CLEAN_MUST_STAY, KBR_CLEAN_UNNEEDED
- * @buffer: what replaces it
- * @result: what became of it
+ * @buffer: out: the replacement batch, if there is one
+ * @result: out: whether the batch was kept, rewritten or removed
  *
- * The checksum of the batch is compared first, so that damage is neither copied
- * nor hidden below a new checksum.
+ * The batch's checksum is verified first, so that damage is neither copied nor hidden by a new checksum.
  *
- * Context: may sleep, also until another large compressed batch was released: the
- * caller has none. Memory is charged to the caller (GFP_KERNEL_ACCOUNT).
+ * Context: may sleep, also to wait until another large compressed batch is released, so the caller must not
+ * hold one. Memory is charged to the caller (GFP_KERNEL_ACCOUNT).
  * Return: 0; -EBADMSG damaged; -EFBIG expands to more than KBR_UNPACKED_BYTES_MAX;
  * -EOPNOTSUPP unknown codec; -ENOMEM.
  */

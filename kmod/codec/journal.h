@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: GPL-2.0-only OR LGPL-2.1-or-later */
 /*
  * The format of a broker's journal, which Documentation/disk-format.rst describes. The module
- * and the command read it with the same code.
+ * and the kbroker command read it with the same code.
  */
 #ifndef _KBR_CODEC_JOURNAL_H
 #define _KBR_CODEC_JOURNAL_H
 
 #include <linux/types.h>
 
-/* The journal's files are this prefix and 0 or 1; a log's marker is the prefix and its token. */
+/*
+ * The two journal files are named with this prefix and 0 or 1. A log that uses the journal has a marker file in its
+ * directory, named with the prefix and a token: the 64-bit id that the log's journal entries carry.
+ */
 #define KBR_JOURNAL_PREFIX	"journal."
 #define KBR_JOURNAL_MARKER	KBR_JOURNAL_PREFIX "%016llx"
 
@@ -21,11 +24,11 @@
 #define KBR_JOURNAL_FILE_MAX	(128U << 20)
 
 /**
- * struct kbr_journal_header - the beginning of a file
- * @id: identifies the journal, and is the upper half of its tokens; 0: the header is not valid
- * @block: rounds begin at multiples of this size
- * @lap: number of this use of the file
- * @salt: the rounds of this lap repeat it
+ * struct kbr_journal_header - the header of a journal file
+ * @id: identifies the journal, and is the upper half of each log's 64-bit id (token); 0: the header is not valid
+ * @block: rounds (groups of entries that are synced together) begin at multiples of this size
+ * @lap: sequence number of this pass through the file (lap); rises when a file is reused
+ * @salt: every round of this lap contains the salt, which distinguishes it from the rounds of earlier laps
  */
 struct kbr_journal_header {
 	u32 id;
@@ -35,11 +38,11 @@ struct kbr_journal_header {
 };
 
 /**
- * struct kbr_journal_entry - bytes of a segment
- * @token: names the log's marker
+ * struct kbr_journal_entry - a range of bytes that was appended to a segment
+ * @token: identifies the log, whose directory has a marker file with this number in its name
  * @base: first offset of the segment
  * @pos: position of the bytes in its file
- * @len: their number
+ * @len: length of @bytes
  * @bytes: the bytes
  */
 struct kbr_journal_entry {
@@ -51,16 +54,17 @@ struct kbr_journal_entry {
 };
 
 /**
- * struct kbr_journal_reader - reads the two files
- * @read: reads from file 0 or 1. Returns bytes, which are fewer only at its end, 0 for a missing file, or -errno
- * @entry: takes an entry, whose bytes are valid during the call. Returns 0, or -errno to end the reading
+ * struct kbr_journal_reader - state for reading both journal files
+ * @read: reads from file 0 or 1. Returns the length, which is short only at the end of the file; 0 for a
+ *	missing file; or -errno
+ * @entry: called for each entry, whose bytes are valid during the call. Returns 0, or -errno to stop reading
  * @buf: KBR_JOURNAL_ROUND_MAX bytes
- * @file: out: the file of the round in @buf
- * @pos: out: its position
- * @header: out: those of the files
- * @hole: out: for each file, the first position that lacks a valid round and must have one; or 0
+ * @file: out: the file (0 or 1) of the round in @buf; a round is a group of entries that were synced together
+ * @pos: out: file position of that round
+ * @header: out: the headers of both files
+ * @hole: out: for each file, the first position where a required round is missing or invalid; or 0
  * @id: out: the id of the journal; 0: no header is valid
- * @damaged: out: rounds may be missing that had been synced
+ * @damaged: out: rounds that had been synced may be missing
  */
 struct kbr_journal_reader {
 	ssize_t (*read)(struct kbr_journal_reader *reader, unsigned int file, void *buf, size_t len, u32 pos);
@@ -74,28 +78,28 @@ struct kbr_journal_reader {
 	bool damaged;
 };
 
-/** kbr_journal_marker_parse() - the token in the name of a marker; 0 for any other name */
+/** kbr_journal_marker_parse() - return the log id (token) in the name of a journal marker file; 0 for any other name */
 u64 kbr_journal_marker_parse(const char *name);
 /** kbr_journal_header_encode() - fill KBR_JOURNAL_HEADER_LEN bytes */
 void kbr_journal_header_encode(const struct kbr_journal_header *header, void *buf);
-/** kbr_journal_entry_encode() - fill the KBR_JOURNAL_ENTRY_LEN bytes in front of the entry's own */
+/** kbr_journal_entry_encode() - write the KBR_JOURNAL_ENTRY_LEN bytes of header that precede an entry's data */
 void kbr_journal_entry_encode(const struct kbr_journal_entry *entry, void *buf);
 /**
- * kbr_journal_round_seal() - fill the first KBR_JOURNAL_ROUND_LEN of a round's @len bytes
- * @previous: position at which the lap before ended
+ * kbr_journal_round_seal() - write the header of a round, the @len bytes of journal entries that are synced together
+ * @previous: file position at which the previous lap (pass through a journal file) ended
  */
 void kbr_journal_round_seal(void *buf, u32 len, u64 salt, u32 previous);
 
 /** kbr_journal_read_headers() - fill @reader->header. Return: 0, or an error of the callback. */
 int kbr_journal_read_headers(struct kbr_journal_reader *reader);
 /**
- * kbr_journal_read_lap() - pass the entries of a lap that is known to end at @end to @reader->entry
+ * kbr_journal_read_lap() - call @reader->entry for the entries of one lap (pass through a journal file), up to @end
  *
  * Return: 0; -EBADMSG a round before @end is not valid; an error of a callback.
  */
 int kbr_journal_read_lap(struct kbr_journal_reader *reader, const struct kbr_journal_header *header, u32 end);
 /**
- * kbr_journal_read() - pass the entries of all valid rounds to @reader->entry, oldest first
+ * kbr_journal_read() - call @reader->entry for all intact entries of both journal files, oldest first
  *
  * Return: 0, also if the journal is damaged or missing; an error of a callback.
  */

@@ -10,9 +10,9 @@
 #include "codec/record_head.h"
 
 /**
- * struct kbr_record - one record; pointers go into the buffer that was walked
+ * struct kbr_record - one record; its pointers refer to the buffer that holds the batch's records
  * @offset: absolute offset
- * @timestamp: ms (append time where the batch says so)
+ * @timestamp: in ms; the batch's append time if the batch uses LogAppendTime
  * @key: key bytes, NULL for a null key
  * @value: value bytes, NULL for a null value (tombstone)
  * @headers: encoded headers, @headers_len bytes (walk with kbr_header_next())
@@ -40,10 +40,10 @@ struct kbr_record {
  * @batch: header
  * @pos: next byte
  * @end: end of the records
- * @limit: kbr_record_limit(); @pos is not behind it unless @head is empty
+ * @limit: last position from which the fast path may read unchecked; @pos exceeds it only if @head is empty
  * @next_offset: least offset that the next record can have
- * @left: records not yet returned, without those of @head
- * @head: how the next records probably begin
+ * @left: records not yet returned, excluding the @head.left records that @head predicts
+ * @head: the expected attributes, timestamp delta and offset delta of the next record (record_head.h)
  * @timestamp: of the record last returned
  */
 struct kbr_record_iter {
@@ -105,7 +105,7 @@ int kbr_header_next(const u8 **pos, const u8 *end, struct kbr_header *header);
  * @base_timestamp: timestamp of the first record
  * @max_timestamp: largest timestamp
  * @timestamp: timestamp of the last record
- * @head: how the next records probably begin
+ * @head: the expected attributes, timestamp delta and offset delta of the next record (record_head.h)
  */
 struct kbr_batch_builder {
 	u8 *buf;

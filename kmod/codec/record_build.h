@@ -3,8 +3,7 @@
  * Adds a record to a batch, for kbr_batch_builder_add() and the producer of libkbroker.
  * Other files use record.h.
  *
- * kbr_batch_builder_add_alike() is inlined, and takes nearly all records. The others are
- * for kbr_batch_builder_add_other().
+ * The inline kbr_batch_builder_add_alike() handles nearly all records, and kbr_batch_builder_add_other() the rest.
  */
 #ifndef _KBR_CODEC_RECORD_BUILD_H
 #define _KBR_CODEC_RECORD_BUILD_H
@@ -17,20 +16,20 @@
 #include "codec/record.h"
 #include "codec/varint.h"
 
-/* Beside its head, what a record has around key and value: its length, theirs, number of headers */
+/* The most bytes of a small record's varints for record length, key length, value length and header count */
 #define KBR_RECORD_EXTRA_MAX	(2 + 2 + 2 + 1)
-/* Key, value and headers of a record whose own length takes at most two bytes */
+/* The most bytes of key, value and headers for which the record length fits in two bytes */
 #define KBR_RECORD_BYTES_MAX	(8191 - 8 - KBR_RECORD_EXTRA_MAX)
-/* Headers whose number takes a byte */
+/* The largest header count that fits in one byte */
 #define KBR_RECORD_HEADERS_FEW	63
 
-/** kbr_batch_builder_add_other() - kbr_batch_builder_add() for any record: every size is computed before */
+/** kbr_batch_builder_add_other() - the slow path of kbr_batch_builder_add(), which handles any record */
 int kbr_batch_builder_add_other(struct kbr_batch_builder *bld, const struct kbr_record *rec);
 
-/** kbr_batch_builder_move() - the next record, which fits, has another timestamp; false: not this way */
+/** kbr_batch_builder_move() - set @timestamp in the next record's precomputed header; false: take the slow path */
 bool kbr_batch_builder_move(struct kbr_batch_builder *bld, s64 timestamp);
 
-/* Write a length below 8192, which takes one byte or two; the byte after it */
+/* Write a length below 8192, which takes one or two bytes. Returns the position after it. */
 static __always_inline u8 *kbr_record_put_short(u8 *p, size_t len)
 {
 	if (len < 64) {
@@ -42,13 +41,12 @@ static __always_inline u8 *kbr_record_put_short(u8 *p, size_t len)
 }
 
 /**
- * kbr_batch_builder_add_alike() - kbr_batch_builder_add() for a record that has a value, and is
- *	not huge
+ * kbr_batch_builder_add_alike() - the fast path of kbr_batch_builder_add(), for a small record with a value
  *
- * Quickest if it has the timestamp of the one before.
- * The bytes are copied last, so that little has to be kept over these calls.
+ * It is fastest if the timestamp equals that of the previous record. The data is copied last, so that few
+ * registers have to be saved across memcpy().
  *
- * Return: bytes that it takes; 0: nothing was added, ask kbr_batch_builder_add_other().
+ * Return: the record's size; 0 if nothing was added and the caller must use kbr_batch_builder_add_other().
  */
 static __always_inline size_t kbr_batch_builder_add_alike(struct kbr_batch_builder *bld,
 							  s64 timestamp, const u8 *key,
@@ -72,7 +70,7 @@ static __always_inline size_t kbr_batch_builder_add_alike(struct kbr_batch_build
 	start = bld->buf + bld->len;
 	p = kbr_record_put_short(start, body);
 	size = p - start + body;
-	/* a word, whose last bytes are written again */
+	/* Store a whole word; the following fields overwrite the excess bytes. */
 	kbr_varint_store64(p, bld->head.bytes);
 	p += bld->head.len;
 	if (key) {

@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-only OR LGPL-2.1-or-later */
 /*
- * How the next record of a batch probably begins, for reading and for building
- * batches. Other files use record.h.
+ * Predicts the head of a batch's next record, to speed up reading and building batches. Other files use record.h.
  *
- * Between its own length and the key's, a record has attributes, a timestamp delta and
- * an offset delta. Most records of a batch were made in the same millisecond as the one
- * before, so only the offset delta is another one, by one. These bytes are kept as a
- * word, which is compared or written at once; no field is decoded or encoded. If the
- * timestamp delta is another one, too, and takes as many bytes, only that is decoded.
+ * A record's head lies between its length and the key length: attributes, timestamp delta and offset delta.
+ * Most records have the same timestamp as their predecessor, so only the offset delta changes, by one. The head
+ * is therefore kept as a word, which is compared or written at once, without decoding or encoding a field. If
+ * the timestamp delta changes but keeps its encoded length, only that field is decoded.
  */
 #ifndef _KBR_CODEC_RECORD_HEAD_H
 #define _KBR_CODEC_RECORD_HEAD_H
@@ -15,18 +13,18 @@
 #include <linux/compiler.h>
 #include <linux/types.h>
 
-/* Bytes of a record that are read without looking for the end: a length, a word, the key's length */
+/* The fast path reads this many bytes without a bounds check: the record length, a word, and the key length. */
 #define KBR_RECORD_PEEK		(3 + 8 + 3)
 
 /**
- * struct kbr_record_head - these bytes of the next record; zero it to begin with a batch
- * @bytes: attributes, timestamp delta and offset delta, the first one lowest
- * @mask: ones where @bytes has any
- * @step: raises the offset delta by one
+ * struct kbr_record_head - the predicted head of the next record; zero it at the start of a batch
+ * @bytes: attributes, timestamp delta and offset delta, in little-endian order
+ * @mask: the bits of @bytes that belong to the head
+ * @step: adding this to @bytes raises the offset delta by one
  * @more: the continuation bits of the offset delta, which a carry clears
- * @fixed: ones where another timestamp delta of as many bytes changes nothing
- * @len: number of bytes
- * @left: records that @bytes can be stepped to, 0: nothing is known of the next one
+ * @fixed: the bits that stay the same if the timestamp delta changes but keeps its length
+ * @len: length of the head in bytes
+ * @left: number of records for which the prediction is valid; 0: no prediction
  */
 struct kbr_record_head {
 	u64 bytes;
@@ -39,8 +37,8 @@ struct kbr_record_head {
 };
 
 /**
- * kbr_record_head_learn() - after a record that was read or written field by field
- * @head: the head
+ * kbr_record_head_learn() - predict the next record's attributes and deltas from the current record
+ * @head: out: the prediction
  * @ts: timestamp delta of the record, in zig-zag form
  * @delta: its offset delta
  * @left: most records that may follow
@@ -48,7 +46,7 @@ struct kbr_record_head {
 void kbr_record_head_learn(struct kbr_record_head *head, u64 ts, s32 delta, s32 left);
 
 /**
- * kbr_record_limit() - where a record may begin whose head is read without looking for the end
+ * kbr_record_limit() - the bound for the fast path, which reads KBR_RECORD_PEEK bytes without a bounds check
  * @start: first byte of the records
  * @end: the byte after them
  */
@@ -57,7 +55,7 @@ static inline const u8 *kbr_record_limit(const u8 *start, const u8 *end)
 	return end - start < KBR_RECORD_PEEK ? start : end - KBR_RECORD_PEEK;
 }
 
-/** kbr_record_head_step() - a record was as @head says, and is counted in @left: on to the next one */
+/** kbr_record_head_step() - increment the predicted record header's offset delta; the caller lowers @head->left */
 static __always_inline void kbr_record_head_step(struct kbr_record_head *head)
 {
 	head->bytes = (head->bytes + head->step) | head->more;
@@ -73,7 +71,7 @@ static __always_inline u64 kbr_record_head_ts(const struct kbr_record_head *head
 	       (ts & 0x7f00000000ull) >> 4 | (ts & 0x7f0000000000ull) >> 5;
 }
 
-/** kbr_record_head_set_ts() - put another timestamp delta into @head; false: not of two bytes as before */
+/** kbr_record_head_set_ts() - replace the timestamp delta in @head; false unless both deltas take two bytes */
 static __always_inline bool kbr_record_head_set_ts(struct kbr_record_head *head, u64 ts)
 {
 	if (head->step != 2ull << 24 || ts < 0x80 || ts >= 0x4000)

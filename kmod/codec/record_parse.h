@@ -3,8 +3,8 @@
  * Parses one record, for kbr_batch_validate(), kbr_record_next() and libkbroker.
  * Other files use record.h.
  *
- * kbr_record_parse() takes any record. Nearly all are like the one before them, and are
- * read in a few steps that know what to expect.
+ * kbr_record_parse() handles any record. Nearly all records resemble their predecessor, and take the inline
+ * fast path below.
  */
 #ifndef _KBR_CODEC_RECORD_PARSE_H
 #define _KBR_CODEC_RECORD_PARSE_H
@@ -40,16 +40,15 @@ const u8 *kbr_record_parse(const u8 *p, const u8 *end, struct kbr_record *rec, u
 bool kbr_record_parse_rest(const u8 *p, const u8 *end, struct kbr_record *rec);
 
 /*
- * The steps for a record that begins as the head of the walk says, which is not empty. They
- * are inlined, so that the compiler removes what their user does not need. Each moves *@pos
- * behind what it has read, or returns false: ask kbr_record_parse() then.
+ * The steps of the fast path, for a record whose attributes and deltas (its head) are predicted. They are inline, so
+ * that the compiler removes the parts that a caller does not need. Each step advances *@pos past its field, or
+ * returns false, in which case the caller falls back to kbr_record_parse().
  */
 
 /*
- * The record's length, which gives @next, the byte after it, and what @head knows; @limit:
- * see kbr_record_limit(). The offset delta is not returned: the caller counts. If @moved is
- * not 0, the record has another timestamp delta, which is in @head once its bytes were
- * changed by these bits.
+ * Read the record length, set @next to the record's end, and compare the record's head with @head. For @limit
+ * see kbr_record_limit(). The offset delta is not returned, because the caller counts records. A non-zero
+ * @moved means that the timestamp delta has changed: XOR @moved into @head->bytes to update it.
  */
 static __always_inline bool kbr_record_read_head(const u8 **pos, const u8 *limit,
 						 const struct kbr_record_head *head,
@@ -66,13 +65,13 @@ static __always_inline bool kbr_record_read_head(const u8 **pos, const u8 *limit
 	return likely(!*moved) || !(*moved & head->fixed);
 }
 
-/* The key of a record without headers, which ends before @next */
+/* Read the key of a record that has no headers and ends at @next. */
 static __always_inline bool kbr_record_read_key(const u8 **pos, const u8 *next, const u8 **key,
 						u32 *key_len)
 {
 	const u8 *p = *pos;
 
-	/* without headers the last byte is their number, 0 */
+	/* The last byte of a record without headers is the header count, 0. */
 	if (unlikely(next[-1]))
 		return false;
 	if (likely(*p == 1)) {	/* -1 */
@@ -89,8 +88,8 @@ static __always_inline bool kbr_record_read_key(const u8 **pos, const u8 *next, 
 }
 
 /*
- * The value up to the record's last byte. The record's length then says what the value's
- * must be, in two bytes or one, and that is only compared.
+ * Read the value, which extends up to the header count in the record's last byte. The record length implies the
+ * value length, so the one or two bytes that encode it are only compared.
  */
 static __always_inline bool kbr_record_read_value(const u8 *p, const u8 *next, const u8 **value,
 						  u32 *value_len)
@@ -108,11 +107,11 @@ static __always_inline bool kbr_record_read_value(const u8 *p, const u8 *next, c
 }
 
 /**
- * kbr_record_iter_move() - the next record has another timestamp
+ * kbr_record_iter_move() - update the iterator for a record with a different timestamp
  * @it: the walk
- * @moved: see kbr_record_read_head(); not 0
+ * @moved: the changed bits of the encoded timestamp delta, from kbr_record_read_head(); not 0
  *
- * Return: false if there is no such time; nothing has changed then.
+ * Return: false if the timestamp overflows; the iterator is then unchanged.
  */
 static __always_inline bool kbr_record_iter_move(struct kbr_record_iter *it, u64 moved)
 {
@@ -125,7 +124,7 @@ static __always_inline bool kbr_record_iter_move(struct kbr_record_iter *it, u64
 	return false;
 }
 
-/** kbr_record_iter_step() - kbr_record_head_step() of a walk; the record ended at @next */
+/** kbr_record_iter_step() - advance the iterator past a record that the fast path has read and that ends at @next */
 static __always_inline void kbr_record_iter_step(struct kbr_record_iter *it, const u8 *next)
 {
 	it->pos = next;

@@ -20,14 +20,14 @@
 struct kbr_regex;
 
 /**
- * kbr_regex_compile() - an expression that can be matched
- * @why: out: what is wrong with it; NULL: no memory
+ * kbr_regex_compile() - compile a regular expression
+ * @why: out, on error: the reason why the pattern is invalid, or NULL if out of memory
  *
  * Return: release it with kbr_regex_free(); NULL on error.
  */
 struct kbr_regex *kbr_regex_compile(const struct kbr_str *pattern, const char **why);
 void kbr_regex_free(struct kbr_regex *regex);
-/** kbr_regex_match() - does it match all of @name? Changes @regex: one caller at a time */
+/** kbr_regex_match() - does @regex match all of @name? Modifies @regex, so callers must serialise. */
 bool kbr_regex_match(struct kbr_regex *regex, const char *name, size_t len);
 
 #endif /* _KBR_CODEC_REGEX_H */

@@ -17,11 +17,11 @@
 /**
  * struct kbr_txn_marker - how a transaction has ended
  * @producer_id: its producer
- * @producer_epoch: of the producer from then on
- * @coordinator_epoch: of the coordinator that says so
- * @commit: its records are committed; else they were aborted
- * @raised: it ends a transaction of the epoch before @producer_epoch, and never one of that epoch
- *	(transaction.version 2). The batch does not say this
+ * @producer_epoch: the producer's epoch from this marker on
+ * @coordinator_epoch: epoch of the coordinator that sent the marker
+ * @commit: true for COMMIT, false for ABORT
+ * @raised: the end raised the epoch, so the marker ends only a transaction of epoch @producer_epoch - 1
+ *	(transaction.version 2). This flag is not stored in the batch
  */
 struct kbr_txn_marker {
 	s64 producer_id;
@@ -44,12 +44,12 @@ size_t kbr_txn_marker_build(void *buf, const struct kbr_txn_marker *marker, s64 
  * kbr_txn_marker_parse() - read a control batch
  * @buf: the whole batch
  *
- * Return: 1 with @marker; 0 it is of another kind, or compaction has emptied it; -EBADMSG.
+ * Return: 1 with @marker set; 0 if the batch is another kind of control batch, or compaction has emptied it; -EBADMSG.
  */
 int kbr_txn_marker_parse(const struct kbr_batch *batch, const void *buf,
 			 struct kbr_txn_marker *marker);
 
-/** kbr_txn_marker_of() - the same, of the record of a control batch; 1 or 0 */
+/** kbr_txn_marker_of() - like kbr_txn_marker_parse(), for the already parsed record of a control batch; 1 or 0 */
 int kbr_txn_marker_of(const struct kbr_batch *batch, const struct kbr_record *rec,
 		      struct kbr_txn_marker *marker);
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * No code: the module's srcversion, by which "kbroker upgrade" tells builds apart, includes only
- * headers beside a source file.
+ * This file has no code. It exists because the module's srcversion, by which "kbroker upgrade" distinguishes
+ * builds, covers only headers that are in the same directory as a source file.
  */
 #include "kbr_cgroup.h"
 #include "kbr_compat.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* Inodes, dentries, folios and file locks as the newest kernel has them; see README.rst. */
+/* The newest kernel's API for inodes, dentries, folios and file locks, on older kernels; see README.rst. */
 #ifndef _KBR_COMPAT_H
 #define _KBR_COMPAT_H
 
@@ -14,17 +14,17 @@
 #include <linux/filelock.h>
 #endif
 
-/* A mount's mapping of owners has a type of its own. */
+/* Newer kernels describe an idmapped mount with struct mnt_idmap, older ones with a user namespace. */
 #if KBR_HAVE_MNT_IDMAP
 #define kbr_mnt_idmap(mnt)	mnt_idmap(mnt)
 #else
 #define kbr_mnt_idmap(mnt)	mnt_user_ns(mnt)
-/* the type that inode operations are given */
+/* Inode operations take this type, too. */
 #define mnt_idmap		user_namespace
 #define nop_mnt_idmap		init_user_ns
 #endif
 
-/* generic_fillattr() is told what was asked for. */
+/* Older kernels have no request mask in generic_fillattr(). */
 #if !KBR_HAVE_FILLATTR_MASK
 #define generic_fillattr(idmap, mask, inode, stat) \
 	((void)(mask), generic_fillattr(idmap, inode, stat))
@@ -48,10 +48,10 @@ static inline void set_default_d_op(struct super_block *sb, const struct dentry_
 #define KBR_D_REVALIDATE_ARGS	struct dentry *dentry, unsigned int flags
 #endif
 
-/* Since 6.16, ext4 keeps files in large folios, and later ones need not have buffers. */
+/* Since 6.16, ext4 keeps files in large folios, and in later kernels a folio may have no buffer heads. */
 #define KBR_EXT4_HAS_SMALL_FOLIOS	(LINUX_VERSION_CODE < KERNEL_VERSION(6, 16, 0))
 
-/* A variable that is filled before it is read can be left out when the stack is cleared. */
+/* __uninitialized exempts a variable from the automatic zeroing of the stack. Older kernels lack it. */
 #ifndef __uninitialized
 #define __uninitialized
 #endif
@@ -73,7 +73,7 @@ static inline struct timespec64 kbr_inode_mtime(const struct inode *inode)
 #endif
 }
 
-/* kbr_inode_init_times() - all times of a new inode are now */
+/* kbr_inode_init_times() - set all timestamps of a new inode to the current time */
 static inline void kbr_inode_init_times(struct inode *inode)
 {
 	struct timespec64 now;
@@ -94,8 +94,8 @@ static inline void kbr_inode_init_times(struct inode *inode)
 }
 
 /*
- * kbr_file_lock_alloc() - a request to lock (F_WRLCK) or unlock (F_UNLCK) a whole
- * file on behalf of its open; locks_free_lock() it
+ * kbr_file_lock_alloc() - allocate an OFD lock request (F_WRLCK or F_UNLCK) for the whole file; free it with
+ * locks_free_lock()
  */
 static inline struct file_lock *kbr_file_lock_alloc(struct file *filp, unsigned char type)
 {

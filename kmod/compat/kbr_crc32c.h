@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * 6.14: crc32c() uses the processor's instruction by itself. Before, it goes
- * through the crypto API, which costs more than the checksum of one record:
- * short data take here the instruction that they would meet at its end.
+ * Since 6.14, crc32c() uses the CPU's instruction directly. Older kernels go through the crypto API, which
+ * costs more than the checksum of one record, so short buffers use the instruction here.
  */
 #ifndef _KBR_COMPAT_CRC32C_H
 #define _KBR_COMPAT_CRC32C_H
@@ -14,7 +13,7 @@
 
 #include <asm/cpufeature.h>
 
-/* From here on the kernel's is faster: it computes three parts at once, bytes */
+/* From this many bytes on, the kernel's crc32c() is faster, because it computes three streams at once. */
 #define KBR_CRC32C_LONG		512u
 
 static __always_inline u64 kbr_crc32c_word(u64 crc, const u64 *word)

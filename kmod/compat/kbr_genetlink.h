@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* Generic netlink as the newest kernel has it. */
+/* The newest kernel's generic netlink API, on older kernels. */
 #ifndef _KBR_COMPAT_GENETLINK_H
 #define _KBR_COMPAT_GENETLINK_H
 
@@ -9,12 +9,12 @@
 
 #include "kbr_features.h"
 
-/* Early releases of 6.1 mark a multicast group with the flag of operations. */
+/* Early 6.1 releases restrict a multicast group with the same flag as an operation. */
 #ifndef GENL_MCAST_CAP_NET_ADMIN
 #define GENL_MCAST_CAP_NET_ADMIN	GENL_UNS_ADMIN_PERM
 #endif
 
-/* Such a kernel checks these ranges as all others do; only its macro refuses the type. */
+/* These kernels validate ranges of big-endian attributes correctly; only their macro rejects the type. */
 #if !KBR_HAVE_NLA_BIG_ENDIAN_RANGE
 #undef NLA_POLICY_FULL_RANGE
 #define NLA_POLICY_FULL_RANGE(tp, limits) \
@@ -31,12 +31,12 @@ static inline struct nlattr **kbr_compat_dump_attrs(struct netlink_callback *cb)
 #endif
 }
 
-/* pre_doit and post_doit of a family get split operations. */
+/* In newer kernels, a family's pre_doit and post_doit take struct genl_split_ops. */
 #if !KBR_HAVE_GENL_SPLIT_OPS
 #define genl_split_ops genl_ops
 #endif
 
-/* Multicast to those members of @group for which @skips returns 0. -EOPNOTSUPP: the kernel has no such filter. */
+/* Multicast to the members of @group for which @skips returns 0. Returns -EOPNOTSUPP if the kernel cannot filter. */
 static inline int kbr_compat_multicast_filtered(const struct genl_family *family, struct net *net,
 						struct sk_buff *skb, unsigned int group,
 						int (*skips)(struct sock *, struct sk_buff *, void *),
@@ -50,7 +50,7 @@ static inline int kbr_compat_multicast_filtered(const struct genl_family *family
 #endif
 }
 
-/* A reference to @file, whose memory is there; false: it is being closed. */
+/* Take a reference to @file, whose memory must still be valid. Returns false if the file is being closed. */
 static inline bool kbr_compat_get_file(struct file *file)
 {
 #if KBR_HAVE_GET_FILE_ACTIVE
@@ -60,7 +60,7 @@ static inline bool kbr_compat_get_file(struct file *file)
 #endif
 }
 
-/* The user who has opened a socket. Every kernel has the field; sock_i_uid() and sk_uid() come and go. */
+/* The user who opened a socket. Every kernel has this field, but not all have sock_i_uid() or sk_uid(). */
 static inline kuid_t kbr_compat_sock_uid(const struct sock *sk)
 {
 	return READ_ONCE(sk->sk_uid);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Changes of the names in a directory, as the newest kernel makes them: one step locks
- * the directory and finds the name, another one unlocks it.
+ * The newest kernel's API for changing directory entries, on older kernels: start_*() locks the directory and
+ * looks up the name, and end_*() unlocks the directory.
  */
 #ifndef _KBR_COMPAT_NAMEI_H
 #define _KBR_COMPAT_NAMEI_H
@@ -36,7 +36,7 @@ static inline void end_creating(struct dentry *child)
 
 #define end_removing(child)	end_creating(child)
 
-/* The name, with its parent locked. If it exists, it is vfs_mkdir() that returns -EEXIST. */
+/* Lock the parent and look up the name. An existing name is no error here; vfs_mkdir() returns -EEXIST. */
 static inline struct dentry *start_creating(struct mnt_idmap *idmap, struct dentry *parent, struct qstr *last)
 {
 	struct dentry *child;
@@ -65,7 +65,7 @@ static inline struct dentry *start_removing(struct mnt_idmap *idmap, struct dent
 #endif
 
 #if !KBR_HAVE_START_CREATING
-/* The directory, which may be another dentry than @child. After an error @child is dropped and @dir unlocked. */
+/* Returns the new directory's dentry, which may differ from @child. An error puts @child and unlocks @dir. */
 static inline struct dentry *kbr_compat_mkdir(struct mnt_idmap *idmap, struct inode *dir,
 					      struct dentry *child, umode_t mode, void *delegated)
 {
@@ -77,7 +77,7 @@ static inline struct dentry *kbr_compat_mkdir(struct mnt_idmap *idmap, struct in
 #else
 	int err = vfs_mkdir(idmap, dir, child, mode, delegated);
 
-	/* A pointer in place of that number would only be a warning. */
+	/* If vfs_mkdir() returned a pointer here, the compiler would only warn. */
 	BUILD_BUG_ON(!__same_type(vfs_mkdir(idmap, dir, child, mode, delegated), err));
 	if (!err)
 		return child;
@@ -140,7 +140,7 @@ static inline int kbr_compat_find_renamed(struct renamedata *rd, const struct de
 		return PTR_ERR(rd->old_dentry);
 	if (d_is_negative(rd->old_dentry))
 		return -ENOENT;
-	/* A directory can't go below itself, nor replace what is above it. */
+	/* A directory can neither move below itself nor replace one of its ancestors. */
 	if (rd->old_dentry == trap)
 		return -EINVAL;
 	rd->new_dentry = lookup_one(rd->mnt_idmap, new_last, rd->new_parent);

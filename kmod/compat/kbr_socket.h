@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* Sockets as the newest kernel has them. */
+/* The newest kernel's socket API, on older kernels. */
 #ifndef _KBR_COMPAT_SOCKET_H
 #define _KBR_COMPAT_SOCKET_H
 
@@ -12,12 +12,12 @@
 #include "kbr_features.h"
 #include "kbr_uio.h"
 
-/* The kernel's own calls take addresses of any size. */
+/* In newer kernels, kernel_bind() and kernel_connect() take struct sockaddr_unsized. */
 #if !KBR_HAVE_SOCKADDR_UNSIZED
 #define sockaddr_unsized	sockaddr
 #endif
 
-/* kbr_send_pages() - send them without a copy: bytes taken, or -errno; takes references of its own */
+/* kbr_send_pages() - send pages without a copy, taking new page references; returns bytes sent or -errno */
 static inline int kbr_send_pages(struct socket *sock, struct bio_vec *vecs, unsigned int count,
 				 size_t len, int flags)
 {
@@ -27,13 +27,13 @@ static inline int kbr_send_pages(struct socket *sock, struct bio_vec *vecs, unsi
 	iov_iter_bvec(&msg.msg_iter, ITER_SOURCE, vecs, count, len);
 	return sock_sendmsg(sock, &msg);
 #else
-	/* With TLS the second flag has all of them share records. */
+	/* With TLS, MSG_SENDPAGE_NOTLAST lets several pages share a TLS record. */
 	int more = MSG_MORE | (inet_csk_has_ulp(sock->sk) ? MSG_SENDPAGE_NOTLAST : 0);
 	size_t done = 0, part, at;
 	unsigned int i;
 	int ret;
 
-	/* One page a call. */
+	/* kernel_sendpage() takes one page at a time. */
 	for (i = 0; i < count; i++) {
 		for (at = 0; at < vecs[i].bv_len; at += part) {
 			size_t offset = vecs[i].bv_offset + at;

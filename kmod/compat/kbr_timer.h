@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* Timers as the newest kernel has them. */
+/* The newest kernel's timer API, on older kernels. */
 #ifndef _KBR_COMPAT_TIMER_H
 #define _KBR_COMPAT_TIMER_H
 
@@ -8,7 +8,7 @@
 #include "kbr_features.h"
 
 #if !KBR_HAVE_TIMER_SHUTDOWN
-/* Unlike the kernel's, this one does not ignore a later mod_timer(): the caller must see to it that none comes. */
+/* Unlike the real function, this fallback does not disable a later mod_timer(); the caller must prevent one. */
 static inline int timer_shutdown_sync(struct timer_list *timer)
 {
 	return del_timer_sync(timer);

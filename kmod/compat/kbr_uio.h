@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* The directions of an iterator, which early releases of 6.1 name after the system calls. */
+/* Early 6.1 releases call the directions of an iov_iter READ and WRITE. */
 #ifndef _KBR_COMPAT_UIO_H
 #define _KBR_COMPAT_UIO_H
 

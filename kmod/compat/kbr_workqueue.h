@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* The names of the system's workqueues say whether work stays on its processor. */
+/* Newer kernels have renamed system_wq and system_unbound_wq. */
 #ifndef _KBR_COMPAT_WORKQUEUE_H
 #define _KBR_COMPAT_WORKQUEUE_H
 

@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * What each config does, as Kafka's tools show it. config_text-gen.c is made
- * by tools/configs/generate from the comments in config.c.
+ * The description of each config, as Kafka's tools show it. tools/configs/generate creates config_text-gen.c from the
+ * comments in config.c.
  */
 #ifndef _KBR_CONTROL_CONFIG_TEXT_H
 #define _KBR_CONTROL_CONFIG_TEXT_H
 
 #include <linux/types.h>
 
-/* Kafka's types of values */
 enum kbr_config_kafka_type {
 	KBR_CONFIG_TYPE_UNKNOWN = 0,
 	KBR_CONFIG_TYPE_BOOLEAN = 1,
@@ -25,7 +24,7 @@ struct kbr_config_text {
 	const char *text;
 };
 
-/* Sorted by name; a topic's config and its broker-wide default are two */
+/* Sorted by name. A topic config and its broker-wide default have separate entries. */
 extern const struct kbr_config_text kbr_config_texts[];
 extern const unsigned int kbr_config_texts_count;
 

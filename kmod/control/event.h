@@ -21,32 +21,33 @@ struct kbr_partition;
 struct kbr_op;
 
 enum kbr_event_kind {
-	KBR_EVENT_BROKER,	/* its state changed */
+	KBR_EVENT_BROKER,	/* the broker's state changed */
 	KBR_EVENT_BROKER_SET,
 	KBR_EVENT_TOPIC_NEW,
 	KBR_EVENT_TOPIC_SET,
 	KBR_EVENT_TOPIC_DEL,
-	KBR_EVENT_PARTITION,	/* role, error, recovery, log start by delete-records */
+	KBR_EVENT_PARTITION,	/* a partition's role, error or recovery changed, or records were deleted */
 	KBR_EVENT_OP,
 	KBR_EVENT_LISTENER_NEW,
-	KBR_EVENT_LISTENER,	/* its TLS daemon has opened it, or cannot */
+	KBR_EVENT_LISTENER,	/* the TLS daemon has opened the listener, or failed to */
 	KBR_EVENT_LISTENER_DEL,
 	KBR_EVENT_GROUP_NEW,
-	KBR_EVENT_GROUP,	/* its state or its members changed */
+	KBR_EVENT_GROUP,	/* the group's state or members changed */
 	KBR_EVENT_GROUP_DEL,
-	KBR_EVENT_CLUSTER,	/* how its @broker stands to its cluster */
+	KBR_EVENT_CLUSTER,	/* the broker's cluster membership changed */
 	KBR_EVENT_PEER_NEW,
 	KBR_EVENT_PEER_SET,
 	KBR_EVENT_PEER_DEL,
 	KBR_EVENT_LINK,		/* the daemon is to connect to a peer */
 	KBR_EVENT_REQUEST_NEW,
-	KBR_EVENT_REQUEST_DEL,	/* it is not open any more */
+	KBR_EVENT_REQUEST_DEL,	/* a controller request is no longer open */
 	KBR_EVENT_AUDIT,	/* a record of the audit trail */
 };
 
 /**
  * struct kbr_event - one change; pointers are valid during the call only
- * @kind: what changed; the matching pointer is set, and for all but topics, partitions and operations also @broker
+ * @kind: type of the change; selects the pointer that is set. Except in topic, partition and operation events, so is
+ *	@broker
  * @seq: sequence number in the namespace, without gaps
  */
 struct kbr_event {
@@ -65,10 +66,10 @@ struct kbr_event {
 	const struct kbr_audit_record *record;
 };
 
-/** Listener: called in process context, may sleep, holds no lock of ours that is inner to the admin mutex */
+/** The event callback. It runs in process context and may sleep; no lock that nests inside the admin mutex is held. */
 typedef void (*kbr_event_listener)(const struct kbr_event *event);
 
-/** kbr_event_set_listener() - the one listener; NULL takes it away and waits until no call runs */
+/** kbr_event_set_listener() - set the only listener; NULL removes it and waits for running calls */
 void kbr_event_set_listener(kbr_event_listener listener);
 enum kbr_daemon {
 	KBR_DAEMON_CONTROLLER,	/* kbrokerd */
@@ -76,10 +77,10 @@ enum kbr_daemon {
 	KBR_DAEMON_TLS,		/* kbroker-tlsd */
 };
 
-/** Is there a daemon that hears the events of @net, and acts on them? Called like a listener */
+/** Callback that returns whether @daemon is subscribed to the events of @net. Process context; may sleep. */
 typedef bool (*kbr_event_presence)(struct net *net, enum kbr_daemon daemon);
 
-/** kbr_event_set_presence() - who knows that; NULL: nobody, and one is taken to be there */
+/** kbr_event_set_presence() - set the callback that detects daemons; with NULL, daemons are assumed present */
 void kbr_event_set_presence(kbr_event_presence presence);
 /** kbr_event_has_daemon() - is there a @daemon for the brokers of @knet? Context: as kbr_event_raise() */
 bool kbr_event_has_daemon(struct kbr_net *knet, enum kbr_daemon daemon);

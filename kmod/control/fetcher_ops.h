@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The functions of the fetcher for the folders below it. The fetcher owns the
- * connections to the other brokers of the cluster. The folders below queue
+ * The fetcher's callbacks for lower layers of the module. The fetcher owns the
+ * connections to the other brokers of the cluster. The lower layers queue
  * what is to be sent there, and call these functions so that the fetcher sends
  * it.
  */
@@ -16,8 +16,8 @@ struct kbr_refusal;
 struct socket;
 
 /**
- * struct kbr_link_wish - an encrypted connection that the fetcher asks the daemon for
- * @id: names this attempt in the answer; never 0
+ * struct kbr_link_wish - the fetcher's request to the daemon for an encrypted connection
+ * @id: identifies this attempt in the response; never 0
  * @peer: node.id of the other broker
  */
 struct kbr_link_wish {
@@ -26,20 +26,19 @@ struct kbr_link_wish {
 };
 
 /**
- * struct kbr_fetcher_ops - what the fetcher provides
+ * struct kbr_fetcher_ops - the functions that the fetcher provides
  * @follow: fetch @part from its leader from now on; if it was followed at
  *	another leader, that ends
  * @unfollow: after it returns the fetcher does not touch @part
- * @synced: there is news of @part for its leader (kbr_replica_tell_leader()); any context
- *	but interrupts
- * @forward: a device write waits for @leader (forward/forward.h)
- * @devgroup: a message about device groups waits for @peer
- * @remote: device readers want records of @leader (forward/remote_read.h)
- * @call: a request waits for @peer (forward/call.h)
- * @txn: something about transactions waits for @peer, to be sent with API @key (txn/txn_outbox.h)
+ * @synced: report @part's progress to its leader (kbr_replica_tell_leader()); any context but interrupts
+ * @forward: a write to a device is queued for forwarding to @leader (remote/forward.h)
+ * @devgroup: a message about consumer groups with /dev readers is queued for @peer
+ * @remote: device readers want records of @leader (remote/read.h)
+ * @call: a request is queued for @peer (remote/call.h)
+ * @txn: a transaction request with API @key is queued for @peer (txn/txn_outbox.h)
  * @peer_changed: peer @id has another address or epoch, or was removed
- * @connected: the daemon answers wish @id with @sock, whose reference is taken over on
- *	success, or with NULL if it could not connect; 0, or -errno and @why
+ * @connected: the daemon answers request @id with @sock, whose reference is taken over on success, or with NULL if it
+ *	could not connect; 0, or -errno and @why
  * @abort: the namespace ends: close all sockets at once; waits for no disk
  * @stop: the broker stops: nothing is touched after it returns
  *
@@ -62,7 +61,7 @@ struct kbr_fetcher_ops {
 	void (*stop)(struct kbr_broker *broker);
 };
 
-/** kbr_fetcher_register() - at module load, and by tests (NULL: there is no fetcher) */
+/** kbr_fetcher_register() - set the fetcher's callbacks, at module load or in a test; NULL removes them */
 void kbr_fetcher_register(const struct kbr_fetcher_ops *ops);
 /** kbr_fetcher() - the registered operations, or NULL */
 const struct kbr_fetcher_ops *kbr_fetcher(void);

@@ -22,9 +22,9 @@ struct kbr_topic_params;
 struct kbr_txn_marker;
 
 /**
- * struct kbr_hooks - what the lower folders report upwards
+ * struct kbr_hooks - the calls from lower folders to higher ones
  * @net_exit: a network namespace ends: stop its broker without waiting for a disk
- * @broker_free: a broker's memory is freed: free what the higher folders hung on it
+ * @broker_free: a broker is being freed: free the state that higher folders attached to it
  * @peer_changed: broker @id was added to the cluster, changed (epoch, session, address)
  *	or was removed
  * @leader_changed: a partition may have another leader, or no replica here
@@ -32,9 +32,9 @@ struct kbr_txn_marker;
  * @create_topic: create one of the broker's own topics, as kbr_topic_create() does
  * @group_ended: this broker no longer coordinates a group
  * @may_end_txn: may a transaction marker be appended to a partition of an internal topic?
- * @txn_ended: it was; the last argument says where
- * @verify_txn: does a partition belong to the open transaction of a device? -EUNATCH it does not, or
- *	this broker no longer coordinates it
+ * @txn_ended: such a marker was appended; the last argument has its offset
+ * @verify_txn: does a partition belong to an open device transaction? -EUNATCH if it does not, or if this broker no
+ *	longer coordinates the transaction
  *
  * Context: process; all may sleep. Callers hold no lock; @leader_changed may be called
  * inside an I/O section of the broker (kbr_broker.io).

@@ -22,20 +22,20 @@ struct kbr_op;
  * @ref: kref: the namespace holds one, its broker one, each operation one, so
  *	that workers may outlive the namespace
  * @net: the namespace; NULL once it ended (@event_lock)
- * @admin: outermost lock: start, stop, and every change of topics begins under
- *	it; never held over a disk. Taken by broker/ and ops/, never by front ends
+ * @admin: outermost lock: start, stop and every change of topics begin under it; never held across disk I/O. Taken by
+ *	broker/ and ops/, never by front ends
  * @dead: the namespace ends: no broker starts any more (@admin)
  * @broker: the broker, or NULL (@admin; readers: kbr_broker_get_in())
  * @ops: running and recently ended operations by id (xarray's lock)
  * @ops_count: entries of @ops (xarray's lock)
- * @ops_ended: those that have ended (xarray's lock)
- * @ops_held: those that Kafka clients have started and that have not ended, by holder (xarray's lock)
+ * @ops_ended: number of entries in @ops that have ended (xarray's lock)
+ * @ops_held: unfinished operations started by Kafka clients, counted per client (xarray's lock)
  * @ops_held_all: their sum (xarray's lock)
- * @op_last: last operation id given (xarray's lock)
+ * @op_last: the operation id that was allocated last (xarray's lock)
  * @event_lock: held over a call of the event listener, so that events arrive
- *	in the order of their numbers and the namespace stays; inner to @admin
+ *	in the order of their numbers and the namespace is not freed; nests inside @admin
  * @event_seq: sequence number of the last event (written under @event_lock)
- * @generation: changes with every change of what dumps show
+ * @generation: incremented by every change that is visible in netlink dumps
  */
 struct kbr_net {
 	struct kref ref;
@@ -57,12 +57,12 @@ struct kbr_net {
 /** kbr_net_of() - the module's state in @net; valid while @net lives */
 struct kbr_net *kbr_net_of(const struct net *net);
 int kbr_net_register(void);
-/** kbr_net_unregister() - after it no broker runs anywhere; kbr_broker_exit() waits for their workers */
+/** kbr_net_unregister() - stop the brokers of all namespaces; kbr_broker_exit() waits for their workers */
 void kbr_net_unregister(void);
 
 /** kbr_net_create() - state for @net (NULL in tests: a namespace of its own); NULL on -ENOMEM */
 struct kbr_net *kbr_net_create(struct net *net);
-/** kbr_net_destroy() - the namespace ends: its broker is left to that broker's worker; waits for no disk */
+/** kbr_net_destroy() - handle the end of a namespace; the broker's own worker stops it, so no disk I/O is awaited */
 void kbr_net_destroy(struct kbr_net *knet);
 void kbr_net_get(struct kbr_net *knet);
 void kbr_net_put(struct kbr_net *knet);

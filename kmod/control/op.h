@@ -48,15 +48,15 @@ enum kbr_op_kind {
  * @ref: kref
  * @knet: namespace whose table it is in; a reference
  * @id: its id, unique in the namespace, never 0
- * @kind: what it does
+ * @kind: type of the operation
  * @state: see enum kbr_op_state
  * @error: 0 or a negative errno once it has ended
- * @holder: the Kafka client for which it counts until it ends, or KBR_HOLDER_NONE
+ * @holder: the Kafka client that is charged for the operation until it ends, or KBR_HOLDER_NONE
  * @done: progress, in units of @total (0: unknown)
  * @total: see @done
  * @wait: woken at its end
  * @object: name of the broker, topic or group
- * @why: what was refused, once it has failed; or what is going on
+ * @why: the reason after a failure; before that, a progress message
  */
 struct kbr_op {
 	struct kref ref;
@@ -73,19 +73,19 @@ struct kbr_op {
 	struct kbr_refusal why;
 };
 
-/** kbr_op_full() - do as many wait as may? A start or a stop may begin nevertheless: there is one of them */
+/** kbr_op_full() - is the table of operations full? Callers skip this check for a broker's start or stop */
 bool kbr_op_full(const struct kbr_net *knet);
-/** kbr_op_create() - a pending operation of @knet, a reference; NULL without memory */
+/** kbr_op_create() - create a pending operation in @knet; returns a reference, or NULL if out of memory */
 struct kbr_op *kbr_op_create(struct kbr_net *knet, enum kbr_op_kind kind, const char *object);
-/** kbr_op_charge() - @op counts for @holder in &kbr_net.ops_held, unless it has ended */
+/** kbr_op_charge() - count @op among the pending operations of the Kafka client @holder, unless @op has ended */
 void kbr_op_charge(struct kbr_op *op, u16 holder);
 void kbr_op_start(struct kbr_op *op);
 void kbr_op_progress(struct kbr_op *op, u32 done, u32 total);
 /** kbr_op_end() - record the end, raise the event, wake waiters and drop the caller's reference */
 void kbr_op_end(struct kbr_op *op, int error);
-/** kbr_op_ended() - has it ended? @error and @why say how, then */
+/** kbr_op_ended() - has @op ended? If so, its @error and @why are valid */
 bool kbr_op_ended(const struct kbr_op *op);
-/** kbr_op_wait() - wait for its end: its error; -ETIMEDOUT, -EINTR */
+/** kbr_op_wait() - wait until @op ends; returns its result, -ETIMEDOUT or -EINTR */
 int kbr_op_wait(struct kbr_op *op, unsigned int timeout_ms);
 struct kbr_op *kbr_op_lookup(struct kbr_net *knet, u32 id);
 /** kbr_op_next() - operation with the smallest id > @after, or NULL; a reference */

@@ -16,15 +16,15 @@
 #include <linux/spinlock.h>
 #include <linux/types.h>
 
-/* A rate without a bound */
+/* The rate that means "unlimited" */
 #define KBR_THROTTLE_NONE	S64_MAX
 
 /**
- * struct kbr_throttle - what may go now
- * @lock: all of it; nothing is taken inside. Any context but interrupts
- * @left: thousandths of bytes that may go, since rates are for seconds and the
- *	clock counts milliseconds; negative: a debt
- * @filled_ms: when @left was last right (monotonic), -1: it was never used
+ * struct kbr_throttle - a token bucket
+ * @lock: protects all members; innermost. Any context but interrupts
+ * @left: balance in thousandths of a byte, since rates are per second and the clock counts milliseconds; may be
+ *	negative
+ * @filled_ms: when @left was last refilled (monotonic), -1 if never
  */
 struct kbr_throttle {
 	spinlock_t lock;
@@ -33,9 +33,9 @@ struct kbr_throttle {
 };
 
 void kbr_throttle_init(struct kbr_throttle *throttle);
-/** kbr_throttle_wait_ms() - how long nothing may go, 0: something may; @rate: bytes a second, 1 at least */
+/** kbr_throttle_wait_ms() - return how long to wait before the next transfer, or 0; @rate is in bytes/s, at least 1 */
 s64 kbr_throttle_wait_ms(struct kbr_throttle *throttle, s64 rate, s64 now_ms);
-/** kbr_throttle_take() - so many bytes have gone */
+/** kbr_throttle_take() - subtract @bytes that were transferred from the balance */
 void kbr_throttle_take(struct kbr_throttle *throttle, s64 rate, s64 bytes);
 
 #endif /* _KBR_CONTROL_THROTTLE_H */

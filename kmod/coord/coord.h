@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
  * The log of a coordinator: an internal topic that stores what the coordinator
- * keeps in memory, such as consumer groups. Each partition stores the objects
+ * keeps in memory, such as consumer groups. Each partition stores the objects (groups or transactional ids)
  * whose names hash to it, and its leader coordinates them. The topic is created
  * when it is first needed.
  *
  * The coordinator embeds struct kbr_coord and has the table of its objects.
  * kbr_coord passes it each record of a partition that is loaded, and calls @forget when
- * the broker no longer leads the partition. It appends records
+ * the broker no longer leads the partition. The coordinator appends records
  * itself, with kbr_partition_produce().
  *
  * coord.c	creates the topic, start and stop
@@ -30,7 +30,6 @@ struct kbr_partition;
 struct kbr_record;
 struct kbr_topic;
 
-/** enum kbr_coord_state - how far the coordinator is */
 enum kbr_coord_state {
 	KBR_COORD_ABSENT,	/* the topic does not exist */
 	KBR_COORD_MAKING,
@@ -39,19 +38,19 @@ enum kbr_coord_state {
 	KBR_COORD_STOPPED,
 };
 
-/** enum kbr_coord_where - does this broker coordinate what a partition stores? */
+/** enum kbr_coord_where - does this broker coordinate the groups or transactional ids of a partition? */
 enum kbr_coord_where {
-	KBR_COORD_AWAY,		/* another one does, or none */
-	KBR_COORD_COMING,	/* it is being loaded */
+	KBR_COORD_AWAY,		/* another broker coordinates them, or none does */
+	KBR_COORD_COMING,	/* the partition is being loaded */
 	KBR_COORD_HERE,
 };
 
 /**
  * struct kbr_coord_part - one partition of the topic
  * @live: bytes of valid records; the coordinator counts them
- * @partial: not all of it could be loaded: nothing of it may be removed
- * @err: why it stays COMING, see kbr_coord_ops.whole
- * @where: enum kbr_coord_where, a standalone broker has all HERE that it could load
+ * @partial: some records could not be loaded, so none may be removed from the log
+ * @err: the load error that keeps the partition in KBR_COORD_COMING; see kbr_coord_ops.whole
+ * @where: enum kbr_coord_where; on a standalone broker, HERE for every partition that could be loaded
  * @epoch: leader epoch in which it was loaded, -1 none (READ_ONCE; kbr_coord.move alone changes it)
  */
 struct kbr_coord_part {
@@ -63,15 +62,15 @@ struct kbr_coord_part {
 };
 
 /**
- * struct kbr_coord_ops - what differs between coordinators
+ * struct kbr_coord_ops - the properties and callbacks of one kind of coordinator
  * @topic: name of the topic
- * @compact: the topic is created with cleanup.policy=compact. Clusters accept that from level 2 on
- * @whole: a part of a partition must not be acted on: one that cannot be read to its end stays COMING
+ * @compact: the topic is created with cleanup.policy=compact. This needs cluster feature level 2
+ * @whole: a partly loaded partition must not be used: after a read error it stays in KBR_COORD_COMING
  * @partitions: how many partitions the topic is created with
  * @record: load a record of partition @index; control batches come, too. -ENOMEM: it could not be
  *	kept; another error: it is malformed, or not for this partition
- * @loaded: partitions @first to @end were read; nobody finds their objects yet
- * @partial: @err kept some of the topic from being loaded: log what that means
+ * @loaded: partitions @first to @end - 1 were read; their groups or transactional ids are not visible to lookups yet
+ * @partial: part of the topic could not be loaded because of @err: log the consequences
  * @forget: this broker no longer coordinates partition @index, or loads it again
  *
  * Context: process, without a lock.
@@ -93,16 +92,16 @@ struct kbr_coord_ops {
  * @ops: the coordinator's functions
  * @broker: its broker; valid until it is STOPPED
  * @wq: runs @move and the works of transactional ids; a simulation replaces it, to choose when they run
- * @lock: guards changes of @state, and the coordinator's table of objects
+ * @lock: guards changes of @state, and the coordinator's table of groups or transactional ids
  * @state: enum kbr_coord_state (READ_ONCE)
- * @err: why the topic could not be created or loaded, until somebody was told (@lock)
+ * @err: why the topic could not be created or loaded, until it is returned to a caller (@lock)
  * @wait: woken when @state changes, and when a partition has been loaded
  * @topic: the topic, a reference, from LOADING on
- * @partitions: of @topic
- * @parts: each of them
- * @load: loads it, or finds it after it was created
- * @move: a member: loads and forgets partitions as their leaderships come and go
- * @again_ms: when @move looks again at what has not caught up
+ * @partitions: number of partitions of @topic
+ * @parts: state of each partition
+ * @load: work item that loads the topic, at the start or after its creation
+ * @move: in a cluster: work item that loads and drops partitions when their leaders change
+ * @again_ms: delay before @move retries the partitions that could not be loaded yet
  */
 struct kbr_coord {
 	const struct kbr_coord_ops *ops;
@@ -127,7 +126,7 @@ void kbr_coord_init(struct kbr_coord *coord, struct kbr_broker *broker,
 void kbr_coord_start(struct kbr_coord *coord);
 /** kbr_coord_stop() - set STOPPED and wait for the works to end; kbr_coord_put_topic() releases @topic */
 void kbr_coord_stop(struct kbr_coord *coord);
-/** kbr_coord_put_topic() - release @topic; call it last in a stop, after the objects that use the topic are gone */
+/** kbr_coord_put_topic() - release @topic; call it last in a stop, after all groups or transactional ids are gone */
 void kbr_coord_put_topic(struct kbr_coord *coord);
 /** kbr_coord_free() - free what @coord holds; the last user of the broker calls it */
 void kbr_coord_free(struct kbr_coord *coord);
@@ -144,26 +143,26 @@ int kbr_coord_ready(struct kbr_coord *coord, bool create);
 /**
  * kbr_coord_is_unused() - is it known that nothing was ever stored in the topic?
  *
- * ABSENT alone does not say so: a load may have failed, or a member may not have heard of the topic yet.
+ * The state ABSENT does not prove that: a load may have failed, or the cluster has not reported the topic yet.
  */
 bool kbr_coord_is_unused(const struct kbr_coord *coord);
 /**
- * kbr_coord_topic_told() - what has become of topic @name
- * @err: why it was not created; for a member also 0: it exists
+ * kbr_coord_topic_told() - report the result of creating topic @name
+ * @err: why the creation failed; in a cluster also 0, if the topic exists now
  *
- * If it is the coordinator's, it is loaded, or requested again when it is next needed.
+ * If @name is the coordinator's topic, it is loaded, or after an error requested again when it is next needed.
  */
 void kbr_coord_topic_told(struct kbr_coord *coord, const char *name, int err);
 /** kbr_coord_set_state() - change the state and wake the waiters; STOPPED is final */
 void kbr_coord_set_state(struct kbr_coord *coord, enum kbr_coord_state state, int err);
 /**
- * kbr_coord_get_topic() - the topic, with a reference; NULL: the broker stops
+ * kbr_coord_get_topic() - return a reference to the topic; NULL if the broker is stopping
  *
- * For callers that the stop does not wait for. Once the coordinator is READY.
+ * Use this in code that can run concurrently with kbr_coord_stop(). The coordinator must have become READY.
  */
 struct kbr_topic *kbr_coord_get_topic(struct kbr_coord *coord);
 
-/** kbr_coord_state() - its state; a caller that finds it READY sees what was loaded */
+/** kbr_coord_state() - read the state; a caller that sees READY also sees all loaded groups or transactional ids */
 static inline enum kbr_coord_state kbr_coord_state(const struct kbr_coord *coord)
 {
 	return smp_load_acquire(&coord->state);	/* pairs with kbr_coord_set_state() */

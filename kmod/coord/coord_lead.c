@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * What a broker of a cluster coordinates: the objects in the partitions that it
- * leads. When it becomes the leader of a partition, it loads it as soon as
- * everything that earlier leaders have committed is known to be committed. When
- * it is no longer the leader, the coordinator drops the objects and sends waiting
- * clients to the new one.
+ * A broker of a cluster coordinates the objects in the partitions that it leads. A new leader loads the partition once
+ * its high watermark covers all that earlier leaders have committed. When the broker is no longer the leader, the
+ * coordinator drops the objects and sends waiting clients to the new one.
  */
 #include "broker/broker.h"
 #include "broker/partition.h"
@@ -15,11 +13,11 @@
 #include "coord/coord_lead.h"
 #include "coord/coord_load.h"
 
-/* A leadership that has not caught up is looked at again: at first, at last */
+/* Shortest and longest delay before a new leader retries a partition that it could not load yet */
 #define KBR_COORD_AGAIN_MIN_MS	20U
 #define KBR_COORD_AGAIN_MAX_MS	1000U
 
-/* Which leadership of @part this broker holds, -1: none */
+/* Return the leader epoch in which this broker leads @part, or -1 if it is not the leader. */
 static s32 kbr_coord_leads(struct kbr_partition *part)
 {
 	enum kbroker_replica_role role;
@@ -57,7 +55,7 @@ bool kbr_coord_is_taking_over(struct kbr_coord *coord)
 	bool some = false;
 	u32 i;
 
-	/* One that cannot be read, or has too few replicas, stays COMING. It must not hide the others. */
+	/* Skip partitions that are unreadable or lack replicas: they stay COMING, and must not block the others. */
 	for (i = 0; topic && !some && i < coord->partitions; i++)
 		some = READ_ONCE(coord->parts[i].where) == KBR_COORD_COMING && !READ_ONCE(coord->parts[i].err) &&
 		       kbr_replica_can_commit(kbr_topic_partition(topic, i));
@@ -65,25 +63,25 @@ bool kbr_coord_is_taking_over(struct kbr_coord *coord)
 	return some;
 }
 
-/* Load partition @index, which this broker leads in @epoch; false: look again later. */
+/* Load partition @index, which this broker leads in @epoch. Return false to retry later. */
 static bool kbr_coord_take(struct kbr_coord *coord, u32 index, s32 epoch)
 {
 	struct kbr_partition *part = kbr_topic_partition(coord->topic, index);
 
-	/* What the last leader has committed may be above what this one knows to be. */
+	/* The previous leader may have committed records above this leader's high watermark, so wait for it. */
 	if (kbr_partition_state(part) != KBR_PARTITION_LEADER ||
 	    kbr_partition_hw(part) < kbr_replica_epoch_start(part))
 		return false;
 	if (kbr_coord_load_one(coord, index) || kbr_coord_leads(part) != epoch)
 		return false;
 	coord->ops->loaded(coord, index, index + 1);
-	/* release: what was loaded is there for who sees HERE */
+	/* The release publishes the loaded objects to callers that see HERE. */
 	smp_store_release(&coord->parts[index].where, KBR_COORD_HERE);
 	wake_up_all(&coord->wait);
 	return true;
 }
 
-/* What becomes of partition @index; false: look again later */
+/* Load or drop partition @index if its leadership has changed. Return false to retry later. */
 static bool kbr_coord_move(struct kbr_coord *coord, u32 index)
 {
 	s32 epoch = kbr_coord_leads(kbr_topic_partition(coord->topic, index));
@@ -92,9 +90,9 @@ static bool kbr_coord_move(struct kbr_coord *coord, u32 index)
 	if (part->epoch == epoch && part->where != KBR_COORD_COMING)
 		return true;
 	WRITE_ONCE(part->where, epoch < 0 ? KBR_COORD_AWAY : KBR_COORD_COMING);
-	/* of the leadership before, or of a load that did not come to its end */
+	/* Drop the objects of the previous leadership, or of an incomplete load. */
 	coord->ops->forget(coord, index);
-	/* Only now: a transaction of that leadership must not write a marker with this epoch. */
+	/* Set the epoch after the drop: a transaction of the old leadership must not write a marker with it. */
 	WRITE_ONCE(part->epoch, epoch);
 	return epoch < 0 || kbr_coord_take(coord, index, epoch);
 }
@@ -123,7 +121,7 @@ void kbr_coord_moved(struct kbr_coord *coord, const struct kbr_partition *part)
 {
 	if (strcmp(part->topic->name, coord->ops->topic))
 		return;
-	/* Before READY there is nothing to move; then all of it is looked at. */
+	/* Changes before READY can be ignored, because the load checks all partitions when it sets READY. */
 	if (smp_load_acquire(&coord->state) == KBR_COORD_READY)
 		kbr_coord_move_now(coord);
 }

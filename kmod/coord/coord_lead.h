@@ -9,25 +9,25 @@ struct kbr_coord;
 struct kbr_partition;
 struct work_struct;
 
-/** kbr_coord_moved() - this member began or stopped leading @part: load or forget its objects, if it has any */
+/** kbr_coord_moved() - if @part is in @coord's topic, load or drop its groups or transactions after a leader change */
 void kbr_coord_moved(struct kbr_coord *coord, const struct kbr_partition *part);
 /**
- * kbr_coord_leadership() - a member: who coordinates partition @index, and in which epoch
+ * kbr_coord_leadership() - in a cluster, get the coordinator of partition @index and its leader epoch
  * @id: out: node.id
  *
- * Return: 0; -EAGAIN: nobody now. Once the coordinator is READY.
+ * Return: 0; -EAGAIN if the partition has no leader now. The coordinator must have become READY.
  */
 int kbr_coord_leadership(struct kbr_coord *coord, u32 index, s32 *id, s32 *epoch);
-/** kbr_coord_is_here() - does this broker coordinate partition @index? Acquire */
+/** kbr_coord_is_here() - does this broker coordinate partition @index? Has acquire semantics */
 bool kbr_coord_is_here(struct kbr_coord *coord, u32 index);
 /**
- * kbr_coord_check_here() - Kafka's error unless this broker coordinates partition @index
+ * kbr_coord_check_here() - return 0 if this broker coordinates partition @index, otherwise Kafka's error code
  *
- * A stop or a move empties the coordinator's table after it has changed this answer. So a lookup asks while it
- * holds @coord->lock; otherwise it may take an object that was just dropped for one that never existed.
+ * A stop or a leader change first changes this result, and then empties the coordinator's table. So a lookup must call
+ * this under @coord->lock; otherwise it may mistake a just dropped group or transactional id for an unknown one.
  */
 s16 kbr_coord_check_here(struct kbr_coord *coord, u32 index);
-/** kbr_coord_is_taking_over() - is a partition being loaded that this broker leads? Once the coordinator is READY */
+/** kbr_coord_is_taking_over() - is this broker still loading a partition that it leads? Only valid after READY */
 bool kbr_coord_is_taking_over(struct kbr_coord *coord);
 void kbr_coord_move_work(struct work_struct *work);
 /** kbr_coord_move_now() - check now which partitions this broker leads; load and forget accordingly */

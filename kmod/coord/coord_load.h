@@ -10,15 +10,18 @@ struct kbr_partition;
 struct kbr_topic;
 struct work_struct;
 
-/* With this many dead bytes the coordinator begins a new segment, or rewrites a partition */
+/* Bytes of obsolete records from which a coordinator rolls a new segment, or rewrites a partition of its topic */
 #define KBR_COORD_DEAD_BYTES_MIN	(1u << 20)
 
 void kbr_coord_load_work(struct work_struct *work);
 /** kbr_coord_load_one() - load partition @index; -ENOMEM: nothing was read */
 int kbr_coord_load_one(struct kbr_coord *coord, u32 index);
-/** kbr_coord_compact() - have the topic compacted; runs on the operations' queue, or during the start */
+/** kbr_coord_compact() - enable compaction of @topic; runs on the operations' queue, or during the start */
 void kbr_coord_compact(struct kbr_topic *topic);
-/** kbr_coord_close_segment() - let compaction have what was appended to @part, if that is more than what lives */
+/**
+ * kbr_coord_close_segment() - roll @part's active segment so that it can be compacted, if the segment is larger than
+ * both the partition's valid records and KBR_COORD_DEAD_BYTES_MIN
+ */
 void kbr_coord_close_segment(struct kbr_coord *coord, struct kbr_partition *part);
 
 #endif /* _KBR_COORD_COORD_LOAD_H */

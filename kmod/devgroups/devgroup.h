@@ -4,16 +4,14 @@
  * It decides which member reads which partition, and knows up to where each
  * partition was consumed.
  *
- * Every open of /dev/kbroker/<topic>/@<group> is a member. The partitions are
- * divided evenly among the members, and as few as possible move when a member
- * joins or leaves. Records that a read returned are "given" until the member reads
- * again or commits; then they are "counted". A partition moves at once, without any
- * action of its owner, unless it has given records or its owner is inside a read;
- * then it moves when that is over. A member that leaves gives up all its
- * partitions, and its successors read again what it was given and did not count.
+ * Every open of /dev/kbroker/<topic>/@<group> is a member. The partitions are divided evenly among the members, and
+ * as few as possible move when a member joins or leaves. Records that a read returned are "given" until the member
+ * reads again or commits; then they are "counted". A partition moves at once, without any action of its owner,
+ * unless it has given records or its owner is inside a read; in those cases it moves once the records are counted
+ * and the read has ended. A member that leaves gives up all its partitions, and the new owners read its uncounted
+ * records again.
  *
- * If the group has Kafka clients, too, only some of the partitions are the device
- * group's to divide; see devgroup_mixed.c.
+ * If the group has Kafka clients, too, the device group divides only some of the partitions; see devgroup_mixed.c.
  *
  * Locks, outer to inner: kbr_devgroup.commit_lock (mutex: commits reach the group in
  * order), kbr_devgroup.lock (mutex: members and the plan for the partitions),
@@ -21,12 +19,10 @@
  * takes its own member's spinlock twice, and no other lock unless something
  * changed. The locks of front ends are outer to all of these.
  *
- * In a cluster a group that is read on several nodes has two kinds of device
- * groups. Each node has a local group: its members are the devices of that node, and it
- * has the partitions that the group's coordinator granted to the node. The
- * coordinator has the leading one: its members are the nodes, weighted by their
- * number of devices, and a partition moves to another node when its node reports
- * that it has released it. See devgroup_cluster.h.
+ * In a cluster a group that is read on several nodes has two kinds of device groups. Each node has a local group:
+ * its members are the devices of that node, and it has the partitions that the group's coordinator granted to the
+ * node. The coordinator has the leading group: its members are the nodes, weighted by their number of devices, and
+ * a partition moves to another node when its node reports that it has released it. See devgroup_cluster.h.
  */
 #ifndef _KBR_DEVGROUPS_DEVGROUP_H
 #define _KBR_DEVGROUPS_DEVGROUP_H
@@ -56,28 +52,26 @@ struct kbr_devgroup_local;
  * struct kbr_devgroup_part - one partition of a device group
  * @dg: its device group
  * @part: the partition; its topic is held by the device group
- * @wait: in @part's wait queue, to pass news on to @owner
- * @owner: who reads it, NULL nobody; changed under kbr_devgroup.lock, the old
- *	owner's lock and @part's wait queue's lock
- * @target: who it is meant for, NULL nobody; it moves there when it can
- *	(kbr_devgroup.lock)
- * @moves: how often it got an owner (kbr_devgroup.lock), or was taken back from a loan (owner's
- *	lock); stable inside its owner's read
- * @given: in the owner's @given while something is given and not counted
+ * @wait: entry in @part's wait queue, which forwards wakeups to @owner
+ * @owner: the member that reads the partition, or NULL; changed under kbr_devgroup.lock, the old owner's lock
+ *	and the lock of @part's wait queue
+ * @target: the member that the partition moves to as soon as possible, or NULL (kbr_devgroup.lock)
+ * @moves: how often the partition got an owner (kbr_devgroup.lock) or was rewound to its consumed offset (owner's
+ *	lock); stable during the owner's read
+ * @given: in the owner's @given list while records were read (given) but do not count as consumed yet
  * @next: offset of the next record to be given (the owner, inside a read)
- * @counted: offset up to which it was consumed, -1 not begun (owner's lock;
- *	READ_ONCE)
+ * @counted: offset up to which records were consumed, -1 if not started (owner's lock; READ_ONCE)
  * @stored: the last position that is known to be on disk (commit_lock)
- * @share: enum kbr_devset_share (changed under commit_lock and kbr_devgroup.lock)
+ * @share: whether devices or Kafka clients have the partition (changed under commit_lock and kbr_devgroup.lock)
  * @dirty: in kbr_devgroup.dirty
  * @flags: KBR_DEVGROUP_PART_*
- * @grant: cluster: the coordinator's word by which the node has it, 0 it has not
- *	(kbr_devgroup.lock, as what follows)
- * @wanted: cluster: the coordinator wants it back
- * @let_go: at a node: it has let go of it
- * @returned: at a node: the coordinator has acknowledged @let_go, so STATE leaves the partition out
- * @seen: at the coordinator: the last STATE that named it; at a node: the last one that let go of it
- * @reader: at the coordinator: which member at the node has it, -1 none
+ * @grant: in a cluster, the number of the grant under which the node has the partition, or 0
+ *	(kbr_devgroup.lock, like the following fields)
+ * @wanted: in a cluster, the coordinator wants the partition back
+ * @let_go: at a node, the node has released the partition
+ * @returned: at a node: the coordinator has acknowledged @let_go, so the node's reports (STATE) omit the partition
+ * @seen: sequence of the last STATE that listed the partition (coordinator) or reported its release (node)
+ * @reader: at the coordinator, the index of the node's member that reads the partition, or -1
  */
 struct kbr_devgroup_part {
 	struct kbr_devgroup *dg;
@@ -101,14 +95,14 @@ struct kbr_devgroup_part {
 	s32 reader;
 };
 
-#define KBR_DEVGROUP_PART_DIRTY	0	/* it is in kbr_devgroup.dirty */
+#define KBR_DEVGROUP_PART_DIRTY	0	/* the part is in kbr_devgroup.dirty */
 
 /**
- * struct kbr_devgroup_loan - a read whose records count one by one; see devgroup_progress.h
- * @page: where the member says how far it is
- * @counted: offset up to which that was counted; at first where the read began
- * @end: where the read ended
- * @recalled: the member was told to read again
+ * struct kbr_devgroup_loan - a read whose consumer reports each consumed record in a shared page (devgroup_progress.h)
+ * @page: the shared page in which the member reports its position
+ * @counted: offset up to which records were counted; initially the start of the read
+ * @end: end offset of the read
+ * @recalled: the broker has set the flag in @page that asks the member to call read() again
  */
 struct kbr_devgroup_loan {
 	struct kbroker_progress *page;
@@ -121,33 +115,30 @@ struct kbr_devgroup_loan {
  * struct kbr_devgroup_member - one open device of a group
  * @dg: its device group; a reference
  * @node: in kbr_devgroup.members
- * @wait: where it sleeps until there are records, or its device group changes
+ * @wait: the member sleeps here until records arrive or the device group changes
  * @lock: guards @given, @begun, @lent, @loan, @busy, @wanted, @changed and @stale
- * @given: parts of which something is given and not counted
- * @begun: the part that a record was read of in part, or NULL
- * @lent: the part in @given that @loan is of, or NULL (READ_ONCE)
- * @loan: valid with @lent
- * @busy: it is inside a read: none of its partitions moves, and @given is the
- *	reader's alone
- * @wanted: some partition of it is to move as soon as it can
- * @changed: partitions came or went since it looked
- * @stale: it sat on records for too long and lost its partitions, and has not
- *	been told
- * @away: it lost its partitions so, and has not come back (kbr_devgroup.lock)
- * @notify: to be woken (kbr_devgroup.lock)
- * @proxy: it is a node, at the coordinator
- * @weight: how many members it stands for (kbr_devgroup.lock)
- * @has: partitions that are meant for it (kbr_devgroup.lock)
- * @quota: how many it should have (kbr_devgroup.lock)
- * @owned: partitions that it has (kbr_devgroup.lock)
- * @index: cluster: its place among the members that the coordinator was told
- *	(kbr_devgroup.lock)
- * @generation: how often these changed (READ_ONCE)
- * @poll_ms: how long it may sit on what is given, 0 for ever (READ_ONCE)
- * @read_at: jiffies when it last read
- * @poll_work: recalls what is lent, and looks whether that read was too long ago
+ * @given: partitions with records that were read (given) but do not count as consumed yet
+ * @begun: the partition of a partially read record, or NULL
+ * @lent: the part in @given that @loan refers to, or NULL (READ_ONCE)
+ * @loan: the read whose progress the member reports in a shared page; valid while @lent is set
+ * @busy: the member is inside a read, so its partitions cannot move and only the reader may access @given
+ * @wanted: one of the member's partitions must move as soon as possible
+ * @changed: the member has gained or lost partitions since it last checked
+ * @stale: the member exceeded its poll interval and lost its partitions, and no read has reported that yet
+ * @away: the member gets no partitions, because it is stale, is leaving or has no weight (kbr_devgroup.lock)
+ * @notify: the member must be woken (kbr_devgroup.lock)
+ * @proxy: the member represents a node at the coordinator
+ * @weight: number of devices that the member represents (kbr_devgroup.lock)
+ * @has: number of partitions that have this member as target (kbr_devgroup.lock)
+ * @quota: number of partitions that the member should have (kbr_devgroup.lock)
+ * @owned: number of partitions that the member owns (kbr_devgroup.lock)
+ * @index: in a cluster, the member's position in the list last sent to the coordinator (kbr_devgroup.lock)
+ * @generation: how often the member's partitions have changed (READ_ONCE)
+ * @poll_ms: poll interval: how long given records may stay uncounted, 0 for no limit (READ_ONCE)
+ * @read_at: time of the last read, in jiffies
+ * @poll_work: collects the progress of @loan, and enforces @poll_ms
  * @pid: thread group id of the opener, in the initial pid namespace
- * @comm: its name
+ * @comm: process name of the opener
  */
 struct kbr_devgroup_member {
 	struct kbr_devgroup *dg;
@@ -179,29 +170,28 @@ struct kbr_devgroup_member {
 };
 
 /**
- * struct kbr_devgroup - a topic shared out among the members of a group
- * @ref: kref: each member, each commit under way
+ * struct kbr_devgroup - a device group: the open /dev files that read one topic as one consumer group
+ * @ref: kref, held by each member and each commit in progress
  * @topic: a reference
- * @lock: guards the members, and who has and is to have which part
+ * @lock: guards the members, and the owner and target of each part
  * @members: struct kbr_devgroup_member
- * @members_count: how many
- * @parts: one a partition, each allocated for itself: they are linked and pointed at
+ * @members_count: length of @members
+ * @parts: one per partition, allocated separately because lists and members point to them
  * @count: entries of @parts (READ_ONCE)
- * @dirty: parts whose counted position was not handed to the group's log
- * @group: its group, a reference; NULL: positions are not kept
- * @devset: in that group (group's lock)
- * @sharing: the group has clients, or some partitions are still theirs (@lock)
- * @share_ms: how long it last waited for a partition to come or go (@commit_lock)
- * @commit_lock: commits go to the group in the order of what they say
- * @commits: those that are not known to be on disk, oldest first (@commit_lock)
- * @commit: writes what was counted, and looks after @commits; holds a reference
- *	while it is queued
- * @commit_soon: called when there is one (any context), NULL nobody cares
- * @settled: called when partitions may have moved (@lock held), NULL nobody cares
- * @local: of a node of a cluster, or NULL
- * @lead: of a coordinator of a cluster, or NULL
- * @grants: at a coordinator: the upper half of each &struct kbr_devgroup_part.grant, its epoch
- * @ended: see KBR_DEVGROUP_ENDED (READ_ONCE; set under @lock)
+ * @dirty: partitions whose consumed offset was not appended to __consumer_offsets yet
+ * @group: a reference to the consumer group; NULL if positions are not stored here
+ * @devset: links the device group into @group (group's lock)
+ * @sharing: the group has clients, or some partitions still belong to clients (@lock)
+ * @share_ms: current backoff while a partition is handed to or from a client (@commit_lock)
+ * @commit_lock: ensures that positions are appended in the order in which they were collected
+ * @commits: commits that are not known to be on disk, oldest first (@commit_lock)
+ * @commit: work that commits the counted positions and completes @commits; holds a reference while queued
+ * @commit_soon: optional callback for when @dirty becomes non-empty (any context)
+ * @settled: optional callback for when partitions may have moved (@lock held)
+ * @local: state of a local group at a cluster node, or NULL
+ * @lead: state of the leading group at the coordinator, or NULL
+ * @grants: at the coordinator, its epoch as the upper half of each &struct kbr_devgroup_part.grant
+ * @ended: the device group has stopped, so no more records count as consumed (READ_ONCE; set under @lock)
  */
 struct kbr_devgroup {
 	struct kref ref;
@@ -228,67 +218,66 @@ struct kbr_devgroup {
 };
 
 /**
- * enum kbr_devgroup_entry - what a read that begins is
- * @KBR_DEVGROUP_READ: a new one: what was given before counts
- * @KBR_DEVGROUP_AGAIN: one that has waited: it counted when it began
- * @KBR_DEVGROUP_LOOK: none, only a look at what the next one would return
+ * enum kbr_devgroup_entry - the reason for a call of kbr_devgroup_enter()
+ * @KBR_DEVGROUP_READ: a new read, which marks the records of the previous read as consumed
+ * @KBR_DEVGROUP_AGAIN: a read that resumes after waiting, and has marked those records already
+ * @KBR_DEVGROUP_LOOK: no read, only a check of what the next read would return
  */
 enum kbr_devgroup_entry { KBR_DEVGROUP_READ, KBR_DEVGROUP_AGAIN, KBR_DEVGROUP_LOOK };
 
-/* What kbr_devgroup_enter() tells */
-#define KBR_DEVGROUP_CHANGED	0x1	/* partitions came or went: see kbr_devgroup_list() */
-#define KBR_DEVGROUP_STALE		0x2	/* it had lost them all, and is back now */
-#define KBR_DEVGROUP_ENDED		0x4	/* the broker stops: nothing counts any more */
+/* Flags that kbr_devgroup_enter() returns */
+#define KBR_DEVGROUP_CHANGED	0x1	/* the member's partitions changed; see kbr_devgroup_list() */
+#define KBR_DEVGROUP_STALE		0x2	/* the member had lost all partitions, and has now rejoined */
+#define KBR_DEVGROUP_ENDED		0x4	/* the broker is stopping; positions no longer advance */
 
-/** kbr_devgroup_alloc() - a device group without members; NULL no memory */
+/** kbr_devgroup_alloc() - allocate a device group without members; NULL if there is no memory */
 struct kbr_devgroup *kbr_devgroup_alloc(struct kbr_topic *topic);
-/** kbr_devgroup_free() - no member is left, no work is under way */
+/** kbr_devgroup_free() - free @dg, which must have no members and no pending work */
 void kbr_devgroup_free(struct kbr_devgroup *dg);
 
-/** kbr_devgroup_member_init() - before anything else */
+/** kbr_devgroup_member_init() - initialize @member before any other use */
 void kbr_devgroup_member_init(struct kbr_devgroup_member *member);
-/** kbr_devgroup_add() - @member takes part from now on */
+/** kbr_devgroup_add() - add @member to @dg, and rebalance the partitions */
 void kbr_devgroup_add(struct kbr_devgroup *dg, struct kbr_devgroup_member *member);
-/** kbr_devgroup_remove() - it leaves; what it did not count goes to the others. May sleep; waits for its work. */
+/** kbr_devgroup_remove() - remove @member; its unconfirmed records are redelivered. Sleeps to cancel its work. */
 void kbr_devgroup_remove(struct kbr_devgroup_member *member);
 
 /**
- * kbr_devgroup_enter() - a read begins: no partition of @member moves until kbr_devgroup_exit()
+ * kbr_devgroup_enter() - begin a read; no partition of @member moves until kbr_devgroup_exit()
  * @member: the member; its reader is locked
- * @how: what begins; reads bring back one that is away
+ * @how: the kind of access; a read makes a stale member rejoin
  *
- * Return: KBR_DEVGROUP_*. If partitions came or went the caller's list is out of
- * date, and it must not read from any that kbr_devgroup_list() does not tell.
+ * Return: KBR_DEVGROUP_*. After KBR_DEVGROUP_CHANGED, the caller's list of partitions is outdated, and it must read
+ * only from those that kbr_devgroup_list() returns.
  */
 unsigned int kbr_devgroup_enter(struct kbr_devgroup_member *member, enum kbr_devgroup_entry how);
 /**
- * kbr_devgroup_exit() - the read has ended
- * @member: the member
- * @begun: a part of which a record was returned in part, NULL none
+ * kbr_devgroup_exit() - end a read, and move the partitions that were waiting for its end
+ * @begun: the part of a record that was returned only partially, or NULL
  */
 void kbr_devgroup_exit(struct kbr_devgroup_member *member, struct kbr_devgroup_part *begun);
-/** kbr_devgroup_give() - inside a read: @sp was given up to @offset (exclusive) */
+/** kbr_devgroup_give() - note, inside a read, that the records of @sp before @offset were given to the reader */
 void kbr_devgroup_give(struct kbr_devgroup_member *member, struct kbr_devgroup_part *sp,
 		       s64 offset);
-/** kbr_devgroup_skip() - inside a read: up to @offset (exclusive) there is nothing more to give of @sp */
+/** kbr_devgroup_skip() - advance @sp to @offset, inside a read, over a range without records for the reader */
 void kbr_devgroup_skip(struct kbr_devgroup_member *member, struct kbr_devgroup_part *sp,
 		       s64 offset);
-/** kbr_devgroup_changed_again() - the caller could not use what KBR_DEVGROUP_CHANGED told it */
+/** kbr_devgroup_changed_again() - report KBR_DEVGROUP_CHANGED again, because the caller could not handle it */
 void kbr_devgroup_changed_again(struct kbr_devgroup_member *member);
 
 /**
  * kbr_devgroup_list() - the partitions that @member has, in order
- * @list: room for @room of them; NULL none
+ * @list: gets at most @room partitions; may be NULL if @room is 0
  *
- * Inside a read none goes, but some may come. Return: how many there are.
+ * During a read the member may gain partitions, but cannot lose any. Return: the number of its partitions.
  */
 unsigned int kbr_devgroup_list(struct kbr_devgroup_member *member, struct kbr_devgroup_part **list,
 			       unsigned int room);
 
 /**
- * struct kbr_devgroup_info - what a member has
- * @count: partitions
- * @members: members of the device group
+ * struct kbr_devgroup_info - summary of a member's assignment
+ * @count: number of the member's partitions
+ * @members: number of members in the device group
  * @generation: how often its partitions changed
  */
 struct kbr_devgroup_info {
@@ -297,59 +286,59 @@ struct kbr_devgroup_info {
 	u64 generation;
 };
 
-/** kbr_devgroup_describe() - tell, and write the numbers of at most @room of its partitions to @list */
+/** kbr_devgroup_describe() - fill in @info, and write at most @room of @member's partition numbers to @list */
 void kbr_devgroup_describe(struct kbr_devgroup_member *member, u32 *list, unsigned int room,
 			   struct kbr_devgroup_info *info);
 
-/** kbr_devgroup_ready() - should a sleeping reader look again, whatever its partitions hold? Any context */
+/** kbr_devgroup_ready() - must a sleeping reader wake up for a group change, even without records? Any context */
 bool kbr_devgroup_ready(const struct kbr_devgroup_member *member);
-/** kbr_devgroup_owns() - does @member have @sp? Any context; true for sure inside a read only */
+/** kbr_devgroup_owns() - does @member own @sp? Any context, but the result is stable only inside a read */
 static inline bool kbr_devgroup_owns(const struct kbr_devgroup_member *member,
 				     const struct kbr_devgroup_part *sp)
 {
 	return READ_ONCE(sp->owner) == member;
 }
 
-/** kbr_devgroup_part_dirty() - its position is to be written; any context in which the device group lives */
+/** kbr_devgroup_part_dirty() - schedule a commit of @sp's position; any context that keeps the device group alive */
 void kbr_devgroup_part_dirty(struct kbr_devgroup_part *sp);
-/** kbr_devgroup_part_mark() - the same, but the caller sees to the commit; true if no other was dirty */
+/** kbr_devgroup_part_mark() - put @sp on the dirty list without scheduling a commit; true if the list was empty */
 bool kbr_devgroup_part_mark(struct kbr_devgroup_part *sp);
-/** kbr_devgroup_part_clean() - @sp was taken from the dirty list, and may be put there again */
+/** kbr_devgroup_part_clean() - clear the dirty flag after taking @sp off the dirty list, so that it can be requeued */
 void kbr_devgroup_part_clean(struct kbr_devgroup_part *sp);
-/** kbr_devgroup_counted() - up to where partition @index was consumed; its log start if not begun */
+/** kbr_devgroup_counted() - the offset up to which partition @index was consumed, or its log start if unread */
 s64 kbr_devgroup_counted(struct kbr_devgroup *dg, unsigned int index);
-/** kbr_devgroup_set_poll() - @member may sit on what is given for @ms, 0: for ever */
+/** kbr_devgroup_set_poll() - set how long @member may take to confirm the records it has read; 0: no limit */
 void kbr_devgroup_set_poll(struct kbr_devgroup_member *member, u32 ms);
 
-/** struct kbr_devgroup_member_info - a member, as others see it */
+/** struct kbr_devgroup_member_info - description of a device member, for listing a group's members */
 struct kbr_devgroup_member_info {
-	s32 node;		/* node.id of the broker whose device it is; -1 this one, standalone */
+	s32 node;		/* node.id of the device's broker; -1 if standalone */
 	pid_t pid;
 	char comm[TASK_COMM_LEN];
 	char topic[KBR_TOPIC_NAME_MAX + 1];
-	u32 count;		/* partitions that it has */
+	u32 count;		/* number of partitions that the device owns */
 };
 
 /** struct kbr_devgroup_place - a partition that devices of a group read */
 struct kbr_devgroup_place {
 	char topic[KBR_TOPIC_NAME_MAX + 1];
 	u32 partition;
-	s64 counted;		/* up to where it was consumed; -1 not begun */
+	s64 counted;		/* consumed up to this offset; -1 if not started */
 };
 
 /* For the other files of device groups */
 
-/** kbr_devgroup_grow() - the topic has more partitions: deal out the new ones too; 0, -ENOMEM */
+/** kbr_devgroup_grow() - add a part for each new partition of the topic; returns 0 or -ENOMEM */
 int kbr_devgroup_grow(struct kbr_devgroup *dg);
-/** kbr_devgroup_balance() - give each member its part of the partitions; kbr_devgroup.lock held */
+/** kbr_devgroup_balance() - rebalance the partitions among the members; kbr_devgroup.lock held */
 void kbr_devgroup_balance(struct kbr_devgroup *dg);
-/** kbr_devgroup_end_locked() - nothing counts from now on: tell the members; kbr_devgroup.lock held */
+/** kbr_devgroup_end_locked() - stop advancing the consumed offsets, and wake all members; kbr_devgroup.lock held */
 void kbr_devgroup_end_locked(struct kbr_devgroup *dg);
-/** kbr_devgroup_part_load_locked() - its position is what the group has committed; with all three locks */
+/** kbr_devgroup_part_load_locked() - set @sp to its committed offset; needs commit_lock, dg and group locks */
 void kbr_devgroup_part_load_locked(struct kbr_devgroup_part *sp);
-/** kbr_devgroup_part_release() - the node that has @sp has let go of it, or has left */
+/** kbr_devgroup_part_release() - take @sp from its node, after the node has released it or has left */
 void kbr_devgroup_part_release(struct kbr_devgroup_part *sp);
-/** kbr_devgroup_part_claim() - a node has @sp by @grant of a coordinator before this one */
+/** kbr_devgroup_part_claim() - restore an earlier coordinator's assignment, number @grant, of @sp to node @member */
 void kbr_devgroup_part_claim(struct kbr_devgroup_part *sp, struct kbr_devgroup_member *member,
 			     u64 grant);
 

@@ -7,26 +7,23 @@
  * with all partitions (devgroup_local.c). The coordinator's own node is no
  * exception.
  *
- * Each side sends its whole state whenever that has changed (codec/proto/devgroup_wire.h),
- * so that the next message makes up for a lost one; outdated ones are
- * recognised by their sequence numbers. A partition has one owner: the coordinator grants it to another node only
- * after its node has released it or has left. Each grant has a number, and a node's
- * report about a partition counts only with the number of the current grant. So a
- * node that was taken for dead cannot commit offsets of partitions that others have
- * by now.
+ * Each side sends its whole state whenever that has changed (codec/proto/devgroup_wire.h), so that the next message
+ * makes up for a lost one; outdated ones are recognised by their sequence numbers. A partition has one owner: the
+ * coordinator grants it to another node only after its node has released it or has left. Each grant has a number,
+ * and a node's report about a partition counts only with the number of the current grant. So a node that was
+ * presumed dead cannot commit offsets for partitions that other nodes now own.
  *
- * A new coordinator asks every node for its partitions. It grants others only when
- * all nodes have answered, or after KBR_DEVGROUP_GATHER_MS; until then members go on
- * reading. A node leaves when it says so, when its broker restarts, or when its
- * connection or session has ended and it does not answer within
- * KBR_DEVGROUP_GRACE_MS. Its partitions go to other nodes, from the last counted
- * offset. A node that was only unreachable is asked again when it is back.
+ * A new coordinator asks every node for its partitions. It makes new grants only when all nodes have answered, or
+ * after KBR_DEVGROUP_GATHER_MS; until then members continue to read. A node leaves when it reports that it has no
+ * members, when its broker restarts, or when its connection or session has ended and it does not answer within
+ * KBR_DEVGROUP_GRACE_MS. Its partitions go to other nodes, from the last counted offset. A node that was only
+ * unreachable is asked again when it is back.
  *
  * Messages are queued for a broker and written when the fetcher has a connection
  * there, with the state of that moment (devgroup_outbox.c).
  *
- * Locks: kbr_devgroup_outbox.locals_lock (mutex) is outer to kbr_devgroup.commit_lock;
- * kbr_devgroup_outbox.lock (spinlock) is innermost but for kbr_cluster.lock.
+ * Locks: kbr_devgroup_outbox.locals_lock (mutex) is outer to kbr_devgroup.commit_lock; kbr_devgroup_outbox.lock
+ * (spinlock) is innermost except for kbr_cluster.lock.
  */
 #ifndef _KBR_DEVGROUPS_DEVGROUP_CLUSTER_H
 #define _KBR_DEVGROUPS_DEVGROUP_CLUSTER_H
@@ -41,35 +38,35 @@
 #include "devgroups/devgroup.h"
 #include "devgroups/devgroup_outbox.h"
 
-/* How long a new coordinator waits for what nodes have, ms */
+/* How long a new coordinator waits for the nodes to report their partitions, in ms */
 #define KBR_DEVGROUP_GATHER_MS	5000
-/* How long a node whose connection, or session, has ended may take to answer on another, ms */
+/* How long a node may take to respond again after its connection or session has ended, in ms */
 #define KBR_DEVGROUP_GRACE_MS	500
 
 /**
- * struct kbr_devgroup_node - a node at the coordinator
- * @member: as the device group sees it
- * @ref: kref: its device group, each update in the outbox
+ * struct kbr_devgroup_node - the coordinator's state for one node of a device group
+ * @member: represents the node in the device group
+ * @ref: kref, held by the device group and by @update while it is in the outbox
  * @dg: its device group, a reference
  * @id: node.id
- * @update: GRANT
- * @all: in kbr_devgroup_outbox.nodes (its lock); empty: it has left
+ * @update: outbox entry for messages that assign partitions to the node (GRANT) or query them (ASK)
+ * @all: in kbr_devgroup_outbox.nodes (outbox lock); empty once the node has left
  * @epoch: its broker epoch
- * @asked: nothing was heard of it yet; of one that has left: it may come back
+ * @asked: the coordinator awaits the node's first report (STATE), or the return of a dropped node
  * @heard: sequence of the last STATE
- * @told_heard: @heard when the update that is under way was written
+ * @told_heard: value of @heard when the update in flight was written
  * @lost: its connection or session has ended, and it has not answered since
  *	(kbr_devgroup_outbox.lock)
- * @lost_at: jiffies when it did
- * @sync: STATE that is to be told to be on disk, 0 none
- * @sync_commit: number of the commit that has it
- * @sync_next: the one after it
- * @sync_next_commit: likewise
- * @stored: STATE that is on disk
- * @readers: its members
+ * @lost_at: when @lost was set, in jiffies
+ * @sync: sequence of a STATE for which the node awaits confirmation that its offsets are on disk, or 0
+ * @sync_commit: number of the commit that contains the positions of @sync
+ * @sync_next: like @sync, for a later STATE
+ * @sync_next_commit: number of the commit for @sync_next
+ * @stored: sequence of the last STATE that is confirmed to be on disk
+ * @readers: the node's devices
  * @readers_count: entries of @readers
  *
- * What has no lock named is under kbr_devgroup.lock.
+ * kbr_devgroup.lock guards the fields unless noted otherwise.
  */
 struct kbr_devgroup_node {
 	struct kbr_devgroup_member member;
@@ -94,21 +91,20 @@ struct kbr_devgroup_node {
 };
 
 /**
- * struct kbr_devgroup_lead - of a device group that leads
+ * struct kbr_devgroup_lead - additional state of a device group at its coordinator
  * @dg: its device group
- * @bytes: memory of @dg that counts as that of the group's members
- * @epoch: of the coordinator's leadership
- * @asked: the nodes were asked what they have (kbr_devgroup.commit_lock)
- * @gathering: not all nodes have said what they have (kbr_devgroup.lock)
- * @gather_end: jiffies when that is over
- * @watch: looks after nodes that are lost, and @gather_end; holds a reference on
- *	the device group while it is queued
- * @acked: what was committed is on disk
- * @end: frees the device group, since @acked may be what gave it back
- * @waiter: for @acked (kbr_devgroup.commit_lock)
- * @entries: its places
- * @appended: commits (kbr_devgroup.commit_lock)
- * @failed: one of them did (kbr_devgroup.commit_lock)
+ * @bytes: memory of @dg that is charged to the group as member memory
+ * @epoch: the coordinator's leader epoch
+ * @asked: the nodes were asked for their partitions (kbr_devgroup.commit_lock)
+ * @gathering: some nodes have not reported their partitions yet (kbr_devgroup.lock)
+ * @gather_end: deadline for those reports, in jiffies
+ * @watch: work that handles lost nodes and @gather_end; holds a reference to @dg while queued
+ * @acked: work that runs when a commit reaches the disk
+ * @end: work that frees the device group, because @acked itself may drop the last reference
+ * @waiter: queues @acked (kbr_devgroup.commit_lock)
+ * @entries: wait queue entries of @waiter
+ * @appended: number of the last commit (kbr_devgroup.commit_lock)
+ * @failed: a commit has failed (kbr_devgroup.commit_lock)
  */
 struct kbr_devgroup_lead {
 	struct kbr_devgroup *dg;
@@ -127,30 +123,30 @@ struct kbr_devgroup_lead {
 };
 
 /**
- * struct kbr_devgroup_local - of a device group at a node
+ * struct kbr_devgroup_local - additional state of a device group at a node
  * @dg: its device group; the list of local groups and each update in the outbox hold a reference
  * @node: in kbr_devgroup_outbox.locals
  * @group: name of the group
- * @update: STATE
- * @work: finds the coordinator, and tells it again what it would not hear
- * @retry_ms: how soon (@work alone)
- * @leader: node.id of the coordinator, -1 not known
- * @leader_epoch: of its leadership
- * @heard_epoch: of the last GRANT
- * @heard: sequence of it
- * @said: sequence of the last STATE
- * @sync: STATE that somebody waits for to be on disk, 0 none
- * @stored: STATE that is on disk
- * @gone: the last STATE said that there are no members, and nothing is held
- * @forgotten: it has left the list, and neither speaks nor hears: a new local group may stand for the node
- * @weight: members that were told
- * @welcome: the coordinator knows it
- * @refused: the last STATE was not taken (READ_ONCE)
- * @err: why it does not want it
- * @wait: for @welcome, @err, @stored
- * @uid: the user whose open made it; it counts towards that user's limit
+ * @update: outbox entry for this node's reports (STATE) to the coordinator
+ * @work: looks up the coordinator, and sends the state again after a refusal
+ * @retry_ms: current backoff before the state is sent again (only the response callback uses it)
+ * @leader: node.id of the coordinator, -1 if unknown
+ * @leader_epoch: the coordinator's leader epoch
+ * @heard_epoch: coordinator epoch of the last partition assignment (GRANT) received
+ * @heard: sequence of the last GRANT
+ * @said: sequence of the last STATE sent
+ * @sync: sequence of the STATE that a committing member waits to have on disk, or 0
+ * @stored: sequence of the last STATE that is confirmed to be on disk
+ * @gone: the last STATE reported no members
+ * @forgotten: the group is off the list and handles no messages; a new local group may replace it
+ * @weight: number of members in the last STATE
+ * @welcome: the coordinator has accepted the node and sent a GRANT
+ * @refused: the coordinator refused the last STATE (READ_ONCE)
+ * @err: errno for the coordinator's refusal
+ * @wait: woken when @welcome, @err or @stored changes
+ * @uid: the user whose open created the group, and against whose limit it counts
  *
- * What has no other word is under kbr_devgroup.lock.
+ * kbr_devgroup.lock guards the fields unless noted otherwise.
  */
 struct kbr_devgroup_local {
 	struct kbr_devgroup *dg;

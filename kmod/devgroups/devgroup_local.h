@@ -13,13 +13,13 @@ int kbr_devgroup_local_join(struct kbr_devgroup_member *member, struct kbr_topic
 			    const struct kbr_str *name);
 void kbr_devgroup_local_leave(struct kbr_devgroup_member *member);
 int kbr_devgroup_local_commit(struct kbr_devgroup *dg);
-/** kbr_devgroup_local_free() - nobody has it any more */
+/** kbr_devgroup_local_free() - free a local group after its last reference was dropped */
 void kbr_devgroup_local_free(struct kbr_devgroup *dg);
-/** kbr_devgroup_locals_moved() - some group may have another coordinator */
+/** kbr_devgroup_locals_moved() - look up the coordinators again after a leadership change */
 void kbr_devgroup_locals_moved(struct kbr_broker *broker);
-/** kbr_devgroup_locals_stop() - the broker stops: readers get end of file, and the coordinators all they had */
+/** kbr_devgroup_locals_stop() - at broker shutdown, give readers end of file and send the final positions */
 void kbr_devgroup_locals_stop(struct kbr_broker *broker);
-/** kbr_devgroup_locals_free() - no update is under way any more: forget those that have no members */
+/** kbr_devgroup_locals_free() - drop the list's references to all local groups, once no update is in flight */
 void kbr_devgroup_locals_free(struct kbr_broker *broker);
 
 #endif /* _KBR_DEVGROUPS_DEVGROUP_LOCAL_H */

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
  * A device group in a group that has clients of the consumer group protocol, too. It divides among
- * its members only the partitions that its device set has (groups/group_devices.h):
+ * its members only the partitions that the group's assignor gave to the devices (groups/group_devices.h):
  *
- *	OURS -> LEAVING		the assignor wants it for a client
+ *	OURS -> LEAVING		the assignor wants the partition for a client
  *	LEAVING -> THEIRS	its owner has released it, and its position is on disk
  *	THEIRS -> OURS		the client has given it up, and its last commit is final
  *
- * All of that happens in kbr_devgroup.commit, which the group and the members wake.
+ * All transitions happen in the work kbr_devgroup.commit, which the group and the members queue.
  */
 #include "base/clock.h"
 #include "devgroups/devgroup_lead.h"
@@ -17,13 +17,13 @@
 #include "groups/group_offsets.h"
 #include "groups/group_txn.h"
 
-/* How soon it looks again whether the disk, or a client's transaction, is done: at first, at last, ms */
+/* Minimum and maximum interval for polling whether a disk write or a client's transaction is done, in ms */
 #define KBR_MIXED_AGAIN_MIN_MS	4U
 #define KBR_MIXED_AGAIN_MAX_MS	250U
 
 /*
- * With the group's lock, which the end of a device group takes. So the reference that is put here must
- * not be the last one: the queued work has another, and needs that lock before it ends.
+ * The caller holds the group's lock, which the release of a device group also takes, so the put here must not drop
+ * the last reference. It cannot: the queued work holds another one, and needs that lock to finish.
  */
 static void kbr_devgroup_mixed_wake(struct kbr_devset *devset)
 {
@@ -47,7 +47,10 @@ void kbr_devgroup_mixed_init(struct kbr_devgroup *dg)
 	dg->settled = kbr_devgroup_mixed_settled;
 }
 
-/* The first member comes, or the device set is a new member (@linked): what may be read at once? */
+/*
+ * Decide which partitions the devices may read immediately. This runs when the first device joins, or when the devices
+ * have just become a member of a group with Kafka clients (@linked).
+ */
 static void kbr_mixed_devices_begin(struct kbr_devgroup *dg, bool linked)
 {
 	const struct kbr_str topic = { .at = dg->topic->name, .len = strlen(dg->topic->name) };
@@ -84,11 +87,11 @@ int kbr_devgroup_mixed_join(struct kbr_devgroup *dg, unsigned int devices)
 }
 
 /**
- * struct kbr_mixed_devices_round - one look at all partitions
- * @written: all that was counted is on disk, or will never be
+ * struct kbr_mixed_devices_round - state of one pass over all partitions
+ * @written: all counted positions are on disk, or can never be written
  * @gathering: nodes may have members and partitions that are not known yet
- * @changed: partitions came or went
- * @again: something is waited for that wakes nobody
+ * @changed: the devices have gained or lost partitions
+ * @again: the pass waits for something that causes no wakeup, so it must be repeated
  */
 struct kbr_mixed_devices_round {
 	bool written;
@@ -97,7 +100,10 @@ struct kbr_mixed_devices_round {
 	bool again;
 };
 
-/* Give up what can be given up, and tell the group. */
+/*
+ * Hand each LEAVING partition to the Kafka clients once its device has released it and its offset is on disk. Report
+ * the other partitions as still held by the devices.
+ */
 static void kbr_mixed_devices_give(struct kbr_devgroup *dg, struct kbr_mixed_devices_round *round)
 {
 	struct kbr_group_parts held;
@@ -136,7 +142,7 @@ static void kbr_mixed_devices_give(struct kbr_devgroup *dg, struct kbr_mixed_dev
 	kbr_group_parts_free(&held);
 }
 
-/* Do what the device set says about partition @index. */
+/* Update whether devices or clients own partition @index, to match the device set's current assignment. */
 static void kbr_mixed_devices_follow(struct kbr_devgroup *dg, unsigned int index, struct kbr_mixed_devices_round *round)
 {
 	bool ours = kbr_devset_share_locked(&dg->devset, index) == KBR_DEVSET_OURS;

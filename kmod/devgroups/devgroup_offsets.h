@@ -13,19 +13,18 @@ struct kbr_group;
  * kbr_devgroup_join() - make @member a member of the group @name on @topic
  * @member: initialized
  * @topic: a reference is taken
- * @name: the group's
  *
- * Waits until the groups' offsets are loaded. Return: 0; -EBUSY the group has clients that
- * assign the partitions themselves; -ERESTARTSYS; -ENODEV; -ENOMEM; -ENOSPC; -EIO.
+ * Waits until the groups' offsets are loaded. Return: 0; -EBUSY if the group has clients that assign the partitions
+ * themselves; -ERESTARTSYS; -ENODEV; -ENOMEM; -ENOSPC; -EIO.
  */
 int kbr_devgroup_join(struct kbr_devgroup_member *member, struct kbr_topic *topic,
 		      const struct kbr_str *name);
-/** kbr_devgroup_leave() - its partitions go to the others at once; what was counted is written. May sleep. */
+/** kbr_devgroup_leave() - leave the group: reassign @member's partitions and commit its positions. May sleep. */
 void kbr_devgroup_leave(struct kbr_devgroup_member *member);
 /**
- * kbr_devgroup_commit() - write what was counted, and wait until it is on disk
+ * kbr_devgroup_commit() - commit the consumed offsets, and wait until they are on disk
  *
- * Return: 0; -ENODEV; -ENOSPC, -EIO; -ETIMEDOUT; -EINTR a fatal signal; -ENOMEM.
+ * Return: 0; -ENODEV; -ENOSPC, -EIO; -ETIMEDOUT; -EINTR on a fatal signal; -ENOMEM.
  */
 int kbr_devgroup_commit(struct kbr_devgroup *dg);
 /**
@@ -36,28 +35,27 @@ int kbr_devgroup_commit(struct kbr_devgroup *dg);
  */
 bool kbr_devgroup_nth_member(struct kbr_group *group, unsigned int nth,
 			     struct kbr_devgroup_member_info *info, u32 *list, unsigned int room);
-/** kbr_devgroup_group_next() - the first one behind (@topic, @partition), by topic, then partition; group unlocked */
+/** kbr_devgroup_group_next() - find the first partition after (@topic, @partition) that devices read; group unlocked */
 bool kbr_devgroup_group_next(struct kbr_group *group, const char *topic, s32 partition,
 			     struct kbr_devgroup_place *place);
-/** kbr_devgroups_end() - @group is dead: its readers get end of file */
+/** kbr_devgroups_end() - end all device groups of the dead @group, so that their readers get end of file */
 void kbr_devgroups_end(struct kbr_group *group);
 /**
- * kbr_devgroups_stop() - the broker stops, and its logs still work: readers get end of file
+ * kbr_devgroups_stop() - end all device groups at shutdown, while the logs are still open
  *
- * What was counted is handed to the log, which is closed after it; nothing counts
- * any more.
+ * Readers get end of file. The consumed offsets are appended before the log is closed, and no longer advance.
  */
 void kbr_devgroups_stop(struct kbr_broker *broker);
 int kbr_devgroup_errno(s16 code);
 struct kbr_devgroup *kbr_devgroup_create(struct kbr_group *group, struct kbr_topic *topic);
-/** kbr_devgroup_load() - one that nobody reads stands where the group has committed; commit_lock held */
+/** kbr_devgroup_load() - load the committed offsets if @dg has no members or unwritten positions; commit_lock held */
 void kbr_devgroup_load(struct kbr_devgroup *dg);
-/** kbr_devgroup_unwritten() - is anything not known to be on disk? commit_lock held */
+/** kbr_devgroup_unwritten() - is any consumed offset not yet known to be on disk? commit_lock held */
 bool kbr_devgroup_unwritten(struct kbr_devgroup *dg);
 void kbr_devgroup_put(struct kbr_devgroup *dg);
-/** kbr_devgroup_commit_soon() - there is something to write, or to tell: some time, for all at once. Any context */
+/** kbr_devgroup_commit_soon() - queue the commit work to run within auto.commit.interval.ms; any context */
 void kbr_devgroup_commit_soon(struct kbr_devgroup *dg);
-/** kbr_devgroup_linger() - have what was counted written, and looked after, in @ms */
+/** kbr_devgroup_linger() - run the commit work in @ms, even if it is already queued for another time */
 void kbr_devgroup_linger(struct kbr_devgroup *dg, unsigned int ms);
 
 #endif /* _KBR_DEVGROUPS_DEVGROUP_OFFSETS_H */

@@ -15,13 +15,12 @@ struct kbr_wire_reader;
 struct kbr_wire_writer;
 
 /**
- * struct kbr_devgroup_update_ops - whose update it is
- * @write: append the message; false: there is nothing to be said any more
- * @is_void: is there nothing to be said any more, though nobody asks for it to be
- *	written? Under kbr_devgroup_outbox.lock; NULL never
- * @answered: the other broker said @code
- * @get: a reference on its owner
- * @put: give it back
+ * struct kbr_devgroup_update_ops - callbacks of the object that owns a queued message (update)
+ * @write: append the message to @w; returns false if there is nothing to send any more
+ * @is_void: optional; may the queued update be dropped without being written? Called under kbr_devgroup_outbox.lock
+ * @answered: the other broker has responded with @code
+ * @get: take a reference to the owner
+ * @put: drop that reference
  */
 struct kbr_devgroup_update_ops {
 	bool (*write)(struct kbr_devgroup_update *update, struct kbr_wire_writer *w);
@@ -32,15 +31,15 @@ struct kbr_devgroup_update_ops {
 };
 
 /**
- * struct kbr_devgroup_update - what somebody has to say to another broker
+ * struct kbr_devgroup_update - a queued message to another broker, which is encoded only when it is sent
  *
- * All under kbr_devgroup_outbox.lock.
+ * kbr_devgroup_outbox.lock guards all fields.
  *
  * @node: in kbr_devgroup_outbox.updates, which holds a reference on its owner
- * @ops: its owner's
- * @to: node.id
- * @under_way: it was written, and is not answered yet
- * @again: there was more to say since
+ * @ops: the owner's callbacks
+ * @to: node.id of the recipient
+ * @under_way: the message is in flight: written, but without a response yet
+ * @again: the owner's state has changed since, so the message must be sent again
  */
 struct kbr_devgroup_update {
 	struct list_head node;
@@ -51,17 +50,17 @@ struct kbr_devgroup_update {
 };
 
 /**
- * struct kbr_devgroup_outbox - what a broker of a cluster has to say about device groups
+ * struct kbr_devgroup_outbox - a broker's queue of outgoing messages about device groups
  * @broker: the broker, which owns this
- * @lock: the updates, @nodes and @sequence
- * @updates: to be written, oldest first
+ * @lock: guards the updates, @nodes and @sequence
+ * @updates: updates waiting to be written, oldest first
  * @nodes: &struct kbr_devgroup_node, of all device groups that this broker leads
- * @sequence: of the last message
- * @work: has updates fetched, and delivers those to this broker itself
- * @stopped: the broker ends
+ * @sequence: sequence number of the last message
+ * @work: asks the fetcher to send updates, and delivers updates addressed to this broker
+ * @stopped: the broker is stopping, so no more updates are queued
  * @locals_lock: guards @locals and @closed
  * @locals: &struct kbr_devgroup_local
- * @closed: the broker stops: nobody joins any more
+ * @closed: the broker is stopping, so no more devices may join
  */
 struct kbr_devgroup_outbox {
 	struct kbr_broker *broker;
@@ -77,32 +76,32 @@ struct kbr_devgroup_outbox {
 };
 
 void kbr_devgroup_outbox_init(struct kbr_broker *broker);
-/** kbr_devgroup_outbox_stop() - no update is written any more */
+/** kbr_devgroup_outbox_stop() - drop all queued updates, and accept no new ones */
 void kbr_devgroup_outbox_stop(struct kbr_broker *broker);
-/** kbr_devgroup_send() - @update is to be written to @to; any context in which its owner lives */
+/** kbr_devgroup_send() - queue @update for broker @to; any context that keeps the update's owner alive */
 void kbr_devgroup_send(struct kbr_broker *broker, struct kbr_devgroup_update *update, s32 to);
-/** kbr_devgroup_sequence() - of the next message */
+/** kbr_devgroup_sequence() - allocate the sequence number for the next message */
 u64 kbr_devgroup_sequence(struct kbr_broker *broker);
-/** kbr_devgroup_is_idle() - is nothing to be said by @update, and nothing under way? */
+/** kbr_devgroup_is_idle() - true if @update is neither queued nor in flight, or the outbox has stopped */
 bool kbr_devgroup_is_idle(struct kbr_broker *broker, struct kbr_devgroup_update *update);
 
 /* For the fetcher: one caller at a time for each broker */
 
-/** kbr_devgroup_waits() - is there something to say to @to? */
+/** kbr_devgroup_waits() - is an update queued for broker @to? */
 bool kbr_devgroup_waits(struct kbr_broker *broker, s32 to);
-/** kbr_devgroup_next() - write the next update to @to behind what is in @w; NULL: none, and @w is as it was */
+/** kbr_devgroup_next() - append the next update for broker @to to @w; NULL if there is none, with @w unchanged */
 struct kbr_devgroup_update *kbr_devgroup_next(struct kbr_broker *broker, s32 to,
 					      struct kbr_wire_writer *w);
-/** kbr_devgroup_answered() - what was said to it */
+/** kbr_devgroup_answered() - complete @update with the recipient's response @code */
 void kbr_devgroup_answered(struct kbr_broker *broker, struct kbr_devgroup_update *update, s16 code);
-/** kbr_devgroup_lost() - the connection to @peer has ended; @update was not answered, NULL none was under way */
+/** kbr_devgroup_lost() - handle a lost connection to @peer; @update is the update that was in flight, or NULL */
 void kbr_devgroup_lost(struct kbr_broker *broker, s32 peer, struct kbr_devgroup_update *update);
 
 /**
- * kbr_devgroup_receive() - a message of a peer
- * @from: node.id, as proved
- * @epoch: its broker epoch
- * @r: the message, checked
+ * kbr_devgroup_receive() - handle a device group message from another broker
+ * @from: the sender's authenticated node.id
+ * @epoch: the sender's broker epoch
+ * @r: the message, already validated
  *
  * Context: process, may sleep; waits for no disk and no peer. Return: one of
  * Kafka's errors.

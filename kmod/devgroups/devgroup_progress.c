@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Counts the records of a read by a shared page; see devgroup_progress.h. */
+/* Tracks the records that a reader has consumed, through a page shared with the reader; see devgroup_progress.h. */
 #include <linux/jiffies.h>
 #include <linux/kbroker.h>
 #include <linux/minmax.h>
@@ -8,7 +8,7 @@
 #include "devgroups/devgroup_progress.h"
 #include "kbr_workqueue.h"
 
-/* What is lent is recalled after so many ms */
+/* This many ms after a read, the broker counts the progress in the shared page and asks the member to read again. */
 #define KBR_DEVGROUP_LEND_MS	100U
 
 void kbr_devgroup_lend(struct kbr_devgroup_member *member, struct kbroker_progress *page,
@@ -23,7 +23,7 @@ void kbr_devgroup_lend(struct kbr_devgroup_member *member, struct kbroker_progre
 	WRITE_ONCE(member->lent, ended ? NULL : sp);
 	WRITE_ONCE(page->consumed, offset);
 	WRITE_ONCE(page->partition, sp->part->index);
-	/* It may have been asked for since this read began. */
+	/* Ask the member to read again at once if a partition must move or the group ended during this read. */
 	WRITE_ONCE(page->recalled, member->wanted || ended);
 	mod_delayed_work(system_percpu_wq, &member->poll_work, msecs_to_jiffies(ms));
 	spin_unlock(&member->lock);
@@ -37,7 +37,7 @@ void kbr_devgroup_recall_locked(struct kbr_devgroup_member *member)
 	lockdep_assert_held(&member->lock);
 	if (!sp)
 		return;
-	/* Until now it may have gone from record to record without a read. */
+	/* Restart the poll interval: while it used the shared page, the member did not have to call read(). */
 	if (!loan->recalled)
 		member->read_at = jiffies;
 	loan->recalled = true;
@@ -59,7 +59,7 @@ void kbr_devgroup_take_back_locked(struct kbr_devgroup_member *member)
 	WRITE_ONCE(member->lent, NULL);
 	if (member->loan.counted == member->loan.end)
 		return;
-	/* For the reader it is as if the partition had gone and come back. */
+	/* Rewind, and make the reader reposition as if the partition had been revoked and assigned again. */
 	sp->next = sp->counted;
 	sp->moves++;
 	WRITE_ONCE(member->changed, true);

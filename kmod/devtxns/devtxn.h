@@ -1,22 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Transactions of devices. The broker makes the transactional id, so that it is the
- * coordinator and no client can end or fence the transaction. Opens of devices join it;
- * their batches get the transaction's producer id and its sequence numbers, one row for
- * each partition, whichever open writes.
+ * Device transactions. The broker generates the transactional id, so that it is the coordinator and no client can
+ * end or fence the transaction. Open devices join the transaction. Their batches get its producer id and sequence
+ * numbers, with one sequence per partition, whichever open writes.
  *
- * A transaction is ended in a work of its own, which waits for all writes, then for the
- * coordinator: whoever asked for the end may be killed meanwhile. What makes the result of
- * a write uncertain, or makes it fail, keeps the transaction from being committed.
+ * A work item ends the transaction, because the process that asked for the end may be killed meanwhile. The work waits
+ * for all writes, and then for the coordinator. A write that fails, or whose result is uncertain, prevents the commit.
  *
- * A transaction belongs to one run of its broker. After a restart nothing can be written
- * to it, and the broker aborts it.
+ * A transaction belongs to one run of its broker. After a restart it accepts no writes, and the broker aborts it.
  *
- * Lifetime: kref. The descriptor, each open that has joined and the work hold one.
+ * Lifetime: kref. The descriptor, each open that has joined and the work hold one reference each.
  *
- * Locks: kbr_devtxn_part.lock (one write at a time) is outer to the locks of txn/, forward/ and
- * the broker layer. So is kbr_devtxn.lock, which is within the former and held for moments only.
- * The open's writer.lock is outer to both.
+ * Lock order: the open's writer.lock, kbr_devtxn_part.lock (one write at a time), kbr_devtxn.lock (held only
+ * briefly), and then the locks of txn/, remote/ and the broker layer.
  */
 #ifndef _KBR_DEVTXNS_DEVTXN_H
 #define _KBR_DEVTXNS_DEVTXN_H
@@ -42,34 +38,34 @@ struct kbr_broker;
 
 enum kbr_devtxn_step {
 	KBR_DEVTXN_OPEN,
-	KBR_DEVTXN_ENDING,	/* the work has it */
+	KBR_DEVTXN_ENDING,	/* the work is committing or aborting the transaction */
 	KBR_DEVTXN_COMMITTED,
 	KBR_DEVTXN_ABORTED,
-	KBR_DEVTXN_UNKNOWN,	/* the broker stopped while it was being committed */
+	KBR_DEVTXN_UNKNOWN,	/* the outcome is unknown, because the broker stopped during the commit */
 };
 
 /**
- * struct kbr_devtxn - a transaction of devices
+ * struct kbr_devtxn - a device transaction
  * @ref: kref
- * @rcu: to free it
+ * @rcu: for kfree_rcu()
  * @broker: its broker, a reference
  * @id: transactional id
- * @who: its producer; points to @id
- * @coord: what the coordinator has, a reference
- * @uid: who began it, and is charged for it
- * @pid: likewise: thread group id in the initial pid namespace
- * @comm: its name
- * @node: in the list of all (devtxn.c)
+ * @who: the producer; points to @id
+ * @coord: the coordinator's state for @id, a reference
+ * @uid: the user who began the transaction, and is charged for it
+ * @pid: the process that began it: thread group id in the initial pid namespace
+ * @comm: that process's name
+ * @node: in the global list of device transactions (devtxn.c)
  * @lock: guards @step, @commit, @begun, @parts and @members
  * @step: enum kbr_devtxn_step (READ_ONCE)
- * @commit: how it is to end
- * @begun: the coordinator has partitions of it, or will have
- * @err: why it cannot be committed, 0 it can (READ_ONCE)
+ * @commit: the requested end: commit, or else abort
+ * @begun: a partition was added at the coordinator, or is being added
+ * @err: the error that prevents a commit, or 0 (READ_ONCE)
  * @parts: &struct kbr_devtxn_part, by the address of the partition
- * @members: opens that have joined
+ * @members: the open device files that have joined
  * @wait: woken when @step or @err changes
- * @work: ends it
- * @turn: in the list of those whose @work cannot run yet (devtxn.c)
+ * @work: commits or aborts the transaction
+ * @turn: in the list of transactions whose @work waits for the per-user limit (devtxn.c)
  * @charged: @work is charged to @uid
  */
 struct kbr_devtxn {
@@ -97,10 +93,10 @@ struct kbr_devtxn {
 };
 
 /**
- * struct kbr_devtxn_member - an open that has joined, or not
+ * struct kbr_devtxn_member - an open file's membership in a device transaction
  * @txn: a reference, or NULL (under the open's lock; freed under RCU)
  * @node: in kbr_devtxn.members
- * @pending: bytes of the open's unfinished line
+ * @pending: bytes written to the open file that do not form a complete line (record) yet
  */
 struct kbr_devtxn_member {
 	struct kbr_devtxn *txn;
@@ -110,61 +106,60 @@ struct kbr_devtxn_member {
 
 /**
  * kbr_devtxn_begin() - begin a transaction
- * @timeout_ms: how long it may be open from its first write on; 0: the default
+ * @timeout_ms: the transaction's timeout, counted from its first write; 0 for the default
  * @txn: out: a reference for the descriptor, see kbr_devtxn_close()
  *
  * Context: process; sleeps, interruptible.
- * Return: 0; -EINVAL @timeout_ms is beyond transaction.max.timeout.ms; -EOPNOTSUPP not all brokers of
- * the cluster support transactions; -ENFILE too many are open, of all users or of this one;
- * -EHOSTDOWN this broker coordinates none; -ETIMEDOUT; -EINTR; -ENODEV; -ENOSPC and others: the
- * coordinator cannot write.
+ * Return: 0; -EINVAL @timeout_ms is beyond transaction.max.timeout.ms; -EOPNOTSUPP not all brokers of the cluster
+ * support transactions; -ENFILE too many are open, of all users or of this one; -EHOSTDOWN this broker coordinates
+ * no partition; -ETIMEDOUT; -EINTR; -ENODEV; -ENOSPC and others: the coordinator cannot write.
  */
 int kbr_devtxn_begin(struct kbr_broker *broker, u32 timeout_ms, struct kbr_devtxn **txn);
-/** kbr_devtxn_close() - the last close of the descriptor: abort it unless it has ended; does not wait */
+/** kbr_devtxn_close() - on the descriptor's last close, abort @txn unless it has ended; does not wait */
 void kbr_devtxn_close(struct kbr_devtxn *txn);
 void kbr_devtxn_put(struct kbr_devtxn *txn);
 
 /**
- * kbr_devtxn_join() - an open takes part in @txn from now on
- * @member: free
+ * kbr_devtxn_join() - add an open device file to @txn
+ * @member: must not be in a transaction
  *
- * Return: 0; -ECANCELED it has ended or cannot be committed.
+ * Return: 0; -ECANCELED if @txn has ended or cannot be committed.
  */
 int kbr_devtxn_join(struct kbr_devtxn *txn, struct kbr_devtxn_member *member);
-/** kbr_devtxn_leave() - an open no longer takes part; what it wrote still does. May be free */
+/** kbr_devtxn_leave() - remove an open from its transaction, if any; its earlier writes stay in the transaction */
 void kbr_devtxn_leave(struct kbr_devtxn_member *member);
-/** kbr_devtxn_move() - the open of @from continues as that of @to, which has @to->pending */
+/** kbr_devtxn_move() - transfer the membership from @from to @to, whose @pending must be set */
 void kbr_devtxn_move(struct kbr_devtxn_member *from, struct kbr_devtxn_member *to);
 
-/** kbr_devtxn_fail() - it can no longer be committed: a write has failed with @err. Any context but interrupts */
+/** kbr_devtxn_fail() - forbid the commit, because a write has failed with @err; not from interrupt context */
 void kbr_devtxn_fail(struct kbr_devtxn *txn, int err);
 /**
- * kbr_devtxn_end() - commit or abort, and wait until readers know
+ * kbr_devtxn_end() - commit or abort, and wait until the outcome is visible to readers
  *
  * Context: process; only a fatal signal ends the wait, not the work.
  * Return: 0; -EBUSY commit: an open that has joined holds an unfinished line; -ECANCELED commit: it was
  * aborted; -EALREADY abort: it was committed; -ENODEV, -ETIMEDOUT it may have been committed; -EINTR.
  */
 int kbr_devtxn_end(struct kbr_devtxn *txn, bool commit);
-/** kbr_devtxn_look() - 0 it can be written to; 1 it was committed; -ECANCELED it was or will be aborted */
+/** kbr_devtxn_look() - return 0 if @txn is open or ending, 1 if committed, -ECANCELED if it can no longer commit */
 int kbr_devtxn_look(struct kbr_devtxn *txn);
 
 /**
  * kbr_devtxn_find_owner() - which process has begun the transaction of @id?
- * @comm: out: its name
+ * @comm: out: the process's name
  *
- * Return: its thread group id; 0: no device of this broker has it.
+ * Return: its thread group id; 0 if no device transaction of this broker uses @id.
  */
 pid_t kbr_devtxn_find_owner(struct kbr_broker *broker, const struct kbr_str *id,
 			    char comm[TASK_COMM_LEN]);
 
-/** kbr_devtxn_errno() - what the coordinator's answer @code means for a caller of the functions above */
+/** kbr_devtxn_errno() - convert the coordinator's Kafka error @code to the errno of the functions above */
 int kbr_devtxn_errno(const struct kbr_broker *broker, const struct kbr_txn_progress *progress, s16 code);
 void kbr_devtxn_work(struct work_struct *work);
 
-/** kbr_devtxns_init() - before the first open; 0 or -ENOMEM */
+/** kbr_devtxns_init() - set up the workqueue, before the first open; 0 or -ENOMEM */
 int kbr_devtxns_init(void);
-/** kbr_devtxns_exit() - after the last release; waits for the works */
+/** kbr_devtxns_exit() - wait for the remaining work and destroy the workqueue, after the last release */
 void kbr_devtxns_exit(void);
 
 #endif /* _KBR_DEVTXNS_DEVTXN_H */

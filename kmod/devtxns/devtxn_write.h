@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* Writes in a transaction of devices; see devtxn.h. */
+/* Writes in a device transaction; see devtxn.h. */
 #ifndef _KBR_DEVTXNS_DEVTXN_WRITE_H
 #define _KBR_DEVTXNS_DEVTXN_WRITE_H
 
@@ -10,16 +10,16 @@
 /**
  * struct kbr_devtxn_part - a partition of a transaction
  * @node: in kbr_devtxn.parts
- * @txn: its transaction, which has it
+ * @txn: the transaction, which owns this struct
  * @part: the partition, with a reference on its topic
  * @lock: one write at a time; guards the rest
- * @added: the coordinator knows that it belongs to the transaction
- * @add: asks for that
- * @sequence: of the next record
- * @next: likewise, once the write under way has succeeded
+ * @added: the coordinator has added the partition to the transaction
+ * @add: the request that adds the partition
+ * @sequence: sequence number of the next record
+ * @next: the value of @sequence if the current write succeeds
  * @end: one past the last record that was appended here, 0 none
- * @failures: kbr_produce.failures of that append
- * @forward: for what is sent to another broker
+ * @failures: the partition's count of failed syncs at that append, to detect a later truncation
+ * @forward: transaction state for writes that are forwarded to another broker
  */
 struct kbr_devtxn_part {
 	struct hlist_node node;
@@ -36,9 +36,9 @@ struct kbr_devtxn_part {
 };
 
 /**
- * kbr_devtxn_write_begin() - make what @p holds a part of @txn
+ * kbr_devtxn_write_begin() - make the batches in @p part of @txn, and lock the partition for this write
  * @p: as for kbr_partition_produce(); its batches get the producer and their sequences
- * @nowait: do not wait for the coordinator or another write; its first call has the partition added
+ * @nowait: do not wait for the coordinator or another write; the first call still starts adding the partition
  * @at: out: for kbr_devtxn_write_end()
  *
  * Context: process; sleeps, interruptible unless @p->final.
@@ -48,23 +48,24 @@ struct kbr_devtxn_part {
 int kbr_devtxn_write_begin(struct kbr_devtxn *txn, struct kbr_partition *part,
 			   struct kbr_produce *p, bool nowait, struct kbr_devtxn_part **at);
 /**
- * kbr_devtxn_write_again() - kbr_partition_produce() has asked: does the partition belong to @at's transaction?
+ * kbr_devtxn_write_again() - ask the coordinator whether the partition is in the transaction; call it when
+ * kbr_partition_produce() has refused the write as unverified
  *
- * Return: 0 try again with @p; -ECANCELED; others as above.
+ * Return: 0 if the caller should retry with @p; -ECANCELED; or another error of kbr_devtxn_write_begin().
  */
 int kbr_devtxn_write_again(struct kbr_devtxn_part *at, struct kbr_produce *p);
-/** kbr_devtxn_write_end() - it was appended, forwarded or neither (@err); @appended: here, as @p says */
+/** kbr_devtxn_write_end() - record the result @err of a write, and unlock; @appended: it was local, not forwarded */
 void kbr_devtxn_write_end(struct kbr_devtxn_part *at, const struct kbr_produce *p, int err,
 			  bool appended);
-/** kbr_devtxn_verify_here() - see kbr_hooks.verify_txn */
+/** kbr_devtxn_verify_here() - ask the local coordinator if @part is in the open transaction of @id; 0 or -EUNATCH */
 int kbr_devtxn_verify_here(const struct kbr_partition *part, const char *id,
 			   const struct kbr_batch *batch);
 
 /* For devtxn.c */
 
-/** kbr_devtxn_settle() - wait until all that was written is committed; 0 or why it is not */
+/** kbr_devtxn_settle() - wait until all writes of @txn are committed; returns 0 or the first error */
 int kbr_devtxn_settle(struct kbr_devtxn *txn);
-/** kbr_devtxn_free_parts() - nobody writes any more */
+/** kbr_devtxn_free_parts() - free the per-partition state, once no writer is left */
 void kbr_devtxn_free_parts(struct kbr_devtxn *txn);
 
 #endif /* _KBR_DEVTXNS_DEVTXN_WRITE_H */

@@ -1,25 +1,25 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The assignors of the consumer group protocol: which member gets which partition. Pure functions
- * over numbers: topics, members and partitions are entries of arrays.
+ * The assignors of the consumer group protocol decide which member gets which partition. They are pure functions
+ * that identify topics, members and partitions by array index.
  *
- * uniform	all members get as many partitions as possible, within one, and keep what they had
- * range	of each topic every member gets a range, so that members of topics with as many
- *		partitions get the same ones
+ * uniform	gives all members equally many partitions, give or take one, and moves as few as possible
+ * range	gives each member a contiguous range of each topic, so that a member gets the same
+ *		partition numbers in topics of equal size
  */
 #ifndef _KBR_GROUPS_GROUP_ASSIGNOR_H
 #define _KBR_GROUPS_GROUP_ASSIGNOR_H
 
 #include <linux/types.h>
 
-/* Owner of a partition that nobody has */
+/* Owner value of an unassigned partition */
 #define KBR_ASSIGN_NOBODY	U32_MAX
 
 /**
  * struct kbr_assign_topic - a topic that members subscribe to
  * @id: UUID
- * @count: its partitions
- * @first: entry of the first one in kbr_assign.owners
+ * @count: number of partitions
+ * @first: index of the topic's partition 0 in kbr_assign.owners
  */
 struct kbr_assign_topic {
 	u8 id[16];
@@ -28,9 +28,9 @@ struct kbr_assign_topic {
 };
 
 /**
- * struct kbr_assign_list - topics that some members subscribe to
- * @topics: entries of kbr_assign.topics, rising
- * @count: of them
+ * struct kbr_assign_list - a subscription, which several members may share
+ * @topics: indexes into kbr_assign.topics, ascending
+ * @count: number of @topics
  */
 struct kbr_assign_list {
 	u32 *topics;
@@ -38,15 +38,15 @@ struct kbr_assign_list {
 };
 
 /**
- * struct kbr_assign - an assignment
+ * struct kbr_assign - input and output of an assignor
  * @topics: sorted by id
- * @topics_count: entries
- * @lists: the subscriptions that there are
- * @lists_count: entries
- * @members: the list of each member
- * @members_count: entries
- * @owners: of each partition: the member that had it, and then the one that gets it
- * @owners_count: entries
+ * @topics_count: number of @topics
+ * @lists: the distinct subscriptions
+ * @lists_count: number of @lists
+ * @members: for each member, the index of its subscription in @lists
+ * @members_count: number of @members
+ * @owners: for each partition, its previous owner on input and its new owner on output
+ * @owners_count: number of @owners
  */
 struct kbr_assign {
 	struct kbr_assign_topic *topics;
@@ -59,16 +59,16 @@ struct kbr_assign {
 	u32 owners_count;
 };
 
-/** struct kbr_assignor - @name as clients say it; @run: 0 or -ENOMEM, then @owners is invalid */
+/** struct kbr_assignor - an assignor's Kafka @name and its function @run; after -ENOMEM the owners are invalid */
 struct kbr_assignor {
 	const char *name;
 	int (*run)(struct kbr_assign *assign);
 };
 
-/** kbr_assignors - all; ends with an empty one */
+/** kbr_assignors - all assignors, terminated by an empty entry */
 extern const struct kbr_assignor kbr_assignors[];
 
-/* group.consumer.assignors has two words for each assignor: it is the default, or it is the only one. */
+/* @word is the value of group.consumer.assignors: 2n makes assignor n the default, 2n + 1 the only choice. */
 static inline const struct kbr_assignor *kbr_assignor_default(u32 word)
 {
 	return &kbr_assignors[word / 2];

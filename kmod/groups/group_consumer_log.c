@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * How groups are stored for which the broker assigns the partitions. The group, each member and each
- * regular expression have records of their own (codec/proto/consumer_record.h). A change marks those that
- * it concerns, and the next append of the group writes them, all in one batch.
+ * Storage of groups that use the consumer group protocol. The group, each member and each regular expression have
+ * records of their own (codec/proto/consumer_record.h). A change marks the affected records dirty, and the next
+ * append of the group writes them, all in one batch.
  */
 #include <linux/mm.h>
 #include <linux/slab.h>
@@ -19,13 +19,13 @@
 #include "groups/group_memory.h"
 #include "groups/group_topics.h"
 
-/* More than a record takes beside its texts and partitions, and than a partition takes */
+/* Upper bounds for the size of a record without its strings and partitions, and for the size of one partition */
 #define KBR_CONSUMER_RECORD_BYTES	256
 #define KBR_CONSUMER_PART_BYTES		48
 
 /* ---- all records of a group ---- */
 
-/** Called for each slot; @ctx is the caller's */
+/** Callback for each slot of a group; @ctx is passed through from the caller. */
 typedef void (*kbr_consumer_slot_fn)(struct kbr_group *group, struct kbr_consumer_slot *slot,
 				     void *ctx);
 
@@ -57,7 +57,7 @@ static void kbr_consumer_each_slot(struct kbr_group *group, kbr_consumer_slot_fn
 
 /* ---- writing ---- */
 
-/* More than the texts that the client of @member has sent take in a record */
+/* Upper bound for the bytes that @member's strings take in its member metadata record */
 static size_t kbr_consumer_estimate_client(const struct kbr_group_member *member)
 {
 	const struct kbr_consumer_member *ext = member->consumer;
@@ -157,7 +157,7 @@ static void kbr_consumer_encode_client(struct kbr_wire_writer *w, const struct k
 	kbr_group_client_encode(w, &value);
 }
 
-/* The records of @ext; @member NULL: tombstones */
+/* Add the dirty records of @ext to @batch, as tombstones if @member is NULL. */
 static int kbr_consumer_write_member(struct kbr_group *group, struct kbr_group_batch *batch,
 				     struct kbr_consumer_member *ext,
 				     const struct kbr_group_member *member)
@@ -211,7 +211,7 @@ int kbr_consumer_write_locked(struct kbr_group *group, struct kbr_group_batch *b
 	list_for_each_entry(regex, &consumer->regexes, node)
 		if (!err)
 			err = kbr_consumer_write_regex(group, batch, regex);
-	/* An id may be in use again: its tombstones come first. */
+	/* Write tombstones first, because a new member may have reused a removed member's id. */
 	list_for_each_entry(ext, &consumer->gone, gone)
 		if (!err)
 			err = kbr_consumer_write_member(group, batch, ext, NULL);
@@ -225,7 +225,7 @@ int kbr_consumer_write_locked(struct kbr_group *group, struct kbr_group_batch *b
 
 static void kbr_consumer_slot_undo(struct kbr_group *group, struct kbr_consumer_slot *slot, void *ctx)
 {
-	/* It has the number of a batch that there is not. */
+	/* A sequence number beyond the group's last append belongs to the batch that failed. */
 	if (!slot->seq || (s32)(slot->seq - group->seq) <= 0)
 		return;
 	slot->seq = 0;
@@ -241,7 +241,7 @@ void kbr_consumer_unwritten_locked(struct kbr_group *group)
 		group->consumer->seq = group->seq;
 }
 
-/** struct kbr_consumer_settling - append @seq is decided; @left: slots that still wait, or are dirty */
+/** struct kbr_consumer_settling - append @seq has succeeded (@ok) or failed; @left: a slot is still pending or dirty */
 struct kbr_consumer_settling {
 	u32 seq;
 	bool ok;
@@ -270,7 +270,7 @@ void kbr_consumer_settled_locked(struct kbr_group *group, u32 seq, bool ok)
 	if (!consumer)
 		return;
 	kbr_consumer_each_slot(group, kbr_consumer_slot_settle, &all);
-	/* What has only tombstones left is over. */
+	/* Free removed members and unused expressions once their tombstones are on disk. */
 	list_for_each_entry_safe(ext, next, &consumer->gone, gone) {
 		one = (struct kbr_consumer_settling) { .seq = seq, .ok = true };
 		kbr_consumer_each_of(group, ext, kbr_consumer_slot_settle, &one);
@@ -294,7 +294,7 @@ static void kbr_consumer_slot_load(struct kbr_group *group, struct kbr_consumer_
 	slot->dirty = false;
 }
 
-/* The group has records of this kind: it is such a group. */
+/* Switch the group to the consumer group protocol when the first such record is loaded. */
 static bool kbr_consumer_load_open(struct kbr_group *group)
 {
 	if (group->kind == KBR_GROUP_CONSUMER)
@@ -306,7 +306,7 @@ static bool kbr_consumer_load_open(struct kbr_group *group)
 	return true;
 }
 
-/* A member whose records are being loaded, in any order; most are those of the last one */
+/* Find or create a member during a load. Search backwards, since a member's records are usually adjacent. */
 static struct kbr_group_member *kbr_consumer_load_find(struct kbr_group *group,
 						       const struct kbr_str *id, bool create)
 {
@@ -397,7 +397,7 @@ static int kbr_consumer_load_client(struct kbr_group *group, struct kbr_group_me
 	return 0;
 }
 
-/* A list of partitions; the set that it replaces is freed */
+/* Decode a list of partitions from @r into @set, and free the previous contents of @set. */
 static int kbr_consumer_load_parts(struct kbr_group *group, struct kbr_wire_reader *r, bool epochs,
 				   struct kbr_group_parts *set)
 {
@@ -434,7 +434,7 @@ static int kbr_consumer_load_current(struct kbr_group *group, struct kbr_group_m
 		return err;
 	ext->epoch = value.epoch;
 	ext->previous_epoch = value.previous_epoch;
-	/* A state of a newer version: it begins anew with what it has. */
+	/* Treat an unknown state, written by a newer version, as WAITING, which reconciles the member again. */
 	ext->state = value.state < 0 || value.state > KBR_CONSUMER_WAITING ? KBR_CONSUMER_WAITING :
 									     value.state;
 	return 0;
@@ -560,7 +560,7 @@ int kbr_consumer_load_locked(struct kbr_group *group, const struct kbr_group_key
 	case KBR_GROUP_RECORD_REGEX:
 		return kbr_consumer_load_regex(group, key, rec);
 	case KBR_GROUP_RECORD_TOPICS:
-		return 0;	/* the topics are looked up */
+		return 0;	/* not needed: topics are looked up in the broker */
 	default:
 		return kbr_consumer_load_member(group, key, rec);
 	}
@@ -584,7 +584,7 @@ void kbr_consumer_loaded_locked(struct kbr_group *group, s64 now)
 		kbr_consumer_free(group);
 		return;
 	}
-	/* What others of its records belong to is not known. */
+	/* Drop members that have no metadata record, since their assignment records are useless without it. */
 	group->loading = true;
 	list_for_each_entry_safe(member, next, &group->members, node)
 		if (!member->consumer->client_slot.stored)
@@ -605,7 +605,7 @@ void kbr_consumer_loaded_locked(struct kbr_group *group, s64 now)
 		regex->topics = topics - 1;
 	kbr_consumer_each_slot(group, kbr_consumer_slot_clean, NULL);
 	consumer->dirty = false;
-	/* There may be other topics by now. */
+	/* Topics may have changed since the records were written; an outdated change counter forces a new lookup. */
 	consumer->topics = topics - 1;
 	consumer->assignor = kbr_consumer_choose_assignor(group);
 	group->generation = consumer->epoch;

@@ -13,7 +13,7 @@
 #include "groups/group_topics.h"
 #include "groups/group_txn.h"
 
-/* The host tells such members from clients, also on disk: theirs is an address that the broker saw. */
+/* Client id and host of a member that represents /dev readers. No client can fake the host, so a load relies on it. */
 #define KBR_DEVSET_CLIENT	"devices"
 #define KBR_DEVSET_HOST	"kbroker"
 
@@ -22,7 +22,7 @@ static struct kbr_str kbr_devset_text(const char *text)
 	return (struct kbr_str) { .at = text, .len = strlen(text) };
 }
 
-/* More members than partitions would get nothing more, and cost the assignor time. */
+/* The assignor counts the member once per open device; a count above the partition count would only slow it down. */
 static u32 kbr_devset_weight(const struct kbr_devset *devset, u32 devices)
 {
 	return min(devices, kbr_topic_partitions(devset->topic));
@@ -36,7 +36,7 @@ static void kbr_devset_link(struct kbr_devset *devset, struct kbr_group_member *
 	member->consumer->devset = devset;
 }
 
-/* A member without partitions; Kafka's error */
+/* Add a member for @devset, without partitions. Returns Kafka's error. */
 static s16 kbr_devset_add(struct kbr_group *group, struct kbr_devset *devset)
 {
 	const struct kbr_str topic = kbr_devset_text(devset->topic->name), regex = { .len = -1 };
@@ -124,7 +124,7 @@ void kbr_devsets_wake_locked(struct kbr_group *group)
 			devset->wake(devset);
 }
 
-/* ---- the first client comes, the last one goes ---- */
+/* ---- the first client joins, the last client leaves ---- */
 
 static bool kbr_devset_all_parts(struct kbr_group *group, const struct kbr_devset *devset, u32 count,
 				 struct kbr_group_parts *parts)
@@ -141,7 +141,7 @@ static bool kbr_devset_all_parts(struct kbr_group *group, const struct kbr_devse
 	return true;
 }
 
-/* The new member of @devset has the whole topic, as its devices had so far. False on -ENOMEM */
+/* Assign the whole topic to @devset's new member, as its devices are reading all of it. False on -ENOMEM. */
 static bool kbr_devset_keep_all(struct kbr_group *group, struct kbr_devset *devset, s64 now)
 {
 	struct kbr_consumer_member *ext = devset->member->consumer;
@@ -160,7 +160,7 @@ static bool kbr_devset_keep_all(struct kbr_group *group, struct kbr_devset *devs
 	return true;
 }
 
-/* The last client has left: remove the members of the device sets, and give the group back to the devices. */
+/* The last Kafka client has left: remove the members that represent /dev readers, which now get all partitions. */
 static void kbr_devsets_close(struct kbr_group *group)
 {
 	struct kbr_group_member *member, *next;
@@ -213,7 +213,7 @@ bool kbr_devsets_maybe_alone_locked(struct kbr_group *group)
 	return linked;
 }
 
-/* ---- devices come and go ---- */
+/* ---- devices join and leave ---- */
 
 int kbr_devset_take_locked(struct kbr_group *group, struct kbr_devset *devset, s64 now)
 {
@@ -255,8 +255,8 @@ void kbr_devsets_count_locked(struct kbr_group *group, int more)
 /* ---- partitions ---- */
 
 /*
- * Unlike a client, a device set gives up each partition by itself, and gets others meanwhile: one of its
- * devices may keep a partition for as long as it likes. False on -ENOMEM
+ * Unlike a client, a device set revokes its partitions one by one and accepts new ones meanwhile, because a device
+ * may hold a partition indefinitely. Returns false on -ENOMEM.
  */
 static bool kbr_devset_reconcile(struct kbr_group *group, struct kbr_group_member *member,
 				 const struct kbr_group_parts *held, s64 now)
@@ -300,7 +300,7 @@ bool kbr_devset_advance_locked(struct kbr_group *group, struct kbr_devset *devse
 	ext->weight = weight;
 	ok = !kbr_consumer_retarget_locked(group, changed);
 	ok &= kbr_devset_reconcile(group, devset->member, held, now);
-	/* It writes the changes, and tries that again if need be. */
+	/* Arming the timer runs a tick, which appends the changes and schedules a retry on failure. */
 	kbr_group_arm_locked(group, now);
 	return ok;
 }
@@ -324,7 +324,7 @@ bool kbr_devset_settled_locked(struct kbr_group *group, const struct kbr_devset 
 	const struct kbr_consumer_slot *slot;
 	struct kbr_group_pending *first;
 
-	/* The client's last commit was appended before the device set got the partition. */
+	/* The previous owner's last commit precedes the handover in the log, so wait until that is on disk. */
 	if (devset->member) {
 		slot = &devset->member->consumer->current_slot;
 		if (slot->dirty || slot->seq)

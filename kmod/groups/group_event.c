@@ -15,7 +15,7 @@ void kbr_group_changed_locked(struct kbr_group *group)
 	lockdep_assert_held(&group->lock);
 	spin_lock(&groups->news_lock);
 	if (!groups->silent) {
-		/* A dump that shows it before and after is marked at once, not when it is told. */
+		/* Mark running netlink dumps as inconsistent now, not later when the event is raised. */
 		atomic_inc(&groups->broker->knet->generation);
 		if (list_empty(&group->news)) {
 			list_add_tail(&group->news, &groups->news);
@@ -26,7 +26,7 @@ void kbr_group_changed_locked(struct kbr_group *group)
 	spin_unlock(&groups->news_lock);
 }
 
-/* The next group that changed, with the list's reference, or NULL. */
+/* Dequeue the next changed group and pass the list's reference to the caller. Returns NULL if there is none. */
 static struct kbr_group *kbr_group_take_news(struct kbr_groups *groups)
 {
 	struct kbr_group *group;

@@ -9,10 +9,10 @@ struct kbr_group;
 struct kbr_groups;
 struct work_struct;
 
-/** kbr_group_changed_locked() - its state or its members did: whoever listens is told, later */
+/** kbr_group_changed_locked() - queue an event after the group's state or members have changed */
 void kbr_group_changed_locked(struct kbr_group *group);
 void kbr_groups_tell_work(struct work_struct *work);
-/** kbr_groups_stop_telling() - the groups are STOPPED: nobody is told any more */
+/** kbr_groups_stop_telling() - stop raising events and drop the queued ones, when the broker stops */
 void kbr_groups_stop_telling(struct kbr_groups *groups);
 
 #endif /* _KBR_GROUPS_GROUP_EVENT_H */

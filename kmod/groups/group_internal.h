@@ -9,11 +9,11 @@
  * group_consumer.c	the consumer group protocol; group_consumer.h lists its files
  * group_offsets.c	committed offsets
  * group_txn.c		offsets that are committed in transactions
- * group_expiry.c	the end of offsets, and what is kept of those of deleted topics
- * group_log.c		__consumer_offsets: what a load finds there, appends, rewriting
- * group_lead.c		who coordinates a group
+ * group_expiry.c	expiry of offsets, and retention of deleted topics' offsets
+ * group_log.c		__consumer_offsets: loading, appending, rewriting
+ * group_lead.c		which broker coordinates a group
  * group_event.c	events about groups
- * share_group.c	share groups; share_group.h lists their files
+ * share/group.c	share groups; share/group.h lists their files
  */
 #ifndef _KBR_GROUPS_GROUP_INTERNAL_H
 #define _KBR_GROUPS_GROUP_INTERNAL_H
@@ -44,25 +44,25 @@ struct kbr_share_group;
 /**
  * struct kbr_groups - the groups of a broker
  * @ref: kref: the broker and each group hold one
- * @broker: its broker; valid until it is STOPPED
- * @coord: __consumer_offsets; its lock guards @tree and @count
+ * @broker: the owning broker; valid until @coord is STOPPED
+ * @coord: coordinator state for __consumer_offsets; its lock guards @tree and @count
  * @tree: groups by name
- * @count: of them
+ * @count: number of groups
  * @txns_lock: guards @txns
  * @txns: struct kbr_group_txn of all groups
  * @bytes: memory that groups hold
- * @member_bytes: of that, what their members hold
+ * @member_bytes: the part of @bytes that members hold
  * @member_holdings: @member_bytes by client
  * @offset_holdings: the rest of @bytes by client
- * @matching: heartbeats that match regular expressions now, by the holder of their group
- * @promises: entries of all kbr_group.promised
- * @kept: entries of all kbr_group.kept
- * @topics: counts topics of the broker that came, went or grew
- * @checked_ms: when offsets were last looked at for their expiry (upkeep)
+ * @matching: number of heartbeats that are matching regular expressions, indexed by kbr_group.holder (a client)
+ * @promises: number of pending members (KIP-394) in all groups
+ * @kept: number of offsets of deleted topics that all groups keep for an undelete
+ * @topics: change counter, incremented when a topic is created, deleted or gets more partitions
+ * @checked_ms: when the broker's periodic work last checked for expired offsets
  * @news_lock: guards @news and @silent
- * @news: groups that changed and were not told of, a reference each
- * @tell: tells of them
- * @silent: the broker stops: nobody is told any more
+ * @news: changed groups whose events are not raised yet; holds a reference to each
+ * @tell: work item that raises the events for @news
+ * @silent: the broker is stopping, so no more events are raised
  */
 struct kbr_groups {
 	struct kref ref;
@@ -88,53 +88,53 @@ struct kbr_groups {
 };
 
 /**
- * struct kbr_group - one group; what is not said otherwise is guarded by @lock
+ * struct kbr_group - one group; @lock guards the fields unless noted otherwise
  * @ref: kref
  * @node: in kbr_groups.tree (kbr_coord.lock)
- * @groups: a reference
+ * @groups: a reference to the broker's table
  * @lock: mutex
- * @wait: woken when requests that wait for the group should ask again
- * @name: its name, owned
- * @partition: of __consumer_offsets
+ * @wait: woken when waiting requests should check their result again
+ * @name: group name, owned
+ * @partition: the partition of __consumer_offsets that stores the group
  * @kind: enum kbr_group_kind
- * @state: enum kbr_group_state; DEAD: not in the table any more
+ * @state: enum kbr_group_state; DEAD once the group is removed from the table
  * @generation: rises with each rebalance
- * @protocol_type: owned, null none
- * @protocol: chosen one, owned, null none
- * @leader: member, no reference: it is in @members
- * @members: of the classic protocol, in order of joining
- * @members_count: of them
- * @promised: ids that were given to members that have not joined yet
- * @promised_count: of them
- * @loading: its members come from the disk
- * @state_ms: when it came to @state (wall clock)
+ * @protocol_type: owned; null if there is none
+ * @protocol: the chosen protocol, owned; null if there is none
+ * @leader: points into @members, without a reference
+ * @members: struct kbr_group_member in order of joining
+ * @members_count: length of @members
+ * @promised: pending members, which got an id but have not joined with it yet (KIP-394)
+ * @promised_count: length of @promised
+ * @loading: the members are being loaded from the log
+ * @state_ms: when the group entered @state (wall clock)
  * @rebalance_end: when the join phase ends at the latest (monotonic)
- * @delay_end: while the first members are waited for: the latest @rebalance_end
- * @sync_end: when who has not synced is thrown out; KBR_GROUP_NEVER: all have
- * @timer: its next deadline
- * @timer_at: when @timer runs, KBR_GROUP_NEVER it does not
+ * @delay_end: upper bound of @rebalance_end during the initial rebalance delay, otherwise 0
+ * @sync_end: when members that sent no SyncGroup are removed; KBR_GROUP_NEVER if all have sent it
+ * @timer: runs at the group's next deadline
+ * @timer_at: when @timer runs; KBR_GROUP_NEVER if it is not armed
  * @offsets: struct kbr_group_entry by topic and partition
- * @offsets_count: of them
- * @kept: the same of deleted topics that may come back; see group_expiry.c
- * @hidden: nothing else is left of it, and nobody is shown such a group
+ * @offsets_count: number of @offsets
+ * @kept: offsets of deleted topics that may be undeleted; see group_expiry.c
+ * @hidden: the group has only @kept offsets, so it is not listed
  * @txns: struct kbr_group_txn: offsets that wait for the end of a transaction
- * @pending: appended and not known to be on disk, oldest first
- * @storing: number of the pending record that the members' SyncGroup waits for, 0 none
- * @seq: number of the last pending one
- * @record: offset of the newest group record, -1 none
- * @record_bytes: its size
+ * @pending: appends that are not known to be on disk, oldest first
+ * @storing: sequence number of the pending append that SyncGroup requests wait for, or 0
+ * @seq: sequence number of the last append
+ * @record: offset of the newest group record, or -1
+ * @record_bytes: size of that record
  * @memory_lock: guards changes of @bytes, @member_bytes and @holder
- * @bytes: memory accounted to it in kbr_groups.bytes
- * @member_bytes: of that, what its members hold
- * @holder: the client for whom that counts (READ_ONCE without @lock)
- * @consumer: what it has as a group of the consumer group protocol, or what that left; or NULL
- * @share: what it has as a share group, or NULL
- * @devsets: struct kbr_devset: topics that devices of the group read
- * @devices: such devices
- * @news: in kbr_groups.news (its news_lock)
- * @told: somebody was told that there is such a group (kbr_groups.tell alone; or
- *	before it is found)
- * @over: likewise, that there is none any more
+ * @bytes: the group's share of kbr_groups.bytes
+ * @member_bytes: the part of @bytes that the members hold
+ * @holder: the client that is charged for @bytes (READ_ONCE without @lock)
+ * @consumer: state of the consumer group protocol, kept until its records are deleted; or NULL
+ * @share: state of a share group, or NULL
+ * @devsets: list of struct kbr_devset, one for each topic that the group reads through /dev files
+ * @devices: number of open /dev files that read as part of the group
+ * @news: in kbr_groups.news while an event about the group is queued (kbr_groups.news_lock)
+ * @told: the group was announced by an event, or was loaded and needs none (only kbr_groups.tell writes it once
+ *	the group can be found)
+ * @over: the group was last reported as deleted or hidden (same access rule as @told)
  */
 struct kbr_group {
 	struct kref ref;
@@ -185,30 +185,30 @@ struct kbr_group {
 };
 
 /**
- * struct kbr_group_member - a client that is a member
+ * struct kbr_group_member - a member of a classic or consumer group
  * @ref: kref: the group's list and each waiting request
- * @group: its group, which these hold, too
+ * @group: the member's group; every holder of @ref also keeps the group alive
  * @node: in kbr_group.members, or .promised
- * @id: owned, as all of the texts
- * @instance_id: null: a dynamic member
- * @client_id: of its client
- * @client_host: of its client
- * @session_timeout_ms: without a sign of life
- * @rebalance_timeout_ms: for it to rejoin
- * @deadline: when its session ends (monotonic)
- * @protocols: as it named them; their texts follow in the same allocation
- * @protocols_count: entries
- * @assignment: owned
- * @seq: number of its newest JoinGroup or SyncGroup that waits
- * @fenced: the last one of them that a former self of a static member asked
- * @former: static: its id before, while its new one is being stored; else null
- * @storing: number of the pending record with its new id, 0 none
- * @joining: it waits for the end of the join phase
- * @syncing: it waits for its assignment
- * @synced: it has asked for its assignment in this generation
- * @fresh: it never got an answer to a JoinGroup
- * @code: once it is out: what its requests are answered
- * @consumer: what it has in a group of the consumer group protocol, or NULL
+ * @id: member id; owned, like all strings here
+ * @instance_id: null for a dynamic member
+ * @client_id: client.id of the client
+ * @client_host: address of the client
+ * @session_timeout_ms: how long the member may go without a heartbeat
+ * @rebalance_timeout_ms: how long the member may take to rejoin
+ * @deadline: when the session expires (monotonic)
+ * @protocols: the protocols from its JoinGroup; their strings follow in the same allocation
+ * @protocols_count: number of @protocols
+ * @assignment: the member's encoded assignment, as SyncGroup returns it; owned
+ * @seq: sequence number of the member's newest waiting JoinGroup or SyncGroup
+ * @fenced: requests up to this @seq came from an earlier instance of the static member, and are fenced
+ * @former: a static member's previous id while the new id is being stored; otherwise null
+ * @storing: sequence number of the pending append that its JoinGroup waits for, or 0
+ * @joining: the member waits for the end of the join phase
+ * @syncing: the member waits for its assignment
+ * @synced: the member has sent SyncGroup in this generation
+ * @fresh: the member has never received a JoinGroup response
+ * @code: Kafka's error for the member's waiting request, for example after its removal
+ * @consumer: state of the consumer group protocol, or NULL
  */
 struct kbr_group_member {
 	struct kref ref;
@@ -238,9 +238,9 @@ struct kbr_group_member {
 
 /**
  * struct kbr_group_text - name of a topic, shared by a group's offsets, accounted once
- * @refs: offsets
- * @len: of @text
- * @read: while offsets expire: members read the topic
+ * @refs: number of offsets that use the name
+ * @len: length of @text
+ * @read: scratch flag for expiry: members subscribe to the topic
  */
 struct kbr_group_text {
 	u32 refs;
@@ -253,18 +253,18 @@ struct kbr_group_text {
  * struct kbr_group_entry - a committed offset, or one that is pending
  * @node: in kbr_group.offsets or .kept, or in kbr_group_txn.held
  * @list: in kbr_group_pending.entries
- * @topic: its topic
- * @topic_id: UUID of that: it means nothing to another one of the name; zeros: not known
- * @offset: -1: a tombstone, which is only ever pending
- * @commit_ms: when
- * @expire_ms: when it ends, -1: by the broker's configs
+ * @topic: topic name
+ * @topic_id: the topic's UUID, so that a recreated topic does not inherit the offset; zeros if unknown
+ * @offset: the committed offset; -1 marks a tombstone, which is only ever pending
+ * @commit_ms: commit time
+ * @expire_ms: expiry time; -1 if the broker's configs decide
  * @record: offset of its record in __consumer_offsets
- * @record_bytes: size of that
- * @partition: its partition
- * @leader_epoch: -1 unknown
+ * @record_bytes: size of that record
+ * @partition: partition number
+ * @leader_epoch: -1 if unknown
  * @metadata_len: bytes of @metadata
- * @marked: a pending commit replaces it (while its partition is written anew)
- * @metadata: the client's
+ * @marked: a pending commit replaces this offset, so a log rewrite need not copy it
+ * @metadata: the client's metadata
  */
 struct kbr_group_entry {
 	struct rb_node node;
@@ -294,14 +294,14 @@ enum kbr_group_txn_end {
  * struct kbr_group_txn - offsets of a group that wait for the end of a producer's transaction
  * @node: in kbr_group.txns
  * @all: in kbr_groups.txns (its lock)
- * @ending: while its marker is being told of (kbr_groups.txns_lock)
- * @group: the group, which frees it
- * @producer_id: whose transaction
+ * @ending: in a temporary list while the transaction's marker is processed (kbr_groups.txns_lock)
+ * @group: the owning group
+ * @producer_id: the transaction's producer
  * @first: offset of its first record, 0 if it was loaded
- * @pendings: entries of kbr_group.pending that point to it
- * @spare: memory for its end, or NULL
+ * @pendings: number of entries in kbr_group.pending that point to this transaction
+ * @spare: preallocated pending entry for the marker, or NULL
  * @entries: offsets that are on disk, in the order of their records
- * @held: the same by topic and partition
+ * @held: @entries indexed by topic and partition
  */
 struct kbr_group_txn {
 	struct list_head node;
@@ -319,15 +319,15 @@ struct kbr_group_txn {
 /**
  * struct kbr_group_pending - records of one append, not known to be on disk
  * @node: in kbr_group.pending
- * @seq: its number in the group
+ * @seq: the append's sequence number in the group
  * @last: offset of its last record
- * @failures: kbr_produce.failures of the append
- * @entries: offsets in it
- * @has_group: a group record is in it, too
- * @group_record: offset of that
- * @group_bytes: its size; 0: a tombstone
- * @has_consumer: records of the consumer group protocol are in it, too
- * @txn: the transaction that it is a part of, or ends; or NULL
+ * @failures: the partition's count of failed syncs at the time of the append (kbr_produce.failures)
+ * @entries: the offsets in the append
+ * @has_group: the append includes a group record
+ * @group_record: offset of the group record
+ * @group_bytes: size of the group record, 0 for a tombstone
+ * @has_consumer: the append includes records of the consumer group protocol
+ * @txn: the transaction that the append belongs to or ends, or NULL
  * @end: enum kbr_group_txn_end
  */
 struct kbr_group_pending {
@@ -344,11 +344,11 @@ struct kbr_group_pending {
 	u8 end;
 };
 
-/** enum kbr_group_put - whether an append has the group's record, too, and how */
+/** enum kbr_group_put - whether an append includes the group record, and in which form */
 enum kbr_group_put {
 	KBR_GROUP_PUT_NONE,
 	KBR_GROUP_PUT_FULL,	/* with all members */
-	KBR_GROUP_PUT_BARE,	/* without: after a load they must rejoin */
+	KBR_GROUP_PUT_BARE,	/* without members, so they must rejoin after a load */
 	KBR_GROUP_PUT_DEAD,	/* a tombstone */
 };
 
@@ -358,44 +358,47 @@ static inline bool kbr_group_str_same(const struct kbr_str *a, const struct kbr_
 	return !kbr_str_cmp(a, b);
 }
 
-/** enum kbr_group_lookup - what a caller wants of the table of groups */
+/** enum kbr_group_lookup - how kbr_group_get_in() looks up a group */
 enum kbr_group_lookup {
-	KBR_GROUP_FIND,		/* a group that this broker coordinates */
-	KBR_GROUP_CREATE,	/* the same, and create it if there is none */
-	KBR_GROUP_LOAD,		/* find or create one of a partition that is being loaded */
+	KBR_GROUP_FIND,		/* find a group that this broker coordinates */
+	KBR_GROUP_CREATE,	/* find or create such a group */
+	KBR_GROUP_LOAD,		/* find or create a group while its partition is being loaded */
 };
 
 /** kbr_group_get_in() - the group @name with a reference, or NULL and Kafka's error in @code */
 struct kbr_group *kbr_group_get_in(struct kbr_groups *groups, const struct kbr_str *name,
 				   enum kbr_group_lookup how, u16 holder, s16 *code);
-/** kbr_group_next_any() - kbr_group_next() that finds hidden groups, too */
+/** kbr_group_next_any() - like kbr_group_next(), but also finds groups that have only offsets of deleted topics */
 struct kbr_group *kbr_group_next_any(struct kbr_groups *groups, const struct kbr_str *after);
 /**
- * kbr_group_vacant() - does nothing say that there is such a group?
- * @kept: the offsets of a deleted topic do; otherwise only if the topic has come back
+ * kbr_group_vacant() - check whether a group has no members, offsets or records, and so counts as nonexistent
+ * @kept: if true, any offset saved from a deleted topic makes the group exist; if false, only those of undeleted
+ *	topics do
  */
 bool kbr_group_vacant(struct kbr_group *group, bool kept);
 bool kbr_group_vacant_locked(struct kbr_group *group, bool kept);
-/** kbr_group_show_locked() - it is no longer hidden */
+/** kbr_group_show_locked() - list a group again that was hidden because it had only offsets of deleted topics */
 void kbr_group_show_locked(struct kbr_group *group);
 /** kbr_group_arm_locked() - have the timer run at the group's next deadline */
 void kbr_group_arm_locked(struct kbr_group *group, s64 now);
 void kbr_group_set_state_locked(struct kbr_group *group, enum kbr_group_state state);
-/** kbr_group_wake_locked() - who waits for the group should ask again */
+/** kbr_group_wake_locked() - wake the requests that wait for the group */
 void kbr_group_wake_locked(struct kbr_group *group);
-/** kbr_group_member_tell_locked() - what is told of a member */
+/** kbr_group_member_tell_locked() - describe @member in @info */
 void kbr_group_member_tell_locked(const struct kbr_group *group,
 				  const struct kbr_group_member *member,
 				  struct kbr_group_member_info *info);
-/** kbr_group_end() - it was taken out of the table: @code to who waits; drops the table's reference */
+/** kbr_group_end() - end a group that has left the table: fail waiters with @code, drop the table's reference */
 void kbr_group_end(struct kbr_group *group, s16 code);
-/** kbr_groups_of() - NULL while @broker starts. Once a caller has seen it set, it may read the field itself. */
+/**
+ * kbr_groups_of() - the broker's groups, or NULL during startup; once non-NULL, @broker->groups may be read directly
+ */
 static inline struct kbr_groups *kbr_groups_of(const struct kbr_broker *broker)
 {
 	return smp_load_acquire(&broker->groups);	/* pairs with kbr_groups_start() */
 }
 
-/** kbr_groups_stopped() - the broker ends: everything is answered now */
+/** kbr_groups_stopped() - true once the broker is stopping, so that no request may wait any more */
 static inline bool kbr_groups_stopped(const struct kbr_groups *groups)
 {
 	return kbr_coord_stopped(&groups->coord);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Members of groups, whatever protocol they use: their texts, memory and lifetimes. */
+/* Group members of both protocols: their strings, memory and lifetimes. */
 #include <linux/mm.h>
 #include <linux/slab.h>
 #include <linux/string.h>
@@ -10,10 +10,10 @@
 #include "groups/group_member.h"
 #include "groups/group_memory.h"
 
-/* Longest text of a client that goes into a member id, bytes */
+/* At most this many bytes of a client id or instance id go into a generated member id. */
 #define KBR_GROUP_ID_TEXT_MAX	255
 
-/* Each member also counts for its group, which may be there for it alone. */
+/* A member's memory charge includes the group structure and name, because the group may exist only for that member. */
 static ssize_t kbr_group_member_surcharge(const struct kbr_group *group)
 {
 	return sizeof(*group) + group->name.len + 1;

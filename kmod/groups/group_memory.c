@@ -30,7 +30,7 @@ void kbr_group_account(struct kbr_group *group, ssize_t bytes)
 	spin_unlock(&group->memory_lock);
 }
 
-/* First taken, then checked: two groups that ask at once cannot both get the last bytes. */
+/* Charge first and check afterwards, so that two concurrent groups cannot both take the last bytes. */
 bool kbr_group_charge(struct kbr_group *group, ssize_t bytes)
 {
 	kbr_group_account(group, bytes);
@@ -67,7 +67,7 @@ bool kbr_group_offset_fits(const struct kbr_group *group)
 	return kbr_groups_offsets_room(group->groups) > 0 && kbr_group_holder_may_grow(group);
 }
 
-/* A holder that has all it may leaves an eighth, and its transactions can take half of that. */
+/* Per-client limits keep 1/8 of the offset memory free. Transactions may use that reserve until only 1/16 is left. */
 bool kbr_group_txn_offset_fits(const struct kbr_group *group)
 {
 	return kbr_group_holder_may_grow(group) ||
@@ -92,7 +92,7 @@ bool kbr_group_members_fit(const struct kbr_group *group)
 	const struct kbr_groups *groups = group->groups;
 	s64 max = kbr_groups_max(groups) / 2, free = kbr_groups_free_bytes(groups);
 
-	/* Those that were on disk have had room before. */
+	/* Loaded members passed the per-client checks when they joined, so check only the total. */
 	if (group->loading)
 		return free >= 0;
 	free = min(free, max - atomic64_read(&groups->member_bytes));
@@ -102,7 +102,7 @@ bool kbr_group_members_fit(const struct kbr_group *group)
 
 bool kbr_group_member_charge(struct kbr_group *group, ssize_t bytes)
 {
-	/* What cannot fit must not, for a moment, keep others out. */
+	/* Refuse a size that cannot fit before charging it, so that other groups never see the limit exceeded. */
 	if (bytes > 0 && !group->loading &&
 	    bytes > kbr_groups_max(group->groups) / 2 - atomic64_read(&group->groups->member_bytes))
 		return false;
@@ -123,7 +123,7 @@ bool kbr_group_members_may_grow(struct kbr_group *group, ssize_t bytes)
 	return true;
 }
 
-/** struct kbr_group_mem - an allocation of @size bytes in all, which are charged to @group */
+/** struct kbr_group_mem - header of an allocation; @size includes the header and is charged to @group */
 struct kbr_group_mem {
 	struct kbr_group *group;
 	size_t size;
@@ -191,7 +191,7 @@ bool kbr_group_str_dup(struct kbr_group *group, struct kbr_str *to, const struct
 	return true;
 }
 
-/* ---- both ---- */
+/* ---- offsets and members together ---- */
 
 static void kbr_group_add_to_holder(struct kbr_group *group, int sign)
 {

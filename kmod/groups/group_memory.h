@@ -1,12 +1,11 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * group.memory.max.bytes. Members get half of it at most, and offsets seven
- * eighths; a group itself counts with its offsets. Within each part, all that a
- * group holds counts for one client, its holder (base/client_memory.h).
+ * Accounting for group.memory.max.bytes. Members may use at most half of the limit, and offsets seven eighths; the
+ * group structure counts as offset memory. In both parts, a group's memory is charged to one client, its holder
+ * (base/client_memory.h).
  *
- * All that a group keeps for its members comes from kbr_group_mem_alloc(), which
- * charges what it allocates. Offsets are too many and too small for its header, and
- * are charged by their constructors.
+ * All member memory comes from kbr_group_mem_alloc(), which charges what it allocates. Offsets are too many and too
+ * small for that allocator's header, so their constructors charge them.
  */
 #ifndef _KBR_GROUPS_GROUP_MEMORY_H
 #define _KBR_GROUPS_GROUP_MEMORY_H
@@ -17,46 +16,46 @@
 struct kbr_group;
 struct kbr_str;
 
-/* All of it is granted: it is small, or follows from something that had room. */
+/* As @granted of kbr_group_mem_alloc(), skips the limit check; for small allocations, or sizes already checked. */
 #define KBR_GROUP_GRANTED	SIZE_MAX
 
 /**
- * kbr_group_mem_alloc() - zeroed memory, which counts for the members of @group until it is freed
- * @group: outlives the memory; NULL: it is a request's, and bounded by that
- * @granted: so many bytes need no room, such as the kbr_group_mem_size() of what it replaces
+ * kbr_group_mem_alloc() - allocate zeroed memory that is charged to the members of @group until it is freed
+ * @group: must outlive the memory; NULL charges nothing, for memory that the size of a request bounds
+ * @granted: this many bytes are exempt from the limit, such as the kbr_group_mem_size() of a replaced object
  *
- * Return: NULL if there is no room, or no memory.
+ * Return: NULL if the limit is reached or the allocation fails.
  */
 void *kbr_group_mem_alloc(struct kbr_group *group, size_t bytes, size_t granted);
-/** kbr_group_mem_free() - @mem may be NULL */
+/** kbr_group_mem_free() - free memory from kbr_group_mem_alloc(); @mem may be NULL */
 void kbr_group_mem_free(const void *mem);
-/** kbr_group_mem_size() - what is charged for @mem; 0 for NULL */
+/** kbr_group_mem_size() - the bytes that are charged for @mem; 0 for NULL */
 size_t kbr_group_mem_size(const void *mem);
-/** kbr_group_str_dup() - a terminated copy in such memory, granted; null of null; false on -ENOMEM */
+/** kbr_group_str_dup() - make a NUL-terminated copy, exempt from the limit; null stays null; false on -ENOMEM */
 bool kbr_group_str_dup(struct kbr_group *group, struct kbr_str *to, const struct kbr_str *from);
-/** kbr_group_members_fit() - is there room for all that was granted? */
+/** kbr_group_members_fit() - is member memory within its limit, counting allocations that skipped the check? */
 bool kbr_group_members_fit(const struct kbr_group *group);
-/** kbr_group_members_may_grow() - would there be room for @bytes more? */
+/** kbr_group_members_may_grow() - would member memory stay within its limit with @bytes more? */
 bool kbr_group_members_may_grow(struct kbr_group *group, ssize_t bytes);
 
-/** kbr_group_charge() - account for @bytes, negative ones are given back; false: there is no room */
+/** kbr_group_charge() - charge @bytes of offset memory, or release them if negative; false if over the limit */
 bool kbr_group_charge(struct kbr_group *group, ssize_t bytes);
-/** kbr_group_account() - likewise, over the limit, too */
+/** kbr_group_account() - like kbr_group_charge(), but ignores the limit */
 void kbr_group_account(struct kbr_group *group, ssize_t bytes);
-/** kbr_group_member_charge() - kbr_group_charge() for what members hold elsewhere */
+/** kbr_group_member_charge() - like kbr_group_charge(), for member memory not from kbr_group_mem_alloc() */
 bool kbr_group_member_charge(struct kbr_group *group, ssize_t bytes);
-/** kbr_group_member_account() - likewise, over the limit, too */
+/** kbr_group_member_account() - like kbr_group_member_charge(), but ignores the limit */
 void kbr_group_member_account(struct kbr_group *group, ssize_t bytes);
 
-/** kbr_group_holder_may_grow() - does its holder leave enough memory for the offsets of others? */
+/** kbr_group_holder_may_grow() - does the client charged for @group leave enough offset memory for other clients? */
 bool kbr_group_holder_may_grow(const struct kbr_group *group);
 /** kbr_group_offset_fits() - is there room for another offset? */
 bool kbr_group_offset_fits(const struct kbr_group *group);
-/** kbr_group_txn_offset_fits() - may a transaction keep a copy of an offset, although no other one fits? */
+/** kbr_group_txn_offset_fits() - may a transaction commit a replacement for an offset when new offsets do not fit? */
 bool kbr_group_txn_offset_fits(const struct kbr_group *group);
-/** kbr_group_set_holder() - what it holds counts for @holder from now on */
+/** kbr_group_set_holder() - move the charge for the group's memory to the client @holder */
 void kbr_group_set_holder(struct kbr_group *group, u16 holder);
-/** kbr_group_uncharge() - it is freed: give back all that is left */
+/** kbr_group_uncharge() - release all remaining charges of a group that is being freed */
 void kbr_group_uncharge(struct kbr_group *group);
 
 #endif /* _KBR_GROUPS_GROUP_MEMORY_H */

@@ -15,116 +15,117 @@ struct list_head;
 
 /**
  * kbr_group_commit() - commit @offsets for a member, or without one if the group has no members
- * @id: member id "" and generation -1: no member
- * @offsets: kept by the caller until it is answered
+ * @id: member id "" with generation -1 commits without a member
+ * @offsets: must stay valid until the commit completes
  *
- * Topics must exist (UNKNOWN_TOPIC_OR_PARTITION). What becomes visible to
- * kbr_group_offset_locked() is on disk.
+ * Topics must exist (UNKNOWN_TOPIC_OR_PARTITION). kbr_group_offset_locked() sees an offset only once it is on disk.
  *
- * Return: true: each code is set; false: wait, then kbr_group_commit_again().
+ * Return: true if all codes are set; false if the caller must wait and call kbr_group_commit_again().
  */
 bool kbr_group_commit(struct kbr_group *group, const struct kbr_group_id *id,
 		      struct kbr_group_offset *offsets, unsigned int count, s64 now_ms,
 		      struct kbr_group_wait *wait);
 /**
- * kbr_group_commit_txn() - as kbr_group_commit(), in a transaction: they are valid once it is committed
- * @producer: NULL: in no transaction; its guard changes where the transaction's coordinator has to be asked
+ * kbr_group_commit_txn() - like kbr_group_commit(), but the offsets take effect when the transaction commits
+ * @producer: NULL outside a transaction; @producer->guard is updated if the transaction coordinator must be asked first
  *
- * Return: as kbr_group_commit(). @wait->err is -ENOTCONN where nothing was appended because of the
- * guard: no code is set then.
+ * Return: as kbr_group_commit(). If the transaction coordinator must be asked first, @wait->err is -ENOTCONN, and no
+ * offset's code is set.
  */
 bool kbr_group_commit_txn(struct kbr_group *group, const struct kbr_group_id *id,
 			  struct kbr_group_producer *producer, struct kbr_group_offset *offsets,
 			  unsigned int count, s64 now_ms, struct kbr_group_wait *wait);
 bool kbr_group_commit_again(struct kbr_group_wait *wait, struct kbr_group_offset *offsets,
 			    unsigned int count);
-/** kbr_group_wait_fate() - what became of an append: 0 not known yet, 1 on disk, or an error. Settled by then */
+/** kbr_group_wait_fate() - result of the awaited append: 0 if still pending, 1 if on disk and applied, or an error */
 int kbr_group_wait_fate(struct kbr_group_wait *wait);
-/** kbr_group_check_offsets() - give offsets that can't be committed their codes. Takes no lock of the group */
+/** kbr_group_check_offsets() - set an error code in each invalid offset; does not take the group's lock */
 void kbr_group_check_offsets(struct kbr_group *group, struct kbr_group_offset *offsets,
 			     unsigned int count, s64 now_ms);
-/** kbr_group_set_codes() - @code to all that have none */
+/** kbr_group_set_codes() - set @code in all @offsets that have no error yet */
 void kbr_group_set_codes(struct kbr_group_offset *offsets, unsigned int count, s16 code);
 /**
- * kbr_group_commit_locked() - append what has no code
- * @producer: in a transaction of this producer, NULL in none
+ * kbr_group_commit_locked() - append the @offsets that have no error code
+ * @producer: the producer of a transactional commit, or NULL
  *
- * Return: true: nothing is to be waited for, and each has its code; see kbr_group_commit_txn() for
- * the exception.
+ * Return: true if there is nothing to wait for and all codes are final; see kbr_group_commit_txn() for the
+ * exception.
  */
 bool kbr_group_commit_locked(struct kbr_group *group, struct kbr_group_offset *offsets,
 			     unsigned int count, struct kbr_group_producer *producer,
 			     struct kbr_group_wait *wait);
-/** kbr_group_commit_device() - the same for a group of devices, by devgroups/; nothing else may while it has members */
+/** kbr_group_commit_device() - like kbr_group_commit(), for readers of /dev files; skips the membership check */
 bool kbr_group_commit_device(struct kbr_group *group, struct kbr_group_offset *offsets,
 			     unsigned int count, s64 now_ms, struct kbr_group_wait *wait);
-/** kbr_group_delete_offsets() - as kbr_group_commit(); GROUP_SUBSCRIBED_TO_TOPIC 86, NON_EMPTY_GROUP 68 */
+/** kbr_group_delete_offsets() - called like kbr_group_commit(); may set GROUP_SUBSCRIBED_TO_TOPIC or NON_EMPTY_GROUP */
 bool kbr_group_delete_offsets(struct kbr_group *group, struct kbr_group_offset *offsets,
 			      unsigned int count, s64 now_ms, struct kbr_group_wait *wait);
-/** kbr_group_delete() - the group with all its offsets; @code is set when it returns true: NON_EMPTY_GROUP */
+/** kbr_group_delete() - delete the group and its offsets; when it returns true, @code is 0 or Kafka's error */
 bool kbr_group_delete(struct kbr_group *group, s64 now_ms, struct kbr_group_wait *wait, s16 *code);
 bool kbr_group_delete_again(struct kbr_group_wait *wait, s16 *code);
-/** kbr_group_offset_locked() - what is committed; false: nothing. Texts are valid while the lock is held. */
+/** kbr_group_offset_locked() - get a committed offset, or false; the strings are valid while the lock is held */
 bool kbr_group_offset_locked(struct kbr_group *group, const struct kbr_str *topic, s32 partition,
 			     struct kbr_group_offset *found);
-/** kbr_group_offset_next_locked() - the first one behind (@topic, @partition), in that order; null: of all */
+/** kbr_group_offset_next_locked() - get the first offset after (@topic, @partition); a null @topic sorts first */
 bool kbr_group_offset_next_locked(struct kbr_group *group, const struct kbr_str *topic,
 				  s32 partition, struct kbr_group_offset *found);
-/** kbr_group_pending_locked() - the one with number @seq, NULL: it is settled, or there was none */
+/** kbr_group_pending_locked() - the pending append with number @seq, or NULL if it has completed or never existed */
 struct kbr_group_pending *kbr_group_pending_locked(struct kbr_group *group, u32 seq);
-/** kbr_group_settle_locked() - apply what is on disk by now, drop what failed */
+/** kbr_group_settle_locked() - apply the pending appends that have reached the disk, and drop the failed ones */
 void kbr_group_settle_locked(struct kbr_group *group);
-/** kbr_group_apply_locked() - @entry, taken over, holds unless a newer one does */
+/** kbr_group_apply_locked() - make @entry the committed offset unless a newer one exists; takes ownership */
 void kbr_group_apply_locked(struct kbr_group *group, struct kbr_group_entry *entry);
-/** kbr_group_apply_record_locked() - the same for a group record */
+/** kbr_group_apply_record_locked() - note the newest group record's offset and size; 0 @bytes is a tombstone */
 void kbr_group_apply_record_locked(struct kbr_group *group, s64 record, u32 bytes);
-/** kbr_group_entry_new() - accounted, if @always over the limit, too; ERR_PTR: -ENOMEM, -EDQUOT */
+/** kbr_group_entry_new() - allocate and charge an entry; @always ignores the limit; ERR_PTR -ENOMEM or -EDQUOT */
 struct kbr_group_entry *kbr_group_entry_new(struct kbr_group *group,
 					    const struct kbr_group_offset *offset, bool always);
-/** kbr_group_free_entries_locked() - entries of a list that were not appended */
+/** kbr_group_free_entries_locked() - free a list of entries that were not appended */
 void kbr_group_free_entries_locked(struct kbr_group *group, struct list_head *entries);
-/** kbr_group_mark_locked() - the offset that @entry will replace needs (not) to be copied */
+/** kbr_group_mark_locked() - set or clear kbr_group_entry.marked on the offset that the pending @entry will replace */
 void kbr_group_mark_locked(struct kbr_group *group, const struct kbr_group_entry *entry,
 			   bool marked);
-/** kbr_group_copy_old_locked() - copies of unmarked offsets with records below @to; false on -ENOMEM */
+/** kbr_group_copy_old_locked() - copy offsets logged below @to and not being replaced to @entries; false on -ENOMEM */
 bool kbr_group_copy_old_locked(struct kbr_group *group, s64 to, struct list_head *entries);
-/** kbr_group_any_old_locked() - is any offset's record below @to? */
+/** kbr_group_any_old_locked() - is any committed offset stored below log offset @to in __consumer_offsets? */
 bool kbr_group_any_old_locked(struct kbr_group *group, s64 to);
-/** kbr_group_forget_offsets_locked() - free them all (stop) */
+/** kbr_group_forget_offsets_locked() - free all offsets, pending appends and transactions of the group */
 void kbr_group_forget_offsets_locked(struct kbr_group *group);
 
 /* For group_expiry.c */
 
-/* What the names begin with under which offsets of deleted topics are kept */
+/* First character of the hidden names under which the offsets of deleted topics are kept */
 #define KBR_GROUP_KEPT_MARK	':'
 
-/** kbr_group_live() - compaction has to keep @bytes more of the group's records, or less */
+/**
+ * kbr_group_live() - add @bytes (may be negative) to the size of the non-obsolete records in the group's log
+ * partition
+ */
 void kbr_group_live(struct kbr_group *group, s64 bytes);
-/** kbr_group_entry_topic() - name of its topic */
 struct kbr_str kbr_group_entry_topic(const struct kbr_group_entry *entry);
-/** kbr_group_entry_find() - the one of that partition, or NULL */
+/** kbr_group_entry_find() - the group's entry for (@topic, @partition), or NULL */
 struct kbr_group_entry *kbr_group_entry_find(struct kbr_group *group, const struct kbr_str *topic,
 					     s32 partition);
-/** kbr_group_entry_find_in() - likewise, in a tree of entries */
+/** kbr_group_entry_find_in() - like kbr_group_entry_find(), in the tree @root */
 struct kbr_group_entry *kbr_group_entry_find_in(const struct rb_root *root,
 						const struct kbr_str *topic, s32 partition);
-/** kbr_group_entry_link() - put @entry, whose place is free, into such a tree */
+/** kbr_group_entry_link() - insert @entry into @root, which must have no entry for the same partition */
 void kbr_group_entry_link(struct rb_root *root, struct kbr_group_entry *entry);
-/** kbr_group_entry_after() - the first one behind (@topic, @partition), or NULL */
+/** kbr_group_entry_after() - the first entry after (@topic, @partition), or NULL */
 struct kbr_group_entry *kbr_group_entry_after(struct kbr_group *group, const struct kbr_str *topic,
 					      s32 partition);
-/** kbr_group_entry_walk() - the one behind @entry, NULL: the first; the kept ones are the last */
+/** kbr_group_entry_walk() - the entry after @entry, or the first if NULL; offsets of deleted topics come last */
 struct kbr_group_entry *kbr_group_entry_walk(struct kbr_group *group,
 					     const struct kbr_group_entry *entry);
-/** kbr_group_entry_is_kept() - of a topic that was deleted */
+/** kbr_group_entry_is_kept() - is @entry an offset that is kept for a deleted topic? */
 bool kbr_group_entry_is_kept(const struct kbr_group_entry *entry);
 void kbr_group_entry_tell(const struct kbr_group_entry *entry, struct kbr_group_offset *to);
-/** kbr_group_entry_check_topic() - 0; -ENOENT its topic is unknown; -ESTALE deleted, and the name may be reused */
+/** kbr_group_entry_check_topic() - 0; -ENOENT if the topic is unknown; -ESTALE if it was deleted or recreated */
 int kbr_group_entry_check_topic(struct kbr_group *group, const struct kbr_group_entry *entry);
-/** kbr_group_entry_bury() - add its tombstone to @entries; false on -ENOMEM */
+/** kbr_group_entry_bury() - add a tombstone for @entry to @entries; false on -ENOMEM */
 bool kbr_group_entry_bury(struct kbr_group *group, struct list_head *entries,
 			  const struct kbr_group_entry *entry);
-/** kbr_group_offset_claim() - may @offset be one of @topic, by its id? Then it is from now on */
+/** kbr_group_offset_claim() - check that @offset has the id of @topic, or fill in that id if it has none */
 bool kbr_group_offset_claim(struct kbr_group_offset *offset, const struct kbr_topic *topic);
 
 #endif /* _KBR_GROUPS_GROUP_OFFSETS_H */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Topics that the members of a consumer group subscribe to, by name or by regular expressions, and
- * the members' targets: what the group's assignor makes of them.
+ * Topics that the members of a consumer group subscribe to, by name or by regular expressions, and the target
+ * assignments that the group's assignor computes from these subscriptions.
  */
 #include <linux/mm.h>
 #include <linux/overflow.h>
@@ -18,13 +18,13 @@
 #include "groups/group_memory.h"
 #include "groups/group_topics.h"
 
-/* Topics that come one after the other are matched together, ms */
+/* Minimum time between two matches of an expression, in ms, so that a burst of new topics costs one match */
 #define KBR_CONSUMER_REGEX_MS	10000
-/* How many of the last subscriptions a member's is compared with: most members have the same */
+/* To find members with identical subscriptions, each subscription is compared with this many recent ones. */
 #define KBR_CONSUMER_ALIKE	8
-/* All names that an expression matches, bytes */
+/* Limit on the total size of the topic names that one expression matches, in bytes */
 #define KBR_CONSUMER_FOUND_MAX	(64u << 20)
-/* Different expressions of one group's members: each is matched with all topics */
+/* Limit on distinct expressions per group, because each one is matched against all topics */
 #define KBR_CONSUMER_REGEXES_MAX	100
 
 /* ---- names ---- */
@@ -178,7 +178,7 @@ void kbr_consumer_found_free(struct list_head *found)
 	INIT_LIST_HEAD(found);
 }
 
-/* @old: what @text has matched so far, or NULL */
+/* Queue the expression @text for matching. @old is its previous result, or NULL. */
 static bool kbr_consumer_found_add(struct kbr_group *group, struct list_head *found,
 				   const struct kbr_str *text, const struct kbr_consumer_names *old)
 {
@@ -195,7 +195,7 @@ static bool kbr_consumer_found_add(struct kbr_group *group, struct list_head *fo
 	return true;
 }
 
-/* Which expressions have to be matched: the one of @beat comes first. @all: also those that can wait */
+/* List in @found the regular expressions to match: that of @beat if it is new, and with @all the outdated ones. */
 static bool kbr_consumer_list_stale_locked(struct kbr_group *group, const struct kbr_consumer_beat *beat,
 					   s64 now, bool all, struct list_head *found)
 {
@@ -214,7 +214,10 @@ static bool kbr_consumer_list_stale_locked(struct kbr_group *group, const struct
 			    now - regex->found_ms < KBR_CONSUMER_REGEX_MS ||
 			    (regex->topics == topics && regex->access == beat->access))
 				continue;
-			/* Other heartbeats leave it to that of a member, which is not refused. */
+			/*
+			 * Keep other heartbeats from repeating the match, unless the sender is new and may be
+			 * refused.
+			 */
 			if (kbr_group_member_find(&group->members, &beat->member_id))
 				regex->found_ms = now;
 			ok = kbr_consumer_found_add(group, found, &regex->text, regex->names);
@@ -225,7 +228,7 @@ static bool kbr_consumer_list_stale_locked(struct kbr_group *group, const struct
 	return ok;
 }
 
-/* Give @item all topics that @regex matches and the client may read, if they fit. 0, -ENOMEM or -ENODEV */
+/* Store in @item the readable topics that match @regex, if they fit. Returns 0, -ENOMEM or -ENODEV. */
 static int kbr_consumer_match(struct kbr_group *group, struct kbr_regex *regex,
 			      const struct kbr_consumer_beat *beat, struct kbr_consumer_found *item)
 {
@@ -269,7 +272,7 @@ static s16 kbr_consumer_match_all(struct kbr_group *group, const struct kbr_cons
 		item->topics = atomic_read(&group->groups->topics);
 		item->access = beat->access;
 		regex = kbr_regex_compile(&item->text, why);
-		/* Other members have what another broker took: they get no topics by it. */
+		/* Another broker accepted this expression, but it does not compile here. Let it match nothing. */
 		if (!regex && *why && !kbr_group_str_same(&item->text, &beat->regex)) {
 			*why = NULL;
 			item->names = kbr_consumer_names_make(group, &item->text, 0, KBR_GROUP_GRANTED);
@@ -296,7 +299,7 @@ s16 kbr_consumer_resolve(struct kbr_group *group, const struct kbr_consumer_beat
 	s16 code = 0;
 
 	mutex_lock(&group->lock);
-	/* Each keeps one of the listener's workers, for long if there are many topics. */
+	/* Limit concurrent matches per client, since each one occupies a listener worker, possibly for long. */
 	turn = atomic_add_unless(matching, 1, KBR_CONSUMER_MATCHING_MAX);
 	listed = kbr_consumer_list_stale_locked(group, beat, now, turn, found);
 	mutex_unlock(&group->lock);
@@ -311,7 +314,7 @@ s16 kbr_consumer_resolve(struct kbr_group *group, const struct kbr_consumer_beat
 	return code;
 }
 
-/* Find out which expressions members subscribe to. One without a result is matched next time. */
+/* Sync the list of expressions with the members' subscriptions. The next heartbeat matches a new entry. */
 static void kbr_consumer_regexes_check(struct kbr_group *group, s64 now)
 {
 	struct kbr_consumer *consumer = group->consumer;
@@ -357,7 +360,7 @@ bool kbr_consumer_regexes_update_locked(struct kbr_group *group, struct list_hea
 		regex->topics = item->topics;
 		regex->access = item->access;
 		regex->found_ms = now;
-		/* It keeps the topics that it has, and is matched again later. */
+		/* If the result did not fit in memory, keep the old topics and match again later. */
 		regex->no_room = !item->names;
 		if (regex->no_room) {
 			regex->topics--;
@@ -369,7 +372,7 @@ bool kbr_consumer_regexes_update_locked(struct kbr_group *group, struct list_hea
 		kbr_consumer_mark_locked(group, &regex->slot);
 		changed = true;
 	}
-	/* What was replaced must not take the room of the new targets. */
+	/* Free the replaced results now, so that they do not count against the memory for the new targets. */
 	kbr_consumer_found_free(found);
 	kbr_consumer_regexes_check(group, now);
 	return changed;
@@ -406,7 +409,7 @@ void kbr_consumer_each_topic_locked(struct kbr_group *group, kbr_group_topic_fn 
 		regex->used = false;
 	list_for_each_entry(member, &group->members, node) {
 		kbr_consumer_names_each(member->consumer->names, fn, ctx);
-		/* Members share the topics of an expression. */
+		/* Several members may use the same expression, so visit its topics only once. */
 		regex = kbr_consumer_regex_find(group->consumer, &member->consumer->regex);
 		if (regex && !regex->used) {
 			regex->used = true;
@@ -420,8 +423,8 @@ void kbr_consumer_each_topic_locked(struct kbr_group *group, kbr_group_topic_fn 
 /**
  * struct kbr_consumer_hit - a topic in a subscription
  * @id: UUID
- * @count: its partitions
- * @list: which subscription
+ * @count: number of partitions
+ * @list: index of the subscription
  */
 struct kbr_consumer_hit {
 	u8 id[16];
@@ -430,17 +433,17 @@ struct kbr_consumer_hit {
 };
 
 /**
- * struct kbr_consumer_plan - an assignment, and whom its numbers mean
+ * struct kbr_consumer_plan - input for the assignor, and the mapping from its indexes to members
  * @assign: for the assignor
- * @members: by instance id or member id
- * @count: of them
- * @whose: for each member of @assign: the one of @members that it is a part of, by its weight
- * @alike: for each list: a member with that subscription
- * @hits: topics of all lists
- * @hits_count: entries
- * @topics: memory of all lists
- * @hash: of all topics and their numbers of partitions
- * @charged: memory that counts as that of members while the plan is made
+ * @members: the group's members, sorted by instance id or member id
+ * @count: number of @members
+ * @whose: maps each member of @assign to an index in @members; a member of weight n appears n times
+ * @alike: for each distinct subscription, a member that has it
+ * @hits: the topics of all distinct subscriptions
+ * @hits_count: number of @hits
+ * @topics: backing array for the topic indexes of all subscriptions
+ * @hash: hash of all topic ids and partition counts
+ * @charged: bytes that are charged as member memory while the plan exists
  */
 struct kbr_consumer_plan {
 	struct kbr_assign assign;
@@ -469,7 +472,7 @@ static void kbr_consumer_plan_free(struct kbr_group *group, struct kbr_consumer_
 	kvfree(plan->topics);
 }
 
-/* A static member has its place whatever its id is. */
+/* Sort static members by instance id, so that they keep their position when their member id changes. */
 static int kbr_consumer_member_cmp(const void *a, const void *b)
 {
 	const struct kbr_group_member *x = *(const struct kbr_group_member **)a;
@@ -485,7 +488,7 @@ static bool kbr_consumer_is_alike(const struct kbr_group_member *a, const struct
 	       kbr_consumer_names_same(a->consumer->names, b->consumer->names);
 }
 
-/* Sort the members, and find out which subscriptions there are. */
+/* Sort the members, and collect their distinct subscriptions. Returns false on -ENOMEM. */
 static bool kbr_consumer_plan_members(struct kbr_group *group, struct kbr_consumer_plan *plan)
 {
 	struct kbr_assign *assign = &plan->assign;
@@ -561,13 +564,13 @@ static u64 kbr_consumer_hash(u64 hash, const void *data, size_t len)
 {
 	const u8 *at = data;
 
-	/* FNV-1a: it is stored, so it must be the same on all machines */
+	/* FNV-1a. The hash is stored in the log, so it must be the same on all machines. */
 	while (len--)
 		hash = (hash ^ *at++) * 0x100000001b3ULL;
 	return hash;
 }
 
-/* May @plan have room for so many topics of subscriptions? A small one can be made at the limit, too. */
+/* Charge the plan's arrays for @room topics. Up to 1 MiB is free, so that the assignor can run at the memory limit. */
 static bool kbr_consumer_plan_charge(struct kbr_group *group, struct kbr_consumer_plan *plan, size_t room)
 {
 	size_t bytes = size_mul(room, sizeof(*plan->hits) + sizeof(*plan->topics) + sizeof(*plan->assign.topics));
@@ -580,7 +583,7 @@ static bool kbr_consumer_plan_charge(struct kbr_group *group, struct kbr_consume
 	return true;
 }
 
-/* Number the topics, and give each subscription its numbers. */
+/* Number the subscribed topics, fill each subscription's list with these numbers, and compute the hash. */
 static int kbr_consumer_plan_topics(struct kbr_group *group, struct kbr_consumer_plan *plan)
 {
 	struct kbr_assign *assign = &plan->assign;
@@ -623,7 +626,7 @@ static int kbr_consumer_plan_topics(struct kbr_group *group, struct kbr_consumer
 			plan->hash = kbr_consumer_hash(plan->hash, &count, sizeof(count));
 		}
 		list = &assign->lists[hit->list];
-		/* by name and by expression */
+		/* Skip a duplicate: a topic can be subscribed both by name and by expression. */
 		if (list->count && list->topics[list->count - 1] == assign->topics_count - 1)
 			continue;
 		list->topics[list->count++] = assign->topics_count - 1;
@@ -631,7 +634,7 @@ static int kbr_consumer_plan_topics(struct kbr_group *group, struct kbr_consumer
 	return 0;
 }
 
-/* Tell the assignor who has what. */
+/* Fill in the current owner of each partition from the members' targets. Returns false on -ENOMEM. */
 static bool kbr_consumer_plan_owners(struct kbr_consumer_plan *plan)
 {
 	struct kbr_assign *assign = &plan->assign;
@@ -646,7 +649,7 @@ static bool kbr_consumer_plan_owners(struct kbr_consumer_plan *plan)
 		const struct kbr_group_parts *target = &plan->members[i]->consumer->target;
 
 		weight = plan->members[i]->consumer->weight;
-		/* both are sorted by topic */
+		/* The target and assign->topics are both sorted by topic id, so merge them in one pass. */
 		for (n = 0, topic = 0; weight && n < target->count; n++) {
 			const struct kbr_group_part *part = &target->at[n];
 
@@ -664,7 +667,7 @@ static bool kbr_consumer_plan_owners(struct kbr_consumer_plan *plan)
 	return true;
 }
 
-/* What each member gets, sorted; NULL on -ENOMEM */
+/* Convert the assignor's result into one sorted partition set per member. Returns NULL on -ENOMEM. */
 static struct kbr_group_parts *kbr_consumer_plan_parts(struct kbr_group *group,
 						       const struct kbr_consumer_plan *plan)
 {
@@ -786,7 +789,7 @@ int kbr_consumer_retarget_locked(struct kbr_group *group, bool changed)
 
 	if (!changed && consumer->topics == topics && consumer->epoch == consumer->target_epoch)
 		return 0;
-	/* Whatever fails below, it is tried again. */
+	/* Raise the epoch first, so that the next call retries if anything below fails. */
 	if (changed) {
 		consumer->epoch++;
 		kbr_consumer_mark_locked(group, &consumer->epoch_slot);

@@ -18,10 +18,10 @@ struct kbr_txn_marker;
 struct list_head;
 
 /**
- * struct kbr_group_producer - whose transaction offsets are committed in
+ * struct kbr_group_producer - the producer in whose transaction offsets are committed
  * @id: producer id
  * @epoch: its epoch
- * @guard: see kbr_produce.txn_guard
+ * @guard: 0 at first; state of the check with the transaction coordinator (see kbr_partition_produce())
  */
 struct kbr_group_producer {
 	s64 id;
@@ -32,38 +32,38 @@ struct kbr_group_producer {
 /** kbr_group_log_index() - partition of __consumer_offsets that keeps the group */
 s32 kbr_group_log_index(const struct kbr_group *group);
 
-/** kbr_groups_may_end_txn() - may a marker be appended to @part? Not to one whose groups are being loaded */
+/** kbr_groups_may_end_txn() - may a transaction marker be appended to @part? Not while its groups are being loaded */
 bool kbr_groups_may_end_txn(const struct kbr_partition *part);
-/** kbr_groups_txn_ended() - @marker was appended to @part; @p says where */
+/** kbr_groups_txn_ended() - notify the groups that @marker was appended to @part, at the offset in @p */
 void kbr_groups_txn_ended(struct kbr_partition *part, const struct kbr_txn_marker *marker,
 			  const struct kbr_produce *p);
 
-/* With the group's lock */
+/* The following functions need the group's lock. */
 
-/** kbr_group_txn_check_locked() - kbr_group_check_commit_locked() for a transaction: who is no member may have one */
+/** kbr_group_txn_check_locked() - like kbr_group_check_commit_locked(), but also lets non-members commit */
 s16 kbr_group_txn_check_locked(struct kbr_group *group, const struct kbr_group_id *id, s64 now);
 
-/** kbr_group_txn_get_locked() - the transaction of that producer, made if need be, with memory for its end; or NULL */
+/** kbr_group_txn_get_locked() - find or create the producer's transaction, with memory for its marker; or NULL */
 struct kbr_group_txn *kbr_group_txn_get_locked(struct kbr_group *group, s64 producer_id);
-/** kbr_group_txn_put_locked() - free it unless something of it waits */
+/** kbr_group_txn_put_locked() - free @txn unless it has held offsets or pending appends */
 void kbr_group_txn_put_locked(struct kbr_group *group, struct kbr_group_txn *txn);
-/** kbr_group_txn_hold_locked() - @entry, taken over, is on disk and waits for the end of @txn */
+/** kbr_group_txn_hold_locked() - take ownership of @entry, which is on disk, and hold it until @txn ends */
 void kbr_group_txn_hold_locked(struct kbr_group *group, struct kbr_group_txn *txn,
 			       struct kbr_group_entry *entry);
 /**
- * kbr_group_txn_settle_locked() - @pending, which belongs to a transaction, has left the list
+ * kbr_group_txn_settle_locked() - complete the transactional append @pending, which is already off the group's list
  * @pending: freed, with its entries
- * @apply: it is on disk; else it was lost
+ * @apply: true if the append is on disk, false if it failed
  */
 void kbr_group_txn_settle_locked(struct kbr_group *group, struct kbr_group_pending *pending,
 				 bool apply);
 /** kbr_group_txn_unstable_locked() - does an offset of that partition wait for the end of a transaction? */
 bool kbr_group_txn_unstable_locked(struct kbr_group *group, const struct kbr_str *topic,
 				   s32 partition);
-/** kbr_group_txn_forget_locked() - free all of them; @group->pending is empty */
+/** kbr_group_txn_forget_locked() - free all transactions of the group; @group->pending must be empty */
 void kbr_group_txn_forget_locked(struct kbr_group *group);
 
-/** kbr_groups_txn_loaded() - a marker was read from partition @index */
+/** kbr_groups_txn_loaded() - apply a transaction marker that was loaded from partition @index */
 void kbr_groups_txn_loaded(struct kbr_groups *groups, u32 index, const struct kbr_txn_marker *marker);
 
 #endif /* _KBR_GROUPS_GROUP_TXN_H */

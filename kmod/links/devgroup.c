@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/*
- * Sends messages about device groups to another broker, one at a time.
- * devgroups/devgroup_cluster.h describes the messages and what follows from the
- * response.
- */
+/* Sends messages about consumer groups of /dev readers to another broker, one at a time (devgroup_cluster.h). */
 #include "codec/proto/proto.h"
 #include "links/fetcher.h"
 

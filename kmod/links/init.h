@@ -3,7 +3,7 @@
 #ifndef _KBR_LINKS_INIT_H
 #define _KBR_LINKS_INIT_H
 
-/** kbr_fetcher_init() - followers fetch from now on; before any broker starts */
+/** kbr_fetcher_init() - register the fetcher's operations; must run before any broker starts */
 void kbr_fetcher_init(void);
 
 #endif /* _KBR_LINKS_INIT_H */

@@ -13,14 +13,14 @@
 #include "broker/topic.h"
 
 /**
- * struct kbr_metadata_broker - what is kept about the broker
+ * struct kbr_metadata_broker - the stored settings of the broker
  * @uid: owner, in the initial user namespace
  * @gid: group
  * @mode: default mode of topics
- * @producer_ids: ids below were reserved for idempotent producers
- * @configs: set by a start or over netlink
- * @dynamic: set by Kafka clients
- * @defaults: set for all brokers of the cluster
+ * @producer_ids: producer ids below this number were reserved for idempotent producers
+ * @configs: configs that were set at the broker's start or over netlink
+ * @dynamic: configs that Kafka clients have set
+ * @defaults: configs that are set for all brokers of the cluster
  */
 struct kbr_metadata_broker {
 	u32 uid;
@@ -33,12 +33,12 @@ struct kbr_metadata_broker {
 };
 
 /**
- * struct kbr_metadata_visitor - who hears what the log says
+ * struct kbr_metadata_visitor - callbacks that receive the result of a replay
  * @broker: the broker's own record, if there is one
  * @topic: each topic that exists at the end of the log
  * @deleted: each topic whose deletion the log still shows
  *
- * All may take over the configs (and zero them). An error ends the replay.
+ * Each callback may take ownership of the config sets that it gets, and must then zero them. An error ends the replay.
  */
 struct kbr_metadata_visitor {
 	int (*broker)(struct kbr_broker *broker, struct kbr_metadata_broker *found,
@@ -48,26 +48,26 @@ struct kbr_metadata_visitor {
 	int (*deleted)(struct kbr_broker *broker, const char *name, const u8 id[16]);
 };
 
-/** kbr_metadata_open() - open or create the log, recover, replay */
+/** kbr_metadata_open() - open or create the metadata log, recover it, and replay its contents to @visitor */
 int kbr_metadata_open(struct kbr_broker *broker, bool clean, s64 recovery_point, s64 start,
 		      const struct kbr_metadata_visitor *visitor, struct kbr_refusal *why);
 /**
- * kbr_metadata_of_topic() - the present state of @topic, whose configs stay its own
+ * kbr_metadata_of_topic() - fill @found with the current state of @topic; the configs are borrowed, not copied
  *
- * Context: operations only, since nobody may alter it meanwhile.
+ * Context: operations only, so that the topic is not altered meanwhile.
  */
 void kbr_metadata_of_topic(struct kbr_topic *topic, struct kbr_topic_record *found);
 /** kbr_metadata_put_topic() - append @topic's new state and sync: the commit point of create and alter */
 int kbr_metadata_put_topic(struct kbr_broker *broker, const struct kbr_topic_record *topic);
 /** kbr_metadata_del_topic() - append the deletion and sync */
 int kbr_metadata_del_topic(struct kbr_broker *broker, const char *name, const u8 id[16]);
-/** kbr_metadata_of_broker() - the same of the broker; the configs stay its own */
+/** kbr_metadata_of_broker() - fill @found with the current state of @broker; the configs are borrowed, not copied */
 void kbr_metadata_of_broker(struct kbr_broker *broker, struct kbr_metadata_broker *found);
 /** kbr_metadata_put_broker() - append the broker's owner, mode and configs, and sync */
 int kbr_metadata_put_broker(struct kbr_broker *broker, const struct kbr_metadata_broker *found);
-/** kbr_metadata_compact() - if most of the log is history: append the present state anew and forget the rest */
+/** kbr_metadata_compact() - if most records are obsolete, append the current state and delete the older records */
 void kbr_metadata_compact(struct kbr_broker *broker);
-/** kbr_metadata_close() - clean stop; @abandon: without touching the disk */
+/** kbr_metadata_close() - close the log cleanly, or with @abandon without touching the disk */
 int kbr_metadata_close(struct kbr_broker *broker, bool abandon);
 
 #endif /* _KBR_METADATA_METADATA_H */

@@ -16,7 +16,7 @@ enum kbr_metadata_type {
 	KBR_METADATA_BROKER_PUT = 3,
 };
 
-/* A topic or a broker with every config at its longest */
+/* Largest value: it fits a topic or a broker with every config at its maximum length. */
 #define KBR_METADATA_VALUE_MAX	(96u << 10)
 
 /**
@@ -42,9 +42,9 @@ size_t kbr_metadata_topic_size(const struct kbr_topic_record *topic);
 /**
  * struct kbr_metadata_value - a decoded value
  * @type: enum kbr_metadata_type
- * @name: of @topic, which points at it
+ * @name: storage for @topic.name
  * @topic: topic or deletion; its configs are the caller's to free
- * @broker: likewise
+ * @broker: the broker's settings; its configs are the caller's to free
  */
 struct kbr_metadata_value {
 	enum kbr_metadata_type type;
@@ -53,7 +53,7 @@ struct kbr_metadata_value {
 	struct kbr_metadata_broker broker;
 };
 
-/** kbr_metadata_broker_free() - free its configs */
+/** kbr_metadata_broker_free() - free the config sets in @broker */
 void kbr_metadata_broker_free(struct kbr_metadata_broker *broker);
 
 /**

@@ -23,7 +23,7 @@ struct kbr_broker;
 
 /**
  * struct kbr_producer_ids - the ids of a broker
- * @last: modulo KBR_PRODUCER_ID_RANGE, the place of the last id in its range
+ * @last: a counter; modulo KBR_PRODUCER_ID_RANGE, it is the position of the last issued id in the broker's range
  * @reserved: how far a version up to 0.3.0 has counted in this directory. It stays in the metadata
  *	log in case that version comes back.
  */
@@ -32,7 +32,7 @@ struct kbr_producer_ids {
 	s64 reserved;
 };
 
-/** kbr_producer_ids_init() - draw the point from which a new @broker counts */
+/** kbr_producer_ids_init() - choose the random starting point of a new @broker's producer ids */
 void kbr_producer_ids_init(struct kbr_broker *broker);
 
 /** kbr_producer_id_take() - the next id, which is positive; any context */

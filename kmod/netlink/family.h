@@ -12,7 +12,7 @@
  * Return: 0 or -errno.
  */
 int kbr_netlink_init(void);
-/** kbr_netlink_exit() - no handler runs and no event is sent any more */
+/** kbr_netlink_exit() - unregister the family; afterwards no handler runs and no event is sent */
 void kbr_netlink_exit(void);
 
 #endif /* _KBR_NETLINK_FAMILY_H */

@@ -17,15 +17,15 @@ static_assert(KBR_SUBJECT_MAX == KBROKER_SUBJECT_MAX && KBR_CIPHER_MAX == KBROKE
 
 /**
  * struct kbr_nl_connection - a connection
- * @broker: its broker
- * @info: its state
+ * @broker: the broker
+ * @info: the state
  */
 struct kbr_nl_connection {
 	struct kbr_broker *broker;
 	struct kbr_connection_info info;
 };
 
-/* What a client says of itself goes to terminals and logs. */
+/* Replace unprintable characters in client-supplied text, because it ends up in terminals and logs. */
 static int kbr_nl_connection_put_text(struct sk_buff *skb, int type, char *text)
 {
 	char *at;
@@ -64,7 +64,7 @@ static int kbr_nl_connection_put_apis(struct sk_buff *skb, const struct kbr_conn
 	return 0;
 }
 
-/* Who the client has proved to be, as Kafka writes it */
+/* Put the authenticated principal in Kafka's form, "User:NAME". */
 static int kbr_nl_connection_put_principal(struct sk_buff *skb,
 					   const struct kbr_connection_info *info)
 {
@@ -112,20 +112,18 @@ static int kbr_nl_connection_fill(struct sk_buff *skb, void *obj)
 	return 0;
 }
 
-/* The id of a request for one connection. */
+/* Read and validate the connection id of a request. */
 static int kbr_nl_connection_get_id(struct genl_info *info, u64 *id)
 {
 	const struct nlattr *attr = info->attrs[KBROKER_A_CONNECTION_ID];
 
 	*id = kbr_nl_get_u64(attr);
-	/* Ids begin with 1. */
 	if (*id)
 		return 0;
 	NL_SET_ERR_MSG_ATTR(info->extack, attr, "connection ids start at 1");
 	return -EINVAL;
 }
 
-/** kbroker_nl_connection_get_doit() - show one connection */
 int kbroker_nl_connection_get_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct kbr_nl_connection conn = { .broker = kbr_nl_broker(info) };
@@ -145,7 +143,7 @@ int kbroker_nl_connection_get_doit(struct sk_buff *skb, struct genl_info *info)
 /**
  * struct kbr_nl_connection_id - the reply to a change
  * @broker: the broker
- * @id: of the connection
+ * @id: the connection's id
  */
 struct kbr_nl_connection_id {
 	struct kbr_broker *broker;
@@ -160,7 +158,6 @@ static int kbr_nl_connection_fill_id(struct sk_buff *skb, void *obj)
 	       kbr_nl_put_u64(skb, KBROKER_A_CONNECTION_ID, conn->id);
 }
 
-/** kbroker_nl_connection_del_doit() - close a connection */
 int kbroker_nl_connection_del_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct kbr_nl_connection_id conn = { .broker = kbr_nl_broker(info) };
@@ -181,10 +178,10 @@ int kbroker_nl_connection_del_doit(struct sk_buff *skb, struct genl_info *info)
  * @info: request, whose handler runs in that process' system call
  * @fd: attribute with the descriptor
  *
- * Requests run in parallel, and listeners and links have locks of their own: the claim keeps a socket
- * from getting two owners.
+ * The claim keeps a socket from getting two owners, since requests run in parallel, and listeners and links have
+ * separate locks.
  *
- * Return: the socket, claimed (kbr_tls_claim()), or an error pointer. If nobody takes it: kbr_nl_put_socket().
+ * Return: the claimed socket (kbr_tls_claim()), or an error pointer. Call kbr_nl_put_socket() unless it is handed on.
  */
 struct socket *kbr_nl_get_socket(struct genl_info *info, const struct nlattr *fd)
 {
@@ -205,7 +202,7 @@ struct socket *kbr_nl_get_socket(struct genl_info *info, const struct nlattr *fd
 	return ERR_PTR(kbr_nl_refused(info, err, &why, fd, 0));
 }
 
-/** kbr_nl_put_socket() - give back the result of kbr_nl_get_socket() */
+/** kbr_nl_put_socket() - unclaim and release a socket from kbr_nl_get_socket() */
 void kbr_nl_put_socket(struct socket *sock)
 {
 	kbr_tls_unclaim(sock);
@@ -245,7 +242,7 @@ int kbroker_nl_connection_new_doit(struct sk_buff *skb, struct genl_info *info)
 	sock = kbr_nl_get_socket(info, info->attrs[KBROKER_A_CONNECTION_FD]);
 	if (IS_ERR(sock))
 		return PTR_ERR(sock);
-	/* The daemon hears of the listeners before the broker runs. */
+	/* The daemon learns of the listeners during the start, so it may hand over clients too early. */
 	err = kbr_broker_check_running(conn.broker, &why) ?:
 	      kbr_server()->connection_add(conn.broker, node ? 0 : kbr_nl_get_u32(listener), sock,
 					   &client, &conn.id, &why);

@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/*
- * The netlink command that shows which logs a member of a cluster has, for a
- * controller that no longer knows.
- */
+/* The netlink command that lists the logs of a cluster member, for a controller that has lost its state. */
 #include <linux/slab.h>
 #include <linux/srcu.h>
 #include <linux/user_namespace.h>
@@ -22,11 +19,11 @@ struct kbr_nl_found_log {
 
 /**
  * struct kbr_nl_found - a message of the dump
- * @live: the topic; NULL: it is a deleted one
- * @kept: the deleted one
- * @record: what is stored about it; of @live only @record.topic, without the configs
+ * @live: the topic; NULL for a deleted topic
+ * @kept: the trash entry of a deleted topic
+ * @record: the topic's stored record; for @live only @record.topic is filled, without the configs
  * @count: entries of @log
- * @log: its logs among KBR_NL_FOUND_STEP partitions
+ * @log: the topic's logs within a range of KBR_NL_FOUND_STEP partitions
  */
 struct kbr_nl_found {
 	struct kbr_topic *live;
@@ -79,7 +76,7 @@ static void kbr_nl_found_add(struct kbr_nl_found *found, u32 index)
 	};
 }
 
-/* The messages of a topic, from partition kbr_nl_dump.nth on */
+/* Put the messages for one topic, beginning at partition kbr_nl_dump.nth. */
 static int kbr_nl_found_put(struct sk_buff *skb, struct netlink_callback *cb, struct kbr_nl_found *found)
 {
 	struct kbr_nl_dump *dump = kbr_nl_dump_of(cb);
@@ -139,7 +136,7 @@ static int kbr_nl_found_deleted(struct sk_buff *skb, struct netlink_callback *cb
 		if (!err)
 			err = kbr_nl_found_put(skb, cb, found);
 		kbr_kept_record_free(&found->record);
-		/* It has just expired, or could not be brought back anyway. */
+		/* Skip a deleted topic that has just expired, or whose damaged record prevents an undelete anyway. */
 		if (err == -ENOENT || err == -EBADMSG) {
 			dump->nth = 0;
 			err = 0;
@@ -175,6 +172,6 @@ int kbroker_nl_found_get_dumpit(struct sk_buff *skb, struct netlink_callback *cb
 		err = kbr_nl_found_live(skb, cb, found) ?: kbr_nl_found_deleted(skb, cb, found);
 	srcu_read_unlock(&broker->io, idx);
 	kfree(found);
-	/* A broker that stops must not seem to have fewer topics. */
+	/* Return a real error even after a partial part, so that a stopping broker does not seem to lack topics. */
 	return err == -EMSGSIZE || !err ? skb->len ?: err : err;
 }

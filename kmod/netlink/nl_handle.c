@@ -18,7 +18,7 @@ struct kbr_nl_handle {
 	struct kbr_handle_info info;
 };
 
-/* How far behind a reader is; nothing while the log is not open. */
+/* Put a reader's position and lag, unless the log is not open. */
 static int kbr_nl_handle_fill_lag(struct sk_buff *skb, struct kbr_nl_handle *handle)
 {
 	struct kbr_partition_lag lag;
@@ -62,7 +62,7 @@ static int kbr_nl_handle_fill(struct sk_buff *skb, void *obj)
 	return 0;
 }
 
-/* The devices that concern one partition, from @dump->nth on. */
+/* Dump the open devices that use one partition, beginning at @dump->nth. */
 static int kbr_nl_handle_dump_partition(struct sk_buff *skb, struct netlink_callback *cb,
 					struct kbr_nl_dump *dump, struct kbr_partition *part)
 {
@@ -90,11 +90,11 @@ int kbroker_nl_handle_get_dumpit(struct sk_buff *skb, struct netlink_callback *c
 	int err;
 
 	err = kbr_nl_dump_begin(cb, dump);
-	/* Opens and closes interrupt this dump, and no other. */
+	/* Count opens and closes into the sequence number, so that they mark only this dump as interrupted. */
 	if (dump->broker)
 		cb->seq += (unsigned int)atomic_read(&dump->broker->handles_changes) << 1;
 	while (!err && (topic = kbr_nl_dump_topic(dump))) {
-		/* Most topics are open nowhere: do not look at ten thousand partitions for it. */
+		/* Most topics have no open device, so skip them without visiting each partition. */
 		if (xa_empty(&topic->handles)) {
 			kbr_nl_dump_topic_done(dump);
 			kbr_topic_put(topic);

@@ -7,7 +7,7 @@
 
 /**
  * struct kbr_nl_hasher - the reply
- * @broker: its broker
+ * @broker: the broker
  * @fd: the descriptor
  */
 struct kbr_nl_hasher {
@@ -23,7 +23,7 @@ static int kbr_nl_hasher_fill(struct sk_buff *skb, void *obj)
 	       kbr_nl_put_u32(skb, KBROKER_A_HASHER_FD, hasher->fd);
 }
 
-/** kbroker_nl_hasher_new_doit() - open the file for the sender of the request, in whose system call it runs */
+/** kbroker_nl_hasher_new_doit() - open the hasher file in the sender's process, in whose system call this runs */
 int kbroker_nl_hasher_new_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct kbr_nl_hasher hasher = { .broker = kbr_nl_broker(info) };

@@ -5,8 +5,8 @@
 
 /**
  * struct kbr_nl_latency - a histogram for kbr_nl_latency_fill()
- * @broker: its broker
- * @topic: its topic, or NULL
+ * @broker: the broker
+ * @topic: the topic, or NULL
  * @api: Kafka's API key
  * @latency: the counts
  */
@@ -49,7 +49,7 @@ static int kbr_nl_latency_fill(struct sk_buff *skb, void *obj)
 	return 0;
 }
 
-/* The histograms that exist of @list, from @next on, which moves along. */
+/* Dump the allocated histograms in @list, beginning at *@next and advancing it. */
 static int kbr_nl_latency_dump(struct sk_buff *skb, struct netlink_callback *cb,
 			       struct kbr_nl_latency *item, const struct kbr_latency *list,
 			       unsigned int count, u32 *next)

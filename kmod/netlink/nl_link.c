@@ -10,7 +10,7 @@
 
 /**
  * kbr_nl_link_send() - send link-ntf
- * @event: of the kind KBR_EVENT_LINK
+ * @event: an event of the kind KBR_EVENT_LINK
  *
  * If the message is lost, the link asks again. Context: as kbr_event_listener.
  */
@@ -38,7 +38,7 @@ static int kbr_nl_link_fill_id(struct sk_buff *skb, void *obj)
 	       kbr_nl_put_u64(skb, KBROKER_A_LINK_ID, kbr_nl_get_u64(info->attrs[KBROKER_A_LINK_ID]));
 }
 
-/** kbroker_nl_link_set_doit() - the daemon has connected to another broker, or cannot */
+/** kbroker_nl_link_set_doit() - receive the daemon's connection to another broker, or its failure to connect */
 int kbroker_nl_link_set_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	const struct nlattr *id = info->attrs[KBROKER_A_LINK_ID];

@@ -25,7 +25,7 @@ static_assert((int)KBR_REQUEST_ENTRIES == (int)KBROKER_REQUEST_KIND_ENTRIES);
 
 /* ---- show ---- */
 
-/** kbr_nl_request_fill_hint() - what a request is about, without what is wanted */
+/** kbr_nl_request_fill_hint() - put a request's id, kind and object, without its parameters */
 int kbr_nl_request_fill_hint(struct sk_buff *skb, const struct kbr_cluster_request *request)
 {
 	const char *topic = kbr_cluster_request_topic(request);
@@ -148,7 +148,7 @@ static int kbr_nl_request_fill(struct sk_buff *skb, void *obj)
 	return 0;
 }
 
-/* The same with entries, which may have what is kept of passwords */
+/* Put a request with its entries, which may contain credentials and so need CAP_NET_ADMIN. */
 static int kbr_nl_request_fill_secret(struct sk_buff *skb, void *obj)
 {
 	const struct kbr_cluster_request *request = obj;
@@ -173,13 +173,12 @@ static int kbr_nl_request_fill_secret(struct sk_buff *skb, void *obj)
 	return 0;
 }
 
-/* What the sender of @request may see */
+/* Choose the fill function by the privileges of @request's sender. */
 static kbr_nl_fill kbr_nl_request_fill_for(struct sk_buff *request)
 {
 	return netlink_capable(request, CAP_NET_ADMIN) ? kbr_nl_request_fill_secret : kbr_nl_request_fill;
 }
 
-/** kbroker_nl_request_get_doit() - show one open request */
 int kbroker_nl_request_get_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	const struct nlattr *id = info->attrs[KBROKER_A_REQUEST_ID];
@@ -196,7 +195,6 @@ int kbroker_nl_request_get_doit(struct sk_buff *skb, struct genl_info *info)
 	return err;
 }
 
-/** kbroker_nl_request_dump_start() - begin a dump of open requests */
 int kbroker_nl_request_dump_start(struct netlink_callback *cb)
 {
 	int err = kbroker_nl_dump_start(cb);
@@ -236,7 +234,6 @@ static int kbr_nl_request_fill_answered(struct sk_buff *skb, void *obj)
 			      kbr_nl_get_u64(info->attrs[KBROKER_A_REQUEST_ID]));
 }
 
-/** kbroker_nl_request_set_doit() - answer an open request */
 int kbroker_nl_request_set_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	const struct nlattr *message = info->attrs[KBROKER_A_REQUEST_MESSAGE];

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * Netlink commands that show transactional ids and abort their transactions. Each id has a
- * coordinator, which alone knows it.
+ * Netlink commands that show transactional ids and abort their transactions. Only an id's coordinator knows its state.
  */
 #include "codec/kafka_error.h"
 #include "devtxns/devtxn.h"
@@ -19,14 +18,14 @@ static_assert((int)KBR_TXN_COMPLETE_COMMIT == (int)KBROKER_TRANSACTION_STATE_COM
 static_assert((int)KBR_TXN_COMPLETE_ABORT == (int)KBROKER_TRANSACTION_STATE_COMPLETE_ABORT);
 static_assert((int)KBR_TXN_DEAD == (int)KBROKER_TRANSACTION_STATE_DEAD);
 
-/* Partitions that are listed: with the longest names they fit into one message */
+/* Maximum number of partitions listed; this many fit into one message even with the longest names. */
 #define KBR_NL_TXN_PARTITIONS	200
 
 /**
  * struct kbr_nl_txn - a transactional id
- * @broker: its coordinator
- * @info: what it is
- * @listed: partitions to list
+ * @broker: the coordinator
+ * @info: the id's state
+ * @listed: maximum number of partitions to list
  */
 struct kbr_nl_txn {
 	struct kbr_broker *broker;
@@ -50,7 +49,7 @@ static int kbr_nl_txn_fill_partitions(struct sk_buff *skb, const struct kbr_nl_t
 	return 0;
 }
 
-/* Which process has an open transaction of a device? */
+/* For a device transaction, put the process that has it open. */
 static int kbr_nl_txn_fill_owner(struct sk_buff *skb, const struct kbr_nl_txn *txn)
 {
 	char comm[TASK_COMM_LEN];
@@ -85,7 +84,7 @@ static int kbr_nl_txn_fill(struct sk_buff *skb, void *obj)
 	return kbr_nl_txn_fill_partitions(skb, txn);
 }
 
-/* The id that a request names: a reference and what it is; NULL with @err, which was refused */
+/* Get a reference to the id that the request names, and its state in @found. On refusal return NULL and set *@err. */
 static struct kbr_txn *kbr_nl_txn_find(struct genl_info *info, struct kbr_txn_info *found, int *err)
 {
 	const struct nlattr *attr = info->attrs[KBROKER_A_TRANSACTION_ID];
@@ -113,7 +112,6 @@ static struct kbr_txn *kbr_nl_txn_find(struct genl_info *info, struct kbr_txn_in
 	return NULL;
 }
 
-/** kbroker_nl_transaction_get_doit() - show one transactional id */
 int kbroker_nl_transaction_get_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	struct kbr_nl_txn show = { .broker = kbr_nl_broker(info), .listed = KBR_NL_TXN_PARTITIONS };
@@ -202,7 +200,7 @@ static int kbr_nl_txn_abort(struct genl_info *info)
 	return err ?: kbr_nl_reply(info, kbr_nl_txn_fill_name, info);
 }
 
-/* In a worker: the references that the core had for the request are dropped. */
+/* Runs in the worker. The core has dropped the request's references by now, so look the objects up again. */
 static int kbr_nl_txn_abort_deferred(struct sk_buff *skb, struct genl_info *info)
 {
 	int err = kbr_nl_pre_doit(NULL, skb, info);
@@ -214,7 +212,6 @@ static int kbr_nl_txn_abort_deferred(struct sk_buff *skb, struct genl_info *info
 	return err;
 }
 
-/** kbroker_nl_transaction_abort_doit() - abort the transaction of a transactional id */
 int kbroker_nl_transaction_abort_doit(struct sk_buff *skb, struct genl_info *info)
 {
 	return kbr_nl_deferred_do(skb, info, kbr_nl_txn_abort_deferred);

@@ -5,17 +5,17 @@
 
 #include "auth/acl.h"
 
-/* The kind of the entries that are ACLs: the name of each has all of it */
+/* The kind of the metadata entries (name-value pairs) that store ACLs. The name holds the ACL; the value is empty. */
 #define KBR_ACL_ENTRY	"acl"
 
-/* Most filters for one change: each is compared with all ACLs */
+/* Maximum number of filters in one change, because each is compared with every ACL */
 #define KBR_ACL_FILTERS_MAX	1000
 
 /**
- * kbr_acl_alter() - start the operation that creates ACLs, or deletes some: all at once, or none
+ * kbr_acl_alter() - start the operation that creates or deletes ACLs, atomically
  * @acls: the ACLs, or filters (@remove)
  * @count: entries of @acls, 1 to KBR_ACLS_MAX or KBR_ACL_FILTERS_MAX
- * @op_id: out: its id
+ * @op_id: out: the operation's id
  *
  * In a cluster, the controller makes the change for all brokers.
  * Return: 0; -EINVAL; -E2BIG; -ENOMEM; as kbr_entries_check(); in a cluster also -ENOENT.
@@ -23,9 +23,9 @@
 int kbr_acl_alter(struct kbr_broker *broker, const struct kbr_acl *acls, u32 count, bool remove, u32 *op_id,
 		  struct kbr_refusal *why);
 
-/** kbr_acl_set_entry() - check an entry of the cluster: 0, -EBADMSG. kbr_acl_take_entries() uses it */
+/** kbr_acl_set_entry() - validate one ACL from the controller, for kbr_acl_take_entries() to apply; 0, -EBADMSG */
 int kbr_acl_set_entry(struct kbr_broker *broker, char *name, char *value);
-/** kbr_acl_take_entries() - use the ACLs among the entries of the cluster, all at once; 0, -ENOMEM */
+/** kbr_acl_take_entries() - rebuild the ACL table from the ACLs that the controller has sent; 0, -ENOMEM */
 int kbr_acl_take_entries(struct kbr_broker *broker);
 
 #endif /* _KBR_OPS_ACL_OPS_H */

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * What the folders above broker/ keep for each broker. struct kbr_broker has a
- * pointer to each of these, so that it need not know what is in them.
+ * The per-broker state of the layers above broker/. struct kbr_broker only has pointers to these parts, so that broker/
+ * does not depend on their definitions.
  */
 #ifndef _KBR_OPS_BROKER_PARTS_H
 #define _KBR_OPS_BROKER_PARTS_H
 
 struct kbr_broker;
 
-/** kbr_broker_parts_alloc() - allocate and initialize them, for a new broker; 0, -ENOMEM */
+/** kbr_broker_parts_alloc() - allocate and initialize the parts of a new broker; 0, -ENOMEM */
 int kbr_broker_parts_alloc(struct kbr_broker *broker);
-/** kbr_broker_parts_free() - free them with the broker, which may have none */
+/** kbr_broker_parts_free() - free the parts of @broker, if they were allocated */
 void kbr_broker_parts_free(struct kbr_broker *broker);
 
 #endif /* _KBR_OPS_BROKER_PARTS_H */

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * What a start does, on the broker's ordered queue: take the directory, learn
- * the topics, open and recover their logs in parallel, tidy up. The other files of
- * the directory are in metadata/broker_dir.c, directories without a topic in
- * broker_stray.c.
+ * The steps of a broker's start, which run on its ordered queue: lock the directory, read the topics, open and recover
+ * their logs in parallel, and clean up. metadata/broker_dir.c handles the directory's other files, and broker_stray.c
+ * handles directories without a topic.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
@@ -34,13 +33,13 @@
 #include "ops/entry_ops.h"
 #include "txn/txn.h"
 
-/* ---- what storage tells ---- */
+/* ---- callbacks from storage ---- */
 
 static void kbr_start_synced(struct kbr_log *log, int err)
 {
 	struct kbr_broker *broker = container_of(log->env, struct kbr_broker, env);
 
-	/* The metadata log has no waiters but the operation that looks itself. */
+	/* The metadata log has no partition to wake: the operation that writes it checks the sync itself. */
 	if (log != broker->metadata_log)
 		kbr_partition_advance(kbr_partition_of(log), err);
 }
@@ -57,7 +56,7 @@ static int kbr_start_set_aside(struct kbr_log *log, struct kbr_log_rest *rest)
 
 	if (log != broker->metadata_log)
 		return kbr_trash_copy_rest(kbr_partition_of(log), rest);
-	/* No tool could bring these back. The directories of topics that they had created are kept. */
+	/* No tool could restore metadata records, so no copy is made. The directories of the lost topics are kept. */
 	pr_warn("%s: %s: the log ends at damage at offset %lld; the changes of topics and configs behind it are lost\n",
 		broker->name, log->name, rest->from.offset);
 	return 0;
@@ -101,11 +100,11 @@ static int kbr_start_env(struct kbr_broker *broker)
 	return 0;
 }
 
-/* ---- what the metadata log tells ---- */
+/* ---- callbacks from the replay of the metadata log ---- */
 
 /*
- * The configs given at this start replace those that were kept. A line of a file is given at every
- * start: only a new one replaces what was kept in finer units, which may be the later change.
+ * The configs given at this start override the stored ones. A config file repeats its lines at every start, so only a
+ * changed value displaces a stored config in finer units (such as ms for hours), which may be the later change.
  */
 static int kbr_start_merge_configs(struct kbr_broker *broker, const struct kbr_config_set *kept,
 				   struct kbr_refusal *why)
@@ -292,7 +291,7 @@ static int kbr_start_open_partitions(struct kbr_broker *broker)
 	return READ_ONCE(broker->give_up) ? -ECANCELED : 0;
 }
 
-/* ---- in order ---- */
+/* ---- the sequence of a start ---- */
 
 bool kbr_broker_directory_id(struct kbr_broker *broker, u8 id[16])
 {
@@ -342,7 +341,7 @@ static void kbr_start_replay_journal(struct kbr_broker *broker, bool announced)
 	struct kbr_journal_report report;
 
 	kbr_journal_replay(&broker->env.journal, announced, &report);
-	/* The reserve may be all that the segments lack. */
+	/* The disk is full: free the reserve file, which may be enough for the replay, and retry. */
 	if (report.err == -ENOSPC && !kbr_dir_unlink(broker->dir, KBR_RESERVE_FILE) && !kbr_dir_sync(broker->dir, ""))
 		kbr_journal_replay(&broker->env.journal, announced, &report);
 	if (report.err)
@@ -356,7 +355,7 @@ static void kbr_start_replay_journal(struct kbr_broker *broker, bool announced)
 			report.bytes, report.logs - report.failed - report.lost);
 }
 
-/* Let the topics be found. */
+/* Allocate the topics' device minors and mark the topics active, so that lookups find them. */
 static int kbr_start_publish_topics(struct kbr_broker *broker)
 {
 	struct kbr_topic *topic;
@@ -412,7 +411,7 @@ static int kbr_start_steps(struct kbr_broker *broker, struct kbr_refusal *why)
 	kbr_broker_dir_load_epoch(broker);
 	kbr_expiry_start(broker);
 	WRITE_ONCE(broker->clean, start->clean);
-	/* a clean stop wrote them last of all */
+	/* Only a clean stop leaves checkpoint files that are known to be current. */
 	WRITE_ONCE(broker->checkpoints_unknown, !start->clean);
 	kbr_start_delete_leftovers(broker);
 	kbr_start_replay_journal(broker, journal);
@@ -426,12 +425,12 @@ static int kbr_start_steps(struct kbr_broker *broker, struct kbr_refusal *why)
 		err = kbr_start_tidy(broker);
 	if (err)
 		return err;
-	/* After retention's and recovery's files: it yields to them. */
+	/* Create the reserve file only after recovery, whose files have priority for the disk space. */
 	kbr_reserve_make(broker);
 	err = kbr_broker_save_epoch(broker);
 	if (!err || err == -ENOSPC)
 		err = kbr_start_keep_broker(broker);
-	/* A full disk must not keep what is there from being read. */
+	/* Start even on a full disk, so that the existing records can be read. */
 	if (err == -ENOSPC)
 		err = 0;
 	if (err)
@@ -505,7 +504,7 @@ int kbr_broker_bring_up(struct kbr_broker *broker, struct kbr_op *op, struct kbr
 		kbr_groups_stop(broker);
 		kbr_server()->stop(broker, false);
 		kbr_broker_take_down(broker, false, NULL);
-		/* Nothing was appended: what was clean still is. */
+		/* The failed start appended nothing, so restore the clean shutdown marker. */
 		if (start->clean)
 			kbr_broker_dir_put_marker(broker, broker->previous_epoch);
 	}

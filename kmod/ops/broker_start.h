@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/*
- * What a broker's start does. struct kbr_start, with which it works, is for
- * broker_start.c and broker_stray.c alone.
- */
+/* The steps of a broker's start. Only broker_start.c and broker_stray.c use struct kbr_start. */
 #ifndef _KBR_OPS_START_H
 #define _KBR_OPS_START_H
 
@@ -21,22 +18,22 @@ struct kbr_deleted {
 
 /**
  * struct kbr_start - the state of one start
- * @op: its operation
+ * @op: the operation
  * @clean: the broker stopped cleanly before
  * @recovery: recovery points as checkpointed
  * @starts: log starts as checkpointed
- * @hws: high watermarks as checkpointed, for members
- * @cleaned: up to where logs were compacted, as checkpointed
- * @has_kept: @kept was in the metadata log, and no config of this start differs
- * @kept: the broker's owner and mode as kept (no configs)
+ * @hws: high watermarks as checkpointed; only for a broker in a cluster
+ * @cleaned: offsets up to which the logs were compacted, as checkpointed
+ * @has_kept: the metadata log had a record for the broker (@kept), and this start changes none of its configs
+ * @kept: the broker's owner and mode as stored in the metadata log, without configs
  * @deleted: topics that were deleted
  * @parts: all partitions
  * @count: entries of @parts
  * @next: next of @parts to open
- * @done: how many were opened
- * @failed: how many could not be, or are damaged
- * @scanned_bytes: read by recovery
- * @cut_bytes: cut off as torn
+ * @done: number of partitions processed
+ * @failed: number of partitions that failed to open or are damaged
+ * @scanned_bytes: bytes that recovery has read
+ * @cut_bytes: bytes of torn batches that recovery has truncated
  */
 struct kbr_start {
 	struct kbr_op *op;
@@ -57,14 +54,14 @@ struct kbr_start {
 	atomic64_t cut_bytes;
 };
 
-/** kbr_broker_configure_env() - put those of its configs into effect that storage obeys for all logs */
+/** kbr_broker_configure_env() - pass the broker configs that apply to all logs to the storage layer */
 void kbr_broker_configure_env(struct kbr_broker *broker);
-/** kbr_broker_directory_id() - directory.id, also while the broker starts; false and zeroes: it has none yet */
+/** kbr_broker_directory_id() - copy directory.id, also during a start; false and zeroes: the broker has none yet */
 bool kbr_broker_directory_id(struct kbr_broker *broker, u8 id[16]);
-/** kbr_broker_check_membership() - does @config suit a broker that stands alone, or a member? -EINVAL */
+/** kbr_broker_check_membership() - is @config valid for @broker, as a standalone broker or a member? 0, -EINVAL */
 int kbr_broker_check_membership(struct kbr_broker *broker, const struct kbr_broker_config *config,
 				struct kbr_refusal *why);
-/** kbr_broker_bring_up() - everything between the directory and RUNNING; on error all is taken back */
+/** kbr_broker_bring_up() - run all steps of a start up to the state RUNNING; undoes them on error */
 int kbr_broker_bring_up(struct kbr_broker *broker, struct kbr_op *op, struct kbr_refusal *why);
 
 #endif /* _KBR_OPS_START_H */

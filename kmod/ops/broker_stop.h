@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* What a broker's stop does; see broker_stop.c. */
+/* The steps of a broker's stop; see broker_stop.c. */
 #ifndef _KBR_OPS_BROKER_STOP_H
 #define _KBR_OPS_BROKER_STOP_H
 
@@ -9,9 +9,9 @@ struct kbr_broker;
 struct kbr_op;
 struct work_struct;
 
-/** kbr_broker_stop_work() - kbr_broker.stop: the whole stop, on the ordered queue */
+/** kbr_broker_stop_work() - the work function of kbr_broker.stop, which runs the whole stop on the ordered queue */
 void kbr_broker_stop_work(struct work_struct *work);
-/** kbr_broker_take_down() - close all logs; @clean: checkpoints and the marker too */
+/** kbr_broker_take_down() - close all logs; if @clean, also write the checkpoints and the clean shutdown marker */
 void kbr_broker_take_down(struct kbr_broker *broker, bool clean, struct kbr_op *op);
 
 #endif /* _KBR_OPS_BROKER_STOP_H */

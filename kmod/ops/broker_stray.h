@@ -7,9 +7,9 @@
 
 struct kbr_broker;
 
-/** kbr_start_delete_leftovers() - remove directories of deleted logs; what can't be removed stays */
+/** kbr_start_delete_leftovers() - remove the directories of deleted logs; a failure is only logged */
 void kbr_start_delete_leftovers(struct kbr_broker *broker);
-/** kbr_start_tidy() - deal with partition directories that no topic has */
+/** kbr_start_tidy() - at a start, move to the trash, remove or rename partition directories that no topic owns */
 int kbr_start_tidy(struct kbr_broker *broker);
 
 #endif /* _KBR_OPS_BROKER_STRAY_H */

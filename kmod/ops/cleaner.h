@@ -6,9 +6,9 @@
 struct kbr_broker;
 struct work_struct;
 
-/** kbr_cleaner_kick() - look for something to compact now: the broker runs, or configs were altered */
+/** kbr_cleaner_kick() - look for a partition to compact now, after a start or a config change */
 void kbr_cleaner_kick(struct kbr_broker *broker);
-/** kbr_cleaner_work() - kbr_broker.cleaner: go on with a partition, or choose the next */
+/** kbr_cleaner_work() - work function of the log cleaner: continue compacting a partition, or choose the next one */
 void kbr_cleaner_work(struct work_struct *work);
 
 #endif /* _KBR_OPS_CLEANER_H */

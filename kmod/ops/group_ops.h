@@ -9,24 +9,23 @@
 #include "groups/group.h"
 
 /**
- * kbr_group_reset() - commit offsets for a group without members, made if it is not there
- * @broker: its broker
+ * kbr_group_reset() - commit offsets for a group without members, creating the group if needed
  * @name: name of the group, 1 to KBR_GROUP_NAME_MAX bytes
- * @offsets: topic, partition and offset count; copied
- * @count: how many
+ * @offsets: only topic, partition and offset are used; copied
+ * @count: entries of @offsets
  * @op_id: out: operation to watch
- * @why: gets the sentence
+ * @why: out: the reason for a refusal
  *
- * Return: 0; -EBUSY it has members; -ENODEV the broker does not run; -ENOMEM.
+ * Return: 0; -EBUSY the group has members; -ENODEV the broker is not running; -ENOMEM.
  */
 int kbr_group_reset(struct kbr_broker *broker, const char *name,
 		    const struct kbr_group_offset *offsets, unsigned int count, u32 *op_id,
 		    struct kbr_refusal *why);
-/** kbr_group_forget() - delete committed offsets; as kbr_group_reset(), but the group is there: -ENOENT */
+/** kbr_group_forget() - delete committed offsets; as kbr_group_reset(), but -ENOENT if the group is missing */
 int kbr_group_forget(struct kbr_broker *broker, const char *name,
 		     const struct kbr_group_offset *offsets, unsigned int count, u32 *op_id,
 		     struct kbr_refusal *why);
-/** kbr_group_change_share() - kbr_group_reset() or, without @set, kbr_group_forget() for a share group; -EOPNOTSUPP */
+/** kbr_group_change_share() - commit (@set) or delete offsets of a share group; as kbr_group_reset(), or -EOPNOTSUPP */
 int kbr_group_change_share(struct kbr_broker *broker, const char *name, bool set,
 			   const struct kbr_group_offset *offsets, unsigned int count, u32 *op_id,
 			   struct kbr_refusal *why);
@@ -34,7 +33,7 @@ int kbr_group_change_share(struct kbr_broker *broker, const char *name, bool set
 int kbr_group_remove(struct kbr_broker *broker, const char *name, u32 *op_id,
 		     struct kbr_refusal *why);
 
-/** kbr_group_refuse() - the errno of Kafka's @code, and the sentence for it; 0 if it is none */
+/** kbr_group_refuse() - convert the Kafka error @code to an errno and a message; 0 for no error */
 int kbr_group_refuse(struct kbr_broker *broker, struct kbr_refusal *why, s16 code,
 		     const char *name);
 

@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/*
- * Groups that another broker of the cluster coordinates: looking at them, and
- * changing them.
- */
+/* Reads and changes groups that another broker of the cluster coordinates. */
 #ifndef _KBR_OPS_GROUP_REMOTE_H
 #define _KBR_OPS_GROUP_REMOTE_H
 
@@ -12,19 +9,16 @@
 
 /**
  * kbr_group_change_there() - have the coordinator of group @name change it
- * @key: KBR_API_OFFSET_COMMIT, as nobody's member; KBR_API_OFFSET_DELETE;
- *	their counterparts for share groups; KBR_API_DELETE_GROUPS
- * @name: the group
- * @offsets: which; not for DELETE_GROUPS
- * @count: how many
- * @code: out: with 0: the first of Kafka's errors that it said, 0 none
- * @sent: false at first; true: one that lost its connection may have done it
+ * @key: KBR_API_OFFSET_COMMIT (sent without a member id), KBR_API_OFFSET_DELETE, their counterparts for share groups,
+ *	or KBR_API_DELETE_GROUPS
+ * @offsets: the offsets to set or delete; unused for DELETE_GROUPS
+ * @count: entries of @offsets
+ * @code: out, if 0 is returned: the first Kafka error in the response, or 0
+ * @sent: initially false; set once an attempt has lost its connection, and so may have taken effect
  *
- * One that can't be reached, or coordinates it no more, is asked again, or the
- * next one is, for 30 s. Context: process; killable.
+ * Retries for 30 s while the coordinator is unreachable or moves. Context: process; killable.
  *
- * Return: 0; -EREMOTE: this broker coordinates it; what kbr_call_wait() and
- * kbr_groups_coordinator() return.
+ * Return: 0; -EREMOTE this broker coordinates the group; an error of kbr_call_wait() or kbr_groups_coordinator().
  */
 int kbr_group_change_there(struct kbr_broker *broker, s16 key, const struct kbr_str *name,
 			   const struct kbr_group_offset *offsets, unsigned int count, s16 *code,
@@ -34,13 +28,13 @@ int kbr_group_change_there(struct kbr_broker *broker, s16 key, const struct kbr_
 #define KBR_GROUP_VIEW_MS	5000
 
 /**
- * struct kbr_group_page - a page, to be read entry by entry
- * @buf: it, from kvmalloc(); NULL: none
- * @owner: node.id of the broker that has told it, -1 it is this one, standalone
- * @more: there is another one, from @next on
- * @next: its texts are in @buf
- * @left: entries that were not read
- * @r: where the next one is
+ * struct kbr_group_page - one page of a listing of groups, members and offsets, to be read entry by entry
+ * @buf: the page's bytes, from kvmalloc(); NULL: no page
+ * @owner: node.id of the broker that produced the page; -1: this broker, standalone
+ * @more: another page follows, beginning at @next
+ * @next: the position of the next page; its strings point into @buf
+ * @left: number of unread entries
+ * @r: reader at the next entry
  */
 struct kbr_group_page {
 	u8 *buf;
@@ -52,23 +46,21 @@ struct kbr_group_page {
 };
 
 /**
- * kbr_group_page_get() - the page that begins at @from, of the groups of one broker
- * @page: gets it; what it held is given back, and @from may be @page->next
- * @owner: node.id of the broker to ask; this one's, or -1: it is this one.
- *	Ignored with @from->one: who coordinates the group is asked
- * @why: gets the sentence
+ * kbr_group_page_get() - fetch one page of a broker's listing of groups, beginning at position @from
+ * @page: out; its previous contents are freed, and @from may be @page->next
+ * @owner: node.id of the broker to ask; -1: this broker. With @from->one the group's coordinator is asked instead
+ * @why: out: the reason for a refusal
  *
  * Context: process; killable; waits KBR_GROUP_VIEW_MS at most.
- * Return: 0; -ENOENT there is no such group; -EAGAIN it is being loaded, or
- * nobody coordinates it now; -ETIMEDOUT the broker does not answer; -EINTR;
- * -ENODEV the broker stops; -ENOMEM; -EPROTO the answer makes no sense.
+ * Return: 0; -ENOENT no such group; -EAGAIN the group is being loaded or has no coordinator; -ETIMEDOUT the other
+ * broker does not respond; -EINTR; -ENODEV this broker is stopping; -ENOMEM; -EPROTO malformed response.
  */
 int kbr_group_page_get(struct kbr_broker *broker, s32 owner, const struct kbr_group_place *from,
 		       struct kbr_group_page *page, struct kbr_refusal *why);
 void kbr_group_page_free(struct kbr_group_page *page);
 /**
- * kbr_group_next_coordinator() - who else coordinates groups?
- * @after: the one before, -1: the first
+ * kbr_group_next_coordinator() - iterate over the other brokers that coordinate groups
+ * @after: the previous result; -1: start
  *
  * Return: node.id of the next other broker that leads a partition of
  * __consumer_offsets; -1: none.

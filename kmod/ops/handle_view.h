@@ -5,7 +5,7 @@
 
 #include "broker/handle.h"
 
-/** struct kbr_handle_info - a copy for netlink */
+/** struct kbr_handle_info - a snapshot of an open device, for netlink */
 struct kbr_handle_info {
 	s32 partition;
 	pid_t pid;
@@ -19,8 +19,8 @@ struct kbr_handle_info {
 };
 
 /**
- * kbr_handle_next() - the next open device that concerns @partition (-1: any)
- * @from: 0 at first; then where to go on
+ * kbr_handle_next() - fill @info with the next open /dev file of @topic that uses @partition (-1: any)
+ * @from: the iteration cursor; initially 0
  *
  * Return: false: there is none left.
  */

@@ -9,9 +9,9 @@
 /**
  * kbr_mapping_alter() - start the operation that maps @principal to @user
  * @user: NULL: the mapping is deleted
- * @op_id: out: its id
+ * @op_id: out: the operation's id
  *
- * In a cluster, the controller does it for all brokers.
+ * In a cluster, the controller makes the change for all brokers.
  * Return: 0; -EINVAL; -ENOENT there is none to delete; as kbr_entries_check(); -ENOMEM.
  */
 int kbr_mapping_alter(struct kbr_broker *broker, const char *principal, const struct kbr_unix_user *user,

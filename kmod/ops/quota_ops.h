@@ -7,10 +7,10 @@
 #include "base/refusal.h"
 
 /**
- * struct kbr_quota_change - other limits for an entity
- * @entity: for whom
- * @given: which limits change, a bit for each kind
- * @limits: the new ones; 0: none
+ * struct kbr_quota_change - new limits for a quota entity
+ * @entity: the user, client id, address or cgroup
+ * @given: bit mask of the limit kinds that change
+ * @limits: the new limits; 0: unlimited
  */
 struct kbr_quota_change {
 	struct kbr_quota_entity entity;
@@ -20,11 +20,9 @@ struct kbr_quota_change {
 
 /**
  * kbr_quota_alter() - start the operation that makes @change
- * @validate_only: only check whether it can be made
- * @op_id: out: its id
+ * @op_id: out: the operation's id
  *
- * Return: 0; -EINVAL; -ENOENT it removes the limits of an entity that has none; as
- * kbr_entries_check(); -ENOMEM.
+ * Return: 0; -EINVAL; -ENOENT the change removes limits from an entity that has none; as kbr_entries_check(); -ENOMEM.
  */
 int kbr_quota_alter(struct kbr_broker *broker, const struct kbr_quota_change *change, bool validate_only,
 		    u32 *op_id, struct kbr_refusal *why);

@@ -6,12 +6,12 @@
 #include "broker/replica.h"
 
 /**
- * struct kbr_replica_item - one partition
+ * struct kbr_replica_item - the controller's decision about one partition
  * @topic: name of its topic
  * @id: UUID of its topic
- * @partition: its number
- * @state: what is said of it
- * @made: its log was made by this operation
+ * @partition: partition number
+ * @state: the controller's decision: leader, replicas and in-sync set
+ * @made: this operation has created the partition's log
  */
 struct kbr_replica_item {
 	char topic[KBR_TOPIC_NAME_MAX + 1];
@@ -22,11 +22,10 @@ struct kbr_replica_item {
 };
 
 /**
- * kbr_replica_set() - be what the controller says, partition by partition
+ * kbr_replica_set() - apply the controller's decisions, partition by partition
  * @items: an array for kvfree(), taken over on success
  * @count: 1..KBROKER_REPLICA_SET_MAX
- * @op_id: out: operation that does it; one that can't be done does not keep
- *	the others from it, and its error is that of the operation
+ * @op_id: out: the operation's id. An item that fails does not stop the others; the operation ends with the first error
  *
  * Return: 0; -EINVAL not a member of a cluster; -ENODEV not running; -ENOMEM.
  */

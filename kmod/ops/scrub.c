@@ -17,9 +17,9 @@
 #include "broker/topic.h"
 #include "ops/scrub.h"
 
-/* At most so much in one run, however long the pause was */
+/* Maximum bytes for one run, however long the pause before it was */
 #define KBR_SCRUB_BYTES_MAX	(64u << 20)
-/* One call of storage, so that a deletion need not wait for long */
+/* Bytes for one I/O section; small, so that a topic's deletion does not wait long */
 #define KBR_SCRUB_STEP_BYTES	(1u << 20)
 /* The scrub charges this for opening an active segment, so that one run does not open many small ones. */
 #define KBR_SCRUB_OPEN_BYTES	(64u << 10)
@@ -27,8 +27,8 @@
 #define KBR_SCRUB_PARTITIONS	1000
 
 /*
- * The active segment may stay for days, and no follower gets past damage in it. It is read only while another replica
- * is in sync: otherwise the partition would stop for nothing.
+ * Is another replica in sync? Only then is the active segment checked. That segment may stay for days, and damage in it
+ * blocks followers; but without a good copy, finding the damage would only stop the partition.
  */
 static bool kbr_scrub_has_copy(struct kbr_partition *part)
 {
@@ -39,7 +39,7 @@ static bool kbr_scrub_has_copy(struct kbr_partition *part)
 	       state.isr.count > kbr_id_set_has(&state.isr, READ_ONCE(part->topic->broker->id));
 }
 
-/* Read a step of @part, and take it from @budget; true once the partition is through. */
+/* Check one step of @part and subtract it from @budget. Return: true once the partition is finished. */
 static bool kbr_scrub_step(struct kbr_partition *part, u64 *budget)
 {
 	u64 step = min_t(u64, *budget, KBR_SCRUB_STEP_BYTES);
@@ -58,7 +58,7 @@ static bool kbr_scrub_step(struct kbr_partition *part, u64 *budget)
 			*budget -= step;
 		else if (active && kbr_log_size(&part->log))
 			*budget -= min(step, kbr_log_size(&part->log) + KBR_SCRUB_OPEN_BYTES);
-		/* What delete-records took out of the log may still be in the file. */
+		/* Ignore damage below the log start: deleted records may still be in the file. */
 		if (damage.offset >= 0 && damage.end <= kbr_log_start(&part->log))
 			damage.offset = -1;
 	}
@@ -71,8 +71,8 @@ static bool kbr_scrub_step(struct kbr_partition *part, u64 *budget)
 }
 
 /*
- * The partition that the scrub is in, with its topic's reference in @topic; NULL: there is none.
- * @laps counts how often it began with the first one.
+ * Return the partition that the scrub is at, or NULL, with a reference to its topic in *@topic. *@laps counts how often
+ * the scrub wrapped around to the first topic.
  */
 static struct kbr_partition *kbr_scrub_current(struct kbr_broker *broker, struct kbr_topic **topic,
 					       unsigned int *laps)
@@ -96,10 +96,8 @@ static struct kbr_partition *kbr_scrub_current(struct kbr_broker *broker, struct
 	return kbr_topic_partition(*topic, 0);
 }
 
-/**
- * kbr_scrub_run() - read what the time since the last run allows
- * @broker: whose logs
- * @now_ms: clock
+/*
+ * Check as many bytes as the rate allows for the time since the last run.
  *
  * Context: upkeep's worker.
  */
@@ -118,7 +116,7 @@ void kbr_scrub_run(struct kbr_broker *broker, s64 now_ms)
 		part = kbr_scrub_current(broker, &topic, &laps);
 		if (!part)
 			break;
-		/* all were looked at since the first lap ended: there is nothing more to read */
+		/* A second wrap-around means that this run has visited every partition. */
 		if (laps > 1) {
 			kbr_topic_put(topic);
 			break;

@@ -7,13 +7,13 @@
 #include "ops/txn_abort.h"
 #include "txn/txn_wait.h"
 
-/* How long all markers may take, ms */
+/* Timeout for writing all abort markers, ms */
 #define KBR_TXN_ABORT_MS	30000
 
 /**
- * struct kbr_txn_takeover - a new producer takes over an id
+ * struct kbr_txn_takeover - aborts a transaction by acting as a new producer of its transactional id
  * @call: see txn_wait.h
- * @info: of the id
+ * @info: the transactional id's state
  */
 struct kbr_txn_takeover {
 	struct kbr_txn_call call;

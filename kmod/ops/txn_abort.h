@@ -7,13 +7,11 @@
 
 /**
  * kbr_txn_abort_of() - abort the transaction of an id that this broker coordinates
- * @info: of the id
  *
- * As if a new producer took over the id: the old one is refused from then on. Waits until the
- * transaction has ended.
+ * Fences the current producer as if a new one had taken over the id, and waits until the transaction has ended.
  *
- * Context: process; sleeps. Return: 0; -ETIMEDOUT it is still being aborted; -EINTR; -EREMOTE
- * another broker coordinates the id by now; -EINVAL it has ended meanwhile; -EAGAIN try again.
+ * Context: process; sleeps. Return: 0; -ETIMEDOUT the abort is still in progress; -EINTR; -EREMOTE another broker
+ * coordinates the id by now; -EINVAL the transaction has already ended; -EAGAIN try again.
  */
 int kbr_txn_abort_of(struct kbr_broker *broker, const struct kbr_txn_info *info);
 

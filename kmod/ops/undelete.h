@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* What is done with deleted topics: bring them back, or remove their files. */
+/* Undeletes deleted topics, or purges their files. */
 #ifndef _KBR_OPS_UNDELETE_H
 #define _KBR_OPS_UNDELETE_H
 
@@ -9,10 +9,10 @@
 
 /**
  * kbr_topic_undelete() - bring the topic back that was last deleted under @name, as an operation
- * @id: it must have this id; NULL: any
- * @as: its new name; NULL: @name
+ * @id: the topic must have this id; NULL: any
+ * @as: the name of the restored topic; NULL: @name
  *
- * On a member the controller is asked. Return: 0 and *@op_id; -ENOENT; -EEXIST there is a topic
+ * A broker in a cluster asks the controller. Return: 0 and *@op_id; -ENOENT; -EEXIST there is a topic
  * of that name.
  */
 int kbr_topic_undelete(struct kbr_broker *broker, const char *name, const u8 *id, const char *as,
@@ -21,19 +21,19 @@ int kbr_topic_undelete(struct kbr_broker *broker, const char *name, const u8 *id
  * kbr_topic_purge() - remove the files of topics and replicas deleted under @name, as an operation
  * @id: only of the topic with this id; NULL: any
  *
- * On a member the controller is asked, and all brokers remove theirs; but with @id it is the
- * controller's decision. Return: 0 and *@op_id; -ENOENT.
+ * A member asks the controller, which has all brokers remove their files. With @id the request is the controller's
+ * decision, and is carried out locally. Return: 0 and *@op_id; -ENOENT.
  */
 int kbr_topic_purge(struct kbr_broker *broker, const char *name, const u8 *id, u32 *op_id,
 		    struct kbr_refusal *why);
 
 /**
- * kbr_undelete_told() - in an operation of a member: the controller brings topic @found back
- * @partitions: so many of its partitions were there before
+ * kbr_undelete_told() - carry out the controller's decision to undelete @found, from within an operation
+ * @partitions: the partition count before the deletion
  */
 int kbr_undelete_told(struct kbr_broker *broker, struct kbr_topic_record *found, u32 partitions,
 		      struct kbr_op *op);
-/** kbr_undelete_condemned() - likewise a topic that this broker could not delete, and still has */
+/** kbr_undelete_condemned() - undelete a topic that this broker had failed to delete, and so still has */
 void kbr_undelete_condemned(struct kbr_topic *topic);
 
 #endif /* _KBR_OPS_UNDELETE_H */

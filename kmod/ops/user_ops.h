@@ -7,18 +7,18 @@
 
 /**
  * kbr_user_alter() - start the operation that makes @change
- * @op_id: out: its id
+ * @op_id: out: the operation's id
  *
- * In a cluster, the controller makes it for all brokers.
+ * In a cluster, the controller makes the change for all brokers.
  * Return: 0; -EINVAL, -ENOENT, -E2BIG, see kbr_user_check(); -EOPNOTSUPP the cluster's level is too
  * low; others of kbr_ask_controller().
  */
 int kbr_user_alter(struct kbr_broker *broker, const struct kbr_user_change *change, u32 *op_id,
 		   struct kbr_refusal *why);
 /**
- * kbr_user_set_entry() - the cluster has a new password, or deleted one
+ * kbr_user_set_entry() - apply a cluster entry that sets or deletes a user's password
  * @name: "MECHANISM USER"
- * @value: what is kept of it; NULL: deleted
+ * @value: the SCRAM credential as text; NULL: the password was deleted
  *
  * Return: 0; -EBADMSG; -ENOMEM.
  */

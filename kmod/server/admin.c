@@ -2,10 +2,9 @@
 /*
  * Runs requests that change topics and configs; see admin.h.
  *
- * The items of a request run one after the other. The broker executes its
- * operations in that order anyway. A request that does not wait for them, or
- * whose time is over, starts many. These are bounded for each client, because
- * the controller's elections and everybody else's changes wait behind them.
+ * The items of a request run one after the other, since the broker executes operations in order anyway. A request that
+ * does not wait for its operations, or that has timed out, starts many at once. Their number is limited per client,
+ * because the controller's elections and the changes of other clients queue behind them.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 
@@ -20,10 +19,10 @@
 #include "server/admin.h"
 #include "server/server.h"
 
-/* Operations of one client that have not ended; of all clients */
+/* Most unfinished operations of one client, and of all clients */
 #define KBR_ADMIN_OPS_MAX	256
 #define KBR_ADMIN_OPS_ALL_MAX	1024
-/* From so many on, a request without a timeout waits for them, for so long at most */
+/* Once a client has OPS_PACE unfinished operations, even its requests with timeout 0 wait, for up to PACE_MS. */
 #define KBR_ADMIN_OPS_PACE	64
 #define KBR_ADMIN_PACE_MS	20000
 
@@ -35,16 +34,16 @@ s16 kbr_admin_code(int err)
 		return KBR_KAFKA_INVALID_CONFIG;
 	case -E2BIG:
 		return KBR_KAFKA_INVALID_PARTITIONS;
-	/* the broker stops: whoever controls the cluster then may know more */
+	/* The broker is stopping, so the client should look for another controller. */
 	case -ENODEV:
 	case -ECANCELED:
 		return KBR_KAFKA_NOT_CONTROLLER;
-	/* a broker that is asked for as a replica is not there */
+	/* A broker that was named as a replica is not available. */
 	case -EHOSTUNREACH:
 		return KBR_KAFKA_INVALID_REPLICA_ASSIGNMENT;
 	case -ESRCH:
 		return KBR_KAFKA_NO_REASSIGNMENT;
-	/* nothing was begun, and one may try again */
+	/* Nothing was started, so the client may retry. */
 	case -EBUSY:
 		return KBR_KAFKA_TIMED_OUT;
 	default:
@@ -55,17 +54,17 @@ s16 kbr_admin_code(int err)
 s16 kbr_admin_entry_code(int err)
 {
 	switch (err) {
-	/* what is to be deleted is gone already */
+	/* Deleting an ACL or quota that does not exist succeeds. */
 	case 0:
 	case -ENOENT:
 		return 0;
 	case -EINVAL:
 	case -EOPNOTSUPP:
 		return KBR_KAFKA_INVALID_REQUEST;
-	/* too many, as Kafka's controller says it */
+	/* Kafka's controller uses this error when a change needs too many metadata records. */
 	case -E2BIG:
 		return KBR_KAFKA_POLICY_VIOLATION;
-	/* nothing was changed, and one may try again */
+	/* These failures pass, and repeating the change is harmless, so return an error that clients retry. */
 	case -EAGAIN:
 	case -ENOMEM:
 	case -ESTALE:
@@ -139,7 +138,9 @@ s16 kbr_admin_check_mutation(struct kbr_request *req, struct kbr_refusal *why)
 	return kbr_request_check_mutation(req, why) ?: kbr_admin_code(kbr_admin_check_room(req, why));
 }
 
-/* The answer to the item whose operation was begun; false: it is still waited for. */
+/*
+ * Write the result for the request's current item (such as a topic). Return: false if its operation is still awaited.
+ */
 static bool kbr_admin_settle(struct kbr_request *req, struct kbr_admin *admin)
 {
 	s16 (*to_code)(int err) = admin->code ?: admin->calls->code ?: kbr_admin_code;
@@ -161,7 +162,9 @@ static bool kbr_admin_settle(struct kbr_request *req, struct kbr_admin *admin)
 	return true;
 }
 
-/* Begin the next item: true if an operation came of it. */
+/*
+ * Start the request's next item (such as a topic). Return: true if an operation runs, false if the result is written.
+ */
 static bool kbr_admin_begin(struct kbr_request *req, struct kbr_admin *admin)
 {
 	struct kbr_broker *broker = kbr_request_broker(req);
@@ -178,7 +181,7 @@ static bool kbr_admin_begin(struct kbr_request *req, struct kbr_admin *admin)
 			kbr_waiter_add_head(&req->waiter, &admin->op->wait);
 			return true;
 		}
-		/* the namespace ends */
+		/* The operation is gone because the network namespace is being torn down. */
 		code = KBR_KAFKA_NOT_CONTROLLER;
 	}
 	kbr_admin_answer(req, admin, code, why.text);
@@ -202,7 +205,7 @@ enum kbr_request_state kbr_admin_run(struct kbr_request *req, s32 timeout_ms)
 {
 	struct kbr_admin *admin = req->priv;
 
-	/* The cluster may have turned its ACLs on while this broker was away, and would carry the change out. */
+	/* The cluster may have enabled ACLs while this broker was down, so the change could bypass them. */
 	if (kbr_cluster_is_waiting(kbr_request_broker(req)) && req->conn->peer_id < 0) {
 		pr_info_ratelimited("%s: clients cannot change anything yet: the controller has not sent the cluster's configs\n",
 				    kbr_request_broker(req)->name);
@@ -249,7 +252,7 @@ s16 kbr_admin_check_similar(struct kbr_request *req, const char *name, struct kb
 bool kbr_admin_next_partition(struct kbr_request *req, struct kbr_admin *admin)
 {
 	while (!admin->inner_left) {
-		/* the end of the topic before, then that of all */
+		/* Finish the previous topic, and after the last topic the whole response. */
 		if (admin->name.at) {
 			kbr_get_tags(&req->body);
 			kbr_put_tags(&req->reply);
@@ -259,7 +262,7 @@ bool kbr_admin_next_partition(struct kbr_request *req, struct kbr_admin *admin)
 		if (!admin->left || req->reply.err)
 			return false;
 		admin->left--;
-		/* a name that can't be one is found to be none below */
+		/* An invalid name needs no error here: the later lookup finds no such topic. */
 		kbr_admin_get_topic(req, admin, NULL);
 		kbr_put_str(&req->reply, &admin->name);
 		admin->inner_left = kbr_get_count(&req->body);
@@ -269,7 +272,7 @@ bool kbr_admin_next_partition(struct kbr_request *req, struct kbr_admin *admin)
 	return true;
 }
 
-/* What @put has to say of the @count partitions of @topic that are named at @parts, -1: of all */
+/* Write @topic, calling @put for the @count partitions at @parts (-1: all). Return: false if @put wrote nothing. */
 static bool kbr_admin_put_topic(struct kbr_request *req, struct kbr_topic *topic,
 				struct kbr_wire_reader parts, s32 count,
 				bool (*put)(struct kbr_request *req, struct kbr_partition *part))
@@ -382,7 +385,7 @@ void kbr_admin_put_endpoints(struct kbr_request *req)
 	at = kbr_put_open_count(w);
 	begin = w->len;
 	kbr_admin_put_brokers(req, &info, false);
-	/* The length of a tagged field is written like a count that is less by one. */
+	/* The helper writes its argument + 1, as for a compact array; subtract 1 to get the tagged field's length. */
 	kbr_wire_writer_patch_count(w, at, w->len - begin - 1);
 }
 
@@ -398,7 +401,7 @@ struct kbr_owner kbr_admin_owner(const struct kbr_request *req)
 	};
 }
 
-/* What a request does with the topics that it names, for ACLs */
+/* Return the ACL operation that the request needs on the topics that it names. */
 static enum kbr_acl_operation kbr_admin_operation(const struct kbr_request *req)
 {
 	switch (req->header.key) {
@@ -419,7 +422,7 @@ static enum kbr_acl_operation kbr_admin_operation(const struct kbr_request *req)
 	}
 }
 
-/* For ACLs, where replicas are and which of them leads is a matter of the cluster, not of topics. */
+/* With ACLs, requests about replica placement and leadership need a permission on the cluster, not on the topics. */
 static bool kbr_admin_is_of_cluster(const struct kbr_request *req)
 {
 	switch (req->header.key) {
@@ -458,7 +461,7 @@ bool kbr_admin_may_miss(const struct kbr_request *req, const char *name)
 
 	if (kbr_admin_is_of_cluster(req))
 		return kbr_client_may_admin(&client, kbr_admin_operation(req));
-	/* As in Kafka: whoever may describe a topic learns that it is gone already. */
+	/* As in Kafka, Describe suffices for DeleteTopics to report that the topic does not exist. */
 	return kbr_client_may_miss(&client, &text, req->header.key == KBR_API_DELETE_TOPICS ?
 				   KBR_ACL_DESCRIBE : kbr_admin_operation(req));
 }

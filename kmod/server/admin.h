@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Requests that change topics and configs. Such a request is a list of items;
+ * Requests that change topics and configs. Such a request is a list of items (topics, partitions or resources);
  * each item starts one operation of the broker and gets a result of its own.
  */
 #ifndef _KBR_SERVER_ADMIN_H
@@ -26,7 +26,7 @@ struct kbr_admin;
 #define KBR_OPERATION_IDEMPOTENT_WRITE	BIT(12)
 #define KBR_OPERATIONS_NOT_ASKED	S32_MIN
 
-/* Where the value of a config comes from */
+/* Kafka's config sources, as DescribeConfigs reports them */
 #define KBR_SOURCE_TOPIC	1
 #define KBR_SOURCE_BROKER	2
 #define KBR_SOURCE_CLUSTER	3
@@ -35,12 +35,13 @@ struct kbr_admin;
 #define KBR_SOURCE_GROUP	8
 
 /**
- * struct kbr_admin_calls - what differs between APIs
- * @next: is there another item? After the last one it ends the reply. NULL: @left counts them
- * @begin: read the next item, all of it, and begin it: Kafka's code and @why;
- *	0 and *@op_id: that operation says how it ends; 0 and no id: done
- * @answer: append the item's answer to the reply; NULL: the API writes its own at the end
- * @code: Kafka's code of the errno with which an operation has ended; NULL: kbr_admin_code()
+ * struct kbr_admin_calls - the API-specific callbacks of an admin request, whose items are its topics or resources
+ * @next: returns whether there is another item, and ends the reply after the last; if NULL, &kbr_admin.left is
+ *	the number of remaining items
+ * @begin: reads the whole next item and starts it. Returns a Kafka error with @why; or 0, with *@op_id set if an
+ *	operation will give the result
+ * @answer: appends the item's result to the reply; NULL if the API writes its whole response at the end
+ * @code: maps the errno of a finished operation to a Kafka error; NULL for kbr_admin_code()
  */
 struct kbr_admin_calls {
 	bool (*next)(struct kbr_request *req, struct kbr_admin *admin);
@@ -52,29 +53,29 @@ struct kbr_admin_calls {
 };
 
 /**
- * struct kbr_admin - where such a request is; its private part
- * @calls: see there
- * @code: replaces that of @calls for the current item, or NULL
- * @op: operation of the current item, a reference; NULL: none runs
- * @entry: its wait queue
- * @body: the request's body from its first field on, where that is read twice
- * @left: items that were not begun
- * @inner_left: of the current topic's partitions, likewise
- * @repeats: for each item, the last one first: does another one name the same topic? Or NULL
- * @error_at: where the error of the request as a whole is in the reply
+ * struct kbr_admin - the state of an admin request, in &kbr_request.priv
+ * @calls: the API's callbacks
+ * @code: overrides @calls->code for the current item, or NULL
+ * @op: the current item's running operation, a reference; or NULL
+ * @entry: entry in the wait queue of @op
+ * @body: saved reader position, for APIs that read the body twice
+ * @left: number of items (the request's topics, partitions or resources) that are not started yet
+ * @inner_left: partitions of the current topic not yet started
+ * @repeats: for each item, in reverse order, whether another item names the same topic; or NULL
+ * @error_at: position of the top-level error code in the reply
  * @validate_only: nothing is changed
  * @same_factor: a reassignment must not change the number of replicas
- * @nowait: the client wants the changes begun, and does not wait for their ends
- * @expired: the time is over
- * @name: current item: topic or resource
- * @topic: terminated, where it may be a topic's name
- * @topic_id: UUID of that, zeroes: not known
- * @partitions: of a topic that is to be created, -1 not known
- * @replication_factor: likewise
- * @type: current item: type of a resource
- * @partition: current item: partition
- * @key: room for the name of a config
- * @value: room for its value
+ * @nowait: the client wants the changes started, but does not wait for them to finish
+ * @expired: the request's timeout has passed
+ * @name: the current item's topic or resource name
+ * @topic: @name as a C string, if it can be a topic name
+ * @topic_id: UUID of that topic, or zeroes if unknown
+ * @partitions: partition count of a topic to create, or -1 if unknown
+ * @replication_factor: replication factor of a topic to create, or -1 if unknown
+ * @type: the current item's resource type
+ * @partition: the current item's partition
+ * @key: buffer for a config name
+ * @value: buffer for a config value
  */
 struct kbr_admin {
 	const struct kbr_admin_calls *calls;
@@ -102,46 +103,48 @@ struct kbr_admin {
 };
 
 /**
- * kbr_admin_alloc() - begin such a request: @req->priv
+ * kbr_admin_alloc() - allocate the state of an admin request, and store it in @req->priv
  *
  * Return: NULL without memory.
  */
 struct kbr_admin *kbr_admin_alloc(struct kbr_request *req, const struct kbr_admin_calls *calls);
-/** kbr_admin_run() - go on with its items, from start(); a member without a broker epoch closes the connection */
+/** kbr_admin_run() - run the request; disconnects a client instead if the controller has not sent the configs yet */
 enum kbr_request_state kbr_admin_run(struct kbr_request *req, s32 timeout_ms);
-/** kbr_admin_check_room() - may this client start another operation? 0, or -EBUSY and @why */
+/** kbr_admin_check_room() - check the limits on unfinished admin operations; return 0, or -EBUSY with @why set */
 int kbr_admin_check_room(const struct kbr_request *req, struct kbr_refusal *why);
-/** kbr_admin_check_mutation() - the same and kbr_request_check_mutation(); 0 or Kafka's code */
+/** kbr_admin_check_mutation() - check the mutation quota and kbr_admin_check_room(); 0 or a Kafka error */
 s16 kbr_admin_check_mutation(struct kbr_request *req, struct kbr_refusal *why);
-/** kbr_admin_resume() - a handler's resume() */
+/**
+ * kbr_admin_resume() - the &kbr_handler.resume callback of admin requests: process the remaining topics or resources
+ */
 enum kbr_request_state kbr_admin_resume(struct kbr_request *req, bool expired);
-/** kbr_admin_drop() - a handler's drop() */
+/** kbr_admin_drop() - the &kbr_handler.drop callback of admin requests: free the state in @req->priv */
 void kbr_admin_drop(struct kbr_request *req);
 
 struct kbr_cluster_info;
 
-/** kbr_admin_code() - Kafka's code of an operation's or its refusal's errno */
+/** kbr_admin_code() - map the errno of a failed or refused operation to a Kafka error */
 s16 kbr_admin_code(int err);
-/** kbr_admin_entry_code() - the same for changes of ACLs and quotas; to delete what does not exist is no error */
+/** kbr_admin_entry_code() - like kbr_admin_code(), for ACLs and quotas; deleting a missing entry is no error */
 s16 kbr_admin_entry_code(int err);
 /**
- * kbr_admin_check_similar() - may there be a topic @name beside the others?
+ * kbr_admin_check_similar() - check that the new topic @name does not collide with an existing topic
  *
- * Return: 0; 17 and @why if another topic's name differs only in "." and "_". Only requests of
+ * Return: 0; INVALID_TOPIC_EXCEPTION and @why if another topic's name differs only in "." and "_". Only requests of
  * Kafka clients must follow this rule.
  */
 s16 kbr_admin_check_similar(struct kbr_request *req, const char *name, struct kbr_refusal *why);
-/** kbr_admin_get_topic() - the current item's name into @admin->name and @admin->topic; 0, or 17 and @why */
+/** kbr_admin_get_topic() - read a topic name into @admin->name and @admin->topic; 0 or a Kafka error */
 s16 kbr_admin_get_topic(struct kbr_request *req, struct kbr_admin *admin, struct kbr_refusal *why);
 /**
- * kbr_admin_next_partition() - @next of requests that name partitions, topic by topic
+ * kbr_admin_next_partition() - &kbr_admin_calls.next for requests that list partitions topic by topic
  *
- * Topics begin with their name and an array of partitions, also in the reply, which gets that much.
+ * In both the request and the reply, a topic begins with its name and partition count; this function copies them.
  */
 bool kbr_admin_next_partition(struct kbr_request *req, struct kbr_admin *admin);
 /**
  * kbr_admin_each_topic() - describe the partitions that a request names, or all if it names none
- * @put: puts a partition into the reply, or nothing and returns false
+ * @put: writes a partition to the reply, or returns false to leave it out
  *
  * @req->body is at a nullable array of topics, each a name and an array of partitions. The reply
  * has the topics with such partitions.
@@ -150,46 +153,45 @@ bool kbr_admin_next_partition(struct kbr_request *req, struct kbr_admin *admin);
 s32 kbr_admin_each_topic(struct kbr_request *req,
 			 bool (*put)(struct kbr_request *req, struct kbr_partition *part));
 /**
- * kbr_admin_put_brokers() - this broker as the client has reached it, and the others of the cluster
- * @fenced: also those without a session
+ * kbr_admin_put_brokers() - write the cluster's brokers, with their addresses for the client's listener
+ * @fenced: include fenced brokers
  */
 void kbr_admin_put_brokers(struct kbr_request *req, const struct kbr_cluster_info *info, bool fenced);
-/** kbr_admin_put_endpoints() - the tagged fields of a response that names leaders: the addresses of the brokers */
+/** kbr_admin_put_endpoints() - write the brokers' addresses as the tagged field of a response with leader hints */
 void kbr_admin_put_endpoints(struct kbr_request *req);
-/** kbr_features_put() - the tagged fields of the response to ApiVersions (api_features.c) */
+/** kbr_features_put() - write the features as the tagged fields of an ApiVersions response (api/features.c) */
 void kbr_features_put(struct kbr_request *req);
-/** kbr_admin_owner() - the owner of what this client creates: the user of its listener */
+/** kbr_admin_owner() - the owner for topics that this client creates: the Unix user and group that it acts as */
 struct kbr_owner kbr_admin_owner(const struct kbr_request *req);
-/** kbr_admin_may() - may this client do to @topic what it asks for? */
+/** kbr_admin_may() - may the client perform this request's operation on @topic? */
 bool kbr_admin_may(const struct kbr_request *req, const struct kbr_topic *topic);
-/** kbr_admin_may_see() - may this client know of @topic, or of its configs if it asks for them? */
+/** kbr_admin_may_see() - may the client see @topic or, in DescribeConfigs, the topic's configs? */
 bool kbr_admin_may_see(const struct kbr_request *req, const struct kbr_topic *topic);
 /** kbr_admin_may_miss() - may this client know that there is no topic @name? */
 bool kbr_admin_may_miss(const struct kbr_request *req, const char *name);
-/** kbr_admin_may_create() - may this client create the topic @name? */
 bool kbr_admin_may_create(const struct kbr_request *req, const char *name);
-/** kbr_admin_cluster_operations() - what this client may do with the broker, KBR_OPERATION_* */
+/** kbr_admin_cluster_operations() - the client's authorized operations on the cluster, as KBR_OPERATION_* bits */
 s32 kbr_admin_cluster_operations(const struct kbr_request *req);
-/** kbr_admin_cluster_id() - id of the cluster as clients are told; a standalone broker has its own */
+/** kbr_admin_cluster_id() - format the cluster id for clients; a standalone broker uses its directory id */
 void kbr_admin_cluster_id(const struct kbr_request *req, const struct kbr_cluster_info *info,
 			  char text[KBR_UUID_TEXT_LEN + 1]);
 /**
- * kbr_admin_find() - the topic @admin->topic, if this client may change it
+ * kbr_admin_find() - look up the topic @admin->topic, and check that the client may change it
  *
  * Return: a reference, or NULL and *@code and @why.
  */
 struct kbr_topic *kbr_admin_find(struct kbr_request *req, struct kbr_admin *admin, s16 *code,
 				 struct kbr_refusal *why);
-/** kbr_admin_warn_configs() - log what a client sets in vain for @topic, or with NULL for the broker */
+/** kbr_admin_warn_configs() - warn about configs in @set that have no effect; @topic is NULL for the broker */
 void kbr_admin_warn_configs(const struct kbr_request *req, const char *topic, const struct kbr_config_set *set);
 /**
- * kbr_admin_describe_self() - the @index-th config that says who and where the broker is
- * @value: KBR_CONFIG_VALUE_MAX + 1 bytes; "": it has none
+ * kbr_admin_describe_self() - get the @index-th read-only config for the broker's identity and addresses
+ * @value: out: KBR_CONFIG_VALUE_MAX + 1 bytes; "" if the config has no value
  *
- * Return: its name, or NULL past the end.
+ * Return: the config's name, or NULL past the end.
  */
 const char *kbr_admin_describe_self(struct kbr_request *req, unsigned int index, char *value);
-/** kbr_admin_put_config() - one config of a request into @set; 0, or 40 or -1 and @why */
+/** kbr_admin_put_config() - check one config of a request and add it to @set; 0, or a Kafka error and @why */
 s16 kbr_admin_put_config(struct kbr_admin *admin, struct kbr_config_set *set,
 			 const struct kbr_str *name, const struct kbr_str *value,
 			 struct kbr_refusal *why);

@@ -20,53 +20,53 @@
 
 struct kbr_server;
 
-/* A session's request looks at all partitions at least this often, else at changed ones only, ms */
+/* A session checks all its partitions at least this often, and only the changed ones in between, ms */
 #define KBR_SESSION_LOOK_MS	5000
-/* A session that was not used for so long may be taken for a new one */
+/* A session that was idle for this long may be evicted for a new one, ms */
 #define KBR_SESSION_IDLE_MS	120000
 
 /**
- * struct kbr_fetch_part - one partition of a Fetch
+ * struct kbr_fetch_part - one partition of a Fetch; fields marked "follower" or "consumer" apply only to that client
  * @node: in the list of a struct kbr_fetch_parts
  * @due: in kbr_fetch_parts.due, or empty
  * @behind: in kbr_fetch_parts.behind, or empty
  * @by_name: in the tree of a struct kbr_fetch_parts, by topic and index
- * @topic: a reference, NULL while there is none of that name
- * @part: the partition, NULL while there is none
- * @index: its number
- * @leader_epoch: that the client believes in, -1 none
- * @max_bytes: of it in one answer
- * @offset: to be read next
- * @last_epoch: leader epoch of the batch before it, -1 not known
- * @synced: a follower's: what it has on its disk, -1 it does not say
- * @log_start: a follower's: where its log starts, -1 it does not say
- * @cleaned: a follower's: up to where its log is compacted, -1 it does not say
- * @by_id: the client names the topic by @id; @name is that as text
- * @has_id: another broker says which topic it means beside its name
- * @id: @by_id or @has_id: UUID of that topic
- * @partition_epoch: @has_id: a follower's: newest state of the partition that it has applied
- * @nearest: a consumer's: node.id of whom it should ask instead, -1 nobody
- * @noted: a follower's: what kbr_replica_fetched() said of this request
- * @throttled: a follower's: it catches up, and may have nothing now
- * @diverges: that batch is not in the log: nothing is read
- * @diverging_epoch: @diverges: the largest epoch up to that which the log has
- * @diverging_end: @diverges: where that ends
- * @pos: where that was found
- * @mark: taken before it was looked at
- * @watched: in a session
- * @watch: news are the high watermark above this offset
- * @now: what is told in the present answer; -1 at an error
- * @told: what the client was told in the last
- * @cleaned_now: a follower's: up to where all replicas are compacted, as the present answer
- *	says; -1 it does not
- * @cleaned_told: the same in the last one
- * @slack: a follower's: how many committed records it may lack while it waits for a turn
- * @turn_end: a follower's: where the records of its turn end, until it has synced them; else 0
- * @turn: a follower's: the present answer is its turn
- * @waits: a follower's: it is @throttled because it waits for a turn
- * @served: records of it are in the present answer
- * @again: the next request has to look at it, too
- * @name: the topic's name, or what stands for it
+ * @topic: a reference, or NULL while no topic has the name
+ * @part: the partition, or NULL while it does not exist
+ * @index: partition number
+ * @leader_epoch: current leader epoch according to the client, or -1
+ * @max_bytes: limit for this partition in one response
+ * @offset: next offset to read
+ * @last_epoch: leader epoch of the batch before @offset, or -1 if unknown
+ * @synced: follower: end of the records on its disk, or -1 if not sent
+ * @log_start: follower: its log start offset, or -1 if not sent
+ * @cleaned: follower: offset up to which its log is compacted, or -1 if not sent
+ * @by_id: the client identifies the topic by @id; @name is the id as text
+ * @has_id: another broker sent the topic's id in addition to its name
+ * @id: the topic's UUID, if @by_id or @has_id
+ * @partition_epoch: follower, if @has_id: the newest partition epoch that it has applied
+ * @nearest: consumer: node.id of the preferred read replica, or -1
+ * @noted: follower: 0, or the error of kbr_replica_fetched() for this request
+ * @throttled: follower: it is catching up and gets no records now
+ * @diverges: the client's log diverges from this one before @offset, so nothing is read
+ * @diverging_epoch: if @diverges, the log's largest epoch that is not above @last_epoch
+ * @diverging_end: if @diverges, the end offset of @diverging_epoch
+ * @pos: cached position of @offset in the log
+ * @mark: the partition's state before it was read, from which a waiter counts new bytes
+ * @watched: entry in kbr_fetch_session.watch, which tracks the partitions that have changed
+ * @watch: the request is woken when the high watermark exceeds this offset
+ * @now: the partition's offsets (log start, high watermark, last stable) in the current response; -1 after an error
+ * @told: @now of the previous response
+ * @cleaned_now: follower: offset up to which all replicas are compacted, as the current response reports; or -1
+ * @cleaned_told: @cleaned_now of the previous response
+ * @slack: follower: how many committed records it may lack while the partition waits for a "turn", that is, for being
+ *	among the few lagging partitions that may catch up at a time
+ * @turn_end: follower: end offset of the partition's turn, until the follower has synced it; else 0
+ * @turn: follower: the current response is this partition's turn
+ * @waits: follower: the partition is @throttled because it waits for a turn
+ * @served: the current response has records of this partition
+ * @again: the next request must check this partition, too
+ * @name: the topic's name, or its id as text
  */
 struct kbr_fetch_part {
 	struct list_head node;
@@ -112,15 +112,15 @@ struct kbr_fetch_part {
 
 /**
  * struct kbr_fetch_parts - partitions of a Fetch, or of a session
- * @list: in the order in which they are served
- * @due: those that the present request looks at, in this order
- * @tree: the same by name
- * @count: of them
- * @behind: a follower's: those that wait for a turn, in this order (fetch_turns.c)
+ * @list: all partitions, in the order in which they are served
+ * @due: the partitions that the current request checks, in this order
+ * @tree: all partitions by topic name and index
+ * @count: length of @list
+ * @behind: follower: the partitions that wait for a catch-up turn, in this order
  * @turn_ms: when the last turn began (kbr_clock_mono_ms())
- * @paused: a partition has left during its turn, and none was added since
- * @link: a follower's: number of its link that fetches them
- * @links: a follower's: how many links it has; 0: it does not say
+ * @paused: a partition was removed during its turn, and none was added since
+ * @link: follower: index of the connection ("link") that fetches these partitions
+ * @links: follower: its number of links, or 0 if not sent
  */
 struct kbr_fetch_parts {
 	struct list_head list;
@@ -135,37 +135,37 @@ struct kbr_fetch_parts {
 };
 
 void kbr_fetch_parts_init(struct kbr_fetch_parts *parts);
-/** kbr_fetch_parts_free() - all of them */
+/** kbr_fetch_parts_free() - free all partitions, and leave @parts empty */
 void kbr_fetch_parts_free(struct kbr_fetch_parts *parts);
-/** kbr_fetch_parts_find() - the one of that name and number, or NULL */
+/** kbr_fetch_parts_find() - find partition @index of topic @name; NULL if it is not in @parts */
 struct kbr_fetch_part *kbr_fetch_parts_find(const struct kbr_fetch_parts *parts, const char *name,
 					    s32 index);
-/** kbr_fetch_parts_due() - the present request looks at @fp */
+/** kbr_fetch_parts_due() - make the current request check @fp */
 static inline void kbr_fetch_parts_due(struct kbr_fetch_parts *parts, struct kbr_fetch_part *fp)
 {
 	if (list_empty(&fp->due))
 		list_add_tail(&fp->due, &parts->due);
 }
 
-/** kbr_fetch_parts_add() - @fp, which is not among them, is taken over and served last */
+/** kbr_fetch_parts_add() - take ownership of the new partition @fp, which will be served last */
 void kbr_fetch_parts_add(struct kbr_fetch_parts *parts, struct kbr_fetch_part *fp);
 
 /**
- * kbr_fetch_turn_plan() - before an answer to follower @replica: choose the partitions whose turn it is
+ * kbr_fetch_turn_plan() - choose the lagging partitions that may catch up in the next response to follower @replica
  *
- * Return: ms after which the turn that is still under way ends; S64_MAX: none is.
+ * Return: ms until the turn in progress times out, or S64_MAX if there is none.
  */
 s64 kbr_fetch_turn_plan(struct kbr_fetch_parts *parts, s32 replica);
-/** kbr_fetch_turn_taken() - the records of @fp below @end are sent in its turn */
+/** kbr_fetch_turn_taken() - record that the lagging partition @fp was sent its catch-up records up to offset @end */
 void kbr_fetch_turn_taken(struct kbr_fetch_parts *parts, struct kbr_fetch_part *fp, s64 end);
 
 /**
- * struct kbr_fetch_view - what the answer to a consumer depends on, besides the partitions; it has no padding
- * @conn: id of its connection
- * @cred: its credentials, only to be compared
+ * struct kbr_fetch_view - request properties that a consumer's response depends on; no padding, for memcmp()
+ * @conn: id of the connection
+ * @cred: the client's credentials; only compared, not a reference
  * @rights: kbr_acls.generation
- * @version: of the request
- * @committed: it reads committed records
+ * @version: API version of the request
+ * @committed: the isolation level is read_committed
  */
 struct kbr_fetch_view {
 	unsigned long conn;
@@ -177,24 +177,24 @@ struct kbr_fetch_view {
 
 /**
  * struct kbr_fetch_session - one session
- * @ref: the cache's, and the request's that uses it
- * @rcu: frees it
- * @node: in its cache: among the consumers' or the followers' (its lock)
- * @by_id: in its cache's table, until it is closed or evicted (its lock, RCU)
- * @cache: its server's
- * @id: positive
- * @replica: node.id of the follower whose it is, -1 a consumer's
+ * @ref: the cache holds one reference, and so does the request that uses the session
+ * @rcu: for kfree_rcu()
+ * @node: in the cache's list of consumer or follower sessions (cache's lock)
+ * @by_id: in the cache's hash table, until the session is closed or evicted (cache's lock, RCU)
+ * @cache: the server's cache
+ * @id: session id, positive
+ * @replica: node.id of the follower, or -1 for a consumer
  * @topic_ids: its requests name topics by their ids
- * @epoch: that the next request must have; 0 while a request uses it (acquire/release)
- * @next_epoch: @epoch after that request
- * @charged: a consumer's: partitions that count for it, at least those it has (cache's lock, READ_ONCE)
- * @charged_at: jiffies when that changed
+ * @epoch: epoch that the next request must send; 0 while a request uses the session (acquire/release)
+ * @next_epoch: value of @epoch after the current request
+ * @charged: consumer: partitions charged to the cache, at least @parts.count (cache's lock, READ_ONCE)
+ * @charged_at: when @charged last changed, in jiffies
  * @used: jiffies of the last request (READ_ONCE)
- * @created: jiffies
- * @parts: what is fetched
- * @watch: which of @parts have news
- * @looked: when all of @parts were looked at, ms (kbr_clock_mono_ms())
- * @view: a consumer's: who asked then, and how
+ * @created: creation time, in jiffies
+ * @parts: the fetched partitions
+ * @watch: tracks which of @parts have changed
+ * @looked: when all of @parts were last checked (kbr_clock_mono_ms())
+ * @view: consumer: properties of the previous request
  */
 struct kbr_fetch_session {
 	struct kref ref;
@@ -218,36 +218,33 @@ struct kbr_fetch_session {
 };
 
 /**
- * kbr_fetch_session_begin() - use session @id for a request that says @epoch
+ * kbr_fetch_session_begin() - take exclusive use of session @id for a request with the session epoch @epoch
  *
- * Return: the session, in use; ERR_PTR: -EBADF there is none of that id;
- * -EBADFD that is not its epoch, or another request uses it.
+ * Return: the session; ERR_PTR(-EBADF) for an unknown id; ERR_PTR(-EBADFD) for a wrong epoch or a session in use.
  */
 struct kbr_fetch_session *kbr_fetch_session_begin(struct kbr_server *server, s32 id, s32 epoch);
 /**
- * kbr_fetch_session_create() - a session of @parts, in use
+ * kbr_fetch_session_create() - create a session for @parts, in use by the caller
  *
- * @replica: node.id of the follower that fetches, -1 a consumer
+ * @replica: node.id of the follower, or -1 for a consumer
  *
- * Takes the partitions over. For a follower there is always room: its session takes
- * the place of the one that its link had.
+ * The session takes over the partitions. A follower always has room: the session replaces its link's previous one.
  *
- * Return: the session; NULL: there is no room and nothing that may be evicted,
- * or no memory (@parts stay the caller's).
+ * Return: the session; NULL without memory or if nothing can be evicted, and then the caller keeps @parts.
  */
 struct kbr_fetch_session *kbr_fetch_session_create(struct kbr_server *server,
 						   struct kbr_fetch_parts *parts, s32 replica);
-/** kbr_fetch_session_end() - the request is through with it */
+/** kbr_fetch_session_end() - release the session for its next request, and put the caller's reference */
 void kbr_fetch_session_end(struct kbr_fetch_session *session);
 /** kbr_fetch_session_close() - forget session @id, if there is one */
 void kbr_fetch_session_close(struct kbr_server *server, s32 id);
 
-/** kbr_fetch_session_add() - @fp, which is not in it, is taken over; -ENOSPC: too many of all sessions */
+/** kbr_fetch_session_add() - take ownership of the new partition @fp; -ENOSPC if the cache has no room for it */
 int kbr_fetch_session_add(struct kbr_fetch_session *session, struct kbr_fetch_part *fp);
-/** kbr_fetch_session_del() - take @fp out and free it */
+/** kbr_fetch_session_del() - remove @fp from the session and free it */
 void kbr_fetch_session_del(struct kbr_fetch_session *session, struct kbr_fetch_part *fp);
 
-/** kbr_fetch_sessions_forget() - the broker stops: no request of it runs or will run */
+/** kbr_fetch_sessions_forget() - free all sessions when the broker stops; no request may run any more */
 void kbr_fetch_sessions_forget(struct kbr_server *server);
 
 #endif /* _KBR_SERVER_FETCH_SESSION_H */

@@ -11,27 +11,27 @@
 #include "server/admin.h"
 #include "txn/txn.h"
 
-/* How long the disk may take, until the client is told to ask again, ms */
+/* How long a group request waits for the disk before the client is told to retry, ms */
 #define KBR_GROUP_REQUEST_DISK_MS	30000
 
 struct kbr_group_request;
 struct kbr_share_lags;
 struct kbr_txn_commit;
 
-/** struct kbr_group_request_name - a name that lives as long as its request */
+/** struct kbr_group_request_name - a copy of a topic's name, in a list that is freed with the request */
 struct kbr_group_request_name {
 	struct kbr_group_request_name *next;
 	char text[];
 };
 
 /**
- * struct kbr_group_request_calls - what differs between APIs; in struct kbr_handler
- * @create: make __consumer_offsets if it is not there
- * @begin: read the body and do what it asks for: true: it is answered. Where
- *	groups still can't be used kbr_group_find() says why
- * @again: @greq->wait has news: true: it is answered
- * @expire: the time is over: answer it
- * @wait_ms: how long it may wait
+ * struct kbr_group_request_calls - the API-specific callbacks of a group request; see &kbr_handler.group
+ * @create: create __consumer_offsets if it does not exist
+ * @begin: reads and executes the request; returns true if the response is written. If the groups are still unavailable,
+ *	kbr_group_find() returns the error
+ * @again: called after a wake-up; returns true if the response is written
+ * @expire: writes the response after a timeout
+ * @wait_ms: timeout, counted from @begin
  */
 struct kbr_group_request_calls {
 	bool create;
@@ -42,23 +42,23 @@ struct kbr_group_request_calls {
 };
 
 /**
- * struct kbr_group_request - where such a request is; its private part
- * @calls: see there
+ * struct kbr_group_request - the state of a group request, in &kbr_request.priv
+ * @calls: the API's callbacks
  * @begun: @calls->begin was called
- * @deadline: when it must be answered
- * @wait: what it waits for once it was begun
- * @entries: its wait queues
- * @body: the body from a field on that is read twice
- * @left: items that are not answered
- * @name: current item
- * @names: names of topics that the client knows by their ids, for @offsets
+ * @deadline: when the current wait times out
+ * @wait: the group or disk write that the request waits for after @calls->begin
+ * @entries: wait queue entries
+ * @body: saved reader position, for fields that are read twice
+ * @left: number of groups in the request that have no result yet
+ * @name: name of the group being processed
+ * @names: names of the topics that the request identifies by id; @offsets point to them
  * @txn: TxnOffsetCommit: the transaction, or NULL
- * @stable: OffsetFetch: no offset that an open transaction may change
- * @offsets: what is committed or deleted
+ * @stable: OffsetFetch: withhold offsets that an open transaction may change
+ * @offsets: the offsets to commit or delete
  * @offsets_count: entries of @offsets
- * @answer_at: ConsumerGroupHeartbeat: where the reply begins that waits for the disk
- * @lags: DescribeShareGroupOffsets: its calls to other brokers
- * @head: it waits on this instead of @wait, or NULL
+ * @answer_at: ConsumerGroupHeartbeat: start of the response body, which is rewritten if the disk write fails
+ * @lags: DescribeShareGroupOffsets: calls to other brokers
+ * @head: wait queue to use instead of @wait, or NULL
  */
 struct kbr_group_request {
 	const struct kbr_group_request_calls *calls;
@@ -81,13 +81,13 @@ struct kbr_group_request {
 
 /**
  * struct kbr_txn_commit - offsets that are committed in a transaction
- * @who: whose transaction
+ * @who: the transactional producer
  * @member: the member of the group that commits them
  * @group: the group, a reference
  * @producer: see kbr_group_commit_txn()
- * @progress: the question whether the group's partition belongs to the transaction
- * @asking: it is not answered yet
- * @asked: how often it was asked
+ * @progress: state of the call that verifies that the group's partition belongs to the transaction
+ * @asking: that call is pending
+ * @asked: number of such calls so far
  * @entered: the coordinator has added the partition (transaction.version 2)
  */
 struct kbr_txn_commit {
@@ -107,22 +107,22 @@ static inline bool kbr_api_is_of_share_groups(s16 key)
 	return key >= KBR_API_SHARE_GROUP_HEARTBEAT && key <= KBR_API_DELETE_SHARE_GROUP_OFFSETS;
 }
 
-/** kbr_group_request_start() - a handler's start(); the handler has its @group */
+/** kbr_group_request_start() - the &kbr_handler.start callback of group requests; needs &kbr_handler.group */
 enum kbr_request_state kbr_group_request_start(struct kbr_request *req);
-/** kbr_group_request_run() - a handler's resume() */
+/** kbr_group_request_run() - the &kbr_handler.resume callback of group requests: respond, or park again */
 enum kbr_request_state kbr_group_request_run(struct kbr_request *req, bool expired);
-/** kbr_group_request_drop() - a handler's drop() */
+/** kbr_group_request_drop() - the &kbr_handler.drop callback of group requests: free the state in @req->priv */
 void kbr_group_request_drop(struct kbr_request *req);
 
 /**
- * kbr_group_request_find() - the group of a member's request
- * @missing: Kafka's code where there is none
+ * kbr_group_request_find() - check the client's permission for the group @name, and look it up or @create it
+ * @missing: Kafka error to return if the group does not exist
  *
  * Return: a reference, or NULL and *@code.
  */
 struct kbr_group *kbr_group_request_find(struct kbr_request *req, const struct kbr_str *name,
 					 bool create, s16 missing, s16 *code);
-/** kbr_group_request_may() - kbr_client_may_group() */
+/** kbr_group_request_may() - may the client perform @operation on the group @name? See kbr_client_may_group() */
 static inline bool kbr_group_request_may(const struct kbr_request *req, const struct kbr_str *name,
 					 enum kbr_acl_operation operation)
 {
@@ -131,7 +131,7 @@ static inline bool kbr_group_request_may(const struct kbr_request *req, const st
 	return kbr_client_may_group(&client, name, operation);
 }
 
-/** kbr_group_request_operations() - what the client may do with the group @name, as bits */
+/** kbr_group_request_operations() - the client's authorized operations on the group @name, as KBR_OPERATION_* bits */
 static inline s32 kbr_group_request_operations(const struct kbr_request *req, const struct kbr_str *name)
 {
 	const struct kbr_client client = kbr_request_quiet_client(req);
@@ -141,14 +141,14 @@ static inline s32 kbr_group_request_operations(const struct kbr_request *req, co
 	       (kbr_client_may_group(&client, name, KBR_ACL_DELETE) ? KBR_OPERATION_DELETE : 0);
 }
 
-/** kbr_group_request_throttle() - begin the answer of a version that has the field */
+/** kbr_group_request_throttle() - write a throttle_time_ms of 0 if the request's version is at least @since */
 static inline void kbr_group_request_throttle(struct kbr_request *req, s16 since)
 {
 	if (req->header.version >= since)
 		kbr_put_s32(&req->reply, 0);
 }
 
-/** kbr_group_request_put_bytes() - bytes that are never null */
+/** kbr_group_request_put_bytes() - write a non-nullable bytes field; null is written as empty */
 static inline void kbr_group_request_put_bytes(struct kbr_wire_writer *w, const struct kbr_str *bytes)
 {
 	kbr_put_bytes(w, bytes->len > 0 ? bytes->at : "", max(bytes->len, 0));

@@ -3,7 +3,7 @@
 #ifndef _KBR_SERVER_INIT_H
 #define _KBR_SERVER_INIT_H
 
-/** kbr_server_init() - let the broker layer know who provides listeners; before the first namespace */
+/** kbr_server_init() - register the server's operations with the broker layer; call before the first namespace */
 void kbr_server_init(void);
 
 #endif /* _KBR_SERVER_INIT_H */

@@ -7,7 +7,7 @@
 #include "server/refused.h"
 #include "server/request.h"
 
-/* What was sent behind a batch has been read by then: clients give up a request much sooner, ms */
+/* How long a refusal is remembered, ms. Clients time out much sooner, so all pipelined batches have arrived by then. */
 #define KBR_REFUSED_MS	(5 * 60 * 1000)
 
 static unsigned int kbr_refused_bit(const struct kbr_refused *refused, const struct kbr_topic_key *topic, s32 index)

@@ -2,12 +2,13 @@
 /*
  * The partitions for which a connection has refused a batch.
  *
- * A partition takes any sequence from an idempotent producer that it does not know. If it took a batch
- * after the one before was refused, for example just before this broker became the leader, that one could
- * never follow. librdkafka even reports it as stored, because it takes each answer for those before, too.
+ * A partition accepts any sequence number from an idempotent producer that it does not know. Suppose one batch is
+ * refused, for example just before this broker becomes the leader, and the next one is accepted. The refused batch
+ * could then never be appended. librdkafka even reports it as stored, because it applies each acknowledgement to the
+ * earlier batches, too.
  *
- * So such a batch ends the connection. On a new one the client begins with its oldest batch, and nothing was
- * refused there. If two partitions share a bit, that only costs a new connection.
+ * So a batch that might overtake a refused one closes the connection. The client reconnects and starts again with its
+ * oldest batch. A hash collision between two partitions only costs a reconnect.
  */
 #ifndef _KBR_SERVER_REFUSED_H
 #define _KBR_SERVER_REFUSED_H
@@ -19,10 +20,10 @@ struct kbr_topic_key;
 #define KBR_REFUSED_BITS	256
 
 /**
- * struct kbr_refused - of one connection; only its work uses it
- * @until_ms: when all of them are forgotten (kbr_clock_mono_ms()); 0: nothing was refused
- * @seed: of the hash, so that other partitions share a bit on the next connection
- * @bits: by a hash of topic and partition
+ * struct kbr_refused - the refused partitions of one connection; only the connection's work uses this
+ * @until_ms: when @bits is cleared (kbr_clock_mono_ms()); 0 if nothing was refused
+ * @seed: hash seed, so that the next connection has different collisions
+ * @bits: indexed by a hash of topic and partition
  */
 struct kbr_refused {
 	s64 until_ms;

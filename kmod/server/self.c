@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* The configs with which Kafka says who and where a broker is. Here they follow from its start. */
+/* The read-only configs with which DescribeConfigs reports the broker's identity and addresses. */
 #include <linux/in.h>
 #include <linux/in6.h>
 #include <linux/string.h>
@@ -9,7 +9,7 @@
 #include "server/admin.h"
 #include "server/server.h"
 
-/* "" if @address stands for all. Return: its port. */
+/* Print the IP address of @address to @host, or "" for the wildcard address. Return: the port. */
 static u16 kbr_self_host(const struct sockaddr_storage *address, char *host, size_t size)
 {
 	const struct sockaddr_in6 *in6 = (const struct sockaddr_in6 *)address;
@@ -22,7 +22,7 @@ static u16 kbr_self_host(const struct sockaddr_storage *address, char *host, siz
 	return ntohs(v4 ? in->sin_port : in6->sin6_port);
 }
 
-/* NAME://HOST:PORT and a comma. One on all addresses advertises that which the client has used. */
+/* Print "NAME://HOST:PORT,". A wildcard listener advertises the address that the client connected to. */
 static void kbr_self_listener(const struct kbr_request *req, const struct kbr_listener_params *params,
 			      bool advertised, char *text, size_t size)
 {
@@ -39,11 +39,12 @@ static void kbr_self_listener(const struct kbr_request *req, const struct kbr_li
 	if (advertised && params->advertised_port)
 		port = params->advertised_port;
 	v6 = strchr(host, ':');
-	snprintf(text, size, "%s://%s%s%s:%u,", params->name[0] ? params->name : protocols[!!params->sasl][!!params->tls],
+	snprintf(text, size, "%s://%s%s%s:%u,",
+		 params->name[0] ? params->name : protocols[!!params->sasl][!!params->tls],
 		 v6 ? "[" : "", host, v6 ? "]" : "", port);
 }
 
-/* As many as fit. Those for all addresses of IPv4 and of IPv6 are one to Kafka. */
+/* List as many listeners as fit in @value. An IPv4 and an IPv6 wildcard listener on one port are listed once. */
 static void kbr_self_listeners(const struct kbr_request *req, bool advertised, char *value)
 {
 	struct kbr_server *server = req->conn->server;

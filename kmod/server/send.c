@@ -13,12 +13,12 @@
 #include "kbr_socket.h"
 #include "server/server.h"
 
-/* Parts of pages given to the socket in one call */
+/* Page fragments passed to the socket in one call */
 #define KBR_SEND_PAGES		31
-/* Bytes read into the cache, or copied, at a time */
+/* Most bytes of a log file that one step reads into the page cache, or copies through a bounce buffer */
 #define KBR_SEND_PIECE		(256u << 10)
 
-/* What the socket says of @len bytes. */
+/* Account for the result @ret of a socket send, and return it. */
 static int kbr_conn_sent(struct kbr_conn *conn, int ret)
 {
 	if (ret > 0) {
@@ -41,7 +41,7 @@ static int kbr_conn_send_bytes(struct kbr_conn *conn, const void *buf, size_t le
 	return kbr_conn_sent(conn, ret);
 }
 
-/* For files without a page cache: through a buffer. */
+/* Send file data through a bounce buffer, for files whose pages cannot be taken from the page cache. */
 static int kbr_conn_send_copy(struct kbr_conn *conn, struct kbr_file *file, loff_t pos, size_t len,
 			      bool more)
 {
@@ -60,7 +60,7 @@ static int kbr_conn_send_copy(struct kbr_conn *conn, struct kbr_file *file, loff
 	return ret;
 }
 
-/* Bytes of a file: those at its beginning that are in the page cache. */
+/* Send as much of a file range as is in the page cache, reading its beginning first if necessary. */
 static int kbr_conn_send_file(struct kbr_conn *conn, struct kbr_file *file, loff_t pos, size_t len,
 			      bool more)
 {
@@ -91,7 +91,7 @@ static int kbr_conn_send_file(struct kbr_conn *conn, struct kbr_file *file, loff
 	return kbr_conn_sent(conn, ret);
 }
 
-/* One call's worth of the reply. 0: there is nothing left of it. */
+/* Send the next piece of the reply. Return: the bytes sent, 0 if nothing is left, or -errno. */
 static int kbr_conn_send_some(struct kbr_conn *conn, struct kbr_request *req, bool more)
 {
 	const struct kbr_reply_slice *slice = NULL;

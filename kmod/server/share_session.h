@@ -24,7 +24,7 @@
 /* Memory for the topics and partitions of all sessions of a broker */
 #define KBR_SHARE_SESSIONS_BYTES_MAX	(64 << 20)
 
-/** struct kbr_session_budget - the use of something limited, by all clients and by each */
+/** struct kbr_session_budget - usage of a limited resource, in total (@used) and per client (@by) */
 struct kbr_session_budget {
 	s64 used;
 	struct kbr_client_memory by;
@@ -32,10 +32,10 @@ struct kbr_session_budget {
 
 /**
  * struct kbr_share_sessions - the sessions of a server
- * @lock: guards the other fields, and which connection has a session
- * @tree: by name
- * @slots: their number
- * @bytes: the memory of their topics and partitions
+ * @lock: protects the other fields, and each connection's list of sessions
+ * @tree: sessions by name
+ * @slots: number of sessions
+ * @bytes: memory of the sessions' topics and partitions
  */
 struct kbr_share_sessions {
 	spinlock_t lock;
@@ -51,9 +51,9 @@ struct kbr_share_sessions {
  * @index: its number
  * @err: result of its last fetch
  * @ack_err: result of the current request's acknowledgements
- * @wanted: it is fetched; otherwise it is freed after the current request
+ * @wanted: the client fetches this partition; otherwise it is freed after the current request
  * @acked: the current request has acknowledgements for it
- * @news: the response names it even without records or an error
+ * @news: the response lists the partition even without records or an error
  * @served: the response has records of it
  */
 struct kbr_session_part {
@@ -74,11 +74,12 @@ struct kbr_session_part {
  * @turn: in kbr_share_session.topics
  * @id: its UUID
  * @tree: its partitions by number
- * @parts: the same in the order of their turns
- * @holder: its jobs, or NULL; it outlasts the partitions, whose jobs can still be acknowledged
- * @topic: valid with @holder
+ * @parts: its partitions in the order in which they are served
+ * @holder: owns the records that the session has acquired, or NULL; kept when partitions are removed from the session,
+ *	so that their records can still be acknowledged
+ * @topic: the topic; valid only while @holder is set
  * @err: result of kbr_share_session_resolve()
- * @store_err: fate of the current request's acknowledgements; -ETIMEDOUT until they are stored
+ * @store_err: result of storing the current request's acknowledgements; -ETIMEDOUT while that is pending
  */
 struct kbr_session_topic {
 	struct rb_node node;
@@ -101,23 +102,23 @@ struct kbr_session_name {
 };
 
 /**
- * struct kbr_share_session - see the head of this file
- * @ref: the table holds one, and each request
- * @table: its server's
+ * struct kbr_share_session - one member's session; see the top of this file
+ * @ref: the table holds one reference, and each request holds one
+ * @table: the server's session table
  * @node: in @table
  * @of_conn: in kbr_conn.share_sessions
- * @ended: it has left both, and must acquire nothing (READ_ONCE; written under the table's lock)
+ * @ended: removed from the table and the connection; must acquire no jobs (READ_ONCE; written under the table's lock)
  * @name: points into @text
- * @payer: the client for which it counts
- * @changed: woken when it ends, or when @req is displaced
- * @lock: guards the rest, with topics and partitions
- * @epoch: of the next request
+ * @payer: the client account that the session is charged to
+ * @changed: woken when the session ends, or when @req is displaced
+ * @lock: protects the fields below, and the topics and partitions
+ * @epoch: epoch that the next request must send
  * @req: the current request, or NULL
- * @requests: that one and the displaced ones, which may still wait on holders
+ * @requests: number of requests that use the session: @req, and older ones that it displaced but that are still parked
  * @tree: its topics by id
- * @topics: the same in the order of their turns
- * @topics_count: how many
- * @parts_count: partitions of all of them
+ * @topics: its topics in the order in which they are served
+ * @topics_count: length of @topics
+ * @parts_count: number of partitions in all topics
  * @text: the bytes of @name
  */
 struct kbr_share_session {
@@ -148,16 +149,16 @@ struct kbr_share_session {
  */
 s16 kbr_share_session_enter(struct kbr_request *req, const struct kbr_str *group, const struct kbr_str *member,
 			    s32 epoch, struct kbr_share_session **entered);
-/** kbr_share_session_leave() - @req stops waiting; with @end the session ends, unless @req was displaced */
+/** kbr_share_session_leave() - detach @req from @session; @end also ends it, unless a newer request replaced @req */
 void kbr_share_session_leave(struct kbr_share_session *session, const struct kbr_request *req, bool end);
-/** kbr_share_sessions_end() - end the sessions that @conn has opened, and release their jobs */
+/** kbr_share_sessions_end() - end the share sessions that @conn has opened, and release their acquired records */
 void kbr_share_sessions_end(struct kbr_conn *conn);
 
-/* The current request calls these with the session's lock. With @add, NULL means that there is no room. */
+/* Find or @add a session's topic or partition; NULL if missing or at a limit. The current request holds the lock. */
 struct kbr_session_topic *kbr_share_session_topic(struct kbr_share_session *session, const u8 id[16], bool add);
 struct kbr_session_part *kbr_share_session_part(struct kbr_share_session *session, struct kbr_session_topic *st,
 						s32 index, bool add);
-/** kbr_share_session_resolve() - set @st->err: 0 it has a holder and may be read; -EIDRM; -EACCES; -ENOMEM */
+/** kbr_share_session_resolve() - open @st->holder and check access; sets @st->err to 0, -EIDRM, -EACCES or -ENOMEM */
 void kbr_share_session_resolve(struct kbr_share_session *session, struct kbr_session_topic *st,
 			       struct kbr_request *req);
 

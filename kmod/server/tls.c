@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * What is different on connections that the kernel encrypts. The TLS daemon has made
- * the handshake and has given the keys to the socket; here requests and responses are
- * read and written as on any other socket (base/ktls.h). Left is the alert that
- * ends the connection.
+ * TLS connections. The TLS daemon has done the handshake and installed the keys in the socket, so requests and
+ * responses are read and written as on any other socket (base/ktls.h). This file adds the close_notify alert.
  */
 #include <linux/slab.h>
 #include <net/sock.h>
@@ -11,11 +9,11 @@
 
 #include "server/server.h"
 
-/* The alert "close notify" */
+/* Level and description of the close_notify alert */
 #define KBR_TLS_WARNING		1
 #define KBR_TLS_CLOSE_NOTIFY	0
 
-/* Have records been encrypted that the socket had no room for? */
+/* Does kTLS hold encrypted records that TCP had no room for yet? */
 static bool kbr_tls_has_unsent(struct sock *sk)
 {
 	const struct tls_context *ctx;

@@ -41,7 +41,7 @@ DECLARE_EVENT_CLASS(kbr_request_class,
 		  __entry->bytes, __entry->us)
 );
 
-/* Its header was read; @bytes: of the frame */
+/* The request's header was decoded; @bytes is the frame length. */
 DEFINE_EVENT_PRINT(kbr_request_class, kbroker_request_receive,
 	TP_PROTO(const struct kbr_request *req, u64 bytes),
 	TP_ARGS(req, bytes),
@@ -50,13 +50,13 @@ DEFINE_EVENT_PRINT(kbr_request_class, kbroker_request_receive,
 		  __entry->bytes, __entry->us)
 );
 
-/* Its handler has returned; @bytes: of the reply so far */
+/* The request's handler has returned; @bytes is the reply length so far. */
 DEFINE_EVENT(kbr_request_class, kbroker_request_handle,
 	TP_PROTO(const struct kbr_request *req, u64 bytes),
 	TP_ARGS(req, bytes)
 );
 
-/* The socket has taken all of its reply; @bytes: of it */
+/* The whole reply was passed to the socket; @bytes is its length. */
 DEFINE_EVENT_PRINT(kbr_request_class, kbroker_request_reply,
 	TP_PROTO(const struct kbr_request *req, u64 bytes),
 	TP_ARGS(req, bytes),
@@ -67,7 +67,7 @@ DEFINE_EVENT_PRINT(kbr_request_class, kbroker_request_reply,
 
 #endif /* _KBR_SERVER_TRACE_H */
 
-/* found through the module's include path */
+/* define_trace.h finds this file through the module's include path. */
 #undef TRACE_INCLUDE_PATH
 #define TRACE_INCLUDE_PATH server
 #undef TRACE_INCLUDE_FILE

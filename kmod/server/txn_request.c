@@ -6,7 +6,7 @@
 #include "server/txn_request.h"
 #include "txn/txn_own.h"
 
-/* How long the coordinator may take, until the client is told to ask again, ms */
+/* How long a request waits for the coordinator before the client is told to retry, ms */
 #define KBR_TXN_REQUEST_MS	2000
 
 void kbr_txn_get_who(struct kbr_wire_reader *r, struct kbr_txn_who *who)
@@ -46,7 +46,7 @@ enum kbr_request_state kbr_txn_request_run(struct kbr_request *req, bool expired
 
 	kbr_waiter_drop(&req->waiter);
 	while ((code = tr->calls->ask(req, tr)) == KBR_TXN_WAIT && !expired) {
-		/* It was asked once more after it began to wait for this. */
+		/* The request was already on this wait queue during the last call, so no wake-up can be lost. */
 		if (head == tr->progress.head)
 			return KBR_REQUEST_PARKED;
 		head = tr->progress.head;

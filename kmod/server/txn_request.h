@@ -14,9 +14,8 @@
 struct kbr_txn_request;
 
 /**
- * struct kbr_txn_request_calls - what differs between APIs
- * @ask: ask the coordinator: one of Kafka's errors, or KBR_TXN_WAIT and @tr->progress.head; may be
- *	called again and again
+ * struct kbr_txn_request_calls - the API-specific callbacks of a transaction request
+ * @ask: calls the coordinator, possibly repeatedly; returns a Kafka error, or KBR_TXN_WAIT with @tr->progress.head set
  * @answer: write the response
  */
 struct kbr_txn_request_calls {
@@ -25,19 +24,19 @@ struct kbr_txn_request_calls {
 };
 
 /**
- * struct kbr_txn_request - such a request; its private part
- * @calls: see there
- * @progress: where the coordinator is with it
- * @entry: its wait queue
- * @deadline: when the client is told to ask again
- * @who: whose request
+ * struct kbr_txn_request - the state of a transaction request, in &kbr_request.priv
+ * @calls: the API's callbacks
+ * @progress: the coordinator's progress with the request
+ * @entry: wait queue entry
+ * @deadline: when the client is told to retry
+ * @who: the producer that sent the request
  * @timeout_ms: InitProducerId: transaction.timeout.ms
- * @next: InitProducerId, EndTxn: the answer
- * @commit: EndTxn
- * @group: AddOffsetsToTxn
- * @topics: AddPartitionsToTxn: the body from its topics on
- * @items: likewise: the partitions
- * @count: of @items
+ * @next: InitProducerId, EndTxn: the producer id and epoch for the response
+ * @commit: EndTxn: commit rather than abort
+ * @group: AddOffsetsToTxn: the group id
+ * @topics: AddPartitionsToTxn: reader positioned at the topics
+ * @items: AddPartitionsToTxn: the partitions
+ * @count: entries of @items
  */
 struct kbr_txn_request {
 	const struct kbr_txn_request_calls *calls;
@@ -58,15 +57,15 @@ struct kbr_txn_request {
 void kbr_txn_get_who(struct kbr_wire_reader *r, struct kbr_txn_who *who);
 /** kbr_txn_request_may() - may this client use transactional id @id? */
 bool kbr_txn_request_may(const struct kbr_request *req, const struct kbr_str *id);
-/** kbr_txn_request_alloc() - begin such a request: @req->priv; NULL on -ENOMEM */
+/** kbr_txn_request_alloc() - allocate the request's state and store it in @req->priv; NULL without memory */
 struct kbr_txn_request *kbr_txn_request_alloc(struct kbr_request *req,
 					      const struct kbr_txn_request_calls *calls);
-/** kbr_txn_request_run() - go on with it, from start(); a handler's resume() */
+/** kbr_txn_request_run() - call the coordinator, then respond or park; called from start(), and as resume() */
 enum kbr_request_state kbr_txn_request_run(struct kbr_request *req, bool expired);
-/** kbr_txn_request_drop() - a handler's drop() */
+/** kbr_txn_request_drop() - the &kbr_handler.drop callback of transaction requests: free @req->priv */
 void kbr_txn_request_drop(struct kbr_request *req);
 /**
- * kbr_txn_request_put_code() - throttle time and error code
+ * kbr_txn_request_put_code() - write the throttle time and the error code
  * @fenced: first version that knows PRODUCER_FENCED; older ones get INVALID_PRODUCER_EPOCH
  */
 void kbr_txn_request_put_code(struct kbr_request *req, s16 code, s16 fenced);

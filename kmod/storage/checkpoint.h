@@ -8,15 +8,26 @@
 
 #include "storage/file.h"
 
-/** kbr_checkpoint_replace() - atomically and durably replace @path by @len bytes at @buf */
+/**
+ * kbr_checkpoint_replace() - atomically and durably replace @path by @len bytes at @buf
+ * @path: "@path.tmp" beside it is used, and left behind by a crash only
+ *
+ * Context: process, waits for the disk.
+ * Return: 0 if the new content is durable, or an I/O error. After an error the file has its old
+ * content, or either content if only the directory's sync failed.
+ */
 int kbr_checkpoint_replace(struct kbr_dir *dir, const char *path, const void *buf, size_t len);
 
 /* An empty file "NAME.required" marks that the directory has the hidden file ".NAME". */
 #define KBR_REQUIRED_SUFFIX	".required"
 
-/** kbr_checkpoint_private_lost() - is hidden file @path missing, though marked? If it is there, it gets its mark. */
+/**
+ * kbr_checkpoint_private_lost() - return true if hidden file @path is missing although its ".required" file exists
+ *
+ * If @path exists, this function creates the ".required" file, so that a later loss of @path is detected.
+ */
 bool kbr_checkpoint_private_lost(struct kbr_dir *dir, const char *path);
-/** kbr_checkpoint_replace_private() - replace and mark a hidden file that only its owner may read */
+/** kbr_checkpoint_replace_private() - atomically replace an owner-only hidden file; creates its ".required" marker */
 int kbr_checkpoint_replace_private(struct kbr_dir *dir, const char *path, const void *buf,
 				   size_t len);
 
@@ -25,13 +36,13 @@ int kbr_checkpoint_replace_private(struct kbr_dir *dir, const char *path, const 
 
 /**
  * struct kbr_replacement - new content of a file that is replaced together with others
- * @dir: its directory
- * @name: its name there
- * @fresh: there is no such file, or nobody relies on it: it gets its name at once
+ * @dir: the file's directory
+ * @name: the file's name in @dir
+ * @fresh: the file does not exist or is not relied on, so it is written under its final name
  * @buf: the content, which the caller frees; NULL: there is nothing to replace
  * @len: bytes at @buf
  * @err: result
- * @file: while it is written under another name
+ * @file: the open file, while the content is being written
  */
 struct kbr_replacement {
 	const char *dir;
@@ -50,7 +61,7 @@ void kbr_checkpoint_replace_many(struct kbr_dir *dir, struct kbr_replacement *al
 /**
  * kbr_checkpoint_read() - read a whole small file
  * @max: most bytes accepted; larger is -EFBIG
- * Return: 0 with *@buf (kvfree() it; NUL-terminated) and *@len; -ENOENT, ...
+ * Return: 0 with *@buf (kvfree() it; NUL-terminated) and *@len; -ENOMEM; -ENOENT and other I/O errors.
  */
 int kbr_checkpoint_read(struct kbr_dir *dir, const char *path, size_t max, char **buf, size_t *len);
 
@@ -63,11 +74,21 @@ struct kbr_offset_entry {
 
 /**
  * kbr_checkpoint_write_offsets() - write Kafka's text format (version 0) from a callback
- * @next: fills an entry and returns 1; 0 at the end; an error ends it, nothing is replaced
+ * @next: fills an entry and returns 1, or returns 0 at the end; after a negative errno the file is
+ *	not replaced. It is called in one go, and no lock is held.
+ *
+ * Return: as kbr_checkpoint_replace(); -E2BIG for more entries than a broker
+ * may have partitions; -EINVAL for a name or number that can't be in one.
  */
 int kbr_checkpoint_write_offsets(struct kbr_dir *dir, const char *path,
 				 int (*next)(void *arg, struct kbr_offset_entry *ent), void *arg);
-/** kbr_checkpoint_read_offsets() - parse one; a damaged file is -EBADMSG, a newer version -EPROTONOSUPPORT */
+/**
+ * kbr_checkpoint_read_offsets() - call @entry for each line of a checkpoint file with offsets
+ * @entry: the name is valid during the call only; a negative errno ends the reading and is returned
+ *
+ * Return: 0; -EBADMSG damaged (entries before the damage were given);
+ * -EPROTONOSUPPORT a version above 0; -EFBIG; -ENOENT and others of the disk.
+ */
 int kbr_checkpoint_read_offsets(struct kbr_dir *dir, const char *path,
 				int (*entry)(void *arg, const struct kbr_offset_entry *ent), void *arg);
 

@@ -19,8 +19,8 @@
 
 /**
  * struct kbr_clean_txns - the transactions of a log, while it is compacted
- * @aborted: aborted ones, sorted
- * @open: producers of whose transaction data was met but no marker yet, other than aborted ones
+ * @aborted: the aborted transactions, sorted
+ * @open: the producers for which data of a non-aborted transaction was seen, but no marker yet
  */
 struct kbr_clean_txns {
 	struct kbr_aborted_list aborted;
@@ -29,16 +29,16 @@ struct kbr_clean_txns {
 
 void kbr_clean_txns_init(struct kbr_clean_txns *txns);
 void kbr_clean_txns_release(struct kbr_clean_txns *txns);
-/** kbr_clean_txns_load() - find out which were aborted; 0, -ENOMEM, -E2BIG, ... */
+/** kbr_clean_txns_load() - load the aborted transactions of @log; returns 0, -ENOMEM, -E2BIG or another error */
 int kbr_clean_txns_load(struct kbr_clean_txns *txns, struct kbr_log *log);
 /**
- * kbr_clean_txns_judge() - is @batch of no use, so that compaction may remove it?
+ * kbr_clean_txns_judge() - decide whether compaction may remove @batch because of its transaction
  * @buf: the whole batch
- * @kept: out: the transaction of an ABORT marker that is of use, else NULL
+ * @kept: out: the aborted transaction if @batch is an ABORT marker that is still needed, else NULL
  *
- * Called for each batch of the log in the order of their offsets. Data is of no use if its
- * transaction was aborted, a marker if no data of its transaction was left.
- * Return: 1 it is of no use; 0 it is; -ENOMEM; -EBADMSG.
+ * Call it for each batch of the log in offset order. Data is unneeded if its transaction was aborted, and a
+ * marker if no data of its transaction is left.
+ * Return: 1 the batch is unneeded; 0 it is needed; -ENOMEM; -EBADMSG.
  */
 int kbr_clean_txns_judge(struct kbr_clean_txns *txns, const struct kbr_batch *batch, const void *buf,
 			 struct kbr_txn_aborted **kept);
@@ -46,17 +46,17 @@ int kbr_clean_txns_judge(struct kbr_clean_txns *txns, const struct kbr_batch *ba
 /* ---- clean_file.c: the segment that takes the place of others ---- */
 
 /**
- * struct kbr_cleaned - a segment that is being written, with ".cleaned" behind its files' names
+ * struct kbr_cleaned - a segment that compaction is writing; its file names end with ".cleaned"
  * @log: its log
- * @pace: of the pass, may be NULL
- * @seg: it; the size counts what is in @buf
+ * @pace: the I/O throttle of the compaction pass, or NULL
+ * @seg: the new segment; its size includes the bytes in @buf
  * @file: .log
  * @index: .index
  * @time: .timeindex
  * @txn: .txnindex, NULL while it has no entry
- * @aborted: its entries
- * @buf: what is not in @file yet
- * @len: bytes of it
+ * @aborted: the entries of .txnindex
+ * @buf: data that is not written to @file yet
+ * @len: bytes in @buf
  * @unsynced: bytes written since the last sync
  * @tail: index entries that are not in their files yet
  */
@@ -75,15 +75,15 @@ struct kbr_cleaned {
 	struct kbr_index_tail tail;
 };
 
-/** kbr_cleaned_create() - an empty one; ERR_PTR() if it can't be made */
+/** kbr_cleaned_create() - create an empty output segment; returns ERR_PTR() on error */
 struct kbr_cleaned *kbr_cleaned_create(struct kbr_log *log, s64 base, struct kbr_clean_pace *pace);
-/** kbr_cleaned_add() - write a batch behind the others; -EFBIG no segment is that large */
+/** kbr_cleaned_add() - append a batch; returns -EFBIG if the segment would exceed the maximum size */
 int kbr_cleaned_add(struct kbr_cleaned *out, const struct kbr_batch *batch, const void *buf);
-/** kbr_cleaned_add_txn() - the marker of an aborted transaction was written */
+/** kbr_cleaned_add_txn() - index an aborted transaction whose marker was just appended */
 int kbr_cleaned_add_txn(struct kbr_cleaned *out, const struct kbr_txn_aborted *txn);
-/** kbr_cleaned_finish() - all is written and durable */
+/** kbr_cleaned_finish() - write the remaining data and sync the files */
 int kbr_cleaned_finish(struct kbr_cleaned *out);
-/** kbr_cleaned_destroy() - close what is open; @out->seg is put if it is still there */
+/** kbr_cleaned_destroy() - close the files, and put @out->seg unless the caller has taken it */
 void kbr_cleaned_destroy(struct kbr_cleaned *out);
 
 #endif /* _KBR_STORAGE_CLEAN_H */

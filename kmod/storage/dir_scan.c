@@ -125,7 +125,7 @@ int kbr_found_unlink(struct kbr_log *log, const struct kbr_found *f)
 	return err == -ENOENT ? 0 : err;
 }
 
-/* offset behind the last batch of a cleaner's result; its base if there is none */
+/* Get the end offset of the compacted segment @f, or its base if it has no batch. */
 static int kbr_found_next_offset(struct kbr_log *log, const struct kbr_found *f, s64 *next)
 {
 	struct kbr_file *file;
@@ -166,7 +166,7 @@ int kbr_found_rename(struct kbr_log *log, const struct kbr_found *f, unsigned in
 	return err;
 }
 
-/* Does @f, which is live, go because a result takes its place? One of the same name takes it anyway. */
+/* Must the live file @i be unlinked for a compacted segment? Not if a ".swap" file will overwrite it. */
 static bool kbr_found_replaced(const struct kbr_found_all *all, size_t i, s64 from, s64 to)
 {
 	const struct kbr_found *f = &all->file[i];
@@ -174,14 +174,14 @@ static bool kbr_found_replaced(const struct kbr_found_all *all, size_t i, s64 fr
 	if (f->state != KBR_FOUND_LIVE || f->kind == KBR_FOUND_SNAPSHOT || f->base < from ||
 	    f->base >= to)
 		return false;
-	/* sorted: the results of the same name come right behind it */
+	/* The list is sorted, so a ".swap" file of the same name follows directly. */
 	for (i++; i < all->count && all->file[i].base == f->base && all->file[i].kind == f->kind; i++)
 		if (all->file[i].state == KBR_FOUND_SWAP)
 			return false;
 	return true;
 }
 
-/* The ".swap" files of @logs, or else of indexes, get their names, for good. */
+/* Durably rename the ".swap" files to their final names: the logs if @logs, and otherwise the indexes. */
 static int kbr_found_name_swaps(struct kbr_log *log, const struct kbr_found_all *all, bool logs)
 {
 	int err = 0;
@@ -205,16 +205,16 @@ int kbr_found_replace(struct kbr_log *log, const struct kbr_found_all *all, s64 
 		if (kbr_found_replaced(all, i, from, to))
 			err = kbr_found_unlink(log, &all->file[i]);
 	/*
-	 * A .log.swap says that the live files of its offsets are old ones. So these are gone before
-	 * it gets its name, and the new indexes get theirs after it.
+	 * A .log.swap file marks the live files in its offset range as obsolete. They must therefore be removed
+	 * before it is renamed, and the new indexes are renamed after it.
 	 */
 	return err ?: kbr_dir_sync(log->env->dir, log->name) ?: kbr_found_name_swaps(log, all, true) ?:
 	       kbr_found_name_swaps(log, all, false);
 }
 
 /*
- * The ".swap" files that are not below the oldest unfinished result belong to a group that was not
- * complete. They are gone for good before the ".cleaned" files go, since only these tell that.
+ * ".swap" files at or above the oldest ".cleaned" file belong to an incomplete compaction. Remove them durably
+ * before the ".cleaned" files, which are the only evidence of that.
  */
 static int kbr_found_drop_incomplete(struct kbr_log *log, struct kbr_found_all *all)
 {
@@ -237,7 +237,7 @@ static int kbr_found_drop_incomplete(struct kbr_log *log, struct kbr_found_all *
 	return kbr_dir_sync(log->env->dir, log->name) ?: kbr_found_list(log, all);
 }
 
-/* A cleaner's complete results take the place of what they were made from: [first base, end of the last). */
+/* Replace the old segments by the complete ".swap" segments, from the first base to the last end. */
 static int kbr_found_swap(struct kbr_log *log, const struct kbr_found_all *all)
 {
 	s64 from = S64_MAX, to = S64_MIN, next;
@@ -281,7 +281,7 @@ int kbr_found_tidy(struct kbr_log *log, struct kbr_found_all *all)
 	for (i = 0; i < all->count && !err; i++) {
 		struct kbr_found *f = &all->file[i];
 
-		/* sorted: a segment's log comes before the rest of it */
+		/* The list is sorted, so a segment's .log comes before its other files. */
 		if (!i || f->base != f[-1].base)
 			live = false;
 		if (f->kind == KBR_FOUND_LOG)

@@ -10,7 +10,6 @@
 
 struct kbr_log;
 
-/** enum kbr_found_kind - what kind of a segment's files */
 enum kbr_found_kind {
 	KBR_FOUND_LOG,
 	KBR_FOUND_INDEX,
@@ -22,7 +21,7 @@ enum kbr_found_kind {
 	KBR_FOUND_KINDS
 };
 
-/** enum kbr_found_state - what it waits for, by the last part of its name */
+/** enum kbr_found_state - a file's pending operation, given by the last suffix of its name */
 enum kbr_found_state {
 	KBR_FOUND_LIVE,
 	KBR_FOUND_DELETED,
@@ -32,7 +31,7 @@ enum kbr_found_state {
 };
 
 /**
- * struct kbr_found - a file whose name is that of a segment's
+ * struct kbr_found - a segment file that was found in a log's directory
  * @base: number in the name
  * @kind: enum kbr_found_kind
  * @state: enum kbr_found_state
@@ -44,11 +43,11 @@ struct kbr_found {
 };
 
 /**
- * struct kbr_found_all - all of a directory, sorted by base, kind, state
+ * struct kbr_found_all - all segment files of a directory, sorted by base, kind and state
  * @file: the files; kvfree() it
  * @count: how many
  * @room: entries that fit @file
- * @marker: the directory has a marker of the journal
+ * @marker: the directory has a marker file, which shows that the log uses the broker's journal
  */
 struct kbr_found_all {
 	struct kbr_found *file;
@@ -59,29 +58,29 @@ struct kbr_found_all {
 
 /** kbr_found_list() - read the directory of @log into @all, whose old contents are freed */
 int kbr_found_list(struct kbr_log *log, struct kbr_found_all *all);
-/** kbr_found_has() - is there such a file that is no leftover */
+/** kbr_found_has() - does the listing @all have a segment file of this @base and @kind without a temporary suffix? */
 bool kbr_found_has(const struct kbr_found_all *all, s64 base, u8 kind);
-/** kbr_found_path() - its path, with @state's suffix, to be kfree()d; NULL on -ENOMEM */
+/** kbr_found_path() - the path of @f with @state's suffix; kfree() it. Returns NULL if out of memory. */
 char *kbr_found_path(struct kbr_log *log, const struct kbr_found *f, unsigned int state);
-/** kbr_found_rename() - give it the suffix of state @to instead of that of state @from */
+/** kbr_found_rename() - change the suffix of @f from that of state @from to that of state @to */
 int kbr_found_rename(struct kbr_log *log, const struct kbr_found *f, unsigned int from,
 		     unsigned int to);
-/** kbr_found_unlink() - remove it; one that is gone is no error */
+/** kbr_found_unlink() - remove @f; a missing file is no error */
 int kbr_found_unlink(struct kbr_log *log, const struct kbr_found *f);
 
 /**
- * kbr_found_replace() - finish what compaction has begun: put the ".swap" files in their place
+ * kbr_found_replace() - complete a compaction by renaming the ".swap" files over the old segments
  * @all: the directory
- * @from: first offset of the segments that they replace
- * @to: where these end
+ * @from: first offset of the replaced segments
+ * @to: end offset of the replaced segments
  *
- * If it fails, or the power does, it can be done again.
+ * The call can be repeated after an error or a power failure.
  */
 int kbr_found_replace(struct kbr_log *log, const struct kbr_found_all *all, s64 from, s64 to);
 
 /**
  * kbr_found_tidy() - deal with leftovers of deletion and cleaning, and indexes without a log
- * @all: the directory; listed anew if it changed
+ * @all: the directory listing, which is read again if the directory changed
  *
  * Context: while the log is being opened.
  */

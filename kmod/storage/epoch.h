@@ -12,7 +12,7 @@
 #include <linux/rcupdate.h>
 #include <linux/types.h>
 
-/* Epochs remembered; the oldest are forgotten beyond */
+/* The most epochs in a history; beyond that, the oldest are dropped. */
 #define KBR_EPOCHS_MAX	10000
 
 /**
@@ -26,10 +26,10 @@ struct kbr_epoch_entry {
 };
 
 /**
- * struct kbr_epoch_cache - the history; NULL stands for an empty one
+ * struct kbr_epoch_cache - a log's leader epoch history; a NULL pointer is an empty history
  * @rcu: for kfree_rcu()
  * @count: entries, at least 1
- * @entry: epochs and starts both rise
+ * @entry: the leader epochs; both the epoch numbers and their start offsets increase
  */
 struct kbr_epoch_cache {
 	struct rcu_head rcu;
@@ -38,7 +38,7 @@ struct kbr_epoch_cache {
 };
 
 /**
- * kbr_epoch_assign() - the history in which @epoch begins at @start
+ * kbr_epoch_assign() - return the leader epoch history @old, extended by @epoch, which begins at offset @start
  *
  * Entries that begin at @start or later are replaced, since they hold no record.
  *
@@ -55,7 +55,7 @@ struct kbr_epoch_cache *kbr_epoch_cut_end(struct kbr_epoch_cache *old, s64 end);
 /**
  * kbr_epoch_cut_start() - the history of a log that begins at @start
  *
- * The epoch in force there stays.
+ * The epoch that covers @start is kept.
  */
 struct kbr_epoch_cache *kbr_epoch_cut_start(struct kbr_epoch_cache *old, s64 start);
 
@@ -81,9 +81,9 @@ s32 kbr_epoch_at(const struct kbr_epoch_cache *cache, s64 offset);
 /** kbr_epoch_begins() - does an epoch begin at one of the offsets @first to @last? */
 bool kbr_epoch_begins(const struct kbr_epoch_cache *cache, s64 first, s64 last);
 
-/** kbr_epoch_encode() - leader-epoch-checkpoint: text to be kvfree()d in *@buf; 0 or -ENOMEM */
+/** kbr_epoch_encode() - format leader-epoch-checkpoint into *@buf, to be kvfree()d; returns 0 or -ENOMEM */
 int kbr_epoch_encode(const struct kbr_epoch_cache *cache, char **buf, size_t *len);
-/** kbr_epoch_decode() - parse one; 0, -EBADMSG damaged, -EPROTONOSUPPORT newer version, -ENOMEM */
+/** kbr_epoch_decode() - parse leader-epoch-checkpoint; 0, -EBADMSG damaged, -EPROTONOSUPPORT newer version, -ENOMEM */
 int kbr_epoch_decode(const char *buf, size_t len, struct kbr_epoch_cache **cache);
 
 #endif /* _KBR_STORAGE_EPOCH_H */

@@ -21,13 +21,13 @@ struct kbr_segment;
 
 /**
  * struct kbr_files - the open files of one segment
- * @ref: users, and one for the cache while it is in it
+ * @ref: one for each user, and one while the entry is in the cache
  * @rcu: freed after a grace period, since lookups take no lock
  * @lru: in the cache's list (cache lock); empty when not in it
  * @seg: its segment while in the cache (cache lock)
  * @log: the .log file
  * @index: the .index file, NULL until used (set once, by cmpxchg)
- * @time: the .timeindex file, likewise
+ * @time: the .timeindex file, opened and set like @index
  * @used: jiffies of the last use (READ_ONCE, WRITE_ONCE)
  */
 struct kbr_files {
@@ -42,11 +42,11 @@ struct kbr_files {
 };
 
 struct kbr_file_cache *kbr_file_cache_create(unsigned int max);
-/** kbr_file_cache_set_max() - another cap; what is open beyond it goes as others are opened */
+/** kbr_file_cache_set_max() - change the limit; excess files are closed as others are opened */
 void kbr_file_cache_set_max(struct kbr_file_cache *cache, unsigned int max);
-/** kbr_file_cache_destroy() - all logs must be closed */
+/** kbr_file_cache_destroy() - free the cache of open segment files; the caller must have closed all logs */
 void kbr_file_cache_destroy(struct kbr_file_cache *cache);
-/** kbr_file_cache_trim() - close what nobody used for @idle_ms and nobody holds */
+/** kbr_file_cache_trim() - close the unreferenced files that have been idle for @idle_ms */
 void kbr_file_cache_trim(struct kbr_file_cache *cache, unsigned int idle_ms);
 /** kbr_file_cache_count() - segments with open files, for tests and statistics */
 unsigned int kbr_file_cache_count(struct kbr_file_cache *cache);
@@ -60,21 +60,21 @@ unsigned int kbr_file_cache_count(struct kbr_file_cache *cache);
  * other errors of opening.
  */
 struct kbr_files *kbr_files_get(struct kbr_log *log, struct kbr_segment *seg);
-/** kbr_files_lookup() - the same without sleeping; NULL: they are not open */
+/** kbr_files_lookup() - like kbr_files_get(), but does not sleep; returns NULL if the files are not open */
 struct kbr_files *kbr_files_lookup(struct kbr_segment *seg);
-/** kbr_files_put() - may sleep when the segment left the cache */
+/** kbr_files_put() - drop a reference; may sleep if the segment has left the cache */
 void kbr_files_put(struct kbr_files *files);
 /**
- * kbr_files_create() - make the three files of a new segment, empty
+ * kbr_files_create() - create the empty .log, .index and .timeindex files of a new segment
  *
  * They stay open in the cache.
  */
 int kbr_files_create(struct kbr_log *log, struct kbr_segment *seg);
 /**
- * kbr_files_adopt() - the open files of a new segment that do not have its names yet
+ * kbr_files_adopt() - cache the open files of a new segment, while they still have temporary names
  *
  * They stay open until the caller puts its reference, and are then opened by name again.
- * Return: a reference, which owns the files; -ENOMEM, then the caller does.
+ * Return: a reference, which owns the files; or -ENOMEM, and the caller still owns them.
  */
 struct kbr_files *kbr_files_adopt(struct kbr_log *log, struct kbr_segment *seg,
 				  struct kbr_file *file, struct kbr_file *index,
@@ -82,16 +82,16 @@ struct kbr_files *kbr_files_adopt(struct kbr_log *log, struct kbr_segment *seg,
 /** kbr_files_index() - the .index file, created if missing; valid as long as @files */
 struct kbr_file *kbr_files_index(struct kbr_log *log, struct kbr_segment *seg,
 				 struct kbr_files *files);
-/** kbr_files_time() - the .timeindex file, likewise */
+/** kbr_files_time() - like kbr_files_index(), for the .timeindex file */
 struct kbr_file *kbr_files_time(struct kbr_log *log, struct kbr_segment *seg,
 				struct kbr_files *files);
 /**
- * kbr_files_detach() - @seg leaves its log: no more opening, users go on
+ * kbr_files_detach() - stop opening the files of @seg, which leaves its log; existing users can continue
  *
  * Sets @seg->removed. Must come before the log's reference to @seg is dropped.
  */
 void kbr_files_detach(struct kbr_log *log, struct kbr_segment *seg);
-/** kbr_files_replace() - the same, of one whose files will be replaced by those of another segment */
+/** kbr_files_replace() - like kbr_files_detach(), for a segment whose files another segment will replace */
 void kbr_files_replace(struct kbr_log *log, struct kbr_segment *seg);
 
 #endif /* _KBR_STORAGE_FILE_CACHE_H */

@@ -21,8 +21,8 @@ struct mem_cgroup;
 #define KBR_VFS_DIR_MODE	0750
 
 /**
- * enum kbr_vfs_group - how many files of a file system are synced at once
- * @KBR_VFS_GROUP_NONE: not at all: fsync of each
+ * enum kbr_vfs_group - the method for syncing many files of a file system together
+ * @KBR_VFS_GROUP_NONE: no shared sync; each file gets an fsync
  * @KBR_VFS_GROUP_EXT4: sync_fs() commits the journal and flushes the device
  * @KBR_VFS_GROUP_XFS: sync_fs() forces the log; the device is flushed separately
  */
@@ -34,14 +34,14 @@ enum kbr_vfs_group {
 
 /**
  * struct kbr_vfs_dir - a broker directory
- * @dir: what the seam sees
+ * @dir: the generic part (file.h)
  * @path: the directory, held
- * @cred: those of the process that started the broker, without the right to exceed a quota; held
- * @records_cred: the same for writes to files with KBR_FILE_RECORDS; held
+ * @cred: the credentials of the process that started the broker, without the right to exceed a quota; referenced
+ * @records_cred: the credentials for writes to files with KBR_FILE_RECORDS; referenced
  * @group: how to sync many files
  * @ext4: the file system is ext2, ext3 or ext4
- * @journal: the superblock of its internal journal, which shows an abort; NULL: none is in use
- * @journal_errno: what it said at first; e2fsck alone clears it
+ * @journal: superblock of ext4's internal journal, which shows a journal abort; NULL if there is none
+ * @journal_errno: the errno in that superblock when the directory was opened; only e2fsck clears it
  */
 struct kbr_vfs_dir {
 	struct kbr_dir dir;
@@ -56,9 +56,9 @@ struct kbr_vfs_dir {
 
 /**
  * struct kbr_vfs_file - an open file
- * @file: what the seam sees
+ * @file: the generic part (file.h)
  * @filp: the file
- * @cred: for writes: one of its directory's two
+ * @cred: credentials for writes: the directory's @cred or @records_cred
  * @locked: locked against other programs
  * @active: it was opened with KBR_FILE_ACTIVE, or has been written to (READ_ONCE())
  * @wb_err: the write-back errors that kbr_file_has_failed() ignores (READ_ONCE())

@@ -15,7 +15,7 @@
 #include "kbr_namei.h"
 #include "storage/file_vfs.h"
 
-/* Names of a directory that are read at a time, bytes */
+/* Size in bytes of the buffer for one batch of directory entries */
 #define KBR_VFS_LIST_BYTES	16384
 
 /**
@@ -28,7 +28,7 @@ struct kbr_vfs_name {
 	const char *name;
 };
 
-/* Find the directory of a path; with the broker's credentials taken. */
+/* Look up the parent directory of @path. The caller has switched to the broker's credentials. */
 static int kbr_vfs_name_get(struct kbr_vfs_dir *dir, const char *path, struct kbr_vfs_name *name)
 {
 	const char *slash = strchr(path, '/');
@@ -46,7 +46,7 @@ static int kbr_vfs_name_get(struct kbr_vfs_dir *dir, const char *path, struct kb
 	path_get(&name->parent);
 	if (!slash)
 		return 0;
-	/* Follows neither symbolic links nor mounts: those are not the broker's. */
+	/* Symbolic links and mounts are not followed, because they lead out of the broker's directory. */
 	dir_name = (struct qstr)QSTR_INIT(path, slash - path);
 	dentry = lookup_one_positive_unlocked(kbr_mnt_idmap(dir->path.mnt), &dir_name,
 					      dir->path.dentry);
@@ -78,7 +78,7 @@ struct kbr_vfs_name_args {
 	enum kbr_vfs_name_op op;
 };
 
-/* The new directory; or the file or directory to remove. Its parent is locked, unless this fails. */
+/* Create the directory, or look up the entry to remove. On success the parent is locked. */
 static struct dentry *kbr_vfs_name_start(struct kbr_vfs_name *name, enum kbr_vfs_name_op op)
 {
 	struct mnt_idmap *idmap = kbr_mnt_idmap(name->parent.mnt);
@@ -331,7 +331,7 @@ void kbr_vfs_put(struct kbr_dir *d)
 {
 	struct kbr_vfs_dir *dir = kbr_vfs_dir(d);
 
-	/* Files that workers closed are let go of a moment later: unmounting shall work now. */
+	/* A worker's fput() is deferred. Flush it, so that the file system can be unmounted at once. */
 	flush_delayed_fput();
 	kbr_vfs_sync_exit(dir);
 	path_put(&dir->path);

@@ -32,8 +32,8 @@
 #define KBR_EXT4_SB_JOURNAL	0xe0
 
 /*
- * The mount options of ext4 and XFS that leave all data and the journal on one device, and the way
- * of a sync as it is. Among the others are a separate log and a realtime device.
+ * The mount options of ext4 and XFS that keep all data and the journal on one device, and do not change how a
+ * sync works. An external log and a realtime device are examples of options that do.
  */
 static const char *const kbr_vfs_plain_options[] = {
 	"acl", "allocsize", "attr2", "barrier", "commit", "data", "delalloc", "dioread_nolock", "discard",
@@ -112,13 +112,13 @@ void kbr_vfs_sync_init(struct kbr_vfs_dir *dir)
 		dir->group = dir->ext4 ? KBR_VFS_GROUP_EXT4 : KBR_VFS_GROUP_XFS;
 }
 
-/** kbr_vfs_sync_exit() - the opposite; the path is still held */
+/** kbr_vfs_sync_exit() - undo kbr_vfs_sync_init(); the path must still be held */
 void kbr_vfs_sync_exit(struct kbr_vfs_dir *dir)
 {
 	brelse(dir->journal);
 }
 
-/** kbr_vfs_journal_lives() - is it known that ext4 has not given up its journal? */
+/** kbr_vfs_journal_lives() - does the file system have an internal ext4 journal that has not been aborted? */
 bool kbr_vfs_journal_lives(const struct kbr_vfs_dir *dir)
 {
 	return dir->journal && kbr_vfs_journal_errno(dir) == dir->journal_errno;
@@ -151,8 +151,8 @@ int kbr_vfs_check_alive(struct kbr_vfs_dir *dir, struct inode *inode)
 }
 
 /*
- * kbr_file_write_cached() does not set the file's time, so the sync does. Not in a file system that
- * is frozen: everything was written before, and a change must wait for its end.
+ * kbr_file_write_cached() does not update the mtime, so the sync does. A frozen file system is skipped: its
+ * data is on disk already, and the update would block until the thaw.
  */
 static void kbr_vfs_stamp(struct kbr_vfs_file *file)
 {
@@ -182,7 +182,7 @@ int kbr_vfs_sync(struct kbr_file *f)
 	return kbr_vfs_err(err ?: kbr_vfs_check_alive(dir, inode));
 }
 
-/* One commit, one flush, for data that has been written and waited for. */
+/* Commit and flush once, for data whose writeback has completed. */
 static int kbr_vfs_sync_fs(struct kbr_vfs_dir *dir)
 {
 	struct super_block *sb = dir->path.dentry->d_sb;
@@ -191,15 +191,16 @@ static int kbr_vfs_sync_fs(struct kbr_vfs_dir *dir)
 	down_read(&sb->s_umount);
 	err = sb_rdonly(sb) ? -EIO : sb->s_op->sync_fs(sb, 1);
 	up_read(&sb->s_umount);
-	/* An earlier commit may have taken all there was to log: then xfs writes and flushes nothing. */
+	/* If an earlier commit has emptied XFS's log, sync_fs() does not flush the device. */
 	if (!err && dir->group == KBR_VFS_GROUP_XFS)
 		err = blkdev_issue_flush(sb->s_bdev);
 	return err ?: kbr_vfs_check_alive(dir, d_inode(dir->path.dentry));
 }
 
 /*
- * Only whole pages: the first may have bytes of others, and the next append would have to wait for the last.
- * If ext4 cannot allocate blocks, it drops the pages and only returns the error, so it is noted for the sync.
+ * Start writeback of whole pages only: the first page may hold other appends, and the next append would have to
+ * wait for the last page. If ext4 cannot allocate blocks, it drops the pages and only returns the error, so
+ * record that error for the sync.
  */
 void kbr_vfs_start_sync(struct kbr_file *f, loff_t pos, size_t len)
 {
@@ -232,7 +233,7 @@ int kbr_vfs_sync_many(struct kbr_dir *d, struct kbr_file **files, int *errs, uns
 	}
 	for (i = 0; i < n; i++) {
 		filp = kbr_vfs_file(files[i])->filp;
-		/* Waits whatever the first result was, and takes the error note of the file. */
+		/* Wait even after an error, to collect the file's writeback error. */
 		err = file_fdatawait_range(filp, 0, LLONG_MAX);
 		errs[i] = errs[i] ?: err;
 	}
@@ -244,7 +245,7 @@ int kbr_vfs_sync_many(struct kbr_dir *d, struct kbr_file **files, int *errs, uns
 	return ret;
 }
 
-/* The entries of directories are metadata: the commit has those of all. */
+/* Directory entries are metadata, so one commit covers all directories. */
 int kbr_vfs_sync_dirs(struct kbr_dir *d, const char *const *paths, unsigned int n)
 {
 	struct kbr_vfs_dir *dir = kbr_vfs_dir(d);
@@ -267,7 +268,7 @@ int kbr_vfs_invalidate(struct kbr_file *f, loff_t from)
 	struct address_space *mapping = kbr_vfs_file(f)->filp->f_mapping;
 	int err;
 
-	/* In memory the cache is the file. */
+	/* On a memory file system, the page cache is the only copy. */
 	if (!mapping_can_writeback(mapping))
 		return 0;
 	err = invalidate_inode_pages2_range(mapping, from >> PAGE_SHIFT, -1);

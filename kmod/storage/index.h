@@ -47,17 +47,17 @@ struct kbr_time_entry {
 	u32 offset;
 };
 
-/* Entries gathered before they are written: fewer, larger writes */
+/* Index entries are buffered up to this number, to make fewer and larger writes. */
 #define KBR_INDEX_TAIL	24
 
 /**
  * struct kbr_index_tail - entries of the active segment not yet in its files
- * @offsets: used of @offset
- * @times: used of @time
- * @offset: as they will be on disk
- * @time: as they will be on disk
+ * @offsets: entries in use in @offset
+ * @times: entries in use in @time
+ * @offset: .index entries in disk format
+ * @time: .timeindex entries in disk format
  *
- * Lookups do not see them: they find an earlier entry and walk further.
+ * Lookups ignore these entries: they find an earlier entry and scan the segment from there.
  */
 struct kbr_index_tail {
 	u16 offsets;
@@ -67,12 +67,11 @@ struct kbr_index_tail {
 };
 
 /**
- * kbr_index_floor() - last entry whose offset and position are not beyond given ones
- * @file: the .index file
- * @count: entries in it
+ * kbr_index_floor() - find the last index entry that exceeds neither @offset_max nor @pos_max
+ * @count: entries in @file
  * @offset_max: largest relative offset wanted
  * @pos_max: largest position wanted
- * @guess: entry to look near first; any number
+ * @guess: index of the entry at which the search begins; only a hint, so any value is safe
  * @entry: result
  *
  * Return: 1 with @entry; 0 if there is none; negative errno.
@@ -92,11 +91,10 @@ int kbr_time_index_floor(struct kbr_file *file, u32 count, s64 timestamp,
 int kbr_time_index_read(struct kbr_file *file, u32 slot, struct kbr_time_entry *entry);
 
 /**
- * kbr_index_check() - how many entries from the first on can be believed
- * @file: the .index file
- * @offset_end: relative offsets at or above are not believed
- * @pos_end: positions at or above are not believed
- * @last: the last believed entry, zero if none
+ * kbr_index_check() - count the valid entries at the start of an index
+ * @offset_end: relative offsets from this one on are invalid
+ * @pos_end: positions from this one on are invalid
+ * @last: out: the last valid entry, zero if none
  *
  * Entries must rise strictly. A zero tail (preallocated by another program, or
  * never written back) ends them.
@@ -105,7 +103,7 @@ int kbr_time_index_read(struct kbr_file *file, u32 slot, struct kbr_time_entry *
 s64 kbr_index_check(struct kbr_file *file, u64 offset_end, u32 pos_end,
 		    struct kbr_index_entry *last);
 
-/** kbr_time_index_check() - the same for a .timeindex; @last's timestamp is -1 if none */
+/** kbr_time_index_check() - kbr_index_check() for a .timeindex; @last's timestamp is -1 if no entry is valid */
 s64 kbr_time_index_check(struct kbr_file *file, u64 offset_end, struct kbr_time_entry *last);
 
 #endif /* _KBR_STORAGE_INDEX_H */

@@ -21,17 +21,17 @@ struct kbr_file;
 struct kbr_log_env;
 struct kbr_sync_target;
 
-/* Small syncs of all logs after which the journal is created, and of one log after which it gets a marker */
+/* Numbers of small syncs after which the broker creates its journal (CREATE), and a log starts using it (JOIN) */
 #define KBR_JOURNAL_CREATE_SYNCS	32
 #define KBR_JOURNAL_JOIN_SYNCS		1
-/* More unsynced bytes of a log cost more to write twice than a sync of its segment does. */
+/* Above this many unsynced bytes, syncing a log's segment is cheaper than writing the bytes twice. */
 #define KBR_JOURNAL_ENTRY_MAX		(64U << 10)
 
 /**
- * struct kbr_journal_member - the entries of a log that its segments do not have on disk yet
- * @flush: the log's target at kbr_log_env.flusher
- * @node: for each file: in its lap's members, or empty (kbr_journal.lock)
- * @end: for each file: the log's end after its last entry there (kbr_journal.lock)
+ * struct kbr_journal_member - tracks a log's journal entries that are not yet durable in its segments
+ * @flush: the log's handle for kbr_log_env.flusher, the worker that syncs segments in the background
+ * @node: for each journal file: link in kbr_journal_lap.members, or empty (kbr_journal.lock)
+ * @end: for each journal file: the log end offset after the log's last entry there (kbr_journal.lock)
  */
 struct kbr_journal_member {
 	struct kbr_sync_target *flush;
@@ -40,14 +40,14 @@ struct kbr_journal_member {
 };
 
 /**
- * struct kbr_journal_lap - a file and its present use
+ * struct kbr_journal_lap - a journal file and the current pass (lap) of writes through it
  * @file: the file, NULL while there is no journal
- * @header: as it is on disk
+ * @header: the file's header, as it is on disk
  * @members: the logs that need its entries
- * @end: position behind the last synced round
+ * @end: file position after the last round (one write of entries) that was synced
  * @size: size of the file
- * @limit: no round of this lap ends behind it
- * @failed: a write or a sync has failed, so the file system may lose what overwrites these blocks
+ * @limit: file position that no round of this lap may exceed
+ * @failed: a write or sync has failed, so the file system may lose later writes to these blocks
  */
 struct kbr_journal_lap {
 	struct kbr_file *file;
@@ -60,30 +60,30 @@ struct kbr_journal_lap {
 };
 
 /**
- * struct kbr_journal - see the head of this file
- * @env: the broker's
- * @lock: guards the laps' members and ends, and what follows up to @counter. The rest of a lap
- *	belongs to the committing thread if it is active, and else to @work
- * @lap: by the number of the file
- * @active: the lap that takes rounds, or took the last one
- * @previous: position at which the lap before it ended
- * @len: bytes of the round in @buf, 0 none is being built
+ * struct kbr_journal - a broker's write-ahead journal, which makes small appends of many logs durable in one sync
+ * @env: the state that the broker's logs share
+ * @lock: protects the laps' members and ends, and the fields down to @counter. The other fields of the
+ *	active lap belong to the committing thread, and those of the other lap to @work
+ * @lap: the state of the two journal files; a lap is one pass of writes through a file
+ * @active: index in @lap of the file that receives rounds (writes of entries), or received the last one
+ * @previous: position at which the previous lap ended
+ * @len: bytes of the round in @buf; 0 if no round is being built
  * @open: the active lap takes rounds (READ_ONCE)
  * @spare: the other file is ready for the next lap
  * @pinned: a log was freed whose records are only in the journal, so no file is reused
  * @stopped: @work is not queued any more
- * @markers: the logs that have a marker
- * @counter: lower half of the last token
- * @small_syncs: counts towards the creation; used by the worker of kbr_log_env.syncer
+ * @markers: number of logs whose directory has a marker file, which shows that the log uses the journal
+ * @counter: lower 32 bits of the last token, the id that kbr_journal_join() gives to a log's entries
+ * @small_syncs: small syncs so far, compared with @create_syncs; used by the worker of kbr_log_env.syncer
  * @create_syncs: KBR_JOURNAL_CREATE_SYNCS (constant; tests change it)
- * @join_syncs: KBR_JOURNAL_JOIN_SYNCS (likewise)
- * @file_max: KBR_JOURNAL_FILE_MAX (likewise)
- * @announced: kbr_log_env.announce_journal may have been told of a journal
- * @kept: the start could not replay all of the journal, which stays on disk and is not used
- * @foreign: the start found markers that no journal can restore any more
+ * @join_syncs: KBR_JOURNAL_JOIN_SYNCS (constant; tests change it)
+ * @file_max: KBR_JOURNAL_FILE_MAX (constant; tests change it)
+ * @announced: kbr_log_env.announce_journal may have recorded that a journal exists
+ * @kept: the replay at startup was incomplete, so the journal stays on disk and is not used
+ * @foreign: startup found logs with a marker file whose journal is damaged or missing
  * @buf: KBR_JOURNAL_ROUND_MAX bytes, once there is a journal
  * @work: creates the journal, and prepares a file for the next lap
- * @rewrite_lock: one repair at a time reads the journal, so that their buffers do not add up
+ * @rewrite_lock: serialises repairs that read the journal, to bound the memory of their buffers
  */
 struct kbr_journal {
 	struct kbr_log_env *env;
@@ -120,48 +120,52 @@ void kbr_journal_init(struct kbr_journal *journal, struct kbr_log_env *env);
 /** kbr_journal_stop() - close the files and leave them on disk; no log is open any more */
 void kbr_journal_stop(struct kbr_journal *journal);
 /**
- * kbr_journal_remove() - stop, and leave a directory in Kafka's format
+ * kbr_journal_remove() - stop and delete the journal, which leaves the directory in Kafka's format
  *
  * Return: 0; -EBUSY a log still needs the journal; an error of the disk.
  */
 int kbr_journal_remove(struct kbr_journal *journal);
-/** kbr_journal_unlink() - remove the files durably, and then the announcement unless there are foreign markers */
+/**
+ * kbr_journal_unlink() - durably remove the journal files
+ *
+ * Also removes the note in meta.properties that a journal exists, unless @journal->foreign is set.
+ */
 int kbr_journal_unlink(struct kbr_journal *journal);
 
-/** kbr_journal_note_small_sync() - a log has synced few bytes itself; enough of these create the journal */
+/** kbr_journal_note_small_sync() - count a small segment sync; KBR_JOURNAL_CREATE_SYNCS of them create the journal */
 void kbr_journal_note_small_sync(struct kbr_journal *journal);
-/** kbr_journal_tend() - the body of @journal->work; without syncers the caller must run it */
+/** kbr_journal_tend() - create the journal, or prepare its idle file for reuse; @journal->work or a test calls this */
 void kbr_journal_tend(struct kbr_journal *journal);
-/** kbr_journal_checkpoint() - end the lap, and retry what has failed. True: logs have markers */
+/** kbr_journal_checkpoint() - stop filling the current file, retry failed I/O; true if a log still uses the journal */
 bool kbr_journal_checkpoint(struct kbr_journal *journal);
 
-/** kbr_journal_join() - a token for a new marker; 0: the journal takes no entries now */
+/** kbr_journal_join() - allocate the id (token) for a log's journal entries; 0 if the journal accepts no entries now */
 u64 kbr_journal_join(struct kbr_journal *journal);
-/** kbr_journal_leave() - a marker is gone for good */
+/** kbr_journal_leave() - count one log fewer as using the journal, after its marker file was durably removed */
 void kbr_journal_leave(struct kbr_journal *journal);
-/** kbr_journal_release() - the segments of @member are on disk up to offset @flushed */
+/** kbr_journal_release() - release @member's entries below offset @flushed, which its segments now have on disk */
 void kbr_journal_release(struct kbr_journal *journal, struct kbr_journal_member *member, s64 flushed);
-/** kbr_journal_pin() - @member is about to be freed; keep the entries that it needs for the next start */
+/** kbr_journal_pin() - before a log's @member is freed, keep its journal entries on disk for the next broker start */
 void kbr_journal_pin(struct kbr_journal *journal, struct kbr_journal_member *member);
 
-/** kbr_journal_space() - where the @len bytes of the next entry are to be copied; NULL: commit the round first */
+/** kbr_journal_space() - return the buffer for the next entry's @len bytes; NULL: call kbr_journal_commit() first */
 void *kbr_journal_space(struct kbr_journal *journal, u32 len);
 /**
- * kbr_journal_add() - add an entry, whose bytes were copied, to the round
+ * kbr_journal_add() - add an entry, whose bytes are at kbr_journal_space(), to the round: the next journal write
  * @end: the log's end after it
  *
  * Return: the file that the round goes to; -ENOBUFS commit the round first; -ENOSPC no lap has room.
  */
 struct kbr_file *kbr_journal_add(struct kbr_journal *journal, struct kbr_journal_member *member,
 				 const struct kbr_journal_entry *entry, s64 end);
-/** kbr_journal_commit() - write and sync the round. After an error the lap has ended without it. */
+/** kbr_journal_commit() - write and sync the pending entries; an error drops them and retires the current file */
 int kbr_journal_commit(struct kbr_journal *journal);
 
 /**
- * struct kbr_journal_report - what a replay has done
- * @logs: directories that had a marker
- * @lost: of them, those whose journal is damaged or missing
- * @failed: of them, those that the next start tries again
+ * struct kbr_journal_report - the result of a replay
+ * @logs: number of log directories whose marker file showed that they used the journal
+ * @lost: logs whose journal is damaged or missing
+ * @failed: logs whose replay failed and is retried at the next start
  * @err: the first error, if the journal was kept
  * @bytes: written to segments
  */
@@ -183,7 +187,7 @@ void kbr_journal_replay(struct kbr_journal *journal, bool announced, struct kbr_
 /**
  * kbr_journal_rewrite() - write the entries of one stopped log to a segment again, and sync that
  * @name: the log's directory
- * @from: its token, the segment, and the position up to which that is flushed
+ * @from: the log's token, the segment, and the position up to which the segment is flushed
  *
  * Return: 0; -EBADMSG the journal is damaged; another error.
  */

@@ -32,7 +32,7 @@ static inline struct kbr_segment *kbr_log_active_locked(const struct kbr_log *lo
 	return list->seg[list->count - 1];
 }
 
-/** kbr_aborts_of_locked() - the aborted transactions of @seg; NULL it has none */
+/** kbr_aborts_of_locked() - the aborted transactions of @seg; NULL if it has none */
 static inline struct kbr_aborts *kbr_aborts_of_locked(const struct kbr_log *log, struct kbr_segment *seg)
 {
 	return rcu_dereference_protected(seg->aborts, lockdep_is_held(&log->lock));
@@ -41,7 +41,7 @@ static inline struct kbr_aborts *kbr_aborts_of_locked(const struct kbr_log *log,
 /* log.c */
 /** kbr_log_path() - "<log>/<file>", to be kfree()d; NULL on -ENOMEM */
 char *kbr_log_path(const struct kbr_log *log, const char *file);
-/** kbr_log_init() - an empty structure without segments; only kbr_log_free() is left to do after an error */
+/** kbr_log_init() - initialise a log without segments; after an error, only kbr_log_free() may be called */
 int kbr_log_init(struct kbr_log *log, struct kbr_log_env *env, const char *name,
 		 const struct kbr_log_config *config);
 /** kbr_log_free() - release everything in memory; no reader may be left */
@@ -52,31 +52,28 @@ struct kbr_segment_list *kbr_log_list_alloc(unsigned int count);
 void kbr_log_set_list_locked(struct kbr_log *log, struct kbr_segment_list *list);
 /** kbr_log_publish_start() - raise the log start */
 void kbr_log_publish_start(struct kbr_log *log, s64 start);
-/** kbr_log_reset_tail() - the log ends at @end, where @seg does; under log->tail */
+/** kbr_log_reset_tail() - reset the tail state to a log that ends at @end, the end of @seg; under log->tail */
 void kbr_log_reset_tail(struct kbr_log *log, const struct kbr_segment *seg, s64 end);
-/** kbr_log_set_end_locked() - the end moved backwards, or is known at last; borders start anew */
+/** kbr_log_set_end_locked() - set the log end after a truncation or recovery; forget cached append positions */
 void kbr_log_set_end_locked(struct kbr_log *log, s64 end);
-/**
- * kbr_log_roll_locked() - a new, empty segment that begins at the end of the log becomes the
- * active one
- */
+/** kbr_log_roll_locked() - start a new, empty active segment at the log end */
 int kbr_log_roll_locked(struct kbr_log *log);
-/** kbr_log_note_epoch_locked() - @epoch begins at @start unless it is known */
+/** kbr_log_note_epoch_locked() - record that @epoch begins at @start, unless the epoch is already known */
 int kbr_log_note_epoch_locked(struct kbr_log *log, s32 epoch, s64 start);
-/** kbr_log_set_epochs_locked() - publish a history made from the present one */
+/** kbr_log_set_epochs_locked() - replace the log's leader epoch history by @cache, which was derived from it */
 int kbr_log_set_epochs_locked(struct kbr_log *log, struct kbr_epoch_cache *cache);
-/** kbr_log_write_metadata() - partition.metadata, not synced */
+/** kbr_log_write_metadata() - write the log's partition.metadata file, without syncing it */
 int kbr_log_write_metadata(struct kbr_log *log, const u8 topic_id[16]);
-/** kbr_log_put_metadata() - the same in directory @name */
+/** kbr_log_put_metadata() - write partition.metadata in directory @name */
 int kbr_log_put_metadata(struct kbr_dir *dir, const char *name, const u8 topic_id[16], bool sync);
-/** kbr_log_check_metadata() - it names @topic_id: 0; -EBADMSG another one; written if missing */
+/** kbr_log_check_metadata() - check that partition.metadata names @topic_id, else -EBADMSG; writes a missing file */
 int kbr_log_check_metadata(struct kbr_log *log, const u8 topic_id[16]);
 
 /**
- * kbr_log_note_cut_back_locked() - the file of @seg became shorter
+ * kbr_log_note_cut_back_locked() - note that the file of @seg was truncated, which needs a sync
  *
- * A crash must not undo this once the segment is believed to end there: nothing after it counts as
- * synced before the cut does. Consumes the reference to @files.
+ * A crash must not undo the truncation once the log relies on it, so no later record counts as synced until the
+ * truncation is durable. Consumes the reference to @files.
  */
 void kbr_log_note_cut_back_locked(struct kbr_log *log, struct kbr_segment *seg,
 				  struct kbr_files *files);
@@ -85,38 +82,42 @@ void kbr_log_note_cut_back_locked(struct kbr_log *log, struct kbr_segment *seg,
 extern const struct kbr_sync_ops kbr_log_sync_ops;
 extern const struct kbr_sync_ops kbr_log_flush_ops;
 
-/** kbr_log_env_add_unsynced() - @bytes were appended, or are synced or gone if negative */
+/** kbr_log_env_add_unsynced() - adjust the unsynced bytes: positive for an append, negative for a sync or removal */
 static inline void kbr_log_env_add_unsynced(struct kbr_log_env *env, s64 bytes)
 {
 	percpu_counter_add_batch(&env->unsynced_bytes, bytes, KBR_LOG_UNSYNCED_BATCH);
 }
 
-/** kbr_segment_raise_synced() - @seg is durable up to @pos; returns by how many bytes that has risen. log->tail */
+/** kbr_segment_raise_synced() - mark @seg as durable up to @pos; returns the increase in bytes. Under log->tail. */
 u32 kbr_segment_raise_synced(struct kbr_log *log, struct kbr_segment *seg, u32 pos);
 /** kbr_log_publish_synced() - raise the synced end, which lies in segment @base at @pos; under log->tail */
 void kbr_log_publish_synced(struct kbr_log *log, s64 synced, s64 base, u32 pos);
-/** kbr_log_close_syncs() - the syncers are done with the log, for good */
+/** kbr_log_close_syncs() - permanently unregister @log from the workers that sync logs */
 void kbr_log_close_syncs(struct kbr_log *log);
 /**
  * kbr_log_sync_now() - sync the segments in this thread, also those of a stopped log
  *
- * It waits for a syncer that has them. env->synced is not called.
+ * Waits for a syncer that is syncing the segments. env->synced is not called.
  */
 int kbr_log_sync_now(struct kbr_log *log);
-/** kbr_log_flush_now() - the same for a log that is in use: fails if it is stopped, and env->synced follows */
+/** kbr_log_flush_now() - kbr_log_sync_now() for a log in use: fails if the log is stopped, and calls env->synced */
 int kbr_log_flush_now(struct kbr_log *log);
-/** kbr_log_flush_many() - flush logs as far as they are synced now, except those that are stopped or fail */
+/**
+ * kbr_log_flush_many() - make the synced records of @logs durable in their segments, not only in the journal
+ *
+ * Logs that are stopped, or whose sync fails, are skipped.
+ */
 void kbr_log_flush_many(struct kbr_log **logs, unsigned int count);
 /**
- * kbr_log_forget_unsynced_locked() - @seg leaves the log
+ * kbr_log_forget_unsynced_locked() - stop tracking the unsynced bytes of @seg, which leaves the log
  *
- * What is unsynced in it needs no sync any more.
+ * Those bytes no longer need a sync.
  */
 void kbr_log_forget_unsynced_locked(struct kbr_log *log, struct kbr_segment *seg);
 /**
- * kbr_log_clamp_synced_locked() - the log was cut at @offset, in @seg at @pos
+ * kbr_log_clamp_synced_locked() - lower the synced end after a truncation at @offset, which is position @pos of @seg
  *
- * It ends there at the latest, and nothing beyond is synced.
+ * The log ends at @offset at the latest, and nothing beyond it counts as synced.
  */
 void kbr_log_clamp_synced_locked(struct kbr_log *log, struct kbr_segment *seg, s64 offset, u32 pos);
 /** kbr_log_write_snapshot_locked() - producer snapshot at the end of the log, if there is none; not synced */
@@ -126,31 +127,31 @@ void kbr_log_note_snapshot_locked(struct kbr_log *log);
 /**
  * kbr_log_sync_snapshot() - make the snapshot named for @offset durable
  *
- * Not under log->lock. After an error it is not believed any more.
+ * The caller must not hold log->lock. After an error the snapshot is no longer trusted.
  * Return: 0; -ENOENT there is none; an error.
  */
 int kbr_log_sync_snapshot(struct kbr_log *log, s64 offset);
 /**
- * kbr_log_secure_producers() - before the segments below @first are removed
+ * kbr_log_secure_producers() - preserve the producer state before the segments below @first are removed
  *
- * What they tell of producers must be in a durable snapshot that a crash
- * leaves usable. Not under log->lock.
- * Return: 0; -EAGAIN not before more is synced; an error.
+ * The producer state from those segments must be in a durable snapshot that is usable after a crash. The caller
+ * must not hold log->lock.
+ * Return: 0; -EAGAIN more of the log must be synced first; another error.
  */
 int kbr_log_secure_producers(struct kbr_log *log, s64 first);
-/** kbr_log_encode_epochs() - @new is to be leader-epoch-checkpoint; kvfree() its content. 0, -ENOMEM */
+/** kbr_log_encode_epochs() - fill @new with leader-epoch-checkpoint; kvfree() its content. 0 or -ENOMEM. */
 int kbr_log_encode_epochs(struct kbr_log *log, struct kbr_replacement *new);
-/** kbr_log_epochs_failed() - that file was not replaced: the next checkpoint tries again */
+/** kbr_log_epochs_failed() - note that leader-epoch-checkpoint was not replaced, so the next checkpoint retries */
 void kbr_log_epochs_failed(struct kbr_log *log);
 
-/** kbr_log_skip_synced_locked() - no segment holds anything below @base any more: nothing needs a sync there */
+/** kbr_log_skip_synced_locked() - treat the offsets below @base as synced, because no segment holds them any more */
 void kbr_log_skip_synced_locked(struct kbr_log *log, s64 base);
 
 /* log_journal.c */
 /**
  * enum kbr_journalling - may the journal take a log's appends?
  * @KBR_JOURNALLING_OFF: no
- * @KBR_JOURNALLING_SOON: not yet: the sync that is under way has the log's new marker
+ * @KBR_JOURNALLING_SOON: not yet: the marker file, which shows that the log uses the journal, is being synced
  * @KBR_JOURNALLING_ON: yes
  */
 enum kbr_journalling {
@@ -160,17 +161,17 @@ enum kbr_journalling {
 };
 
 /**
- * struct kbr_log_journal - what a log needs to use the journal
+ * struct kbr_log_journal - a log's journal state
  * @log: the log
  * @sync: handle for kbr_log_env.journal_syncer, whose worker owns the next four fields
- * @entry: the log's entry in the round under way
- * @end: the log's end behind it
- * @added: the round has that entry
- * @handed_over: the round leaves the log to kbr_log_env.syncer
+ * @entry: the log's entry in the current round, which is one write and sync of the journal
+ * @end: the log end offset after that entry
+ * @added: @entry was added to the current round
+ * @handed_over: this round skips the log, and kbr_log_env.syncer syncs its segments instead
  * @used: an entry was added since the last checkpoint (log->tail)
- * @first: base of the oldest segment with entries under this token, S64_MAX none (log->tail)
- * @member: the entries that are still needed
- * @marker: the new marker while it is being synced; belongs to the worker of kbr_log_env.syncer
+ * @first: base offset of the oldest segment with entries under the current kbr_log.token; S64_MAX none (log->tail)
+ * @member: tracks the log's journal entries that are not yet durable in its segments
+ * @marker: the log's new marker file while it is being synced; belongs to the worker of kbr_log_env.syncer
  */
 struct kbr_log_journal {
 	struct kbr_log *log;
@@ -185,17 +186,17 @@ struct kbr_log_journal {
 	struct kbr_file *marker;
 };
 
-/** kbr_log_journal() - NULL if the log has never had a marker */
+/** kbr_log_journal() - return the log's journal state, or NULL if the log has never used the broker's journal */
 static inline struct kbr_log_journal *kbr_log_journal(const struct kbr_log *log)
 {
 	return smp_load_acquire(&log->journal);	/* pairs with the release in kbr_log_begin_joining() */
 }
 
-/** kbr_log_note_direct_sync() - the syncer has synced @bytes of the log's segments */
+/** kbr_log_note_direct_sync() - note a sync of @bytes in the segments; small syncs switch the log to the journal */
 void kbr_log_note_direct_sync(struct kbr_log *log, u64 bytes);
-/** kbr_log_begin_joining() - the syncer has the log's segments: a new marker to sync with them, or NULL */
+/** kbr_log_begin_joining() - start using the journal: returns a marker file to sync, or NULL. Context: the syncer */
 struct kbr_file *kbr_log_begin_joining(struct kbr_log *log);
-/** kbr_log_end_joining() - that sync has ended with @err; the syncer still has the segments */
+/** kbr_log_end_joining() - finish the switch to the journal; @err: the marker file's sync. Context: the syncer */
 void kbr_log_end_joining(struct kbr_log *log, int err);
 
 /** kbr_log_leave_journal() - kbr_log_leave_journal_many() for one log, whose lock may be held */
@@ -204,13 +205,13 @@ static inline int kbr_log_leave_journal(struct kbr_log *log)
 	return kbr_log_leave_journal_many(&log, 1, false);
 }
 
-/** kbr_log_has_entries_below() - may a replay write to a segment below the one at @base? */
+/** kbr_log_has_entries_below() - may a journal replay write to a segment before the one with base offset @base? */
 bool kbr_log_has_entries_below(struct kbr_log *log, s64 base);
-/** kbr_log_restore_locked() - a stopped log gets its synced bytes back from the journal, and leaves it */
+/** kbr_log_restore_locked() - restore a stopped log's synced bytes from the journal, and leave the journal */
 int kbr_log_restore_locked(struct kbr_log *log);
-/** kbr_log_free_journal() - the log is being freed. Unless it is @deleted, the journal keeps what it needs */
+/** kbr_log_free_journal() - free the log's journal state. Unless the log is @deleted, its entries are kept. */
 void kbr_log_free_journal(struct kbr_log *log, bool deleted);
-/** kbr_log_unlink_marker() - remove the marker of @token from directory @name; a missing one is no error */
+/** kbr_log_unlink_marker() - remove the journal marker file for @token from directory @name, if it exists */
 int kbr_log_unlink_marker(struct kbr_dir *dir, const char *name, u64 token);
 
 /* log_read.c */
@@ -222,24 +223,24 @@ int kbr_log_unlink_marker(struct kbr_dir *dir, const char *name, u64 token);
 struct kbr_segment *kbr_log_segment_get(struct kbr_log *log, s64 offset, s64 *next);
 
 /* log_retention.c */
-/** kbr_log_drop_locked() - take segments @from..@to - 1 out of the list; they go to @log->doomed */
+/** kbr_log_drop_locked() - move segments @from..@to - 1 from the segment list to @log->doomed */
 int kbr_log_drop_locked(struct kbr_log *log, unsigned int from, unsigned int to, s64 now_ms);
 /**
  * kbr_log_unlink_segment() - remove a segment's files, with @suffix appended to their names
  *
- * A missing one is no error.
+ * A missing file is not an error.
  */
 int kbr_log_unlink_segment(struct kbr_log *log, s64 base, const char *suffix);
 /**
  * kbr_log_unlink_empty() - remove the files of a segment that never held a byte
  *
- * Not the producer snapshot named for its base, which is the log's.
+ * The producer snapshot with the same base is kept, because it belongs to the log.
  */
 int kbr_log_unlink_empty(struct kbr_log *log, s64 base);
 /** kbr_log_unlink_doomed() - unlink the files of all removed segments now */
 int kbr_log_unlink_doomed(struct kbr_log *log);
 
-/** kbr_log_segment_ms() - age at which a new segment begins: the last one is never compacted */
+/** kbr_log_segment_ms() - segment.ms, capped by max.compaction.lag.ms because the active segment is never compacted */
 static inline s64 kbr_log_segment_ms(const struct kbr_log_config *config)
 {
 	s64 age = READ_ONCE(config->segment_ms);
@@ -248,63 +249,63 @@ static inline s64 kbr_log_segment_ms(const struct kbr_log_config *config)
 	       min(age, READ_ONCE(config->compaction_lag_ms_max)) : age;
 }
 
-/** kbr_log_largest_timestamp() - of @seg; its file's time if no record has one; S64_MAX not known */
+/** kbr_log_largest_timestamp() - @seg's largest timestamp, or its mtime if no record has one; S64_MAX unknown */
 s64 kbr_log_largest_timestamp(struct kbr_log *log, struct kbr_segment *seg);
 
 /* clean.c */
 struct kbr_cleaner;
 /**
- * kbr_clean_lock() - no step of compaction runs from now on; NULL there was never any
+ * kbr_clean_lock() - block compaction steps; returns NULL if the log has no compaction state
  *
- * For retention, with log->retaining set: no log begins to be compacted then. kbr_clean_settle()
- * comes before segments are removed.
+ * Retention calls it with log->retaining set, which keeps a log from starting its first compaction. Call
+ * kbr_clean_settle() before removing segments.
  */
 struct kbr_cleaner *kbr_clean_lock(struct kbr_log *log);
 void kbr_clean_unlock(struct kbr_cleaner *cleaner);
-/** kbr_clean_settle() - the disk has what compaction has made of the log; needs kbr_clean_lock() */
+/** kbr_clean_settle() - make the results of compaction durable; needs kbr_clean_lock() */
 int kbr_clean_settle(struct kbr_log *log);
 /**
- * kbr_clean_begin_cut() - take log->lock to cut the log, with no compaction under way
+ * kbr_clean_begin_cut() - take log->lock for a truncation, with no compaction running
  *
- * Return: 0, or why the disk does not have what compaction has made of the log: a crash could
- * bring back what is cut. The lock is taken in any case.
+ * Return: 0, or an error if the results of compaction could not be made durable, in which case a crash could
+ * bring back truncated records. The lock is taken in any case.
  */
 int kbr_clean_begin_cut(struct kbr_log *log);
-/** kbr_clean_end_cut() - gives log->lock back */
+/** kbr_clean_end_cut() - release log->lock after kbr_clean_begin_cut() */
 void kbr_clean_end_cut(struct kbr_log *log);
-/** kbr_clean_note_cut_locked() - the log ends at @offset now */
+/** kbr_clean_note_cut_locked() - update the compaction state after the log was truncated at @offset */
 void kbr_clean_note_cut_locked(struct kbr_log *log, s64 offset);
-/** kbr_clean_forget() - release everything in memory; the next start sees to the disk */
+/** kbr_clean_forget() - free the compaction state; the next start cleans up the files */
 void kbr_clean_forget(struct kbr_log *log);
 
 /* log_truncate.c */
 /**
  * kbr_log_cut_locked() - cut the log's tail off
- * @keep: segments that stay, 0: all go and the log is empty
- * @offset: its end afterwards
- * @pos: where in the last of the segments that stay
+ * @keep: number of segments to keep; 0 empties the log
+ * @offset: the new log end offset
+ * @pos: the new size of the last remaining segment
  *
  * The files of later segments are gone when it returns. After an error the
  * log is stopped if the disk may hold more than the log.
  */
 int kbr_log_cut_locked(struct kbr_log *log, unsigned int keep, s64 offset, u32 pos);
 
-/** kbr_log_restart_locked() - everything goes: the log is empty and begins at @offset */
+/** kbr_log_restart_locked() - remove all records, so that the log is empty and begins at @offset */
 int kbr_log_restart_locked(struct kbr_log *log, s64 offset);
 
 /* recovery.c */
 /**
- * kbr_log_load_producers_locked() - newest usable snapshot and the batches after it
- * @clean: what the page cache holds is on the disk, too
+ * kbr_log_load_producers_locked() - rebuild the producer state from the newest usable snapshot and later batches
+ * @clean: the page cache holds nothing that is not on disk
  */
 int kbr_log_load_producers_locked(struct kbr_log *log, bool clean);
 /**
  * kbr_log_find_aborts() - read the aborted transactions of the segment at @base from the log
  *
- * Needs no lock. Return: 0; -ESTALE a segment was removed; -EBADMSG this one is damaged; an error.
+ * Needs no lock. Return: 0; -ESTALE a segment was removed; -EBADMSG the segment at @base is damaged; another error.
  */
 int kbr_log_find_aborts(struct kbr_log *log, s64 base, struct kbr_aborted_list *list);
-/** kbr_log_drop_snapshots_locked() - none is left, after a loss of power neither */
+/** kbr_log_drop_snapshots_locked() - durably remove all producer snapshots */
 int kbr_log_drop_snapshots_locked(struct kbr_log *log);
 
 #endif /* _KBR_STORAGE_LOG_INTERNAL_H */

@@ -16,69 +16,68 @@ struct kbr_producer_table;
 struct kbr_txn_marker;
 struct kbr_txn_open;
 
-/* Batches remembered of each producer: clients keep at most so many in flight */
+/* Batches remembered for each producer; clients keep at most this many in flight. */
 #define KBR_PRODUCER_BATCHES	5
 
-/** struct kbr_producer_hit - a repeat: what the first time got */
+/** struct kbr_producer_hit - the offsets and timestamp of the original of a duplicate batch */
 struct kbr_producer_hit {
 	s64 base_offset;
 	s64 last_offset;
 	s64 timestamp;
 };
 
-/* Tests set it: so many producers stand for KBR_PRODUCERS_RAM_PART */
+/* For tests: overrides the limit on the number of producers, which is normally derived from the RAM size */
 extern unsigned long kbr_producers_all_max;
 
-/** kbr_producer_table_create() - an empty table, or NULL; transactions that it opens go to @open */
+/** kbr_producer_table_create() - create a producer table that lists open transactions in @open; NULL on -ENOMEM */
 struct kbr_producer_table *kbr_producer_table_create(struct kbr_txn_open *open);
-/** kbr_producer_table_move() - its transactions are in @open from now on */
+/** kbr_producer_table_move() - track the table's open transactions in @open from now on */
 void kbr_producer_table_move(struct kbr_producer_table *table, struct kbr_txn_open *open);
-/** kbr_producer_table_retire() - another table is read to replace @table, and may use its share of memory */
+/** kbr_producer_table_retire() - let a table that is being loaded to replace @table use @table's share of memory */
 void kbr_producer_table_retire(struct kbr_producer_table *table);
 void kbr_producer_table_destroy(struct kbr_producer_table *table);
 /** kbr_producer_table_count() - producers known; @table may be NULL */
 unsigned int kbr_producer_table_count(const struct kbr_producer_table *table);
 
-/** kbr_producer_begin() - the checks that follow belong to one append */
+/** kbr_producer_begin() - start a new append, whose batches kbr_producer_check() then checks in order */
 void kbr_producer_begin(struct kbr_producer_table *table);
 /**
  * kbr_producer_check() - may @batch be appended?
  * @batch: a batch with a producer id
- * @hit: filled for a repeat
+ * @hit: out: the original, if @batch is a duplicate
  *
  * Batches of one append are checked in order, each as if those before it had
  * been appended. Memory that kbr_producer_update() needs is taken here.
  *
- * Return: 0 append it; 1 a repeat; -EILSEQ out of order; -EKEYEXPIRED its
- * epoch is older than the known one; -EUNATCH it is no part of the transaction
- * that its producer has open; -ENOMEM.
+ * Return: 0 append the batch; 1 it is a duplicate; -EILSEQ out of order; -EKEYEXPIRED its epoch is older than
+ * the known one; -EUNATCH it is not part of its producer's open transaction; -ENOMEM.
  */
 int kbr_producer_check(struct kbr_producer_table *table, const struct kbr_batch *batch,
 		       struct kbr_producer_hit *hit);
 
-/* The caller knows that the partition belongs to the transaction */
+/* The @guard for kbr_producer_check_txn() if the caller knows that the partition belongs to the transaction */
 #define KBR_TXN_GUARD_KNOWN	U64_MAX
 
 /**
- * kbr_producer_check_txn() - may @batch, part of a transaction, open it here?
- * @batch: kbr_producer_check() let it through
+ * kbr_producer_check_txn() - may the transactional @batch open a transaction in this log?
+ * @batch: a batch that has passed kbr_producer_check()
  * @guard: 0 at first
  *
- * A batch that comes late, after the marker, would open a transaction that nobody ends.
- * So whoever opens one has to ask its coordinator, between two calls with the same @guard:
- * it is void if anything else of the producer was appended meanwhile, except for a marker that
- * is &kbr_txn_marker.raised.
+ * A delayed batch that arrives after its marker would open a transaction that never ends. The caller must
+ * therefore verify a new transaction with its coordinator, between two calls with the same @guard. The guard
+ * becomes invalid if the producer appends anything else meanwhile, except for a marker with
+ * &kbr_txn_marker.raised.
  *
- * Return: 0; -ENOTCONN with a new @guard: ask, then try again; -EOWNERDEAD: a transaction of an
+ * Return: 0; -ENOTCONN with a new @guard: ask the coordinator, then call again; -EOWNERDEAD: a transaction of an
  * older epoch is still open here, and has to be aborted first; -ENOMEM.
  */
 int kbr_producer_check_txn(struct kbr_producer_table *table, const struct kbr_batch *batch,
 			   u64 *guard);
 /**
  * kbr_producer_check_first() - the first batch of an epoch must have sequence 0
- * @batch: kbr_producer_check() let it through, which accepts any if it knows none of the epoch
+ * @batch: a batch that has passed kbr_producer_check(), which accepts any sequence in an unknown epoch
  *
- * Return: 0; -EILSEQ it has overtaken the first one.
+ * Return: 0; -EILSEQ the batch has overtaken the epoch's first batch.
  */
 int kbr_producer_check_first(const struct kbr_producer_table *table, const struct kbr_batch *batch);
 /**
@@ -89,38 +88,38 @@ int kbr_producer_check_first(const struct kbr_producer_table *table, const struc
  */
 int kbr_producer_check_marker(struct kbr_producer_table *table,
 			      const struct kbr_txn_marker *marker);
-/** kbr_producer_expect() - take the memory for a batch of a transaction, or its marker, that a follower appends */
+/** kbr_producer_expect() - reserve memory for a transactional batch or a marker that a follower appends */
 int kbr_producer_expect(struct kbr_producer_table *table, const struct kbr_batch *batch);
-/** kbr_producer_abort() - the append failed: forget what the checks noted */
+/** kbr_producer_abort() - after a failed append, discard the tentative state that kbr_producer_check() has recorded */
 void kbr_producer_abort(struct kbr_producer_table *table);
 /**
- * kbr_producer_update() - @batch, with data, was appended (or is replayed) at its offsets
+ * kbr_producer_update() - update the producer state after the data batch @batch was appended or replayed
  *
- * Never fails for a batch that a check let through; else -ENOMEM. When the table is
+ * Cannot fail for a batch that passed kbr_producer_check(); otherwise it may return -ENOMEM. When the table is
  * full, a producer that was idle for long and has no open transaction is forgotten.
  */
 int kbr_producer_update(struct kbr_producer_table *table, const struct kbr_batch *batch);
 /**
- * kbr_producer_end() - the same of a control batch
- * @marker: what it says; NULL: nothing is known of it but that it ended a transaction
+ * kbr_producer_end() - like kbr_producer_update(), for a control batch
+ * @marker: the parsed marker; NULL if it is only known that the batch ended a transaction
  * @first: out: first offset of that transaction, -1 none was open
  */
 int kbr_producer_end(struct kbr_producer_table *table, const struct kbr_batch *batch,
 		     const struct kbr_txn_marker *marker, s64 *first);
-/** kbr_producer_expire() - forget producers of which nothing was appended or loaded for @expiration_ms */
+/** kbr_producer_expire() - forget producers that have had no batch appended or loaded for @expiration_ms */
 void kbr_producer_expire(struct kbr_producer_table *table, s64 mono_ms, s64 expiration_ms);
 
 /**
- * kbr_producer_ends() - is @batch what the log tells last of its producer?
+ * kbr_producer_ends() - is @batch its producer's last batch in the log?
  *
- * Its last data, or without any a marker of its epoch. @table may be NULL.
+ * That is the last data batch or, if there is none, a marker of the producer's epoch. @table may be NULL.
  */
 bool kbr_producer_ends(const struct kbr_producer_table *table, const struct kbr_batch *batch);
 
 /**
- * kbr_producer_encode() - a snapshot, to be kvfree()d, in *@buf
+ * kbr_producer_encode() - encode @table as a producer snapshot in *@buf, which the caller must kvfree()
  *
- * @table may be NULL; 0 or -ENOMEM.
+ * @table may be NULL. Return: 0 or -ENOMEM.
  */
 int kbr_producer_encode(const struct kbr_producer_table *table, void **buf, size_t *len);
 /**
@@ -141,7 +140,7 @@ struct kbr_producer_view {
 	s64 txn_first;
 };
 
-/** kbr_producer_view() - the @n-th of a snapshot that kbr_producer_encode() made; false past the end */
+/** kbr_producer_view() - get producer number @n of a snapshot from kbr_producer_encode(); false past the end */
 bool kbr_producer_view(const void *buf, size_t len, u32 n, struct kbr_producer_view *view);
 /** kbr_producer_decode() - read a snapshot into an empty table; 0, -EBADMSG damaged, -ENOMEM */
 int kbr_producer_decode(struct kbr_producer_table *table, const void *buf, size_t len);

@@ -31,7 +31,7 @@
 
 /**
  * struct kbr_segment - one segment
- * @ref: the log's list, readers' slices, the dirty list
+ * @ref: references, held by the log's segment list, by readers' slices and by log->dirty
  * @size: bytes of whole batches in the file (release/acquire; written under
  *	log->lock); never falls but by truncation
  * @base: first offset
@@ -42,35 +42,32 @@
  * @pin: reference to the open files while in log->dirty (log->tail)
  * @synced: bytes known to be durable, in the file or in the journal (log->tail)
  * @flushed: bytes known to be durable in the file (log->tail)
- * @collected: bytes that the running sync round covers (log->tail)
- * @index_count: entries in .index, KBR_COUNT_UNKNOWN until looked at
- *	(release/acquire; written under log->lock, or once by whoever looks)
- * @time_count: entries in .timeindex, likewise
+ * @collected: bytes that the running sync will make durable (log->tail)
+ * @index_count: entries in .index, KBR_COUNT_UNKNOWN until first needed (release/acquire; written under
+ *	log->lock, or once by the first reader)
+ * @time_count: entries in .timeindex, under the same rules as @index_count
  * @indexed_pos: position of the last offset index entry (log->lock)
- * @jitter_ms: taken off segment.ms (constant)
+ * @jitter_ms: subtracted from segment.ms for this segment (constant)
  * @time_last: timestamp of the last time index entry (log->lock)
  * @first_timestamp: max timestamp of the first batch, or KBR_TIME_UNKNOWN (log->lock)
- * @max_timestamp: largest timestamp, -1 none, KBR_TIME_UNKNOWN not loaded
- *	(READ_ONCE; written under log->lock, or once by whoever loads it)
- * @max_timestamp_offset: last offset of the batch that holds it (likewise)
- * @created_ms: when it was made (constant); once doomed: when that was (log->lock)
- * @written_s: its file's time in seconds, once retention has asked for that after it was closed; else 0
- *	(log->lock)
- * @collecting: the running round covers it (log->tail)
- * @cut_back: it was shortened and needs a sync for that (log->tail)
- * @cut_collected: and the running round covers this (log->tail)
+ * @max_timestamp: largest timestamp, -1 none, KBR_TIME_UNKNOWN not loaded (READ_ONCE; written under
+ *	log->lock, or once by the thread that loads it)
+ * @max_timestamp_offset: last offset of the batch with @max_timestamp; accessed like @max_timestamp
+ * @created_ms: creation time (constant); for a doomed segment, the time of its removal (log->lock)
+ * @written_s: mtime of the closed segment in seconds, cached by retention; else 0 (log->lock)
+ * @collecting: the running sync includes this segment (log->tail)
+ * @cut_back: the file was truncated, and the truncation is not durable yet (log->tail)
+ * @cut_collected: the running sync will make that truncation durable (log->tail)
  * @removed: no longer part of the log (cache lock, READ_ONCE)
- * @replaced: removed by compaction: its files' names are those of another one, or
- *	will be (before @removed, READ_ONCE)
+ * @replaced: removed by compaction, so its file names belong, or will belong, to another segment (set
+ *	before @removed, READ_ONCE)
  * @renamed: its files are ".deleted" (log->lock)
  * @meta_dirty: its indexes are newer than on disk (log->lock)
- * @index_due: its index files end with what a failed write left, or lack the
- *	closing entry (log->lock)
- * @index_lost: a sync of them failed: nothing may vouch for what is on disk
- *	(READ_ONCE; for good)
- * @snapshot_dirty: the snapshot named for @base is, too (log->lock)
+ * @index_due: its index files end with the remains of a failed write, or lack the closing entry (log->lock)
+ * @index_lost: a sync of the index files failed, so their content on disk cannot be trusted (READ_ONCE; never cleared)
+ * @snapshot_dirty: the producer snapshot named for @base is newer than on disk (log->lock)
  * @aborted: it has markers of aborted transactions (READ_ONCE; written under log->lock)
- * @aborts: these, or their checksums if all are in .txnindex (RCU; written under log->lock)
+ * @aborts: the aborted transactions, or only their checksums if all are in .txnindex (RCU; written under log->lock)
  */
 struct kbr_segment {
 	struct kref ref;
@@ -135,17 +132,17 @@ static inline u32 kbr_segment_size(const struct kbr_segment *seg)
 }
 
 /**
- * kbr_segment_note_batch() - a batch lies at @pos: timestamps, and index entries if due
+ * kbr_segment_note_batch() - update the timestamps for a batch at @pos, and add index entries if they are due
  *
  * Entries go to log->index_tail, which is flushed when full.
  * Context: log->lock.
  */
 void kbr_segment_note_batch(struct kbr_log *log, struct kbr_segment *seg,
 			    const struct kbr_batch *batch, u32 pos);
-/** kbr_segment_can_note() - is there room in memory for an index entry? Then the above does not sleep */
+/** kbr_segment_can_note() - is there room to buffer an index entry? If so, kbr_segment_note_batch() does not sleep. */
 bool kbr_segment_can_note(const struct kbr_log *log);
 
-/** kbr_segment_is_replaced() - did compaction write another one that has its offsets? */
+/** kbr_segment_is_replaced() - has compaction replaced @seg by another segment? */
 static inline bool kbr_segment_is_replaced(const struct kbr_segment *seg)
 {
 	/* pairs with the release in kbr_files_remove() */
@@ -153,65 +150,62 @@ static inline bool kbr_segment_is_replaced(const struct kbr_segment *seg)
 }
 
 /**
- * kbr_segment_track() - a batch lies at @pos: its timestamps; true: it is to get an index entry
+ * kbr_segment_track() - update the timestamps for a batch at @pos; returns true if an index entry is due
  *
- * kbr_segment_note_batch() in two steps, for a segment that is not part of the log yet.
+ * This and kbr_segment_add_entry() replace kbr_segment_note_batch() for a segment that is not part of the log yet.
  */
 bool kbr_segment_track(const struct kbr_log *log, struct kbr_segment *seg,
 		       const struct kbr_batch *batch, u32 pos);
-/** kbr_segment_add_entry() - its entries go to @tail, which has room for them */
+/** kbr_segment_add_entry() - add the index entries for a batch to @tail, which must have room */
 void kbr_segment_add_entry(struct kbr_segment *seg, struct kbr_index_tail *tail,
 			   const struct kbr_batch *batch, u32 pos);
-/** kbr_segment_add_time() - an entry of the largest timestamp, unless it has one; as before */
+/** kbr_segment_add_time() - add a time index entry for the largest timestamp to @tail, unless one exists */
 void kbr_segment_add_time(struct kbr_segment *seg, struct kbr_index_tail *tail);
 
 /**
- * kbr_segment_flush_index() - write the gathered entries
+ * kbr_segment_flush_index() - write the index entries that are buffered in log->index_tail to @seg's index files
  *
- * A failure drops them: the index is then sparser there, nothing else. What it
- * leaves in the files goes now or with kbr_segment_mend_index().
+ * A failure drops the entries, which only makes the index sparser. A partial write is removed now or by
+ * kbr_segment_mend_index().
  * Context: log->lock.
  */
 void kbr_segment_flush_index(struct kbr_log *log, struct kbr_segment *seg);
 
 /**
- * kbr_segment_seal_index() - the closing time index entry, and all entries written
+ * kbr_segment_seal_index() - add the closing time index entry, and write all buffered entries
  *
  * Context: log->lock.
  */
 void kbr_segment_seal_index(struct kbr_log *log, struct kbr_segment *seg);
 
 /**
- * kbr_segment_mend_index() - make good what an earlier write of the indexes failed to do
+ * kbr_segment_mend_index() - repair the index files after a failed write
  *
- * Until then the files are not what the log's recovery point may vouch for.
+ * Until that succeeds, the log's recovery point must not cover these files.
  * Context: log->lock.
  * Return: 0, also if there was nothing to do, or a negative errno.
  */
 int kbr_segment_mend_index(struct kbr_log *log, struct kbr_segment *seg);
 
-/** kbr_segment_index_full() - Kafka's condition to roll. Context: log->lock. */
+/** kbr_segment_index_full() - is an index of @seg full, so that the log must roll, as in Kafka? Context: log->lock. */
 bool kbr_segment_index_full(const struct kbr_log *log, const struct kbr_segment *seg);
 
-/**
- * kbr_segment_index_count() - entries in its .index file, learned from the file's size when
- * unknown
- */
+/** kbr_segment_index_count() - the number of entries in @seg's .index; derived from the file size if unknown */
 u32 kbr_segment_index_count(struct kbr_segment *seg, struct kbr_file *index);
-/** kbr_segment_time_count() - the same for .timeindex */
+/** kbr_segment_time_count() - the number of entries in @seg's .timeindex; derived from the file size if unknown */
 u32 kbr_segment_time_count(struct kbr_segment *seg, struct kbr_file *time);
 
 /**
- * kbr_segment_load_times() - learn @max_timestamp of a segment opened without reading
+ * kbr_segment_load_times() - load @seg->max_timestamp for a segment that was opened without scanning its batches
  *
- * From the last time index entry, which closing a segment writes.
+ * The value comes from the last time index entry, which is written when a segment is closed.
  * Return: 0 or a negative errno (then it stays unknown).
  */
 int kbr_segment_load_times(struct kbr_log *log, struct kbr_segment *seg);
 
 /**
  * kbr_segment_cut_index() - drop index entries of batches at or beyond @pos and @offset
- * @rewalk: notes what remains unindexed before @pos again: 0 nothing, else walk from there
+ * @rewalk: out: the position from which the caller must index the batches before @pos again
  *
  * For truncation and recovery. Afterwards @seg's index fields describe what
  * is left; timestamps are those of the last time index entry until the caller
@@ -239,7 +233,7 @@ int kbr_segment_header(struct kbr_file *file, u32 pos, u32 end, struct kbr_batch
  * kbr_segment_locate() - find the batch that holds @offset, or the first after it
  * @files: its open files
  * @end: position where to stop
- * @pos: in: where to begin at the latest (0: use the index); out: the batch
+ * @pos: in: a position at or before the batch (0: use the index); out: position of the batch
  * @batch: out: its header
  *
  * Return: 1 found; 0 everything before @end is below @offset (*@pos is @end);
@@ -250,7 +244,7 @@ int kbr_segment_locate(struct kbr_log *log, struct kbr_segment *seg, struct kbr_
 
 /**
  * struct kbr_scan - walks the batches of one file through a buffer of its own
- * @file: what is read
+ * @file: the file to read
  * @pos: position of the next batch
  * @end: where to stop
  * @buf: buffer
@@ -273,20 +267,19 @@ struct kbr_scan {
 };
 
 /**
- * kbr_scan_start() - @size
+ * kbr_scan_start() - start a scan that reads @size bytes at a time
  *
- * Bytes a read; small for headers only, large for whole batches. 0 or -ENOMEM.
+ * Use a small @size for headers only, and a large one for whole batches. Return: 0 or -ENOMEM.
  */
 int kbr_scan_start(struct kbr_scan *scan, struct kbr_file *file, u32 pos, u32 end, size_t size);
 /**
- * kbr_scan_header() - header at @scan->pos
+ * kbr_scan_header() - read the batch header at @scan->pos
  *
- * 1; 0 at the end; -EBADMSG no batch, or cut; I/O errors.
+ * Return: 1; 0 at the end; -EBADMSG the batch is invalid or truncated; an I/O error.
  */
 int kbr_scan_header(struct kbr_scan *scan, struct kbr_batch *batch);
-/** kbr_scan_body() - the whole batch whose header was just read; NULL pointer never with 0 */
+/** kbr_scan_body() - read the whole batch whose header was just read; on success *@body is never NULL */
 int kbr_scan_body(struct kbr_scan *scan, const struct kbr_batch *batch, const void **body);
-/** kbr_scan_next() - go behind @batch */
 static inline void kbr_scan_next(struct kbr_scan *scan, const struct kbr_batch *batch)
 {
 	scan->pos += batch->size;

@@ -20,19 +20,19 @@
 struct kbr_syncer;
 
 /**
- * struct kbr_sync_target - embedded in what can be synced (a log)
+ * struct kbr_sync_target - a log's handle for a syncer, the worker that syncs many logs together in rounds
  *
  * Belongs to the syncer from kbr_sync_target_init() to kbr_syncer_remove().
  *
  * @node: on the syncer's queue or in its round (syncer's lock)
  * @waiters: writers that joined since the last round (syncer's lock)
- * @begun: rounds that included it (syncer's lock)
- * @ended: of them, those that are over (syncer's lock)
- * @err: result of the round under way; the worker's own
+ * @begun: number of rounds that have included the target (syncer's lock)
+ * @ended: number of those rounds that have finished (syncer's lock)
+ * @err: result of the current round; only the worker uses it
  * @queued: to be in the next round (syncer's lock)
  * @busy: a round that includes it is running (syncer's lock)
  * @closed: requests are ignored (syncer's lock)
- * @ops: how to reach it
+ * @ops: the target's callbacks
  */
 struct kbr_sync_target {
 	struct list_head node;
@@ -47,15 +47,14 @@ struct kbr_sync_target {
 };
 
 /**
- * struct kbr_sync_ops - what the syncer asks of a target, from its worker
- * @collect: note the present end and give the files that must be durable for
- *	it: up to @max, with a reference each; returns how many (0: nothing to
- *	do), or a negative errno (of this call: files given by earlier calls of
- *	the round are still synced). Called again in the same round until it
- *	returns fewer than @max. Takes no lock that is held over I/O for long.
- *	After -ENOBUFS, the files of other targets are synced, and it is called again.
- * @sync: takes the place of kbr_file_sync_many() for the @n files that all
- *	targets have given; the targets of a syncer agree on it. May be NULL.
+ * struct kbr_sync_ops - the callbacks of a target, which the syncer's worker calls
+ * @collect: record the target's current end, and store in @files up to @max files, each with a reference, that must
+ *	be synced for that end. Returns their number (0: nothing to do) or a negative errno; files from earlier calls
+ *	in the round are synced even after an error. The worker repeats the call until it returns fewer than @max.
+ *	After -ENOBUFS, the worker syncs the files of other targets and calls again. Must not take a lock that is held
+ *	during long I/O.
+ * @sync: replaces kbr_file_sync_many() for the @n files collected from all targets, so all targets of a syncer must
+ *	have the same @sync. May be NULL.
  * @done: the noted end is durable (@err 0) or the sync failed; drops the
  *	references of the files given by @collect. Once a round. May request
  *	another round of the target, but neither flush nor remove it.
@@ -83,13 +82,13 @@ struct kbr_syncer_stats {
 };
 
 /**
- * struct kbr_sync_habit - what the leader knows of the writers it serves
- * @patient: they all come back together: wait longer for them
- * @rounds: noted since it was decided last
- * @served: writers that those served
- * @late: writers that came meanwhile
- * @pause: how long patience is not tried for after it was in vain
- * @paused: how much of @pause is over
+ * struct kbr_sync_habit - the syncer's statistics about its writers, which decide how long it waits for them
+ * @patient: the writers tend to send their next appends at the same time, so the syncer waits longer for them
+ * @rounds: sync rounds since @patient was last decided
+ * @served: writers that those rounds served
+ * @late: writers that arrived during those rounds
+ * @pause: backoff before the longer wait is tried again, after it did not help
+ * @paused: the elapsed part of @pause
  */
 struct kbr_sync_habit {
 	bool patient;
@@ -102,28 +101,48 @@ struct kbr_sync_habit {
 
 void kbr_sync_habit_note(struct kbr_sync_habit *habit, unsigned int served, unsigned int late);
 
-/** kbr_syncer_create() - NULL on -ENOMEM */
+/**
+ * kbr_syncer_create() - create a group-commit worker for the logs in @dir; NULL if out of memory
+ * @dir: must live longer
+ * @name: of the broker, shown in the worker's name
+ * @background: no writer will wait for this syncer
+ */
 struct kbr_syncer *kbr_syncer_create(struct kbr_dir *dir, const char *name, bool background);
-/** kbr_syncer_destroy() - finishes the round under way; no target may be registered afterwards */
+/**
+ * kbr_syncer_destroy() - wait for the current round and free the syncer; may sleep
+ * @syncer: may be NULL; all targets have been removed, and none may be registered afterwards
+ */
 void kbr_syncer_destroy(struct kbr_syncer *syncer);
 
 void kbr_sync_target_init(struct kbr_sync_target *target, const struct kbr_sync_ops *ops);
 /**
  * kbr_syncer_request() - have @target synced soon
- * @waiters: how many more writers will wait for it; 0: nobody, no hurry
+ * @waiters: number of additional writers that will wait for the sync; 0 if it is not urgent
+ *
+ * Data that the target had before this call is collected by a round that begins after the call.
  *
  * Context: any that may take a spinlock.
  */
 void kbr_syncer_request(struct kbr_syncer *syncer, struct kbr_sync_target *target, unsigned int waiters);
-/** kbr_syncer_flush() - sync @target now if it is queued and wait until no round touches it */
+/**
+ * kbr_syncer_flush() - wait until all that was requested for @target is done
+ *
+ * A queued target is synced at once. Requests made meanwhile are not waited for.
+ *
+ * Context: process, not the target's own callbacks; waits for the disk.
+ */
 void kbr_syncer_flush(struct kbr_syncer *syncer, struct kbr_sync_target *target);
-/** kbr_syncer_remove() - forget @target; waits for a round that touches it */
+/**
+ * kbr_syncer_remove() - drop a queued request of @target, and wait for a round that includes it
+ * @target: may be freed when this returns, if nobody requests it any more
+ *
+ * Context: process, not the target's own callbacks; may wait for the disk.
+ */
 void kbr_syncer_remove(struct kbr_syncer *syncer, struct kbr_sync_target *target);
-/** kbr_syncer_close() - the same, and later requests are ignored */
+/** kbr_syncer_close() - like kbr_syncer_remove(), and ignore later requests for @target */
 void kbr_syncer_close(struct kbr_syncer *syncer, struct kbr_sync_target *target);
-/** kbr_syncer_add_stats() - add its counters to @stats */
 void kbr_syncer_add_stats(struct kbr_syncer *syncer, struct kbr_syncer_stats *stats);
-/** kbr_syncer_served_ns() - how long rounds have taken so far that writers waited for */
+/** kbr_syncer_served_ns() - return the total duration of the syncs that writers have waited for */
 s64 kbr_syncer_served_ns(struct kbr_syncer *syncer);
 
 #endif /* _KBR_STORAGE_SYNCER_H */

@@ -2,9 +2,9 @@
 /*
  * The aborted transactions of a log, which readers of committed records have to leave out.
  *
- * Each is listed with the segment that has its marker, in a file in Kafka's format
- * (.txnindex). Those of the last segment, and those that are not in their file yet, are in
- * memory; a checkpoint writes them before the recovery point passes their markers.
+ * Each transaction is listed with the segment that has its marker, in Kafka's .txnindex file. The entries of
+ * the last segment, and entries that are not written yet, are kept in memory; a checkpoint writes them before
+ * the recovery point passes their markers.
  *
  * Kafka's format has no checksum, so a second file (.abortsum) holds one. A start compares the two,
  * and every later read of the index is compared with checksums in memory. An index that does not match
@@ -50,12 +50,12 @@ struct kbr_txn_sum {
 
 /**
  * struct kbr_txn_aborted - an aborted transaction
- * @producer: as in struct kbr_txn_disk
- * @first: likewise
- * @last: likewise
- * @stable: likewise
+ * @producer: producer id
+ * @first: offset of the transaction's first batch
+ * @last: offset of its marker
+ * @stable: the last stable offset when it ended
  * @crc: in struct kbr_aborts: CRC-32C of the file up to the end of this entry
- * @seen: compaction: data of it was met
+ * @seen: compaction has seen data of this transaction
  */
 struct kbr_txn_aborted {
 	s64 producer;
@@ -67,11 +67,11 @@ struct kbr_txn_aborted {
 };
 
 /**
- * struct kbr_aborts - those of one segment, by the offsets of their markers
+ * struct kbr_aborts - the aborted transactions of one segment, sorted by marker offset
  * @rcu: freed after a grace period, since readers take no lock
- * @failed: 1 + the log's start when damage kept the entries from being rebuilt; else 0 (log->lock)
+ * @failed: the log start offset plus 1 when a rebuild of the entries failed on a damaged segment; else 0 (log->lock)
  * @count: entries (release/acquire; written under log->lock)
- * @saved: those that are in the file (log->lock)
+ * @saved: number of entries that are in the file (log->lock)
  * @room: entries that fit @txn
  * @stale: the files must be written, even if no entry is new (log->lock)
  * @rebuilt: the entries come from the log, and have not been saved yet (log->lock)
@@ -90,11 +90,11 @@ struct kbr_aborts {
 	struct kbr_txn_aborted txn[];
 };
 
-/* Aborted transactions of one segment, and of one list unless it says otherwise */
+/* The most aborted transactions in one segment, and the default limit of a list */
 #define KBR_ABORTED_MAX	(1u << 18)
 
 /**
- * struct kbr_aborted_list - some of them; zero it to start, kvfree() @txn
+ * struct kbr_aborted_list - a list of aborted transactions; starts zeroed, and the owner kvfree()s @txn
  * @txn: the transactions
  * @count: entries
  * @room: entries that fit
@@ -107,18 +107,17 @@ struct kbr_aborted_list {
 	size_t max;
 };
 
-/** kbr_txn_disk_encode() - as it is in a file */
 void kbr_txn_disk_encode(const struct kbr_txn_aborted *txn, struct kbr_txn_disk *d);
-/** kbr_aborted_list_add() - one more; 0, -ENOMEM, -E2BIG */
+/** kbr_aborted_list_add() - append @txn; returns 0, -ENOMEM or -E2BIG */
 int kbr_aborted_list_add(struct kbr_aborted_list *list, const struct kbr_txn_aborted *txn);
 
 /**
- * kbr_aborts_list() - aborted transactions with offsets from @from up to @to, by their markers
+ * kbr_aborts_list() - list the aborted transactions that overlap the offsets from @from up to @to, in marker order
  *
- * Those that ended before @from, or began at @to or later, are not listed. All that began below @to
- * must have ended.
+ * Transactions that ended before @from, or began at or after @to, are not listed. Every transaction that began
+ * below @to must have ended.
  *
- * The caller makes sure that no segment is replaced meanwhile, or looks at log->generation.
+ * The caller must keep compaction from replacing segments meanwhile, or detect that by a change of log->generation.
  * Context: process; not under log->lock. May read files, and a whole segment if its index is damaged.
  * Return: 0; -ESTALE a segment was removed; -E2BIG more than @list may have; -ENOMEM, -EIO,
  * -EBADMSG both an index and its segment are damaged.
@@ -126,32 +125,37 @@ int kbr_aborted_list_add(struct kbr_aborted_list *list, const struct kbr_txn_abo
 int kbr_aborts_list(struct kbr_log *log, s64 from, s64 to, struct kbr_aborted_list *list);
 
 /**
- * kbr_aborts_check_locked() - compare the files of @seg, while the log is being opened
+ * kbr_aborts_check_locked() - compare @seg's .txnindex with its .abortsum, while the log is being opened
  *
  * If they do not match, @seg gets an empty list that is marked as rebuilt, and the caller fills it.
  * Return: 0 or -ENOMEM.
  */
 int kbr_aborts_check_locked(struct kbr_log *log, struct kbr_segment *seg);
-/** kbr_aborts_distrust_locked() - give @seg such a list, and have later starts do so until it is saved */
+/**
+ * kbr_aborts_distrust_locked() - empty @seg's list of aborted transactions, so that it can be rebuilt
+ *
+ * Creates an empty .abortsum if there is none. That file matches no index, so each broker start repeats the rebuild
+ * until the list is saved.
+ */
 int kbr_aborts_distrust_locked(struct kbr_log *log, struct kbr_segment *seg);
-/** kbr_aborts_full_locked() - does a new segment have to begin before @count more? */
+/** kbr_aborts_full_locked() - must the log roll before @count more aborted transactions are added? */
 bool kbr_aborts_full_locked(const struct kbr_log *log, struct kbr_segment *seg, unsigned int count);
-/** kbr_aborts_reserve_locked() - have room for @count more in @seg, and know those that it has */
+/** kbr_aborts_reserve_locked() - load @seg's entries if needed, and make room for @count more */
 int kbr_aborts_reserve_locked(struct kbr_log *log, struct kbr_segment *seg, unsigned int count);
-/** kbr_aborts_add_locked() - the marker is in @seg; there is room for it */
+/** kbr_aborts_add_locked() - add a transaction whose marker is in @seg; room must be reserved */
 void kbr_aborts_add_locked(struct kbr_log *log, struct kbr_segment *seg,
 			   const struct kbr_txn_aborted *txn);
-/** kbr_aborts_cut_locked() - forget those whose markers are at @offset or behind it; a checkpoint cuts the files */
+/** kbr_aborts_cut_locked() - drop the entries whose markers are at or after @offset; a checkpoint updates the files */
 int kbr_aborts_cut_locked(struct kbr_log *log, s64 offset);
 /**
- * kbr_aborts_save() - have those of @seg on the disk
+ * kbr_aborts_save() - make @seg's aborted transactions durable
  *
  * Context: not under log->lock. Return: 0, also if there is nothing to do, or an error.
  */
 int kbr_aborts_save(struct kbr_log *log, struct kbr_segment *seg);
-/** kbr_aborts_adopt() - a segment that compaction has made has these, which are in its file; 0 or -ENOMEM */
+/** kbr_aborts_adopt() - attach @list, which is already in its file, to a segment from compaction; 0 or -ENOMEM */
 int kbr_aborts_adopt(struct kbr_segment *seg, const struct kbr_aborted_list *list);
-/** kbr_aborts_settle() - the files of the segment at @base have their names: add the checksum */
+/** kbr_aborts_settle() - write .abortsum for the segment at @base, once its files have their final names */
 void kbr_aborts_settle(struct kbr_log *log, s64 base);
 
 #endif /* _KBR_STORAGE_TXN_ABORT_H */

@@ -18,7 +18,7 @@
  * @node: in kbr_txn_open.ranges
  * @producer: its producer
  * @first: offset of its first batch
- * @last: offset of its marker, S64_MAX it is open
+ * @last: offset of its marker; S64_MAX while the transaction is open
  * @began_ms: timestamp of the first batch
  */
 struct kbr_txn_range {
@@ -30,11 +30,11 @@ struct kbr_txn_range {
 };
 
 /**
- * struct kbr_txn_open - all of a log
+ * struct kbr_txn_open - the unfinished transactions of a log, which limit its last stable offset
  * @lock: innermost; guards @ranges
  * @any: @ranges is not empty; for readers without @lock
  * @ranges: by their first offsets
- * @changes: counts what producers have appended (the log's append lock)
+ * @changes: counts changes of producer state; the guards of kbr_producer_check_txn() come from it (log->lock)
  */
 struct kbr_txn_open {
 	spinlock_t lock;
@@ -44,28 +44,28 @@ struct kbr_txn_open {
 };
 
 void kbr_txn_open_init(struct kbr_txn_open *open);
-/** kbr_txn_open_clear() - free all; nobody points to one any more */
+/** kbr_txn_open_clear() - free all ranges; no producer may still point to one */
 void kbr_txn_open_clear(struct kbr_txn_open *open);
-/** kbr_txn_open_replace() - @open gets what is in @new, which is empty then */
+/** kbr_txn_open_replace() - replace the ranges of @open by those of @new, which becomes empty */
 void kbr_txn_open_replace(struct kbr_txn_open *open, struct kbr_txn_open *new);
-/** kbr_txn_open_add() - a transaction was opened; @range is taken over */
+/** kbr_txn_open_add() - add a newly opened transaction; takes ownership of @range */
 void kbr_txn_open_add(struct kbr_txn_open *open, struct kbr_txn_range *range);
-/** kbr_txn_open_end() - its marker is at @last; @range is not the caller's any more */
+/** kbr_txn_open_end() - note the transaction's marker at @last; the caller must not use @range afterwards */
 void kbr_txn_open_end(struct kbr_txn_open *open, struct kbr_txn_range *range, s64 last);
 /** kbr_txn_open_oldest() - the open transaction that began first, copied; false: none is open */
 bool kbr_txn_open_oldest(struct kbr_txn_open *open, struct kbr_txn_range *oldest);
-/** kbr_txn_open_first() - its first offset, S64_MAX none */
+/** kbr_txn_open_first() - the first offset of the oldest open transaction, or S64_MAX */
 s64 kbr_txn_open_first(struct kbr_txn_open *open);
 
-/** kbr_txn_open_stable_at() - what the last stable offset will be once the high watermark is @hw; forgets nothing */
+/** kbr_txn_open_stable_at() - the last stable offset for a high watermark of @hw; frees no ranges */
 s64 kbr_txn_open_stable_at(struct kbr_txn_open *open, s64 hw);
 
 /**
- * kbr_txn_open_any() - may a transaction hold up readers? Takes no lock.
+ * kbr_txn_open_any() - may an unfinished transaction keep the last stable offset below the high watermark? Lockless.
  *
- * A reader that sees a high watermark sees the transactions that were opened below it. Another
- * reader, with a higher one, may have forgotten the last of them; then this one sees whether it
- * was aborted.
+ * A reader that sees a high watermark also sees the transactions that were opened below it. If another reader
+ * with a higher watermark has already freed the last range, the acquire ensures that this reader sees whether
+ * that transaction was aborted.
  */
 static inline bool kbr_txn_open_any(const struct kbr_txn_open *open)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Which batches belong to aborted transactions. Readers of committed records leave their data
- * out, and compaction removes it.
+ * Finds the batches that belong to aborted transactions. Readers of committed records skip their data, and
+ * compaction removes it.
  */
 #ifndef _KBR_STORAGE_TXN_SKIP_H
 #define _KBR_STORAGE_TXN_SKIP_H
@@ -12,15 +12,15 @@
 /** kbr_aborted_list_sort() - bring @list into the order that the functions below need */
 void kbr_aborted_list_sort(struct kbr_aborted_list *list);
 
-/** kbr_aborted_list_find() - the transaction that @batch, data or marker, belongs to; NULL: none that was aborted */
+/** kbr_aborted_list_find() - the aborted transaction to which a data batch or marker belongs, or NULL */
 struct kbr_txn_aborted *kbr_aborted_list_find(const struct kbr_aborted_list *list,
 					      const struct kbr_batch *batch);
 
 /**
- * kbr_aborted_list_end() - find out where transactions end of which only the beginning is known
- * @list: sorted; their @last is S64_MAX
- * @data: whole batches, which may have their markers
- * @len: bytes of them
+ * kbr_aborted_list_end() - find the markers of transactions of which only the first offset is known
+ * @list: sorted; @last is S64_MAX where the marker is unknown
+ * @data: whole batches, which may include the markers
+ * @len: bytes at @data
  */
 void kbr_aborted_list_end(struct kbr_aborted_list *list, const u8 *data, size_t len);
 
@@ -28,7 +28,7 @@ void kbr_aborted_list_end(struct kbr_aborted_list *list, const u8 *data, size_t 
  * kbr_aborted_list_drop() - remove the data of aborted transactions from @data
  * @list: sorted
  * @data: whole batches; a malformed one, and what follows it, stays
- * @len: bytes of them
+ * @len: bytes at @data
  *
  * Markers stay. Return: bytes that are left.
  */

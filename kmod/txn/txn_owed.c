@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * A deleted topic takes no markers, but it may come back with the records of transactions that have
- * ended meanwhile. So before such a transaction is complete, its coordinator stores the decision once
- * more, under an id of its own: the stand-in. That has the partitions of this one topic, and is ending
- * until the topic is back and has the markers. It is in the same partition of __transaction_state, and
- * is loaded and moves like any id.
+ * A deleted topic accepts no markers, but it may be undeleted with the records of transactions that have ended
+ * meanwhile. So before such a transaction completes, its coordinator stores the decision again under a separate id,
+ * the "stand-in". The stand-in has the partitions of this one topic, and stays in the ending state until the topic
+ * has returned and received the markers. It is in the same partition of __transaction_state as the original id, and
+ * is loaded and moved like any other id.
  *
- * Until then no transaction of the producer may add the topic: it would take the old records over.
- * So a producer owes to a topic the markers of one transaction at most.
+ * Until then, no transaction of the producer may add the topic, because the old records would become part of that
+ * transaction. So a producer owes a topic the markers of at most one transaction.
  */
 #include <linux/mm.h>
 
@@ -17,9 +17,9 @@
 #include "txn/txn_log.h"
 #include "txn/txn_owed.h"
 
-/* With a topic id, a producer id and a number */
+/* A stand-in's id consists of the prefix, a topic id, a producer id and a number */
 #define KBR_TXN_OWED_ID_SIZE	(sizeof(KBR_TXN_OWED_PREFIX) + KBR_UUID_TEXT_LEN + 22 + 12)
-/* How long a topic that comes back may be neither among the deleted ones nor among the others, ms */
+/* During an undeletion a topic is neither in the trash nor live. A stand-in allows this long for that, ms */
 #define KBR_TXN_OWED_GRACE_MS	3600000
 
 static bool kbr_txn_owes_to(const struct kbr_txn *txn, const u8 id[16])
@@ -69,7 +69,7 @@ void kbr_txns_topic_added(struct kbr_broker *broker, const u8 id[16])
 	struct kbr_txn *txn;
 	unsigned int i;
 
-	/* Ids that are being loaded begin their work afterwards. */
+	/* Ids that are still loading need no wake-up, since their work starts after the load. */
 	if (!txns || kbr_coord_state(&txns->coord) != KBR_COORD_READY)
 		return;
 	spin_lock(&txns->outbox_lock);
@@ -81,7 +81,7 @@ void kbr_txns_topic_added(struct kbr_broker *broker, const u8 id[16])
 
 /* ---- stand-ins ---- */
 
-/* The stand-in for @txn and topic @id, a reference; NULL without memory. Each coordinator finds the same name. */
+/* Get a reference on the stand-in for @txn and topic @id, or NULL. Every coordinator derives the same name. */
 static struct kbr_txn *kbr_txn_get_stand_in(const struct kbr_txn *txn, const u8 id[16])
 {
 	char name[KBR_TXN_OWED_ID_SIZE], uuid[KBR_UUID_TEXT_LEN + 1];

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* Requests to the coordinator of transactions for callers that can sleep; see txn_wait.h. */
+/* Blocking requests to the transaction coordinator; see txn_wait.h. */
 #include <linux/jiffies.h>
 #include <linux/sched/signal.h>
 #include <linux/wait.h>
@@ -12,7 +12,7 @@ struct kbr_txn_try {
 	struct kbr_txn_call *call;
 };
 
-/* The coordinator takes locks that all its transactions need, and appends with them. */
+/* Runs through kbr_call_unlimited(), since the coordinator appends under locks that all transactions need. */
 static int kbr_txn_try_fn(void *arg)
 {
 	const struct kbr_txn_try *try = arg;
@@ -34,7 +34,7 @@ int kbr_txn_call_wait(struct kbr_broker *broker, struct kbr_txn_call *call, unsi
 			left = wait_woken(&wait, mode, left);
 			continue;
 		}
-		/* Asked once more with the wait begun, no news is missed. */
+		/* Join the new wait queue and try again before sleeping, so that no wake-up is missed. */
 		if (head)
 			remove_wait_queue(head, &wait);
 		head = call->progress.head;

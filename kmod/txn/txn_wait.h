@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* Requests to the coordinator of transactions for callers that can sleep. */
+/* Blocking requests to the transaction coordinator, for callers that can sleep. */
 #ifndef _KBR_TXN_TXN_WAIT_H
 #define _KBR_TXN_TXN_WAIT_H
 
@@ -7,8 +7,8 @@
 
 /**
  * struct kbr_txn_call - a request that is tried until it is answered
- * @progress: zeroed; kbr_txn_progress_drop() is the caller's
- * @try: calls kbr_txn_init(), kbr_txn_add(), ... with @progress, and returns what they do
+ * @progress: initially zeroed; the caller must release it with kbr_txn_progress_drop()
+ * @try: calls a request function such as kbr_txn_init() with @progress, and returns its result
  */
 struct kbr_txn_call {
 	struct kbr_txn_progress progress;
@@ -18,9 +18,9 @@ struct kbr_txn_call {
 /**
  * kbr_txn_call_wait() - sleep until @call is answered
  * @mode: TASK_INTERRUPTIBLE, TASK_KILLABLE or TASK_IDLE
- * @ms: how long it may take
+ * @ms: timeout
  *
- * It can be called again with the same @call if it returns -EINTR or -ETIMEDOUT.
+ * After -EINTR or -ETIMEDOUT, the caller may call this function again with the same @call.
  *
  * Return: 0 with the answer in @code; -EINTR a signal; -ETIMEDOUT.
  */

@@ -2,8 +2,8 @@
 /*
  * Access control lists; see acl.h.
  *
- * To find all ACLs that apply to a name, the table is searched for the name itself, for "*", and for
- * the name's beginning in each length that a prefixed ACL has.
+ * To find all ACLs that apply to a name, the table is searched for the name itself, for "*", and for each
+ * prefix of the name whose length occurs in a prefixed ACL.
  */
 #include <linux/errno.h>
 #include <linux/kernel.h>
@@ -15,9 +15,9 @@
 #include "codec/crc32c.h"
 
 #define KBR_ACLS_VERSION	"1\n"
-/* Number of ACLs, checksum, and what separates them */
+/* The longest file header: version, number of ACLs, checksum, and separators */
 #define KBR_ACLS_HEAD		(sizeof(KBR_ACLS_VERSION) + 10 + 1 + 8 + 1)
-/* A line without its texts: four numbers and what separates the fields */
+/* The size of a line without its strings: four numbers and the separators */
 #define KBR_ACLS_LINE		(4 * 3 + 4)
 
 const struct kbr_acl kbr_acl_any = {
@@ -59,7 +59,7 @@ size_t kbr_acl_keep(struct kbr_acl *acl, char *text)
 	return kbr_acl_keep_str(&acl->host, end) - text;
 }
 
-/* Without control characters, so that it fits into a line of the file */
+/* A valid string has 1 to @max bytes and no control characters, so that it fits on a line of the file. */
 static bool kbr_acl_is_text(const struct kbr_str *text, s32 max)
 {
 	s32 at;
@@ -126,7 +126,7 @@ bool kbr_acl_matches(const struct kbr_acl *filter, const struct kbr_acl *acl)
 	       kbr_acl_matches_str(&filter->host, &acl->host) && kbr_acl_matches_name(filter, acl);
 }
 
-/* By the resources alone. The order of names has those that begin alike in one place. */
+/* Compare only the resources. Names are sorted bytewise, so names with a common prefix are adjacent. */
 static int kbr_acl_order_name(const struct kbr_acl *a, const struct kbr_acl *b)
 {
 	return a->resource - b->resource ?: a->pattern - b->pattern ?: kbr_str_cmp(&a->name, &b->name);
@@ -156,7 +156,7 @@ void kbr_acl_table_free(struct kbr_acl_table *table)
 	kvfree(table);
 }
 
-/* Add @acl behind the others. @texts: where the texts of the table begin */
+/* Append @acl to @table, whose string storage begins at @texts. */
 static void kbr_acl_table_append(struct kbr_acl_table *table, char *texts, const struct kbr_acl *acl)
 {
 	struct kbr_acl *to = &table->acl[table->count++];
@@ -229,7 +229,7 @@ struct kbr_acl_table *kbr_acl_table_build(const struct kbr_acl *acls, u32 count)
 	return table;
 }
 
-/* The first ACL that is not before @key, by the resources alone */
+/* Returns the index of the first ACL whose resource is not less than that of @key. */
 static u32 kbr_acl_table_seek(const struct kbr_acl_table *table, const struct kbr_acl *key)
 {
 	u32 low = 0, high = table->count, middle;
@@ -263,7 +263,7 @@ static bool kbr_acl_is_super(const struct kbr_acl_policy *policy, const char *pr
 	return false;
 }
 
-/* Does @acl apply to this client and operation? Only permissions imply other operations. */
+/* Does @acl apply to this client and operation? Only ALLOW ACLs imply other operations. */
 static bool kbr_acl_concerns(const struct kbr_acl *acl, const struct kbr_acl_query *query)
 {
 	if (!kbr_str_equal(&acl->principal, "User:*") &&
@@ -282,7 +282,7 @@ static bool kbr_acl_concerns(const struct kbr_acl *acl, const struct kbr_acl_que
 }
 
 /**
- * struct kbr_acl_verdict - what the ACLs say so far
+ * struct kbr_acl_verdict - the combined result of the ACLs examined so far
  * @any: there is an ACL for the resource, maybe for another principal
  * @denied: an ACL denies the operation
  * @allowed: an ACL allows the operation
@@ -293,7 +293,7 @@ struct kbr_acl_verdict {
 	bool allowed;
 };
 
-/* Add what the ACLs with the same resource as the one at @i say; where the next resource begins. */
+/* Add all ACLs with the same resource as entry @i to @verdict. Returns the index of the next resource. */
 static u32 kbr_acl_judge(const struct kbr_acl_table *table, u32 i, const struct kbr_acl_query *query,
 			 struct kbr_acl_verdict *verdict)
 {
@@ -345,10 +345,10 @@ bool kbr_acl_table_allows(const struct kbr_acl_table *table, const struct kbr_ac
 }
 
 /**
- * struct kbr_acl_walk - the prefixed ACLs of a type, in the order of their names
- * @at: the next one
- * @allowed: one that is not denied allows the operation
- * @denied: the last name for which it is denied; so it is for all names that begin with it, which follow
+ * struct kbr_acl_walk - an iteration over the prefixed ACLs of a resource type, in name order
+ * @at: index of the next ACL
+ * @allowed: the operation is allowed for a prefix that no DENY ACL covers
+ * @denied: the last denied prefix; it also covers the following names that begin with it
  */
 struct kbr_acl_walk {
 	u32 at;
@@ -361,7 +361,7 @@ static bool kbr_acl_walk_denies(const struct kbr_acl_walk *walk, const struct kb
 	return walk->denied.len > 0 && kbr_acl_begins(name, &walk->denied);
 }
 
-/* Go on until behind the ACLs that may be for @name; NULL: to the end. */
+/* Advance @walk past all prefixed ACLs that may match @name, or to the end if @name is NULL. */
 static void kbr_acl_walk_to(const struct kbr_acl_table *table, struct kbr_acl_walk *walk,
 			    const struct kbr_acl_query *query, const struct kbr_str *name)
 {
@@ -381,7 +381,7 @@ static void kbr_acl_walk_to(const struct kbr_acl_table *table, struct kbr_acl_wa
 	}
 }
 
-/* A denial of one name leaves the others that begin with it; one of "*" leaves none. */
+/* A literal DENY covers only its own name, and not longer names; a DENY of "*" covers all names. */
 bool kbr_acl_table_allows_some(const struct kbr_acl_table *table, const struct kbr_acl_policy *policy,
 			       const struct kbr_acl_query *query)
 {
@@ -391,7 +391,7 @@ bool kbr_acl_table_allows_some(const struct kbr_acl_table *table, const struct k
 	struct kbr_acl_walk walk = {};
 	u32 i;
 
-	/* A name that nothing has: for super users, and where everything is allowed */
+	/* No ACL can name "\x01", so this tests for super users, wildcards and allow_unnamed. */
 	other.name = kbr_acl_str("\x01");
 	if (kbr_acl_table_allows(table, policy, &other))
 		return true;
@@ -479,7 +479,7 @@ char *kbr_acl_table_print(const struct kbr_acl_table *table, size_t *len)
 	return text;
 }
 
-/* A number up to @end, and behind it @next; false: there is none */
+/* Parse a number that is followed by the separator @next. Returns false if it is malformed. */
 static bool kbr_acls_get_number(const char **at, const char *end, unsigned int base, char next, u32 *number)
 {
 	const char *digits = "0123456789abcdef", *digit;

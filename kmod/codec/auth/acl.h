@@ -3,7 +3,7 @@
  * Access control lists with Kafka's semantics: which principal may do what, from which host, with
  * which topics, groups and transactional ids, and with the cluster.
  *
- * A table of ACLs never changes: each change makes a new one. So nothing here needs a lock.
+ * An ACL table is immutable: each change builds a new table, so nothing here needs a lock.
  */
 #ifndef _KBR_CODEC_AUTH_ACL_H
 #define _KBR_CODEC_AUTH_ACL_H
@@ -12,7 +12,7 @@
 
 #include "codec/wire.h"
 
-/* Kafka's numbers for all of the following. KBR_ACL_ANY is in filters only. */
+/* The following values are Kafka's. KBR_ACL_ANY is valid only in filters. */
 #define KBR_ACL_ANY	1
 
 enum kbr_acl_resource {
@@ -49,25 +49,25 @@ enum kbr_acl_permission {
 	KBR_ACL_ALLOW = 3,
 };
 
-/* The name of the only resource of the type cluster, and the one that means all resources of a type */
+/* The name of the cluster resource, and the wildcard that matches all resources of a type */
 #define KBR_CLUSTER_NAME	"kafka-cluster"
 #define KBR_EVERYTHING		"*"
 
-/* Longest texts of an ACL, bytes: that of a transactional id, "User:" and a certificate's subject, an address */
+/* Maximum lengths in bytes. They fit a transactional id, "User:" with a certificate's subject, and an address. */
 #define KBR_ACL_NAME_MAX	1024
 #define KBR_ACL_PRINCIPAL_MAX	516
 #define KBR_ACL_HOST_MAX	45
 #define KBR_ACL_TEXT_MAX	(KBR_ACL_NAME_MAX + KBR_ACL_PRINCIPAL_MAX + KBR_ACL_HOST_MAX)
 
 /**
- * struct kbr_acl - an ACL, or a filter for some
+ * struct kbr_acl - an ACL, or a filter that matches ACLs
  * @resource: enum kbr_acl_resource
  * @pattern: enum kbr_acl_pattern: what @name means
  * @operation: enum kbr_acl_operation
  * @permission: enum kbr_acl_permission
- * @name: of the resources; length -1 in a filter: any
- * @principal: like "User:alice", or "User:*"; likewise
- * @host: the client's address, or "*"; likewise
+ * @name: resource name; in a filter, length -1 matches any name, as for @principal and @host
+ * @principal: for example "User:alice" or "User:*"
+ * @host: the client's address, or "*"
  */
 struct kbr_acl {
 	u8 resource;
@@ -85,19 +85,17 @@ extern const struct kbr_acl kbr_acl_any;
 /* Longest ACL as text, bytes */
 #define KBR_ACL_LINE_MAX	(KBR_ACL_TEXT_MAX + 4 * 4 + 3)
 
-/** kbr_acl_check() - what is wrong with @acl (@filter: as a filter), apart from its host; NULL: nothing */
+/** kbr_acl_check() - validate an ACL or a @filter, except for its host; returns the reason, or NULL if valid */
 const char *kbr_acl_check(const struct kbr_acl *acl, bool filter);
-/** kbr_acl_keep() - copy the texts of @acl to @text, and let it refer to them there; their length */
+/** kbr_acl_keep() - copy @acl's strings to @text and point @acl at the copies; returns their total length */
 size_t kbr_acl_keep(struct kbr_acl *acl, char *text);
-/** kbr_acl_matches() - does @filter match @acl? */
 bool kbr_acl_matches(const struct kbr_acl *filter, const struct kbr_acl *acl);
-/** kbr_acl_matches_any() - does one of the @count @filters match @acl? */
 bool kbr_acl_matches_any(const struct kbr_acl *filters, u32 count, const struct kbr_acl *acl);
-/** kbr_acl_order() - the order of ACLs in a table: < 0, 0 the same, > 0 */
+/** kbr_acl_order() - compare two ACLs in table order; returns < 0, 0 or > 0 */
 int kbr_acl_order(const struct kbr_acl *a, const struct kbr_acl *b);
-/** kbr_acl_print() - write @acl as in a file, with a NUL in the place of the line end */
+/** kbr_acl_print() - format @acl as a line of the ACL file, with a NUL instead of the newline */
 void kbr_acl_print(const struct kbr_acl *acl, char text[KBR_ACL_LINE_MAX + 1]);
-/** kbr_acl_parse() - read it again; its texts stay in @text. false: malformed */
+/** kbr_acl_parse() - parse a line of the ACL file; @acl points into @text. Returns false if malformed. */
 bool kbr_acl_parse(const char *text, struct kbr_acl *acl);
 
 /**
@@ -106,7 +104,7 @@ bool kbr_acl_parse(const char *text, struct kbr_acl *acl);
  * @lengths_count: entries of @lengths
  * @text_len: length of all texts, which follow @acl
  * @lengths: lengths of the names of prefixed ACLs
- * @has_length: the same by length
+ * @has_length: indexed by name length: true if @lengths contains that length
  * @acl: the ACLs
  */
 struct kbr_acl_table {
@@ -119,20 +117,20 @@ struct kbr_acl_table {
 };
 
 /**
- * kbr_acl_table_add() - a table with those of @old and others; NULL without memory
- * @old: NULL: none
- * @acls: ACLs in their order, each once; @old may have some of them
+ * kbr_acl_table_add() - build a table with the ACLs of @old and @acls; returns NULL if out of memory
+ * @old: the current table, or NULL
+ * @acls: sorted and without duplicates; @old may already contain some of them
  */
 struct kbr_acl_table *kbr_acl_table_add(const struct kbr_acl_table *old, const struct kbr_acl *acls, u32 count);
-/** kbr_acl_table_remove() - a table with those of @old that match none of the filters; NULL without memory */
+/** kbr_acl_table_remove() - build a table of the ACLs of @old that match no filter; NULL if out of memory */
 struct kbr_acl_table *kbr_acl_table_remove(const struct kbr_acl_table *old, const struct kbr_acl *filters,
 					   u32 count);
-/** kbr_acl_table_build() - a table of @count ACLs in their order; NULL without memory */
+/** kbr_acl_table_build() - build a table of @count sorted ACLs; returns NULL if out of memory */
 struct kbr_acl_table *kbr_acl_table_build(const struct kbr_acl *acls, u32 count);
 void kbr_acl_table_free(struct kbr_acl_table *table);
 
 /**
- * struct kbr_acl_policy - what else counts
+ * struct kbr_acl_policy - the broker configs that affect authorization
  * @super_users: principals that may do everything, separated by semicolons
  * @allow_unnamed: everybody may use a resource for which there is no ACL
  */
@@ -142,13 +140,13 @@ struct kbr_acl_policy {
 };
 
 /**
- * struct kbr_acl_query - may somebody do something?
- * @principal: who, like "User:alice"
- * @host: from where
- * @operation: what
- * @resource: with which type of resource
- * @name: with which one
- * @granted: something else allows it, as an ACL would; a denial still decides
+ * struct kbr_acl_query - an operation to authorize
+ * @principal: the client's principal, for example "User:alice"
+ * @host: the client's address
+ * @operation: the requested operation
+ * @resource: resource type
+ * @name: resource name
+ * @granted: allow the operation even without an ALLOW ACL; a DENY ACL still forbids it
  */
 struct kbr_acl_query {
 	const char *principal;
@@ -159,18 +157,18 @@ struct kbr_acl_query {
 	bool granted;
 };
 
-/** kbr_acl_table_allows() - Kafka's rule: super users may, else a denial decides, else a permission */
+/** kbr_acl_table_allows() - Kafka's rule: super users pass; otherwise a DENY ACL overrides an ALLOW ACL */
 bool kbr_acl_table_allows(const struct kbr_acl_table *table, const struct kbr_acl_policy *policy,
 			  const struct kbr_acl_query *query);
-/** kbr_acl_table_allows_some() - is that allowed with any resource of the type? Ignores @query->name and granted */
+/** kbr_acl_table_allows_some() - is the operation allowed on any resource of the type? Ignores name and granted. */
 bool kbr_acl_table_allows_some(const struct kbr_acl_table *table, const struct kbr_acl_policy *policy,
 			       const struct kbr_acl_query *query);
 
-/** kbr_acl_table_print() - the table as a file (Documentation/disk-format.rst): kvfree() it; NULL without memory */
+/** kbr_acl_table_print() - format the ACL file (Documentation/disk-format.rst); kvfree() it. NULL: no memory. */
 char *kbr_acl_table_print(const struct kbr_acl_table *table, size_t *len);
 /**
- * kbr_acl_table_parse() - the table in a file
- * @max: most ACLs that it may have
+ * kbr_acl_table_parse() - parse the ACL file into a table
+ * @max: most ACLs that the file may contain
  *
  * Return: 0; -ENOMEM; -EPROTONOSUPPORT another version; -EBADMSG the file is damaged.
  */

@@ -7,7 +7,7 @@
 #include "codec/auth/plain.h"
 #include "codec/auth/scram.h"
 
-/* Move what is before the first NUL of @rest to @field. false: there is no NUL */
+/* Split the field before the first NUL off @rest. Returns false if there is no NUL. */
 static bool kbr_plain_cut(struct kbr_str *rest, struct kbr_str *field)
 {
 	const char *end = rest->len > 0 ? memchr(rest->at, 0, rest->len) : NULL;

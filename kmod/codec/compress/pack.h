@@ -40,7 +40,7 @@ size_t kbr_snappy_bound(size_t len);
 
 /**
  * kbr_snappy_encode() - one bare snappy block
- * @table: KBR_SNAPPY_TABLE_SIZE bytes, with anything in them
+ * @table: KBR_SNAPPY_TABLE_SIZE bytes of work memory, which need no initialisation
  * @src: bytes to compress
  * @len: number of bytes, at most U32_MAX
  * @dst: room for kbr_snappy_bound() bytes
@@ -50,18 +50,18 @@ size_t kbr_snappy_bound(size_t len);
 size_t kbr_snappy_encode(u16 *table, const u8 *src, size_t len, u8 *dst);
 
 /**
- * kbr_lib_pack_deflate() - one raw deflate stream
+ * kbr_lib_pack_deflate() - compress the @len bytes at @src into one raw deflate stream at @dst
  *
  * Return: bytes written; -EOPNOTSUPP; -ENOMEM.
  */
 ssize_t kbr_lib_pack_deflate(const u8 *src, size_t len, u8 *dst, size_t dst_size,
 			     struct kbr_scratch *work);
 
-/** kbr_lib_pack_zstd() - one Zstandard frame that tells its size; returns the same */
+/** kbr_lib_pack_zstd() - write one Zstandard frame with its content size; returns as kbr_lib_pack_deflate() */
 ssize_t kbr_lib_pack_zstd(const u8 *src, size_t len, u8 *dst, size_t dst_size,
 			  struct kbr_scratch *work);
 
-/** kbr_lib_pack_lz4() - one LZ4 block; the same, or 0 if @dst_size bytes are not enough */
+/** kbr_lib_pack_lz4() - write one LZ4 block; returns as kbr_lib_pack_deflate(), or 0 if @dst_size is too small */
 ssize_t kbr_lib_pack_lz4(const u8 *src, size_t len, u8 *dst, size_t dst_size,
 			 struct kbr_scratch *work);
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: GPL-2.0-only OR LGPL-2.1-or-later
 /*
- * The kbr_lib_pack_*() functions of pack.h for the kernel. Its compressors are
- * options without a prompt, built if another part of the kernel needs them; a
- * kernel without one has the module store what it would have compressed.
+ * The kbr_lib_pack_*() functions of pack.h for the kernel. The kernel's compressors are Kconfig options without
+ * a prompt, so they exist only if other code selects them. If one is missing, compaction stores the batches of
+ * that codec uncompressed.
  */
 #define pr_fmt(fmt) "kbroker: " fmt
 

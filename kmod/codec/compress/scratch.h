@@ -13,7 +13,7 @@
 /* Scratch memory larger than this is freed before the next batch */
 #define KBR_SCRATCH_KEPT	(4u << 20)
 
-/** struct kbr_scratch - begins as zeros */
+/** struct kbr_scratch - a reusable buffer; zero it before its first use */
 struct kbr_scratch {
 	void *data;
 	size_t size;
@@ -26,7 +26,7 @@ static inline void kbr_scratch_release(struct kbr_scratch *scratch)
 	scratch->size = 0;
 }
 
-/** kbr_scratch_trim() - begin with another batch */
+/** kbr_scratch_trim() - free an oversized buffer before the next batch */
 static inline void kbr_scratch_trim(struct kbr_scratch *scratch)
 {
 	if (scratch->size > KBR_SCRATCH_KEPT)
@@ -34,7 +34,7 @@ static inline void kbr_scratch_trim(struct kbr_scratch *scratch)
 }
 
 /**
- * kbr_scratch_reserve() - room for @size bytes; what was in @scratch is lost if it grows
+ * kbr_scratch_reserve() - make room for @size bytes; the contents are lost if the buffer grows
  *
  * Context: may sleep. Memory is charged to the caller (GFP_KERNEL_ACCOUNT).
  * Return: 0; -ENOMEM.
@@ -43,7 +43,7 @@ static inline int kbr_scratch_reserve(struct kbr_scratch *scratch, size_t size)
 {
 	if (size <= scratch->size)
 		return 0;
-	/* batches differ a little in size: don't allocate for each that is larger */
+	/* Batch sizes vary a little, so grow geometrically to avoid frequent allocations. */
 	size = max_t(size_t, size, min_t(size_t, 2 * scratch->size, KBR_SCRATCH_KEPT));
 	kbr_scratch_release(scratch);
 	scratch->data = kvmalloc(size, GFP_KERNEL_ACCOUNT);

@@ -11,11 +11,11 @@
 
 /**
  * struct kbr_unpacked - the uncompressed records of one batch
- * @data: the bytes; into the batch itself if it was not compressed
+ * @data: the records; points into the batch itself if the batch is not compressed
  * @len: bytes
  * @owned: the buffer to free, or NULL
- * @spare: where that is borrowed, or NULL
- * @large: one of the KBR_UNPACKED_LARGE_MAX
+ * @spare: the per-CPU buffer (base/spare.h) from which @owned is borrowed, or NULL
+ * @large: the buffer occupies one of the KBR_UNPACKED_LARGE_MAX slots for large batches
  */
 struct kbr_unpacked {
 	const u8 *data;
@@ -32,19 +32,19 @@ struct kbr_unpacked {
  * @max: most bytes it may expand to (<= KBR_UNPACKED_BYTES_MAX)
  * @out: result; release with kbr_unpacked_release()
  *
- * Context: may sleep, also until another large batch was released: the caller
- * has none. Memory is borrowed (base/spare.h), or charged to the caller.
+ * Context: may sleep, also to wait until another large batch is released, so the caller must not hold one.
+ * Memory is borrowed (base/spare.h), or charged to the caller.
  * Return: 0; -EBADMSG damaged; -EFBIG beyond @max; -EOPNOTSUPP unknown codec;
  * -ENOMEM.
  */
 int kbr_unpack(const struct kbr_batch *batch, const void *buf, size_t max, struct kbr_unpacked *out);
-/** kbr_unpacked_size() - how large that buffer would be; 0 if the batch is not compressed, or is refused */
+/** kbr_unpacked_size() - the buffer size that kbr_unpack() needs; 0 if the batch is uncompressed or invalid */
 size_t kbr_unpacked_size(const struct kbr_batch *batch, const void *buf);
 void kbr_unpacked_release(struct kbr_unpacked *out);
 /**
- * kbr_unpacked_keep() - @out stays, as memory of its process: let the next batch begin
+ * kbr_unpacked_keep() - prepare @out for being held long: release its large-batch slot, and copy a small buffer
  *
- * The records may move. Return: 0; -ENOMEM, and @out is released.
+ * The copy is charged to the calling process, and changes @out->data. Return: 0; -ENOMEM, and @out is released.
  */
 int kbr_unpacked_keep(struct kbr_unpacked *out);
 

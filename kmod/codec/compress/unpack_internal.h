@@ -22,8 +22,8 @@ struct kbr_spare;
 
 /**
  * struct kbr_unpacker - one compression format
- * @size: room that the @len bytes at @src need when expanded, or more;
- *	-EBADMSG; -EFBIG if they certainly expand to more than @max. At most @max.
+ * @size: returns an upper bound, at most @max, on the expanded size of the @len bytes at @src; -EBADMSG;
+ *	-EFBIG if they certainly expand to more than @max
  * @expand: decompress into the @dst_size bytes at @dst; returns bytes written,
  *	-EBADMSG, -EFBIG if they don't fit, -ENOMEM
  */
@@ -48,7 +48,7 @@ static inline u32 kbr_get_be32(const u8 *p)
 }
 
 /**
- * kbr_lib_inflate() - one raw deflate stream
+ * kbr_lib_inflate() - decompress one raw deflate stream from @src into @dst
  *
  * Return: 0 if all @src_len bytes became exactly @dst_len bytes; -EBADMSG;
  * -ENOMEM.
@@ -56,17 +56,17 @@ static inline u32 kbr_get_be32(const u8 *p)
 int kbr_lib_inflate(const u8 *src, size_t src_len, u8 *dst, size_t dst_len);
 
 /**
- * kbr_lib_zstd() - Zstandard frames
+ * kbr_lib_zstd() - decompress the Zstandard frames at @src into @dst
  *
  * Return: bytes written; -EBADMSG; -EFBIG if @dst_size is too small; -ENOMEM.
  */
 ssize_t kbr_lib_zstd(const u8 *src, size_t src_len, u8 *dst, size_t dst_size);
 
-/** kbr_lib_alloc() - a buffer for records, or NULL; kbr_lib_free() needs @spare */
+/** kbr_lib_alloc() - allocate a buffer for records, or return NULL; pass @spare to kbr_lib_free() */
 void *kbr_lib_alloc(size_t size, struct kbr_spare **spare);
 void kbr_lib_free(void *data, struct kbr_spare *spare);
 
-/** kbr_lib_begin_large() - wait for the turn to expand a large batch; false: the caller needs none */
+/** kbr_lib_begin_large() - wait for one of the few slots for decompressing large batches; false: no slot is needed */
 bool kbr_lib_begin_large(void);
 void kbr_lib_end_large(void);
 

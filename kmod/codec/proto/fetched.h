@@ -21,8 +21,8 @@
 #define KBR_FETCHED_VERSION	12
 
 /**
- * struct kbr_fetched_head - what is said of the whole
- * @correlation: of the request that it answers
+ * struct kbr_fetched_head - the top-level fields of a Fetch response
+ * @correlation: correlation id of the request
  * @code: Kafka's error
  * @session: id of the fetch session
  */
@@ -41,11 +41,11 @@ struct kbr_fetched_head {
  * @start: its log start
  * @aborted_count: entries of @aborted
  * @aborted: aborted transactions among the records: kbr_fetched_get_aborted()
- * @diverges: our log is not its own up to where we fetch
- * @diverging_epoch: @diverges: the largest epoch up to our last one that it has
- * @diverging_end: @diverges: where that ends in its log
- * @cleaned: up to where all replicas are compacted, -1 not said
- * @records: batches back to back, the last one maybe cut off; inside the answer
+ * @diverges: the follower's log diverges from the leader's before the fetch offset
+ * @diverging_epoch: with @diverges: the leader's largest epoch that is not above the follower's last epoch
+ * @diverging_end: with @diverges: end offset of that epoch in the leader's log
+ * @cleaned: offset up to which all replicas are compacted; -1 if not reported
+ * @records: consecutive batches, of which the last may be truncated; points into the response
  */
 struct kbr_fetched_part {
 	s32 index;
@@ -62,13 +62,13 @@ struct kbr_fetched_part {
 	struct kbr_str records;
 };
 
-/** kbr_fetched_open() - begin with the @len bytes of a frame; 0; -EPROTO it is no such answer */
+/** kbr_fetched_open() - validate a frame of @len bytes and read its head; returns 0 or -EPROTO */
 int kbr_fetched_open(struct kbr_wire_reader *r, const void *buf, size_t len,
 		     struct kbr_fetched_head *head);
 void kbr_fetched_get_part(struct kbr_wire_reader *r, struct kbr_fetched_part *part);
 /** kbr_fetched_get_aborted() - the next of @part's aborted transactions: its producer and first offset */
 void kbr_fetched_get_aborted(struct kbr_fetched_part *part, s64 *producer, s64 *first);
-/** kbr_fetched_trim() - take whole batches below offset @end off the beginning of @records */
+/** kbr_fetched_trim() - remove the whole batches below offset @end from the front of @records */
 void kbr_fetched_trim(struct kbr_str *records, s64 end);
 
 #endif /* _KBR_CODEC_PROTO_FETCHED_H */

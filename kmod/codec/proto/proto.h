@@ -80,31 +80,31 @@ enum kbr_api_key {
 	KBR_API_DESCRIBE_SHARE_GROUP_OFFSETS = 90,
 	KBR_API_ALTER_SHARE_GROUP_OFFSETS = 91,
 	KBR_API_DELETE_SHARE_GROUP_OFFSETS = 92,
-	/* Between brokers of ours, and not told to anybody else: from here on */
+	/* Keys from here on are private between kbroker nodes, and are not advertised. */
 	KBR_API_PRIVATE = 10000,
 	KBR_API_DEVGROUP = 10001,
 	KBR_API_GROUP_VIEW = 10002,
 	KBR_API_SHARE_CALLS = 10003,
 };
 
-/* Tagged field of a topic in the answer to a CreateTopics: why it has no configs */
+/* Tagged field of a topic in a CreateTopics response: the error that explains why its configs are missing */
 #define KBR_TAG_CONFIG_ERROR	0
-/* Tagged field of the answer to a Produce or a Fetch: addresses of brokers */
+/* Tagged field of a Produce or Fetch response: the addresses of brokers */
 #define KBR_TAG_NODE_ENDPOINTS		0
-/* Tagged fields of a partition: in the answer to a Produce, and to a Fetch */
+/* Tagged fields of a partition in a Produce or Fetch response */
 #define KBR_TAG_PRODUCE_CURRENT_LEADER	0
 #define KBR_TAG_FETCH_DIVERGING_EPOCH	0
 #define KBR_TAG_FETCH_CURRENT_LEADER	1
-/* Between brokers of ours: up to where the follower's disk has it; all others skip it */
+/* Tags from 10000 on are private, and other software skips them. This one is the follower's synced offset. */
 #define KBR_TAG_FETCH_SYNCED		10000
-/* Likewise, in other requests too: id of the topic that is meant; see kbr_put_identity() */
+/* The topic id of a partition, in Fetch and in other requests; see kbr_put_identity() */
 #define KBR_TAG_IDENTITY		10001
 /*
- * Likewise, if the topic is to be compacted: up to where the follower's log is; and in the answer,
- * up to where all replicas are
+ * For compacted topics: in a request, the offset up to which the follower's log is compacted; in a response,
+ * the offset up to which all replicas are compacted
  */
 #define KBR_TAG_FETCH_CLEANED		10002
-/* Likewise, at the end of a Fetch: the number of the follower's link, and how many it has; a byte each */
+/* Tagged field of a follower's Fetch: this connection's index and the number of its connections, a byte each */
 #define KBR_TAG_FETCH_LINK		10003
 
 enum kbr_field_type {
@@ -119,7 +119,7 @@ enum kbr_field_type {
 	KBR_FIELD_STRING,
 	KBR_FIELD_BYTES,	/* records, too */
 	KBR_FIELD_ARRAY,	/* of a primitive @type_of, or of the struct @fields */
-	KBR_FIELD_STRUCT,	/* @fields; if it is nullable, behind a byte: 1, or -1 for null */
+	KBR_FIELD_STRUCT,	/* @fields; if nullable, preceded by a byte: 1, or -1 for null */
 };
 
 /**
@@ -131,7 +131,7 @@ enum kbr_field_type {
  * @min: first version that has the field
  * @max: last version that has it
  * @null_min: see @nullable
- * @most: most elements of an array in one request, all its occurrences together
+ * @most: limit on an array's elements, summed over all occurrences of the array in one request
  * @fields: fields of an array's element or of a struct
  */
 struct kbr_field {
@@ -149,8 +149,8 @@ struct kbr_field {
 /**
  * struct kbr_api - one API
  * @key: enum kbr_api_key
- * @min: first version that ApiVersions tells (clients look for fixed versions
- *	in the range before they use a feature)
+ * @min: first version that ApiVersions advertises (clients look for fixed versions in the range before
+ *	they use a feature)
  * @max: last version
  * @serve_min: first version that is really served; older ones close the
  *	connection
@@ -179,11 +179,11 @@ const struct kbr_api *kbr_api_find(s16 key);
 
 /**
  * struct kbr_request_header - the head of a request
- * @api: which API; NULL if it is none that is served
+ * @api: the API; NULL if the key is not supported
  * @key: as sent
  * @version: as sent
  * @correlation_id: to be echoed
- * @client_id: what the client calls itself, nullable
+ * @client_id: the client's client.id, nullable
  */
 struct kbr_request_header {
 	const struct kbr_api *api;
@@ -197,22 +197,21 @@ struct kbr_request_header {
  * kbr_request_decode_header() - read the head of a request; @r is left at the body
  *
  * Sets @r->flexible for the body.
- * Return: 0; -EPROTO malformed; -EOPNOTSUPP unknown key; -EPROTONOSUPPORT a
- * version that is not served (all but the client id is then set: ApiVersions
- * answers even so).
+ * Return: 0; -EPROTO malformed; -EOPNOTSUPP unknown key; -EPROTONOSUPPORT unsupported version. In the last case
+ * all fields but the client id are set, because ApiVersions still responds.
  */
 int kbr_request_decode_header(struct kbr_wire_reader *r, struct kbr_request_header *header);
 
 /**
- * kbr_message_check() - is what lies at @r a message with @fields in @version?
+ * kbr_message_check() - validate the message at @r against the schema @fields in @version
  *
- * Takes a copy of the reader; bytes after the message are allowed, as Kafka
- * does. Nesting is bounded by the schema, work by the bytes.
+ * Does not advance @r. Trailing bytes are allowed, as in Kafka. The schema bounds the nesting, and the
+ * message's size bounds the work.
  * Return: 0, or -EPROTO.
  */
 int kbr_message_check(const struct kbr_wire_reader *r, const struct kbr_field *fields, s16 version);
 
-/* Arrays in the schema of one request */
+/* The most arrays in the schema of one request */
 #define KBR_REQUEST_ARRAYS	8
 
 /**
@@ -226,34 +225,32 @@ int kbr_request_check(const struct kbr_wire_reader *r, const struct kbr_request_
 
 /**
  * kbr_put_identity() - the tagged field KBR_TAG_IDENTITY of a partition
- * @id: UUID of its topic: another one may have had the name, or have it by now
- * @partition_epoch: newest state of the partition that a follower has applied; -1: it is none
+ * @id: the topic's UUID, since the name may belong to an older or newer topic
+ * @partition_epoch: newest partition epoch that the follower has applied; -1 if the sender is not a follower
  */
 void kbr_put_identity(struct kbr_wire_writer *w, const u8 id[16], s32 partition_epoch);
-/** kbr_get_identity() - the tag section of a partition: true, and @id, if it names its topic so */
+/** kbr_get_identity() - read a partition's tag section; returns true and sets @id if it has KBR_TAG_IDENTITY */
 bool kbr_get_identity(struct kbr_wire_reader *r, u8 id[16]);
 
-/** kbr_field_skip() - go on behind @field of a message that was checked */
+/** kbr_field_skip() - skip @field in a validated message */
 void kbr_field_skip(struct kbr_wire_reader *r, const struct kbr_field *field, s16 version);
 
 /**
  * kbr_response_begin() - start a response: room for the frame's size, then its header
  *
- * Sets @w->flexible for the body; @header->version may be one that is not
- * served, the body is then that of version 0.
+ * Sets @w->flexible for the body. If @header->version is not supported, the body has the format of version 0.
  */
 void kbr_response_begin(struct kbr_wire_writer *w, const struct kbr_request_header *header);
 
 /**
- * kbr_response_set_throttle() - the client has to wait for @ms
+ * kbr_response_set_throttle() - set the response's throttle_time_ms to @ms
  *
- * The body in @w is complete. Versions that cannot say so stay as they are.
+ * The body in @w must be complete. Versions without that field are left unchanged.
  */
 void kbr_response_set_throttle(struct kbr_wire_writer *w, const struct kbr_request_header *header, u32 ms);
 
 /**
- * kbr_response_end() - the frame's size: what @w holds and @elsewhere bytes that are sent
- * between its parts
+ * kbr_response_end() - store the frame's size: the bytes in @w, plus @elsewhere bytes that are sent from other buffers
  */
 void kbr_response_end(struct kbr_wire_writer *w, size_t elsewhere);
 

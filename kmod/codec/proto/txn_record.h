@@ -14,18 +14,18 @@
 
 /**
  * struct kbr_txn_value - state of a transactional id
- * @producer_id: of the producer that may use the id
- * @producer_epoch: likewise
+ * @producer_id: the producer that owns the transactional id
+ * @producer_epoch: that producer's epoch
  * @timeout_ms: how long a transaction may stay open
  * @state: its state
  * @topics: topics with partitions in the transaction
- * @tagged: they have tagged fields; false after kbr_txn_value_decode()
- * @update_ms: when it came to this state (wall clock)
+ * @tagged: the topics have tagged fields; false after kbr_txn_value_decode()
+ * @update_ms: time of the last state change (wall clock)
  * @start_ms: when the transaction began, -1 there was none
- * @version: transaction.version of the request that has led to it; 0 the old protocol, for which
- *	the value is written without this field and the next two
+ * @version: transaction.version of the request that caused this state; for 0, the old protocol, the value
+ *	is written without this field and the next two
  * @previous_id: @producer_id of the state before this one, -1 not known
- * @next_id: the producer id after the transaction that is ending, whose epochs are used up; or -1
+ * @next_id: if the epochs are exhausted, the producer id to use after the transaction that is ending; or -1
  */
 struct kbr_txn_value {
 	s64 producer_id;
@@ -47,7 +47,7 @@ void kbr_txn_key_encode(struct kbr_wire_writer *w, const struct kbr_str *id);
 
 /**
  * kbr_txn_value_decode() - check a value, and read all but its topics
- * @r: out: at the first topic; kbr_txn_value_get_topic() reads @value->topics of them
+ * @r: out: a reader at the first topic; call kbr_txn_value_get_topic() @value->topics times
  *
  * Return: 0; -EBADMSG; -EOPNOTSUPP a newer version.
  */
@@ -57,13 +57,13 @@ int kbr_txn_value_decode(struct kbr_txn_value *value, struct kbr_wire_reader *r,
  * kbr_txn_value_get_topic() - the next topic of a checked value
  * @partitions: out: the numbers of its partitions, for kbr_get_s32(), and then its tagged fields
  *
- * Return: how many there are.
+ * Return: the number of partitions.
  */
 s32 kbr_txn_value_get_topic(struct kbr_wire_reader *r, struct kbr_str *topic,
 			    struct kbr_wire_reader *partitions);
 
 /**
- * kbr_txn_value_encode_head() - what comes before the topics
+ * kbr_txn_value_encode_head() - encode the fields in front of the topics
  *
  * Sets @w->flexible. Each topic follows: its name, the number of its partitions, each partition, tags.
  * kbr_txn_value_encode_tail() is last.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: GPL-2.0-only
 /*
- * The daemons of a simulated cluster: what tools/kbrokerd/apply.c does with a broker's
+ * The daemons of a simulated cluster: what tools/kbrokerd/state/apply.c does with a broker's
  * registration, session and requests, on an ideal log, and what a session sends to its
  * kernel. See sim.h.
  */

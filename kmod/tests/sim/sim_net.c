@@ -154,7 +154,7 @@ static int sim_map(struct sim *s, struct kbr_partition *part, struct sim_fetched
 	return 0;
 }
 
-/* As the server's Fetch (server/api_fetch.c). */
+/* As the server's Fetch (server/api/fetch.c). */
 static void sim_take_fetched(struct sim *s, const struct sim_replica *rep,
 			     struct sim_fetched *fetched)
 {

@@ -2,7 +2,7 @@
 /*
  * Outages of a simulated cluster: several brokers lose power at once, and one of them finds a
  * batch damaged that it had synced after its last checkpoint. Its start takes that for an
- * incomplete batch, and cuts off what follows. Also what tools/kbrokerd/compare.c does for the
+ * incomplete batch, and cuts off what follows. Also what tools/kbrokerd/controller/compare.c does for the
  * elections then. See sim.h.
  */
 #include "broker/partition_life.h"
