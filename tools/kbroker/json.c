@@ -110,7 +110,7 @@ static void indent(struct kb_json *js)
 		fputs("  ", js->out);
 }
 
-/* what precedes a value: comma, line, key */
+/* Writes the comma, the line break and the key that precede a value. */
 static void begin(struct kb_json *js, const char *key)
 {
 	if (js->members & (1u << js->depth))
@@ -269,7 +269,7 @@ void kb_json_finish(struct kb_json *js)
 	putc_unlocked('\n', js->out);
 }
 
-/* what a client has sent may be no UTF-8, which JSON can't have */
+/* A name from a client may be invalid UTF-8, which JSON does not allow. */
 void kb_json_name(struct kb_json *js, const char *key, const char *name)
 {
 	char *text = name ? strdup(name) : NULL, *p;

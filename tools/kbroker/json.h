@@ -19,7 +19,7 @@
  * struct kb_json - a document being written
  * @out: output
  * @depth: number of open objects and arrays
- * @members: a bit for each depth: it has a member already
+ * @members: a bit for each depth, set once the open object or array at that depth has a member
  * @pretty: one member a line
  */
 struct kb_json {
@@ -39,13 +39,13 @@ void kb_json_string(struct kb_json *js, const char *key, const char *val);
 void kb_json_name(struct kb_json *js, const char *key, const char *name);
 void kb_json_bytes(struct kb_json *js, const char *key, const void *val, size_t len);
 void kb_json_s64(struct kb_json *js, const char *key, int64_t val);
-/* a number, and beside it KEY_text, a string for readers that round numbers above 2^53 */
+/* Writes a number, and also KEY_text, a string for readers that round numbers above 2^53. */
 void kb_json_big(struct kb_json *js, const char *key, int64_t val);
 void kb_json_u64(struct kb_json *js, const char *key, uint64_t val);
 void kb_json_double(struct kb_json *js, const char *key, double val);
 void kb_json_bool(struct kb_json *js, const char *key, bool val);
 void kb_json_null(struct kb_json *js, const char *key);
-/* null if @val is negative: not known */
+/* Writes null if @val is negative, which means unknown. */
 void kb_json_known(struct kb_json *js, const char *key, int64_t val);
 /* ends the document's line */
 void kb_json_finish(struct kb_json *js);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* Keys on a terminal for commands that refresh what they show, and the wait between two updates. */
+/* Keyboard input for commands that refresh their display, and the wait between two updates. */
 #ifndef KBROKER_TOOL_KEYS_H
 #define KBROKER_TOOL_KEYS_H
 
@@ -19,12 +19,12 @@ struct kb_keys {
 
 /** kb_keys_begin() - read keys, if standard input is a terminal */
 void kb_keys_begin(struct kb_keys *keys);
-/** kb_keys_end() - give the terminal back as it was */
+/** kb_keys_end() - restore the terminal's settings */
 void kb_keys_end(const struct kb_keys *keys);
 
 /**
  * kb_keys_wait() - wait until it is time for the next update
- * @until: that time, as kb_mono_ms() says it
+ * @until: that time, by kb_mono_ms()
  * @press: called for each key but q; false ends the command. May be NULL
  * @arg: its first argument
  *

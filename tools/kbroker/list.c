@@ -7,7 +7,7 @@
 
 /**
  * struct show - where the objects of one dump go
- * @list: what they are
+ * @list: describes the objects
  * @tab: table, or
  * @js: document, inside an array
  * @count: objects so far
@@ -68,7 +68,7 @@ int kb_check_broker(struct kb_nl *nl)
  * kb_list_table() - print a dump as a table
  * @nl: connection
  * @msg: request; freed
- * @list: what it is about
+ * @list: describes the objects
  *
  * Return: 0 or the kernel's negative errno; nothing is printed then.
  */
@@ -90,7 +90,7 @@ int kb_list_table(struct kb_nl *nl, struct nl_msg *msg, const struct kb_list *li
  * kb_list_member() - write a dump as an array
  * @nl: connection
  * @msg: request; freed
- * @list: what it is about
+ * @list: describes the objects
  * @js: document
  * @key: member of the object that is open in @js; NULL: the document itself
  *
@@ -114,7 +114,7 @@ int kb_list_member(struct kb_nl *nl, struct nl_msg *msg, const struct kb_list *l
  * kb_list_print() - print a dump as a table, or as JSON with --json
  * @nl: connection
  * @msg: request; freed
- * @list: what it is about
+ * @list: describes the objects
  *
  * Return: 0 or the kernel's negative errno.
  */
@@ -132,10 +132,10 @@ int kb_list_print(struct kb_nl *nl, struct nl_msg *msg, const struct kb_list *li
 }
 
 /**
- * kb_list_command() - all of a command that lists objects of the broker
+ * kb_list_command() - run a command that lists objects of the broker
  * @cmd: KBROKER_CMD_*_GET
- * @list: what it is about
- * @what: what they are called ("topics")
+ * @list: describes the objects
+ * @what: their name in messages ("topics")
  *
  * Return: KB_OK or KB_REFUSED (reported).
  */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Libraries that are loaded when they are needed. Each brings a dozen others with it, and every
- * command would start more slowly if the program were linked with them.
+ * Libraries that are loaded with dlopen() on demand. Each depends on a dozen others, so linking them would slow
+ * the start of every command.
  */
 #ifndef KBROKER_TOOL_LOADER_H
 #define KBROKER_TOOL_LOADER_H
@@ -32,7 +32,7 @@ struct kb_library {
 	const struct kb_library_call *calls;
 };
 
-/** kb_library_load() - load a library for good, and fill @table; KB_OK or KB_REFUSED (reported) */
+/** kb_library_load() - load a library permanently, and fill @table; KB_OK or KB_REFUSED (reported) */
 int kb_library_load(const struct kb_library *library, void *table);
 
 #endif /* KBROKER_TOOL_LOADER_H */

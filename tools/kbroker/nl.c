@@ -97,9 +97,9 @@ static const char *default_hint(int err)
 /**
  * kb_nl_refused() - report why the kernel refused a request
  * @nl: connection
- * @err: what kb_nl_call() returned
- * @hint: what to do about it; NULL for the usual advice
- * @fmt: what failed ("cannot create topic orders")
+ * @err: the result of kb_nl_call()
+ * @hint: advice for the user; NULL for the usual advice
+ * @fmt: the failed action ("cannot create topic orders")
  *
  * Return: KB_REFUSED, for the caller to return.
  */

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Requests to the kernel as a command makes them: netlink/client.h, with
- * errors reported to the user and patience while a broker is loading.
+ * Netlink requests for commands. These wrappers of netlink/client.h report errors to the user, and wait while a
+ * broker is loading.
  */
 #ifndef KBROKER_TOOL_NL_H
 #define KBROKER_TOOL_NL_H
 
 #include "netlink/client.h"
 
-/* kb_nl_connect(); KB_OK or KB_REFUSED (reported) */
+/* Calls kb_nl_connect(). Returns KB_OK or KB_REFUSED (reported). */
 int kb_nl_open(struct kb_nl *nl);
-/* the same, subscribed to the kernel's events: for kb_nl_receive() alone */
+/* Like kb_nl_open(), but subscribes to the kernel's events. Use the connection only with kb_nl_receive(). */
 int kb_nl_open_events(struct kb_nl *nl);
 /* kb_nl_request() about an object of the broker that --broker names */
 struct nl_msg *kb_request(struct kb_nl *nl, uint8_t cmd, int flags);

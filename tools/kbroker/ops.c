@@ -77,7 +77,7 @@ static int failed(const struct progress *p, const char *what)
  * kb_op_wait() - wait until an operation has ended
  * @nl: connection
  * @id: operation
- * @what: what to report if it fails ("cannot create topic orders")
+ * @what: the message for a failure ("cannot create topic orders")
  *
  * Return: KB_OK or KB_REFUSED (reported).
  */
@@ -201,12 +201,12 @@ int kb_op_finish(struct kb_nl *nl, uint32_t id, const char *what)
 }
 
 /**
- * kb_op_result() - report what became of a request that changes something
+ * kb_op_result() - report the outcome of a request that changes something
  * @nl: connection
- * @err: what kb_nl_call() returned
+ * @err: the result of kb_nl_call()
  * @id: operation that the request started, 0 none
  * @hint: as for kb_nl_refused()
- * @fmt: what to report if it fails ("cannot create topic orders")
+ * @fmt: the message for a failure ("cannot create topic orders")
  *
  * Waits for the operation like kb_op_finish().
  * Return: KB_OK or KB_REFUSED (reported).

@@ -147,7 +147,7 @@ static int parse_letters(int argc, char **argv, const struct kb_opt *opts)
  * @argc: number of words
  * @argv: words, without the program's name
  * @opts: options of the command; the global ones are always accepted
- * @stop_at_word: stop after so many words that are not options; 0: never
+ * @stop_at_word: stop after this many words that are not options; 0: never
  * @rest: result: the words that are not options (free() it)
  * @rest_count: result: how many
  *

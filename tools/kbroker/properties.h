@@ -20,8 +20,8 @@ struct kb_property {
 /**
  * struct kb_properties - the settings of a file, in its order
  * @list: settings
- * @count: how many
- * @text: what they point into
+ * @count: number of settings
+ * @text: the buffer that the settings point into
  * @bad_line: after an error: the line that is wrong
  */
 struct kb_properties {

@@ -9,18 +9,18 @@
 #include "daemon.h"
 #include "netlink/client.h"
 
-/* Connections that are being made at once; each has two descriptors. The kernel asks again for others. */
+/* Limit of concurrent connection attempts, each with two descriptors. The kernel retries rejected requests. */
 #define WISHES_MAX	256
 #define REQUEST_SIZE	2048
 
 /**
- * struct kbd_broker_links - see broker_links.h
+ * struct kbd_broker_links - netlink sockets for the brokers' encrypted connections
  * @daemon: the daemon
  * @requests: connection for requests
  * @events: connection that receives link-ntf
  * @poll: watches @events; NULL while that is closed
- * @incarnation: of the broker for which the connections were last checked
- * @wishes: number of connections that are being made
+ * @incarnation: the broker's incarnation when the netlink sockets were last checked
+ * @wishes: number of connection attempts in progress
  */
 struct kbd_broker_links {
 	struct kbd_daemon *daemon;
@@ -32,9 +32,9 @@ struct kbd_broker_links {
 };
 
 /**
- * struct wish - a connection that is being made
- * @links: all of them
- * @id: the kernel's id for it
+ * struct wish - a connection attempt that the kernel requested
+ * @links: the owner
+ * @id: the kernel's id of the request
  * @peer: node.id of the other broker
  */
 struct wish {
@@ -49,7 +49,9 @@ static void drop(uv_tcp_t *tcp)
 		uv_close((uv_handle_t *)tcp, (uv_close_cb)free);
 }
 
-/* Send and free a request. A broker that has stopped is no news, nor is the error @usual. */
+/*
+ * Send and free a netlink request. Errors are logged, except the expected errno @usual and those of a stopped broker.
+ */
 static void hand_over(struct kbd_broker_links *links, struct nl_msg *msg, s32 peer, int usual)
 {
 	int err = kb_nl_exchange(&links->requests, msg, NULL, NULL);
@@ -61,9 +63,9 @@ static void hand_over(struct kbd_broker_links *links, struct nl_msg *msg, s32 pe
 			       kb_nl_reason(&links->requests, err, reason));
 }
 
-/* ---- connections that this broker wants ---- */
+/* ---- outgoing connections ---- */
 
-/* @tcp: NULL if there is no connection */
+/* Pass the requested connection to the kernel, or report a failure if @tcp is NULL. */
 static void answer(const struct wish *wish, uv_tcp_t *tcp)
 {
 	struct kbd_broker_links *links = wish->links;
@@ -73,7 +75,7 @@ static void answer(const struct wish *wish, uv_tcp_t *tcp)
 	kb_put_u64(msg, KBROKER_A_LINK_ID, wish->id);
 	if (tcp)
 		kb_put_u32(msg, KBROKER_A_LINK_FD, kbd_tcp_fd(tcp));
-	/* The broker may have given up. */
+	/* -ENOENT is harmless: the broker no longer waits for this connection. */
 	hand_over(links, msg, wish->peer, -ENOENT);
 }
 
@@ -126,14 +128,14 @@ static void take_wish(const struct kb_nl_msg *msg, void *arg)
 	free(wish);
 }
 
-/* ---- connections of other brokers ---- */
+/* ---- incoming connections ---- */
 
 void kbd_broker_links_accepted(struct kbd_broker_links *links, uv_tcp_t *tcp, const struct kbd_proved *peer)
 {
 	struct nl_msg *msg = kb_nl_request_sized(&links->requests, KBROKER_CMD_CONNECTION_NEW, 0, REQUEST_SIZE);
 	const int never = 0;
 
-	/* As at a listener, a follower whose disk is slow may take its time to read. */
+	/* Disable the TCP user timeout, as listeners do: a follower with a slow disk may read late. */
 	setsockopt(kbd_tcp_fd(tcp), IPPROTO_TCP, TCP_USER_TIMEOUT, &never, sizeof(never));
 	kb_put_text(msg, KBROKER_A_CONNECTION_BROKER, links->daemon->conf.broker);
 	kb_put_u32(msg, KBROKER_A_CONNECTION_NODE, peer->id);
@@ -159,7 +161,7 @@ static void hear(uv_poll_t *poll, int status, int events)
 	struct kbd_broker_links *links = poll->data;
 
 	(void)events;
-	/* The kernel asks again for what was lost. */
+	/* Losing events is harmless, because the kernel repeats its requests. */
 	if (status < 0 || kb_nl_receive(&links->events, take_wish, links))
 		disconnect(links);
 }
@@ -191,7 +193,7 @@ void kbd_broker_links_listen(struct kbd_broker_links *links, const u8 *incarnati
 		return;
 	if (incarnation)
 		memcpy(links->incarnation, incarnation, KBD_UUID_SIZE);
-	/* After the module was loaded again, its family has another number. */
+	/* Keep the sockets unless the module was reloaded, which changes the netlink family id. */
 	if (connected && now.family == links->requests.family) {
 		kb_nl_close(&now);
 		return;

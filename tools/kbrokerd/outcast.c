@@ -24,7 +24,7 @@ static const char *path_of(const struct kbd_daemon *daemon, const char *name, ch
 	return path;
 }
 
-/* The file is empty, so that a full disk takes it. Without it the next start finds the same out again. */
+/* Create a marker file, empty so that it fits on a full disk. Without it, the next start must detect the fault. */
 static void mark(const struct kbd_daemon *daemon, const char *name)
 {
 	int dir = open(daemon->conf.dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -84,7 +84,7 @@ void kbd_outcast_compare_members(struct kbd_daemon *daemon, const struct kbd_mes
 	struct kbd_raft_member member;
 
 	kbd_open(&status->attr[KBD_A_DAEMON], other, KBD_DAEMON_END);
-	/* A leader that is not the only voter may just have been deposed. */
+	/* The sender's newer member change proves divergence only to a sole voter: other leaders may be deposed. */
 	if (kbd_raft_votes_alone(daemon->raft) && kbd_is_address(kbd_text(&other[KBD_DAEMON_ADDRESS])) &&
 	    !kbd_members_find(daemon, kbd_u32(&other[KBD_DAEMON_ID]), &member) &&
 	    kbd_u64(&status->attr[KBD_A_EPOCH]) > kbd_raft_members_index(daemon->raft))

@@ -11,9 +11,9 @@
 
 #include "priority.h"
 
-/* Not a real-time policy: strangers can keep the daemon busy with handshakes. */
+/* Avoid a real-time policy, because unauthenticated peers can keep the daemon busy with handshakes. */
 #define NICE		(-10)
-/* Not -1000: a daemon that takes nearly all memory must still be killed. */
+/* -1000 would disable the OOM killer, which must still kill a daemon that takes nearly all memory. */
 #define OOM_SCORE	(-900)
 #define OOM_FILE	"/proc/self/oom_score_adj"
 
@@ -29,10 +29,10 @@ static bool write_number(const char *path, int number)
 
 static bool raise_processor(void)
 {
-	/* Another value than 0 is the administrator's choice. */
+	/* Keep a nonzero nice value, because the administrator chose it. */
 	if (getpriority(PRIO_PROCESS, 0))
 		return true;
-	/* With autogroups a nice value counts only within a session, which has one of its own: sched(7). */
+	/* With autogroups a nice value applies only within a session, so set the session's too: sched(7). */
 	if (getsid(0) == getpid())
 		write_number("/proc/self/autogroup", NICE);
 	return !setpriority(PRIO_PROCESS, 0, NICE);
@@ -44,14 +44,14 @@ static bool raise_disk(void)
 
 	if (now >= 0 && (IOPRIO_PRIO_CLASS(now) == IOPRIO_CLASS_RT || IOPRIO_PRIO_CLASS(now) == IOPRIO_CLASS_IDLE))
 		return true;
-	/* The scheduler mq-deadline tells only classes apart. */
+	/* Try the real-time class first, because mq-deadline ignores the levels within a class. */
 	if (!syscall(SYS_ioprio_set, IOPRIO_WHO_PROCESS, 0, IOPRIO_PRIO_VALUE(IOPRIO_CLASS_RT, 7)))
 		return true;
 	syscall(SYS_ioprio_set, IOPRIO_WHO_PROCESS, 0, IOPRIO_PRIO_VALUE(IOPRIO_CLASS_BE, 0));
 	return false;
 }
 
-/* Only without a limit, at which allocations would fail once the capabilities are dropped. */
+/* Lock memory only if RLIMIT_MEMLOCK can be lifted. Otherwise allocations would fail after dropping capabilities. */
 static bool lock_memory(void)
 {
 	const struct rlimit none = { RLIM_INFINITY, RLIM_INFINITY };

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * A broker is fenced when its daemon is half a second late. So the daemon comes before the machine's
- * other work: at the processor, in memory and at the disk.
+ * A broker is fenced when its daemon's heartbeat is half a second late. So the daemon takes priority over the machine's
+ * other work for CPU, memory and disk I/O.
  */
 #ifndef _KBROKERD_PRIORITY_H
 #define _KBROKERD_PRIORITY_H
@@ -11,7 +11,7 @@
  *
  * Call it before the process has threads or drops its capabilities.
  *
- * Return: a sentence on what was not permitted, or NULL.
+ * Return: a warning that lists the settings that were not permitted, or NULL.
  */
 const char *kbd_priority_raise(void);
 

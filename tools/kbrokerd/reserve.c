@@ -9,7 +9,7 @@
 #include "files.h"
 #include "reserve.h"
 
-/* A start writes a few blocks. It also needs a segment, because a clean stop has given back the unused ones. */
+/* A start writes a few blocks. It also needs a Raft log segment, because a clean stop deletes the unused segments. */
 #define START_BYTES	(512 << 10)
 #define RESERVE_BYTES	(START_BYTES + (8 << 20))
 
@@ -33,7 +33,7 @@ void kbd_reserve_take(const char *dir, bool segment)
 	fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return;
-	/* An attempt that fails may keep some blocks. */
+	/* Fall back to the small reserve. Truncate first, because a failed fallocate() may keep some blocks. */
 	if ((!segment || fallocate(fd, 0, 0, RESERVE_BYTES)) &&
 	    (ftruncate(fd, START_BYTES) || fallocate(fd, 0, 0, START_BYTES)))
 		unlink(path);

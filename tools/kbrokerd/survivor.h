@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * The daemon's part of "kbroker cluster rescue". The command has the daemon's program survey the cluster,
- * stops the node, and leaves an order (rescue_files.h). The next start of the daemon carries it out before
- * anything else, and removes it last. So after a crash the daemon never runs with half of a rescue.
+ * The daemon's part of "kbroker cluster rescue". The command runs "kbrokerd --survey", stops the node, and leaves an
+ * order file (rescue_files.h). The daemon's next start executes the order before anything else, and removes the file
+ * last. So after a crash the daemon never runs with a half-finished rescue.
  *
  * The working directory is the daemon's. The functions return the exit code 0, or 1 after a message.
  */
@@ -18,7 +18,7 @@
  */
 int kbd_survivor_survey(const struct kbd_conf *conf, const char *named, int (*confine)(void));
 
-/** kbd_survivor_obey() - carry out the order if there is one; the secret may be another one afterwards */
+/** kbd_survivor_obey() - execute a pending rescue order, if any; this may replace the secret */
 int kbd_survivor_obey(const struct kbd_conf *conf);
 
 #endif /* _KBROKERD_SURVIVOR_H */

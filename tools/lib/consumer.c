@@ -50,9 +50,9 @@ struct kbl_cpartition {
  * @current: partition whose batches are in @buf; NULL if none
  * @reader: walks @buf; it has no record if @current is NULL
  * @current_number: number of @current
- * @buf: what was read
+ * @buf: the read buffer
  * @buf_size: bytes of @buf
- * @epoll: tells which devices are readable
+ * @epoll: reports which devices are readable
  */
 struct kbroker_consumer {
 	char *topic;
@@ -170,7 +170,7 @@ static void kbl_consumer_note(struct kbroker_consumer *c)
 		c->current->position = kbroker_reader_position(&c->reader);
 }
 
-/* What was read of a partition and not given out is dropped */
+/* Drops the partition's records that were read ahead but not returned yet. */
 static void kbl_consumer_drop(struct kbroker_consumer *c, const struct kbl_cpartition *part)
 {
 	if (c->current != part)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* For the library and the command. */
+/* The devices' major number, for the library and the command. */
 #ifndef _KBL_DEVICE_MAJOR_H
 #define _KBL_DEVICE_MAJOR_H
 

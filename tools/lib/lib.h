@@ -14,7 +14,7 @@
 
 static inline s64 kbl_time_ms(const struct timespec *time)
 {
-	/* unsigned and of 32 bits, the division is one multiplication */
+	/* An unsigned 32-bit division compiles to one multiplication. */
 	return (s64)time->tv_sec * 1000 + (u32)time->tv_nsec / 1000000;
 }
 
@@ -27,7 +27,7 @@ static inline s64 kbl_now_ms(void)
 	return kbl_time_ms(&now);
 }
 
-/* a clock that nobody sets, ms */
+/* the monotonic clock, in ms */
 static inline s64 kbl_monotonic_ms(void)
 {
 	struct timespec now;
@@ -36,7 +36,7 @@ static inline s64 kbl_monotonic_ms(void)
 	return kbl_time_ms(&now);
 }
 
-/* the wall clock as of the last tick: cheap, some ms behind */
+/* The wall clock in ms as of the last timer tick, which is cheap to read but a few ms behind */
 static inline s64 kbl_tick_ms(void)
 {
 	struct timespec now;
@@ -63,11 +63,11 @@ struct kbroker_batch {
 	u8 *packed;
 };
 
-/* What the codec calls a message, but for its time; false for impossible lengths */
+/* Converts @message to the codec's record, except for the timestamp. Returns false if a length is too large. */
 static inline bool kbl_message_to_record(const struct kbroker_message *message,
 					 struct kbr_record *rec)
 {
-	/* narrower fields below; the builder judges the rest */
+	/* The record's length fields have 32 bits. The batch builder checks the other limits. */
 	if (unlikely((message->key_len | message->value_len | message->headers_len) > S32_MAX))
 		return false;
 	rec->key = message->key;
@@ -81,18 +81,21 @@ static inline bool kbl_message_to_record(const struct kbroker_message *message,
 }
 
 /**
- * kbl_device_open() - open a node of a topic in batch format, not blocking
+ * kbl_device_open() - open a topic's device file in batch format, with O_NONBLOCK
  * @mount: where the devices are; NULL for the default
  * @topic: the topic
  * @partition: a partition, or -1 for "all"
  * @flags: O_RDONLY or O_WRONLY
  *
- * Return: a descriptor; -EINVAL for a name that can't be a topic's; what open(2)
- * or the device refused with.
+ * Return: a descriptor; -EINVAL for a name that can't be a topic's; or an error of open(2) or the device.
  */
 int kbl_device_open(const char *mount, const char *topic, int partition, int flags);
 
-/** kbl_node_open() - the same for any @node and @format; a signal ends it with -EINTR */
+/**
+ * kbl_node_open() - like kbl_device_open(), for the topic's device file @node and the KBROKER_FORMAT_* @format
+ *
+ * A signal makes it return -EINTR.
+ */
 int kbl_node_open(const char *mount, const char *topic, const char *node, int flags, __u32 format);
 
 /** kbl_device_info() - KBROKER_IOC_GET_INFO; 0 or a negative errno */

@@ -27,7 +27,7 @@ static void kbl_futex_wake(u32 *word, int count)
 
 void kbl_lock_slow(struct kbl_lock *lock)
 {
-	/* whoever waited can't know that nobody else does, and leaves a 2 */
+	/* A waiter cannot know whether other threads wait too, so it leaves the state at 2 (contended). */
 	while (__atomic_exchange_n(&lock->state, 2, __ATOMIC_ACQUIRE))
 		kbl_futex_wait(&lock->state, 2, -1);
 }

@@ -12,13 +12,13 @@
 #include <stdbool.h>
 #include <linux/types.h>
 
-/** struct kbl_lock - 0 free, 1 taken, 2 taken and somebody may wait; zero it to begin */
+/** struct kbl_lock - 0 free, 1 taken, 2 taken and possibly contended; initialize to zero */
 struct kbl_lock {
 	u32 state;
 };
 
 /**
- * struct kbl_event - what threads wait for; zero it to begin
+ * struct kbl_event - a condition variable; initialize to zero
  * @count: changes with each signal
  * @waiters: threads that wait
  */
@@ -46,18 +46,18 @@ static inline void kbl_unlock(struct kbl_lock *lock)
 }
 
 /**
- * kbl_event_wait() - give the lock back, wait for a signal, take the lock again
+ * kbl_event_wait() - release the lock, wait for a signal, take the lock again
  * @event: the event
  * @lock: the lock, held
  * @until_ms: monotonic time at which to stop waiting; -1 never
  *
- * May also return without a signal. Return: false if the time came.
+ * May also return without a signal. Return: false if the wait timed out.
  */
 bool kbl_event_wait(struct kbl_event *event, struct kbl_lock *lock, s64 until_ms);
 
-/** kbl_event_signal() - wake one of those who wait; call with the lock they wait with */
+/** kbl_event_signal() - wake one waiter; the caller holds the waiters' lock */
 void kbl_event_signal(struct kbl_event *event);
-/** kbl_event_broadcast() - wake all of them; call with the lock they wait with */
+/** kbl_event_broadcast() - wake all waiters; the caller holds the waiters' lock */
 void kbl_event_broadcast(struct kbl_event *event);
 
 #endif /* _KB_LIB_LOCK_H */

@@ -36,10 +36,10 @@
  * @batches: the device has the batch format
  * @walking: the last record was one of the batches in @buf
  * @singles: records that were read one by one, without a wait or a commit
- * @singles_max: at so many it changes to batches
+ * @singles_max: at this count the member switches to batches
  * @no_page: stands in for the page
  * @fd: the open device
- * @buf: what was read
+ * @buf: the read buffer
  * @headers: the headers of a single record, as messages have them
  */
 struct kbroker_member {

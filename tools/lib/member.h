@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* What the kbroker command needs of a member of a group beyond <kbroker/member.h>. */
+/* Internal additions to <kbroker/member.h> for the kbroker command. */
 #ifndef _KB_LIB_MEMBER_H
 #define _KB_LIB_MEMBER_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Compression for libkbroker, with levels and a state that is kept. The broker's own is in codec/compress/pack.h. */
+/* Compression for libkbroker, with levels and reusable contexts. The module uses codec/compress/pack.h instead. */
 #ifndef _KB_LIB_PACK_H
 #define _KB_LIB_PACK_H
 
@@ -9,11 +9,11 @@
 /* The state of one codec, kept from batch to batch */
 struct kbl_packer;
 
-/** kbl_packer_new() - 0; -EINVAL for an unknown codec or level; -ENOMEM */
+/** kbl_packer_new() - create a compressor; 0, -EINVAL for an unknown codec or level; -ENOMEM */
 int kbl_packer_new(struct kbl_packer **packer, int codec, int level);
 void kbl_packer_free(struct kbl_packer *packer);
 
-/** kbl_pack_bound() - room that @len bytes may need at most */
+/** kbl_pack_bound() - maximum compressed size of @len bytes */
 size_t kbl_pack_bound(const struct kbl_packer *packer, size_t len);
 
 /**

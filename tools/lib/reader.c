@@ -128,7 +128,7 @@ int kbl_reader_next_other(struct kbroker_reader *reader, struct kbroker_message 
 			return ret;
 		}
 	}
-	/* those with headers often come together, and are not for kbl_reader_next_alike() */
+	/* Records with headers often come in runs, and kbl_reader_next_alike() cannot read them. */
 	if (!rec.headers_count) {
 		reader->quick = reader->it.head.left;
 		reader->it.head.left = 0;

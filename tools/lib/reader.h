@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /*
- * The reader of batches, for reader.c and for the consumer, which has one.
+ * The reader of batches, shared by reader.c and by the consumer, which embeds a reader.
  *
  * kbl_reader_next_alike() is inlined where records are returned to the caller, and calls
  * nothing: saving registers for a call would cost as much as a third of the work. All
@@ -16,15 +16,15 @@
 #include "codec/record_parse.h"
 
 /**
- * struct kbroker_reader - a walk over batches; zero it to begin
+ * struct kbroker_reader - an iterator over batches; initialize to zero
  * @it: the walk over the current batch's records
- * @quick: records that kbl_reader_next_alike() may try; they were taken from @it's head
+ * @quick: number of records that the fast path, kbl_reader_next_alike(), may still try to read
  * @pos: the next batch
  * @end: end of the batches
  * @offset: offset after the batches that were passed
- * @from: records below it are passed over
+ * @from: records below it are skipped
  * @unpacked: the records of the current batch
- * @err: what the walk ended with; 0 while it goes on
+ * @err: the error that ended the iteration, or 0
  */
 struct kbroker_reader {
 	struct kbr_record_iter it;
@@ -37,14 +37,14 @@ struct kbroker_reader {
 	int err;
 };
 
-/** kbl_reader_release() - free what @reader has allocated */
+/** kbl_reader_release() - free the buffers of @reader */
 void kbl_reader_release(struct kbroker_reader *reader);
 
 /**
- * kbl_reader_next_alike() - kbroker_reader_next() for a record like the one before it
+ * kbl_reader_next_alike() - fast path of kbroker_reader_next(), for a record that is laid out like the previous one
  *
- * Return: false: call kbl_reader_count_back(), then kbl_reader_next_other(). @message may
- * have changed.
+ * Return: true if @message has the record. After false, @message may have changed, and the caller must call
+ * kbl_reader_count_back() and then kbl_reader_next_other().
  */
 static __always_inline bool kbl_reader_next_alike(struct kbroker_reader *reader,
 						  struct kbroker_message *message)
@@ -54,7 +54,7 @@ static __always_inline bool kbl_reader_next_alike(struct kbroker_reader *reader,
 	u64 moved;
 	u32 len;
 
-	/* To look at it and count later would take more, and so would counting back here. */
+	/* Decrementing first saves instructions. For the same reason, the caller undoes the decrement on failure. */
 	if (unlikely(--reader->quick < 0))
 		return false;
 	if (unlikely(!kbr_record_read_head(&p, it->limit, &it->head, &moved, &next) ||
@@ -62,7 +62,7 @@ static __always_inline bool kbl_reader_next_alike(struct kbroker_reader *reader,
 		return false;
 	if (unlikely(!kbr_record_read_key(&p, next, &bytes, &len)))
 		return false;
-	/* written at once, each part needs no register while the next one is read */
+	/* Store each field at once, so that it occupies no register while the next field is parsed. */
 	message->key = bytes;
 	message->key_len = len;
 	if (unlikely(!kbr_record_read_value(p, next, &bytes, &len)))
@@ -79,7 +79,7 @@ static __always_inline bool kbl_reader_next_alike(struct kbroker_reader *reader,
 	return true;
 }
 
-/** kbl_reader_next_other() - kbroker_reader_next() for any record; @reader->quick is as it was */
+/** kbl_reader_next_other() - kbroker_reader_next() for any record; call kbl_reader_count_back() first */
 int kbl_reader_next_other(struct kbroker_reader *reader, struct kbroker_message *message);
 
 static inline void kbl_reader_count_back(struct kbroker_reader *reader)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
-/* Reading the record format of the devices, for members and workers. */
+/* Reading the record format of the devices, for consumer group members and share group workers. */
 #ifndef _KB_LIB_RECORDS_H
 #define _KB_LIB_RECORDS_H
 
@@ -21,7 +21,7 @@ int kbl_buffer_reserve(struct kbl_buffer *buf, size_t size);
 int kbl_buffer_fit_next(struct kbl_buffer *buf, int fd);
 
 /**
- * kbl_record_decode() - turn a struct kbroker_record and what follows it into a message
+ * kbl_record_decode() - turn a struct kbroker_record and its payload into a message
  * @bytes: the record
  * @len: its size
  * @headers: memory for the headers of the message

@@ -20,7 +20,7 @@ int32_t kb_attr_s32(const struct nlattr *attr);
 int64_t kb_attr_s64(const struct nlattr *attr);
 const char *kb_attr_text(const struct nlattr *attr);
 
-/** kb_attrs_parse() - the attributes of @nest by type, up to @max, in @max + 1 pointers */
+/** kb_attrs_parse() - index the attributes of @nest by type in @attrs, which has @max + 1 entries */
 void kb_attrs_parse(struct nlattr **attrs, int max, const struct nlattr *nest);
 
 void kb_put_u8(struct nl_msg *msg, int type, uint8_t val);

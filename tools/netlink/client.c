@@ -19,17 +19,17 @@
 
 #define REQUEST_SIZE	65536
 #define BUFFER_SIZE	(1 << 20)
-/* A dump that is interrupted each time is taken as it is in the end */
+/* After this many interrupted attempts, the last dump is used even though it may be inconsistent. */
 #define DUMP_TRIES	10
-/* Events that one call handles, so that its caller gets to look at other things */
+/* Limit of events per kb_nl_receive() call, so that the caller's other work does not starve */
 #define EVENTS_MAX	256
 
 /**
- * struct exchange - one request and its answers
+ * struct exchange - one request and its responses
  * @nl: connection
  * @request: the request
- * @held: answers, kept until the last one has arrived
- * @held_count: how many
+ * @held: responses, buffered until the last has arrived
+ * @held_count: number of entries in @held
  * @done: the kernel acknowledged or refused the request, or ended the dump
  * @interrupted: objects changed while the kernel listed them
  * @err: negative errno
@@ -62,12 +62,12 @@ int kb_nl_connect(struct kb_nl *nl)
 	fd = nl_socket_get_fd(nl->sock);
 	setsockopt(fd, SOL_NETLINK, NETLINK_EXT_ACK, &on, sizeof(on));
 	nl_socket_set_buffer_size(nl->sock, BUFFER_SIZE, BUFFER_SIZE);
-	/* A request is one packet, whatever net.core.wmem_max allows; this needs CAP_NET_ADMIN. */
+	/* A request must fit in one packet, so override net.core.wmem_max. This needs CAP_NET_ADMIN. */
 	setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &size, sizeof(size));
 	nl->family = genl_ctrl_resolve(nl->sock, KBROKER_FAMILY_NAME);
 	if (nl->family < 0) {
 		kb_nl_close(nl);
-		/* libnl reports every failure as a family that does not exist. */
+		/* libnl reports every failure as a missing family, so check whether the module is loaded. */
 		return access("/sys/module/kbroker", F_OK) ? -ENOENT : -EIO;
 	}
 	return 0;
@@ -98,7 +98,7 @@ static void name_attr(struct exchange *ex, int type, const char *suffix)
 		snprintf(nl->attr, sizeof(nl->attr), "attribute %d%s", type, suffix);
 }
 
-/* The attribute, on the top level, that holds the byte at @offset of the request */
+/* Name the top-level attribute that contains the byte at @offset of the request. */
 static void find_attr(struct exchange *ex, size_t offset)
 {
 	const struct nlattr *attr = nlmsg_attrdata(ex->request, GENL_HDRLEN);
@@ -114,7 +114,7 @@ static void find_attr(struct exchange *ex, size_t offset)
 	}
 }
 
-/* The attributes of an extended acknowledgment */
+/* Take the error message and the offending attribute from an extended ACK. */
 static void take_ack_attrs(struct exchange *ex, const struct nlattr *attr, int len)
 {
 	for (; nla_ok(attr, len); attr = nla_next(attr, &len)) {
@@ -219,7 +219,7 @@ static int on_error(struct sockaddr_nl *from, struct nlmsgerr *error, void *arg)
 	(void)from;
 	ex->done = true;
 	ex->err = error->error;
-	/* The kernel repeats the request before the attributes unless it says otherwise. */
+	/* Skip the echoed request, which precedes the attributes unless NLM_F_CAPPED is set. */
 	if (!(hdr->nlmsg_flags & NLM_F_CAPPED))
 		size += error->msg.nlmsg_len - NLMSG_HDRLEN;
 	size = NLMSG_ALIGN(size);
@@ -353,9 +353,9 @@ int kb_nl_be_present(struct kb_nl *nl, const char *group)
 }
 
 /**
- * struct events - who handles the events that arrive
+ * struct events - context of on_event()
  * @nl: connection
- * @handler: for each
+ * @handler: called for each event
  * @arg: its argument
  */
 struct events {
@@ -373,7 +373,7 @@ static int on_event(struct nl_msg *msg, void *arg)
 	return NL_OK;
 }
 
-/* Events answer no request, so their sequence numbers mean nothing. */
+/* Disable libnl's sequence number check, because events belong to no request. */
 static int accept_sequence(struct nl_msg *msg, void *arg)
 {
 	(void)msg;

@@ -21,18 +21,18 @@
 
 struct nl_sock;
 
-/* Bytes of texts, the NUL included */
+/* Buffer sizes of error texts, including the NUL */
 #define KB_NL_MESSAGE_SIZE	256
 #define KB_NL_ATTR_SIZE		64
 #define KB_NL_REASON_SIZE	(KB_NL_MESSAGE_SIZE + KB_NL_ATTR_SIZE)
 
-/* Attributes of a message that are looked up by type */
+/* Highest attribute type that struct kb_nl_msg indexes */
 #define KB_NL_ATTRS_MAX		64
 
 /**
- * struct kb_nl - a connection to the family; all zeros is a closed one
+ * struct kb_nl - a connection to the netlink family; all zeros means closed
  * @sock: socket, NULL while closed
- * @family: the family's number
+ * @family: the family id
  * @message: the kernel's message on the last refusal, "" if it gave none
  * @attr: the attribute that the refusal is about, "" if it named none
  * @order: text attribute by which the objects of a dump are sorted; 0: the kernel's order
@@ -46,7 +46,7 @@ struct kb_nl {
 };
 
 /**
- * struct kb_nl_msg - an answer or an event
+ * struct kb_nl_msg - a response or an event
  * @cmd: KBROKER_CMD_*
  * @attrs: attributes by type; the last one where a type repeats
  * @head: first attribute, to walk those that repeat
@@ -59,7 +59,7 @@ struct kb_nl_msg {
 	int len;
 };
 
-/* Called for each answer or event */
+/* Callback for each response or event */
 typedef void (*kb_nl_handler)(const struct kb_nl_msg *msg, void *arg);
 
 /**
@@ -82,16 +82,16 @@ int kb_nl_fd(const struct kb_nl *nl);
  * Return: a message with room for 64 KiB of attributes.
  */
 struct nl_msg *kb_nl_request(const struct kb_nl *nl, uint8_t cmd, int flags);
-/** kb_nl_request_sized() - the same, with room for @size bytes of attributes */
+/** kb_nl_request_sized() - like kb_nl_request(), with room for @size bytes of attributes */
 struct nl_msg *kb_nl_request_sized(const struct kb_nl *nl, uint8_t cmd, int flags, size_t size);
 
 /**
- * kb_nl_exchange() - send a request and handle its answers
+ * kb_nl_exchange() - send a request and handle its responses
  * @msg: request; the caller frees it, or sends it again
- * @handler: for each answer, once the last one has arrived; may be NULL
+ * @handler: called for each response, after the last has arrived; may be NULL
  *
- * A dump that a change interrupted is requested again. A connection that fails half-way
- * is closed: answers that are still under way would be taken for those to the next request.
+ * A dump that a change interrupted is requested again. A connection that fails halfway is closed, because late
+ * responses would be mistaken for those to the next request.
  *
  * Return: 0 or a negative errno; -ENOTCONN: the connection is closed.
  */
@@ -112,7 +112,7 @@ int kb_nl_subscribe(struct kb_nl *nl, const char *group);
 /** kb_nl_ignore() - have the kernel drop the events with command @cmd; if it cannot, they still arrive */
 void kb_nl_ignore(struct kb_nl *nl, uint8_t cmd);
 
-/** kb_nl_be_present() - as kb_nl_subscribe(), and so that the kernel takes the socket for that of a daemon */
+/** kb_nl_be_present() - like kb_nl_subscribe(), and the module counts the socket as a running daemon */
 int kb_nl_be_present(struct kb_nl *nl, const char *group);
 
 /**

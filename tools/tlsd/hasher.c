@@ -16,16 +16,16 @@
 #include "hasher.h"
 #include "netlink/client.h"
 
-/* Half of the processors hash at most, and never more than these */
+/* At most half of the CPUs hash passwords, and never more than THREADS_MAX. */
 #define THREADS_MAX	4
 #define THREAD_NICE	5
-/* Bytes of stack that the library's hash functions use, generously */
+/* A generous upper bound of the stack bytes that GnuTLS's hash functions use */
 #define STACK_USED	16384
 
-/* Threads that have the file open, each with a descriptor of its own */
+/* Number of running hasher threads, each with its own descriptor of the hasher file */
 static atomic_uint threads;
 
-/* The library leaves the state of HMAC there, from which the password is guessed quickly. */
+/* GnuTLS leaves the HMAC state on the stack, which would allow fast guessing of the password. */
 static __attribute__((__noinline__)) void wipe_stack(void)
 {
 	char used[STACK_USED];
@@ -80,7 +80,7 @@ static void *work(void *arg)
 	return NULL;
 }
 
-/* 0 or a negative errno */
+/* Start a hasher thread on a duplicate of @file. Return: 0 or a negative errno. */
 static int start_thread(int file)
 {
 	int fd = dup(file), err;
@@ -99,7 +99,7 @@ static int start_thread(int file)
 	return 0;
 }
 
-/* 0 if there is at least one */
+/* Return: 0 if at least one thread was started, or a negative errno. */
 static int start_threads(int file)
 {
 	int count = 0, err = start_thread(file), i;
@@ -124,7 +124,7 @@ int kt_hasher_start(char why[KT_WHY_SIZE])
 	struct kb_nl nl;
 	int fd = -1, err = kb_nl_connect(&nl);
 
-	/* The threads that there are may be those of an earlier broker, so the kernel is asked each time. */
+	/* Always ask the kernel, because running threads may belong to a broker that has since stopped. */
 	if (!err) {
 		msg = kb_nl_request_sized(&nl, KBROKER_CMD_HASHER_NEW, 0, 0);
 		err = kb_nl_exchange(&nl, msg, take_fd, &fd);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Hashes the passwords that clients send with SASL PLAIN, for the module (linux/kbroker_hasher.h).
- * A few threads do that, with a low priority, and share nothing with the loop of the handshakes.
+ * Hashes SASL PLAIN passwords for the module (linux/kbroker_hasher.h). A few low-priority threads do the work, and
+ * share nothing with the handshake loop.
  */
 #ifndef KBROKER_TLSD_HASHER_H
 #define KBROKER_TLSD_HASHER_H
@@ -9,7 +9,7 @@
 #include "log.h"
 
 /**
- * kt_hasher_start() - make sure that this process, and no other, gets the broker's passwords
+ * kt_hasher_start() - open the broker's exclusive password file and start the hashing threads, unless they run
  * @why: gets the reason of a failure
  *
  * The threads end with the broker. Return: 0 or a negative errno.

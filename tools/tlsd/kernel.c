@@ -13,11 +13,11 @@
 #include "kernel.h"
 #include "netlink/client.h"
 
-/* Room for the attributes of one listener's or client's request */
+/* Room for the attributes of a request about one listener or connection */
 #define REQUEST_SIZE	4096
 
 /**
- * struct connection - a connection to the family that hears events
+ * struct connection - the netlink connection that receives events
  * @source: its socket
  * @nl: the connection
  */
@@ -26,7 +26,7 @@ struct connection {
 	struct kb_nl nl;
 };
 
-/* The kernel takes the daemon for present as long as the third one is open. */
+/* The kernel considers this daemon running as long as @presence is open. */
 static struct kb_nl requests, presence;
 static struct connection events = { .source.fd = -1 };
 static bool has_news = true;
@@ -49,7 +49,7 @@ static void take_event(const struct kb_nl_msg *msg, void *arg)
 	uint8_t reason = kb_attr_u8(msg->attrs[KBROKER_A_LISTENER_EVENT_REASON]);
 
 	(void)arg;
-	/* Those about the state of a listener are our own reports. */
+	/* Ignore listener state events, which only echo this daemon's own reports. */
 	if (msg->cmd == KBROKER_CMD_BROKER_NTF ||
 	    (msg->cmd == KBROKER_CMD_LISTENER_NTF && reason != KBROKER_REASON_STATE))
 		has_news = true;
@@ -58,7 +58,7 @@ static void take_event(const struct kb_nl_msg *msg, void *arg)
 static void hear(struct kt_source *source)
 {
 	(void)source;
-	/* Events that were lost may have been any. */
+	/* Lost events may have been about listeners, so read the listeners again. */
 	if (kb_nl_receive(&events.nl, take_event, NULL))
 		has_news = true;
 }
@@ -131,7 +131,7 @@ static struct kt_listener *make_listener(const struct kb_nl_msg *msg)
 	return NULL;
 }
 
-/* The ids of a broker's listeners rise, and begin anew with the next broker. */
+/* Compare the settings as well as the id, because listener ids start over when the broker restarts. */
 static bool is_same(const struct kt_listener *listener, const struct kb_nl_msg *msg)
 {
 	struct sockaddr_storage address;
@@ -155,7 +155,7 @@ static void take_listener(const struct kb_nl_msg *msg, void *arg)
 	for (; *at; at = &(*at)->next)
 		if (is_same(*at, msg)) {
 			(*at)->seen = true;
-			/* A broker that was started again knows nothing. */
+			/* A restarted broker has lost the listener's state, so report it again. */
 			if (kb_attr_u8(msg->attrs[KBROKER_A_LISTENER_STATE]) == KBROKER_LISTENER_STATE_WAITING)
 				(*at)->told = false;
 			return;
@@ -193,7 +193,7 @@ static struct nl_msg *state_request(const struct kt_listener *listener, uint8_t 
 	return msg;
 }
 
-/* While any daemon is present, the kernel shows the last reports. So those of a former daemon are withdrawn first. */
+/* Reset the listeners' states before announcing this daemon, or the kernel would show a former daemon's reports. */
 static int become_present(struct kt_listener *listeners)
 {
 	struct kt_listener *listener;
@@ -217,12 +217,12 @@ int kt_kernel_look(struct kt_listener **listeners)
 	unsigned int tries;
 	int err = 0;
 
-	/* After the module was loaded again, its family has another number. */
+	/* Retry once on a new connection, because reloading the module changes the family id. */
 	for (tries = 0; tries < 2; tries++) {
 		err = connect_all();
 		if (err)
 			return err;
-		/* What changes from now on is looked at next time. */
+		/* Clear the flag before the dump, so that a concurrent change triggers another dump. */
 		has_news = false;
 		msg = kb_nl_request_sized(&requests, KBROKER_CMD_LISTENER_GET, NLM_F_DUMP, REQUEST_SIZE);
 		err = kb_nl_exchange(&requests, msg, take_listener, listeners);
@@ -265,7 +265,7 @@ void kt_kernel_report(struct kt_listener *listener)
 	err = kb_nl_exchange(&requests, msg, NULL, NULL);
 	nlmsg_free(msg);
 	listener->told = !err;
-	/* It has just been deleted. */
+	/* The listener has just been deleted, so read the list again. */
 	if (err == -ENOENT)
 		has_news = true;
 }

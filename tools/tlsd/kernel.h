@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
-/* What the daemon and the module say to each other. */
+/* The netlink requests and events between kbroker-tlsd and the module. */
 #ifndef KBROKER_TLSD_KERNEL_H
 #define KBROKER_TLSD_KERNEL_H
 
@@ -7,21 +7,21 @@
 
 /**
  * kt_kernel_look() - update the list of listeners
- * @listeners: list; new ones are at its end, those that are gone are freed
+ * @listeners: the list; new listeners are appended, and deleted listeners are freed
  *
  * Return: 0; -ENOENT: the module is not loaded; or another negative errno.
  */
 int kt_kernel_look(struct kt_listener **listeners);
-/** kt_kernel_has_news() - may kt_kernel_look() find something new? */
+/** kt_kernel_has_news() - whether the listeners may have changed since the last kt_kernel_look() */
 bool kt_kernel_has_news(void);
-/** kt_kernel_report() - tell the kernel how a listener is, and the log if that has changed */
+/** kt_kernel_report() - report a listener's changed state to the kernel, and log why it is not open */
 void kt_kernel_report(struct kt_listener *listener);
 /**
- * kt_kernel_serve() - hand a client over
+ * kt_kernel_serve() - hand a client's connection to the broker
  * @fd: its socket, which the caller closes
- * @cipher: version of TLS and cipher
- * @subject: of its certificate, or ""
- * @name: of its principal; "": the subject
+ * @cipher: TLS version and cipher
+ * @subject: subject of the client's certificate, or ""
+ * @name: principal name; "" to use the subject
  * @why: gets the reason of a refusal
  *
  * Return: 0 or a negative errno.

@@ -12,7 +12,7 @@
 
 #include "log.h"
 
-/* Messages that clients may cause in so many ms */
+/* At most CLIENT_MAX messages about clients are logged in CLIENT_MS. */
 #define CLIENT_MAX	20
 #define CLIENT_MS	10000
 
@@ -44,7 +44,7 @@ void kt_log(const char *fmt, ...)
 	va_end(ap);
 }
 
-/* The thread may hold the lock of syslog() or of stderr. */
+/* Avoid syslog() and stdio: the interrupted thread may hold their locks. */
 void kt_log_in_handler(const char *line)
 {
 	static const struct sockaddr_un system_log = { AF_UNIX, _PATH_LOG };

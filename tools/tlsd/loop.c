@@ -9,7 +9,7 @@
 #define EVENTS_MAX	64
 
 static int epoll = -1;
-/* Those that the loop is handling */
+/* The events that kt_loop_run() is dispatching; kt_loop_forget() clears its source here. */
 static struct epoll_event events[EVENTS_MAX];
 static int events_count;
 

@@ -14,7 +14,7 @@
 
 #define SPACES		" \t\r\n"
 #define NAME_SIZE	(KBROKER_SUBJECT_MAX + 1)
-/* What one search may take: steps, and KiB. The handshakes of other clients wait meanwhile. */
+/* Limits of one regex match, in steps and KiB of heap, because other clients' handshakes wait meanwhile */
 #define STEPS_MAX	200000
 #define HEAP_MAX	4096
 
@@ -23,11 +23,11 @@
 
 /**
  * struct rule - one rule
- * @next: the one that is tried after it
- * @pattern: NULL: DEFAULT
- * @groups: of @pattern
+ * @next: the rule that is tried next
+ * @pattern: the compiled pattern; NULL for DEFAULT
+ * @groups: number of capture groups in @pattern
  * @replacement: as it was written
- * @letters: 'L', 'U' or 0
+ * @letters: 'L' or 'U' to convert the result to lower or upper case, or 0
  */
 struct rule {
 	struct rule *next;
@@ -39,9 +39,9 @@ struct rule {
 
 /**
  * struct kt_rules - all rules of a listener
- * @first: list
- * @limits: for each search
- * @everything: matches any text; to change its case
+ * @first: head of the list
+ * @limits: resource limits for each match
+ * @everything: a pattern that matches any text, for change_case()
  */
 struct kt_rules {
 	struct rule *first;
@@ -71,8 +71,8 @@ static void append(struct name *name, const char *part, size_t len)
 /* ---- replacements ---- */
 
 /*
- * The group that "$1" or "${name}" at *@at stands for, which moves behind it. As in Java, the number has as
- * many digits as name a group. Return: -1 if it is none.
+ * Parse the group reference "$1" or "${name}" at *@at, and advance *@at past it. As in Java, digits are consumed as
+ * long as they form a valid group number. Return: the group, or -1 if there is no such group.
  */
 static int take_group(const struct rule *rule, const char **at)
 {
@@ -101,7 +101,7 @@ static int take_group(const struct rule *rule, const char **at)
 	return group;
 }
 
-/* As in Kafka, "$7" stands for itself if there is no such group. */
+/* Check the syntax of the replacement. As in Kafka, "$7" is literal text if there is no such group. */
 static bool is_replacement(const struct rule *rule)
 {
 	const char *at = rule->replacement;
@@ -248,8 +248,8 @@ static int search(const struct kt_rules *rules, const struct rule *rule, const c
 }
 
 /*
- * Kafka does not use the match of the whole subject, but replaces all matches that a search finds, as Java
- * does. So a pattern without "^" and "$" gives the same names as there. false: a search has failed
+ * Replace every match in the subject, as Kafka does with Java's replaceAll(), so that a pattern without "^" and "$"
+ * gives the same names as in Kafka. Return: false if matching has failed.
  */
 static bool replace_all(const struct kt_rules *rules, const struct rule *rule, const char *subject,
 			pcre2_match_data *match, struct name *name)
@@ -267,7 +267,7 @@ static bool replace_all(const struct kt_rules *rules, const struct rule *rule, c
 		append(name, subject + copied, found[0] - copied);
 		expand(rule, subject, found, name);
 		copied = found[1];
-		/* After an empty match it goes on behind the next character. */
+		/* After an empty match, continue after the next UTF-8 character. */
 		for (from = found[1] + (found[0] == found[1]); from < len && (subject[from] & 0xc0) == 0x80; from++)
 			;
 	}
@@ -299,7 +299,7 @@ static const char *apply_rule(const struct kt_rules *rules, const struct rule *r
 	bool done = ret >= 0 && replace_all(rules, rule, subject, match, name);
 
 	pcre2_match_data_free(match);
-	/* After an error a later rule would give the client a name that is not meant for it. */
+	/* Stop after a matching error, because a later rule could give the client the wrong name. */
 	*applies = ret != PCRE2_ERROR_NOMATCH;
 	if (!done)
 		return UNDECIDED;

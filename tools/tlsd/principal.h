@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-or-later */
 /*
- * Makes the name of a principal of the subject of a certificate, with the rules of Kafka's
+ * Maps a certificate's subject to a principal name, with the rules of Kafka's
  * ssl.principal.mapping.rules:
  *
  *	RULE:^CN=(.*?),O=Example$/$1/L, RULE:^CN=(.*?),OU=(.*?)$/$1@$2/, DEFAULT
@@ -16,15 +16,15 @@ struct kt_rules;
 
 /**
  * kt_rules_parse() - compile rules
- * @why: gets a sentence if they are wrong
+ * @why: receives an error message if the rules are invalid
  *
  * Return: the rules, or NULL.
  */
 struct kt_rules *kt_rules_parse(const char *text, char why[KT_WHY_SIZE]);
-/** kt_rules_free() - @rules may be NULL */
+/** kt_rules_free() - free the rules; @rules may be NULL */
 void kt_rules_free(struct kt_rules *rules);
 /**
- * kt_rules_apply() - the name for a subject
+ * kt_rules_apply() - map a certificate's subject to a principal name
  * @name: out; empty only if @subject is
  *
  * Return: NULL, or why the client has no name.

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-2.0-only WITH Linux-syscall-note */
 /*
- * The file through which kbroker-tlsd hashes the passwords that clients send with SASL PLAIN. The
- * netlink command hasher-new opens it. A broker has one, and it is open once at most. Passwords do not
+ * The file through which kbroker-tlsd hashes the passwords that clients send with SASL PLAIN. The netlink
+ * command hasher-new opens it. Each broker has one such file, which can be open only once. Passwords do not
  * travel over netlink, where monitors would see them and buffers are not wiped.
  *
  * read() waits for a password and returns one struct kbroker_hash_job, oldest first. Several threads
  * can wait at once; each job is returned once. It returns 0 when the broker stops: then close the file.
  *
- * write() takes one struct kbroker_hash_result. It fails with ENOENT if nobody waits for it any more.
+ * write() takes one struct kbroker_hash_result. It fails with ENOENT if no client waits for that result any more.
  *
  * Both fail with EINVAL if the size is not that of the struct. When the file is closed, the clients of
  * jobs that were read and have no result are disconnected. Integers are in the byte order of the machine.
@@ -27,8 +27,7 @@
 /**
  * struct kbroker_hash_params - parameters of PBKDF2 (RFC 8018)
  * @iterations: at least 1
- * @padding: so many more iterations are to be computed and thrown away, so that all jobs take the
- *	same time; at least 1
+ * @padding: additional iterations to compute and discard, so that all jobs take the same time; at least 1
  * @salt_len: bytes of @salt
  * @salt: the salt
  */
@@ -41,13 +40,13 @@ struct kbroker_hash_params {
 
 /**
  * struct kbroker_hash_job - a password to hash
- * @id: for the result
+ * @id: identifies the job in its result
  * @password_len: bytes of @password
  * @reserved: 0
  * @password: the password
- * @params: for each hash function
+ * @params: the PBKDF2 parameters for each hash function
  *
- * It does not say whose password it is, or whether that user exists.
+ * A job reveals neither the user's name nor whether that user exists.
  */
 struct kbroker_hash_job {
 	__u64 id;
@@ -59,8 +58,8 @@ struct kbroker_hash_job {
 
 /**
  * struct kbroker_hash_result - the hashes of a password
- * @id: of the job
- * @salted: for each hash function, as many bytes as its digest has
+ * @id: the id of the job
+ * @salted: the PBKDF2 result for each hash function, as long as that function's digest
  */
 struct kbroker_hash_result {
 	__u64 id;

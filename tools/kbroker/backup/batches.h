@@ -8,7 +8,7 @@
 
 #include "codec/record.h"
 
-/* What is not 0 ends the walk and is returned */
+/* A nonzero result ends the walk and is returned to the caller. */
 typedef int (*kb_record_visit)(void *arg, const struct kbr_batch *batch, const struct kbr_record *rec);
 
 static inline bool kb_batch_has_records(const struct kbr_batch *batch)

@@ -17,8 +17,8 @@
  * @buffer: an object
  * @partition: --partition, or -1
  * @from: as for kb_backup_browse()
- * @visit: likewise
- * @arg: likewise
+ * @visit: the caller's callback
+ * @arg: its argument
  * @found: the options have chosen a partition
  * @failed: an object could not be read
  */

@@ -9,18 +9,18 @@
 #define KB_OPT_EXCLUDE { "exclude", 0, "PATTERN", "leave out these topics; repeatable" }
 
 /**
- * struct kb_choice - names or patterns, and those of --exclude
+ * struct kb_choice - the topic names or patterns of a command line; --exclude also applies
  * @patterns: to be freed; none chooses all topics
- * @count: how many
+ * @count: number of @patterns
  */
 struct kb_choice {
 	const char **patterns;
 	size_t count;
 };
 
-/** kb_choice_add() - KB_OK or KB_USAGE (reported) */
+/** kb_choice_add() - add a pattern; KB_OK or KB_USAGE (reported) */
 int kb_choice_add(struct kb_choice *choice, const char *pattern);
-/** kb_choice_check_excluded() - KB_OK or KB_USAGE (reported) */
+/** kb_choice_check_excluded() - validate the patterns of --exclude; KB_OK or KB_USAGE (reported) */
 int kb_choice_check_excluded(void);
 bool kb_choice_has(const struct kb_choice *choice, const char *topic);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* The commands of "kbroker backup"; their rows are in cmd_backup.c. */
+/* The commands of "kbroker backup"; their command table is in cmd_backup.c. */
 #ifndef KBROKER_TOOL_BACKUP_COMMANDS_H
 #define KBROKER_TOOL_BACKUP_COMMANDS_H
 
@@ -11,7 +11,7 @@ int kb_backup_list(int argc, char **argv);
 int kb_backup_verify(int argc, char **argv);
 int kb_backup_prune(int argc, char **argv);
 
-/** kb_backup_json() - what "backup list" knows of a backup, as members of an open object */
+/** kb_backup_json() - write the "backup list" fields of a backup into an open JSON object */
 void kb_backup_json(struct kb_json *js, const struct kb_manifest *manifest);
 
 #endif /* KBROKER_TOOL_BACKUP_COMMANDS_H */

@@ -5,14 +5,10 @@
 
 #include "backup/archive.h"
 
-/* A place that has lost more objects needs a full backup. */
+/* A store that has lost more than this many objects needs a full backup. */
 #define KB_DAMAGE_MAX	1000
 
-/**
- * struct kb_keys - keys of objects; zero it to start
- * @list: the keys
- * @count: how many
- */
+/** struct kb_keys - keys of objects; zero it to start */
 struct kb_keys {
 	char **list;
 	size_t count;
@@ -20,7 +16,7 @@ struct kb_keys {
 
 void kb_keys_add(struct kb_keys *keys, const char *key);
 bool kb_keys_have(const struct kb_keys *keys, const char *key);
-/** kb_keys_overlap() - whether one of them is in the partition of the run @key, and shares offsets with it */
+/** kb_keys_overlap() - does one of @keys name an object with the same partition as @key and overlapping offsets? */
 bool kb_keys_overlap(const struct kb_keys *keys, const char *key);
 void kb_keys_free(struct kb_keys *keys);
 

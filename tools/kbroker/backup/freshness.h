@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* When each place that this machine backs up to regularly has got its last whole backup, for "kbroker top". */
+/* The time of the last complete backup to each of this machine's regular destinations, for "kbroker top". */
 #ifndef KBROKER_TOOL_BACKUP_FRESHNESS_H
 #define KBROKER_TOOL_BACKUP_FRESHNESS_H
 
@@ -9,12 +9,12 @@
 #include <stdlib.h>
 
 /**
- * struct kb_fresh_place - a place
+ * struct kb_fresh_place - a backup destination
  * @path: its file on this machine
  * @place: its location
  * @since_ms: when its last whole backup began; without one, the first attempt
  * @limit_ms: --warn-after
- * @good: it has got a whole backup
+ * @good: the destination has a complete backup
  */
 struct kb_fresh_place {
 	char *path;
@@ -29,18 +29,18 @@ struct kb_freshness {
 	size_t count;
 };
 
-/* A time in the future is from a wrong clock, and says nothing about the age. */
+/* A time in the future comes from a wrong clock and says nothing about the age, so the distance counts either way. */
 static inline bool kb_fresh_is_overdue(const struct kb_fresh_place *place, int64_t now_ms)
 {
 	return llabs(now_ms - place->since_ms) > place->limit_ms;
 }
 
 /**
- * kb_freshness_note() - note an attempt, or a whole backup that began at @good_ms if that is not 0
- * @limit_ms: --warn-after; with 0, only a place that is watched already gets the note
+ * kb_freshness_note() - record a backup attempt to @place; a nonzero @good_ms is the start time of a complete backup
+ * @limit_ms: --warn-after; with 0, only a destination that is already monitored is updated
  */
 void kb_freshness_note(const char *place, int64_t limit_ms, int64_t good_ms);
-/** kb_freshness_read() - the places of a broker, the one with the oldest backup first */
+/** kb_freshness_read() - the backup destinations of a broker, the one with the oldest backup first */
 void kb_freshness_read(const char *broker, struct kb_freshness *all);
 void kb_freshness_free(struct kb_freshness *all);
 

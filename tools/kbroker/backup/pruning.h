@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* A prune. The functions return KB_OK, KB_USAGE or KB_REFUSED (reported). */
+/* Pruning old backups. The functions return KB_OK, KB_USAGE or KB_REFUSED (reported). */
 #ifndef KBROKER_TOOL_BACKUP_PRUNING_H
 #define KBROKER_TOOL_BACKUP_PRUNING_H
 
 #include "backup/archive.h"
 
 /**
- * struct kb_head - what a prune must know of a backup
- * @origin: as in the manifest; NULL if the backup was named for removal
- * @selection: likewise
- * @started: likewise
- * @partial: see kb_manifest_is_partial()
+ * struct kb_head - the summary of a backup that a prune needs
+ * @origin: id of the backup's cluster or broker; NULL if the user named this backup for removal
+ * @selection: the options that chose the backup's topics
+ * @started: when the backup began, in ms since the epoch
+ * @partial: the backup lacks something that it was asked to save
  * @doomed: it is to be removed
  * @is_new: no earlier prune has read its manifest
  */
@@ -24,7 +24,7 @@ struct kb_head {
 };
 
 /**
- * struct kb_prune_state - what one prune leaves for the next, so that it need not read the whole history
+ * struct kb_prune_state - state that is saved so that the next prune need not read the whole history
  * @heads: one for each backup of the archive
  * @swept: when objects were last removed, in ms since the epoch; 0 if that is not known
  * @stored: bytes of the objects that stayed then
@@ -40,17 +40,21 @@ struct kb_prune_state {
 };
 
 /* prune_state.c */
-/** kb_prune_state_load() - fill @state from the last prune's file and the newer manifests, except for doomed heads */
+/**
+ * kb_prune_state_load() - fill @state from the file that the last prune saved, and from the manifests of newer backups
+ *
+ * Backups that are already marked for removal in @state->heads are skipped.
+ */
 int kb_prune_state_load(const struct kb_archive *archive, struct kb_prune_state *state);
-/** kb_prune_state_save() - 0 or an error of the store */
+/** kb_prune_state_save() - write @state to the backup store for the next prune; returns 0 or a negative errno */
 int kb_prune_state_save(const struct kb_archive *archive, const struct kb_prune_state *state);
-/** kb_prune_refuse() - report that a manifest cannot be read */
+/** kb_prune_refuse() - report that nothing was pruned because a read from the store failed; returns KB_REFUSED */
 int kb_prune_refuse(int err);
 
 enum kb_period { KB_HOURLY, KB_DAILY, KB_MONTHLY, KB_PERIODS };
 
 /**
- * struct kb_keep - which backups stay
+ * struct kb_keep - the rules for keeping backups
  * @last: --keep, or 0
  * @span_ms: --keep-for, or 0
  * @periods: --keep-hourly and the like, or 0
@@ -64,9 +68,9 @@ struct kb_keep {
 /* prune_keep.c */
 int kb_keep_read_options(struct kb_keep *keep);
 bool kb_keep_is_set(const struct kb_keep *keep);
-/** kb_keep_apply() - doom the backups of @origin, or of all if that is NULL, which no rule keeps at the time @now */
+/** kb_keep_apply() - mark for removal the backups of @origin (NULL: all) that no rule keeps at @now */
 void kb_keep_apply(const struct kb_keep *keep, const char *origin, int64_t now, struct kb_head *heads, size_t count);
-/** kb_keep_undamaged() - take back the doom of a whole backup if those that stay of its series are damaged */
+/** kb_keep_undamaged() - spare a complete backup from removal if the comparable backups that remain are damaged */
 int kb_keep_undamaged(const struct kb_archive *archive, struct kb_head *heads);
 
 #endif /* KBROKER_TOOL_BACKUP_PRUNING_H */

@@ -47,7 +47,7 @@ static int walk_run(struct reading *in, const struct kb_run *run, int64_t from, 
  * @until: the time
  * @settled: see struct kb_saved_partition
  * @offset: result
- * @records: those before it
+ * @records: number of records before @offset
  */
 struct cut {
 	int64_t until;

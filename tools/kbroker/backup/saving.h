@@ -10,7 +10,7 @@
 #include "kbroker.h"
 
 /**
- * struct kb_saving_topic - the work on a topic
+ * struct kb_saving_topic - the state of one topic while it is being backed up
  * @previous: the topic in the last backup that has it; without a name if there is none
  * @previous_ms: when that backup began, or 0
  * @errors: for each partition, the negative errno with which it could not be read, or 0
@@ -51,27 +51,31 @@ struct kb_saving {
 	int jobs;
 };
 
-/** kb_saving_find_ends() - set start and end of each partition, so that they hold all that is committed now */
+/** kb_saving_find_ends() - set start and end of each partition, to cover all records that are committed now */
 int kb_saving_find_ends(struct kb_nl *nl, struct kb_saving *saving);
 /** kb_saving_copy() - write the objects that the store lacks, and give each partition its runs */
 int kb_saving_copy(struct kb_saving *saving);
 
 /* saving_partial.c */
-/** kb_saving_lacks() - say what the backup lacks, and note the first such text in @lacks of the manifest or a topic */
+/**
+ * kb_saving_lacks() - warn that the backup lacks the data that @fmt describes
+ *
+ * The description is also stored in *@lacks, a field of the manifest or of a topic, unless that is already set.
+ */
 void kb_saving_lacks(char **lacks, const char *fmt, ...) kb_printf(2, 3);
-/** kb_saving_fall_back() - give the partitions that could not be read what the previous backup has of them */
+/** kb_saving_fall_back() - use the previous backup's data for the partitions that could not be read */
 void kb_saving_fall_back(struct kb_saving *saving);
 /** kb_saving_keep_offsets() - add the offsets of the groups that only the earlier backup @old has */
 void kb_saving_keep_offsets(struct kb_saving *saving, const struct kb_manifest *old);
 
 /**
- * struct kb_heir - a partition that takes over runs
+ * struct kb_heir - a partition whose backup reuses the stored objects (runs) of an earlier backup
  * @saving: the backup
- * @tree: the partition
- * @part: gets the runs
+ * @tree: identifies the partition and its backup store
+ * @part: the partition in the new manifest, which receives the reused runs
  * @lost: reports an object that is missing or damaged
- * @copy: writes its records again, and returns whether it could; NULL if the partition takes all runs or none
- * @arg: for these two
+ * @copy: stores a lost object's records again, and returns whether it could; NULL: reuse either all runs or none
+ * @arg: argument of @lost and @copy
  * @changes: how many runs were lost; 0 at first
  */
 struct kb_heir {
@@ -84,9 +88,13 @@ struct kb_heir {
 	size_t changes;
 };
 
-/** kb_saving_inherit() - take over the runs of @old, up to one that is lost for good; 0 or an error of the store */
+/**
+ * kb_saving_inherit() - reuse the stored objects of @old, the same partition in an earlier backup
+ *
+ * The reuse stops at a lost object that cannot be written again. Return: 0, or a negative errno from the store.
+ */
 int kb_saving_inherit(struct kb_heir *heir, const struct kb_saved_partition *old);
-/** kb_saving_has_object() - does the inventory have it, without a mark of damage? */
+/** kb_saving_has_object() - is the object @key in the store with the size of @run, and not marked as damaged? */
 bool kb_saving_has_object(const struct kb_saving *saving, const char *key, const struct kb_run *run);
 
 #endif /* KBROKER_TOOL_BACKUP_SAVING_H */

@@ -24,11 +24,11 @@
 #define DEVICE_WAIT_MS	2000
 
 /**
- * struct withheld - what open transactions keep out of the backup
+ * struct withheld - the records that open transactions keep out of the backup
  * @offsets: in all partitions
  * @age_ms: of the oldest transaction
- * @topic: where that is
- * @partition: likewise
+ * @topic: the topic of that transaction
+ * @partition: its partition
  */
 struct withheld {
 	int64_t offsets;

@@ -22,31 +22,31 @@ enum kb_setting_kind {
 	KB_SETTING_KINDS
 };
 
-/** kb_setting_type() - the "type" of its lines in a manifest */
+/** kb_setting_type() - return the "type" field of the manifest lines that hold settings of @kind */
 const char *kb_setting_type(enum kb_setting_kind kind);
-/** kb_setting_plural() - for messages: "ACLs" */
+/** kb_setting_plural() - return the plural name of @kind for messages, such as "ACLs" */
 const char *kb_setting_plural(enum kb_setting_kind kind);
 
 /**
- * kb_settings_load() - the broker's settings of a kind
+ * kb_settings_load() - fetch the broker's settings of one @kind, such as its users or its ACLs
  * @secrets: with the hashes of passwords
- * @unusable: an object that gets the keys of those that a manifest cannot hold; or NULL
+ * @unusable: a JSON object that receives the keys of the settings that a manifest cannot represent; or NULL
  *
- * Return: an object that has each under its kb_setting_key(), in the broker's order; or NULL (reported).
+ * Return: an object that has each setting under its kb_setting_key(), in the broker's order; or NULL (reported).
  */
 json_t *kb_settings_load(struct kb_nl *nl, enum kb_setting_kind kind, bool secrets, json_t *unusable);
 
-/** kb_setting_valid() - can it be given to the functions below? */
+/** kb_setting_valid() - does @setting have valid fields for @kind? The other kb_setting_*() functions rely on that. */
 bool kb_setting_valid(enum kb_setting_kind kind, const json_t *setting);
-/** kb_setting_key() - a text to free that settings share if one would replace the other */
+/** kb_setting_key() - a setting's identity, equal for settings that replace each other; to be freed */
 char *kb_setting_key(enum kb_setting_kind kind, const json_t *setting);
-/** kb_setting_localize() - change its uids and gids to those that their names have on this machine */
+/** kb_setting_localize() - map a setting's uids and gids to this machine's, by name */
 void kb_setting_localize(enum kb_setting_kind kind, json_t *setting);
-/** kb_setting_put() - add its attributes to a request */
+/** kb_setting_put() - add a setting's attributes to a request */
 void kb_setting_put(struct nl_msg *msg, enum kb_setting_kind kind, const json_t *setting);
-/** kb_setting_store() - give it to the broker, unless it is an offset; KB_OK or KB_REFUSED (reported) */
+/** kb_setting_store() - send a setting other than an offset to the broker; KB_OK or KB_REFUSED (reported) */
 int kb_setting_store(struct kb_nl *nl, enum kb_setting_kind kind, const json_t *setting);
-/** kb_setting_text() - a copy of its text member @name to free; NULL if it has none */
+/** kb_setting_text() - a copy of the text member @name, to be freed; NULL if there is none */
 char *kb_setting_text(const json_t *setting, const char *name);
 
 #endif /* KBROKER_TOOL_BACKUP_SETTINGS_H */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The runs of a partition as a tree. A list is an object that names KB_LIST_RUNS runs, which can be lists in turn.
+ * A backed-up partition is a tree of runs. A run is a stored object: either consecutive batches, or a list (an
+ * index object) that names KB_LIST_RUNS other runs.
  * Backups share the lists, so a manifest has only a few runs of each partition, however long its history is.
  */
 #ifndef KBROKER_TOOL_BACKUP_TREE_H
@@ -11,7 +12,7 @@
 #define KB_LIST_RUNS	16
 
 /**
- * struct kb_tree - a partition in a store
+ * struct kb_tree - identifies a backed-up partition, whose objects are indexed by a tree of lists
  * @store: where its lists are
  * @saved: its topic
  * @index: its number
@@ -24,13 +25,21 @@ struct kb_tree {
 
 /* These return 0 or a negative errno, and leave the cause in kb_store_error(). */
 
-/** kb_tree_read() - read the runs of a list; free @runs->runs, also after a failure */
+/** kb_tree_read() - read the entries of the index object @list into @runs; always free @runs->runs */
 int kb_tree_read(const struct kb_tree *tree, const struct kb_run *list, struct kb_saved_partition *runs);
-/** kb_tree_fold() - write lists for the partition's older runs, and put them in their place */
+/**
+ * kb_tree_fold() - shorten the manifest by moving a partition's older entries into index objects of KB_LIST_RUNS each
+ */
 int kb_tree_fold(const struct kb_tree *tree, void *unused);
-/** kb_tree_unfold() - replace each list by its objects. A lost list stays, and kb_run_read() reports it. */
+/**
+ * kb_tree_unfold() - replace each index object in a partition's entries by the data objects that it lists
+ *
+ * A missing or damaged index object keeps its entry, and kb_run_read() reports it later.
+ */
 int kb_tree_unfold(const struct kb_tree *tree, void *unused);
-/** kb_tree_expire() - drop the runs before the partition's start. A lost list stays, as above. */
+/**
+ * kb_tree_expire() - drop the entries before the log start of @part; a missing or damaged index object keeps its entry
+ */
 int kb_tree_expire(const struct kb_tree *tree, struct kb_saved_partition *part);
 
 /** kb_tree_mergeable() - how many of the last objects are small enough to be written again as one; can be 0 */

@@ -39,12 +39,12 @@ const struct kb_opt kb_bench_compare_opts[] = {
 };
 
 /**
- * struct shape - what tells the loads of one command apart; see struct kb_load
- * @clients: likewise
+ * struct shape - the parameters in which the loads of one command differ; see struct kb_load
+ * @clients: number of clients
  * @batch_bytes: most bytes of a batch; it has at least one record
- * @in_flight: likewise
- * @rate: likewise
- * @consume: likewise
+ * @in_flight: outstanding requests per client
+ * @rate: records per second; 0 for no limit
+ * @consume: the clients read instead of producing
  */
 struct shape {
 	int64_t clients;
@@ -81,15 +81,15 @@ struct result {
 
 /**
  * struct comparison - the command
- * @common: what all loads have in common
+ * @common: the parameters that all loads share
  * @rounds: for each load
  * @targets: the targets
- * @count: how many
+ * @count: number of @targets
  * @results: for each load that has begun, one for each target
- * @results_count: how many
- * @runs: how many have begun
- * @runs_wanted: how many there will be
- * @progress: shows that
+ * @results_count: number of @results
+ * @runs: runs started
+ * @runs_wanted: runs planned
+ * @progress: the progress line
  */
 struct comparison {
 	struct kb_load common;
@@ -375,7 +375,7 @@ static int run_all(struct comparison *c, const struct shape *shapes, size_t coun
 		if (is_wanted(&shapes[i % count], i < count))
 			ret = run_load(c, &shapes[i % count], i < count);
 	kb_progress_end(&c->progress);
-	/* What was measured before a failure or a signal is shown, too. */
+	/* Show the partial results after a failure or a signal, too. */
 	if (c->results[0].rounds)
 		ret = (kb.json ? print_json(c) : print_table(c)) ?: ret;
 	return ret;

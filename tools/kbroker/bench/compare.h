@@ -8,7 +8,7 @@
 extern const struct kb_opt kb_bench_compare_opts[];
 int kb_bench_compare(int argc, char **argv);
 
-/* @size printable bytes, which are the same everywhere for one @seed; to be freed */
+/* Returns @size printable bytes that depend only on @seed. The caller frees them. */
 char *kb_bench_text(uint64_t seed, size_t size);
 
 #endif /* KBROKER_TOOL_BENCH_COMPARE_H */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* Times that the command has measured itself, in buckets of a sixteenth of a power of two. */
+/* A histogram of latencies that the command measures itself, with 16 buckets per power of two. */
 #ifndef KBROKER_TOOL_HISTOGRAM_H
 #define KBROKER_TOOL_HISTOGRAM_H
 
@@ -9,10 +9,10 @@
 #define KB_HISTOGRAM_BUCKETS	(64 << KB_HISTOGRAM_BITS)
 
 /**
- * struct kb_histogram - times in ns; all zeros has counted nothing
- * @count: how many
+ * struct kb_histogram - times in ns; all zeros is an empty histogram
+ * @count: number of samples
  * @largest: the longest one
- * @buckets: how many of each length
+ * @buckets: number of samples in each bucket
  */
 struct kb_histogram {
 	uint64_t count;
@@ -22,7 +22,7 @@ struct kb_histogram {
 
 void kb_histogram_count(struct kb_histogram *histogram, uint64_t ns, uint64_t times);
 void kb_histogram_add(struct kb_histogram *sum, const struct kb_histogram *more);
-/** kb_histogram_ns() - the time within which a share of all, 0 to 1, ended; up to 6 % too low */
+/** kb_histogram_ns() - the quantile @share (0 to 1) of the times; up to 6 % too low */
 uint64_t kb_histogram_ns(const struct kb_histogram *histogram, double share);
 
 #endif /* KBROKER_TOOL_HISTOGRAM_H */

@@ -8,7 +8,7 @@
 #include "codec/proto/proto.h"
 #include "kbroker.h"
 
-/* How long a broker may take, ms */
+/* Timeout for a broker's response, in ms */
 #define KB_KAFKA_TIMEOUT_MS 30000
 
 /**
@@ -21,16 +21,16 @@ struct kb_address {
 	uint16_t port;
 };
 
-/* Connect; KB_OK or KB_REFUSED (reported) */
+/* Connects to a broker. Returns KB_OK or KB_REFUSED (reported). */
 int kb_kafka_connect(const struct kb_address *address, int *fd);
 
 /* Initialize @w with the header of a request. */
 void kb_kafka_begin(struct kbr_wire_writer *w, enum kbr_api_key key, int16_t version);
-/* Finish the request. */
+/** kb_kafka_end() - finish the request in @w by filling in its length prefix */
 void kb_kafka_end(struct kbr_wire_writer *w);
 
 /**
- * kb_kafka_frame() - look at the beginning of what a broker has sent
+ * kb_kafka_frame() - find the first response in the bytes received from a broker
  * @body: result: reads the body of the first reply
  *
  * Return: the reply's length; 0 if it is incomplete.
@@ -53,9 +53,9 @@ void kb_kafka_put_fetch(struct kbr_wire_writer *w, const char *topic, int32_t pa
 /* Initialize @w with a Produce that waits for all replicas in sync. */
 void kb_kafka_put_produce(struct kbr_wire_writer *w, const char *topic, int32_t partition, const void *batch,
 			  size_t len);
-/* The error code of the only partition in the reply to one of these */
+/** kb_kafka_get_code() - read the error code of the only partition in a Fetch response (@fetch) or Produce response */
 int16_t kb_kafka_get_code(struct kbr_wire_reader *r, bool fetch);
-/* The records behind that code in the reply to a Fetch; @end gets the high watermark. */
+/* Returns the records that follow the error code in a Fetch response; @end gets the high watermark. */
 struct kbr_str kb_kafka_get_records(struct kbr_wire_reader *r, int64_t *end);
 
 /* Kafka's name of an error code, or its number */

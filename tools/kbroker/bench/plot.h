@@ -14,7 +14,7 @@
  * @title: heading
  * @note: line below it
  * @count: points
- * @ns: latency that a part of 1 - 10^(-i / KB_PLOT_STEPS) of the records does not exceed
+ * @ns: the latencies; point i is the quantile 1 - 10^(-i / KB_PLOT_STEPS)
  */
 struct kb_plot {
 	const char *title;

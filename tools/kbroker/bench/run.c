@@ -49,7 +49,7 @@ struct lane {
 };
 
 /**
- * struct pass - what the threads have in common
+ * struct pass - state shared by the threads
  * @ops: the target's
  * @load: the load
  * @gate: held for writing until all threads exist

@@ -7,7 +7,7 @@
 #include "bench/target.h"
 
 /**
- * struct kb_run - what a run has measured
+ * struct kb_run - the measurements of a run
  * @records: acknowledged or read
  * @ns: from the first request to the last reply
  * @own_ns: processor time of this process

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* What "bench compare" asks of a target: the devices, or a cluster that speaks Kafka's protocol. */
+/* The interface of a "bench compare" target: the devices, or a cluster that speaks Kafka's protocol. */
 #ifndef KBROKER_TOOL_BENCH_TARGET_H
 #define KBROKER_TOOL_BENCH_TARGET_H
 
@@ -11,17 +11,17 @@
 #define KB_BENCH_READ_BYTES (1 << 20)
 
 /**
- * struct kb_load - what the clients do, and in which topic
- * @consume: they read the topic again and again; else they produce
+ * struct kb_load - the clients' workload and its topic
+ * @consume: the clients read the topic repeatedly; else they produce
  * @durable: a record is acknowledged only once it is on disk
- * @clients: how many
- * @threads: how many threads serve them, where a target does not need one for each
+ * @clients: number of clients
+ * @threads: number of threads that run the clients, unless the target needs a thread for each client
  * @in_flight: requests of a client that wait for their replies
  * @rate: records a second of all clients together; 0: as many as possible
- * @duration_ms: a run ends after this time,
- * @max_bytes: or when it has produced so much
+ * @duration_ms: a run ends after this time at the latest
+ * @max_bytes: a run also ends when it has produced this many bytes
  * @value_bytes: size of a record's value
- * @batch: what each request produces: one of Kafka's record batches
+ * @batch: the record batch that each request produces
  * @batch_len: its bytes
  * @batch_records: its records
  * @topic: name of the topic
@@ -48,11 +48,11 @@ struct kb_load {
 
 /**
  * struct kb_client - a connection, or an open device
- * @load: what it does
- * @partition: where
+ * @load: its workload
+ * @partition: its partition
  * @fd: its descriptor, or -1
- * @request: what it sends each time; or room for a read. Allocated by the target, freed for it
- * @request_len: bytes of that
+ * @request: the repeated request, or a read buffer; the target allocates it, the caller frees it
+ * @request_len: size of @request
  * @offset: where a consumer reads next
  * @answered: requests that are complete
  * @records: records that were acknowledged or read
@@ -75,11 +75,11 @@ struct kb_target;
 /**
  * struct kb_target_ops - a kind of target; it has either @take or @call
  * @create: create the load's topic, and wait until it takes records. KB_OK or KB_REFUSED (reported)
- * @remove: delete it. Likewise
- * @open: give a client its @fd and @request. Likewise
- * @take: count the first of the replies that have arrived at a socket, and return its length; 0 if
- *	it is incomplete, or what kb_client_fail() returns
- * @call: make a request, wait for its end and count it; 0, or what kb_client_fail() returns
+ * @remove: delete the topic. Returns like @create
+ * @open: give a client its @fd and @request. Returns like @create
+ * @take: for sockets: parse the first response received, add it to the client's counters and return its length; 0 if
+ *	it is incomplete; -1 from kb_client_fail() on an error
+ * @call: for blocking targets: make one request and add it to the client's counters; 0, or -1 from kb_client_fail()
  */
 struct kb_target_ops {
 	int (*create)(struct kb_target *target, const struct kb_load *load);
@@ -90,10 +90,10 @@ struct kb_target_ops {
 };
 
 /**
- * struct kb_target - one of those that are compared
+ * struct kb_target - a system under test
  * @name: as the user wrote it
  * @ops: its kind
- * @data: one allocation of that kind, freed for it; or NULL
+ * @data: private data of @ops in one allocation, which the caller frees; or NULL
  */
 struct kb_target {
 	const char *name;
@@ -102,12 +102,12 @@ struct kb_target {
 };
 
 extern const struct kb_target_ops kb_target_devices;
-/* Make @target the cluster at the address that is its name; KB_OK, KB_USAGE or KB_REFUSED (reported) */
+/* Sets up @target for the cluster whose address is @target->name. Returns KB_OK, KB_USAGE or KB_REFUSED (reported). */
 int kb_target_kafka(struct kb_target *target);
 
-/* Set @client->failure; -1 */
+/* Sets @client->failure, and returns -1. */
 int kb_client_fail(struct kb_client *client, const char *fmt, ...) kb_printf(2, 3);
-/* Count the records of a consumer's whole batches, and move its offset behind them. */
+/* Count the records of a consumer's whole batches, and move its offset past them. */
 void kb_client_count(struct kb_client *client, const uint8_t *batches, size_t len);
 
 #endif /* KBROKER_TOOL_BENCH_TARGET_H */

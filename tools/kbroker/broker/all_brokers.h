@@ -8,7 +8,7 @@
 #include "nl.h"
 
 /**
- * struct kb_pin - a broker in any network namespace
+ * struct kb_pin - a broker in any network namespace, which keeps the module loaded
  * @name: its name
  * @state: its state
  * @netns: inode number of its namespace, 0 once that has ended
@@ -32,7 +32,7 @@ struct kb_pin {
 /**
  * struct kb_pins - all brokers
  * @list: brokers
- * @count: how many
+ * @count: number of brokers
  * @version: version of the loaded module
  */
 struct kb_pins {
@@ -41,7 +41,7 @@ struct kb_pins {
 	char version[64];
 };
 
-/* 0 or a negative errno; release in both cases */
+/* Returns 0 or a negative errno. Call kb_pins_release() in both cases. */
 int kb_pins_get(struct kb_nl *nl, struct kb_pins *pins);
 void kb_pins_release(struct kb_pins *pins);
 

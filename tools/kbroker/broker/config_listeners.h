@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* What config_file.c and config_listeners.c, which read a broker's configuration file, need of each other. */
+/* Functions shared by config_file.c and config_listeners.c, which read a broker's configuration file. */
 #ifndef KBROKER_TOOL_CONFIG_LISTENERS_H
 #define KBROKER_TOOL_CONFIG_LISTENERS_H
 

@@ -5,9 +5,9 @@
 
 #include <stdbool.h>
 
-/** kb_hidden_warn() - warn if a broker has used @dir, and it has none of those that each start leaves; true then */
+/** kb_hidden_warn() - warn and return true if the broker directory @dir was copied without its dot files */
 bool kb_hidden_warn(const char *dir);
-/** kb_hidden_check() - are those there without which a broker does not start? KB_OK or KB_REFUSED (reported) */
+/** kb_hidden_check() - check for the hidden files that a broker needs to start; KB_OK or KB_REFUSED (reported) */
 int kb_hidden_check(const char *dir);
 
 #endif /* KBROKER_TOOL_HIDDEN_FILES_H */

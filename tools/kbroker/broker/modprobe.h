@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* Loading the module, and what /sys says about it. */
+/* Loading the module, and reading its attributes in /sys. */
 #ifndef KBROKER_TOOL_MODPROBE_H
 #define KBROKER_TOOL_MODPROBE_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* What uses the module and keeps it from being unloaded: brokers, mounts and open devices. */
+/* The users that keep the module from being unloaded: brokers, mounts and open devices. */
 #ifndef KBROKER_TOOL_MODULE_USERS_H
 #define KBROKER_TOOL_MODULE_USERS_H
 
@@ -12,7 +12,7 @@
  * @kind: "broker", "mount" or "device"
  * @pid: process, 0 if it belongs to none; a mount has one if it is in another mount namespace
  * @command: the process's name
- * @what: path
+ * @what: path of the broker's directory, the mount point or the device
  * @broker: the broker's name, may be empty
  * @writes: the device is open for writing
  */
@@ -25,17 +25,13 @@ struct kb_user {
 	bool writes;
 };
 
-/**
- * struct kb_users - all of them
- * @list: users
- * @count: how many
- */
+/** struct kb_users - all users of the module */
 struct kb_users {
 	struct kb_user *list;
 	size_t count;
 };
 
-/* release it with kb_users_free() */
+/* Lists the module's users. Free the result with kb_users_free(). */
 void kb_users_find(struct kb_users *users);
 void kb_users_free(struct kb_users *users);
 

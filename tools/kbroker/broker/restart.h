@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* Starting a broker again as it ran: with the same directory, listeners and mounts. */
+/* Restarting a broker with the same directory, listeners and mounts. */
 #ifndef KBROKER_TOOL_RESTART_H
 #define KBROKER_TOOL_RESTART_H
 
@@ -8,7 +8,7 @@
 #include "nl.h"
 
 /**
- * struct kb_restart - what the next start of a running broker needs
+ * struct kb_restart - the parameters for restarting a running broker
  * @name: its name, "" if no broker was running
  * @dir: directory of its logs
  * @uid: its owner
@@ -17,9 +17,9 @@
  * @listeners.id: its present id
  * @listeners.data: attributes
  * @listeners.len: their bytes
- * @listener_count: how many
+ * @listener_count: number of @listeners
  * @mounts: where its devices are mounted
- * @mount_count: how many
+ * @mount_count: number of @mounts
  */
 struct kb_restart {
 	char name[KBROKER_BROKER_NAME_MAX + 1];

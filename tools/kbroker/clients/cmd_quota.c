@@ -14,7 +14,7 @@
 
 /* Largest limit, as in the kernel */
 #define LIMIT_MAX	(1LL << 53)
-/* Limits that need not be whole numbers are sent in so many parts. */
+/* Fractional limits are sent multiplied by this factor. */
 #define FRACTION	1000
 /* Where systems have their cgroups of version 2 */
 #define CGROUP_DIR	"/sys/fs/cgroup"

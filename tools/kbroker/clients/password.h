@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* Passwords of users: reading them, and what the broker keeps of them. */
+/* User passwords: reading them, and deriving the credentials that the broker stores. */
 #ifndef KBROKER_TOOL_PASSWORD_H
 #define KBROKER_TOOL_PASSWORD_H
 
@@ -14,7 +14,7 @@
 #define KB_PASSWORD_MAX 1023
 
 /**
- * struct kb_credential - what the broker keeps of a password for a mechanism of SCRAM
+ * struct kb_credential - the stored form of a password for one SCRAM mechanism
  * @salt: salt
  * @salt_len: its bytes
  * @size: bytes of the keys

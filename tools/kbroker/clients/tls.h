@@ -6,10 +6,10 @@
 #include "nl.h"
 
 /**
- * struct kb_tls_verdict - what became of a listener
+ * struct kb_tls_verdict - the result of opening a TLS listener
  * @id: its id
  * @failed: it is not open
- * @why: why it is not, or ""
+ * @why: the reason for the failure, or ""
  */
 struct kb_tls_verdict {
 	uint32_t id;
@@ -26,7 +26,7 @@ struct kb_tls_verdict {
  */
 int kb_tls_wait(struct kb_nl *nl, struct kb_tls_verdict *verdict);
 
-/** kb_tls_settle() - the same for all TLS listeners of a broker that was started; warns of each that is not open */
+/** kb_tls_settle() - kb_tls_wait() for all TLS listeners of a started broker; warns about each failure */
 void kb_tls_settle(struct kb_nl *nl);
 /** kb_tls_renew() - have the TLS daemon, if it runs, read the certificates now */
 void kb_tls_renew(void);

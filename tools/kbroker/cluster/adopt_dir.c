@@ -216,11 +216,11 @@ static int write_meta(int dir, const struct kb_adoption *adoption, int64_t node)
 }
 
 /**
- * kb_adopt_dir_hand_over() - commit what a stopped broker has to the daemon's log, and then make it a member
+ * kb_adopt_dir_hand_over() - commit a stopped broker's metadata to the daemon's log, and then make it a member
  * @adoption: the broker
  * @node: its node.id
  * @defaults: request from kb_adopt_read_configs()
- * @adopt: likewise
+ * @adopt: the other request from kb_adopt_read_configs()
  */
 int kb_adopt_dir_hand_over(const struct kb_adoption *adoption, int64_t node, struct kbd_buf *defaults,
 			   struct kbd_buf *adopt)

@@ -6,7 +6,7 @@
 #include "cluster/replica.h"
 
 /**
- * struct kb_assigned - an entry of a file
+ * struct kb_assigned - one partition's entry in a reassignment file
  * @place: the partition
  * @replicas: its new brokers, the preferred leader first
  */
@@ -16,9 +16,9 @@ struct kb_assigned {
 };
 
 /**
- * struct kb_assignment - the entries of a file
+ * struct kb_assignment - the entries of a reassignment file
  * @entry: sorted by topic and partition, malloc()ed
- * @count: how many, at least one
+ * @count: number of entries, at least one
  */
 struct kb_assignment {
 	struct kb_assigned *entry;
@@ -26,7 +26,7 @@ struct kb_assignment {
 };
 
 /**
- * kb_assignment_read() - read a file
+ * kb_assignment_read() - parse a JSON file in the format of kafka-reassign-partitions.sh
  * @path: "-" is standard input
  * @all: result; the caller frees its entries, also after an error
  *

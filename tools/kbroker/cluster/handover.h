@@ -5,7 +5,11 @@
 
 #include "cluster/health.h"
 
-/** kb_handover_choose() - a voter that is up and not the controller, if possible one out of maintenance; or -1 */
+/**
+ * kb_handover_choose() - choose the next controller among the other running voters, preferably one not in maintenance
+ *
+ * Return: its node.id, or -1 if there is none.
+ */
 int32_t kb_handover_choose(const struct kb_health *health);
 /** kb_handover() - make node @id the controller; KB_OK or KB_REFUSED (reported) */
 int kb_handover(int32_t id);

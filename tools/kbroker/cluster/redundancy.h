@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The broker creates its own topics with a replica on each of up to three brokers that the cluster has
- * at that time, and they grow with it only while healing is on.
- * "top" and "cluster status" warn of that in the same words.
+ * The broker creates its internal topics with a replica on each of up to three brokers that the cluster has at
+ * that time. These topics get more replicas later only while healing is on. "top" and "cluster status" share the
+ * warning about too few replicas.
  */
 #ifndef KBROKER_TOOL_REDUNDANCY_H
 #define KBROKER_TOOL_REDUNDANCY_H
@@ -14,11 +14,11 @@
 #define KB_OWN_TOPICS	2
 
 /**
- * struct kb_redundancy - what was noted; zero it to start
- * @level: the cluster's level
+ * struct kb_redundancy - the replica counts of the internal topics; zero it to start
+ * @level: the cluster's feature level
  * @brokers: the first three brokers
- * @fewest: for each of the broker's own topics, the fewest replicas of a partition; 0 it has none
- * @min_isr: likewise, how many must be in sync; 0 it is not known
+ * @fewest: for each internal topic, the lowest replica count of its partitions; 0 if it has no partitions
+ * @min_isr: for each such topic, the replicas that must be in sync; 0 if unknown
  */
 struct kb_redundancy {
 	uint32_t level;
@@ -27,13 +27,13 @@ struct kb_redundancy {
 	size_t min_isr[KB_OWN_TOPICS];
 };
 
-/** kb_redundancy_note_broker() - a broker of the cluster; note those that run first */
+/** kb_redundancy_note_broker() - record a broker of the cluster; pass the running brokers first */
 void kb_redundancy_note_broker(struct kb_redundancy *found, int32_t id);
-/** kb_redundancy_note_partition() - a partition of any topic */
+/** kb_redundancy_note_partition() - record a partition of any topic */
 void kb_redundancy_note_partition(struct kb_redundancy *found, const char *topic, size_t replicas, size_t min_isr);
 /**
- * kb_redundancy_warning() - has own topic number @n too few replicas, or need too few in sync?
- * @remedy: out if so: arguments of the command that mends it, to be freed
+ * kb_redundancy_warning() - check whether internal topic @n has too few replicas, or too low a min.insync.replicas
+ * @remedy: result if so: arguments of the command that fixes it, to be freed
  *
  * Return: a sentence, to be freed; or NULL.
  */

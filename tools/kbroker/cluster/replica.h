@@ -17,7 +17,7 @@ struct kb_place {
 
 /**
  * struct kb_ids - brokers; their order matters
- * @count: how many
+ * @count: number of brokers
  * @id: their ids
  */
 struct kb_ids {
@@ -25,7 +25,7 @@ struct kb_ids {
 	int32_t id[KBROKER_REPLICAS_MAX];
 };
 
-/* 16 ids of ten digits, commas and the NUL */
+/* Buffer size for a list of ids: up to ten digits and a comma each, and the NUL */
 #define KB_IDS_TEXT (KBROKER_REPLICAS_MAX * 11 + 1)
 
 int kb_place_parse(const char *text, struct kb_place *place);
@@ -35,9 +35,9 @@ void kb_ids_read(const struct nlattr *attr, struct kb_ids *ids);
 const char *kb_ids_text(const struct kb_ids *ids, char buf[KB_IDS_TEXT]);
 const char *kb_ids_attr_text(const struct nlattr *attr, char buf[KB_IDS_TEXT]);
 
-/* request for the replicas of @partition (-1: of all partitions) of @topic (NULL: of all topics) */
+/* Builds a request for the replicas of @partition (-1: all partitions) of @topic (NULL: all topics). */
 struct nl_msg *kb_replica_request(struct kb_nl *nl, const char *topic, int64_t partition);
-/* pass each partition that this node's broker knows to @take; false, without a report, if it lists none */
+/** kb_replicas_each() - call @take for each partition that the local broker knows; returns false silently on failure */
 bool kb_replicas_each(void (*take)(const struct kb_nl_msg *msg, void *arg), void *arg);
 
 #endif /* KBROKER_TOOL_REPLICA_H */

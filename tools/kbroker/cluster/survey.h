@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* What is left of a cluster, as "kbrokerd --survey" finds it before a rescue. */
+/* The surviving nodes and partitions of a cluster, as "kbrokerd --survey" finds them before a rescue. */
 #ifndef KBROKER_TOOL_CLUSTER_SURVEY_H
 #define KBROKER_TOOL_CLUSTER_SURVEY_H
 
 #include "kbroker.h"
 
 /**
- * struct kb_survey_node - a node in this node's log
+ * struct kb_survey_node - a cluster member that this node's Raft log lists
  * @id: node.id
  * @address: address of its daemon
- * @found: the state of its daemon; kbrokerd(8) has the words
+ * @found: the state of its daemon; kbrokerd(8) lists the possible values
  * @voter: it votes
  * @broker: it has a broker
- * @survives: it is to go on
+ * @survives: it stays in the rescued cluster
  */
 struct kb_survey_node {
 	int id;
@@ -27,7 +27,7 @@ struct kb_survey_node {
  * struct kb_survey_risk - partitions of a topic that may lose records
  * @topic: its name
  * @partitions: their numbers, such as "0-2,5"
- * @count: how many they are
+ * @count: number of these partitions
  * @gone: no survivor has a replica; otherwise none has one that is in sync
  */
 struct kb_survey_risk {
@@ -38,12 +38,12 @@ struct kb_survey_risk {
 };
 
 /**
- * struct kb_survey - the result of a survey
+ * struct kb_survey - the nodes and endangered partitions that "kbrokerd --survey" found before a rescue
  * @text: holds the strings
- * @last: index of the last entry of this node's log
- * @level: the cluster's level
+ * @last: index of the last entry of this node's Raft log
+ * @level: the cluster's feature level
  * @partitions: number of all partitions
- * @recovering: the log has no partitions, because it ends within a recovery
+ * @recovering: the Raft log has no partitions, because it ends within a recovery
  * @rescuing: that recovery belongs to a rescue
  * @nodes: number of nodes
  * @node: the nodes
@@ -73,9 +73,14 @@ int kb_survey_take(const char *dir, const char *survivors, struct kb_survey *sur
 void kb_survey_free(struct kb_survey *survey);
 /** kb_survey_find() - the first node whose daemon is in the state @found, or NULL */
 const struct kb_survey_node *kb_survey_find(const struct kb_survey *survey, const char *found);
-/** kb_survey_has_majority() - whether most voters answer, and have the log with which they voted */
+/** kb_survey_has_majority() - whether a majority of the voters respond and still have their Raft logs */
 bool kb_survey_has_majority(const struct kb_survey *survey);
-/** kb_survey_names_majority() - the same, if the silent survivors were started and had their logs */
+/**
+ * kb_survey_names_majority() - would the voters have a majority if the named survivors that do not respond were
+ *     running?
+ *
+ * Those survivors are assumed to still have their Raft logs.
+ */
 bool kb_survey_names_majority(const struct kb_survey *survey);
 /** kb_survey_ids() - the ids of the survivors, or of the others, with commas; to be freed */
 char *kb_survey_ids(const struct kb_survey *survey, bool survives);

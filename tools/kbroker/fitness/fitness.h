@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Whether a file system keeps synced records through a power cut. Its type and its disks can rule that out. Otherwise
- * it depends on whether syncs flush the disks' caches, which is measured: options, defaults in a superblock and layers
- * of block devices can each drop flushes. "kbroker selftest" measures the module's syncs, and "broker start" its own.
+ * Checks whether a file system keeps synced records through a power cut. Its type and its disks can rule that out.
+ * Otherwise the answer depends on whether syncs flush the disks' caches, which is measured: options, defaults in a
+ * superblock and layers of block devices can each drop flushes. "kbroker selftest" measures the module's syncs, and
+ * "broker start" its own.
  */
 #ifndef KBROKER_TOOL_FITNESS_H
 #define KBROKER_TOOL_FITNESS_H
@@ -11,7 +12,7 @@
 
 #define KB_FIT_DISKS_MAX	128
 
-/* A verdict is only ever lowered. */
+/* The verdict on a file system, from worst to best. Checks only ever lower it. */
 enum kb_fit { KB_UNFIT, KB_FIT_UNKNOWN, KB_FIT };
 
 /**
@@ -20,10 +21,10 @@ enum kb_fit { KB_UNFIT, KB_FIT_UNKNOWN, KB_FIT };
  * @volume: index of the volume that it belongs to
  * @blind: why it may not count its writes and flushes, or NULL
  * @flushes: its count of flushes at the last look
- * @sectors: and that of written sectors
- * @flushed: rounds in which it was flushed
+ * @sectors: its count of written sectors at the last look
+ * @flushed: number of test rounds (a write and a sync) in which the disk was flushed
  * @skipped: rounds in which it was written to, but not flushed
- * @noisy: pauses in which it was flushed
+ * @noisy: number of idle pauses between rounds in which the disk was flushed anyway
  */
 struct kb_fit_disk {
 	char name[32];
@@ -38,10 +39,10 @@ struct kb_fit_disk {
 
 /**
  * struct kb_fit_volume - the disks below one device of a file system, or below all devices of a btrfs
- * @name: of that device
- * @records: it has the records, so each sync needs it; a journal is not needed to overwrite blocks
+ * @name: name of that device
+ * @records: the volume stores the records, so every sync must flush it; an overwrite need not flush a journal device
  * @opaque: a flush may end in one of its disks without being counted
- * @missed: rounds in which it was written to, but none of its disks was flushed
+ * @missed: test rounds (a write and a sync) in which the volume was written to, but none of its disks was flushed
  */
 struct kb_fit_volume {
 	char name[32];
@@ -52,17 +53,17 @@ struct kb_fit_volume {
 
 /**
  * struct kb_fitness - the judgement of a file system; it can be shared with a forked process
- * @type: the file system's
+ * @type: the file system's type
  * @fit: the verdict so far
- * @remark: its reason, as what follows "it"
- * @remedy: what to do if it is unfit
+ * @remark: the reason for the verdict, as a sentence without its subject "it"
+ * @remedy: advice if the file system is unfit
  * @nobarrier: a mount option says that it does not flush
  * @rounds: syncs that were measured
- * @overwrites: those of them that were KB_FIT_OVERWRITE
- * @disks: those with a volatile cache
- * @disk_count: how many; without any there is nothing to measure
- * @volumes: what they belong to
- * @volume_count: how many
+ * @overwrites: how many of these syncs were KB_FIT_OVERWRITE
+ * @disks: the disks with a volatile cache
+ * @disk_count: number of @disks; without any there is nothing to measure
+ * @volumes: the volumes that the disks belong to
+ * @volume_count: number of @volumes
  */
 struct kb_fitness {
 	char type[32];
@@ -78,11 +79,11 @@ struct kb_fitness {
 	size_t volume_count;
 };
 
-/* What has happened since the last look at the disks' counters */
+/* The I/O that the measurement has done since it last read the disks' flush counters */
 enum kb_fit_span {
 	KB_FIT_IGNORE,
 	KB_FIT_ROUND,	/* something was written and synced */
-	KB_FIT_OVERWRITE, /* the same in blocks that a file had, so only a volume with the records was needed */
+	KB_FIT_OVERWRITE, /* existing blocks were overwritten and synced, which needs only the records' volume */
 	KB_FIT_PAUSE,	/* nothing was written, for as long as a round takes */
 };
 

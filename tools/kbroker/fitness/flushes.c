@@ -12,7 +12,7 @@
 #include "fitness/fitness.h"
 
 #define REMEDY	"remove nobarrier from its mount options and its defaults (tune2fs -o ^nobarrier), set no device below it to 'write through', and mount it again"
-/* At most one pause in so many may have a flush. */
+/* At most one in this many pauses may have a flush. */
 #define NOISE	4
 
 /** kb_fit_read() - the first line of the file @name in @dir; false if it cannot be read */

@@ -146,7 +146,7 @@ static void print_rows(const struct view *view, size_t rows_max, size_t width, b
 		">LAG-BYTES", ">LAG-TIME", ">RECORDS/S", ">HELD" };
 	static const char *const part_heads[] = { "TOPIC", ">PARTITION", "CONSUMER-ID", ">LAG", ">LAG-BYTES",
 		">LAG-TIME", ">RECORDS/S", ">HELD" };
-	/* what a narrow terminal does not show, the least important first */
+	/* Columns that a narrow terminal omits, the least important first */
 	static const char *const group_spare[] = { "LAG-BYTES", "PARTITIONS", "MEMBERS", NULL };
 	static const char *const part_spare[] = { "LAG-BYTES", "CONSUMER-ID", NULL };
 	struct kb_table *tab;

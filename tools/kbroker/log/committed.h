@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Tells which batches of a segment are committed. A marker may be in any later segment, so the
- * first transactional batch has the whole directory read.
+ * Determines which batches of a segment are committed. A marker may be in any later segment, so the first
+ * transactional batch triggers a scan of the whole directory.
  */
 #ifndef KBROKER_TOOL_LOG_COMMITTED_H
 #define KBROKER_TOOL_LOG_COMMITTED_H
@@ -10,11 +10,11 @@
 #include "log/txns.h"
 
 /**
- * struct kb_committed - what is known of one log at a time; zero it to start
+ * struct kb_committed - the transaction state of the current log; zero it to start
  * @source: the directory, or the file if it is not named like a segment; NULL none yet
  * @txns: its transactions
- * @end: offset behind its last batch
- * @open: records that were asked for, of all logs, whose transactions have not ended
+ * @end: offset after its last batch
+ * @open: number of records in open transactions among the batches passed to kb_committed_has(), over all logs
  */
 struct kb_committed {
 	char *source;

@@ -112,7 +112,7 @@ static bool same_bytes(const struct kb_bytes *a, const struct kb_bytes *b)
 	return a->len == b->len && !memcmp(a->data, b->data, a->len);
 }
 
-/* what differs between two records, NULL if nothing does */
+/* Returns the name of the first field in which two records differ, or NULL. */
 static const char *difference(const struct kb_rec *a, const struct kb_rec *b)
 {
 	size_t i;

@@ -11,7 +11,7 @@
 #include "log/dir.h"
 #include "log/journal.h"
 
-/* A journal that seems to be damaged in another way at each of so many readings is being written. */
+/* If this many readings each find different damage, the journal is being written. */
 #define READINGS_MAX	5
 
 static struct kb_journal *journal_of(struct kbr_journal_reader *reader)

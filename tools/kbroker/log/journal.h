@@ -16,7 +16,7 @@ struct kb_json;
 
 /**
  * struct kb_journal_entry - the place of some bytes of a segment
- * @token: names the log's marker
+ * @token: identifies the log; a marker file in the log's directory is named after this number
  * @base: first offset of the segment
  * @pos: position of the bytes in the segment
  * @len: their number
@@ -35,16 +35,16 @@ struct kb_journal_entry {
 };
 
 /**
- * struct kb_journal - the two files, as they were when they were read
- * @reader: has their headers, and the verdict
+ * struct kb_journal - the journal's two files, as they were when they were read
+ * @reader: holds the files' headers and the result of validating the journal
  * @dir: the broker's directory
  * @fd: the files; -1: missing
  * @error: errno if a file could not be read
- * @entries: of all valid rounds, oldest first; sorted by token, segment and position after kb_journal_get()
- * @count: how many
- * @room: how many fit
+ * @entries: all valid journal entries, oldest first; sorted by token, segment and position after kb_journal_get()
+ * @count: number of @entries
+ * @room: capacity of @entries
  * @buffered: the entry whose bytes are in the buffer of @reader, or NULL
- * @users: references
+ * @users: reference count
  */
 struct kb_journal {
 	struct kbr_journal_reader reader;
@@ -60,18 +60,22 @@ struct kb_journal {
 
 /** kb_journal_load() - read the journal in @dir, which may be missing or damaged; kb_journal_put() the result */
 struct kb_journal *kb_journal_load(const char *dir);
-/** kb_journal_get() - the sorted journal in @dir, for the log with @token. Successive logs share one reading. */
+/**
+ * kb_journal_get() - like kb_journal_load(), but with sorted entries, and cached between calls
+ *
+ * The journal is read again if the cached copy is outdated and cannot restore the log that @token identifies.
+ */
 struct kb_journal *kb_journal_get(const char *dir, uint64_t token);
 void kb_journal_put(struct kb_journal *journal);
 
-/** kb_journal_problem() - why @journal cannot restore the log with @token, to be freed; NULL: it can */
+/** kb_journal_problem() - why @journal cannot restore the log with @token, to be freed; NULL if it can */
 char *kb_journal_problem(const struct kb_journal *journal, uint64_t token);
-/** kb_journal_find() - the index of the first entry that is not sorted before segment @base of @token */
+/** kb_journal_find() - binary search for the first journal entry at or after segment @base of the log @token */
 size_t kb_journal_find(const struct kb_journal *journal, uint64_t token, int64_t base);
 /**
  * kb_journal_bytes() - the bytes of @entry, until the next call
  *
- * Return: NULL with errno set. ESTALE: the broker has used their place again, so the segment has them.
+ * Return: NULL with errno set. ESTALE: the broker has reused that part of the journal, so the segment has the bytes.
  */
 const char *kb_journal_bytes(struct kb_journal *journal, const struct kb_journal_entry *entry);
 

@@ -9,10 +9,10 @@
 #include "log/journal.h"
 
 /**
- * struct kb_markers - the claim of a directory to entries of the journal; zero it to start
+ * struct kb_markers - the marker files that link a directory to journal entries; zero it to start
  * @dir: the directory
- * @tokens: the names of its markers. Only a copy over an older copy has more than one
- * @count: how many
+ * @tokens: the names of its marker files. There are several only if the directory was copied over an older copy
+ * @count: number of @tokens
  * @journal: the journal above the directory; NULL without a marker
  * @problem: why the log may lack acknowledged records, or NULL
  * @unrestored: path of the marker that @problem is about
@@ -26,21 +26,28 @@ struct kb_markers {
 	char *unrestored;
 };
 
-/** kb_markers_note() - the directory has a file with this @name */
+/**
+ * kb_markers_note() - add the file @name to @markers if it is a marker file, which links a log to its journal entries
+ */
 void kb_markers_note(struct kb_markers *markers, const char *name);
-/** kb_markers_resolve() - find the journal, after the last name. @dir must stay until the release. */
+/**
+ * kb_markers_resolve() - load the journal in the parent of the partition directory @dir, and check that it can restore
+ *     the log
+ *
+ * Call this after the last kb_markers_note(). @dir must stay valid until kb_markers_release().
+ */
 void kb_markers_resolve(struct kb_markers *markers, const char *dir);
-/** kb_markers_next_segment() - the first segment behind @base that has entries; -1: there is none */
+/** kb_markers_next_segment() - return the base offset of the first segment after @base with journal entries, or -1 */
 int64_t kb_markers_next_segment(const struct kb_markers *markers, int64_t base);
 void kb_markers_release(struct kb_markers *markers);
 
 /**
- * struct kb_overlay - the entries whose bytes the file of one segment lacks; zeros are an empty overlay
- * @journal: has them
- * @entries: with rising positions, and rising ends
- * @count: how many
+ * struct kb_overlay - the journal entries that a segment's file lacks; zeros are an empty overlay
+ * @journal: the journal with these entries
+ * @entries: the journal entries; both their start and end positions ascend
+ * @count: number of @entries
  * @bytes: their bytes together
- * @end: position behind the last one
+ * @end: position after the last entry
  */
 struct kb_overlay {
 	struct kb_journal *journal;
@@ -51,8 +58,8 @@ struct kb_overlay {
 };
 
 /**
- * kb_overlay_init() - compare segment @base with its entries
- * @markers: must stay until the release
+ * kb_overlay_init() - collect the journal entries whose bytes the file of segment @base lacks
+ * @markers: must stay valid until the release
  * @fd: the segment's file; -1: it is missing
  */
 void kb_overlay_init(struct kb_overlay *overlay, const struct kb_markers *markers, int64_t base, int fd);

@@ -11,7 +11,7 @@
 #include "codec/batch.h"
 
 /**
- * struct kb_abort - a marker that may have aborted a transaction
+ * struct kb_abort - a transaction marker that may have aborted a transaction
  * @producer: its producer
  * @last: its offset
  * @after: offset of the producer's marker before it, -1 if the log has none
@@ -31,10 +31,10 @@ struct kb_abort {
 TAILQ_HEAD(kb_txn_list, kb_txn_producer);
 
 /**
- * struct kb_txns - what the batches so far have shown
+ * struct kb_txns - the transaction state after the batches so far
  * @producers: by id, for tsearch(3)
- * @open: those with an open transaction, the oldest first
- * @aborts: in the order of the log
+ * @open: the producers with an open transaction, the oldest first
+ * @aborts: the markers that may have aborted a transaction, in log order
  * @count: entries of @aborts; the caller may set it to 0
  * @room: allocated entries
  */
@@ -47,7 +47,7 @@ struct kb_txns {
 };
 
 void kb_txns_init(struct kb_txns *txns);
-/** kb_txns_note() - the next batch; @data is all of it */
+/** kb_txns_note() - process the next batch; @data is the whole batch */
 void kb_txns_note(struct kb_txns *txns, const struct kbr_batch *batch, const void *data);
 /** kb_txns_is_open() - once all batches are noted: is @batch in a transaction that has not ended? */
 bool kb_txns_is_open(struct kb_txns *txns, const struct kbr_batch *batch);

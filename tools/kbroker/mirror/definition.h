@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* What a mirror copies, and between which brokers: from the command line, or from a saved file. */
+/* The definition of a mirror: its topics and its peer, from the command line or from a saved file. */
 #ifndef KBROKER_TOOL_MIRROR_DEFINITION_H
 #define KBROKER_TOOL_MIRROR_DEFINITION_H
 
@@ -18,7 +18,7 @@ struct kb_patterns {
 	size_t count;
 };
 
-/* These take the list as one of names. */
+/* These functions treat the entries as literal names, not as patterns. */
 void kb_patterns_add(struct kb_patterns *patterns, const char *name);
 bool kb_patterns_have(const struct kb_patterns *patterns, const char *name);
 void kb_patterns_free(struct kb_patterns *patterns);
@@ -28,7 +28,7 @@ bool kb_patterns_match(const struct kb_patterns *patterns, const char *name);
 /**
  * struct kb_mirror - the definition of a mirror
  * @name: letters, digits, ".", "_" and "-"
- * @forwards: it copies local topics to @servers (--to); otherwise it follows theirs (--from)
+ * @forwards: it copies local topics to @servers (--to); otherwise it copies topics from @servers (--from)
  * @servers: "HOST:PORT[,HOST:PORT...]"
  * @topics: its topics; none: all but the internal ones
  * @excluded: topics to leave out
@@ -38,7 +38,7 @@ bool kb_patterns_match(const struct kb_patterns *patterns, const char *name);
  * @codec: enum kbroker_codec of the batches that it writes, -1 if none was chosen
  * @prefix: put before the names of the target's topics; never NULL
  * @id: name of this source at the target, or NULL
- * @resend: it sends a partition again whose records the target has lost
+ * @resend: if the target has lost records of a partition, the mirror sends that partition again
  */
 struct kb_mirror {
 	char *name;
@@ -55,7 +55,7 @@ struct kb_mirror {
 	bool resend;
 };
 
-/* These report what fails, and return enum kb_exit. The result needs kb_mirror_free() in any case. */
+/* These functions report their failures, and return enum kb_exit. Always call kb_mirror_free() on the result. */
 int kb_mirror_from_options(struct kb_mirror *mirror, int argc, char **argv);
 int kb_mirror_load(struct kb_mirror *mirror, const char *name, const char *path);
 int kb_mirror_save(const struct kb_mirror *mirror, const char *path);
@@ -65,7 +65,7 @@ bool kb_mirror_is_name(const char *name);
 bool kb_mirror_has_options(void);
 void kb_mirror_free(struct kb_mirror *mirror);
 
-/** kb_mirror_load_saved() - read a file of KB_MIRROR_CONF_DIR; false unless it has a mirror of this broker */
+/** kb_mirror_load_saved() - load the mirror definition at @path; false if it is unusable or for another broker */
 bool kb_mirror_load_saved(struct kb_mirror *mirror, const char *path);
 /** kb_mirror_conf_path() - the file that --save writes; free() it */
 char *kb_mirror_conf_path(const char *name);

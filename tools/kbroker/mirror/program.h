@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * The work that needs librdkafka. The program kbroker-mirror is the command with tools/mirror/ in
- * the place of exec.c, whose functions run that program with the same command line.
+ * The mirror operations that need librdkafka. The program kbroker-mirror is the kbroker command linked with
+ * tools/kbroker-mirror/ instead of exec.c. In kbroker, exec.c runs kbroker-mirror with the same command line.
  */
 #ifndef KBROKER_TOOL_MIRROR_PROGRAM_H
 #define KBROKER_TOOL_MIRROR_PROGRAM_H
@@ -10,11 +10,11 @@
 
 #define KB_MIRROR_PROGRAM "kbroker-mirror"
 
-/* Returns KB_OK in kbroker-mirror. The command becomes that program, or reports that it is missing. */
+/* Returns KB_OK in kbroker-mirror. In kbroker, it executes kbroker-mirror, or reports that the program is missing. */
 int kb_mirror_program(void);
 /* Run a mirror until a signal comes. */
 int kb_mirror_run(const struct kb_mirror *mirror);
-/* KB_OK if the client's settings can be used */
+/* Returns KB_OK if the mirror's client settings are valid. */
 int kb_mirror_check(const struct kb_mirror *mirror);
 
 /* The exit status of --check if nothing differs, but something is not copied yet */
@@ -23,7 +23,7 @@ int kb_mirror_check(const struct kb_mirror *mirror);
 /**
  * struct kb_mirror_compare - the work of --check and --acls
  * @check: compare the topics and groups, and change nothing
- * @samples: of each partition; 0 compares all records
+ * @samples: number of samples to compare in each partition; 0 compares all records
  * @acls: copy the ACLs and quotas, or with @check compare them
  * @quotas_path: the file of --quotas, or NULL
  */

@@ -14,7 +14,7 @@
 #include <stdint.h>
 
 #define KB_MIRROR_RUN_DIR	"/run/kbroker-mirror"
-/* A mirror that runs and has published nothing for so long shows as KB_MIRROR_STALLED */
+/* A running mirror that has published nothing for this long shows as KB_MIRROR_STALLED. */
 #define KB_MIRROR_STALL_MS	60000
 
 enum kb_mirror_direction {
@@ -47,9 +47,9 @@ enum kb_mirror_state {
  * @lag_ms: age of the oldest record that is not copied; -1 unknown
  * @at_risk: offsets that are not copied, and that retention will remove soon
  * @lost: offsets that the source removed before they were copied
- * @lost_ms: when it last did so, since the epoch; 0 unknown
+ * @lost_ms: when the source last did so, since the epoch; 0 unknown
  * @stopped: why it is not copied, and what to do; NULL while it is
- * @waiting: what it has been waiting for unusually long, or NULL
+ * @waiting: the cause of an unusually long wait, or NULL
  */
 struct kb_mirror_part {
 	const char *topic;
@@ -66,7 +66,7 @@ struct kb_mirror_part {
 
 /**
  * struct kb_mirror_status - a mirror
- * @name: its name, which must be a file name; the one of kb_mirror_status_open() is published
+ * @name: its name, which must be a file name; the name passed to kb_mirror_status_open() is the one published
  * @direction: whether it copies from its peer or to it
  * @peer: the bootstrap servers
  * @state: enum kb_mirror_state
@@ -74,11 +74,11 @@ struct kb_mirror_part {
  * @records: records copied by this process
  * @bytes: bytes of their keys, values and headers
  * @parts: its partitions; readers get them sorted by topic and number
- * @parts_count: how many
+ * @parts_count: number of @parts
  * @pid: set by kb_mirror_status_publish(): the process
- * @since_ms: likewise: when @state began, since the epoch
- * @updated_ms: likewise: when it was published
- * @rate: likewise: recent records per second
+ * @since_ms: set by the same function: when @state began, since the epoch
+ * @updated_ms: set by the same function: when it was published
+ * @rate: set by the same function: recent records per second
  */
 struct kb_mirror_status {
 	const char *name;
@@ -111,7 +111,7 @@ bool kb_mirror_status_due(const struct kb_mirror_publisher *pub);
 /** kb_mirror_status_publish() - replace the status; @status stays the caller's. Return: 0 or -errno */
 int kb_mirror_status_publish(struct kb_mirror_publisher *pub, const struct kb_mirror_status *status);
 /**
- * kb_mirror_status_close() - stop being that mirror
+ * kb_mirror_status_close() - give up the mirror's name and stop publishing
  * @forget: remove its status, because its work is over; otherwise it shows as not running
  */
 void kb_mirror_status_close(struct kb_mirror_publisher *pub, bool forget);
@@ -124,21 +124,21 @@ struct kb_mirrors {
 	size_t count;
 };
 
-/** kb_mirrors_read() - read all that have run since the machine started; malformed files are left out */
+/** kb_mirrors_read() - read all mirrors that have run since boot; malformed files are left out */
 void kb_mirrors_read(const char *broker, struct kb_mirrors *mirrors);
-/** kb_mirrors_add_missing() - add the saved forwarders that ran before the machine started, but not since */
+/** kb_mirrors_add_missing() - add the saved "mirror --to" mirrors that have not run since boot, as KB_MIRROR_ENDED */
 void kb_mirrors_add_missing(const char *broker, struct kb_mirrors *mirrors);
 const struct kb_mirror_status *kb_mirrors_find(const struct kb_mirrors *mirrors, const char *name);
 void kb_mirrors_free(struct kb_mirrors *mirrors);
 
 /**
- * struct kb_mirror_sum - partitions of a mirror together
- * @partitions: how many, without the entries for whole topics
+ * struct kb_mirror_sum - totals over a mirror's partitions
+ * @partitions: number of partitions, without the entries for whole topics
  * @stopped: entries that are stopped
  * @lag: offsets that are not copied; -1 unless that is known of each partition that is not stopped
- * @lag_ms: the greatest; -1 unknown
- * @at_risk: the sum
- * @lost: the sum
+ * @lag_ms: age of the oldest record that is not copied yet; -1 if unknown
+ * @at_risk: number of offsets that are not copied, and that retention will remove soon
+ * @lost: number of offsets that the source removed before they were copied
  */
 struct kb_mirror_sum {
 	size_t partitions;

@@ -6,11 +6,11 @@
 #include "records/record.h"
 
 /**
- * struct kb_filter - the options; they point into the command line
+ * struct kb_filter - the values of --key and --header, which point into the command line
  * @keys: a record needs one of these keys, if there are any
- * @keys_count: how many
+ * @keys_count: number of @keys
  * @headers: a record needs all of these, names and values in turn; a null value stands for any
- * @headers_count: headers
+ * @headers_count: number of name and value pairs in @headers
  */
 struct kb_filter {
 	struct kb_bytes *keys;

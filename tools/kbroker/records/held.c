@@ -6,7 +6,7 @@
 
 /**
  * struct asking - a partition being asked for
- * @pos: what its device has reported, or NULL
+ * @pos: the position that its device reported, or NULL
  * @records: result
  */
 struct asking {

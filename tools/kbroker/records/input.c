@@ -18,7 +18,7 @@
  * kb_input_init() - begin to read
  * @in: input
  * @fd: file, stays the caller's
- * @delim: what ends a record; must stay
+ * @delim: the record delimiter; must stay valid
  * @delim_len: its length, 0 to take the whole file as one record
  * @max: longest record accepted, bytes
  */

@@ -8,9 +8,9 @@
 #include <stdint.h>
 
 enum kb_input_result {
-	KB_INPUT_RECORD,	/* a record is there */
-	KB_INPUT_END,		/* nothing more will come */
-	KB_INPUT_IDLE,		/* nothing came in time */
+	KB_INPUT_RECORD,	/* a record is available */
+	KB_INPUT_END,		/* end of the input */
+	KB_INPUT_IDLE,		/* the wait timed out */
 	KB_INPUT_STOP,		/* a signal asked to finish */
 	KB_INPUT_TOO_LONG,	/* no delimiter within the largest record */
 	KB_INPUT_ERROR,		/* errno in @error */
@@ -22,11 +22,11 @@ enum kb_input_result {
  * @delim: delimiter
  * @delim_len: its length; 0: the whole file is one record
  * @max: longest record accepted, bytes
- * @buf: what was read and not yet handed out begins at @start
- * @start: see @buf
- * @end: end of what was read
+ * @buf: the read buffer
+ * @start: first byte in @buf that was not returned yet
+ * @end: end of the valid bytes in @buf
  * @room: bytes allocated
- * @searched: no delimiter begins before this
+ * @searched: position up to which the input was already searched for a delimiter
  * @eof: the end of the file was read
  * @taken: bytes of the record handed out last, delimiter included
  * @count: records handed out

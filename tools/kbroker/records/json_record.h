@@ -1,25 +1,25 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* Reading records from JSON: the reverse of kb_rec_json(), which also takes what "kcat -J" prints. */
+/* Reading records from JSON: the reverse of kb_rec_json(), which also accepts the output of "kcat -J". */
 #ifndef KBROKER_TOOL_JSON_RECORD_H
 #define KBROKER_TOOL_JSON_RECORD_H
 
 #include "records/json_split.h"
 #include "records/record.h"
 
-/* The timestamp of a record that names none */
+/* The timestamp of a record whose JSON has none */
 #define KB_JSON_NO_TIME INT64_MIN
 
 /**
  * struct kb_json_reader - a stream of records
- * @split: takes its bytes, and says where it is wrong
+ * @split: splits the stream into objects, and locates errors
  * @take: called with each record and its text, which are valid during the call; false ends the stream.
  *	Only the partition (-1 without one), timestamp, key, value and headers are set
  * @arg: its first argument
  * @left_out: records of a dump that were not passed on, since their transactions were not committed
- * @batch: what the records of the current batch of a dump are
- * @why: room for the cause in @split
+ * @batch: the kind of a dump's current batch
+ * @why: buffer for the error message in @split
  * @bytes: the bytes of the current record
- * @used: how many
+ * @used: bytes used in @bytes
  */
 struct kb_json_reader {
 	struct kb_split split;

@@ -22,12 +22,12 @@ enum kb_split_kind {
 };
 
 /**
- * struct kb_split - a stream; set the first three members, and zero the others
+ * struct kb_split - splits a JSON stream into objects; the caller sets the first three members and zeroes the others
  * @max: the longest object, in bytes of UTF-8
  * @found: called with each object, which Jansson has yet to check; false ends the stream
  * @arg: its first argument
  * @line: the line on which the current object begins, or on which the stream is wrong
- * @why: what is wrong with the stream, or NULL
+ * @why: the error message, or NULL
  * @too_long: the object at @line is longer than @max
  * @stopped: nothing more is read
  * @lines: line ends so far
@@ -35,18 +35,18 @@ enum kb_split_kind {
  * @mark: the byte order mark of UTF-16, or zeros for UTF-8
  * @detected: @mark is known
  * @held: bytes that wait for the rest of their character
- * @held_len: how many
+ * @held_len: bytes in @held
  * @text: the current object so far
  * @len: its length
  * @room: bytes allocated
  * @depth: its open brackets; 0 between objects
- * @tail: it is the rest of a container
- * @in_string: a string of it is open
+ * @tail: @text holds the members of a container that follow its array
+ * @in_string: the scanner is inside a JSON string
  * @escaped: the last byte was the backslash of an escape
  * @string_at: where its last string begins
  * @token: its last byte outside strings that is not blank
- * @nesting: the open arrays around it
- * @contained: a bit for each of them: it belongs to a container
+ * @nesting: number of open arrays around the current object
+ * @contained: a bit for each open array, set if the array is a member of a container
  */
 struct kb_split {
 	size_t max;
@@ -79,7 +79,7 @@ struct kb_split {
 
 /** kb_split_feed() - read the next bytes, in UTF-8 or UTF-16; false once the stream has stopped */
 bool kb_split_feed(struct kb_split *s, const char *data, size_t len);
-/** kb_split_end() - the stream has ended; false if that is in the middle of something */
+/** kb_split_end() - finish the stream; false if it is truncated */
 bool kb_split_end(struct kb_split *s);
 void kb_split_release(struct kb_split *s);
 

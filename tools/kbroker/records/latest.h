@@ -6,7 +6,7 @@
 #include "records/printer.h"
 
 /**
- * struct kb_latest - the records so far
+ * struct kb_latest - the latest record of each key that has been read so far
  * @tree: the last record of each key in each partition, for tsearch(3)
  * @bytes: memory that they take
  * @bytes_max: --max-memory

@@ -15,7 +15,7 @@
 	{ "linger-ms", 0, "MS", "how long a record may wait for a batch to fill (default: 5)" }, \
 	{ "batch-size", 0, "BYTES", "size of a full batch (default: 256k)" }
 
-/* KB_OK or KB_USAGE (reported) */
+/* Reads these options into @conf. Returns KB_OK or KB_USAGE (reported). */
 int kb_producer_config(struct kbroker_producer_config *conf);
 
 #endif /* KBROKER_TOOL_PRODUCER_OPTS_H */

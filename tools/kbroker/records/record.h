@@ -13,7 +13,7 @@
 /**
  * struct kb_bytes - a byte string that may be null
  * @data: bytes, NULL for null
- * @len: how many
+ * @len: size of @data
  */
 struct kb_bytes {
 	const void *data;
@@ -31,7 +31,7 @@ struct kb_bytes {
  * @key: key
  * @value: value; null is a tombstone
  * @headers: names and values in turn, 2 * @headers_count
- * @headers_count: headers
+ * @headers_count: number of name and value pairs in @headers
  */
 struct kb_rec {
 	const char *topic;

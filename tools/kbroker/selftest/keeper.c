@@ -74,7 +74,7 @@ static void start_child(struct child *child)
 	kb = (struct kb_state){ .object = kb.object, .cmd = kb.cmd };
 }
 
-/* What a child has reported, in one line. Its hints are left out: they are about brokers that will be gone. */
+/* Returns a child's messages as one line. Its hints are left out, because they are about temporary brokers. */
 static char *read_output(const struct child *child)
 {
 	char text[1024], *all = kb_alloc(2 * sizeof(text)), *line, *save;

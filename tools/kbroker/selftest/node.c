@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: GPL-2.0-only
-/* What steps do with a node: run commands, and list its partitions. */
+/* Node operations for the test's steps: run commands, and list a node's partitions. */
 #include <errno.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -29,7 +29,7 @@ void kb_test_pause(void)
 	usleep(PAUSE_US);
 }
 
-/** kb_test_forget_output() - what the worker has printed so far is not the reason of a failure */
+/** kb_test_forget_output() - discard the worker's output so far, so that no later failure quotes it */
 void kb_test_forget_output(void)
 {
 	if (ftruncate(STDERR_FILENO, 0))

@@ -3,7 +3,7 @@
  * "kbroker selftest" has these processes:
  *
  *	the command	only waits, so that a signal to it or to its group can't prevent the cleaning up
- *	the keeper	has the steps run, watches their deadlines and the kernel's log, and prints
+ *	the keeper	starts the steps, watches their deadlines and the kernel's log, and prints
  *	the worker	runs the steps. It is the first process of a PID namespace, so all that it starts ends with it
  *	the cleaner	stops the brokers and removes the directory
  *
@@ -23,16 +23,16 @@
 #define KB_TEST_TOPIC		"records"
 #define KB_TEST_GROUP		"readers"
 #define KB_TEST_PORT		9092
-/* A node's address is this and its node.id */
+/* A node's address is this prefix plus its node.id. */
 #define KB_TEST_NETWORK		"192.0.2."
 /* The test's directory as the worker sees it: a short path, since daemons have sockets in it */
 #define KB_TEST_DIR		"/run/selftest"
-/* A broker's name is this, the test's id, a dash and its node.id */
+/* A broker's name is this prefix, the test's id, a dash and its node.id. */
 #define KB_TEST_BROKER		"selftest-"
 #define KB_TEST_STEPS_MAX	17
 #define KB_TEST_LOG_MAX		40
 #define KB_TEST_DOING_SIZE	400
-/* A third result of a step, with the reason reported */
+/* A step's result besides KB_OK and KB_REFUSED; the step has reported the reason. */
 #define KB_TEST_SKIPPED		3
 
 /**
@@ -42,7 +42,7 @@
  * @name: its name
  * @address: its address in the cluster
  * @device: name of the network devices that lead to it
- * @devices: where the worker mounts them
+ * @devices: directory where the worker mounts the broker's device files
  * @logs: its directory
  * @daemon: its daemon's directory
  */
@@ -58,11 +58,11 @@ struct kb_test_node {
 };
 
 /**
- * struct kb_test_result - the end of a step
+ * struct kb_test_result - the result of a step
  * @step: its name
  * @status: KB_OK, KB_REFUSED or KB_TEST_SKIPPED
  * @ms: its duration
- * @message: what it has shown, or why it has not
+ * @message: the step's summary, or the reason why it did not pass
  */
 struct kb_test_result {
 	const char *step;
@@ -74,22 +74,22 @@ struct kb_test_result {
 /**
  * struct kb_test - one run
  * @id: random text in the names of its brokers and its directory
- * @parent: directory in which it has its own
+ * @parent: parent of the test's directory
  * @timeout_ms: --timeout
  * @nodes: the first one also has the standalone broker
  * @doing: text in shared memory, for the message about a step that hangs
  * @fs: the judgement of the file system, in shared memory
  * @end: in the worker, the number of records that each partition must have
- * @consumed: and the number that the group has committed
+ * @consumed: in the worker, the number that the group has committed
  * @interrupted: a signal has ended a step
  * @cleaning: the steps are over
  * @complained: the kernel has reported a bug, or an error of the test's brokers
  * @kmsg: descriptor of the kernel's log, or a negative errno
  * @taint: the kernel's taint at the last look
  * @log: lines of the kernel's log to be shown
- * @log_count: how many
- * @results: of the steps that have ended
- * @result_count: how many
+ * @log_count: lines in @log
+ * @results: results of the steps that have ended
+ * @result_count: number of @results
  */
 struct kb_test {
 	char id[9];
@@ -114,7 +114,7 @@ struct kb_test {
 /**
  * struct kb_test_step - a row of the table of steps
  * @name: one word
- * @summary: what it shows if it passes
+ * @summary: the property that a pass demonstrates
  * @run: runs in the worker. If it is skipped, the later ones are, too
  */
 struct kb_test_step {

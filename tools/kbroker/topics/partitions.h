@@ -6,9 +6,9 @@
 #include "json.h"
 #include "nl.h"
 
-/* @topic: NULL for those of all topics */
+/* Prints the partitions of @topic, or of all topics if it is NULL. */
 int kb_partitions_print(struct kb_nl *nl, const char *topic);
-/* member "partitions_list" of the object that is open in @js */
+/* Writes the member "partitions_list" of the object that is open in @js. */
 int kb_partitions_json(struct kb_nl *nl, struct kb_json *js, const char *topic);
 
 #endif /* KBROKER_TOOL_PARTITIONS_H */

@@ -15,7 +15,7 @@
 
 #include <kbroker/batch.h>
 
-/* The lengths and deltas of a record take at most so many bytes, with what kbr_varint_write() may overwrite */
+/* A record's lengths and deltas take at most this many bytes, including those that kbr_varint_write() may overwrite. */
 #define RECORD_EXTRA	64
 /* Larger gaps get empty batches: share consumers pass over those at once, but take each offset of the others. */
 #define GAP_MAX		1000

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Batches as a mirror takes them: they name their offsets, may have offsets without a record, and
+ * Batches for mirror topics. They carry their own offsets, may have offsets without a record, and
  * belong to no producer and no transaction.
  */
 #ifndef KBROKER_TOOL_MIRROR_BATCH_H
@@ -30,13 +30,13 @@ void kb_batch_detach(void *buf, size_t size);
 struct kb_batcher;
 
 /**
- * kb_batcher_new() - create one; it begins at offset 0
+ * kb_batcher_new() - create a batcher that begins at offset 0
  * @batch_bytes: a batch ends before it exceeds this size, unless it has only one record
  * @codec: enum kbroker_codec
  */
 struct kb_batcher *kb_batcher_new(size_t batch_bytes, int codec);
 void kb_batcher_free(struct kb_batcher *batcher);
-/** kb_batcher_reset() - drop what it holds; the next batch begins at @base */
+/** kb_batcher_reset() - drop the buffered batches; the next batch begins at @base */
 void kb_batcher_reset(struct kb_batcher *batcher, int64_t base);
 
 /**
@@ -48,7 +48,11 @@ void kb_batcher_reset(struct kb_batcher *batcher, int64_t base);
  * -EOVERFLOW it leaves out more than KB_SINK_SKIP_MAX offsets; -ETIME its timestamp is before 1970.
  */
 int kb_batcher_add(struct kb_batcher *batcher, const struct kbr_record *rec, bool append_time);
-/** kb_batcher_cover() - let the open batch, if there is one, cover the offsets up to @end, as far as a batch can */
+/**
+ * kb_batcher_cover() - extend the open batch's offset range up to @end without adding records
+ *
+ * Nothing happens if no batch is open, or if the range would exceed KB_BATCH_SPAN_MAX.
+ */
 void kb_batcher_cover(struct kb_batcher *batcher, int64_t end);
 /** kb_batcher_end() - the offset after the last one that is covered, or the base */
 int64_t kb_batcher_end(const struct kb_batcher *batcher);
@@ -58,7 +62,7 @@ size_t kb_batcher_bytes(const struct kb_batcher *batcher);
  * kb_batcher_take() - finish the open batch, and return all batches for kb_sink_write()
  * @len: result: their bytes, 0 if there are none
  *
- * They stay valid until the next call with @batcher, which goes on at kb_batcher_end().
+ * They stay valid until the next call with @batcher, which continues at kb_batcher_end().
  */
 const void *kb_batcher_take(struct kb_batcher *batcher, size_t *len);
 

@@ -38,7 +38,7 @@ static const struct kb_opt top_opts[] = {
 /**
  * struct screen - the terminal
  * @keys: keys are read from it
- * @part: what is shown
+ * @part: the section that is shown
  * @watch: the broker
  */
 struct screen {

@@ -140,7 +140,7 @@ void kb_watch_groups(struct kb_watch *watch, struct kb_snap *before)
 	struct kb_groups groups = { 0 };
 	bool late = true;
 
-	/* what an earlier look did not wait for may have ended long ago */
+	/* A job that an earlier refresh left running may have finished long ago. */
 	take_job(&watch->job, &before->groups, false);
 	/* one wait for each job: who does not answer in a second will not do so in the next one */
 	if (!watch->job) {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
-/* Choosing what is shown of a long list: the entries that matter most. */
+/* Choosing the most important entries of a long list for display. */
 #ifndef KBROKER_TOOL_RANK_H
 #define KBROKER_TOOL_RANK_H
 
@@ -15,9 +15,9 @@ struct kb_rank {
 	double weight;
 };
 
-/** kb_rank_sort() - the heaviest first; those with equal weights stay in the order of the list */
+/** kb_rank_sort() - sort by descending weight; entries with equal weights keep their order */
 void kb_rank_sort(struct kb_rank *ranks, size_t count);
-/** kb_rank_choose() - the heaviest @max of them, in the order of the list; returns how many there are */
+/** kb_rank_choose() - select the @max heaviest entries, in list order; returns their number */
 size_t kb_rank_choose(struct kb_rank *ranks, size_t count, size_t max);
 
 #endif /* KBROKER_TOOL_RANK_H */

@@ -20,11 +20,12 @@ enum kb_top_part {
 /**
  * kb_top_print() - print the state of the broker
  * @watch: the broker
- * @part: what to show below the figures
+ * @part: the section to show below the figures
  * @rows: lines that fit, SIZE_MAX for all
  * @columns: characters that fit into a line, SIZE_MAX for all
  *
- * The last line counts what does not fit. Only a terminal without room for the figures gets more than @rows lines.
+ * The last line counts the entries that do not fit. Only a terminal without room for the figures gets more
+ * than @rows lines.
  */
 void kb_top_print(const struct kb_watch *watch, enum kb_top_part part, size_t rows, size_t columns);
 

@@ -9,7 +9,7 @@
 /* An average over more than this says nothing about now. */
 #define RATE_MAX_MS	60000
 
-/* a counter that went back has begun anew: KB_NO_RATE */
+/* A counter that decreased was reset, so the result is KB_NO_RATE. */
 static double rate_of(int64_t now, int64_t before, double seconds)
 {
 	return now < before ? KB_NO_RATE : (double)(now - before) / seconds;

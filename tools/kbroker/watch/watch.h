@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-2.0-only */
 /*
- * Watching the broker: snapshots one after the other, the rates between them, and what
- * needs attention. "top", the web page and the metrics are three views of this.
+ * Watching the broker: snapshots one after the other, the rates between them, and notices about problems.
+ * "top", the web page and the metrics are three views of this.
  */
 #ifndef KBROKER_TOOL_WATCH_H
 #define KBROKER_TOOL_WATCH_H
@@ -9,11 +9,11 @@
 #include "json.h"
 #include "watch/snapshot.h"
 
-/* Moments that are remembered, for a line that shows the last minutes */
+/* Number of samples kept for the graph of the last minutes */
 #define KB_MOMENTS 150
 
 /**
- * struct kb_moment - sums over all topics and groups
+ * struct kb_moment - one sample of the rates and the lag, summed over all topics and groups
  * @at_ms: when, since the epoch
  * @in: records produced per second
  * @in_bytes: bytes produced per second
@@ -36,8 +36,8 @@ enum kb_notice_level {
 /**
  * struct kb_notice - something that needs attention
  * @level: how urgent it is
- * @text: what it is, in one sentence
- * @command: the command that mends it, or shows more if there is a choice
+ * @text: the problem, in one sentence
+ * @command: the command that fixes it, or shows more if there is a choice
  */
 struct kb_notice {
 	enum kb_notice_level level;
@@ -45,11 +45,7 @@ struct kb_notice {
 	char *command;
 };
 
-/**
- * struct kb_notices - notices, errors first
- * @list: notices
- * @count: how many
- */
+/** struct kb_notices - notices, errors first */
 struct kb_notices {
 	struct kb_notice *list;
 	size_t count;
@@ -59,13 +55,13 @@ struct kb_notices {
  * struct kb_watch - a broker being watched; all zeros before the first look
  * @nl: connection
  * @now: the last snapshot, with rates
- * @seconds: time that its rates are about, 0 without rates
- * @notices: what needs attention
- * @moments: a ring of the last sums
- * @moments_count: sums so far
+ * @seconds: the interval of its rates, 0 without rates
+ * @notices: the current problems
+ * @moments: ring buffer of the latest samples of the total rates and lag
+ * @moments_count: number of samples taken so far
  * @last_dir: directory of the broker that ran last, NULL none
  * @last_member: it was in a cluster
- * @job: groups being read, NULL none
+ * @job: the read of the consumer groups that is in progress, or NULL
  */
 struct kb_watch {
 	struct kb_nl nl;
@@ -79,22 +75,22 @@ struct kb_watch {
 	struct kb_groups_job *job;
 };
 
-/** kb_watch_look() - take a new snapshot; rates are those since the one before */
+/** kb_watch_look() - take a new snapshot; rates are computed against the previous snapshot */
 void kb_watch_look(struct kb_watch *watch);
 void kb_watch_free(struct kb_watch *watch);
-/* the newest sums; zeros before there are any */
+/* Returns the latest sample of the total rates and lag, or zeros before the first sample. */
 struct kb_moment kb_watch_last(const struct kb_watch *watch);
 
 /* groups.c */
 void kb_watch_groups(struct kb_watch *watch, struct kb_snap *before);
 void kb_watch_leave_groups(struct kb_watch *watch);
 
-/* notices.c: @before is the snapshot before, empty at first */
+/* notices.c: @before is the previous snapshot, which is empty on the first call */
 void kb_notices_find(struct kb_watch *watch, const struct kb_snap *before);
 void kb_notices_free(struct kb_notices *notices);
 
 /**
- * struct kb_view - what the JSON document has of long lists
+ * struct kb_view - the filter and the limit for long lists in the JSON document
  * @find: only topics, groups and processes with this in their name, in any case; "" all
  * @max: entries of each list; the busiest ones stay
  */
@@ -103,7 +99,7 @@ struct kb_view {
 	size_t max;
 };
 
-/* json.c: @max partitions of a topic or a group, those with trouble or the largest lag */
+/* json.c: at most @max partitions of a topic or a group are written, those with problems or the largest lag */
 void kb_watch_json(struct kb_json *js, const struct kb_watch *watch, const struct kb_view *view);
 void kb_watch_json_topic(struct kb_json *js, const struct kb_watch *watch, const struct kb_snap_topic *topic,
 			 size_t max);

@@ -6,14 +6,14 @@
 #include <stddef.h>
 #include <stdio.h>
 
-/* The functions need lines of at least so many characters. */
+/* The functions need lines of at least this many characters. */
 #define KB_WRAP_COLUMNS_MIN 20
 
 /**
  * kb_wrap_text() - print the rest of a line, broken between words
  * @text: text without control characters
  * @at: characters that the line has already
- * @indent: spaces before each further line
+ * @indent: spaces before each additional line
  * @columns: characters that fit into a line
  */
 void kb_wrap_text(const char *text, size_t at, size_t indent, size_t columns);
@@ -27,7 +27,7 @@ void kb_wrap_command(const char *text, size_t columns);
 
 /**
  * struct kb_draft - output that is held back, so that it can be measured
- * @outer: standard output before
+ * @outer: the previous standard output
  * @text: the output, once the draft has ended; the caller frees it
  * @len: its length
  */
@@ -37,9 +37,9 @@ struct kb_draft {
 	size_t len;
 };
 
-/** kb_draft_begin() - lead standard output into @draft; drafts can be nested */
+/** kb_draft_begin() - redirect standard output into @draft; drafts can be nested */
 void kb_draft_begin(struct kb_draft *draft);
-/** kb_draft_end() - give standard output back, and return the number of lines of @draft */
+/** kb_draft_end() - restore standard output, and return the number of lines of @draft */
 size_t kb_draft_end(struct kb_draft *draft);
 
 #endif /* KBROKER_TOOL_WRAP_H */

@@ -41,12 +41,12 @@
 /**
  * struct server - the web server
  * @lib: the HTTP library
- * @access: who may read what
+ * @access: the access rules
  * @lock: protects @watch and @looked_ms
  * @watch: the watched broker
  * @looked_ms: when the last look ended, by the monotonic clock; 0 before the first
  * @reader: held while records are read: a batch may take 100 MiB
- * @responses: bytes of the responses under way, changed atomically
+ * @responses: bytes of the responses in progress, changed atomically
  */
 struct server {
 	struct kb_web_library lib;
@@ -62,7 +62,7 @@ struct server {
  * struct request - a request being answered
  * @server: the server
  * @conn: the library's connection
- * @client: who asks
+ * @client: the requesting client
  */
 struct request {
 	struct server *server;

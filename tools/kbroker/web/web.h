@@ -2,11 +2,11 @@
 /*
  * "kbroker web": a page that shows what the broker does, and its metrics for Prometheus.
  *
- * Who may read what:
+ * The access rules are:
  *	the page's own files	everybody: they are part of the program
  *	/metrics		programs on this machine, as --metrics says; others with the token.
  *				It has only what the kernel shows to every user of the machine.
- *	all the rest		whoever has the token: records are read with this process's
+ *	all the rest		clients with the token: records are read with this process's
  *				rights, whatever the modes of their topics say to others
  */
 #ifndef KBROKER_TOOL_WEB_H
@@ -20,14 +20,14 @@
 
 struct kb_web_library;
 
-/* 9308 is where Kafka's exporters listen, so that scrapers find this one */
+/* Kafka's Prometheus exporters listen on 9308, so existing scrapers find this port. */
 #define KB_WEB_PORT	9308
 
-/* Characters of a token */
+/* Minimum and maximum length of a token */
 #define KB_WEB_TOKEN_MIN	16
 #define KB_WEB_TOKEN_MAX	128
 
-/** enum kb_web_scrapers - who may read /metrics without the token */
+/** enum kb_web_scrapers - the clients that may read /metrics without the token */
 enum kb_web_scrapers {
 	KB_WEB_SCRAPERS_LOCAL,
 	KB_WEB_SCRAPERS_TOKEN,
@@ -35,11 +35,11 @@ enum kb_web_scrapers {
 };
 
 /**
- * struct kb_web_access - who may read what
+ * struct kb_web_access - the access rules
  * @token: the token, padded with NULs
  * @cookie: name of the cookie that has it
  * @loopback: the server listens on loopback only
- * @metrics: who may read /metrics without the token
+ * @metrics: the clients that may read /metrics without the token
  */
 struct kb_web_access {
 	char token[KB_WEB_TOKEN_MAX + 1];
@@ -49,7 +49,7 @@ struct kb_web_access {
 };
 
 /**
- * struct kb_web_client - what a request says of its sender
+ * struct kb_web_client - the sender's details in a request
  * @local: the connection comes from this machine
  * @forwarded: a proxy has passed the request on
  * @host: Host header, NULL none
@@ -71,7 +71,7 @@ bool kb_web_host_allowed(const struct kb_web_access *access, const struct kb_web
 bool kb_web_has_token(const struct kb_web_access *access, const struct kb_web_client *client);
 bool kb_web_may_scrape(const struct kb_web_access *access, const struct kb_web_client *client);
 
-/* metrics.c: @open in OpenMetrics rather than the classic format */
+/* metrics.c: @open selects OpenMetrics instead of the classic format */
 void kb_web_metrics(FILE *out, const struct kb_watch *watch, bool open);
 bool kb_web_wants_open_metrics(const char *accept);
 

@@ -19,7 +19,7 @@ struct kb_delivery {
 	struct kbroker_message message;
 };
 
-/* Give the job to this process, for the program that it executes next; 0, or -1 with errno */
+/* Sets up this process's input and environment for the program that it executes next. Returns 0, or -1 with errno. */
 int kb_delivery_export(const struct kb_delivery *job);
 
 #endif /* KBROKER_TOOL_WORK_JOB_H */

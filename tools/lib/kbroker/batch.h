@@ -46,7 +46,7 @@ struct kbroker_batch;
 int kbroker_batch_new(struct kbroker_batch **batch, size_t size, int codec, int level);
 /** kbroker_batch_free() - free a batch, which may be NULL */
 void kbroker_batch_free(struct kbroker_batch *batch);
-/** kbroker_batch_reset() - make it empty again, keeping its memory */
+/** kbroker_batch_reset() - empty a batch, keeping its memory */
 void kbroker_batch_reset(struct kbroker_batch *batch);
 
 /**

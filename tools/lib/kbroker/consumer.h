@@ -103,8 +103,8 @@ int kbroker_consumer_assign_time(struct kbroker_consumer *consumer, int32_t part
  * An error applies only to message->partition, and is reported once:
  * -EPIPE: retention has removed the next records; the consumer continues after them.
  * -EBADMSG, -EFBIG: the batch at message->offset is damaged.
- * -ENODEV: the topic was deleted. After these, and after any other error of the
- * device, the partition is not read until it is assigned again.
+ * -ENODEV: the topic was deleted.
+ * After each error but -EPIPE, the partition is not read until it is assigned again.
  *
  * Return: 1; 0 if no record arrived in time; -EINTR after a signal, and -EINVAL if
  * no partition is left to read, both with message->partition -1; or one of the above.

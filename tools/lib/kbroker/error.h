@@ -11,7 +11,7 @@ extern "C" {
  * kbroker_strerror() - strerror() for an error of the library or of a device
  * @error: errno, of either sign
  *
- * Where the usual words would mislead, the text says what the broker means. For EPERM it has the rule that a
+ * Where strerror() would mislead, the text says what the broker means. For EPERM it names the device access rule that a
  * container or a service lacks.
  *
  * Return: a text that is valid until the thread calls this function or strerror() again.

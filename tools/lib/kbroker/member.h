@@ -52,7 +52,7 @@ struct kbroker_member_config {
  */
 int kbroker_member_open(struct kbroker_member **member, const char *topic, const char *group,
 			const struct kbroker_member_config *config);
-/** kbroker_member_close() - leave the group; another member gets the last record again. May be NULL */
+/** kbroker_member_close() - leave the group; another member gets the last record again. @member may be NULL */
 void kbroker_member_close(struct kbroker_member *member);
 
 /**
@@ -74,7 +74,7 @@ int kbroker_member_poll(struct kbroker_member *member, struct kbroker_message *m
 /**
  * kbroker_member_commit() - count all records as consumed, and wait until this is on disk
  *
- * The broker also writes it every auto.commit.interval.ms, and when the member leaves.
+ * The broker also stores the consumed offsets every auto.commit.interval.ms, and when the member leaves.
  *
  * Return: 0; -ESTALE like kbroker_member_poll(); -ENOSPC, -EIO, -ETIMEDOUT or -ENODEV
  * if it could not be written.

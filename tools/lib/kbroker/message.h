@@ -36,7 +36,7 @@ extern "C" {
  * @timestamp: ms since 1970, -1 for none; KBROKER_TIME_NOW when producing
  * @leader_epoch: leader epoch of its batch; ignored when producing
  *
- * Whoever fills the structure owns the memory that it points to.
+ * The code that fills the structure owns the memory that it points to.
  */
 struct kbroker_message {
 	const void *key;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: LGPL-2.1-or-later */
 /*
- * libkbroker: transactions. Their records can be read all at once, or never.
+ * libkbroker: transactions. The records of a transaction become readable all at once, or never.
  *
  * A transaction is a file descriptor. Any producer on this machine can join it, for any
  * topic of the same broker, also in another process that has the descriptor. If it is
@@ -32,7 +32,7 @@ extern "C" {
  * kbroker_producer_begin() - begin a transaction, which the producer joins
  * @producer: the producer; records that it was given before are sent first and do not
  *	belong to the transaction
- * @timeout_ms: abort the transaction if it is still open so long after its first write,
+ * @timeout_ms: abort the transaction if it is still open this long after its first write,
  *	since readers wait for its end; 0 for one minute
  *
  * Return: a file descriptor, to be closed by the caller; -EINVAL if @timeout_ms is more than
@@ -45,20 +45,20 @@ int kbroker_producer_begin(struct kbroker_producer *producer, uint32_t timeout_m
 /**
  * kbroker_producer_join() - produce in a transaction that another producer has begun
  * @producer: the producer; records that it was given before are sent first
- * @transaction: its descriptor; -1 to leave: what was produced stays a part of it
+ * @transaction: its descriptor; -1 leaves the transaction, whose records so far stay in it
  *
  * A producer that was in another transaction leaves that. After the end of its transaction its
  * records fail with -ECANCELED until it leaves. No other thread may use the producer during
  * the call.
  *
- * Return: 0; -ECANCELED if the transaction has ended or will be aborted; -EXDEV if it is one of
- * another broker; -EINVAL if it is none; -EBADF; or an error as above.
+ * Return: 0; -ECANCELED if the transaction has ended or will be aborted; -EXDEV if it belongs to another
+ * broker; -EINVAL if the descriptor is not a transaction; -EBADF; or an error as above.
  */
 int kbroker_producer_join(struct kbroker_producer *producer, int transaction);
 
 /**
  * kbroker_producer_commit() - flush the producer, and commit a transaction
- * @producer: a producer that has joined, which it leaves; NULL: all are flushed already
+ * @producer: a producer in the transaction, which then leaves it; NULL if all producers are flushed already
  * @transaction: its descriptor
  *
  * Flush all other producers of the transaction first.

@@ -13,7 +13,7 @@ static inline int fls64(unsigned long long x)
 	return x ? 64 - __builtin_clzll(x) : 0;
 }
 
-/* not for 0 */
+/* The result is undefined for 0. */
 static inline unsigned int __ffs64(unsigned long long x)
 {
 	return __builtin_ctzll(x);

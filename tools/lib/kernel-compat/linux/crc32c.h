@@ -6,7 +6,7 @@
 #include <linux/types.h>
 
 u32 kbr_user_crc32c(u32 crc, const void *data, size_t len);
-/* the way that every machine has, for tests */
+/* The portable, table-driven implementation is exported for tests. */
 u32 kbr_user_crc32c_table(u32 crc, const void *data, size_t len);
 
 #define crc32c(crc, data, len)	kbr_user_crc32c(crc, data, len)
